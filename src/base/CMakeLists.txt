@@ -43,7 +43,6 @@ kvorum_library(base
     metrics_test.cc
     posix_env_test.cc
     random_test.cc
-    recycled_test.cc
     resident_test.cc
     standard_streams_test.cc
     strong_int_test.cc

@@ -7,7 +7,6 @@
 #include <cctype>
 
 #include "base/check.h"
-#include "base/recycled.h"
 #include "boost/asio/buffer.hpp"
 #include "boost/beast/http/basic_parser.hpp"
 #include "boost/beast/http/status.hpp"
@@ -184,7 +183,7 @@ class Http1Session::Parser final : public beast::http::basic_parser<true> {
   }
 };
 
-class Http1Session::Exchange final : public ResponseWriter, public Recycled<Http1Session::Exchange> {
+class Http1Session::Exchange final : public ResponseWriter {
  public:
   explicit Exchange(Http1Session* session) : parser(session->TakeRequest()), session_(session) {
     parser.header_limit(UINT32_MAX);  // FeedHead keeps to the limit

@@ -16,7 +16,6 @@
 #include "api/v2/proposal_batcher.h"
 #include "base/alive.h"
 #include "base/check.h"
-#include "base/recycled.h"
 #include "fmt/format.h"
 
 namespace kvorum::api_v2 {
@@ -192,7 +191,7 @@ class Execution {
 };
 
 /// A request that has to wait: for its form, for its password, for the member. On its connection's loop.
-class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer, public Recycled<KeyCall> {
+class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
  public:
   KeyCall(KeyService* service, const RoutedRequest& call, KeyMethod method)
       : service_(*service), request_(call.request), writer_(call.writer), texts_(call), method_(method) {}

@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <malloc.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -142,14 +141,6 @@ absl::StatusOr<int> FilesForClients(ProcessKind kind, uint64_t io_threads) {
       "file descriptor limit of etcd process is too low; please set higher (it is {}, and must be more "
       "than {}: ulimit -n, or LimitNOFILE= of the service)",
       limit, kept));
-}
-
-void KeepFreedMemory() {
-#ifdef __GLIBC__
-  mallopt(M_TRIM_THRESHOLD, 16 << 20);
-  // A threshold that is set ends glibc's finding the other one by itself.
-  mallopt(M_MMAP_THRESHOLD, 1 << 20);
-#endif
 }
 
 void NotifyServiceManager(std::string_view state) {

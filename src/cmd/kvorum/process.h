@@ -61,12 +61,6 @@ enum class ProcessKind : uint8_t { kMember, kProxy };
 /// may open too few.
 absl::StatusOr<int> FilesForClients(ProcessKind kind, uint64_t io_threads = 0);
 
-/// Lets the allocator keep up to 16 MiB a thread that were freed: for a process whose memory comes and goes
-/// in bursts, which would else give it back to the system and fault it in again with each (of the HTTP
-/// proxy's processor time that was 6 %). Does nothing where the allocator is not glibc's. Early: before the
-/// threads that it is for.
-void KeepFreedMemory();
-
 /// Lets a bus error (a page of a mapped file that the disk cannot give, or take) end the process with a fatal
 /// line that names the file, and status 1. Called once; `logger` lives as long as the process.
 void ReportBusErrors(Logger* logger);
