@@ -1,9 +1,13 @@
 # Compiler, linker and cache settings for every target.
 
-set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
+# NDEBUG turns off the assertions of libraries, which the builds with sanitizers keep. KVORUM_CHECK is always on.
+set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 # Designated initialisers leave out what is to be default.
 if(PROJECT_IS_TOP_LEVEL)
   set(werror -Werror)
+  # Nothing here catches an exception, and the code to clean up after one takes a sixth of the build's time. Tests and
+  # the client library turn them on again.
+  add_compile_options(-fno-exceptions)
 else()
   set(werror "")  # other people's compilers may warn of more
 endif()

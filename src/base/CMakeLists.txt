@@ -10,6 +10,7 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/gen/planted_bugs_on.h
 kvorum_library(base
   SRCS
     arguments.cc
+    boost_errors.cc
     check.cc
     clock.cc
     cond_var.cc
@@ -29,7 +30,7 @@ kvorum_library(base
     thread_executor.cc
     utf8.cc
     wire.cc
-  LIBS isal ZLIB::ZLIB
+  LIBS Boost::headers isal ZLIB::ZLIB
   TESTS
     bytes_test.cc
     cond_var_test.cc

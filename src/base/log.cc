@@ -21,8 +21,24 @@ std::string TrimmedDecimal(uint64_t value, int decimals) {
 
 }  // namespace
 
+LogField::LogField(std::string_view key, std::string_view value)
+    : key_(key), kind_(Kind::kString), text_(value) {}
+LogField::LogField(std::string_view key, const char* value) : LogField(key, std::string_view(value)) {}
+LogField::LogField(std::string_view key, std::string value)
+    : key_(key), kind_(Kind::kString), text_(std::move(value)) {}
+LogField::LogField(std::string_view key, bool value) : key_(key), kind_(Kind::kBool), number_(value) {}
+LogField::LogField(std::string_view key, int32_t value) : LogField(key, int64_t{value}) {}
+LogField::LogField(std::string_view key, int64_t value)
+    : key_(key), kind_(Kind::kInt), number_(static_cast<uint64_t>(value)) {}
+LogField::LogField(std::string_view key, uint32_t value) : LogField(key, uint64_t{value}) {}
+LogField::LogField(std::string_view key, uint64_t value) : key_(key), kind_(Kind::kUint), number_(value) {}
+LogField::LogField(std::string_view key, double value) : key_(key), kind_(Kind::kDouble), real_(value) {}
+LogField::LogField(std::string_view key, std::vector<std::string> value)
+    : key_(key), kind_(Kind::kStrings), list_(std::move(value)) {}
 LogField::LogField(std::string_view key, std::chrono::nanoseconds value)
     : LogField(key, FormatDuration(value)) {}
+
+LogField::~LogField() = default;
 
 LogField LogField::Id(std::string_view key, uint64_t id) { return {key, fmt::format("{:x}", id)}; }
 

@@ -17,21 +17,24 @@ class LogField {
  public:
   enum class Kind : uint8_t { kString, kInt, kUint, kBool, kDouble, kStrings, kRaw };
 
-  LogField(std::string_view key, std::string_view value) : key_(key), kind_(Kind::kString), text_(value) {}
-  LogField(std::string_view key, const char* value) : LogField(key, std::string_view(value)) {}
-  LogField(std::string_view key, std::string value)
-      : key_(key), kind_(Kind::kString), text_(std::move(value)) {}
-  LogField(std::string_view key, bool value) : key_(key), kind_(Kind::kBool), number_(value) {}
-  LogField(std::string_view key, int32_t value) : LogField(key, int64_t{value}) {}
-  LogField(std::string_view key, int64_t value)
-      : key_(key), kind_(Kind::kInt), number_(static_cast<uint64_t>(value)) {}
-  LogField(std::string_view key, uint32_t value) : LogField(key, uint64_t{value}) {}
-  LogField(std::string_view key, uint64_t value) : key_(key), kind_(Kind::kUint), number_(value) {}
-  LogField(std::string_view key, double value) : key_(key), kind_(Kind::kDouble), real_(value) {}
-  LogField(std::string_view key, std::vector<std::string> value)
-      : key_(key), kind_(Kind::kStrings), list_(std::move(value)) {}
+  // None is inline: hundreds of log lines would each get a copy, which takes time to compile.
+  LogField(std::string_view key, std::string_view value);
+  LogField(std::string_view key, const char* value);
+  LogField(std::string_view key, std::string value);
+  LogField(std::string_view key, bool value);
+  LogField(std::string_view key, int32_t value);
+  LogField(std::string_view key, int64_t value);
+  LogField(std::string_view key, uint32_t value);
+  LogField(std::string_view key, uint64_t value);
+  LogField(std::string_view key, double value);
+  LogField(std::string_view key, std::vector<std::string> value);
   /// Written as etcd writes durations: "1.5s", "100ms", "2m0s".
   LogField(std::string_view key, std::chrono::nanoseconds value);
+  LogField(const LogField&) = default;
+  LogField(LogField&&) = default;
+  LogField& operator=(const LogField&) = default;
+  LogField& operator=(LogField&&) = default;
+  ~LogField();
 
   /// A member, cluster or lease id: lower-case hex without leading zeros.
   static LogField Id(std::string_view key, uint64_t id);

@@ -1,0 +1,19 @@
+// What Boost calls instead of throwing in a build without exceptions. Weak, because a program that links the
+// client library may have its own.
+
+#include <boost/throw_exception.hpp>
+#include <exception>
+
+#include "base/check.h"
+
+#ifdef BOOST_NO_EXCEPTIONS
+
+[[gnu::weak]] void boost::throw_exception(const std::exception& error, const source_location& where) {
+  kvorum::CheckFailed(where.file_name(), static_cast<int>(where.line()), "no exception", error.what());
+}
+
+[[gnu::weak]] void boost::throw_exception(const std::exception& error) {
+  throw_exception(error, source_location());
+}
+
+#endif
