@@ -13,6 +13,7 @@ kvorum_library(backend
     record_stream.cc
     records.cc
     replace.cc
+    summaries.cc
     write_buffer.cc
   USES base
   LIBS lmdb
@@ -23,7 +24,8 @@ kvorum_library(backend
     lmdb_view_test.cc
     memory_backend_test.cc
     record_stream_test.cc
-    sizes_test.cc)
+    sizes_test.cc
+    summaries_test.cc)
 
 if(KVORUM_TESTS)
   # The process that backend_crash_test.cc kills.

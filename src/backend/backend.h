@@ -61,6 +61,13 @@ class ReadView {
   virtual absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                             absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) = 0;
 
+  /// As Scan of Bucket::kKey to its end, but a record may come without the user's value in it, which then is
+  /// neither read nor checked.
+  virtual absl::Status ScanSummaries(
+      std::string_view from, absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) {
+    return Scan(Bucket::kKey, from, "", visit);
+  }
+
   /// Where the view is a whole file of this backend's own format: its path. Else empty.
   virtual std::string_view file() const { return {}; }
 };

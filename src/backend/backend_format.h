@@ -27,6 +27,12 @@ inline constexpr std::string_view kFormatValue = "kvorum-backend 1";
 /// does not know the record wrote it.
 inline constexpr std::string_view kHalfPagesKey = "half_pages";
 
+/// Records of Bucket::kKey from this size on have a summary in the unnamed table, under this prefix and their
+/// key: the record's size as a varint, then the record without its field kValueField.
+inline constexpr size_t kSummarizedBytes = 2048;
+inline constexpr char kSummaryPrefix = '~';
+inline constexpr uint32_t kValueField = 5;  // of mvccpb.KeyValue
+
 /// LMDB takes keys of at most 511 bytes. Longer keys of ours that agree in their first 510 bytes are kept in
 /// one bag, stored under these 510 bytes and a zero byte: behind the key that is just these bytes, before
 /// every other, so that the order of the bytes is kept. No other record has a key of 511 bytes. A bag is a

@@ -198,7 +198,10 @@ void LmdbBackend::Reap() {
   }
   // What is retired is in no new view: a count of one cannot rise again.
   std::erase_if(retired_buffers_, [](const auto& buffer) { return buffer.use_count() == 1; });
-  std::erase_if(retired_envs_, [](const auto& env) { return env.use_count() == 1; });
+  for (std::shared_ptr<LmdbEnv>& env : retired_envs_) {
+    if (env.use_count() == 1) Discard(std::exchange(env, nullptr));
+  }
+  std::erase(retired_envs_, nullptr);
 }
 
 void LmdbBackend::RunCalls() {

@@ -67,6 +67,17 @@ void LmdbBackend::PostRewrite(absl::AnyInvocable<void()> rewrite) {
   });
 }
 
+void LmdbBackend::Discard(std::shared_ptr<LmdbEnv> env) {
+  absl::MutexLock lock(&mutex_);
+  if (rewriter_ == nullptr) return;  // the backend is closing
+  rewriter_->Post([this, env = std::move(env)] {
+    env->CloseRemoved([this] {
+      absl::MutexLock lock(&mutex_);
+      return closing_ || rewrites_ > 0;
+    });
+  });
+}
+
 absl::StatusOr<std::string> LmdbBackend::MakeDirectoryForNewDatabase() const {
   std::string directory = fmt::format("{}/{}", options_.directory, kNewDatabaseDirectory);
   KVORUM_RETURN_IF_ERROR(PosixEnv().RemoveTree(directory));

@@ -109,6 +109,8 @@ class LmdbBackend final : public Backend, private ViewOwner {
   /// Calls `done` on the committer's thread.
   void Refuse(absl::Status status, Done done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void PostRewrite(absl::AnyInvocable<void()> rewrite) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  /// Closes a database that another one has replaced. REQUIRES: nobody else holds it
+  void Discard(std::shared_ptr<LmdbEnv> env) ABSL_LOCKS_EXCLUDED(mutex_);
   /// An empty one.
   absl::StatusOr<std::string> MakeDirectoryForNewDatabase() const;
   /// Runs `call` between two commits and waits for it.

@@ -16,7 +16,9 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "backend/backend_format.h"
+#include "backend/summaries.h"
 #include "base/env.h"
+#include "base/removed_file.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -28,9 +30,6 @@ constexpr unsigned kMaxReaders = 65'536;
 /// At least as long as LMDB makes the file of the readers.
 constexpr off_t kLockFileBytes = off_t{64} * (kMaxReaders + 64);
 constexpr mode_t kFileMode = 0600;
-/// LMDB's two tables without a name: of free pages, and of tables.
-constexpr MDB_dbi kFreePagesTable = 0;
-constexpr MDB_dbi kMainTable = 1;
 /// Where only few pages are read or written; address space.
 constexpr uint64_t kSmallMapBytes = 1 << 20;
 constexpr size_t kHalfPagesBytes = 24;
@@ -202,11 +201,23 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::OpenFile(const std::string& pa
   return env;
 }
 
-LmdbEnv::~LmdbEnv() {
+LmdbEnv::~LmdbEnv() { Close(); }
+
+void LmdbEnv::Close() {
   absl::MutexLock lock(&mutex_);
-  for (MDB_txn* txn : idle_reads_) mdb_txn_abort(txn);
-  if (env_ != nullptr) mdb_env_close(env_);
-  if (locked_map_ != nullptr) ::munmap(locked_map_, map_size_bytes_);
+  for (MDB_txn* txn : std::exchange(idle_reads_, {})) mdb_txn_abort(txn);
+  if (env_ != nullptr) mdb_env_close(std::exchange(env_, nullptr));
+  if (locked_map_ != nullptr) ::munmap(std::exchange(locked_map_, nullptr), map_size_bytes_);
+}
+
+void LmdbEnv::CloseRemoved(absl::FunctionRef<bool()> hurry) {
+  int fd = -1;
+  mdb_env_get_fd(env_, &fd);
+  const int kept = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  Close();
+  if (kept < 0) return;
+  FreeGradually(kept, hurry);
+  ::close(kept);
 }
 
 absl::Status LmdbEnv::OpenTables(unsigned flags) {
@@ -248,7 +259,7 @@ absl::Status LmdbEnv::LoadHalfPages() {
     half_pages_ = {.count = static_cast<int64_t>(number(1)), .peak = static_cast<int64_t>(number(2))};
   } else {
     for (const MDB_dbi table : tables_) KVORUM_RETURN_IF_ERROR(CountHalfPages(txn, table));
-    half_pages_.peak = half_pages_.count;
+    half_pages_.peak = half_pages_.count + 2 * SummaryPages(txn);
   }
   committed_half_pages_ = half_pages_;
   return absl::OkStatus();
@@ -300,7 +311,7 @@ absl::StatusOr<MDB_txn*> LmdbEnv::BeginWrite() {
 }
 
 absl::Status LmdbEnv::CommitWrite(MDB_txn* txn) {
-  half_pages_.peak = std::max(half_pages_.peak, half_pages_.count);
+  half_pages_.peak = std::max(half_pages_.peak, half_pages_.count + 2 * SummaryPages(txn));
   std::array<char, kHalfPagesBytes> record;
   EncodeBigEndian64(mdb_txn_id(txn), record.data());
   EncodeBigEndian64(static_cast<uint64_t>(half_pages_.count), record.data() + 8);
@@ -418,7 +429,8 @@ absl::StatusOr<Sizes> LmdbEnv::ReadSizes() {
   for (const MDB_dbi dbi : tables_) KVORUM_RETURN_IF_ERROR(count(dbi));
   const auto half_page = static_cast<int64_t>(page_bytes_ / 2);
   const auto file = static_cast<int64_t>(UsedFileBytes(env_));
-  const int64_t in_use = static_cast<int64_t>(pages * page_bytes_) - half_page * committed_half_pages_.count;
+  const int64_t uncounted = half_page * (committed_half_pages_.count + 2 * SummaryPages(txn));
+  const int64_t in_use = static_cast<int64_t>(pages * page_bytes_) - uncounted;
   // The pages that the most there ever were stood in may have others' whole ones now.
   const int64_t total = std::max(file - half_page * committed_half_pages_.peak, in_use);
   return Sizes{.total_bytes = total, .in_use_bytes = in_use, .uncounted_bytes = file - total};

@@ -45,6 +45,10 @@ class LmdbEnv {
   LmdbEnv(const LmdbEnv&) = delete;
   LmdbEnv& operator=(const LmdbEnv&) = delete;
 
+  /// Closes a database whose file was durably removed, and frees its space as FreeGradually does. No call may
+  /// follow. REQUIRES: no transaction is open
+  void CloseRemoved(absl::FunctionRef<bool()> hurry);
+
   /// A read transaction of the last commit; back with EndRead.
   absl::StatusOr<MDB_txn*> BeginRead();
   void EndRead(MDB_txn* txn);
@@ -83,6 +87,7 @@ class LmdbEnv {
 
  private:
   LmdbEnv() = default;
+  void Close();
   absl::Status OpenTables(unsigned flags);
   /// From the file's record, or by a look at every record of the tables with large values.
   absl::Status LoadHalfPages();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "backend/records.h"
+#include "backend/summaries.h"
 #include "base/status.h"
 
 namespace kvorum::backend {
@@ -49,9 +50,7 @@ absl::StatusOr<std::optional<Located>> LmdbView::Locate(Bucket bucket, std::stri
     if (!key_cursor_) key_cursor_.emplace(table);
     return key_cursor_->Locate(key);
   }
-  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> value, GetRecord(table, key));
-  if (!value) return std::nullopt;
-  return Located{.value = *value};
+  return LocateRecord(table, key);
 }
 
 absl::Status LmdbView::Check(Bucket bucket, std::string_view key, std::string_view value) {
@@ -65,6 +64,23 @@ absl::Status LmdbView::Scan(Bucket bucket, std::string_view from, std::string_vi
       bucket == Bucket::kKey && std::all_of(state_->buffers.begin(), state_->buffers.end(),
                                             [](const auto& b) { return b->ordered(Bucket::kKey).empty(); });
   return only_appended ? ScanAppended(from, to, visit) : ScanMerged(bucket, from, to, visit);
+}
+
+absl::Status LmdbView::ScanSummaries(std::string_view from, Visit visit) {
+  if (!txn_.ok()) return txn_.status();
+  for (size_t i = 0; i < state_->buffers.size(); ++i) {
+    const bool has_keys = AppendedTo(i) > 0 || !state_->buffers[i]->ordered(Bucket::kKey).empty();
+    if (has_keys) return Scan(Bucket::kKey, from, "", visit);
+  }
+  const Table keys = state_->env->TableOf(*txn_, Bucket::kKey);
+  ReadAround read_around(keys);
+  RecordCursor cursor(keys, RecordCursor::Values::kSummaries);
+  KVORUM_RETURN_IF_ERROR(cursor.Seek(from));
+  while (cursor.valid() && visit(cursor.key(), cursor.value())) {
+    read_around.Count(cursor.value().size(), cursor.record_bytes());
+    KVORUM_RETURN_IF_ERROR(cursor.Next());
+  }
+  return absl::OkStatus();
 }
 
 absl::Status LmdbView::ScanAppended(std::string_view from, std::string_view to, Visit visit) {

@@ -43,6 +43,8 @@ class LmdbView final : public ReadView {
   absl::Status Check(Bucket bucket, std::string_view key, std::string_view value) override;
   absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override;
+  absl::Status ScanSummaries(std::string_view from,
+                             absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override;
 
  private:
   using Visit = absl::FunctionRef<bool(std::string_view, std::string_view)>;

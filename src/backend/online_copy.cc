@@ -8,8 +8,8 @@
 namespace kvorum::backend {
 namespace {
 
-/// A step holds up a commit for a few milliseconds at most.
-constexpr uint64_t kStepBytes = 1 << 20;
+/// A step keeps a processor, and then the disk, for less than a millisecond. A put may wait for both.
+constexpr uint64_t kStepBytes = 256 << 10;
 
 }  // namespace
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "backend/backend_format.h"
+#include "backend/summaries.h"
 #include "base/crc32c.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -38,13 +39,6 @@ absl::StatusOr<std::string_view> Unchecked(const Table& table, std::string_view 
                                            std::string_view stored) {
   if (stored.size() < kChecksumBytes) return Damaged(table, key, "record too short");
   return stored.substr(0, stored.size() - kChecksumBytes);
-}
-
-absl::StatusOr<std::string_view> WithoutChecksum(const Table& table, std::string_view key,
-                                                 std::string_view stored) {
-  KVORUM_ASSIGN_OR_RETURN(const std::string_view value, Unchecked(table, key, stored));
-  KVORUM_RETURN_IF_ERROR(CheckRecord(table, key, value));
-  return value;
 }
 
 /// What is in the place of `key` is about to go.
@@ -80,13 +74,19 @@ absl::Status DeleteStored(const Table& table, std::string_view key) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::optional<std::string_view>> GetStored(const Table& table, std::string_view key) {
+absl::StatusOr<std::optional<std::string_view>> GetUnchecked(const Table& table, std::string_view key) {
   MDB_val k = ValueOf(key);
   MDB_val v;
   const int rc = mdb_get(table.txn, table.dbi, &k, &v);
   if (rc == MDB_NOTFOUND) return std::nullopt;
   if (rc != 0) return LmdbError(rc, "read", table.path);
-  KVORUM_ASSIGN_OR_RETURN(const std::string_view value, WithoutChecksum(table, key, ViewOf(v)));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view value, Unchecked(table, key, ViewOf(v)));
+  return value;
+}
+
+absl::StatusOr<std::optional<std::string_view>> GetStored(const Table& table, std::string_view key) {
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> value, GetUnchecked(table, key));
+  if (value) KVORUM_RETURN_IF_ERROR(CheckRecord(table, key, *value));
   return value;
 }
 
@@ -97,6 +97,7 @@ std::string BagKey(std::string_view key) {
 }
 
 constexpr unsigned kTryAfterMisses = 4;
+constexpr size_t kPagesAhead = 2;
 
 /// Takes one piece, its size in four bytes before it, from the front of `*bag`.
 bool TakePiece(std::string_view* bag, std::string_view* piece) {
@@ -180,11 +181,16 @@ bool EndsInHalfPage(size_t key_bytes, size_t stored_bytes, size_t page_bytes) {
 
 absl::Status PutRecord(const Table& table, std::string_view key, std::string_view value, Place place) {
   if (key.size() > kMaxPlainKeyBytes) return ChangeBag(table, key, value);
+  if (table.bucket == Bucket::kKey) {
+    if (place == Place::kAnywhere) KVORUM_RETURN_IF_ERROR(DeleteSummary(table, key));
+    KVORUM_RETURN_IF_ERROR(PutSummary(table, key, value));
+  }
   return PutStored(table, key, value, place == Place::kBehindAll ? MDB_APPEND : 0);
 }
 
 absl::Status DeleteRecord(const Table& table, std::string_view key) {
   if (key.size() > kMaxPlainKeyBytes) return ChangeBag(table, key, std::nullopt);
+  if (table.bucket == Bucket::kKey) KVORUM_RETURN_IF_ERROR(DeleteSummary(table, key));
   return DeleteStored(table, key);
 }
 
@@ -200,6 +206,14 @@ absl::StatusOr<std::optional<std::string_view>> GetRecord(const Table& table, st
     if (k == key) return v;
   }
   return std::nullopt;
+}
+
+absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::string_view key) {
+  const bool in_bag = key.size() > kMaxPlainKeyBytes;
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> value,
+                          in_bag ? GetRecord(table, key) : GetUnchecked(table, key));
+  if (!value) return std::nullopt;
+  return Located{.value = *value, .checked = in_bag};
 }
 
 absl::Status CheckRecord(const Table& table, std::string_view key, std::string_view value) {
@@ -225,15 +239,16 @@ absl::StatusOr<std::optional<std::string_view>> RecordCursor::Find(std::string_v
 }
 
 absl::StatusOr<std::optional<Located>> RecordCursor::Locate(std::string_view key) {
-  if (key.size() > kMaxPlainKeyBytes) {
-    KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> value, GetRecord(table_, key));
-    if (!value) return std::nullopt;
-    return Located{.value = *value};
-  }
+  if (key.size() > kMaxPlainKeyBytes) return LocateRecord(table_, key);
   KVORUM_RETURN_IF_ERROR(Open());
   MDB_val k;
   MDB_val v;
   if (try_next_ && mdb_cursor_get(cursor_, &k, &v, MDB_NEXT) == 0 && ViewOf(k) == key) {
+    // Records that were written in a row lie on pages in a row, and the processor looks ahead only within
+    // one.
+    const char* const ahead = static_cast<const char*>(k.mv_data) + kPagesAhead * table_.page_bytes;
+    __builtin_prefetch(ahead);
+    __builtin_prefetch(ahead - (reinterpret_cast<uintptr_t>(ahead) & (table_.page_bytes - 1)));
     KVORUM_ASSIGN_OR_RETURN(const std::string_view value, Unchecked(table_, key, ViewOf(v)));
     return Located{.value = value, .checked = false};
   }
@@ -272,7 +287,16 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
   if (rc == MDB_NOTFOUND) return absl::OkStatus();
   if (rc != 0) return LmdbError(rc, "read", table_.path);
   key_ = ViewOf(k);
-  KVORUM_ASSIGN_OR_RETURN(value_, WithoutChecksum(table_, key_, ViewOf(v)));
+  KVORUM_ASSIGN_OR_RETURN(value_, Unchecked(table_, key_, ViewOf(v)));
+  record_bytes_ = value_.size();
+  if (values_ == Values::kSummaries) {
+    if (const std::optional<std::string_view> summary = FindSummary(table_, key_, value_.size())) {
+      value_ = *summary;
+      valid_ = true;
+      return absl::OkStatus();
+    }
+  }
+  KVORUM_RETURN_IF_ERROR(CheckRecord(table_, key_, value_));
   if (key_.size() > kMaxPlainKeyBytes) {
     bag_ = value_;
     return TakeFromBag();
@@ -283,6 +307,7 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
 
 absl::Status RecordCursor::TakeFromBag() {
   valid_ = TakePiece(&bag_, &key_) && TakePiece(&bag_, &value_);
+  record_bytes_ = value_.size();
   return valid_ ? absl::OkStatus() : Damaged(table_, key_, "malformed bag");
 }
 

@@ -15,6 +15,10 @@ namespace kvorum::backend {
 // Records as they stand in LMDB's tables (docs/formats.md, "Database directory"): behind each value its
 // checksum, and keys longer than LMDB takes gathered in bags.
 
+/// LMDB's two tables without a name: of free pages, and of tables.
+inline constexpr MDB_dbi kFreePagesTable = 0;
+inline constexpr MDB_dbi kMainTable = 1;
+
 /// LMDB takes pointers to non-const but does not write through them.
 inline MDB_val ValueOf(std::string_view v) {
   return {.mv_size = v.size(), .mv_data = const_cast<char*>(v.data())};
@@ -27,7 +31,8 @@ absl::Status LmdbError(int code, std::string_view action, std::string_view path)
 /// the database's size: etcd's file has no such rest, and the same data has to fit into the same quota.
 struct HalfPages {
   int64_t count = 0;
-  /// The most there ever were in this file, which does not shrink: their pages may be free now.
+  /// The most there ever were in this file, which does not shrink: their pages may be free now. The pages of
+  /// summaries, which etcd's file has not either, count twice here.
   int64_t peak = 0;
 };
 /// Whether a record with `stored_bytes` of value and checksum is one of them.
@@ -51,14 +56,20 @@ absl::Status PutRecord(const Table& table, std::string_view key, std::string_vie
 absl::Status DeleteRecord(const Table& table, std::string_view key);
 /// Valid as long as the transaction. DataLoss where the checksum does not fit.
 absl::StatusOr<std::optional<std::string_view>> GetRecord(const Table& table, std::string_view key);
+/// The same, but the checksum may be left to CheckRecord.
+absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::string_view key);
 
-/// DataLoss where the checksum behind `value` does not fit. REQUIRES: RecordCursor::Locate gave it, unchecked
+/// DataLoss where the checksum behind `value` does not fit. REQUIRES: it was located, unchecked
 absl::Status CheckRecord(const Table& table, std::string_view key, std::string_view value);
 
 /// Walks over the records of a table in key order.
 class RecordCursor {
  public:
-  explicit RecordCursor(const Table& table) : table_(table) {}
+  /// What `value()` is of a record that has a summary.
+  enum class Values : uint8_t { kWhole, kSummaries };
+
+  explicit RecordCursor(const Table& table, Values values = Values::kWhole)
+      : table_(table), values_(values) {}
   ~RecordCursor();
   RecordCursor(const RecordCursor&) = delete;
   RecordCursor& operator=(const RecordCursor&) = delete;
@@ -77,6 +88,8 @@ class RecordCursor {
   /// Both valid as long as the transaction.
   std::string_view key() const { return key_; }
   std::string_view value() const { return value_; }
+  /// The size of the whole record, where `value()` may be its summary.
+  size_t record_bytes() const { return record_bytes_; }
 
  private:
   absl::Status Open();
@@ -84,12 +97,14 @@ class RecordCursor {
   absl::Status TakeFromBag();
 
   const Table table_;
+  const Values values_;
   MDB_cursor* cursor_ = nullptr;
   bool try_next_ = false;  ///< Locate looks at the next record first
   unsigned misses_ = 0;    ///< where it was another one
   bool valid_ = false;
   std::string_view key_;
   std::string_view value_;
+  size_t record_bytes_ = 0;
   std::string_view bag_;  ///< what was not visited yet of the bag under the cursor
 };
 

@@ -25,6 +25,7 @@ kvorum_library(base
     metrics.cc
     posix_env.cc
     random.cc
+    removed_file.cc
     resident.cc
     standard_streams.cc
     thread_executor.cc
@@ -44,6 +45,7 @@ kvorum_library(base
     metrics_test.cc
     posix_env_test.cc
     random_test.cc
+    removed_file_test.cc
     resident_test.cc
     standard_streams_test.cc
     strong_int_test.cc

@@ -47,6 +47,9 @@ class WritableFile {
 class FileLock {
  public:
   virtual ~FileLock() = default;
+
+  /// After the file was removed: frees its space without holding up other files (base/removed_file.h).
+  virtual void FreeRemovedFile() {}
 };
 
 /// The file system. `PosixEnv()` is the real one; tests and the simulator bring one that loses unsynced

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/env.h"
+#include "base/removed_file.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -180,10 +181,17 @@ absl::Status Read(const Descriptor& fd, const std::string& path, uint64_t offset
 /// The lock goes with the last descriptor of the open file.
 class PosixFileLock final : public FileLock {
  public:
-  explicit PosixFileLock(Descriptor fd) : fd_(std::move(fd)) {}
+  PosixFileLock(Descriptor fd, std::string directory)
+      : fd_(std::move(fd)), directory_(std::move(directory)) {}
+
+  void FreeRemovedFile() override {
+    // Without the sync, a power cut could bring the file back with a part of its content.
+    if (PosixEnv().SyncDirectory(directory_).ok()) FreeGradually(fd_.get(), [] { return false; });
+  }
 
  private:
   const Descriptor fd_;
+  const std::string directory_;
 };
 
 class RealEnv final : public Env {
@@ -303,7 +311,7 @@ class RealEnv final : public Env {
     whole_file.l_whence = SEEK_SET;
     int result = ::fcntl(fd.get(), F_OFD_SETLK, &whole_file);
     if (result != 0 && errno == EINVAL) result = ::flock(fd.get(), LOCK_EX | LOCK_NB);
-    if (result == 0) return std::make_unique<PosixFileLock>(std::move(fd));
+    if (result == 0) return std::make_unique<PosixFileLock>(std::move(fd), ParentDirectory(path));
     if (errno == EAGAIN || errno == EACCES) {
       return absl::UnavailableError(fmt::format("lock {}: file already locked", path));
     }

@@ -29,4 +29,11 @@ bool BringIntoMemory(std::string_view bytes) {
   return true;
 }
 
+void WaitUntilInMemory(std::string_view bytes) {
+  constexpr size_t kSmallestPageBytes = 4096;
+  const volatile char* const data = bytes.data();
+  for (size_t at = 0; at < bytes.size(); at += kSmallestPageBytes) static_cast<void>(data[at]);
+  if (!bytes.empty()) static_cast<void>(data[bytes.size() - 1]);
+}
+
 }  // namespace kvorum

@@ -171,7 +171,7 @@ absl::Status StoreImpl::Load(Content* content) const {
     }
     return true;
   };
-  KVORUM_RETURN_IF_ERROR(view->Scan(Bucket::kKey, RevisionKey({1, 0}).view(), "", visit));
+  KVORUM_RETURN_IF_ERROR(view->ScanSummaries(RevisionKey({1, 0}).view(), visit));
   KVORUM_RETURN_IF_ERROR(status);
   LoadBatch(batch, content);
   return absl::OkStatus();

@@ -84,6 +84,9 @@ absl::StatusOr<std::vector<std::string>> Purge(Env& env, const std::string& dire
     if (absl::IsUnavailable(lock.status())) break;
     KVORUM_RETURN_IF_ERROR(lock.status());
     KVORUM_RETURN_IF_ERROR(env.RemoveFile(path));
+    // With a long backlog, space matters more than the latency of writes.
+    constexpr size_t kShortBacklog = 8;
+    if (segments.size() - keep - i <= kShortBacklog) (*lock)->FreeRemovedFile();
     removed.push_back(segments[i].name);
   }
   return removed;

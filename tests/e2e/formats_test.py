@@ -36,5 +36,32 @@ def version_1_opens() -> None:
                 member.terminate()
 
 
+def large_values_keep_their_history_and_leases() -> None:
+    """A start reads only their summaries."""
+    with tempfile.TemporaryDirectory() as folder:
+        member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"))
+        seen = []
+        for start in range(2):
+            member.start()
+            try:
+                cluster.wait_until(member.serves, "it serves")
+                client = member.client()
+                if start == 0:
+                    client.call("lease/grant", {"ID": "77", "TTL": "3600"})
+                    for letter in "ABC":
+                        client.call("kv/put", {"key": "YQ==", "value": letter * 20_000, "lease": "77"})
+                    client.call("kv/compaction", {"revision": "3", "physical": True})
+                seen.append([client.call("kv/range", {"key": "YQ==", "revision": at})["kvs"] for at in "34"])
+                assert client.call("lease/timetolive", {"ID": "77", "keys": True})["keys"] == ["YQ=="]
+                if start == 1:
+                    client.put("a", "small")
+                    (pair,) = client.call("kv/range", {"key": "YQ=="})["kvs"]
+                    assert (pair["create_revision"], pair["version"]) == ("2", "4"), pair
+                client.close()
+            finally:
+                member.terminate()
+        assert seen[0] == seen[1]
+
+
 if __name__ == "__main__":
-    cluster.run_tests([version_1_opens])
+    cluster.run_tests([version_1_opens, large_values_keep_their_history_and_leases])

@@ -32,6 +32,8 @@ constexpr size_t kOwnPagesBytes = 4 << 10;
 /// system may not begin to read at all, so that the use itself has to.
 constexpr std::chrono::microseconds kFirstDiskWait(100);
 constexpr std::chrono::microseconds kLongestDiskWait(6'400);
+/// Of one long answer, before it is sent. More might push its beginning out of memory again.
+constexpr size_t kMostLoadedBytes = 256 << 20;
 
 absl::Status TooLargeToSend(size_t size) {
   return absl::ResourceExhaustedError(
@@ -119,16 +121,33 @@ void ReplyRecords(Call call, uint64_t term, RangeReader range) {
   core.range_duration(true).Observe(end - begin);
 }
 
-/// Answers when the records are in memory: a read from the disk holds up nobody else on the loop. Small
-/// records stand beside their keys, which were read to find them.
+/// Asks the disk for all records that are not in memory, and gives these. Small records stand beside their
+/// keys, which were read to find them.
+std::vector<std::string_view> AskForMissing(std::span<const std::string_view> records) {
+  std::vector<std::string_view> missing;
+  for (const std::string_view record : records) {
+    if (record.size() >= kOwnPagesBytes && !BringIntoMemory(record)) missing.push_back(record);
+  }
+  return missing;
+}
+
+/// Answers when the records are in memory: a read from the disk holds up nobody else on the loop.
 void ReplyWhenInMemory(Call call, uint64_t term, RangeReader range,
                        std::chrono::microseconds wait = kFirstDiskWait) {
-  bool there = true;
-  for (const std::string_view record : range.piece()) {
-    if (record.size() >= kOwnPagesBytes) there = BringIntoMemory(record) && there;
-  }
-  if (there || wait > kLongestDiskWait) return ReplyRecords(std::move(call), term, std::move(range));
+  std::vector<std::string_view> missing = AskForMissing(range.piece());
+  if (missing.empty()) return ReplyRecords(std::move(call), term, std::move(range));
   http::Loop& loop = call.loop();
+  if (missing.size() > 1 || wait > kLongestDiskWait) {
+    Executor& waiter = call.core().bulk_executor();
+    Executor::Task reply = [call = std::move(call), term, range = std::move(range)]() mutable {
+      ReplyRecords(std::move(call), term, std::move(range));
+    };
+    return waiter.Post([&loop, missing = std::move(missing), reply = std::move(reply)]() mutable {
+      for (const std::string_view record : missing) WaitUntilInMemory(record);
+      loop.Post(std::move(reply));
+    });
+  }
+  // A get does not queue up behind long reads.
   loop.PostAfter(wait, [call = std::move(call), term, range = std::move(range), wait]() mutable {
     ReplyWhenInMemory(std::move(call), term, std::move(range), 2 * wait);
   });
@@ -153,8 +172,16 @@ struct LongReply {
 // These give the error of the store.
 
 absl::Status ReadRecords(const LongRead& read, RangeReader& range, LongReply* reply) {
+  size_t loaded_bytes = 0;
   while (true) {
     const bool more = range.more();
+    // This thread waits for the disk, so that the loop need not when it sends them.
+    if (loaded_bytes < kMostLoadedBytes) {
+      for (const std::string_view record : AskForMissing(range.piece())) {
+        WaitUntilInMemory(record);
+        loaded_bytes += record.size();
+      }
+    }
     reply->records.push_back(range.TakePiece());
     if (range.complete() || read.cancelled->load(std::memory_order_relaxed)) {
       reply->body = Tail(more, range.count());

@@ -1,0 +1,98 @@
+#include "backend/summaries.h"
+
+#include <sys/mman.h>
+
+#include <cstring>
+#include <string>
+
+#include "backend/backend_format.h"
+#include "base/wire.h"
+
+namespace kvorum::backend {
+namespace {
+
+/// Larger ones, of very long keys, would save little. These never have pages of their own.
+constexpr size_t kMaxSummaryBytes = 512;
+
+Table SummariesOf(Table keys) {
+  keys.dbi = kMainTable;
+  keys.bucket = Bucket::kMeta;  // whose records have no summaries
+  return keys;
+}
+
+std::string SummaryKey(std::string_view key) { return std::string(1, kSummaryPrefix).append(key); }
+
+/// LMDB does not tell where its map begins, but each page of a tree begins with its own number.
+char* MapOf(const Table& table) {
+  MDB_val key = ValueOf(kFormatKey);
+  MDB_val value;
+  if (mdb_get(table.txn, kMainTable, &key, &value) != 0) return nullptr;
+  char* const page =
+      static_cast<char*>(value.mv_data) - reinterpret_cast<uintptr_t>(value.mv_data) % table.page_bytes;
+  size_t number = 0;
+  std::memcpy(&number, page, sizeof(number));
+  return page - number * table.page_bytes;
+}
+
+}  // namespace
+
+absl::Status PutSummary(const Table& keys, std::string_view key, std::string_view record) {
+  if (record.size() < kSummarizedBytes || key.size() >= kMaxPlainKeyBytes) return absl::OkStatus();
+  std::string summary;
+  wire::AppendVarint(summary, record.size());
+  wire::Reader reader(record);
+  std::string_view rest = record;
+  for (wire::Field field; reader.Next(&field); rest = reader.rest()) {
+    if (field.number == kValueField && field.type == wire::Type::kLength) continue;
+    const std::string_view encoded = rest.substr(0, rest.size() - reader.rest().size());
+    if (summary.size() + encoded.size() > kMaxSummaryBytes) return absl::OkStatus();
+    summary += encoded;
+  }
+  if (!reader.ok()) return absl::OkStatus();
+  return PutRecord(SummariesOf(keys), SummaryKey(key), summary, Place::kAnywhere);
+}
+
+absl::Status DeleteSummary(const Table& keys, std::string_view key) {
+  return DeleteRecord(SummariesOf(keys), SummaryKey(key));
+}
+
+std::optional<std::string_view> FindSummary(const Table& keys, std::string_view key, size_t record_bytes) {
+  if (record_bytes < kSummarizedBytes) return std::nullopt;
+  std::optional<std::string_view> summary =
+      GetRecord(SummariesOf(keys), SummaryKey(key)).value_or(std::nullopt);
+  uint64_t size = 0;
+  if (!summary || !wire::TakeVarint(&*summary, &size) || size != record_bytes) return std::nullopt;
+  return summary;
+}
+
+int64_t SummaryPages(MDB_txn* txn) {
+  MDB_stat stat{};
+  if (mdb_stat(txn, kMainTable, &stat) != 0) return 0;
+  return static_cast<int64_t>(stat.ms_branch_pages + stat.ms_leaf_pages) -
+         1;  // one has the names of the tables
+}
+
+ReadAround::ReadAround(const Table& keys) : map_(MapOf(keys)) {
+  MDB_envinfo info{};
+  mdb_env_info(mdb_txn_env(keys.txn), &info);
+  map_bytes_ = info.me_mapsize;
+}
+
+void ReadAround::Count(size_t read_bytes, size_t record_bytes) {
+  constexpr size_t kStretchBytes = size_t{1} << 20;
+  // Reading pages one by one takes about so many times as long as reading them in order.
+  constexpr size_t kCostOfSinglePages = 16;
+  read_bytes_ += read_bytes;
+  passed_bytes_ += record_bytes;
+  if (passed_bytes_ < kStretchBytes) return;
+  Turn(read_bytes_ * kCostOfSinglePages > passed_bytes_);
+  read_bytes_ = passed_bytes_ = 0;
+}
+
+void ReadAround::Turn(bool on) {
+  if (on == on_ || map_ == nullptr) return;
+  on_ = on;
+  ::madvise(map_, map_bytes_, on ? MADV_NORMAL : MADV_RANDOM);
+}
+
+}  // namespace kvorum::backend

@@ -1,0 +1,45 @@
+#include "base/removed_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+
+#include "absl/time/clock.h"
+#include "base/clock.h"
+
+namespace kvorum {
+namespace {
+
+constexpr off_t kFreedStepBytes = off_t{2} << 20;
+/// On average. Files must not go more slowly than new ones are written.
+constexpr std::chrono::milliseconds kFreedStepTime(8);
+
+/// The system grants a write lease only to the one who has a file open alone.
+bool IsOpenHereAlone(int fd) {
+  // Whoever opens it during the lease, through /proc, causes a signal: SIGIO would end the process.
+  return ::fcntl(fd, F_SETSIG, SIGURG) == 0 && ::fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
+         ::fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+
+}  // namespace
+
+void FreeGradually(int fd, absl::FunctionRef<bool()> hurry) {
+  struct stat file {};
+  if (::fstat(fd, &file) != 0 || file.st_nlink != 0 || !IsOpenHereAlone(fd)) return;
+  const Clock& clock = SystemClock();
+  const MonotonicTime deadline = clock.Now() + file.st_size / kFreedStepBytes * kFreedStepTime;
+  for (off_t size = file.st_size - kFreedStepBytes; size > 0 && !hurry(); size -= kFreedStepBytes) {
+    const MonotonicTime start = clock.Now();
+    // A file system with a journal frees the blocks only when it commits.
+    if (::ftruncate(fd, size) != 0 || ::fdatasync(fd) != 0) return;
+    const MonotonicTime end = clock.Now();
+    if (end >= deadline) return;
+    absl::SleepFor(absl::FromChrono(std::min<std::chrono::nanoseconds>(end - start, kFreedStepTime / 4)));
+  }
+}
+
+}  // namespace kvorum
