@@ -143,13 +143,22 @@ class Search {
   Refusal Run() {
     X509* const own = X509_STORE_CTX_get0_cert(context_);
     chain_ = {own};
-    if (IsTrusted(own) ? IsGood() : Extend()) return {};
+    if (IsTrusted(own) ? IsGood() : Extend()) {
+      X509_STORE_CTX_set0_verified_chain(context_, X509_chain_up_ref(ChainAsList().get()));
+      return {};
+    }
     if (objection_.error != X509_V_OK) return objection_;
     return {.error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
             .why = "x509: certificate signed by unknown authority" + hint_};
   }
 
  private:
+  ListPtr ChainAsList() const {
+    ListPtr list(sk_X509_new_null());
+    for (X509* one : chain_) sk_X509_push(list.get(), one);
+    return list;
+  }
+
   /// Those that are trusted, of a name.
   CertificatesPtr Trusted(const X509_NAME* name) {
     CertificatesPtr list(X509_STORE_CTX_get1_certs(context_, name));
@@ -264,8 +273,7 @@ class Search {
       return X509_get_ext_by_NID(one, NID_policy_constraints, -1) >= 0;
     });
     if (!asked || chain_.size() == 1) return true;
-    const ListPtr list(sk_X509_new_null());
-    for (X509* one : chain_) sk_X509_push(list.get(), one);
+    const ListPtr list = ChainAsList();
     const std::unique_ptr<STACK_OF(ASN1_OBJECT), FreeWith<FreeObjects>> any(sk_ASN1_OBJECT_new_null());
     sk_ASN1_OBJECT_push(any.get(), OBJ_nid2obj(NID_any_policy));
     X509_POLICY_TREE* tree = nullptr;

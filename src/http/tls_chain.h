@@ -19,7 +19,7 @@ enum class CertificateOf { kClient, kServer };
 /// one name the key decides, every way to a trusted one is tried, extendedKeyUsage alone says what a
 /// certificate is good for, and whatever is trusted is an end of the chain.
 ///
-/// `host`: a name or an address that it must have; empty: any.
+/// `host`: a name or an address that it must have; empty: any. The chain that was found is left in `context`.
 Refusal VerifyCertificate(X509_STORE_CTX* context, CertificateOf side, const std::string& host);
 
 }  // namespace kvorum::http

@@ -13,6 +13,7 @@
 #include "http/tls_chain.h"
 #include "http/tls_error.h"
 #include "http/tls_files.h"
+#include "http/tls_tickets.h"
 
 namespace kvorum::http {
 
@@ -99,7 +100,7 @@ int Verify(X509_STORE_CTX* store, void*) {
   auto* verification = static_cast<Verification*>(SSL_get_ex_data(ssl, VerificationIndex()));
   Refusal refusal = verification->options->skip_verify ? Refusal() : Judge(store, *verification);
   X509_STORE_CTX_set_error(store, refusal.error);
-  if (refusal.error == X509_V_OK) return 1;
+  if (refusal.error == X509_V_OK) return EndTicketsWith(ssl, X509_STORE_CTX_get0_chain(store)) ? 1 : 0;
   verification->refused = std::move(refusal.why);
   verification->peer = PeerOf(X509_STORE_CTX_get0_cert(store));
   return 0;
@@ -114,6 +115,8 @@ int CheckSecurity(const SSL* ssl, const SSL_CTX* context, int operation, int bit
     case SSL_SECOP_CA_KEY:
     case SSL_SECOP_CA_MD:
       return 1;
+    case SSL_SECOP_TICKET:  // of TLS 1.2: see tls_tickets.h
+      return 0;
     default:
       return LibrarySecurity()(ssl, context, operation, bits, kind, other, extra);
   }
@@ -237,11 +240,10 @@ absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
   SSL_CTX_set_security_callback(context, &CheckSecurity);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);
-  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                    SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
-  // Every connection shows its certificate: one that was resumed would not be looked at again.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_num_tickets(context, 0);
+  if (server) EnableTickets(context);
 
   const bool verifies =
       server ? options_.client_cert_auth || !options_.trusted_ca_file.empty() : !options_.skip_verify;

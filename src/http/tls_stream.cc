@@ -323,6 +323,7 @@ void TlsCore::AdvanceRead() {
       Explain(0);
       break;
     }
+    if (!InputLeft()) break;  // spares a call that only says so
   }
   const bool broken = closed_ || !error_.empty();
   if (got == 0 && !broken && !end_received_) return WantInput();

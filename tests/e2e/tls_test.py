@@ -4,6 +4,7 @@ import os
 import ssl
 import stat
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 from cluster import *  # pylint: disable=wildcard-import,unused-wildcard-import,wrong-import-position
@@ -148,6 +149,53 @@ def certificates_change_without_a_restart():
             file.write(both)
         os.replace(cluster.path("both.pem"), cluster.authority.file)
         assert "etcdserver" in cluster.curl(url, certificate="stranger")
+
+
+class Returning:
+    """A client that offers its last session with each new connection."""
+
+    def __init__(self, cluster, certificate="client"):
+        self.context = cluster.context_of(certificate)
+        self.port = cluster.members[0].client_port
+        self.session = None
+
+    def visit(self):
+        """Reads a key: "new", "resumed" or "refused"."""
+        with socket.create_connection(("127.0.0.1", self.port), PATIENCE) as plain_socket:
+            try:
+                with self.context.wrap_socket(plain_socket, server_hostname="localhost", session=self.session) as secure:
+                    secure.sendall(b'POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 14\r\n\r\n{"key":"YQ=="}')
+                    answer = secure.recv(4096)
+                    assert answer.startswith(b"HTTP/1.1 200"), answer
+                    self.session = secure.session
+                    return "resumed" if secure.session_reused else "new"
+            except ssl.SSLError:
+                return "refused"
+
+
+def sessions_are_resumed_until_the_certificate_is_revoked():
+    with one(flags=["--client-crl-file={folder}/ca.crl"]) as cluster:
+        # Only who is still known by the certificate's name may read.
+        for command in ("user add root:secret", "user grant-role root root", "auth enable"):
+            cluster.etcdctl(*command.split())
+        cluster.authority.make("root")
+        client, old = Returning(cluster, "root"), Returning(cluster, "root")
+        old.context.maximum_version = ssl.TLSVersion.TLSv1_2
+        assert [client.visit() for _ in range(3)] == ["new", "resumed", "resumed"]
+        assert [old.visit() for _ in range(2)] == ["new", "new"]
+        cluster.authority.revoke("root")
+        assert client.visit() == "refused"
+
+
+def sessions_end_with_the_certificate():
+    with one() as cluster:
+        def resuming():
+            cluster.authority.make("brief", until=time.time() + 3)
+            client = Returning(cluster, "brief")
+            return client if [client.visit(), client.visit()] == ["new", "resumed"] else None
+
+        client = wait_until(resuming, "a session is resumed")
+        wait_until(lambda: client.visit() == "refused", "the session ends, although each visit brings a new ticket")
 
 
 def a_secure_cluster_lives():
@@ -437,6 +485,7 @@ TESTS = [
     members_may_be_limited_to_names, certificates_of_members_change_one_after_another,
     members_dial_with_a_certificate_of_its_own, certificates_are_made, given_certificates_come_before_made_ones,
     urls_of_both_kinds, names_of_hosts_matter_without_tls_alone, versions_and_ciphers_are_kept_to, a_file_says_it_too,
+    sessions_are_resumed_until_the_certificate_is_revoked, sessions_end_with_the_certificate,
     what_does_not_fit_is_refused, half_done_handshakes_harm_nobody
 ]
 

@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import time
 
 
 class Authority:
@@ -33,9 +34,9 @@ class Authority:
         assert result.returncode == 0, f"openssl {' '.join(arguments)}: {result.stderr}"
         return result.stdout
 
-    def make(self, name, names="", cn=None, days=5):
+    def make(self, name, names="", cn=None, days=5, until=None):
         """`name`.pem and `name`.key, for `names` ("DNS:localhost,IP:127.0.0.1"). Their paths. The files of that name
-        are replaced at once, as who rotates certificates should."""
+        are replaced at once, as who rotates certificates should. `until`: its end in seconds since 1970."""
         cn = name if cn is None else cn
         new = self.path(name + ".new")
         subject = f"/CN={cn}" if cn else "/"
@@ -43,7 +44,7 @@ class Authority:
                      new + ".key", "-out", new + ".csr", "-subj", subject,
                      *(["-addext", f"subjectAltName={names}"] if names else []))
         self.openssl("ca", "-batch", "-notext", "-config", self.config, "-in", new + ".csr", "-out", new + ".pem",
-                     "-days", str(days))
+                     *(["-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(until))] if until else ["-days", str(days)]))
         cert, key = self.path(name + ".pem"), self.path(name + ".key")
         os.replace(new + ".pem", cert)
         os.replace(new + ".key", key)
