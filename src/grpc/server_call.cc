@@ -90,8 +90,10 @@ void ServerCall::EndWith(const absl::Status& status) {
   if (absl::IsDeadlineExceeded(status) && mid_response()) {
     // All clients take this for DeadlineExceeded, but most take trailers behind half a message for Internal.
     writer_.Abort(http::kHttp2Cancel);
+  } else if (head_sent_ && status.ok()) {
+    writer_.End(OkTrailers());
   } else if (head_sent_) {
-    writer_.End(status.ok() ? OkTrailers() : StatusTrailers(status));
+    writer_.End(StatusTrailers(status));
   } else {
     http::Headers head = ResponseHead();
     for (auto& trailer : StatusTrailers(status)) head.push_back(std::move(trailer));

@@ -32,7 +32,7 @@ void BytesQueue::PopInto(OutputQueue* out, size_t size) {
     ++first_;
   }
   if (size_ == 0) {
-    items_.clear();
+    items_.resize(0);  // `clear` would always free the memory
     if (items_.capacity() > kKeptItems) items_.shrink_to_fit();
     first_ = 0;
   } else if (first_ > kKeptItems && first_ * 2 > items_.size()) {
@@ -100,7 +100,7 @@ void Http2Stream::End(const Headers& trailers) {
   if (session_->aborted_ || ended_) return;
   KVORUM_CHECK(head_sent_, "an end before the head");
   ended_ = true;
-  trailers_ = trailers;
+  trailers_.assign(trailers.begin(), trailers.end());
   Resume();
 }
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "http/http2_rules.h"
 #include "http/output_queue.h"
 #include "http/request_storage.h"
@@ -28,7 +29,7 @@ class BytesQueue {
   size_t size_ = 0;
   size_t first_ = 0;
   size_t offset_ = 0;  // in items_[first_]
-  std::vector<Bytes> items_;
+  absl::InlinedVector<Bytes, 2> items_;
 };
 
 /// One exchange of an HTTP/2 connection. Owned by its session; destroyed when nghttp2 closed the stream.
@@ -70,7 +71,7 @@ class Http2Stream final : public ResponseWriter {
   std::unique_ptr<RequestSink> sink_;
 
   BytesQueue queue_;
-  Headers trailers_;
+  absl::InlinedVector<Headers::value_type, 2> trailers_;
   size_t kept_ = 0;  // see Keep
   bool input_paused_ = false;
   size_t withheld_ = 0;  // taken while paused: of the stream's window, not yet given back

@@ -53,8 +53,7 @@ int Poller::WaitFor(std::optional<std::chrono::nanoseconds> timeout) {
 }
 
 void Poller::Wait(std::optional<std::chrono::nanoseconds> timeout) {
-  running_again_.swap(again_);
-  const int count = WaitFor(running_again_.empty() ? timeout : std::chrono::nanoseconds(0));
+  const int count = WaitFor(again_.empty() ? timeout : std::chrono::nanoseconds(0));
   KVORUM_CHECK(count >= 0 || errno == EINTR, "epoll_wait: {}", std::strerror(errno));
   event_count_ = static_cast<size_t>(std::max(count, 0));
 }
@@ -69,6 +68,8 @@ void Poller::Dispatch() {
     }
   }
   event_count_ = 0;
+  // Only now: who has just heard of input and asks to read it need not wait for another call to the system.
+  running_again_.swap(again_);
   for (size_t i = 0; i < running_again_.size(); ++i) {
     if (running_again_[i] != nullptr) running_again_[i]->OnAgain();
   }

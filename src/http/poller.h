@@ -60,7 +60,8 @@ class Poller {
   void Change(int fd, uint32_t events, Descriptor* descriptor);
   void Remove(int fd, Descriptor* descriptor);
 
-  /// Calls OnAgain once, behind those who are ready at the next Wait, which returns at once then.
+  /// Calls OnAgain once, behind those who are ready: in this Dispatch, or where that is past them in the
+  /// next. Wait returns at once then.
   void Again(Descriptor* descriptor) { again_.push_back(descriptor); }
 
  private:

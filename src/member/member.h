@@ -148,7 +148,10 @@ class Member : public PeerReceiver {
   /// request is too large", "etcdserver: too many requests", "etcdserver: request timed out" and its variants
   /// (docs/reference/v3-errors.md, "Time-outs"), "etcdserver: server stopped".
   virtual void ProposeAll(std::span<Proposal> proposals) = 0;
-  /// The same for one request of `identity`: nobody while authentication is off.
+  /// Of a request of `identity`: nobody while authentication is off.
+  Proposal NewProposal(const apply::Request& request, const auth::Caller& identity, MonotonicTime deadline,
+                       apply::Done done);
+  /// Makes one and proposes it.
   void Propose(const apply::Request& request, const auth::Caller& identity, MonotonicTime deadline,
                apply::Done done);
 

@@ -223,13 +223,18 @@ MemberStatus MemberImpl::status() const {
 
 // ---- Requests.
 
+Member::Proposal Member::NewProposal(const apply::Request& request, const auth::Caller& identity,
+                                     MonotonicTime deadline, apply::Done done) {
+  const apply::RequestId id = NextRequestId();
+  return {.id = id,
+          .entry = apply::BuildEntry(request.kind, request.body, id, identity),
+          .deadline = deadline,
+          .done = std::move(done)};
+}
+
 void Member::Propose(const apply::Request& request, const auth::Caller& identity, MonotonicTime deadline,
                      apply::Done done) {
-  const apply::RequestId id = NextRequestId();
-  Proposal proposal{.id = id,
-                    .entry = apply::BuildEntry(request.kind, request.body, id, identity),
-                    .deadline = deadline,
-                    .done = std::move(done)};
+  Proposal proposal = NewProposal(request, identity, deadline, std::move(done));
   ProposeAll(std::span(&proposal, 1));
 }
 

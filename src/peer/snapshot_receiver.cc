@@ -46,6 +46,7 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
 
   /// False: enough waits.
   bool Put(std::string_view data) {
+    if (piece_.empty()) piece_.reserve(kPieceBytes + data.size());
     piece_.append(data);
     if (piece_.size() >= kPieceBytes) WritePiece();
     paused_ = waiting_ > kMaxWaitingBytes;

@@ -1,10 +1,45 @@
 #include "api/v3/call.h"
 
+#include "absl/container/inlined_vector.h"
 #include "api/v3/errors.h"
 #include "api/v3/request_stats.h"
 #include "base/status.h"
 
 namespace kvorum::api_v3 {
+namespace {
+
+/// The writes that one turn of a loop has read. They go to the member together, so that the first one does
+/// not wake its threads and start a write of the log by itself.
+class TurnProposals final : public http::TurnEnd {
+ public:
+  explicit TurnProposals(member::Member& member) : member_(member) {}
+
+  /// On `loop`.
+  static void Add(http::Loop& loop, member::Member& member, member::Member::Proposal proposal) {
+    thread_local std::weak_ptr<TurnProposals> newest;  // the loop holds it until the turn ends
+    std::shared_ptr<TurnProposals> batch = newest.lock();
+    if (batch == nullptr || &batch->member_ != &member) {
+      newest = batch = std::make_shared<TurnProposals>(member);
+      loop.AtTurnEnd(batch);
+    }
+    batch->proposals_.push_back(std::move(proposal));
+    if (batch->proposals_.size() == kMost) batch->OnTurnEnd();
+  }
+
+  void OnTurnEnd() override {
+    member_.ProposeAll({proposals_.data(), proposals_.size()});
+    proposals_.clear();
+  }
+
+ private:
+  /// In a long turn, the disk should not stand idle.
+  static constexpr size_t kMost = 32;
+
+  member::Member& member_;
+  absl::InlinedVector<member::Member::Proposal, kMost> proposals_;
+};
+
+}  // namespace
 
 void Call::Reply(int64_t revision, uint64_t term, std::string_view body) {
   const ResponseHeader& header = core_->header();
@@ -88,7 +123,8 @@ void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, s
                absl::AnyInvocable<void(Call, apply::Result)> then) {
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
-  member.Propose(
+  http::Loop& home = call.loop();
+  member::Member::Proposal proposal = member.NewProposal(
       {kind, encoded}, caller, deadline,
       [call = std::move(call), then = std::move(then)](apply::Result result) mutable {
         http::Loop& loop = call.loop();
@@ -100,6 +136,7 @@ void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, s
           }
         });
       });
+  TurnProposals::Add(home, member, std::move(proposal));
 }
 
 }  // namespace kvorum::api_v3
