@@ -107,15 +107,16 @@ class NoCluster:
     def stop(self):
         pass
 
-    def measure(self, seconds):
-        command = [os.path.join(BIN, "kvorum-bench"), "replicate", f"--seconds={seconds}", *self.options]
+    def measure(self, seconds, rate=0):
+        command = [os.path.join(BIN, "kvorum-bench"), "replicate", f"--seconds={seconds}", f"--rate={rate}",
+                   *self.options]
         figures = json.loads(subprocess.run(command, capture_output=True, text=True, check=True).stdout)
         return {"per second": figures["per_second"], "p50 µs": figures["p50_us"], "p99 µs": figures["p99_us"],
                 "CPU ms per 1,000": figures["cpu_us"]}
 
 
 def nothing_for(name, directory):
-    return NoCluster(directory, writes=": put" in name) if name in ONE_CLIENT else None
+    return NoCluster(directory, writes=": put" in name) if name in ONE_AT_A_TIME else None
 
 
 def one_client(workload):
@@ -127,6 +128,8 @@ def one_client(workload):
 
 def equal_rate(workload, rate):
     def measure(cluster, seconds):
+        if cluster.kind == "nothing":
+            return cluster.measure(seconds, rate)
         kvorum_bench(cluster, "fill", keys=10_000)
         figures = kvorum_bench(cluster, "run", workload=workload, connections=16, rate=rate, seconds=seconds)
         return {"p50 µs": figures["p50_us"], "p99 µs": figures["p99_us"]}
@@ -216,12 +219,12 @@ def added(members, leader):
     return joiner
 
 
-def join(joiner, index):
+def join(joiner, index, patience=PATIENCE_SECONDS):
     """Starts it. Seconds until it has applied everything up to `index`."""
     begin = time.monotonic()
     joiner.launch()
     while int(status(joiner).get("raftAppliedIndex", 0)) < index:
-        if time.monotonic() - begin > PATIENCE_SECONDS or joiner.process.poll() is not None:
+        if time.monotonic() - begin > patience or joiner.process.poll() is not None:
             fail(f"{joiner.kind}: the new member did not catch up: {joiner.last_words()}")
         time.sleep(0.01)
     return time.monotonic() - begin
@@ -240,21 +243,23 @@ def join_with_a_million_keys(cluster, _):
     revisions = [int(status(cluster.leader())["header"]["revision"]) - int(before["header"]["revision"])]
     process.kill()
     process.wait()
-    return {"seconds": took, "share of usual rate": revisions[0] / took / alone}
+    with_four = kvorum_bench(cluster, "run", **puts, seconds=5)["per_second"]
+    return {"seconds": took, "per second": revisions[0] / took, "share of usual rate": revisions[0] / took / alone,
+            "share of usual rate afterwards": with_four / alone}
 
 
-ONE_CLIENT = {
+ONE_AT_A_TIME = {
     "three members: put, 1 × 1": one_client("put"),
     "three members: get, linearizable, 1 × 1": one_client("get-linearizable"),
+    "three members: get, linearizable, at 2,000 a second": equal_rate("get-linearizable", 2_000),
 }
 
 MEASUREMENTS = {
-    **ONE_CLIENT,
+    **ONE_AT_A_TIME,
     "three members: put, 16 × 8": load("put", 16, 8),
     "three members: put, 16 × 64": load("put", 16, 64),
     "three members: get, linearizable, on any, 16 × 8": load("get-linearizable", 16, 8, every_member=True),
     "three members: put at 1,000 a second": equal_rate("put", 1_000),
-    "three members: get, linearizable, at 2,000 a second": equal_rate("get-linearizable", 2_000),
     "three members: get, linearizable, each disk sync takes 100 ms": reads_with_slow_disks,
     "three members: without a leader after kill -9": failover,
     "three members: puts under way while the leader is killed": puts_under_way,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import http.client
+import functools
 import os
 import re
 import socket
@@ -125,17 +125,22 @@ class Load:
                 "CPU ms per 1,000": cpu * 1e6 / self.requests}
 
 
-def tls_connections(server: Any, _: float) -> Figures:
+def tls_connections(server: Any, _: float, resume: bool = False) -> Figures:
     """Each with one small request, so that the server has seen the end of the handshake."""
     use_tls(server)
     context = ssl.create_default_context(cafile=os.path.join(server.directory, "ca.pem"))
     context.set_ecdh_curve("prime256v1")  # machines differ in what they prefer
     before = server.cpu_seconds()
+    session = None
     for _ in range(CONNECTIONS):
-        connection = http.client.HTTPSConnection("127.0.0.1", server.port, context=context)
-        connection.request("GET", "/version")
-        connection.getresponse().read()
-        connection.close()
+        plain = socket.create_connection(("127.0.0.1", server.port))
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with context.wrap_socket(plain, server_hostname="127.0.0.1", session=session) as connection:
+            connection.sendall(b"GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+            connection.recv(4096)
+            if session and not connection.session_reused:
+                fail(f"{server.kind} did not resume a TLS session")
+            session = connection.session if resume else None
     return {"CPU ms per 1,000": (server.cpu_seconds() - before) * 1e6 / CONNECTIONS}
 
 
@@ -148,7 +153,11 @@ LOADS = {
     "put of one key under TLS, h2load 16 × 8": Load(PUT, 16, 8, tls=True),
     "list of 10,000 keys × 1 KiB, h2load 4 × 1": Load(LIST, 4, 1, requests=400, value_bytes=1024),
 }
-MEASUREMENTS: dict[str, Callable[[Any, float], Figures]] = {**LOADS, "TLS connections": tls_connections}
+MEASUREMENTS: dict[str, Callable[[Any, float], Figures]] = {
+    **LOADS,
+    "TLS connections": tls_connections,
+    "TLS connections, resumed": functools.partial(tls_connections, resume=True),
+}
 
 
 def nothing_for(name: str, directory: str) -> FileServer | bool | None:

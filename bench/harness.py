@@ -77,6 +77,7 @@ class Server(Running):
         self.certificate = None  # with it (and a key beside it) the server speaks TLS
         self.cluster_flags = [f"--initial-cluster={name}={self.peer_url}"]
         self.sync_milliseconds = 0  # what each sync of a file takes longer
+        self.launcher = []  # what to write before the command
         self._begin = 0.0
         self._log_offset = 0
 
@@ -121,7 +122,7 @@ class Server(Running):
             command = slow_disk(self.sync_milliseconds) + command
         self._begin = time.monotonic()
         with open(self._log, "ab") as out:
-            self.process = subprocess.Popen(command, stdout=out, stderr=subprocess.STDOUT)
+            self.process = subprocess.Popen(self.launcher + command, stdout=out, stderr=subprocess.STDOUT)
 
     def last_words(self):
         with open(self._log, encoding="utf-8", errors="replace") as lines:

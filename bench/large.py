@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Fills a member with more data than it may have memory for, and measures the same requests while it grows.
 
-    bench/large.py [--gigabytes N] [--memory-gigabytes N] [--directory DIR]
+    bench/large.py [--gigabytes N] [--memory-gigabytes N] [--directory DIR] [--restores]
 
-Values have 16 KiB, like the pods of Kubernetes, and each key is written twice. The directory needs room for 2.5 times
+Values have 15 KiB, like the pods of Kubernetes, and each key is written twice. The directory needs room for 2.3 times
 the data. The limit of memory, page cache included, needs root. Prints a table for each size, and what an operator does
 with the largest.
 """
@@ -11,6 +11,7 @@ with the largest.
 from __future__ import annotations
 
 import argparse
+import contextlib
 import os
 import shutil
 import subprocess
@@ -24,24 +25,34 @@ sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__f
 
 import backups
 import etcd_tool
-from harness import BIN, Server, bench_command, kvorum_bench
+import report
+from harness import BIN, Server, bench_command, fail, kvorum_bench
 
 import cluster
 
-VALUE_BYTES = 16 << 10
+VALUE_BYTES = 15 << 10
 KEYS_IN_GIGABYTE = (1 << 30) // VALUE_BYTES
 FIRST_GIGABYTES = 1
+PATIENCE_SECONDS = 1800
 
 
-def limit_memory(server: Server, gigabytes: float) -> None:
-    """By a control group of its own, version 1 or 2."""
+@contextlib.contextmanager
+def limited(server: Server, gigabytes: float) -> Iterator[None]:
+    """Each start of the server is in a control group of its own, version 1 or 2. The server is stopped in the end."""
     root = "/sys/fs/cgroup/memory" if os.path.isdir("/sys/fs/cgroup/memory") else "/sys/fs/cgroup"
-    group = f"{root}/kvorum-bench-{server.process.pid}"
+    group = f"{root}/kvorum-bench-{server.port}"
     name = "memory.limit_in_bytes" if root.endswith("memory") else "memory.max"
-    os.mkdir(group)
-    for file, text in ((name, str(int(gigabytes * (1 << 30)))), ("cgroup.procs", str(server.process.pid))):
-        with open(f"{group}/{file}", "w", encoding="ascii") as out:
-            out.write(text)
+    with contextlib.ExitStack() as ends:
+        if os.geteuid() == 0:
+            os.mkdir(group)
+            ends.callback(os.rmdir, group)
+            with open(f"{group}/{name}", "w", encoding="ascii") as out:
+                out.write(str(int(gigabytes * (1 << 30))))
+            server.launcher = ["sh", "-c", f'echo $$ > {group}/cgroup.procs && exec "$@"', "sh"]
+        else:
+            print("not root: memory is not limited", file=sys.stderr)
+        ends.callback(lambda: server.process and server.stop())
+        yield
 
 
 def fill(server: Server, keys: int) -> None:
@@ -52,15 +63,16 @@ def fill(server: Server, keys: int) -> None:
 
 def requests(server: Server, keys: int) -> Iterator[tuple[str, float]]:
     """What each takes at p50 and p99, and the server's processor."""
-    for name, workload in (("get, right after the load", "get-linearizable"), ("get", "get-linearizable"), ("put", "put")):
+    steady = {"connections": 16, "rate": 1000}
+    for name, workload, load in (("get at 1,000 a second, right after the load", "get-linearizable", steady),
+                                 ("get at 1,000 a second", "get-linearizable", steady),
+                                 ("put at 1,000 a second", "put", steady),
+                                 ("page of 500 keys", "page", {"connections": 1, "streams": 1})):
         before = server.cpu_seconds()
-        figures = kvorum_bench(server, "run", workload=workload, keys=keys, value_bytes=VALUE_BYTES, connections=16,
-                               rate=1000, seconds=5)
-        yield f"{name} at 1,000 a second, p50 µs", figures["p50_us"]
+        figures = kvorum_bench(server, "run", workload=workload, keys=keys, value_bytes=VALUE_BYTES, seconds=5, **load)
+        yield f"{name}, p50 µs", figures["p50_us"]
         yield f"{name}, p99 µs", figures["p99_us"]
         yield f"{name}, CPU µs", (server.cpu_seconds() - before) * 1e6 / figures["requests"]
-    page = etcd_tool.run(server, ["range", "bench/", "bench0", "--limit=500", "--total=200", "--clients=1"])
-    yield "list of 500 keys, p50 µs", etcd_tool.figures_of(page)["p50 µs"]
     watch = etcd_tool.run(server, ["watch-latency", "--put-total=2000", "--put-rate=1000"])
     yield "watch, p99 µs", etcd_tool.figures_of(watch)["p99 µs"]
 
@@ -71,39 +83,41 @@ def seconds_of(action: Callable[[], object]) -> float:
     return time.monotonic() - begin
 
 
-def restart(server: Server, memory: float) -> None:
+def restart(server: Server) -> float:
+    """Seconds from the start to the first answer, with nothing in the page cache."""
     server.process.kill()
     server.process.wait()
-    server.start()
-    limit(server, memory)
-
-
-def limit(server: Server, gigabytes: float) -> None:
-    if os.geteuid() == 0:
-        limit_memory(server, gigabytes)
-    else:
-        print("not root: memory is not limited", file=sys.stderr)
+    backups.forget_files()
+    return seconds_of(server.start)
 
 
 def operations(server: Server, memory: float) -> Iterator[tuple[str, float]]:
-    yield "start after kill -9, s", seconds_of(lambda: restart(server, memory))
+    yield "start after kill -9, s", restart(server)
     joiner = cluster.added([server], server)
     joiner.cluster_flags.append(server.cluster_flags[-1])
-    yield "a second member joins, s", cluster.join(joiner, int(cluster.status(server)["raftIndex"]))
-    ids = {member["name"]: member["ID"] for member in cluster.ask(server, "/v3/cluster/member/list", {})["members"]}
-    cluster.ask(server, "/v3/cluster/member/remove", {"ID": ids[joiner.name]}, timeout=30)
-    joiner.process.wait()
+    with limited(joiner, memory):
+        yield "a second member joins, s", cluster.join(joiner, int(cluster.status(server)["raftIndex"]), PATIENCE_SECONDS)
+        own = cluster.status(joiner)["header"]["member_id"]
+        while cluster.ask(server, "/v3/cluster/member/remove", {"ID": own}, timeout=30) is None:
+            if joiner.process.poll() is not None:
+                break
+            time.sleep(1)  # until the two have a leader
     shutil.rmtree(joiner.directory)
     revision = cluster.status(server)["header"]["revision"]
     command = [os.path.join(BIN, "kvorumctl"), f"--endpoints={server.target}", "--command-timeout=10m"]
     yield "compaction of the history, s", seconds_of(
         lambda: subprocess.run([*command, "compaction", revision, "--physical"], check=True, capture_output=True))
     snapshot = os.path.join(server.directory, "snapshot")
-    yield "snapshot, s", seconds_of(lambda: backups.save(server, snapshot))
+    yield "snapshot, s", seconds_of(
+        lambda: subprocess.run([*command, "snapshot", "save", snapshot], check=True, capture_output=True))
     yield "snapshot, GiB", os.path.getsize(snapshot) / (1 << 30)
+
+
+def restores(server: Server) -> Iterator[tuple[str, float]]:
+    snapshot = os.path.join(server.directory, "snapshot")
     archive = os.path.join(server.directory, "archive")
     server.cluster_flags.append(f"--archive={archive}")
-    restart(server, memory)
+    restart(server)
     yield "first copy in an archive, s", seconds_of(lambda: await_copy(archive))
     server.stop()
     shutil.rmtree(os.path.join(server.directory, "data"))
@@ -116,8 +130,16 @@ def operations(server: Server, memory: float) -> Iterator[tuple[str, float]]:
 
 def await_copy(archive: str) -> None:
     command = [os.path.join(BIN, "kvorumutl"), "list", archive]
-    cluster.wait_until(lambda: "base copy" in subprocess.run(command, capture_output=True, text=True, check=False).stdout,
-                       "the archive has a full copy", patience=600)
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while "  base copy  " not in subprocess.run(command, capture_output=True, text=True, check=False).stdout:
+        if time.monotonic() > deadline:
+            fail("the archive got no full copy")
+        time.sleep(0.2)
+
+
+def show(figures: Iterator[tuple[str, float]]) -> None:
+    for name, figure in figures:
+        print(f"| {name} | {report.number(figure)} |", flush=True)
 
 
 def main() -> None:
@@ -125,13 +147,13 @@ def main() -> None:
     parser.add_argument("--gigabytes", type=int, default=30)
     parser.add_argument("--memory-gigabytes", type=float, default=4)
     parser.add_argument("--directory", help="where the data goes, instead of the system's directory for temporary files")
+    parser.add_argument("--restores", action="store_true", help="also restore the snapshot, and an archive")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=options.directory) as directory:
         server = Server("kvorum", os.path.join(BIN, "kvorum"), os.path.join(directory, "m1"), "m1")
         server.cluster_flags.append(f"--quota-backend-bytes={4 * options.gigabytes << 30}")
-        server.start()
-        limit(server, options.memory_gigabytes)
-        try:
+        with limited(server, options.memory_gigabytes):
+            server.start()
             written = 0
             for size in (FIRST_GIGABYTES, options.gigabytes):
                 keys = size * KEYS_IN_GIGABYTE // 2
@@ -141,13 +163,10 @@ def main() -> None:
                 rate = 2 * keys / (time.monotonic() - begin)
                 written += 2 * keys
                 print(f"\n{size} GB: {written:,} puts, {rate:,.0f} a second", flush=True)
-                for name, figure in requests(server, keys):
-                    print(f"| {name} | {figure:,.3g} |", flush=True)
-            for name, figure in operations(server, options.memory_gigabytes):
-                print(f"| {name} | {figure:,.3g} |", flush=True)
-        finally:
-            if server.process.poll() is None:
-                server.stop()
+                show(requests(server, keys))
+            show(operations(server, options.memory_gigabytes))
+            if options.restores:
+                show(restores(server))
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ namespace kvorum::bench {
 struct Options {
   std::string mode;
   std::vector<std::string> targets = {"127.0.0.1:2379"};  ///< connections are spread over them
-  std::string workload = "get";  ///< of mode run: get, get-linearizable, put, mix, txn, list
+  std::string workload = "get";  ///< of mode run: get, get-linearizable, put, mix, txn, list, page
   uint64_t connections = 16;
   uint64_t streams = 8;  ///< requests under way on each connection
   double seconds = 5;

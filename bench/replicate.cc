@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -35,6 +36,7 @@ class Log {
       Fail(path.c_str());
     }
   }
+  bool exists() const { return fd_ >= 0; }
   void Append() {
     if (fd_ < 0) return;
     if (pwrite(fd_, record_.data(), record_.size(), end_) < 0 || fdatasync(fd_) != 0)
@@ -118,7 +120,11 @@ bool Receive(int fd) {
       if (!Receive(client)) _exit(0);
       ++asked;
       for (const int follower : followers) Send(follower);
-      eventfd_write(due, 1);
+      if (log.exists()) {
+        eventfd_write(due, 1);
+      } else {
+        ++acknowledged[2];
+      }
     }
     for (size_t i = 0; i < followers.size(); ++i) {
       if (ready[i + 1].revents != 0 && Receive(followers[i])) ++acknowledged[i];
@@ -149,17 +155,22 @@ void Replicate(const Options& options) {
   if (fork() == 0) Lead(leader, {followers[0].Connect(), followers[1].Connect()}, log(".0"));
   const int connection = leader.Connect();
   std::vector<double> micros;
-  const auto request = [&] {
-    const Clock::time_point begin = Clock::now();
+  const auto request = [&](Clock::time_point begin) {
+    std::this_thread::sleep_until(begin);
     Send(connection);
     if (!Receive(connection)) Fail("answer");
     return std::chrono::duration<double, std::micro>(Clock::now() - begin).count();
   };
-  request();  // when it is answered, all have made their files
+  prctl(PR_SET_TIMERSLACK, 1);
+  request(Clock::now());  // when it is answered, all have made their files
   const Clock::time_point begin = Clock::now();
   const auto end =
       begin + std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(options.seconds));
-  while (Clock::now() < end) micros.push_back(request());
+  // At a given rate, a request counts from when it was due, as in load.cc.
+  for (Clock::time_point due = begin; due < end;) {
+    micros.push_back(request(due));
+    due = options.rate == 0 ? Clock::now() : due + std::chrono::nanoseconds(1'000'000'000 / options.rate);
+  }
   const double seconds = std::chrono::duration<double>(Clock::now() - begin).count();
   close(connection);
   while (wait(nullptr) > 0) {

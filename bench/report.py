@@ -11,7 +11,8 @@ PAGE = "docs/benchmarks.md"
 BEGIN, END = "<!-- bench begin -->\n", "<!-- bench end -->"
 
 # Of these figures more is better.
-HIGHER = ("per second", "share of direct rate", "share of usual rate", "share of a copy's speed")
+HIGHER = ("per second", "share of direct rate", "share of usual rate", "share of usual rate afterwards",
+          "share of a copy's speed")
 
 Rounds = list[dict[str, dict[str, float]]]  # of each round: {server: {figure: number}}
 

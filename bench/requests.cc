@@ -10,7 +10,10 @@ namespace {
 constexpr uint32_t kKey = 1;
 constexpr uint32_t kValue = 2;
 constexpr uint32_t kRangeEnd = 2;
+constexpr uint32_t kLimit = 3;
 constexpr uint32_t kSerializable = 7;
+
+constexpr uint64_t kPageKeys = 500;  // as Kubernetes asks for
 
 std::string RangeRequest(const std::string& key, bool serializable) {
   std::string request;
@@ -77,10 +80,12 @@ Call NextCall(const Options& options, Random& random) {
   if (options.workload == "mix") {
     return random.OneIn(9, 10) ? Call{kRange, RangeRequest(key, false)} : PutCall(key, value);
   }
-  KVORUM_CHECK(options.workload == "list", "unknown workload {}", options.workload);
+  const bool page = options.workload == "page";
+  KVORUM_CHECK(page || options.workload == "list", "unknown workload {}", options.workload);
   std::string request;
-  wire::AppendBytes(request, kKey, "bench/");
+  wire::AppendBytes(request, kKey, page ? key : "bench/");
   wire::AppendBytes(request, kRangeEnd, "bench0");
+  if (page) wire::AppendUint(request, kLimit, kPageKeys);
   wire::AppendUint(request, kSerializable, 1);
   return {kRange, std::move(request)};
 }
