@@ -44,6 +44,7 @@ Identity::Identity(MemberId local, ClusterId cluster, const std::vector<std::str
   request_headers_ = {{"x-server-from", cluster::IdText(local.value())},
                       {"x-server-version", version},
                       {"x-min-cluster-version", std::string(kMinClusterVersion)},
+                      {std::string(kTakesRecords), "1"},
                       {"x-etcd-cluster-id", cluster_text_}};
   if (!advertise_peer_urls.empty()) {
     request_headers_.emplace_back("x-peerurls", fmt::format("{}", fmt::join(advertise_peer_urls, ",")));
@@ -66,7 +67,7 @@ absl::Status Identity::Check(const http::Request& request) const {
 }
 
 Sender SenderOf(const http::Request& request) {
-  Sender sender;
+  Sender sender{.takes_records = request.Find(kTakesRecords) != nullptr};
   if (const std::string_view* from = request.Find("x-server-from")) sender.id = ParseId(*from);
   if (const std::string_view* urls = request.Find("x-peerurls")) {
     for (std::string_view rest = *urls; !rest.empty();) {

@@ -21,7 +21,7 @@ inline constexpr std::string_view kClusterIdMismatch = "cluster ID mismatch";
 /// Kvorum.
 inline constexpr std::string_view kLooksAtTerms = "x-kvorum-looks-at-terms";
 
-/// Of a stream's response: its sender takes databases as records, which spares it a copy.
+/// Of requests and of a stream's response: the sender takes databases as records, which spares it a copy.
 inline constexpr std::string_view kTakesRecords = "x-kvorum-takes-records";
 /// The content type of a snapshot whose database comes so.
 inline constexpr std::string_view kRecordsType = "application/x-kvorum-records";
@@ -56,6 +56,7 @@ class Identity {
 struct Sender {
   std::optional<uint64_t> id;
   std::vector<std::string> peer_urls;
+  bool takes_records = false;
 };
 Sender SenderOf(const http::Request& request);
 

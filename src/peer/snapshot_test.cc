@@ -9,6 +9,7 @@
 #include "peer/snapshot_file.h"
 #include "peer/stream_codec.h"
 #include "peer/testing/transport_node.h"
+#include "raft/codec.h"
 
 namespace kvorum::peer {
 namespace {
@@ -93,6 +94,26 @@ TEST_F(SnapshotTest, ArrivesAsADatabaseThatIsReadyForUse) {
   EXPECT_THAT(one_.metrics.Text(), HasSubstr("etcd_network_snapshot_send_success{To=\"2\"} 1"));
   EXPECT_THAT(two_.metrics.Text(), HasSubstr("etcd_network_snapshot_receive_success{From=\"1\"} 1"));
   EXPECT_TRUE(AwaitMetric(two_, "etcd_network_snapshot_receive_inflights_total{From=\"1\"} 0"));
+}
+
+TEST_F(SnapshotTest, ArrivesReadyForUseBeforeThereIsAStream) {
+  // Node two does not know node one as a peer, and refuses its streams.
+  one_.transport->AddPeer(NodeId(2), {two_.url()});
+  one_.Start();
+  two_.Start();
+  const Message answer{.type = MessageType::kAppResp, .to = NodeId(1), .from = NodeId(2), .term = Term(2)};
+  std::string body;
+  raft::AppendEncoded(body, answer, raft::WireVersion::kV3_6);
+  client_.Call({.method = "POST",
+                .url = one_.url() + "/raft",
+                .headers = Identity(MemberId(2), kTestCluster, {two_.url()}).request_headers(),
+                .body = body},
+               SystemClock().Now() + std::chrono::seconds(20), [](auto) {});
+  ASSERT_TRUE(one_.receiver.AwaitMessages(1));
+  Fill(10, 10);
+  SendSnapshot();
+  ASSERT_TRUE(two_.receiver.AwaitSnapshots(1));
+  EXPECT_TRUE(backend::IsDatabaseFile(two_.directory.path() + "/0000000000000007.snap.db"));
 }
 
 TEST_F(SnapshotTest, MessagesPassASnapshot) {

@@ -298,6 +298,9 @@ void TransportCore::AnswerMessage(Sender sender, raft::Message message, std::sha
     if (self->receiver_ == nullptr) return ReplyPlain(*answer, 503, {}, "the transport is stopped");
     self->AddRemote(sender);
     if (self->Refuse(self->Objection(message), *answer)) return;
+    // A member that has just started may ask for a snapshot this way, before any stream has told what it is.
+    if (const auto peer = self->Find(raft::NodeId(sender.id.value_or(0))))
+      peer->SetTakesRecords(sender.takes_records);
     self->CountReceived(message);
     self->receiver_->Receive(std::move(message));
     answer->Reply(204, self->identity_.cluster_header(), "");
