@@ -51,8 +51,11 @@ def limited(server: Server, gigabytes: float) -> Iterator[None]:
             server.launcher = ["sh", "-c", f'echo $$ > {group}/cgroup.procs && exec "$@"', "sh"]
         else:
             print("not root: memory is not limited", file=sys.stderr)
-        ends.callback(lambda: server.process and server.stop())
-        yield
+        try:
+            yield
+        finally:
+            if server.process:
+                server.stop()
 
 
 def fill(server: Server, keys: int) -> None:
