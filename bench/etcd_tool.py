@@ -24,7 +24,10 @@ def run(server: Server, arguments: list[str]) -> str:
 
 
 def figures_of(output: str) -> Figures:
-    return {name: float(re.findall(pattern, output)[-1]) * unit for name, (pattern, unit) in FIGURES.items()}
+    """The tool leaves out percentiles that are 0: an event that comes before the answer to its put takes no time."""
+    summary = output[output.rindex("Requests/sec:"):]
+    return {name: float(found[1]) * unit if (found := re.search(pattern, summary)) else 0.0
+            for name, (pattern, unit) in FIGURES.items()}
 
 
 class Load:
