@@ -31,18 +31,18 @@ std::optional<Term> UnstableLog::TermAt(Index index) const {
     return std::nullopt;
   }
   if (index >= end()) return std::nullopt;
-  return entries_[index - offset_].term;
+  return entries()[index - offset_].term;
 }
 
 std::span<const Entry> UnstableLog::Slice(Index low, Index high) const {
   KVORUM_CHECK(low <= high, "invalid unstable.slice {} > {}", low, high);
   KVORUM_CHECK(low >= offset_ && high <= end(), "unstable.slice[{},{}) out of bound [{},{}]", low, high,
                offset_, end());
-  return std::span(entries_).subspan(low - offset_, high - low);
+  return entries().subspan(low - offset_, high - low);
 }
 
 std::span<const Entry> UnstableLog::NextEntries() const {
-  return std::span(entries_).subspan(offset_in_progress_ - offset_);
+  return entries().subspan(offset_in_progress_ - offset_);
 }
 
 void UnstableLog::AcceptInProgress() {
@@ -67,7 +67,10 @@ void UnstableLog::StableTo(Index index, Term term) {
                            index, term, index, *known));
     return;
   }
-  entries_.erase(entries_.begin(), entries_.begin() + static_cast<ptrdiff_t>(index + 1 - offset_));
+  for (Index i = offset_; i <= index; i = i + 1) entries_[stable_++].data = Bytes();
+  if (2 * stable_ >= entries_.size()) {
+    entries_.erase(entries_.begin(), entries_.begin() + static_cast<ptrdiff_t>(std::exchange(stable_, 0)));
+  }
   if (entries_.empty() && entries_.capacity() > kKeptCapacity) entries_.shrink_to_fit();
   offset_ = index + 1;
   offset_in_progress_ = std::max(offset_in_progress_, offset_);
@@ -83,6 +86,7 @@ void UnstableLog::Restore(Snapshot snapshot) {
   offset_ = snapshot.metadata.index + 1;
   offset_in_progress_ = offset_;
   entries_.clear();
+  stable_ = 0;
   snapshot_ = std::move(snapshot);
   snapshot_in_progress_ = false;
 }
@@ -98,13 +102,14 @@ void UnstableLog::TruncateAndAppend(std::vector<Entry> entries) {
   if (from < end() && from <= offset_) {
     KVORUM_LOG(*logger_, kInfo, fmt::format("replace the unstable entries from index {}", from));
     entries_ = std::move(entries);
+    stable_ = 0;
     offset_ = from;
     offset_in_progress_ = from;
     return;
   }
   if (from < end()) {
     KVORUM_LOG(*logger_, kInfo, fmt::format("truncate the unstable entries before index {}", from));
-    entries_.resize(from - offset_);
+    entries_.resize(stable_ + (from - offset_));
     offset_in_progress_ = std::min(offset_in_progress_, from);
   }
   entries_.insert(entries_.end(), std::make_move_iterator(entries.begin()),
@@ -114,11 +119,11 @@ void UnstableLog::TruncateAndAppend(std::vector<Entry> entries) {
 void UnstableLog::CheckInvariants() const {
   KVORUM_CHECK(offset_ <= offset_in_progress_ && offset_in_progress_ <= end(),
                "offset {}, in progress {}, end {}", offset_, offset_in_progress_, end());
-  for (size_t i = 0; i < entries_.size(); ++i) {
-    KVORUM_CHECK(entries_[i].index == offset_ + i, "entry {} of [{},{}) has the index {}", i, offset_, end(),
-                 entries_[i].index);
-    KVORUM_CHECK(i == 0 || entries_[i - 1].term <= entries_[i].term, "the term falls at {}",
-                 entries_[i].index);
+  for (size_t i = 0; i < entry_count(); ++i) {
+    KVORUM_CHECK(entries()[i].index == offset_ + i, "entry {} of [{},{}) has the index {}", i, offset_, end(),
+                 entries()[i].index);
+    KVORUM_CHECK(i == 0 || entries()[i - 1].term <= entries()[i].term, "the term falls at {}",
+                 entries()[i].index);
   }
 }
 

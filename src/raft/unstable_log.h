@@ -30,7 +30,7 @@ class UnstableLog {
   Index offset() const { return offset_; }
   Index offset_in_progress() const { return offset_in_progress_; }
   bool has_entries() const { return !entries_.empty(); }
-  size_t entry_count() const { return entries_.size(); }
+  size_t entry_count() const { return entries().size(); }
   /// REQUIRES: offset() <= low <= high <= the end
   std::span<const Entry> Slice(Index low, Index high) const;
 
@@ -56,11 +56,15 @@ class UnstableLog {
   void CheckInvariants() const;
 
  private:
-  Index end() const { return offset_ + entries_.size(); }
+  std::span<const Entry> entries() const { return std::span(entries_).subspan(stable_); }
+  Index end() const { return offset_ + entry_count(); }
 
   std::optional<Snapshot> snapshot_;
   bool snapshot_in_progress_ = false;
   std::vector<Entry> entries_;
+  /// So many at the front of `entries_`, never all, are no part of this log any more. Erasing them at
+  /// once would move a long backlog again for each write that ends.
+  size_t stable_ = 0;
   Index offset_;
   Index offset_in_progress_;
   Logger* logger_;
