@@ -9,6 +9,7 @@
 #include "backend/backend_format.h"
 #include "backend/summaries.h"
 #include "base/crc32c.h"
+#include "base/prefetch.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -98,6 +99,14 @@ std::string BagKey(std::string_view key) {
 
 constexpr unsigned kTryAfterMisses = 4;
 constexpr size_t kPagesAhead = 2;
+
+/// Records that were written in a row lie on pages in a row, but from the end of each page backwards, which
+/// the processor does not foresee. Asks for the same place on a later page, and for that page's head.
+[[gnu::always_inline]] inline void PrefetchLaterPage(const void* place, size_t bytes, size_t page_bytes) {
+  const char* const ahead = static_cast<const char*>(place) + kPagesAhead * page_bytes;
+  Prefetch(ahead - (reinterpret_cast<uintptr_t>(ahead) & (page_bytes - 1)), 1);
+  Prefetch(ahead, bytes);
+}
 
 /// Takes one piece, its size in four bytes before it, from the front of `*bag`.
 bool TakePiece(std::string_view* bag, std::string_view* piece) {
@@ -244,11 +253,7 @@ absl::StatusOr<std::optional<Located>> RecordCursor::Locate(std::string_view key
   MDB_val k;
   MDB_val v;
   if (try_next_ && mdb_cursor_get(cursor_, &k, &v, MDB_NEXT) == 0 && ViewOf(k) == key) {
-    // Records that were written in a row lie on pages in a row, and the processor looks ahead only within
-    // one.
-    const char* const ahead = static_cast<const char*>(k.mv_data) + kPagesAhead * table_.page_bytes;
-    __builtin_prefetch(ahead);
-    __builtin_prefetch(ahead - (reinterpret_cast<uintptr_t>(ahead) & (table_.page_bytes - 1)));
+    PrefetchLaterPage(k.mv_data, k.mv_size, table_.page_bytes);
     KVORUM_ASSIGN_OR_RETURN(const std::string_view value, Unchecked(table_, key, ViewOf(v)));
     return Located{.value = value, .checked = false};
   }
@@ -286,6 +291,9 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
   const int rc = mdb_cursor_get(cursor_, &k, &v, operation);
   if (rc == MDB_NOTFOUND) return absl::OkStatus();
   if (rc != 0) return LmdbError(rc, "read", table_.path);
+  if (v.mv_size < table_.page_bytes / 2) {
+    PrefetchLaterPage(k.mv_data, k.mv_size + v.mv_size, table_.page_bytes);
+  }
   key_ = ViewOf(k);
   KVORUM_ASSIGN_OR_RETURN(value_, Unchecked(table_, key_, ViewOf(v)));
   record_bytes_ = value_.size();

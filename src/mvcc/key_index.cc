@@ -194,7 +194,7 @@ void KeyIndex::Prefetch(absl::Span<const std::string_view> keys) const {
         nodes[i]->PrefetchHeads();
       }
     }
-    for (size_t i = 0; i < count; ++i) nodes[i]->PrefetchKey(keys[i]);
+    for (size_t i = 0; i < count; ++i) static_cast<const Leaf*>(nodes[i])->PrefetchFrom(keys[i]);
   }
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "mvcc/key_index.h"
 
 namespace kvorum::mvcc {
@@ -34,6 +35,10 @@ inline uint64_t KeyHead(std::string_view key, size_t prefix) {
   uint64_t head = 0;
   if (key.size() >= prefix + 8) {
     std::memcpy(&head, key.data() + prefix, 8);
+  } else if (key.size() > prefix && key.size() >= 8) {
+    // Keys often differ in their last few bytes only, and a copy of a variable length is slow.
+    std::memcpy(&head, key.data() + key.size() - 8, 8);
+    head >>= 8 * (prefix + 8 - key.size());
   } else if (key.size() > prefix) {
     std::memcpy(&head, key.data() + prefix, key.size() - prefix);
   }
@@ -97,21 +102,37 @@ struct KeyIndex::Node {
 
   int first_key() const { return leaf ? 0 : 1; }
 
+  /// Whether `key` is under (< 0) or above (> 0) all keys with the node's prefix. REQUIRES: the node has a
+  /// key
+  int CompareWithPrefix(std::string_view key) const {
+    if (prefix == 0) return 0;
+    const size_t compared = std::min<size_t>(prefix, key.size());
+    int order = std::memcmp(key.data(), prefix_bytes, std::min(compared, kPrefixBytes));
+    if (order == 0 && compared > kPrefixBytes) {
+      order = std::memcmp(key.data(), keys[first_key()]->data(), compared);
+    }
+    return order == 0 && key.size() < prefix ? -1 : order;
+  }
+
+  /// The first position whose head is not under `head`.
+  int LowerBoundOfHead(uint64_t head) const {
+    int low = first_key();
+    // Many programs make keys in ascending order.
+    if (low >= count || heads[count - 1] < head) return std::max<int>(low, count);
+    // No branch depends on a head: the processor would guess every other one wrong.
+    for (int left = count - low; left > 1; left -= left / 2) {
+      low += static_cast<int>(heads[low + left / 2 - 1] < head) * (left / 2);
+    }
+    return low;
+  }
+
   /// The first position whose key is not under `key`.
   int LowerBound(std::string_view key, bool* equal) const {
     *equal = false;
-    const int first = first_key();
-    if (first >= count) return count;
-    if (prefix > 0) {
-      const size_t compared = std::min<size_t>(prefix, key.size());
-      int order = std::memcmp(key.data(), prefix_bytes, std::min(compared, kPrefixBytes));
-      if (order == 0 && compared > kPrefixBytes)
-        order = std::memcmp(key.data(), keys[first]->data(), compared);
-      if (order > 0) return count;
-      if (order < 0 || key.size() < prefix) return first;
-    }
+    if (first_key() >= count) return count;
+    if (const int order = CompareWithPrefix(key); order != 0) return order > 0 ? count : first_key();
     const uint64_t head = KeyHead(key, prefix);
-    int low = static_cast<int>(std::lower_bound(heads + first, heads + count, head) - heads);
+    int low = LowerBoundOfHead(head);
     int high = low;
     while (high < count && heads[high] == head) ++high;
     const std::string_view rest = key.substr(prefix);
@@ -135,9 +156,7 @@ struct KeyIndex::Node {
   int Find(std::string_view key) const {
     if (key.size() < prefix) return -1;
     const uint64_t head = KeyHead(key, prefix);
-    const int first = first_key();
-    auto i =
-        static_cast<int>(std::lower_bound(heads + first, heads + std::max<int>(first, count), head) - heads);
+    int i = LowerBoundOfHead(head);
     for (int steps = 0; i < count && heads[i] == head; ++i, ++steps) {
       if (keys[i]->view() == key) return i;
       // Many heads alike: what is behind them decides.
@@ -150,15 +169,7 @@ struct KeyIndex::Node {
     return -1;
   }
 
-  void PrefetchHeads() const {
-    const auto* bytes = reinterpret_cast<const char*>(this);
-    for (size_t line = 0; line < offsetof(Node, keys); line += 64) __builtin_prefetch(bytes + line);
-  }
-  void PrefetchKey(std::string_view key) const {
-    const uint64_t head = KeyHead(key, prefix);
-    const auto position = std::lower_bound(heads, heads + count, head) - heads;
-    __builtin_prefetch(&keys[position]);
-  }
+  [[gnu::always_inline]] void PrefetchHeads() const { kvorum::Prefetch(this, offsetof(Node, keys)); }
 
   /// Computes prefix and heads again.
   void Rehead() {
@@ -174,17 +185,14 @@ struct KeyIndex::Node {
 
   /// Puts the key at `position`, whose place was made by the caller.
   void PlaceKey(int position, IndexedKey* key) {
+    if (first_key() >= count) prefix = 0;
+    const bool has_prefix = CompareWithPrefix(key->view()) == 0;
     std::memmove(heads + position + 1, heads + position, (count - position) * sizeof heads[0]);
     std::memmove(keys + position + 1, keys + position, (count - position) * sizeof keys[0]);
     keys[position] = key;
     ++count;
-    const int neighbour = position == first_key() ? position + 1 : first_key();
-    if (neighbour < count && CommonPrefix(keys[neighbour]->view().substr(0, prefix), key->view()) < prefix) {
-      Rehead();
-    } else {
-      if (neighbour >= count) prefix = 0;
-      heads[position] = KeyHead(key->view(), prefix);
-    }
+    if (!has_prefix) return Rehead();
+    heads[position] = KeyHead(key->view(), prefix);
   }
 };
 
@@ -192,6 +200,12 @@ struct KeyIndex::Leaf : KeyIndex::Node {
   Slot slots[kNodeCapacity];
   Leaf() : Node(true) {}
 
+  /// What a put of `key` reads, or has to move.
+  [[gnu::always_inline]] void PrefetchFrom(std::string_view key) const {
+    const int position = LowerBoundOfHead(KeyHead(key, prefix));
+    kvorum::Prefetch(keys + position, (count + 1 - position) * sizeof keys[0]);
+    kvorum::Prefetch(slots + position, (count + 1 - position) * sizeof slots[0]);
+  }
   Slot* Insert(int position, IndexedKey* key) {
     std::memmove(slots + position + 1, slots + position, (count - position) * sizeof slots[0]);
     PlaceKey(position, key);

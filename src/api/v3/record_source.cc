@@ -6,6 +6,7 @@
 
 #include "api/v3/errors.h"
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "base/status.h"
 #include "base/wire.h"
 
@@ -18,13 +19,6 @@ constexpr uint32_t kKvs = 2;
 /// it is read in order.
 constexpr size_t kAhead = 2;
 constexpr size_t kAheadBytes = 2048;
-constexpr size_t kCacheLine = 64;
-
-/// Always inline: gcc 12 drops calls of a function that does nothing else.
-[[gnu::always_inline]] inline void Prefetch(std::string_view record) {
-  const size_t size = std::min(record.size(), kAheadBytes);
-  for (size_t at = 0; at < size; at += kCacheLine) __builtin_prefetch(record.data() + at);
-}
 
 }  // namespace
 
@@ -62,7 +56,10 @@ absl::Status RecordSource::Advance() {
       piece = {};
       continue;
     }
-    if (record_ + kAhead < piece.count) Prefetch(piece.found.records[record_ + kAhead]);
+    if (record_ + kAhead < piece.count) {
+      const std::string_view later = piece.found.records[record_ + kAhead];
+      Prefetch(later.data(), std::min(later.size(), kAheadBytes));
+    }
     KVORUM_RETURN_IF_ERROR(piece.found.Check(record_));
     content_ = piece.found.records[record_++];
     frame_[0] = static_cast<char>(wire::Tag(kKvs, wire::Type::kLength));
