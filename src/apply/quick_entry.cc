@@ -6,12 +6,15 @@
 #include "apply/entry_view.h"
 #include "apply/request.h"
 #include "apply/request_view.h"
+#include "apply/v2_tree.h"
 
 namespace kvorum::apply {
 namespace {
 
 constexpr size_t kMostBytes = size_t{16} << 10;
 constexpr size_t kMostOperations = 8;
+/// A write of the v2 API makes every directory of its path.
+constexpr size_t kMostPathBytes = 256;
 
 bool IsQuickOperation(const RequestOpView& op) {
   switch (op.kind) {
@@ -33,12 +36,20 @@ bool IsQuickTxn(const TxnRequestView& txn) {
          std::ranges::all_of(txn.failure, IsQuickOperation);
 }
 
+bool IsQuickV2(const v2store::RequestView& request) {
+  const bool writes = request.method == "PUT" || request.method == "POST" || request.method == "DELETE";
+  return writes && !request.recursive && request.path.size() <= kMostPathBytes && !MembershipPutOf(request);
+}
+
 }  // namespace
 
 bool IsQuick(const raft::Entry& entry) {
   if (entry.type != raft::EntryType::kNormal || entry.data.size() > kMostBytes) return false;
   const std::optional<EntryView> view = ParseEntry(entry.data.view());
-  if (!view) return false;
+  if (!view || view->kind == kV2Kind) {
+    const std::optional<v2store::RequestView> request = V2RequestOf(entry.data.view(), view);
+    return request && IsQuickV2(*request);
+  }
   switch (static_cast<RequestKind>(view->kind)) {
     case RequestKind::kPut:
       return true;

@@ -5,6 +5,7 @@
 #include "apply/request.h"
 #include "gtest/gtest.h"
 #include "proto/rpc.pb.h"
+#include "v2store/request.h"
 
 namespace kvorum::apply {
 namespace {
@@ -44,6 +45,20 @@ TEST(QuickEntry, HasSingleKeysOnly) {
   txn = CreateKey();
   *txn.add_success()->mutable_request_txn() = CreateKey();
   EXPECT_FALSE(IsQuick(Request(RequestKind::kTxn, txn)));
+}
+
+TEST(QuickEntry, OfV2ChangesOneKey) {
+  const auto is_quick = [](const v2store::Request& request) {
+    return IsQuick({.data = v2store::Encode(request)});
+  };
+  for (const char* method : {"PUT", "POST", "DELETE"}) {
+    EXPECT_TRUE(is_quick({.id = 7, .method = method, .path = "/1/k"})) << method;
+  }
+  EXPECT_FALSE(is_quick({.id = 7, .method = "DELETE", .path = "/1/k", .recursive = true}));
+  EXPECT_FALSE(is_quick({.id = 7, .method = "PUT", .path = "/1/" + std::string(1000, 'k')}));
+  EXPECT_FALSE(is_quick({.id = 7, .method = "QGET", .path = "/1/k"}));
+  EXPECT_FALSE(is_quick({.id = 7, .method = "SYNC"}));
+  EXPECT_FALSE(is_quick({.id = 7, .method = "PUT", .path = "/0/version", .value = "3.4.0"}));
 }
 
 TEST(QuickEntry, IsSmall) {

@@ -17,7 +17,7 @@ namespace {
 /// So many entries are applied before those who wait for them are told, at most: one wake-up for all.
 constexpr size_t kMaxAnswers = 64;
 /// So many entries take about as long as waking the thread that would apply them.
-constexpr size_t kMostQuickEntries = 4;
+constexpr size_t kMostQuickEntries = 16;
 /// How often the log in memory is cut: after so many entries, or so many bytes of them.
 constexpr uint64_t kCutIntervalEntries = 1000;
 constexpr uint64_t kCutIntervalBytes = uint64_t{4} << 20;
