@@ -41,6 +41,21 @@ absl::StatusOr<std::string> EncodeProtocols(const std::vector<std::string>& prot
 
 using SecurityCallback = int (*)(const SSL*, const SSL_CTX*, int, int, int, void*, void*);
 
+/// Orders the suites of TLS 1.3 as etcd does, unless the system's OpenSSL settings name their own. AES-128
+/// comes with SHA-256, for which processors have instructions.
+void PreferAes128(SSL_CTX* context) {
+  std::string names;
+  const STACK_OF(SSL_CIPHER)* suites = SSL_CTX_get_ciphers(context);
+  for (int i = 0; i < sk_SSL_CIPHER_num(suites); ++i) {
+    const SSL_CIPHER* suite = sk_SSL_CIPHER_value(suites, i);
+    if (SSL_CIPHER_get_kx_nid(suite) != NID_kx_any) continue;  // of an older version
+    names.append(names.empty() ? "" : ":").append(SSL_CIPHER_get_name(suite));
+  }
+  if (names != OSSL_default_ciphersuites()) return;
+  SSL_CTX_set_ciphersuites(context,
+                           "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+}
+
 /// What the library itself says of a key, a cipher or a signature.
 SecurityCallback LibrarySecurity() {
   static const SecurityCallback callback = [] {
@@ -284,6 +299,7 @@ absl::Status SslContext::SetVersions(SSL_CTX* context) const {
 }
 
 absl::Status SslContext::SetCiphers(SSL_CTX* context) const {
+  PreferAes128(context);
   if (options_.cipher_suites.empty()) return absl::OkStatus();
   if (options_.min_version == "TLS1.3") {
     return absl::InvalidArgumentError("cipher suites cannot be configured when only TLS1.3 is enabled");

@@ -1,10 +1,12 @@
 """TLS of members: certificates, who may connect, and clusters that are encrypted. usage: tls_test.py TEST"""
 
 import os
+import socket
 import ssl
 import stat
 import sys
 import time
+from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 from cluster import *  # pylint: disable=wildcard-import,unused-wildcard-import,wrong-import-position
@@ -395,6 +397,20 @@ def versions_and_ciphers_are_kept_to():
         assert "etcdserver" in cluster.curl(url, "--tlsv1.3")
 
 
+def aes_128_is_preferred_unless_the_system_says_otherwise():
+    chosen = "openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\nCiphersuites = TLS_AES_256_GCM_SHA384\n"
+    context = ssl.create_default_context()
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    for settings, expected in (("", "TLS_AES_128_GCM_SHA256"), (chosen, "TLS_AES_256_GCM_SHA384")):
+        with SecureCluster(["kvorum"], CERTIFICATE_ALONE) as cluster:
+            with open(cluster.path("openssl.cnf"), "w", encoding="ascii") as file:
+                file.write(settings)
+            with mock.patch.dict(os.environ, OPENSSL_CONF=file.name):
+                cluster.start()
+            with context.wrap_socket(socket.create_connection(cluster.members[0].endpoint.split(":"))) as connection:
+                assert connection.cipher()[0] == expected, connection.cipher()
+
+
 def a_file_says_it_too():
     with SecureCluster(["kvorum"], (), ()) as cluster:
         (member,) = cluster.members
@@ -486,7 +502,7 @@ TESTS = [
     members_dial_with_a_certificate_of_its_own, certificates_are_made, given_certificates_come_before_made_ones,
     urls_of_both_kinds, names_of_hosts_matter_without_tls_alone, versions_and_ciphers_are_kept_to, a_file_says_it_too,
     sessions_are_resumed_until_the_certificate_is_revoked, sessions_end_with_the_certificate,
-    what_does_not_fit_is_refused, half_done_handshakes_harm_nobody
+    what_does_not_fit_is_refused, half_done_handshakes_harm_nobody, aes_128_is_preferred_unless_the_system_says_otherwise
 ]
 
 if __name__ == "__main__":
