@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/prefetch.h"
+#include "mvcc/key_head.h"
 #include "mvcc/key_index.h"
 
 namespace kvorum::mvcc {
@@ -29,26 +30,6 @@ inline IndexedKey* NewIndexedKey(std::string_view key) {
 }
 
 inline void DeleteIndexedKey(IndexedKey* key) { ::operator delete(key); }
-
-/// The 8 bytes of `key` behind `prefix`, as a number that orders as they do; zeros where it ends.
-inline uint64_t KeyHead(std::string_view key, size_t prefix) {
-  uint64_t head = 0;
-  if (key.size() >= prefix + 8) {
-    std::memcpy(&head, key.data() + prefix, 8);
-  } else if (key.size() > prefix && key.size() >= 8) {
-    // Keys often differ in their last few bytes only, and a copy of a variable length is slow.
-    std::memcpy(&head, key.data() + key.size() - 8, 8);
-    head >>= 8 * (prefix + 8 - key.size());
-  } else if (key.size() > prefix) {
-    std::memcpy(&head, key.data() + prefix, key.size() - prefix);
-  }
-  return __builtin_bswap64(head);
-}
-
-inline size_t CommonPrefix(std::string_view a, std::string_view b) {
-  const size_t n = std::min(a.size(), b.size());
-  return std::mismatch(a.begin(), a.begin() + static_cast<ptrdiff_t>(n), b.begin()).first - a.begin();
-}
 
 /// What the index knows of one key. version 0: see `history`.
 struct KeyIndex::Slot {
@@ -102,8 +83,8 @@ struct KeyIndex::Node {
 
   int first_key() const { return leaf ? 0 : 1; }
 
-  /// Whether `key` is under (< 0) or above (> 0) all keys with the node's prefix. REQUIRES: the node has a
-  /// key
+  /// Whether `key` is under (< 0) or above (> 0) all keys with the node's prefix.
+  /// REQUIRES: the node has a key, or no prefix
   int CompareWithPrefix(std::string_view key) const {
     if (prefix == 0) return 0;
     const size_t compared = std::min<size_t>(prefix, key.size());

@@ -119,6 +119,7 @@ void UnstableLog::TruncateAndAppend(std::vector<Entry> entries) {
 void UnstableLog::CheckInvariants() const {
   KVORUM_CHECK(offset_ <= offset_in_progress_ && offset_in_progress_ <= end(),
                "offset {}, in progress {}, end {}", offset_, offset_in_progress_, end());
+  KVORUM_CHECK(stable_ == 0 || stable_ < entries_.size(), "{} stable entries are kept alone", stable_);
   for (size_t i = 0; i < entry_count(); ++i) {
     KVORUM_CHECK(entries()[i].index == offset_ + i, "entry {} of [{},{}) has the index {}", i, offset_, end(),
                  entries()[i].index);

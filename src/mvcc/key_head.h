@@ -1,0 +1,31 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+
+namespace kvorum::mvcc {
+
+/// The 8 bytes of `key` behind `prefix`, as a number that orders as they do; zeros where it ends.
+inline uint64_t KeyHead(std::string_view key, size_t prefix) {
+  uint64_t head = 0;
+  if (key.size() >= prefix + 8) {
+    std::memcpy(&head, key.data() + prefix, 8);
+  } else if (key.size() > prefix && key.size() >= 8) {
+    // Keys often differ in their last few bytes only, and a copy of a variable length is slow.
+    std::memcpy(&head, key.data() + key.size() - 8, 8);
+    head >>= 8 * (prefix + 8 - key.size());
+  } else if (key.size() > prefix) {
+    std::memcpy(&head, key.data() + prefix, key.size() - prefix);
+  }
+  return __builtin_bswap64(head);
+}
+
+inline size_t CommonPrefix(std::string_view a, std::string_view b) {
+  const size_t n = std::min(a.size(), b.size());
+  return std::mismatch(a.begin(), a.begin() + static_cast<ptrdiff_t>(n), b.begin()).first - a.begin();
+}
+
+}  // namespace kvorum::mvcc
