@@ -236,6 +236,7 @@ def join_with_a_million_keys(cluster, _):
     puts = {"workload": "put", "keys": 100_000, "connections": 8, "streams": 2}
     alone = kvorum_bench(cluster, "run", **puts, seconds=5)["per_second"]
     joiner = added(cluster.members, cluster.leader())
+    absent = kvorum_bench(cluster, "run", **puts, seconds=3)["per_second"]
     process = subprocess.Popen(bench_command(cluster, "run", {**puts, "seconds": 60}), stdout=subprocess.PIPE, text=True)
     before = status(cluster.leader())
     cluster.members.append(joiner)
@@ -245,7 +246,7 @@ def join_with_a_million_keys(cluster, _):
     process.wait()
     with_four = kvorum_bench(cluster, "run", **puts, seconds=5)["per_second"]
     return {"seconds": took, "per second": revisions[0] / took, "share of usual rate": revisions[0] / took / alone,
-            "share of usual rate afterwards": with_four / alone}
+            "share of usual rate before it starts": absent / alone, "share of usual rate afterwards": with_four / alone}
 
 
 ONE_AT_A_TIME = {
@@ -259,6 +260,7 @@ MEASUREMENTS = {
     "three members: put, 16 × 8": load("put", 16, 8),
     "three members: put, 16 × 64": load("put", 16, 64),
     "three members: get, linearizable, on any, 16 × 8": load("get-linearizable", 16, 8, every_member=True),
+    "three members: get, serializable, at 2,000 a second": equal_rate("get", 2_000),
     "three members: put at 1,000 a second": equal_rate("put", 1_000),
     "three members: get, linearizable, each disk sync takes 100 ms": reads_with_slow_disks,
     "three members: without a leader after kill -9": failover,

@@ -41,10 +41,11 @@ class FileServer(Running):  # type: ignore[misc]  # harness.py has no types
 
     kind = "nothing"
 
-    def __init__(self, directory: str, size: int, tls: bool) -> None:
+    def __init__(self, directory: str, size: int, tls: bool, trailer: bool) -> None:
         self.directory = directory
         self.port = free_port()
         self.tls = tls
+        self.trailer = trailer
         os.makedirs(os.path.join(directory, "files"))
         with open(os.path.join(directory, "files", "answer"), "wb") as file:
             file.write(b"v" * size)
@@ -55,6 +56,8 @@ class FileServer(Running):  # type: ignore[misc]  # harness.py has no types
 
     def start(self) -> FileServer:
         command = ["nghttpd", "--workers=2", f"--htdocs={self.directory}/files"]
+        if self.trailer:
+            command.append("--trailer=grpc-status: 0")
         if self.tls:
             certificate, key = certificates.Authority(self.directory).make("server", "IP:127.0.0.1")
             command += [str(self.port), key, certificate]
@@ -80,39 +83,41 @@ def use_tls(server: Any) -> None:
 
 
 class Load:
-    """So many times the same request."""
+    """So many times the same request. With `same_frames`, nghttpd gets its body, too, and answers with a trailer."""
 
     def __init__(self, request: tuple[str, bytes], connections: int, streams: int, *, requests: int = 200_000,
-                 value_bytes: int = 256, tls: bool = False) -> None:
+                 value_bytes: int = 256, tls: bool = False, same_frames: bool = False) -> None:
         self.request = request
         self.connections = connections
         self.streams = streams
         self.requests = requests
         self.value_bytes = value_bytes
         self.tls = tls
+        self.same_frames = same_frames
 
     def nothing(self, directory: str) -> FileServer | None:
         if self.request is PUT:
             return None
         keys = KEYS if self.request is LIST else 1
-        return FileServer(directory, keys * (len(ONE_KEY) + self.value_bytes), self.tls)
+        return FileServer(directory, keys * (len(ONE_KEY) + self.value_bytes), self.tls, self.same_frames)
 
     def __call__(self, server: Any, _: float) -> Figures:
         log = os.path.join(server.directory, "h2load")
         command = ["h2load", "-n", str(self.requests), "-c", str(self.connections), "-m", str(self.streams),
                    f"--log-file={log}"]
+        path, message = self.request
         if server.kind == "nothing":
-            command.append(f"{server.client_url}/answer")
+            path = "/answer"
         else:
             kvorum_bench(server, "fill", keys=KEYS, value_bytes=self.value_bytes)
             if self.tls:
                 use_tls(server)
-            method, message = self.request
+        if server.kind != "nothing" or self.same_frames:
             body = os.path.join(server.directory, "request")
             with open(body, "wb") as file:
                 file.write(b"\0" + struct.pack(">I", len(message)) + message)
-            command += ["-d", body, "-H", "content-type: application/grpc", "-H", "te: trailers",
-                        f"{server.client_url}{method}"]
+            command += ["-d", body, "-H", "content-type: application/grpc", "-H", "te: trailers"]
+        command.append(f"{server.client_url}{path}")
         before = server.cpu_seconds()
         out = subprocess.run(command, capture_output=True, text=True, check=True).stdout
         cpu = server.cpu_seconds() - before
@@ -147,6 +152,7 @@ def tls_connections(server: Any, _: float, resume: bool = False) -> Figures:
 LOADS = {
     "get of one key, h2load 16 × 1": Load(GET, 16, 1),
     "get of one key, h2load 16 × 8": Load(GET, 16, 8),
+    "get of one key, h2load 16 × 8, same frames for nghttpd": Load(GET, 16, 8, same_frames=True),
     "get of one key, h2load 16 × 64": Load(GET, 16, 64),
     "put of one key, h2load 16 × 8": Load(PUT, 16, 8),
     "get of one key under TLS, h2load 16 × 8": Load(GET, 16, 8, tls=True),

@@ -13,6 +13,8 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
+import pathlib
+import random
 import shutil
 import subprocess
 import sys
@@ -33,7 +35,10 @@ import cluster
 VALUE_BYTES = 15 << 10
 KEYS_IN_GIGABYTE = (1 << 30) // VALUE_BYTES
 FIRST_GIGABYTES = 1
+CACHED_KEYS = FIRST_GIGABYTES * KEYS_IN_GIGABYTE // 2
 PATIENCE_SECONDS = 1800
+GET = {"workload": "get-linearizable", "connections": 16, "rate": 1000}
+PAGE = {"workload": "page", "connections": 1, "streams": 1}
 
 
 @contextlib.contextmanager
@@ -64,18 +69,38 @@ def fill(server: Server, keys: int) -> None:
     subprocess.run(bench_command(server, "fill", load), check=True, stdout=subprocess.DEVNULL)
 
 
+def measure(server: Server, name: str, keys: int, load: dict[str, object]) -> Iterator[tuple[str, float]]:
+    """What a request takes at p50 and p99, and of the server's processor."""
+    before = server.cpu_seconds()
+    figures = kvorum_bench(server, "run", keys=keys, value_bytes=VALUE_BYTES, seconds=5, **load)
+    yield f"{name}, p50 µs", figures["p50_us"]
+    yield f"{name}, p99 µs", figures["p99_us"]
+    yield f"{name}, CPU µs", (server.cpu_seconds() - before) * 1e6 / figures["requests"]
+
+
+def bare_read(server: Server, values: int, times: int) -> float:
+    """CPU µs for reading as many bytes as `values` have from a random place of the database's file, without a server."""
+    path = next(pathlib.Path(server.directory).rglob("data.mdb"))
+    buffer = bytearray(values * VALUE_BYTES)
+    places = [random.randrange(0, path.stat().st_size - len(buffer), 4096) for _ in range(times)]
+    with open(path, "rb") as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+        before = time.process_time()
+        for place in places:
+            os.preadv(file.fileno(), [buffer], place)
+        return (time.process_time() - before) * 1e6 / times
+
+
 def requests(server: Server, keys: int) -> Iterator[tuple[str, float]]:
-    """What each takes at p50 and p99, and the server's processor."""
-    steady = {"connections": 16, "rate": 1000}
-    for name, workload, load in (("get at 1,000 a second, right after the load", "get-linearizable", steady),
-                                 ("get at 1,000 a second", "get-linearizable", steady),
-                                 ("put at 1,000 a second", "put", steady),
-                                 ("page of 500 keys", "page", {"connections": 1, "streams": 1})):
-        before = server.cpu_seconds()
-        figures = kvorum_bench(server, "run", workload=workload, keys=keys, value_bytes=VALUE_BYTES, seconds=5, **load)
-        yield f"{name}, p50 µs", figures["p50_us"]
-        yield f"{name}, p99 µs", figures["p99_us"]
-        yield f"{name}, CPU µs", (server.cpu_seconds() - before) * 1e6 / figures["requests"]
+    yield from measure(server, "get at 1,000 a second, right after the load", keys, GET)
+    yield from measure(server, "get at 1,000 a second", keys, GET)
+    yield from measure(server, "put at 1,000 a second", keys, {**GET, "workload": "put"})
+    yield from measure(server, "page of 500 keys", keys, PAGE)
+    kvorum_bench(server, "run", keys=CACHED_KEYS, seconds=5, **PAGE)
+    yield from measure(server, "get of a cached value", CACHED_KEYS, GET)
+    yield from measure(server, "page of cached values", CACHED_KEYS, PAGE)
+    yield "bare read of a value, CPU µs", bare_read(server, 1, 5000)
+    yield "bare read of a page, CPU µs", bare_read(server, 500, 50)
     watch = etcd_tool.run(server, ["watch-latency", "--put-total=2000", "--put-rate=1000"])
     yield "watch, p99 µs", etcd_tool.figures_of(watch)["p99 µs"]
 

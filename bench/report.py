@@ -12,7 +12,7 @@ BEGIN, END = "<!-- bench begin -->\n", "<!-- bench end -->"
 
 # Of these figures more is better.
 HIGHER = ("per second", "share of direct rate", "share of usual rate", "share of usual rate afterwards",
-          "share of a copy's speed")
+          "share of usual rate before it starts", "share of a copy's speed")
 
 Rounds = list[dict[str, dict[str, float]]]  # of each round: {server: {figure: number}}
 
