@@ -8,4 +8,7 @@ kvorum_program(client_gets SRCS client_gets.cc LIBS kvorum_client)
 
 if(KVORUM_TESTS AND NOT KVORUM_SANITIZE)
   add_test(NAME bench.report COMMAND python3 -B -m unittest -q report_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  add_test(NAME bench.training COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/training.py $<TARGET_FILE:kvorum> --scale=0.02)
+  # Alone: its load would starve the others, and it cannot keep them from taking its ports.
+  set_tests_properties(bench.training PROPERTIES RUN_SERIAL ON TIMEOUT 300 ENVIRONMENT KVORUM_BIN=${PROJECT_BINARY_DIR}/bin)
 endif()

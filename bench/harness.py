@@ -10,7 +10,7 @@ import sys
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-BIN = os.path.join(ROOT, "build/release/bin")
+BIN = os.environ.get("KVORUM_BIN") or os.path.join(ROOT, "build/release/bin")
 PATIENCE_SECONDS = 300
 READY = {"kvorum": b"ready to serve client requests", "etcd": b"serving client traffic"}
 

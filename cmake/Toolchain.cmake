@@ -40,8 +40,26 @@ if(KVORUM_SANITIZE)
   add_link_options(-fsanitize=${KVORUM_SANITIZE})
 endif()
 
+if(KVORUM_PGO AND NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  message(FATAL_ERROR "A profile-guided build needs GCC, not ${CMAKE_CXX_COMPILER_ID}")
+elseif(KVORUM_PGO STREQUAL "generate")
+  add_compile_options(-fprofile-generate -fprofile-update=atomic -Wno-error)
+  add_link_options(-fprofile-generate -Wl,--undefined=__gcov_dump)
+elseif(KVORUM_PGO STREQUAL "use")
+  # What the training never runs is optimized as usual, not for size. Threads still run while the profile is written,
+  # so its counts need correction. Warnings would differ from profile to profile: the usual build gives them.
+  add_compile_options(-fprofile-use -fprofile-partial-training -fprofile-correction -flto=auto -w)
+  add_link_options(-flto=auto -w)
+  file(GLOB_RECURSE profiles ${PROJECT_BINARY_DIR}/*.gcda)
+  if(NOT profiles)
+    message(FATAL_ERROR "The training left no profile in ${PROJECT_BINARY_DIR}")
+  endif()
+elseif(KVORUM_PGO)
+  message(FATAL_ERROR "KVORUM_PGO is generate or use, not ${KVORUM_PGO}")
+endif()
+
 find_program(KVORUM_LLD NAMES ld.lld)
-if(KVORUM_LLD)
+if(KVORUM_LLD AND NOT KVORUM_PGO)  # it cannot run GCC's link-time optimizer
   add_link_options(-fuse-ld=lld)
 endif()
 

@@ -22,6 +22,9 @@
 
 extern char** environ;
 
+/// Writes the profile of an instrumented build (scripts/pgo), which only `exit` would do. Null in others.
+extern "C" [[gnu::weak]] void __gcov_dump();
+
 namespace kvorum::cmd {
 namespace {
 
@@ -109,6 +112,7 @@ std::string_view SignalName(int signal) {
 }
 
 void DieBySignal(int signal_number) {
+  if (__gcov_dump != nullptr) __gcov_dump();
   if (getpid() == 1) _exit(0);
   signal(signal_number, SIG_DFL);
   sigset_t set;
