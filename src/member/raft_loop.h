@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -244,9 +245,11 @@ class RaftLoop {
 
   CommitNotices commit_notices_;  // the raft executor's, but for OnRequest
 
-  mutable absl::Mutex writes_mutex_;
+  absl::Mutex writes_mutex_;
   /// When each write that is under way was handed to the log.
   std::deque<MonotonicTime> writes_ ABSL_GUARDED_BY(writes_mutex_);
+  /// The first of them, or the end of time. Without the lock, because each get asks for the member's status.
+  std::atomic<MonotonicTime> oldest_write_{MonotonicTime::max()};
 
   // Owned by the raft executor.
   std::unique_ptr<Inbox> taken_ = std::make_unique<Inbox>();  // by the turn under way; else empty

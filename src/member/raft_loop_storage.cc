@@ -62,6 +62,7 @@ void RaftLoop::Enqueue(wal::LogStorage::Write&& write) {
   {
     absl::MutexLock lock(&writes_mutex_);
     writes_.push_back(ports_.clock->Now());
+    oldest_write_.store(writes_.front(), std::memory_order_relaxed);
   }
   if (due_.empty() && !WritesItself(write)) return ports_.log->Enqueue(std::move(write));
   due_.push_back(std::move(write));
@@ -75,15 +76,16 @@ bool RaftLoop::Written(const absl::Status& status) {
   {
     absl::MutexLock lock(&writes_mutex_);
     writes_.pop_front();
+    oldest_write_.store(writes_.empty() ? MonotonicTime::max() : writes_.front(), std::memory_order_relaxed);
   }
   if (!status.ok()) Fail(status);
   return status.ok();
 }
 
 std::optional<MonotonicTime> RaftLoop::OldestWrite() const {
-  absl::MutexLock lock(&writes_mutex_);
-  if (writes_.empty()) return std::nullopt;
-  return writes_.front();
+  const MonotonicTime since = oldest_write_.load(std::memory_order_relaxed);
+  if (since == MonotonicTime::max()) return std::nullopt;
+  return since;
 }
 
 void RaftLoop::FlushHardState() {

@@ -1,6 +1,7 @@
 #include "api/v3/core.h"
 
 #include <algorithm>
+#include <span>
 
 #include "api/v3/errors.h"
 #include "base/status.h"
@@ -64,14 +65,26 @@ void Core::RequestCounter::Count(const std::string_view* version) {
     unknown_.Add();
     return;
   }
-  absl::MutexLock lock(&mutex_);
-  auto found = versions_.find(*version);
-  if (found == versions_.end()) {
-    const bool fits = versions_.size() < kMaxVersions && version->size() <= kMaxVersionBytes;
-    const std::string label(fits ? *version : "other");
-    found = versions_.try_emplace(label, &family_->With({kind_, label})).first;
+  metrics::Counter* const counter = Find(*version);
+  (counter != nullptr ? *counter : Add(*version)).Add();
+}
+
+metrics::Counter* Core::RequestCounter::Find(std::string_view version) const {
+  for (const Known& known : std::span(known_).first(known_count_.load(std::memory_order_acquire))) {
+    if (known.version == version) return known.counter;
   }
-  found->second->Add();
+  return nullptr;
+}
+
+metrics::Counter& Core::RequestCounter::Add(std::string_view version) {
+  absl::MutexLock lock(&add_mutex_);
+  if (metrics::Counter* counter = Find(version)) return *counter;
+  const size_t count = known_count_.load(std::memory_order_relaxed);
+  const std::string label(count < kMaxVersions && version.size() <= kMaxVersionBytes ? version : "other");
+  if (metrics::Counter* counter = Find(label)) return *counter;
+  known_[count] = {.version = label, .counter = &family_->With({kind_, label})};
+  known_count_.store(count + 1, std::memory_order_release);
+  return *known_[count].counter;
 }
 
 Core::Core(const ServicesOptions& options)

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <array>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -89,11 +88,21 @@ class Services::Core {
     static constexpr size_t kMaxVersions = 64;
     static constexpr size_t kMaxVersionBytes = 64;
 
+    struct Known {
+      std::string version;
+      metrics::Counter* counter = nullptr;
+    };
+
+    /// Null where it was not counted yet. Takes no lock: etcd's clients name their version in each call.
+    metrics::Counter* Find(std::string_view version) const;
+    metrics::Counter& Add(std::string_view version);
+
     metrics::Family<metrics::Counter>* const family_;
     const std::string kind_;
     metrics::Counter& unknown_;
-    absl::Mutex mutex_;
-    std::map<std::string, metrics::Counter*, std::less<>> versions_ ABSL_GUARDED_BY(mutex_);
+    absl::Mutex add_mutex_;
+    std::array<Known, kMaxVersions + 1> known_;  // constant before known_count_
+    std::atomic<size_t> known_count_{0};
   };
 
   void AddMethods();
