@@ -241,12 +241,14 @@ def join_with_a_million_keys(cluster, _):
     before = status(cluster.leader())
     cluster.members.append(joiner)
     took = join(joiner, int(before["raftIndex"]))
+    joiner_cpu = joiner.cpu_seconds()
     revisions = [int(status(cluster.leader())["header"]["revision"]) - int(before["header"]["revision"])]
     process.kill()
     process.wait()
     with_four = kvorum_bench(cluster, "run", **puts, seconds=5)["per_second"]
     return {"seconds": took, "per second": revisions[0] / took, "share of usual rate": revisions[0] / took / alone,
-            "share of usual rate before it starts": absent / alone, "share of usual rate afterwards": with_four / alone}
+            "share of usual rate before it starts": absent / alone, "share of usual rate afterwards": with_four / alone,
+            "new member's CPU s": joiner_cpu}
 
 
 ONE_AT_A_TIME = {
