@@ -2,20 +2,23 @@
 
 #include <algorithm>
 
+#include "http/http2_format.h"
+
 namespace kvorum::http {
 
 namespace {
-
-constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 constexpr size_t kSmallBuffer = 8 << 10;
 constexpr size_t kLargeBuffer = 64 << 10;
 constexpr int kSmallReadsBeforeShrink = 64;
 
-/// What is taken from a session at a time, and what a connection may write before others have their turn.
-constexpr size_t kProduceBytes = 128 << 10;
+/// What a connection may write before others have their turn. It is taken from the session at once, because
+/// each write wakes the client.
 constexpr size_t kTurnBytes = 512 << 10;
-constexpr int kMaxVectors = 64;
+constexpr int kMaxVectors = 128;
+/// Less is taken at a time while writes wait this long: what is taken stands before any urgent frame.
+constexpr auto kSlowWrite = std::chrono::milliseconds(10);
+constexpr size_t kSlowProduceBytes = 128 << 10;
 
 /// Input is fed in slices, and after this long the rest waits until others had their turn.
 constexpr size_t kSliceBytes = 4 << 10;
@@ -135,10 +138,10 @@ bool Connection::Detect(std::string_view* data, MonotonicTime now) {
     first_bytes_.append(*data);
     *data = first_bytes_;
   }
-  const size_t n = std::min(data->size(), kHttp2Preface.size());
-  if (data->substr(0, n) != kHttp2Preface.substr(0, n)) {
+  const size_t n = std::min(data->size(), http2::kPreface.size());
+  if (data->substr(0, n) != http2::kPreface.substr(0, n)) {
     session_ = NewHttp1Session(this, options_, now);
-  } else if (n == kHttp2Preface.size()) {
+  } else if (n == http2::kPreface.size()) {
     session_ = NewHttp2Session(this, options_, now);
   } else {
     if (first_bytes_.empty()) first_bytes_ = *data;
@@ -159,6 +162,7 @@ void Connection::OnTurnEnd() {
 
 void Connection::OnWritable() {
   write_blocked_ = false;
+  slow_ = loop_.clock().Now() - blocked_since_ > kSlowWrite;
   if (closed_) return;
   Loop::Turn turn(loop_);
   Flush();
@@ -175,7 +179,7 @@ void Connection::Flush() {
   bool more = true;
   while (more && written < kTurnBytes) {
     flush_wanted_ = false;
-    more = session_->Produce(kProduceBytes);
+    more = session_->Produce(slow_ ? kSlowProduceBytes : kTurnBytes);
     written += session_->output().size();
     if (!session_->output().empty()) {
       if (!WriteOutput()) break;
@@ -228,6 +232,7 @@ bool Connection::WriteOutput() {
     }
     if (n == 0) {
       write_blocked_ = true;
+      blocked_since_ = loop_.clock().Now();
       stream_->WaitWritable(shared_from_this());
       return false;
     }

@@ -79,12 +79,14 @@ class Connection final : public SessionHost,
   bool reading_ = false;  // or feeding what was read
   bool end_received_ = false;
   bool write_blocked_ = false;
+  bool slow_ = false;          // the last write that was blocked waited long
   bool flush_wanted_ = false;  // OnTurnEnd or a posted Flush is to come
   bool flushing_ = false;
   bool draining_ = false;
   bool write_closed_ = false;  // lingering: waits for the other side to close
   bool closed_ = false;
 
+  MonotonicTime blocked_since_;
   Executor::TimerId timer_ = 0;
   std::optional<MonotonicTime> timer_at_;
   std::optional<MonotonicTime> linger_until_;  // closed then, whatever the other side does

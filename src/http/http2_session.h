@@ -1,17 +1,20 @@
 #pragma once
 
-#include <nghttp2/nghttp2.h>
-
 #include <memory>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
+#include "http/hpack_decoder.h"
+#include "http/http2_frame_reader.h"
+#include "http/http2_sender.h"
 #include "http/http2_stream.h"
 #include "http/session.h"
 
 namespace kvorum::http {
 
-/// The server's side of an HTTP/2 connection, on nghttp2.
-class Http2Session final : public Session {
+/// The server's side of an HTTP/2 connection (RFC 9113): its streams, and its limits. Priorities are ignored,
+/// and so are frames for streams that are closed.
+class Http2Session final : public Session, private Http2FrameReader::Visitor {
  public:
   Http2Session(SessionHost* host, const ServerOptions& options, MonotonicTime now);
   ~Http2Session() override;
@@ -26,62 +29,74 @@ class Http2Session final : public Session {
   std::optional<MonotonicTime> Tick(MonotonicTime now) override;
   void Abort() override;
 
-  SessionHost& host() { return *host_; }
-
  private:
   friend class Http2Stream;
-  struct Callbacks;
+  using Window = ReceiveWindow<4 << 20>;
 
-  // What nghttp2 tells; each returns 0 or an error of nghttp2's that ends the connection or stream.
-  int OnBeginHeaders(const nghttp2_frame& frame);
-  int OnHeader(const nghttp2_frame& frame, std::string_view name, std::string_view value);
-  int OnFrame(const nghttp2_frame& frame);
-  int OnDataChunk(int32_t id, std::string_view data);
-  /// Gives back the window that `size` bytes of a body took; the stream's part later, where it holds back.
-  void Consume(int32_t id, Http2Stream* stream, size_t size);
-  int OnStreamClose(int32_t id, uint32_t error_code);
-  int OnSendData(Http2Stream* stream, const uint8_t* frame_head, size_t length);
-  void OnFrameSent(const nghttp2_frame& frame);
+  void OnDataBegin(uint32_t id, size_t length, size_t content) override;
+  void OnData(uint32_t id, std::string_view piece) override;
+  void OnDataEnd(uint32_t id) override;
+  void OnBlockBegin(uint32_t id) override;
+  void OnBlockPiece(std::string_view piece) override;
+  void OnBlockEnd(bool end_stream) override;
+  void OnSetting(http2::Setting setting, uint32_t value) override;
+  void OnSettingsEnd() override;
+  void OnPing(std::string_view payload, bool ack) override;
+  void OnReset(uint32_t id) override;
+  void OnWindowUpdate(uint32_t id, uint32_t increment) override;
+  void OnGoAway() override { client_goaway_ = true; }
+  void OnIdleFrame() override;
+  void OnBadFrame(http2::Error error, std::string_view reason) override { Terminate(error, reason); }
 
-  /// A malformed request: a stream error (RFC 9113 §8.1.1).
-  int Refuse(Http2Stream* stream);
-  void OnRequestHead(Http2Stream* stream, bool end);
-  void StartRequest(Http2Stream* stream);
+  void Open(uint32_t id);
+  /// Null where it is not open.
+  Http2Stream* Find(uint32_t id);
+  /// False, and the connection ends, where the client has not opened that stream yet.
+  bool CheckOpened(uint32_t id);
+  void OnField(Http2Stream& stream, std::string_view name, std::string_view value);
+  void OnRequestHead(Http2Stream& stream, bool end);
+  void StartRequest(Http2Stream& stream);
   void StartParked();
-  void OnRequestEnd(Http2Stream* stream);
-  void OnPing();
-  void OnIdleFrame();
+  static void OnRequestEnd(Http2Stream& stream);
+  /// Gives back what `size` bytes took of the connection's window.
+  void Consume(size_t size);
+  void ApplyInitialWindow();
+  void OnSent(Http2Stream& stream);
+  /// A stream error. Destroys it.
+  void Refuse(Http2Stream& stream, http2::Error error = http2::Error::kProtocol);
+  /// Destroys it.
+  void Close(Http2Stream& stream);
+
   /// GOAWAY with that reason; the connection closes once it is sent.
-  void Terminate(uint32_t error_code, std::string_view reason);
-  void SubmitFinalGoAway();
-  void CallWritable();
-  void Forget(Http2Stream* stream);
-  Http2Stream* Find(int32_t id);
+  void Terminate(http2::Error error, std::string_view reason);
+  void Break();
+  void SendFinalGoAway();
 
   SessionHost* const host_;
   const bool secure_;
   const std::string common_name_;  // of the client's certificate
   const ServerOptions& options_;
-  nghttp2_session* session_ = nullptr;
 
-  Http2Stream* streams_ = nullptr;  // every open one
-  size_t stream_count_ = 0;
+  Http2FrameReader reader_{this};
+  HpackDecoder decoder_;
+  Http2Sender sender_{&output_};
+  Window window_;
+  bool initial_window_changed_ = false;  // and the streams were not looked at since
+
+  absl::flat_hash_map<uint32_t, std::unique_ptr<Http2Stream>> streams_;
   Http2Stream* last_found_ = nullptr;
-  size_t queued_bytes_ = 0;  // of all streams' queues
-  size_t kept_bytes_ = 0;    // what sinks keep of requests
+  uint32_t last_id_ = 0;           // that the client has opened
+  uint32_t last_accepted_id_ = 0;  // for GOAWAY
+  size_t kept_bytes_ = 0;          // what sinks keep of requests
   size_t held_header_bytes_ = 0;
-  size_t output_limit_ = 0;  // of the Produce that runs
-  bool output_full_ = false;
   std::vector<Http2Stream*> parked_;
-  std::vector<Http2Stream*> writable_;
 
-  bool broken_ = false;       // no more input, and nothing is sent but what is in output_
-  bool terminating_ = false;  // no more input; broken once the GOAWAY is in output_
-  bool goaway_sent_ = false;
+  bool broken_ = false;  // no more input, and nothing is sent but what is in output_
   bool aborted_ = false;
   bool draining_ = false;
   bool final_goaway_ = false;
-  int32_t header_stream_ = 0;  // whose header block is being received, or 0
+  bool client_goaway_ = false;
+  uint32_t header_stream_ = 0;  // whose header block is being received, or 0
   MonotonicTime header_since_;
 
   // Keep-alive and its enforcement (docs/reference/v3-api.md, "Limits and keep-alive").
@@ -89,7 +104,6 @@ class Http2Session final : public Session {
   MonotonicTime last_input_;
   MonotonicTime last_ping_received_{};
   int ping_strikes_ = 0;
-  bool sent_since_ping_ = false;  // HEADERS or DATA
   bool ping_outstanding_ = false;
   MonotonicTime ping_sent_;
   MonotonicTime drain_started_;

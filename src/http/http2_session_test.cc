@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "http/raw_frames.h"
 #include "http/session_driver.h"
 
 namespace kvorum::http {
@@ -11,6 +12,7 @@ namespace {
 
 using std::chrono::seconds;
 using ::testing::HasSubstr;
+using Type = http2::FrameType;
 
 /// The client's side: nghttp2 for what is well formed, and a way to slip in any frame.
 class Peer {
@@ -136,15 +138,6 @@ class Peer {
   std::vector<std::unique_ptr<Body>> bodies_;
 };
 
-std::string Frame(uint8_t type, uint8_t flags, uint32_t stream, std::string_view payload) {
-  std::string frame;
-  for (int shift : {16, 8, 0}) frame.push_back(static_cast<char>(payload.size() >> shift));
-  frame.push_back(static_cast<char>(type));
-  frame.push_back(static_cast<char>(flags));
-  for (int shift : {24, 16, 8, 0}) frame.push_back(static_cast<char>(stream >> shift));
-  return frame.append(payload);
-}
-
 class Http2SessionTest : public ::testing::Test {
  protected:
   Http2SessionTest() { options_.handler = &handler_; }
@@ -220,6 +213,18 @@ TEST_F(Http2SessionTest, AddedHeadersComeBehindTheOthers) {
   Talk();
   EXPECT_EQ(peer().exchanges[id].head,
             (Headers{{":status", "200"}, {"x-first", "1"}, {"x-added", "2"}, {"content-length", "5"}}));
+}
+
+TEST_F(Http2SessionTest, KeepsToTheHeaderTableThatTheClientAllows) {
+  for (const uint32_t bytes : {4096, 0, 65536}) {
+    const nghttp2_settings_entry setting{NGHTTP2_SETTINGS_HEADER_TABLE_SIZE, bytes};
+    nghttp2_submit_settings(peer().session(), 0, &setting, 1);
+    for (int i = 0; i < 2; ++i) {
+      const int32_t id = peer().Get("/hello");
+      Talk();
+      EXPECT_EQ(peer().exchanges[id].Find("content-type"), "text/plain") << bytes;
+    }
+  }
 }
 
 TEST_F(Http2SessionTest, SendsTrailers) {
@@ -431,7 +436,7 @@ TEST_F(Http2SessionTest, TooManyPingsAreAnsweredWithGoAway) {
   peer().Get("/hold");
   Talk();
   std::string pings;
-  for (int i = 0; i < 5; ++i) pings += Frame(NGHTTP2_PING, 0, 0, "12345678");
+  for (int i = 0; i < 5; ++i) pings += Frame(Type::kPing, 0, 0, "12345678");
   Slip(pings);
   ExpectCalm("too_many_pings");
 }
@@ -441,7 +446,7 @@ TEST_F(Http2SessionTest, PingsAtTheAllowedPaceAreFine) {
   Talk();
   for (int i = 0; i < 20; ++i) {
     driver().Advance(options_.keepalive_min_time);
-    Slip(Frame(NGHTTP2_PING, 0, 0, "12345678"));
+    Slip(Frame(Type::kPing, 0, 0, "12345678"));
   }
   EXPECT_TRUE(peer().goaways.empty());
 }
@@ -450,7 +455,7 @@ TEST_F(Http2SessionTest, PingsWithoutAStreamAreNotExpected) {
   Talk();
   for (int i = 0; i < 4; ++i) {
     driver().Advance(std::chrono::minutes(1));
-    Slip(Frame(NGHTTP2_PING, 0, 0, "12345678"));
+    Slip(Frame(Type::kPing, 0, 0, "12345678"));
   }
   ExpectCalm("too_many_pings");
 }
@@ -458,7 +463,7 @@ TEST_F(Http2SessionTest, PingsWithoutAStreamAreNotExpected) {
 TEST_F(Http2SessionTest, APingAfterAnAnswerIsForgiven) {
   for (int i = 0; i < 10; ++i) {
     peer().Get("/hello");
-    Slip(Frame(NGHTTP2_PING, 0, 0, "12345678"));
+    Slip(Frame(Type::kPing, 0, 0, "12345678"));
   }
   EXPECT_TRUE(peer().goaways.empty());
 }
@@ -485,7 +490,7 @@ TEST_F(Http2SessionTest, AFloodOfCancelledRequestsThatLeaveWorkEndsTheConnection
 }
 
 TEST_F(Http2SessionTest, FramesThatAskForNothingMayComeWithRequestsButNotAlone) {
-  const std::string priority = Frame(NGHTTP2_PRIORITY, 0, 1, std::string(5, '\0').replace(3, 1, 1, '\3'));
+  const std::string priority = Frame(Type::kPriority, 0, 1, std::string(5, '\0').replace(3, 1, 1, '\3'));
   Talk();
   for (int i = 0; i < 3000; ++i) {
     peer().Get("/hello");
@@ -493,7 +498,7 @@ TEST_F(Http2SessionTest, FramesThatAskForNothingMayComeWithRequestsButNotAlone) 
     Talk();
   }
   EXPECT_TRUE(peer().goaways.empty());
-  for (int i = 0; i < 1100; ++i) driver().Feed(Frame(NGHTTP2_SETTINGS, 0, 0, ""));
+  for (int i = 0; i < 1100; ++i) driver().Feed(Frame(Type::kSettings, 0, 0, ""));
   EXPECT_THAT(driver().Take(), HasSubstr("too_many_idle_frames"));
   EXPECT_TRUE(driver().finished());
 }
@@ -504,8 +509,8 @@ TEST_F(Http2SessionTest, UpperCaseNamesAreAStreamError) {
       "Bad\x01x",
       10);
   Talk();
-  driver().Feed(Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS | NGHTTP2_FLAG_END_STREAM, 1, head));
-  EXPECT_EQ(driver().Take(), Frame(NGHTTP2_RST_STREAM, 0, 1, std::string("\0\0\0\1", 4)));
+  driver().Feed(Frame(Type::kHeaders, NGHTTP2_FLAG_END_HEADERS | NGHTTP2_FLAG_END_STREAM, 1, head));
+  EXPECT_EQ(driver().Take(), Frame(Type::kReset, 0, 1, std::string("\0\0\0\1", 4)));
   EXPECT_EQ(handler_.started, 0);
 }
 
@@ -513,7 +518,7 @@ TEST_F(Http2SessionTest, AFloodOfEmptyDataEndsTheConnection) {
   const int32_t id = peer().Post("/hold", "x", /*end=*/false);
   Talk();
   std::string frames;
-  for (int i = 0; i < 1100; ++i) frames += Frame(NGHTTP2_DATA, 0, static_cast<uint32_t>(id), "");
+  for (int i = 0; i < 1100; ++i) frames += Frame(Type::kData, 0, static_cast<uint32_t>(id), "");
   Slip(frames);
   ExpectCalm("too_many_idle_frames");
 }
@@ -544,9 +549,9 @@ TEST_F(Http2SessionTest, AContinuationFloodEndsTheConnection) {
   Talk();
   // A literal header field without indexing, again and again, never ending the block.
   const std::string field = std::string("\x00\x01x\x7f\x81\x07", 6) + std::string(262, 'x');
-  driver().Feed(Frame(NGHTTP2_HEADERS, 0, 1, std::string("\x83\x86\x84", 3)));
+  driver().Feed(Frame(Type::kHeaders, 0, 1, std::string("\x83\x86\x84", 3)));
   for (int i = 0; i < 2000 && !driver().finished(); ++i)
-    driver().Feed(Frame(NGHTTP2_CONTINUATION, 0, 1, field));
+    driver().Feed(Frame(Type::kContinuation, 0, 1, field));
   EXPECT_TRUE(driver().finished());
   EXPECT_EQ(handler_.started, 0);
 }
@@ -554,7 +559,7 @@ TEST_F(Http2SessionTest, AContinuationFloodEndsTheConnection) {
 TEST_F(Http2SessionTest, SlowHeadersEndTheConnection) {
   options_.header_timeout = seconds(10);
   Talk();
-  driver().Feed(Frame(NGHTTP2_HEADERS, 0, 1, std::string("\x83\x86\x84", 3)));
+  driver().Feed(Frame(Type::kHeaders, 0, 1, std::string("\x83\x86\x84", 3)));
   driver().Advance(seconds(11));
   peer().Input(driver().Take());
   ExpectCalm("slow_headers");

@@ -1,41 +1,47 @@
 #pragma once
 
-#include <nghttp2/nghttp2.h>
-
 #include <memory>
-#include <vector>
+#include <string>
 
-#include "absl/container/inlined_vector.h"
 #include "http/http2_rules.h"
-#include "http/output_queue.h"
+#include "http/http2_sender.h"
 #include "http/request_storage.h"
 
 namespace kvorum::http {
 
 class Http2Session;
 
-/// A queue of byte strings that is read in arbitrary portions.
-class BytesQueue {
+/// What a client may still send, on a stream or on its connection. Credit is given back when a sink has taken
+/// the data, not when it arrives, and half a window at a time.
+template <size_t kBytes>
+class ReceiveWindow {
  public:
-  void Push(Bytes data) {
-    size_ += data.size();
-    items_.push_back(std::move(data));
+  static constexpr size_t kSize = kBytes;
+
+  /// False: it had no right to send so much.
+  bool Receive(size_t size) {
+    received_ += size;
+    return received_ <= kSize;
   }
-  /// Moves the first `size` bytes to `out`. REQUIRES: size <= this->size()
-  void PopInto(OutputQueue* out, size_t size);
-  size_t size() const { return size_; }
+  /// Returns the increment to send, or 0.
+  size_t Consume(size_t size) {
+    consumed_ += size;
+    if (consumed_ < kSize / 2) return 0;
+    received_ -= consumed_;
+    return std::exchange(consumed_, 0);
+  }
 
  private:
-  size_t size_ = 0;
-  size_t first_ = 0;
-  size_t offset_ = 0;  // in items_[first_]
-  absl::InlinedVector<Bytes, 2> items_;
+  // Not given back yet.
+  size_t received_ = 0;
+  size_t consumed_ = 0;
 };
 
-/// One exchange of an HTTP/2 connection. Owned by its session; destroyed when nghttp2 closed the stream.
-class Http2Stream final : public ResponseWriter {
+/// One exchange of an HTTP/2 connection. Owned by its session, which destroys it when the response is
+/// complete or the stream is reset, and never inside a call of the handler's.
+class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
  public:
-  Http2Stream(Http2Session* session, int32_t id);
+  Http2Stream(Http2Session* session, uint32_t id);
   ~Http2Stream() override;
 
   Loop& loop() override;
@@ -44,47 +50,42 @@ class Http2Stream final : public ResponseWriter {
   void Send(Bytes data) override;
   void End(const Headers& trailers = {}) override;
   void Abort(uint32_t http2_error_code) override;
-  size_t buffered() const override { return queue_.size(); }
+  size_t buffered() const override { return queued_bytes(); }
   void PauseInput() override { input_paused_ = true; }
   void ResumeInput() override;
   bool Keep(ptrdiff_t bytes) override;
 
  private:
   friend class Http2Session;
+  using Window = ReceiveWindow<1 << 20>;
 
-  /// Submits the response's head. With `has_body`, DATA frames follow as they are queued.
-  void Submit(int status, const Headers& headers, bool has_body);
-  void Resume();
-
-  static ssize_t ReadData(nghttp2_session* session, int32_t id, uint8_t* buffer, size_t length,
-                          uint32_t* flags, nghttp2_data_source* source, void* user_data);
+  /// A field of the request's head or trailers.
+  void OnField(std::string_view name, std::string_view value);
+  /// Gives back what `size` bytes took of the stream's window; later, while it holds back its input.
+  void Consume(size_t size);
+  /// The handler has it, and has not ended it.
+  bool listens() const { return sink_ != nullptr && !ended_; }
+  /// False where the handler's calls do nothing any more.
+  bool MaySend() const;
 
   Http2Session* const session_;
-  const int32_t id_;
-  // The session's list of streams.
-  Http2Stream* previous_ = nullptr;
-  Http2Stream* next_ = nullptr;
 
   std::shared_ptr<StoredRequest> request_;
   size_t header_bytes_ = 0;
   Http2Rules rules_;
   std::unique_ptr<RequestSink> sink_;
 
-  BytesQueue queue_;
-  absl::InlinedVector<Headers::value_type, 2> trailers_;
-  size_t kept_ = 0;  // see Keep
-  bool input_paused_ = false;
+  Window window_;
+  size_t kept_ = 0;      // see Keep
   size_t withheld_ = 0;  // taken while paused: of the stream's window, not yet given back
-  bool head_too_large_ = false;
+  bool input_paused_ = false;
   bool malformed_ = false;
-  bool started_ = false;       // the handler has it
+  bool received_head_ = false;
   bool parked_ = false;        // waits for the connection to drain before it starts
   bool received_end_ = false;  // the client's side is complete
   bool head_sent_ = false;
-  bool ended_ = false;     // nothing may follow from the handler
-  bool deferred_ = false;  // nghttp2 waits for data
+  bool ended_ = false;  // nothing may follow from the handler
   bool over_high_water_ = false;
-  bool writable_due_ = false;  // in the session's list for OnWritable
   std::string parked_body_;
 };
 

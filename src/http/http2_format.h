@@ -1,0 +1,74 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+/// The wire format of HTTP/2 (RFC 9113). Numbers are big-endian.
+namespace kvorum::http::http2 {
+
+inline constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
+/// Length (3 bytes), type, flags, stream (4 bytes).
+inline constexpr size_t kFrameHeadBytes = 9;
+inline constexpr uint32_t kDefaultFrameBytes = 1 << 14;
+inline constexpr uint32_t kLargestFrameBytes = (1 << 24) - 1;
+inline constexpr int64_t kDefaultWindow = 65'535;
+inline constexpr int64_t kLargestWindow = INT32_MAX;
+/// Also the mask of numbers whose first bit is reserved.
+inline constexpr uint32_t kLargestStreamId = INT32_MAX;
+
+enum class FrameType : uint8_t {
+  kData = 0,
+  kHeaders = 1,
+  kPriority = 2,
+  kReset = 3,
+  kSettings = 4,
+  kPushPromise = 5,
+  kPing = 6,
+  kGoAway = 7,
+  kWindowUpdate = 8,
+  kContinuation = 9,
+};
+
+// Flags.
+inline constexpr uint8_t kEndStream = 0x1;
+inline constexpr uint8_t kAck = 0x1;
+inline constexpr uint8_t kEndHeaders = 0x4;
+inline constexpr uint8_t kPadded = 0x8;
+inline constexpr uint8_t kHasPriority = 0x20;
+
+enum class Setting : uint16_t {
+  kHeaderTableSize = 1,
+  kEnablePush = 2,
+  kMaxConcurrentStreams = 3,
+  kInitialWindowSize = 4,
+  kMaxFrameSize = 5,
+  kMaxHeaderListSize = 6,
+};
+
+enum class Error : uint32_t {
+  kNone = 0,
+  kProtocol = 1,
+  kFlowControl = 3,
+  kStreamClosed = 5,
+  kFrameSize = 6,
+  kRefusedStream = 7,
+  kCompression = 9,
+  kEnhanceYourCalm = 11,
+};
+
+/// REQUIRES: size <= 4
+inline uint32_t ReadNumber(const char* bytes, size_t size) {
+  uint32_t number = 0;
+  for (size_t i = 0; i < size; ++i) number = number << 8 | static_cast<unsigned char>(bytes[i]);
+  return number;
+}
+
+/// Returns the byte after it. REQUIRES: size <= 4
+inline char* PutNumber(char* out, uint32_t number, size_t size) {
+  while (size-- > 0) *out++ = static_cast<char>(number >> (8 * size));
+  return out;
+}
+
+}  // namespace kvorum::http::http2
