@@ -9,6 +9,7 @@ namespace {
 
 /// Frames that a header block may need besides its first: they hold 16 KiB each.
 constexpr size_t kMaxContinuations = 80;
+constexpr size_t kMaxSettings = 32;
 
 constexpr size_t kPriorityBytes = 5;
 constexpr size_t kSettingBytes = 6;
@@ -105,11 +106,14 @@ bool Http2FrameReader::CheckShape() {
       break;
     case kPriority:
       right_length = length_ == kPriorityBytes;
+      fields_ = kPriorityBytes;
       break;
     case kReset:
       right_length = length_ == sizeof(uint32_t);
       break;
     case kSettings:
+      if (length_ > kMaxSettings * kSettingBytes)
+        return Fail(http2::Error::kEnhanceYourCalm, "too_many_settings");
       right_stream = id_ == 0;
       right_length = Has(http2::kAck) ? length_ == 0 : length_ % kSettingBytes == 0;
       fields_ = std::min(length_, kSettingBytes);
@@ -146,6 +150,10 @@ void Http2FrameReader::OnFields(const char* fields) {
     padding_ = http2::ReadNumber(fields, 1);
     if (padding_ > content_) return void(Fail(http2::Error::kProtocol, "bad_padding"));
     content_ -= padding_;
+  }
+  if (type_ == kPriority || (type_ == kHeaders && Has(http2::kHasPriority))) {
+    const uint32_t parent = http2::ReadNumber(fields + fields_ - kPriorityBytes, 4) & http2::kLargestStreamId;
+    if (parent == id_) return void(Fail(http2::Error::kProtocol, "depends_on_itself"));
   }
   switch (type_) {
     case kData:
