@@ -14,6 +14,7 @@ kvorum_library(backend
     records.cc
     replace.cc
     summaries.cc
+    tree_pages.cc
     write_buffer.cc
   USES base
   LIBS lmdb
@@ -25,7 +26,8 @@ kvorum_library(backend
     memory_backend_test.cc
     record_stream_test.cc
     sizes_test.cc
-    summaries_test.cc)
+    summaries_test.cc
+    tree_pages_test.cc)
 
 if(KVORUM_TESTS)
   # The process that backend_crash_test.cc kills.

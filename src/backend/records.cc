@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "backend/backend_format.h"
 #include "backend/summaries.h"
+#include "backend/tree_pages.h"
 #include "base/crc32c.h"
 #include "base/prefetch.h"
 #include "base/status.h"
@@ -219,6 +220,7 @@ absl::StatusOr<std::optional<std::string_view>> GetRecord(const Table& table, st
 
 absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::string_view key) {
   const bool in_bag = key.size() > kMaxPlainKeyBytes;
+  AskForPagesTo(table, key);
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> value,
                           in_bag ? GetRecord(table, key) : GetUnchecked(table, key));
   if (!value) return std::nullopt;
@@ -240,13 +242,6 @@ absl::Status RecordCursor::Open() {
   return rc == 0 ? absl::OkStatus() : LmdbError(rc, "read", table_.path);
 }
 
-absl::StatusOr<std::optional<std::string_view>> RecordCursor::Find(std::string_view key) {
-  KVORUM_ASSIGN_OR_RETURN(const std::optional<Located> located, Locate(key));
-  if (!located) return std::nullopt;
-  if (!located->checked) KVORUM_RETURN_IF_ERROR(CheckRecord(table_, key, located->value));
-  return located->value;
-}
-
 absl::StatusOr<std::optional<Located>> RecordCursor::Locate(std::string_view key) {
   if (key.size() > kMaxPlainKeyBytes) return LocateRecord(table_, key);
   KVORUM_RETURN_IF_ERROR(Open());
@@ -260,6 +255,7 @@ absl::StatusOr<std::optional<Located>> RecordCursor::Locate(std::string_view key
   // What is asked for in order is often the next record, but where it was not, the try only costs time; now
   // and then another one shows whether that has changed.
   try_next_ = ++misses_ % kTryAfterMisses == 0;
+  AskForPagesTo(table_, key);
   k = ValueOf(key);
   // Looks at the page it stands on before it walks down from the root.
   const int rc = mdb_cursor_get(cursor_, &k, &v, MDB_SET);

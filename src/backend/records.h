@@ -56,7 +56,7 @@ absl::Status PutRecord(const Table& table, std::string_view key, std::string_vie
 absl::Status DeleteRecord(const Table& table, std::string_view key);
 /// Valid as long as the transaction. DataLoss where the checksum does not fit.
 absl::StatusOr<std::optional<std::string_view>> GetRecord(const Table& table, std::string_view key);
-/// The same, but the checksum may be left to CheckRecord.
+/// The same, but the checksum may be left to CheckRecord. REQUIRES: a read transaction
 absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::string_view key);
 
 /// DataLoss where the checksum behind `value` does not fit. REQUIRES: it was located, unchecked
@@ -74,10 +74,7 @@ class RecordCursor {
   RecordCursor(const RecordCursor&) = delete;
   RecordCursor& operator=(const RecordCursor&) = delete;
 
-  /// The value of one record. Cheaper than GetRecord for a key that is near the one before. Errors: DataLoss.
-  /// REQUIRES: no Seek on this cursor
-  absl::StatusOr<std::optional<std::string_view>> Find(std::string_view key);
-  /// The same, but the checksum may be left to CheckRecord.
+  /// As LocateRecord, and cheaper for a key that is near the one before. REQUIRES: no Seek on this cursor
   absl::StatusOr<std::optional<Located>> Locate(std::string_view key);
 
   /// To the first record whose key is not below `from`. Errors: DataLoss.

@@ -2,10 +2,10 @@
 
 #include <sys/mman.h>
 
-#include <cstring>
 #include <string>
 
 #include "backend/backend_format.h"
+#include "backend/tree_pages.h"
 #include "base/wire.h"
 
 namespace kvorum::backend {
@@ -21,18 +21,6 @@ Table SummariesOf(Table keys) {
 }
 
 std::string SummaryKey(std::string_view key) { return std::string(1, kSummaryPrefix).append(key); }
-
-/// LMDB does not tell where its map begins, but each page of a tree begins with its own number.
-char* MapOf(const Table& table) {
-  MDB_val key = ValueOf(kFormatKey);
-  MDB_val value;
-  if (mdb_get(table.txn, kMainTable, &key, &value) != 0) return nullptr;
-  char* const page =
-      static_cast<char*>(value.mv_data) - reinterpret_cast<uintptr_t>(value.mv_data) % table.page_bytes;
-  size_t number = 0;
-  std::memcpy(&number, page, sizeof(number));
-  return page - number * table.page_bytes;
-}
 
 }  // namespace
 
