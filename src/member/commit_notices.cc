@@ -1,5 +1,6 @@
 #include "member/commit_notices.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvorum::member {
@@ -52,11 +53,14 @@ void CommitNotices::HoldBack(std::vector<raft::Message>& messages, const raft::M
     return true;
   });
   if (any && pause_ > 0) --pause_;
-  if (held_.empty()) return End();
+  if (held_.empty()) {
+    if (timer_ != 0) next_pause_ = 0;  // the wait has paid
+    return End();
+  }
   if (timer_ != 0) return;
   timer_ = executor_.PostAt(now + kDelay, [this] {
     timer_ = 0;
-    pause_ = kPause;
+    pause_ = std::exchange(next_pause_, std::clamp(2 * next_pause_, 1, kLongestPause));
     send_(std::exchange(held_, {}));
   });
 }

@@ -13,8 +13,8 @@ namespace kvorum::member {
 
 /// Holds back the messages in which a leader only tells a follower that more is committed. Where writes
 /// follow each other, the next one tells it as well, and the follower wakes up once for each write instead of
-/// twice. Without another write they leave after `kDelay`, and the next ones at once. A follower whose own
-/// clients write or read gets them at once, because these wait for it.
+/// twice. Without another write they leave after `kDelay`, and where that keeps happening, at once. A
+/// follower whose own clients write or read gets them at once, because these wait for it.
 ///
 /// On the executor only, unless a method says otherwise.
 class CommitNotices {
@@ -23,8 +23,9 @@ class CommitNotices {
   static constexpr std::chrono::microseconds kDelay{250};
   /// A follower that asked counts as one with clients for so long.
   static constexpr std::chrono::seconds kAttention{1};
-  /// Where waiting was in vain, so many turns with notices pass before it is tried again.
-  static constexpr int kPause = 32;
+  /// Where waiting was in vain again and again, ever more turns with notices pass before it is tried again,
+  /// up to so many.
+  static constexpr int kLongestPause = 32;
 
   /// Borrows the executor; `send` may be called until End.
   CommitNotices(Executor* executor, std::function<void(std::vector<raft::Message>)> send)
@@ -46,6 +47,7 @@ class CommitNotices {
   std::vector<raft::Message> held_;  ///< one for each follower
   Executor::TimerId timer_ = 0;
   int pause_ = 0;  ///< turns that are left of it
+  int next_pause_ = 0;
 
   absl::Mutex mutex_;
   absl::flat_hash_map<raft::NodeId, MonotonicTime> asked_ ABSL_GUARDED_BY(mutex_);

@@ -41,6 +41,12 @@ class CommitNoticesTest : public ::testing::Test {
     notices_.HoldBack(messages, membership_);
     return messages;
   }
+  /// How many notices left at once before.
+  int SendUntilHeld() {
+    int sent = 0;
+    while (!Send({Notice(kSecond, 5)}).empty()) ++sent;
+    return sent;
+  }
   void Pass(std::chrono::nanoseconds time) {
     clock_.Set(clock_.Now() + time);
     while (executor_.RunOne()) {
@@ -78,11 +84,22 @@ TEST_F(CommitNoticesTest, WithoutAnotherWriteTheLastOneLeavesAfterAMoment) {
   EXPECT_EQ(later_[1].commit, Index(6));
 }
 
-TEST_F(CommitNoticesTest, WhereWaitingWasInVainTheNextOnesLeaveAtOnce) {
-  EXPECT_TRUE(Send({Notice(kSecond, 5)}).empty());
-  Pass(CommitNotices::kDelay);
-  for (int i = 0; i < CommitNotices::kPause; ++i) EXPECT_EQ(Send({Notice(kSecond, 6)}).size(), 1u);
-  EXPECT_TRUE(Send({Notice(kSecond, 7)}).empty());
+TEST_F(CommitNoticesTest, TheMoreOftenWaitingIsInVainTheMoreLeaveAtOnce) {
+  std::vector<int> pauses;
+  for (int i = 0; i < 9; ++i) {
+    pauses.push_back(SendUntilHeld());
+    Pass(CommitNotices::kDelay);
+  }
+  EXPECT_EQ(pauses, (std::vector{0, 0, 1, 2, 4, 8, 16, 32, 32}));
+}
+
+TEST_F(CommitNoticesTest, AWriteThatIsLateNowAndThenCausesNoPause) {
+  for (int i = 0; i < 5; ++i) {
+    EXPECT_EQ(SendUntilHeld(), 0);
+    Pass(CommitNotices::kDelay);
+    EXPECT_EQ(SendUntilHeld(), 0);
+    Send({Entries(kSecond, 5)});
+  }
 }
 
 TEST_F(CommitNoticesTest, AFollowerWithClientsIsToldAtOnceAsLongAsTheyAsk) {
