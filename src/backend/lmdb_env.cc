@@ -36,6 +36,12 @@ constexpr size_t kHalfPagesBytes = 24;
 
 std::string DataPath(const std::string& directory) { return fmt::format("{}/{}", directory, kDataFile); }
 
+MDB_txn* TakeLast(std::vector<MDB_txn*>& txns) {
+  MDB_txn* const last = txns.back();
+  txns.pop_back();
+  return last;
+}
+
 /// The table of readers is written through a map, where a full disk is a bus error: its space is made sure
 /// before.
 absl::Status ReserveLockFile(const std::string& directory) {
@@ -205,7 +211,8 @@ LmdbEnv::~LmdbEnv() { Close(); }
 
 void LmdbEnv::Close() {
   absl::MutexLock lock(&mutex_);
-  for (MDB_txn* txn : std::exchange(idle_reads_, {})) mdb_txn_abort(txn);
+  for (MDB_txn* txn : std::exchange(current_reads_, {})) mdb_txn_abort(txn);
+  for (MDB_txn* txn : std::exchange(reset_reads_, {})) mdb_txn_abort(txn);
   if (env_ != nullptr) mdb_env_close(std::exchange(env_, nullptr));
   if (locked_map_ != nullptr) ::munmap(std::exchange(locked_map_, nullptr), map_size_bytes_);
 }
@@ -285,10 +292,8 @@ absl::StatusOr<MDB_txn*> LmdbEnv::BeginRead() {
   MDB_txn* txn = nullptr;
   {
     absl::MutexLock lock(&mutex_);
-    if (!idle_reads_.empty()) {
-      txn = idle_reads_.back();
-      idle_reads_.pop_back();
-    }
+    if (!current_reads_.empty()) return TakeLast(current_reads_);
+    if (!reset_reads_.empty()) txn = TakeLast(reset_reads_);
   }
   const int rc = txn == nullptr ? mdb_txn_begin(env_, nullptr, MDB_RDONLY, &txn) : mdb_txn_renew(txn);
   if (rc == 0) return txn;
@@ -297,9 +302,18 @@ absl::StatusOr<MDB_txn*> LmdbEnv::BeginRead() {
 }
 
 void LmdbEnv::EndRead(MDB_txn* txn) {
-  mdb_txn_reset(txn);
   absl::MutexLock lock(&mutex_);
-  idle_reads_.push_back(txn);
+  if (mdb_txn_id(txn) >= last_commit_) return current_reads_.push_back(txn);
+  mdb_txn_reset(txn);
+  reset_reads_.push_back(txn);
+}
+
+void LmdbEnv::OnCommit(size_t id) {
+  absl::MutexLock lock(&mutex_);
+  last_commit_ = id;
+  for (MDB_txn* txn : current_reads_) mdb_txn_reset(txn);
+  reset_reads_.insert(reset_reads_.end(), current_reads_.begin(), current_reads_.end());
+  current_reads_.clear();
 }
 
 absl::StatusOr<MDB_txn*> LmdbEnv::BeginWrite() {
@@ -313,7 +327,8 @@ absl::StatusOr<MDB_txn*> LmdbEnv::BeginWrite() {
 absl::Status LmdbEnv::CommitWrite(MDB_txn* txn) {
   half_pages_.peak = std::max(half_pages_.peak, half_pages_.count + 2 * SummaryPages(txn));
   std::array<char, kHalfPagesBytes> record;
-  EncodeBigEndian64(mdb_txn_id(txn), record.data());
+  const size_t id = mdb_txn_id(txn);
+  EncodeBigEndian64(id, record.data());
   EncodeBigEndian64(static_cast<uint64_t>(half_pages_.count), record.data() + 8);
   EncodeBigEndian64(static_cast<uint64_t>(half_pages_.peak), record.data() + 16);
   MDB_val key = ValueOf(kHalfPagesKey);
@@ -326,6 +341,7 @@ absl::Status LmdbEnv::CommitWrite(MDB_txn* txn) {
   rc = mdb_txn_commit(txn);
   if (rc != 0) return LmdbError(CauseOfFailedCommit(rc, data_path_), "commit to", data_path_);
   committed_half_pages_ = half_pages_;
+  OnCommit(id);
   return absl::OkStatus();
 }
 

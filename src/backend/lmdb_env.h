@@ -89,6 +89,7 @@ class LmdbEnv {
   LmdbEnv() = default;
   void Close();
   absl::Status OpenTables(unsigned flags);
+  void OnCommit(size_t id);
   /// From the file's record, or by a look at every record of the tables with large values.
   absl::Status LoadHalfPages();
   absl::Status CountHalfPages(MDB_txn* txn, MDB_dbi table);
@@ -107,7 +108,11 @@ class LmdbEnv {
   uint64_t locked_bytes_ = 0;
 
   absl::Mutex mutex_;
-  std::vector<MDB_txn*> idle_reads_ ABSL_GUARDED_BY(mutex_);
+  /// Still open, which spares the next reader a search for each table. They see the last commit, so they keep
+  /// no old pages from being used again.
+  std::vector<MDB_txn*> current_reads_ ABSL_GUARDED_BY(mutex_);
+  std::vector<MDB_txn*> reset_reads_ ABSL_GUARDED_BY(mutex_);
+  size_t last_commit_ ABSL_GUARDED_BY(mutex_) = 0;  ///< the id of the last one since opening
 };
 
 }  // namespace kvorum::backend

@@ -220,7 +220,7 @@ absl::StatusOr<std::optional<std::string_view>> GetRecord(const Table& table, st
 
 absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::string_view key) {
   const bool in_bag = key.size() > kMaxPlainKeyBytes;
-  AskForPagesTo(table, key);
+  AskForLeaf(table, key);
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> value,
                           in_bag ? GetRecord(table, key) : GetUnchecked(table, key));
   if (!value) return std::nullopt;
@@ -255,7 +255,7 @@ absl::StatusOr<std::optional<Located>> RecordCursor::Locate(std::string_view key
   // What is asked for in order is often the next record, but where it was not, the try only costs time; now
   // and then another one shows whether that has changed.
   try_next_ = ++misses_ % kTryAfterMisses == 0;
-  AskForPagesTo(table_, key);
+  AskForLeaf(table_, key);
   k = ValueOf(key);
   // Looks at the page it stands on before it walks down from the root.
   const int rc = mdb_cursor_get(cursor_, &k, &v, MDB_SET);

@@ -87,20 +87,21 @@ char* MapOf(const Table& table) {
   return page - head.number * table.page_bytes;
 }
 
-void VisitPagesTo(const Table& table, std::string_view key, absl::FunctionRef<void(std::string_view)> visit) {
+std::string_view LeafFor(const Table& table, std::string_view key) {
   const char* const map = MapOf(table);
   const std::optional<TableRecord> tree = Load<TableRecord>(MainRecord(table, BucketName(table.bucket)), 0);
   MDB_envinfo info{};
-  if (map == nullptr || !tree || mdb_env_info(mdb_txn_env(table.txn), &info) != 0) return;
+  if (map == nullptr || !tree || mdb_env_info(mdb_txn_env(table.txn), &info) != 0) return {};
   std::optional<uint64_t> number = tree->root;
-  for (int level = 1; level <= tree->depth && number && *number <= info.me_last_pgno; ++level) {
+  for (int level = 1; number && *number <= info.me_last_pgno; ++level) {
     const std::string_view page(map + *number * table.page_bytes, table.page_bytes);
-    visit(page);
-    if (level < tree->depth) number = ChildFor(page, key);
+    if (level >= tree->depth) return page;
+    number = ChildFor(page, key);
   }
+  return {};
 }
 
-void AskForPagesTo(const Table& table, std::string_view key) {
+void AskForLeaf(const Table& table, std::string_view key) {
   constexpr unsigned kSearchesPerSample = 256;
   constexpr unsigned kSearchesAfterMiss = 8192;
   thread_local unsigned searches = 0;
@@ -110,9 +111,7 @@ void AskForPagesTo(const Table& table, std::string_view key) {
   } else if (searches++ % kSearchesPerSample != 0) {
     return;
   }
-  VisitPagesTo(table, key, [](std::string_view page) {
-    if (!BringIntoMemory(page)) wary_for = kSearchesAfterMiss;
-  });
+  if (!BringIntoMemory(LeafFor(table, key))) wary_for = kSearchesAfterMiss;
 }
 
 }  // namespace kvorum::backend

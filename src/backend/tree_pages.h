@@ -1,9 +1,7 @@
 #pragma once
 
-#include <cstddef>
 #include <string_view>
 
-#include "absl/functional/function_ref.h"
 #include "backend/records.h"
 
 namespace kvorum::backend {
@@ -14,13 +12,12 @@ namespace kvorum::backend {
 /// Null where it is not known.
 char* MapOf(const Table& table);
 
-/// Visits the pages that a search for `key` passes, from the root to the leaf, each before it is read. Ends
-/// early at a page that is not as expected.
-void VisitPagesTo(const Table& table, std::string_view key, absl::FunctionRef<void(std::string_view)> visit);
+/// The page where a search for `key` ends, without touching it. Empty where the table is, or is damaged.
+std::string_view LeafFor(const Table& table, std::string_view key);
 
-/// To call before a search. Has the system read just those pages on the way to `key` that it has dropped
-/// from memory: at a page fault it would read a hundred others around each. This costs system calls, so a
-/// thread that misses nothing only takes samples.
-void AskForPagesTo(const Table& table, std::string_view key);
+/// To call before a search. Where the system has dropped the leaf from memory, has it read just that: at a
+/// page fault it would read a hundred others around it. This costs a system call, so a thread that misses
+/// nothing only takes samples.
+void AskForLeaf(const Table& table, std::string_view key);
 
 }  // namespace kvorum::backend

@@ -59,12 +59,6 @@ class TreePages : public ::testing::Test {
     return std::ranges::count_if(pages, [](unsigned char page) { return (page & 1) != 0; });
   }
 
-  std::vector<std::string_view> PagesTo(std::string_view key) {
-    std::vector<std::string_view> pages;
-    VisitPagesTo(table(), key, [&](std::string_view page) { pages.push_back(page); });
-    return pages;
-  }
-
   Table table() { return env_->TableOf(read_, Bucket::kKey); }
 
  private:
@@ -83,35 +77,33 @@ class TreePages : public ::testing::Test {
   MDB_txn* read_ = nullptr;
 };
 
-TEST_F(TreePages, AnEmptyTableHasNone) { EXPECT_TRUE(PagesTo("key").empty()); }
+TEST_F(TreePages, AnEmptyTableHasNoLeaf) { EXPECT_TRUE(LeafFor(table(), "key").empty()); }
 
-TEST_F(TreePages, EndAtTheLeafWhereLmdbFindsTheRecord) {
+TEST_F(TreePages, TheLeafIsWhereLmdbFindsTheRecord) {
   constexpr int kRecords = 20'000;
   Fill(kRecords, 10);
-  MDB_stat tree{};
-  ASSERT_EQ(mdb_stat(table().txn, table().dbi, &tree), 0);
   for (int i = 0; i < kRecords; ++i) {
-    const std::vector<std::string_view> pages = PagesTo(Key(i));
-    ASSERT_EQ(pages.size(), tree.ms_depth);
+    const std::string_view leaf = LeafFor(table(), Key(i));
     const char* const value = GetRecord(table(), Key(i)).value().value_or("").data();
-    ASSERT_TRUE(value > pages.back().begin() && value < pages.back().end()) << i;
+    ASSERT_TRUE(value > leaf.begin() && value < leaf.end()) << i;
   }
-  EXPECT_EQ(PagesTo("").back().data(), PagesTo(Key(0)).back().data());
-  EXPECT_EQ(PagesTo("\xff").back().data(), PagesTo(Key(kRecords - 1)).back().data());
+  EXPECT_TRUE(LeafFor(table(), "") == LeafFor(table(), Key(0)));
+  EXPECT_TRUE(LeafFor(table(), "\xff") == LeafFor(table(), Key(kRecords - 1)));
 }
 
 TEST_F(TreePages, SearchesDoNotReadTheValuesAroundThem) {
   constexpr int kRecords = 4'000;
   constexpr int kSearches = 20;
-  Fill(kRecords, 8'000);
+  Fill(kRecords, 16'000);
   DropFromMemory();
-  // Until a sample shows that pages are missing.
-  for (int i = 0; i < 1'000; ++i) AskForPagesTo(table(), Key(kRecords / 2));
+  // Brings in the branches, and shows this thread that leaves are missing.
+  for (int i = 0; i < kRecords; ++i) LeafFor(table(), Key(i));
+  for (int i = 0; i < kRecords / 2; ++i) AskForLeaf(table(), Key(i));
   const int64_t before = PagesInMemory();
-  for (int i = 0; i < kRecords; i += kRecords / kSearches) {
+  for (int i = kRecords / 2; i < kRecords; i += kRecords / 2 / kSearches) {
     ASSERT_TRUE(LocateRecord(table(), Key(i)).value().has_value());
   }
-  EXPECT_LE(PagesInMemory() - before, 3 * kSearches);
+  EXPECT_LE(PagesInMemory() - before, kSearches);
 }
 
 }  // namespace
