@@ -7,7 +7,7 @@ import subprocess
 import threading
 import time
 
-from harness import BIN, PATIENCE_SECONDS, Server, bench_command, fail, kvorum_bench
+from harness import BIN, PATIENCE_SECONDS, Server, bench_command, fail, held, kvorum_bench, release
 
 MEMBERS = 3
 
@@ -137,21 +137,25 @@ def equal_rate(workload, rate):
     return measure
 
 
+def reads_beside_writes(cluster, seconds):
+    cluster.target = ",".join(member.target for member in cluster.members)
+    # About as many writes as 15 clients get done with slow disks.
+    writes, _ = held(cluster, "hold-load", workload="put", connections=15, rate=100)
+    figures = kvorum_bench(cluster, "run", workload="get-linearizable", connections=15, rate=500, seconds=seconds + 2)
+    release(writes)
+    return figures
+
+
 def reads_with_slow_disks(cluster, seconds):
     """Linearizable reads of any member while others write, and each sync of a file takes 100 ms."""
     kvorum_bench(cluster, "fill", keys=10_000)
+    quick = reads_beside_writes(cluster, seconds)
     cluster.stop()
     for member in cluster.members:
         member.sync_milliseconds = 100
-    cluster.start()
-    cluster.target = ",".join(member.target for member in cluster.members)
-    load_options = {"keys": 10_000, "connections": 15, "streams": 1}
-    writes = subprocess.Popen(bench_command(cluster, "run", {**load_options, "workload": "put", "seconds": seconds + 4}),
-                              stdout=subprocess.DEVNULL)
-    time.sleep(1)
-    figures = kvorum_bench(cluster, "run", workload="get-linearizable", connections=15, rate=500, seconds=seconds + 2)
-    writes.wait()
-    return {"p50 µs": figures["p50_us"], "p99 µs": figures["p99_us"]}
+    slow = reads_beside_writes(cluster.start(), seconds)
+    return {"p50 µs": slow["p50_us"], "p99 µs": slow["p99_us"],
+            "p50 µs with quick disks": quick["p50_us"], "p99 µs with quick disks": quick["p99_us"]}
 
 
 def failover(cluster, _):

@@ -169,5 +169,8 @@ def held(server, mode, **options):
 
 
 def release(process):
+    """Ends it; its last figures, if it has any."""
     process.stdin.close()
+    lines = process.stdout.readlines()
     process.wait()
+    return json.loads(lines[-1]) if lines else None

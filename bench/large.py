@@ -79,16 +79,22 @@ def measure(server: Server, name: str, keys: int, load: dict[str, object]) -> It
 
 
 def bare_read(server: Server, values: int, times: int) -> float:
-    """CPU µs for reading as many bytes as `values` have from a random place of the database's file, without a server."""
+    """CPU µs for reading as many bytes as `values` have from a random place of the database's file, without a server.
+
+    The reads are a millisecond apart, as the gets are: a processor that has slept is slower.
+    """
     path = next(pathlib.Path(server.directory).rglob("data.mdb"))
     buffer = bytearray(values * VALUE_BYTES)
     places = [random.randrange(0, path.stat().st_size - len(buffer), 4096) for _ in range(times)]
+    seconds = 0.0
     with open(path, "rb") as file:
         os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
-        before = time.process_time()
         for place in places:
+            time.sleep(0.001)
+            before = time.thread_time()
             os.preadv(file.fileno(), [buffer], place)
-        return (time.process_time() - before) * 1e6 / times
+            seconds += time.thread_time() - before
+    return seconds * 1e6 / times
 
 
 def requests(server: Server, keys: int) -> Iterator[tuple[str, float]]:

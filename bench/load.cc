@@ -50,12 +50,14 @@ class Run {
   }
 
   bool over(Clock::time_point now) const {
-    return options_.seconds > 0 && now - start_ > std::chrono::duration<double>(options_.seconds);
+    return ran_out_ ||
+           (options_.seconds > 0 && now - start_ > std::chrono::duration<double>(options_.seconds));
   }
 
   void Send(grpc::ClientConnection& connection, Clock::time_point due) {
     Call call = next_();
-    if (call.method == nullptr) return;
+    ran_out_ = call.method == nullptr;
+    if (ran_out_) return;
     ++under_way_;
     auto done = [this, &connection, due](const absl::Status& status, std::string_view response) {
       const auto now = Clock::now();
@@ -87,6 +89,7 @@ class Run {
   const std::function<Call()> next_;
   std::vector<std::unique_ptr<grpc::ClientConnection>>& connections_;
   Clock::time_point start_;
+  bool ran_out_ = false;
   uint64_t sent_ = 0;
   uint64_t under_way_ = 0;
   LoadResult result_;

@@ -1,7 +1,10 @@
 #include <sys/prctl.h>
 
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <thread>
+#include <utility>
 
 #include "load.h"
 #include "nothing_server.h"
@@ -24,6 +27,26 @@ void Fill(http::Loop& loop, Options options) {
               }));
 }
 
+/// As mode run. Says "ready" when it begins, and goes on until its input ends.
+void HoldLoad(http::Loop& loop, Options options) {
+  options.seconds = 0;
+  std::atomic<bool> ended = false;
+  const std::jthread input([&ended] {
+    while (std::getchar() != EOF) {
+    }
+    ended = true;
+  });
+  Random random(SystemEntropy());
+  bool begun = false;
+  PrintResult(options.workload, RunLoad(loop, options, [&]() -> Call {
+                if (!std::exchange(begun, true)) {
+                  std::printf("ready\n");
+                  std::fflush(stdout);
+                }
+                return ended ? Call{} : NextCall(options, random);
+              }));
+}
+
 int Main(int argc, char** argv) {
   const Options options = ParseOptions(argc, argv);
   if (options.mode == "replicate") {  // forks, so before there are threads
@@ -38,6 +61,8 @@ int Main(int argc, char** argv) {
   } else if (options.mode == "run") {
     Random random(SystemEntropy());
     PrintResult(options.workload, RunLoad(loop, options, [&] { return NextCall(options, random); }));
+  } else if (options.mode == "hold-load") {
+    HoldLoad(loop, options);
   } else if (options.mode == "watch-fanout") {
     WatchFanout(loop, options);
   } else if (options.mode == "watch-keys") {

@@ -14,7 +14,8 @@ namespace {
       stderr,
       "kvorum-bench: %.*s\n"
       "usage: kvorum-bench "
-      "fill|run|watch-fanout|watch-keys|hold-watchers|hold-leases|v2-wake|v2-hold|nothing|replicate "
+      "fill|run|watch-fanout|watch-keys|hold-load|hold-watchers|hold-leases|v2-wake|v2-hold|nothing|"
+      "replicate "
       "[--name=value …]\n"
       "  --target=HOST:PORT[,HOST:PORT…] --workload --connections --streams --seconds --keys --key-bytes "
       "--value-bytes\n"
