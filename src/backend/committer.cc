@@ -6,6 +6,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "backend/lmdb_backend_impl.h"
 #include "base/status.h"
+#include "base/yielder.h"
 
 namespace kvorum::backend {
 namespace {
@@ -127,8 +128,10 @@ absl::Status LmdbBackend::Write(LmdbEnv& env, const Buffers& batch) {
     last = now;
     in_deletions = deletions;
   };
+  Yielder yielder;
   for (const auto& buffer : batch) {
     KVORUM_RETURN_IF_ERROR(buffer->ForEachChange([&](const BufferedChange& change) {
+      yielder.Step();
       switch_to(!change.value);
       const Table table = env.TableOf(txn, change.bucket);
       if (!change.value) return DeleteRecord(table, change.key);

@@ -52,6 +52,7 @@ kvorum_library(base
     thread_executor_test.cc
     utf8_test.cc
     wire_test.cc
+    yielder_test.cc
     testing/fault_env_test.cc
   TEST_LIBS Boost::json kvorum_base_testing)
 

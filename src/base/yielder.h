@@ -1,0 +1,43 @@
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <thread>
+#include <utility>
+
+#include "base/clock.h"
+
+namespace kvorum {
+
+/// Lets other threads have the processor during a long computation. Linux often leaves a thread that has
+/// just woken up waiting until its next tick, up to 4 ms later, even while another processor is idle.
+///
+/// It gives away about as much time as it has had, at most, so that the computation keeps up on a machine
+/// that is always busy. For one computation, on one thread.
+class Yielder {
+ public:
+  static constexpr int kStepsPerYield = 128;
+  /// What it may give away before it has had any.
+  static constexpr std::chrono::milliseconds kAdvance{1};
+
+  explicit Yielder(const Clock& clock = SystemClock(), std::function<void()> yield = std::this_thread::yield)
+      : clock_(clock), yield_(std::move(yield)) {}
+
+  /// After each step of about a microsecond.
+  void Step() {
+    if (++steps_ < kStepsPerYield) return;
+    steps_ = 0;
+    const MonotonicTime now = clock_.Now();
+    if (now < even_at_) return;
+    yield_();
+    even_at_ += 2 * (clock_.Now() - now);
+  }
+
+ private:
+  const Clock& clock_;
+  const std::function<void()> yield_;
+  int steps_ = 0;
+  MonotonicTime even_at_ = clock_.Now() - kAdvance;  // from then on it has had as much as it has given
+};
+
+}  // namespace kvorum
