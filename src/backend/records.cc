@@ -43,20 +43,24 @@ absl::StatusOr<std::string_view> Unchecked(const Table& table, std::string_view 
   return stored.substr(0, stored.size() - kChecksumBytes);
 }
 
-/// What is in the place of `key` is about to go.
-absl::Status UncountHalfPage(const Table& table, std::string_view key) {
+void UncountHalfPage(const Table& table, std::string_view key, size_t stored_bytes) {
+  if (table.half_pages->count > 0 && EndsInHalfPage(key.size(), stored_bytes, table.page_bytes)) {
+    --table.half_pages->count;
+  }
+}
+
+/// What is in the place of `key` is about to be overwritten.
+absl::Status UncountOld(const Table& table, std::string_view key) {
   if (table.half_pages->count == 0) return absl::OkStatus();
   MDB_val k = ValueOf(key);
   MDB_val v;
   const int rc = mdb_get(table.txn, table.dbi, &k, &v);
-  if (rc == MDB_NOTFOUND) return absl::OkStatus();
-  if (rc != 0) return LmdbError(rc, "read", table.path);
-  if (EndsInHalfPage(key.size(), v.mv_size, table.page_bytes)) --table.half_pages->count;
-  return absl::OkStatus();
+  if (rc == 0) UncountHalfPage(table, key, v.mv_size);
+  return rc == 0 || rc == MDB_NOTFOUND ? absl::OkStatus() : LmdbError(rc, "read", table.path);
 }
 
 absl::Status PutStored(const Table& table, std::string_view key, std::string_view value, unsigned flags) {
-  if ((flags & MDB_APPEND) == 0) KVORUM_RETURN_IF_ERROR(UncountHalfPage(table, key));
+  if ((flags & MDB_APPEND) == 0) KVORUM_RETURN_IF_ERROR(UncountOld(table, key));
   if (EndsInHalfPage(key.size(), value.size() + kChecksumBytes, table.page_bytes)) ++table.half_pages->count;
   MDB_val k = ValueOf(key);
   MDB_val v = {.mv_size = value.size() + kChecksumBytes, .mv_data = nullptr};
@@ -69,11 +73,18 @@ absl::Status PutStored(const Table& table, std::string_view key, std::string_vie
 }
 
 absl::Status DeleteStored(const Table& table, std::string_view key) {
-  KVORUM_RETURN_IF_ERROR(UncountHalfPage(table, key));
+  MDB_cursor* cursor = nullptr;
+  int rc = mdb_cursor_open(table.txn, table.dbi, &cursor);
+  if (rc != 0) return LmdbError(rc, "delete from", table.path);
   MDB_val k = ValueOf(key);
-  const int rc = mdb_del(table.txn, table.dbi, &k, nullptr);
-  if (rc != 0 && rc != MDB_NOTFOUND) return LmdbError(rc, "delete from", table.path);
-  return absl::OkStatus();
+  MDB_val v;
+  if ((rc = mdb_cursor_get(cursor, &k, &v, MDB_SET)) == 0) rc = mdb_cursor_del(cursor, 0);
+  mdb_cursor_close(cursor);
+  if (rc == MDB_NOTFOUND) return absl::OkStatus();
+  if (rc != 0) return LmdbError(rc, "delete from", table.path);
+  UncountHalfPage(table, key, v.mv_size);
+  const bool may_have_summary = table.bucket == Bucket::kKey && v.mv_size >= kSummarizedBytes;
+  return may_have_summary ? DeleteSummary(table, key) : absl::OkStatus();
 }
 
 absl::StatusOr<std::optional<std::string_view>> GetUnchecked(const Table& table, std::string_view key) {
@@ -200,7 +211,6 @@ absl::Status PutRecord(const Table& table, std::string_view key, std::string_vie
 
 absl::Status DeleteRecord(const Table& table, std::string_view key) {
   if (key.size() > kMaxPlainKeyBytes) return ChangeBag(table, key, std::nullopt);
-  if (table.bucket == Bucket::kKey) KVORUM_RETURN_IF_ERROR(DeleteSummary(table, key));
   return DeleteStored(table, key);
 }
 
