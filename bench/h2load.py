@@ -158,6 +158,7 @@ LOADS = {
     "get of one key under TLS, h2load 16 × 8": Load(GET, 16, 8, tls=True),
     "put of one key under TLS, h2load 16 × 8": Load(PUT, 16, 8, tls=True),
     "list of 10,000 keys × 1 KiB, h2load 4 × 1": Load(LIST, 4, 1, requests=400, value_bytes=1024),
+    "list of 10,000 keys × 1 KiB under TLS, h2load 4 × 1": Load(LIST, 4, 1, requests=200, value_bytes=1024, tls=True),
 }
 MEASUREMENTS: dict[str, Callable[[Any, float], Figures]] = {
     **LOADS,

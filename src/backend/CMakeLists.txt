@@ -22,6 +22,7 @@ kvorum_library(backend
     backend_crash_test.cc
     backend_property_test.cc
     lmdb_backend_test.cc
+    lmdb_env_test.cc
     lmdb_view_test.cc
     memory_backend_test.cc
     record_stream_test.cc

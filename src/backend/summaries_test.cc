@@ -7,6 +7,7 @@
 
 #include "backend/backend_format.h"
 #include "backend/lmdb_backend.h"
+#include "backend/lmdb_env.h"
 #include "base/env.h"
 #include "base/random.h"
 #include "base/testing/temp_directory.h"
@@ -93,6 +94,21 @@ TEST_F(Summaries, FollowPutsDeletionsAndDefragmentation) {
     Reopen();
     ASSERT_TRUE(Scanned() == expected) << "step " << step;
   }
+}
+
+TEST_F(Summaries, GoWithTheirRecords) {
+  const testing::TempDirectory directory;
+  ASSERT_TRUE(LmdbEnv::Create(directory.path()).ok());
+  const auto env = LmdbEnv::Open(directory.path(), 16 << 20, Durability::kOnSync).value();
+  const Table keys = env->TableOf(env->BeginWrite().value(), Bucket::kKey);
+  for (size_t bytes = kSummarizedBytes - 20; bytes < kSummarizedBytes + 20; ++bytes) {
+    const std::string record = KeyValue("name", std::string(bytes, 'v'));
+    EXPECT_TRUE(PutRecord(keys, "key", record, Place::kAnywhere).ok());
+    EXPECT_EQ(FindSummary(keys, "key", record.size()).has_value(), record.size() >= kSummarizedBytes);
+    EXPECT_TRUE(DeleteRecord(keys, "key").ok());
+    EXPECT_FALSE(FindSummary(keys, "key", record.size()));
+  }
+  mdb_txn_abort(keys.txn);
 }
 
 TEST_F(Summaries, IncludeWhatIsNotCommitted) {

@@ -44,7 +44,7 @@ struct BranchNode {
 template <typename T>
 std::optional<T> Load(std::string_view bytes, size_t at) {
   if (at + sizeof(T) > bytes.size()) return std::nullopt;
-  T value;
+  T value{};
   std::memcpy(&value, bytes.data() + at, sizeof(T));
   return value;
 }
