@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Fills a member with more data than it may have memory for, and measures the same requests while it grows.
+"""Fills a member with more data than it may have memory for, and measures it in turns with one that has 1 GB.
 
     bench/large.py [--gigabytes N] [--memory-gigabytes N] [--directory DIR] [--restores]
 
 Values have 15 KiB, like the pods of Kubernetes, and each key is written twice. The directory needs room for 2.3 times
-the data. The limit of memory, page cache included, needs root. Prints a table for each size, and what an operator does
-with the largest.
+the data. The limit of memory, page cache included, needs root. Prints a table of requests, and one of what an operator
+does with the large member.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ import os
 import pathlib
 import random
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -34,11 +35,14 @@ import cluster
 
 VALUE_BYTES = 15 << 10
 KEYS_IN_GIGABYTE = (1 << 30) // VALUE_BYTES
-FIRST_GIGABYTES = 1
-CACHED_KEYS = FIRST_GIGABYTES * KEYS_IN_GIGABYTE // 2
+SMALL_GIGABYTES = 1
+CACHED_KEYS = SMALL_GIGABYTES * KEYS_IN_GIGABYTE // 2
+ROUNDS = 5
 PATIENCE_SECONDS = 1800
 GET = {"workload": "get-linearizable", "connections": 16, "rate": 1000}
 PAGE = {"workload": "page", "connections": 1, "streams": 1}
+
+Figures = dict[str, float]
 
 
 @contextlib.contextmanager
@@ -63,19 +67,21 @@ def limited(server: Server, gigabytes: float) -> Iterator[None]:
                 server.stop()
 
 
-def fill(server: Server, keys: int) -> None:
-    """Writes keys 0 to `keys`, each once more or for the first time, however long it takes."""
+def fill(server: Server, keys: int) -> Figures:
+    """Writes each key twice, however long it takes."""
     load = {"keys": keys, "value_bytes": VALUE_BYTES, "connections": 16, "streams": 4}
-    subprocess.run(bench_command(server, "fill", load), check=True, stdout=subprocess.DEVNULL)
+    begin = time.monotonic()
+    for _ in range(2):
+        subprocess.run(bench_command(server, "fill", load), check=True, stdout=subprocess.DEVNULL)
+    return {"puts a second": 2 * keys / (time.monotonic() - begin)}
 
 
-def measure(server: Server, name: str, keys: int, load: dict[str, object]) -> Iterator[tuple[str, float]]:
+def measure(server: Server, keys: int, load: dict[str, object]) -> Figures:
     """What a request takes at p50 and p99, and of the server's processor."""
     before = server.cpu_seconds()
-    figures = kvorum_bench(server, "run", keys=keys, value_bytes=VALUE_BYTES, seconds=5, **load)
-    yield f"{name}, p50 µs", figures["p50_us"]
-    yield f"{name}, p99 µs", figures["p99_us"]
-    yield f"{name}, CPU µs", (server.cpu_seconds() - before) * 1e6 / figures["requests"]
+    figures = kvorum_bench(server, "run", keys=keys, value_bytes=VALUE_BYTES, seconds=3, **load)
+    return {"p50 µs": figures["p50_us"], "p99 µs": figures["p99_us"],
+            "CPU µs": (server.cpu_seconds() - before) * 1e6 / figures["requests"]}
 
 
 def bare_read(server: Server, values: int, times: int) -> float:
@@ -97,18 +103,31 @@ def bare_read(server: Server, values: int, times: int) -> float:
     return seconds * 1e6 / times
 
 
-def requests(server: Server, keys: int) -> Iterator[tuple[str, float]]:
-    yield from measure(server, "get at 1,000 a second, right after the load", keys, GET)
-    yield from measure(server, "get at 1,000 a second", keys, GET)
-    yield from measure(server, "put at 1,000 a second", keys, {**GET, "workload": "put"})
-    yield from measure(server, "page of 500 keys", keys, PAGE)
-    kvorum_bench(server, "run", keys=CACHED_KEYS, seconds=5, **PAGE)
-    yield from measure(server, "get of a cached value", CACHED_KEYS, GET)
-    yield from measure(server, "page of cached values", CACHED_KEYS, PAGE)
-    yield "bare read of a value, CPU µs", bare_read(server, 1, 5000)
-    yield "bare read of a page, CPU µs", bare_read(server, 500, 50)
-    watch = etcd_tool.run(server, ["watch-latency", "--put-total=2000", "--put-rate=1000"])
-    yield "watch, p99 µs", etcd_tool.figures_of(watch)["p99 µs"]
+def watch(server: Server, _: int) -> Figures:
+    printed = etcd_tool.run(server, ["watch-latency", "--put-total=2000", "--put-rate=1000"])
+    return {"p99 µs": etcd_tool.figures_of(printed)["p99 µs"]}
+
+
+# In this order: the first round of a load finds in memory what the load before it has left.
+LOADS: dict[str, Callable[[Server, int], Figures]] = {
+    "get at 1,000 a second": lambda server, keys: measure(server, keys, GET),
+    "bare read of a value": lambda server, _: {"CPU µs": bare_read(server, 1, 1000)},
+    "put at 1,000 a second": lambda server, keys: measure(server, keys, {**GET, "workload": "put"}),
+    "page of 500 keys": lambda server, keys: measure(server, keys, PAGE),
+    "bare read of a page": lambda server, _: {"CPU µs": bare_read(server, 500, 50)},
+    "page of cached values": lambda server, _: measure(server, CACHED_KEYS, PAGE),
+    "get of a cached value": lambda server, _: measure(server, CACHED_KEYS, GET),
+    "watch": watch,
+}
+
+
+def compare(name: str, rounds: list[list[Figures]]) -> None:
+    """Prints the medians of the small and the large member, and that of their ratios."""
+    for figure in rounds[0][0]:
+        pairs = [(small[figure], large[figure]) for small, large in rounds]
+        columns = [*zip(*pairs, strict=True), [large / small for small, large in pairs if small > 0] or [0]]
+        cells = [report.number(statistics.median(column)) for column in columns]
+        print(f"| {name}, {figure} | {' | '.join(cells)}× |", flush=True)
 
 
 def seconds_of(action: Callable[[], object]) -> float:
@@ -183,24 +202,23 @@ def main() -> None:
     parser.add_argument("--directory", help="where the data goes, instead of the system's directory for temporary files")
     parser.add_argument("--restores", action="store_true", help="also restore the snapshot, and an archive")
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(dir=options.directory) as directory:
-        server = Server("kvorum", os.path.join(BIN, "kvorum"), os.path.join(directory, "m1"), "m1")
-        server.cluster_flags.append(f"--quota-backend-bytes={4 * options.gigabytes << 30}")
-        with limited(server, options.memory_gigabytes):
-            server.start()
-            written = 0
-            for size in (FIRST_GIGABYTES, options.gigabytes):
-                keys = size * KEYS_IN_GIGABYTE // 2
-                begin = time.monotonic()
-                for _ in range(2):
-                    fill(server, keys)
-                rate = 2 * keys / (time.monotonic() - begin)
-                written += 2 * keys
-                print(f"\n{size} GB: {written:,} puts, {rate:,.0f} a second", flush=True)
-                show(requests(server, keys))
-            show(operations(server, options.memory_gigabytes))
-            if options.restores:
-                show(restores(server))
+    with tempfile.TemporaryDirectory(dir=options.directory) as directory, contextlib.ExitStack() as running:
+        members = []
+        for name, gigabytes in (("small", SMALL_GIGABYTES), ("m1", options.gigabytes)):
+            server = Server("kvorum", os.path.join(BIN, "kvorum"), os.path.join(directory, name), name)
+            server.cluster_flags.append(f"--quota-backend-bytes={4 * options.gigabytes << 30}")
+            running.enter_context(limited(server, options.memory_gigabytes))
+            members.append((server.start(), gigabytes * KEYS_IN_GIGABYTE // 2))
+        print(f"| | {SMALL_GIGABYTES} GB | {options.gigabytes} GB | ratio |")
+        compare("filling", [[fill(*member) for member in members]])
+        # Some systems take back what has not been used for some minutes.
+        measure(members[0][0], CACHED_KEYS, PAGE)
+        for name, load in LOADS.items():
+            compare(name, [[load(*member) for member in members] for _ in range(ROUNDS)])
+        print()
+        show(operations(server, options.memory_gigabytes))
+        if options.restores:
+            show(restores(server))
 
 
 if __name__ == "__main__":
