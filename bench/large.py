@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import mmap
 import os
 import pathlib
 import random
@@ -40,6 +41,7 @@ CACHED_KEYS = SMALL_GIGABYTES * KEYS_IN_GIGABYTE // 2
 ROUNDS = 5
 PATIENCE_SECONDS = 1800
 GET = {"workload": "get-linearizable", "connections": 16, "rate": 1000}
+GETS = {"workload": "get-linearizable", "connections": 16, "streams": 8}
 PAGE = {"workload": "page", "connections": 1, "streams": 1}
 
 Figures = dict[str, float]
@@ -87,14 +89,15 @@ def measure(server: Server, keys: int, load: dict[str, object]) -> Figures:
 def bare_read(server: Server, values: int, times: int) -> float:
     """CPU µs for reading as many bytes as `values` have from a random place of the database's file, without a server.
 
-    The reads are a millisecond apart, as the gets are: a processor that has slept is slower.
+    The reads go past the page cache, which is the cheapest way. They are a millisecond apart, as the gets are: a
+    processor that has slept is slower.
     """
     path = next(pathlib.Path(server.directory).rglob("data.mdb"))
-    buffer = bytearray(values * VALUE_BYTES)
+    buffer = mmap.mmap(-1, values * -(-VALUE_BYTES // 4096) * 4096)
+    buffer.write(bytes(len(buffer)))
     places = [random.randrange(0, path.stat().st_size - len(buffer), 4096) for _ in range(times)]
     seconds = 0.0
-    with open(path, "rb") as file:
-        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+    with open(os.open(path, os.O_RDONLY | os.O_DIRECT), "rb") as file:
         for place in places:
             time.sleep(0.001)
             before = time.thread_time()
@@ -110,6 +113,7 @@ def watch(server: Server, _: int) -> Figures:
 
 # In this order: the first round of a load finds in memory what the load before it has left.
 LOADS: dict[str, Callable[[Server, int], Figures]] = {
+    "get, 16 × 8": lambda server, keys: measure(server, keys, GETS),
     "get at 1,000 a second": lambda server, keys: measure(server, keys, GET),
     "bare read of a value": lambda server, _: {"CPU µs": bare_read(server, 1, 1000)},
     "put at 1,000 a second": lambda server, keys: measure(server, keys, {**GET, "workload": "put"}),

@@ -1,6 +1,8 @@
 kvorum_library(backend
   SRCS
     backend.cc
+    cache_bypass.cc
+    cold_values.cc
     committer.cc
     database_builder.cc
     database_file.cc
@@ -21,6 +23,7 @@ kvorum_library(backend
   TESTS
     backend_crash_test.cc
     backend_property_test.cc
+    cold_values_test.cc
     lmdb_backend_test.cc
     lmdb_env_test.cc
     lmdb_view_test.cc

@@ -3,12 +3,14 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "backend/cold_values.h"
 #include "base/bytes.h"
 
 namespace kvorum::backend {
@@ -56,6 +58,8 @@ class ReadView {
   virtual absl::StatusOr<std::optional<Located>> Locate(Bucket bucket, std::string_view key);
   /// DataLoss where the checksum of a record does not fit. REQUIRES: Locate gave `value` for `key`, unchecked
   virtual absl::Status Check(Bucket bucket, std::string_view key, std::string_view value);
+  /// Those of the values that Locate gave whose use would wait for the disk.
+  virtual ColdValues FindCold(std::span<const std::string_view> /*values*/) { return {}; }
 
   /// Every record with from <= key < to (to empty: to the end), in key order, until `visit` returns false.
   virtual absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,

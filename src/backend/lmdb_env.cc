@@ -17,7 +17,9 @@
 #include "absl/cleanup/cleanup.h"
 #include "backend/backend_format.h"
 #include "backend/summaries.h"
+#include "backend/tree_pages.h"
 #include "base/env.h"
+#include "base/memory_limit.h"
 #include "base/removed_file.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -191,6 +193,7 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::Open(const std::string& direct
   env->map_size_bytes_ = map_size_bytes;
   KVORUM_RETURN_IF_ERROR(env->OpenTables(0));
   KVORUM_RETURN_IF_ERROR(env->LoadHalfPages());
+  KVORUM_RETURN_IF_ERROR(env->OpenBypass());
   return env;
 }
 
@@ -214,6 +217,7 @@ void LmdbEnv::Close() {
   for (MDB_txn* txn : std::exchange(current_reads_, {})) mdb_txn_abort(txn);
   for (MDB_txn* txn : std::exchange(reset_reads_, {})) mdb_txn_abort(txn);
   if (env_ != nullptr) mdb_env_close(std::exchange(env_, nullptr));
+  bypass_.reset();
   if (locked_map_ != nullptr) ::munmap(std::exchange(locked_map_, nullptr), map_size_bytes_);
 }
 
@@ -246,6 +250,22 @@ absl::Status LmdbEnv::OpenTables(unsigned flags) {
   }
   if (rc == MDB_NOTFOUND) return absl::DataLossError(fmt::format("{}: a table is missing", data_path_));
   return rc == 0 ? absl::OkStatus() : LmdbError(rc, "open", data_path_);
+}
+
+absl::Status LmdbEnv::OpenBypass() {
+  KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, BeginRead());
+  map_ = MapOf(TableOf(txn, Bucket::kKey));
+  EndRead(txn);
+  MDB_envinfo info;
+  mdb_env_info(env_, &info);
+  if (map_ != nullptr) bypass_ = CacheBypass::Open(data_path_, info.me_mapsize, MemoryLimit());
+  return absl::OkStatus();
+}
+
+ColdValues LmdbEnv::FindCold(std::span<const std::string_view> values) {
+  const uint64_t file_bytes = UsedFileBytes(env_);
+  if (bypass_ == nullptr || file_bytes <= bypass_->memory_bytes()) return ColdValues(values);
+  return ColdValues(values, bypass_.get(), {map_, file_bytes});
 }
 
 absl::Status LmdbEnv::LoadHalfPages() {

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "backend/backend.h"
+#include "backend/cache_bypass.h"
 #include "backend/records.h"
 #include "backend/write_buffer.h"
 
@@ -65,6 +66,9 @@ class LmdbEnv {
             .half_pages = &half_pages_};
   }
 
+  /// As ReadView::FindCold. REQUIRES: the read transaction of the values is open
+  ColdValues FindCold(std::span<const std::string_view> values);
+
   /// Makes everything committed durable, and every later commit.
   absl::Status Sync();
   /// Makes the system write what was committed, and waits for nothing, for all of it, or only for what an
@@ -90,6 +94,7 @@ class LmdbEnv {
   void Close();
   absl::Status OpenTables(unsigned flags);
   void OnCommit(size_t id);
+  absl::Status OpenBypass();
   /// From the file's record, or by a look at every record of the tables with large values.
   absl::Status LoadHalfPages();
   absl::Status CountHalfPages(MDB_txn* txn, MDB_dbi table);
@@ -99,6 +104,8 @@ class LmdbEnv {
   std::array<MDB_dbi, kBucketCount> tables_{};
   size_t page_bytes_ = 0;
   uint64_t map_size_bytes_ = 0;
+  const char* map_ = nullptr;            ///< LMDB's
+  std::unique_ptr<CacheBypass> bypass_;  ///< may be null
 
   // Of whoever writes.
   HalfPages half_pages_;  ///< within the transaction

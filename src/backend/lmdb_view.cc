@@ -57,6 +57,10 @@ absl::Status LmdbView::Check(Bucket bucket, std::string_view key, std::string_vi
   return CheckRecord(state_->env->TableOf(*txn_, bucket), key, value);
 }
 
+ColdValues LmdbView::FindCold(std::span<const std::string_view> values) {
+  return state_->env->FindCold(values);
+}
+
 absl::Status LmdbView::Scan(Bucket bucket, std::string_view from, std::string_view to, Visit visit) {
   if (!txn_.ok()) return txn_.status();
   if (!to.empty() && from >= to) return absl::OkStatus();

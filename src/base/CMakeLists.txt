@@ -15,6 +15,7 @@ kvorum_library(base
     clock.cc
     cond_var.cc
     crc32c.cc
+    direct_reader.cc
     go_json.cc
     go_json_reader.cc
     hex.cc
@@ -22,6 +23,7 @@ kvorum_library(base
     log.cc
     log_format.cc
     log_sink.cc
+    memory_limit.cc
     metrics.cc
     posix_env.cc
     random.cc
@@ -44,6 +46,8 @@ kvorum_library(base
     log_test.cc
     metrics_test.cc
     posix_env_test.cc
+    direct_reader_test.cc
+    memory_limit_test.cc
     random_test.cc
     removed_file_test.cc
     resident_test.cc

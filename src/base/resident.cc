@@ -6,27 +6,47 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <span>
 
 namespace kvorum {
+namespace {
 
-bool BringIntoMemory(std::string_view bytes) {
-  static const auto page_bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));
-  const size_t before = reinterpret_cast<uintptr_t>(bytes.data()) % page_bytes;
-  char* at = const_cast<char*>(bytes.data()) - before;
+size_t PageBytes() {
+  static const auto bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  return bytes;
+}
+
+/// From the start of their first page.
+std::span<char> PagesOf(std::string_view bytes) {
+  const size_t before = reinterpret_cast<uintptr_t>(bytes.data()) % PageBytes();
+  return {const_cast<char*>(bytes.data()) - before, before + bytes.size()};
+}
+
+}  // namespace
+
+bool IsInMemory(std::string_view bytes) {
   std::array<unsigned char, 64> pages{};
-  for (size_t left = before + bytes.size(); left > 0;) {
-    const size_t size = std::min(left, pages.size() * page_bytes);
-    if (mincore(at, size, pages.data()) != 0) return true;
-    const auto end = pages.begin() + static_cast<ptrdiff_t>((size + page_bytes - 1) / page_bytes);
+  for (std::span<char> left = PagesOf(bytes); !left.empty();) {
+    const size_t size = std::min(left.size(), pages.size() * PageBytes());
+    if (mincore(left.data(), size, pages.data()) != 0) return true;
+    const auto end = pages.begin() + static_cast<ptrdiff_t>((size + PageBytes() - 1) / PageBytes());
     constexpr unsigned char kInMemory = 1;
-    if (std::any_of(pages.begin(), end, [](unsigned char page) { return (page & kInMemory) == 0; })) {
-      madvise(at, left, MADV_WILLNEED);
+    if (std::any_of(pages.begin(), end, [](unsigned char page) { return (page & kInMemory) == 0; }))
       return false;
-    }
-    at += size;
-    left -= size;
+    left = left.subspan(size);
   }
   return true;
+}
+
+void AskDiskFor(std::string_view bytes) {
+  const std::span<char> pages = PagesOf(bytes);
+  madvise(pages.data(), pages.size(), MADV_WILLNEED);
+}
+
+bool BringIntoMemory(std::string_view bytes) {
+  if (IsInMemory(bytes)) return true;
+  AskDiskFor(bytes);
+  return false;
 }
 
 void WaitUntilInMemory(std::string_view bytes) {

@@ -4,8 +4,14 @@
 
 namespace kvorum {
 
-/// Whether these bytes are in memory, so that using them waits for no disk. Where they are a mapped file's
-/// and are not, the system begins to read them. Costs a system call. True where the system does not tell.
+/// Whether these bytes are in memory, so that using them waits for no disk. Costs a system call. True where
+/// the system does not tell.
+bool IsInMemory(std::string_view bytes);
+
+/// Where these bytes are a mapped file's, the system begins to read them.
+void AskDiskFor(std::string_view bytes);
+
+/// IsInMemory, and where they are not, AskDiskFor.
 bool BringIntoMemory(std::string_view bytes);
 
 /// Waits for the disk where these bytes are not in memory.

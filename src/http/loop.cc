@@ -24,9 +24,7 @@ struct Loop::Impl {
   explicit Impl(Loop* owner) : loop(owner) {}
   /// What waits is let go of while the rest is still there.
   ~Impl() {
-    poller.End();
-    while (LetGo()) {
-    }
+    DropWaiting();
     over = true;
   }
 
@@ -49,6 +47,12 @@ struct Loop::Impl {
   std::vector<std::shared_ptr<TurnEnd>> turn_ends;
   std::vector<std::shared_ptr<TurnEnd>> running_turn_ends;
   std::thread thread;
+
+  void DropWaiting() {
+    poller.End();
+    while (LetGo()) {
+    }
+  }
 
   /// False: nothing is left. What goes may own what leaves something more.
   bool LetGo() {
@@ -225,6 +229,8 @@ void Loop::Stop() {
   impl_->thread.join();
 }
 
+void Loop::DropWaiting() { impl_->DropWaiting(); }
+
 LoopGroup::LoopGroup(size_t threads, std::string_view name) {
   KVORUM_CHECK(threads > 0, "a group of no loops");
   for (size_t i = 0; i < threads; ++i) loops_.push_back(std::make_unique<Loop>(fmt::format("{}{}", name, i)));
@@ -236,6 +242,10 @@ Loop& LoopGroup::Next() { return *loops_[next_.fetch_add(1, std::memory_order_re
 
 void LoopGroup::Stop() {
   for (auto& loop : loops_) loop->Stop();
+}
+
+void LoopGroup::DropWaiting() {
+  for (auto& loop : loops_) loop->DropWaiting();
 }
 
 }  // namespace kvorum::http

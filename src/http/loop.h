@@ -61,6 +61,9 @@ class Loop final : public Executor {
 
   /// Lets the thread end after what is posted, and joins it. Not from the loop.
   void Stop();
+  /// Destroys the tasks, timers and reads that still wait, which may hold what lives shorter than the loop.
+  /// REQUIRES: Stop
+  void DropWaiting();
 
  private:
   struct Impl;
@@ -79,6 +82,7 @@ class LoopGroup {
   /// The next loop, in turn; thread-safe.
   Loop& Next();
   void Stop();
+  void DropWaiting();
 
  private:
   std::vector<std::unique_ptr<Loop>> loops_;

@@ -27,6 +27,11 @@ RangeRequestView Simplified(RangeRequestView request) {
 
 }  // namespace
 
+absl::Status RecordPiece::Check() const {
+  for (size_t i = 0; i < count; ++i) KVORUM_RETURN_IF_ERROR(found.Check(i));
+  return absl::OkStatus();
+}
+
 size_t RecordPiece::EncodedSize() const {
   size_t size = 0;
   for (size_t i = 0; i < count; ++i) size += apply::KvFieldSize(found.records[i], false);
@@ -65,11 +70,7 @@ absl::Status RangeReader::Next(int64_t records) {
   taken_ += got;
   complete_ = request_.count_only || request_.range_end.empty() || got < limit || taken_ == count_ ||
               (fetch_ != 0 && taken_ >= fetch_);
-  if (!complete_) {
-    if (checks_later_) KVORUM_RETURN_IF_ERROR(result_.Check(result_.records.size() - 1));
-    next_key_ = apply::ParseRecord(result_.records.back()).key;
-    next_key_.push_back('\0');
-  }
+  if (!complete_) next_key_ = std::move(result_.next_key);
   return permit_.Check();
 }
 
@@ -84,7 +85,7 @@ std::span<const std::string_view> RangeReader::LimitedPiece() const {
 
 RecordPiece RangeReader::TakePiece() {
   const size_t count = LimitedPiece().size();
-  return {.found = std::exchange(result_, {}), .count = count};
+  return {.found = std::exchange(result_, {}), .count = count, .cold = {}};
 }
 
 }  // namespace kvorum::member

@@ -15,9 +15,15 @@ namespace kvorum::member {
 
 /// Some of the records of a range, as they were found in the store.
 struct RecordPiece {
-  mvcc::RangeResult found;  ///< read with check_later
-  size_t count = 0;         ///< how many of its records are part of the range
+  mvcc::RangeResult found;   ///< read with check_later
+  size_t count = 0;          ///< how many of its records are part of the range
+  backend::ColdValues cold;  ///< has the records that were read past the page cache
 
+  /// Those that are part of the range.
+  std::span<std::string_view> records() { return std::span(found.records).first(count); }
+  std::span<const std::string_view> records() const { return std::span(found.records).first(count); }
+  /// Of all of them at once. Errors: DataLoss.
+  absl::Status Check() const;
   /// The encoded size of the records as elements of RangeResponse.kvs.
   size_t EncodedSize() const;
 };

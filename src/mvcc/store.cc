@@ -120,8 +120,12 @@ absl::StatusOr<RangeResult> StoreImpl::Read(const RangeOptions& options, std::op
     if (IsCompacted(found.status()) && options.revision <= 0) continue;
     if (absl::IsAborted(found.status())) continue;
     if (!found.ok()) return found.status();
-    RangeResult result{
-        .revision = found->current, .count = found->count, .records = {}, .pin = nullptr, .unchecked = {}};
+    RangeResult result{.revision = found->current,
+                       .count = found->count,
+                       .records = {},
+                       .pin = nullptr,
+                       .unchecked = {},
+                       .next_key = std::move(found->next_key)};
     if (found->revisions.empty()) return result;
     uint64_t generation = 0;
     result.pin = NewView(&generation);
@@ -182,6 +186,7 @@ absl::Status StoreImpl::CollectAll(const KeyRange& range, size_t want, Found* fo
     cursor.assign(last->view());
     cursor.push_back('\0');
   }
+  if (want > 0) found->next_key = std::move(cursor);
   return absl::OkStatus();
 }
 

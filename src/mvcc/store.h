@@ -48,6 +48,8 @@ struct RangeResult {
   std::unique_ptr<backend::ReadView> pin;
   /// Of `check_later`: beside each record its revision where it is to be checked, else zero.
   std::vector<Revision> unchecked;
+  /// Where a range goes on behind the last record. Empty without records, and for a single key.
+  std::string next_key;
 
   /// To be called before the bytes of records[i] are used, of a read with `check_later`. Errors: DataLoss.
   absl::Status Check(size_t i) const;

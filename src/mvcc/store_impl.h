@@ -79,6 +79,7 @@ class StoreImpl final : public Store, public WatchHistory {
     int64_t at = 0;  ///< the revision read
     int64_t count = 0;
     std::vector<Revision> revisions;
+    std::string next_key;
   };
 
   /// `newest`: the revision that the reader may see at most; nothing: the published one.

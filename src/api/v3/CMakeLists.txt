@@ -6,6 +6,7 @@ kvorum_library(api_v3
     cluster_service.cc
     console_service.cc
     core.cc
+    disk_reads.cc
     election_service.cc
     errors.cc
     gate.cc

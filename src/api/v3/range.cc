@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/v3/disk_reads.h"
 #include "api/v3/errors.h"
 #include "api/v3/requests.h"
-#include "base/resident.h"
 #include "base/status.h"
 #include "base/wire.h"
 
@@ -26,12 +26,6 @@ constexpr size_t kMaxSendBytes = INT32_MAX;
 /// A response of records up to this size is made at once; a larger one while it is sent.
 constexpr size_t kWholeBytes = 64 << 10;
 
-/// Records from this size on have pages of their own in the database.
-constexpr size_t kOwnPagesBytes = 4 << 10;
-/// How long a read is waited for before the next look, at first and at most. Where memory is short, the
-/// system may not begin to read at all, so that the use itself has to.
-constexpr std::chrono::microseconds kFirstDiskWait(100);
-constexpr std::chrono::microseconds kLongestDiskWait(6'400);
 /// Of one long answer, before it is sent. More might push its beginning out of memory again.
 constexpr size_t kMostLoadedBytes = 256 << 20;
 
@@ -91,15 +85,23 @@ void ReplyWhileSending(Call call, uint64_t term, int64_t revision, std::vector<R
   call.Reply(std::move(source), count);
 }
 
+/// What a response says besides its records.
+struct Summary {
+  uint64_t term;
+  int64_t revision;
+  int64_t count;
+  bool more;
+};
+
 /// The answer of a range that checks later and that one piece was enough for.
-void ReplyRecords(Call call, uint64_t term, RangeReader range) {
+void ReplyRecords(Call call, const Summary& summary, RecordPiece piece) {
   Core& core = call.core();
   const ResponseHeader& header = core.header();
   const MonotonicTime begin = call.ready();
-  const int64_t revision = range.revision();
-  const int64_t count = range.count();
-  std::string tail = Tail(range.more(), count);
-  RecordPiece piece = range.TakePiece();
+  const uint64_t term = summary.term;
+  const int64_t revision = summary.revision;
+  const int64_t count = summary.count;
+  std::string tail = Tail(summary.more, count);
   const size_t size = header.Size(revision, term) + piece.EncodedSize() + tail.size();
   if (size > kWholeBytes) {
     std::vector<RecordPiece> pieces;
@@ -107,49 +109,28 @@ void ReplyRecords(Call call, uint64_t term, RangeReader range) {
     core.range_duration(true).Observe(SystemClock().Now() - begin);
     return ReplyWhileSending(std::move(call), term, revision, std::move(pieces), std::move(tail), count);
   }
-  for (size_t i = 0; i < piece.count; ++i) {
-    if (absl::Status status = piece.found.Check(i); !status.ok()) {
-      core.range_duration(false).Observe(SystemClock().Now() - begin);
-      return call.Fail(status);
-    }
+  if (const absl::Status status = piece.Check(); !status.ok()) {
+    core.range_duration(false).Observe(SystemClock().Now() - begin);
+    return call.Fail(status);
   }
   const MonotonicTime end = call.ReplyInPlace(size, count, [&](char* out) {
     out = header.Put(out, revision, term);
-    out = PutRecords(out, std::span<const std::string_view>(piece.found.records).first(piece.count));
+    out = PutRecords(out, piece.records());
     std::memcpy(out, tail.data(), tail.size());
   });
   core.range_duration(true).Observe(end - begin);
 }
 
-/// Asks the disk for all records that are not in memory, and gives these. Small records stand beside their
-/// keys, which were read to find them.
-std::vector<std::string_view> AskForMissing(std::span<const std::string_view> records) {
-  std::vector<std::string_view> missing;
-  for (const std::string_view record : records) {
-    if (record.size() >= kOwnPagesBytes && !BringIntoMemory(record)) missing.push_back(record);
-  }
-  return missing;
-}
-
 /// Answers when the records are in memory: a read from the disk holds up nobody else on the loop.
-void ReplyWhenInMemory(Call call, uint64_t term, RangeReader range,
-                       std::chrono::microseconds wait = kFirstDiskWait) {
-  std::vector<std::string_view> missing = AskForMissing(range.piece());
-  if (missing.empty()) return ReplyRecords(std::move(call), term, std::move(range));
+void ReplyWhenInMemory(Call call, uint64_t term, RangeReader& range) {
+  const Summary summary{
+      .term = term, .revision = range.revision(), .count = range.count(), .more = range.more()};
+  RecordPiece piece = range.TakePiece();
+  if (!FindCold(&piece)) return ReplyRecords(std::move(call), summary, std::move(piece));
+  Core& core = call.core();
   http::Loop& loop = call.loop();
-  if (missing.size() > 1 || wait > kLongestDiskWait) {
-    Executor& waiter = call.core().bulk_executor();
-    Executor::Task reply = [call = std::move(call), term, range = std::move(range)]() mutable {
-      ReplyRecords(std::move(call), term, std::move(range));
-    };
-    return waiter.Post([&loop, missing = std::move(missing), reply = std::move(reply)]() mutable {
-      for (const std::string_view record : missing) WaitUntilInMemory(record);
-      loop.Post(std::move(reply));
-    });
-  }
-  // A get does not queue up behind long reads.
-  loop.PostAfter(wait, [call = std::move(call), term, range = std::move(range), wait]() mutable {
-    ReplyWhenInMemory(std::move(call), term, std::move(range), 2 * wait);
+  WhenInMemory(core, loop, std::move(piece), [call = std::move(call), summary](RecordPiece loaded) mutable {
+    ReplyRecords(std::move(call), summary, std::move(loaded));
   });
 }
 
@@ -175,14 +156,9 @@ absl::Status ReadRecords(const LongRead& read, RangeReader& range, LongReply* re
   size_t loaded_bytes = 0;
   while (true) {
     const bool more = range.more();
-    // This thread waits for the disk, so that the loop need not when it sends them.
-    if (loaded_bytes < kMostLoadedBytes) {
-      for (const std::string_view record : AskForMissing(range.piece())) {
-        WaitUntilInMemory(record);
-        loaded_bytes += record.size();
-      }
-    }
     reply->records.push_back(range.TakePiece());
+    // This thread waits for the disk, so that the loop need not when it sends them.
+    if (loaded_bytes < kMostLoadedBytes) loaded_bytes += LoadIntoMemory(&reply->records.back());
     if (range.complete() || read.cancelled->load(std::memory_order_relaxed)) {
       reply->body = Tail(more, range.count());
       return absl::OkStatus();
@@ -271,7 +247,7 @@ void Serve(Call call, uint64_t term, const RangeRequestView& request) {
     return call.Fail(status);
   }
   if (range.complete()) {
-    if (range.checks_later()) return ReplyWhenInMemory(std::move(call), term, std::move(range));
+    if (range.checks_later()) return ReplyWhenInMemory(std::move(call), term, range);
     const RangeSelection selection =
         apply::SelectRecords(range.request(), std::move(range.piece()), range.count());
     return Reply(std::move(call), term, range.revision(), range.request(), selection);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/v3/disk_reads.h"
 #include "api/v3/errors.h"
 #include "api/v3/range.h"
 #include "api/v3/requests.h"
@@ -87,7 +88,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     const absl::StatusOr<auth::Identity> caller = core_->gate().Identify(writer_.info());
     if (!caller.ok()) return End(ToClientError(caller.status()));
     absl::StatusOr<RangeReader> range =
-        core_->member().OpenRead(*caller).Range(request_, RangeReader::Checks::kAtOnce);
+        core_->member().OpenRead(*caller).Range(request_, RangeReader::Checks::kLater);
     core_->Audit(writer_.info(), *encoded_, ToClientError(range.status()));
     if (!range.ok()) return End(ToClientError(range.status()));
     range_ = std::make_unique<RangeReader>(*std::move(range));
@@ -130,21 +131,51 @@ class RangeStreamHandler final : public grpc::StreamHandler {
   }
 
   void Pump() {
-    while (writer_.buffered() < http::ResponseWriter::kHighWater) {
-      const absl::StatusOr<Chunk> chunk = sorted_ ? NextSorted() : NextPiece();
-      if (!chunk.ok()) return End(ToClientError(chunk.status()));
-      const size_t sent = SendChunk(*chunk);
-      if (chunk->last) return End(absl::OkStatus());
-      Adapt(sent);
+    while (!loading_ && writer_.buffered() < http::ResponseWriter::kHighWater) {
+      if (sorted_) {
+        if (!Send(NextSorted())) return;
+        continue;
+      }
+      if (absl::Status status = range_->Next(chunk_records_); !status.ok()) return End(ToClientError(status));
+      Chunk chunk{.records = range_->LimitedPiece(),
+                  .last = range_->complete(),
+                  .more = range_->more(),
+                  .count = range_->count()};
+      if (!range_->checks_later()) {
+        if (!Send(chunk)) return;
+        continue;
+      }
+      RecordPiece piece = range_->TakePiece();
+      if (FindCold(&piece)) return SendWhenInMemory(chunk, std::move(piece));
+      if (!CheckAndSend(chunk, piece)) return;
     }
   }
 
-  absl::StatusOr<Chunk> NextPiece() {
-    if (absl::Status status = range_->Next(chunk_records_); !status.ok()) return status;
-    return Chunk{.records = range_->LimitedPiece(),
-                 .last = range_->complete(),
-                 .more = range_->more(),
-                 .count = range_->count()};
+  void SendWhenInMemory(const Chunk& chunk, RecordPiece piece) {
+    loading_ = true;
+    WhenInMemory(*core_, writer_.loop(), std::move(piece),
+                 [this, alive = alive_.handle(), chunk](const RecordPiece& loaded) {
+                   if (!alive || ended_) return;
+                   loading_ = false;
+                   if (CheckAndSend(chunk, loaded)) Pump();
+                 });
+  }
+
+  // False: the stream has ended, and nothing of this may be touched.
+
+  bool CheckAndSend(Chunk chunk, const RecordPiece& piece) {
+    if (const absl::Status status = piece.Check(); !status.ok()) {
+      End(ToClientError(status));
+      return false;
+    }
+    chunk.records = piece.records();
+    return Send(chunk);
+  }
+
+  bool Send(const Chunk& chunk) {
+    Adapt(SendChunk(chunk));
+    if (chunk.last) End(absl::OkStatus());
+    return !chunk.last;
   }
 
   Chunk NextSorted() {
@@ -203,6 +234,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
   std::shared_ptr<std::atomic<bool>> reading_;  // set: nobody wants it; shared with Sort's task
   int64_t chunk_records_ = kFirstChunkRecords;
   bool begun_ = false;
+  bool loading_ = false;  // the next chunk comes from the disk
   bool ended_ = false;
   Alive alive_;
   LeaderGuard guard_;

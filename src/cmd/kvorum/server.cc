@@ -623,6 +623,7 @@ void ServerImpl::Stop() {
   loops_.Stop();
   peer_loops_.Stop();
   services_->Stop();
+  loops_.DropWaiting();  // a range that waits for the disk has a view of the database
   if (const absl::Status closed = backend_->Close(); !closed.ok()) {
     KVORUM_LOG(logger_, kError, "failed to close the backend", {"error", std::string(closed.message())});
   }

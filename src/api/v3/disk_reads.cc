@@ -1,0 +1,151 @@
+#include "api/v3/disk_reads.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "backend/cold_values.h"
+#include "base/direct_reader.h"
+#include "base/resident.h"
+#include "http/poller.h"
+
+namespace kvorum::api_v3 {
+namespace {
+
+using backend::ColdValues;
+using member::RecordPiece;
+
+/// How long a read into the page cache is waited for before the next look, at first and at most. Where memory
+/// is short, the system may not begin to read at all, so that the use itself has to.
+constexpr std::chrono::microseconds kFirstDiskWait(100);
+constexpr std::chrono::microseconds kLongestDiskWait(6'400);
+
+/// The direct reads of one loop. Those of a turn are submitted together.
+class LoopReader final : public http::Poller::Descriptor, public http::TurnEnd {
+ public:
+  /// Null where the system gives none. On the loop.
+  static LoopReader* Of(http::Loop& loop) {
+    thread_local LoopReader* const reader = Make(loop);
+    return reader;
+  }
+
+  LoopReader(http::Loop& loop, std::unique_ptr<DirectReader> reader)
+      : loop_(loop), reader_(std::move(reader)) {}
+
+  void Add(DirectRead* read, absl::AnyInvocable<void()> done) {
+    reader_->Add(read, std::move(done));
+    if (!std::exchange(submits_, true)) loop_.AtTurnEnd(self_);
+  }
+
+  void OnTurnEnd() override {
+    submits_ = false;
+    reader_->Submit();
+  }
+  void OnReadable(bool /*ended*/) override { reader_->Collect(); }
+  void OnWritable() override {}
+  void OnLoopEnd() override { std::exchange(self_, nullptr); }
+
+ private:
+  static LoopReader* Make(http::Loop& loop) {
+    std::unique_ptr<DirectReader> reader = DirectReader::New();
+    if (reader == nullptr) return nullptr;
+    const int event_fd = reader->event_fd();
+    const auto made = std::make_shared<LoopReader>(loop, std::move(reader));
+    if (!loop.poller().Add(event_fd, http::Poller::kInput, made.get())) return nullptr;
+    made->self_ = made;
+    return made.get();
+  }
+
+  http::Loop& loop_;
+  const std::unique_ptr<DirectReader> reader_;
+  std::shared_ptr<LoopReader> self_;  // until the loop's end; shared with the loop for the end of a turn
+  bool submits_ = false;
+};
+
+/// Waits for the disk. What cannot be read past the page cache comes through it.
+void Load(RecordPiece* piece) {
+  for (const std::string_view record : piece->cold.awaited()) WaitUntilInMemory(record);
+  if (piece->cold.reads().empty()) return;
+  thread_local const std::unique_ptr<DirectReader> reader = DirectReader::New();
+  if (reader != nullptr) {
+    for (DirectRead& read : piece->cold.reads()) reader->Add(&read);
+    reader->Finish();
+  }
+  if (piece->cold.UseCopies(piece->records())) return;
+  const ColdValues rest(piece->records());
+  for (const std::string_view record : rest.awaited()) WaitUntilInMemory(record);
+}
+
+/// A piece that a loop waits for.
+struct Waiting {
+  Core& core;
+  http::Loop& loop;
+  RecordPiece piece;
+  absl::AnyInvocable<void(RecordPiece)> then;
+
+  void Finish() { then(std::move(piece)); }
+};
+
+void LoadElsewhere(Waiting waiting) {
+  Executor& bulk = waiting.core.bulk_executor();
+  bulk.Post([waiting = std::move(waiting)]() mutable {
+    Load(&waiting.piece);
+    http::Loop& loop = waiting.loop;
+    loop.Post([waiting = std::move(waiting)]() mutable { waiting.Finish(); });
+  });
+}
+
+/// Looks again and again, because the system does not tell when a page has come into its cache.
+void AwaitCache(Waiting waiting, std::chrono::microseconds wait = kFirstDiskWait) {
+  if (wait > kLongestDiskWait) return LoadElsewhere(std::move(waiting));
+  http::Loop& loop = waiting.loop;
+  loop.PostAfter(wait, [waiting = std::move(waiting), wait]() mutable {
+    if (std::ranges::all_of(waiting.piece.cold.awaited(), BringIntoMemory)) return waiting.Finish();
+    AwaitCache(std::move(waiting), 2 * wait);
+  });
+}
+
+void ReadOnLoop(Waiting waiting) {
+  LoopReader* const reader = LoopReader::Of(waiting.loop);
+  DirectRead* const read = waiting.piece.cold.reads().data();
+  absl::AnyInvocable<void()> done = [waiting = std::move(waiting)]() mutable {
+    RecordPiece& piece = waiting.piece;
+    if (piece.cold.UseCopies(piece.records())) return waiting.Finish();
+    piece.cold = ColdValues(piece.records());
+    AwaitCache(std::move(waiting));
+  };
+  if (reader == nullptr) return done();
+  reader->Add(read, std::move(done));
+}
+
+}  // namespace
+
+bool FindCold(RecordPiece* piece) {
+  const auto large = [](std::string_view record) { return record.size() >= ColdValues::kOwnPagesBytes; };
+  if (std::ranges::none_of(piece->records(), large)) return false;
+  piece->cold = piece->found.pin->FindCold(piece->records());
+  return !piece->cold.awaited().empty() || !piece->cold.reads().empty();
+}
+
+void WhenInMemory(Core& core, http::Loop& loop, RecordPiece piece,
+                  absl::AnyInvocable<void(RecordPiece)> then) {
+  const size_t awaited = piece.cold.awaited().size();
+  const size_t reads = piece.cold.reads().size();
+  Waiting waiting{.core = core, .loop = loop, .piece = std::move(piece), .then = std::move(then)};
+  if (awaited + reads > 1) return LoadElsewhere(std::move(waiting));
+  // A get does not queue up behind long reads.
+  if (reads == 1) return ReadOnLoop(std::move(waiting));
+  AwaitCache(std::move(waiting));
+}
+
+size_t LoadIntoMemory(RecordPiece* piece) {
+  if (!FindCold(piece)) return 0;
+  Load(piece);
+  size_t bytes = 0;
+  for (const std::string_view record : piece->cold.awaited()) bytes += record.size();
+  for (const DirectRead& read : piece->cold.reads()) bytes += read.buffer.size();
+  return bytes;
+}
+
+}  // namespace kvorum::api_v3

@@ -1,0 +1,41 @@
+#include "backend/cache_bypass.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+namespace kvorum::backend {
+namespace {
+
+constexpr uint64_t kPlaceBytes = 8 << 10;
+/// The low bits of a place count; the others are those of the period.
+constexpr unsigned kCountBits = 2;
+constexpr unsigned kCountMask = (1U << kCountBits) - 1;
+static_assert(CacheBypass::kMissesToEnter - 1 <= kCountMask);
+
+}  // namespace
+
+std::unique_ptr<CacheBypass> CacheBypass::Open(const std::string& path, uint64_t most_file_bytes,
+                                               uint64_t memory_bytes) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
+  if (fd < 0) return nullptr;
+  std::unique_ptr<CacheBypass> bypass(new CacheBypass(fd, memory_bytes));
+  // Only calloc gives zeros without writing them.
+  bypass->misses_.reset(static_cast<uint8_t*>(std::calloc(most_file_bytes / kPlaceBytes + 1, 1)));
+  if (bypass->misses_ == nullptr) return nullptr;
+  return bypass;
+}
+
+CacheBypass::~CacheBypass() { ::close(fd_); }
+
+bool CacheBypass::Miss(uint64_t offset, size_t bytes) {
+  const uint64_t period = missed_bytes_.fetch_add(bytes, std::memory_order_relaxed) / (2 * memory_bytes_ + 1);
+  const auto stamp = static_cast<uint8_t>(period << kCountBits);
+  // Two threads may count as one, which does no harm.
+  const std::atomic_ref<uint8_t> place(misses_.get()[offset / kPlaceBytes]);
+  const uint8_t before = place.load(std::memory_order_relaxed);
+  const unsigned misses = (before & ~kCountMask) == stamp ? (before & kCountMask) + 1 : 1;
+  place.store(static_cast<uint8_t>(stamp | misses % kMissesToEnter), std::memory_order_relaxed);
+  return misses < kMissesToEnter;
+}
+
+}  // namespace kvorum::backend

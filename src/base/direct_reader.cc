@@ -1,0 +1,103 @@
+#include "base/direct_reader.h"
+
+#include <sys/eventfd.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/check.h"
+
+namespace kvorum {
+namespace {
+
+iocb RequestFor(const DirectRead& read, size_t slot, int event_fd) {
+  iocb request{};
+  request.aio_data = slot;
+  request.aio_lio_opcode = IOCB_CMD_PREAD;
+  request.aio_fildes = static_cast<uint32_t>(read.fd);
+  request.aio_buf = reinterpret_cast<uintptr_t>(read.buffer.data());
+  request.aio_nbytes = read.buffer.size();
+  request.aio_offset = static_cast<int64_t>(read.offset);
+  request.aio_flags = IOCB_FLAG_RESFD;
+  request.aio_resfd = static_cast<uint32_t>(event_fd);
+  return request;
+}
+
+}  // namespace
+
+std::unique_ptr<DirectReader> DirectReader::New() {
+  const int event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (event_fd < 0) return nullptr;
+  aio_context_t context = 0;
+  if (syscall(SYS_io_setup, kMostUnderWay, &context) != 0) {
+    close(event_fd);
+    return nullptr;
+  }
+  return std::unique_ptr<DirectReader>(new DirectReader(context, event_fd));
+}
+
+DirectReader::DirectReader(aio_context_t context, int event_fd)
+    : context_(context), event_fd_(event_fd), slots_(kMostUnderWay) {
+  for (size_t slot = 0; slot < kMostUnderWay; ++slot) free_slots_.push_back(slot);
+}
+
+DirectReader::~DirectReader() {
+  syscall(SYS_io_destroy, context_);
+  close(event_fd_);
+}
+
+void DirectReader::Add(DirectRead* read, absl::AnyInvocable<void()> done) {
+  waiting_.push_back({.read = read, .done = std::move(done)});
+}
+
+void DirectReader::Submit() {
+  while (!waiting_.empty() && !free_slots_.empty()) {
+    iocb requests[kMostUnderWay];
+    iocb* pointers[kMostUnderWay];
+    const size_t count = std::min(waiting_.size(), free_slots_.size());
+    for (size_t i = 0; i < count; ++i) {
+      requests[i] = RequestFor(*waiting_[i].read, free_slots_[free_slots_.size() - 1 - i], event_fd_);
+      pointers[i] = &requests[i];
+    }
+    const long taken = syscall(SYS_io_submit, context_, count, pointers);
+    for (long i = 0; i < taken; ++i) {
+      slots_[free_slots_.back()] = std::move(waiting_.front());
+      free_slots_.pop_back();
+      waiting_.pop_front();
+    }
+    if (taken > 0) continue;
+    Job refused = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (refused.done) refused.done();
+  }
+}
+
+void DirectReader::TakeEnded(size_t least) {
+  io_event events[kMostUnderWay];
+  timespec no_time{};
+  const long count =
+      syscall(SYS_io_getevents, context_, least, kMostUnderWay, events, least == 0 ? &no_time : nullptr);
+  KVORUM_CHECK(count >= 0 || errno == EINTR, "io_getevents: {}", std::strerror(errno));
+  for (long i = 0; i < count; ++i) {
+    Job ended = std::exchange(slots_[events[i].data], {});
+    free_slots_.push_back(events[i].data);
+    ended.read->filled = std::cmp_equal(events[i].res, ended.read->buffer.size());
+    if (ended.done) ended.done();
+  }
+}
+
+void DirectReader::Collect() {
+  TakeEnded(0);
+  Submit();
+}
+
+void DirectReader::Finish() {
+  // Where more wait, half of the reads keep the disk busy while these are submitted.
+  for (Submit(); under_way() > 0; Submit()) TakeEnded(waiting_.empty() ? under_way() : under_way() / 2);
+}
+
+}  // namespace kvorum

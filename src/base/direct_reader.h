@@ -1,0 +1,70 @@
+#pragma once
+
+#include <linux/aio_abi.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+
+namespace kvorum {
+
+/// A read from a file that was opened with O_DIRECT.
+struct DirectRead {
+  /// Of the offset, and of the buffer's address and size.
+  static constexpr size_t kAlignment = 4096;
+
+  int fd = -1;
+  uint64_t offset = 0;
+  std::span<char> buffer;
+  bool filled = false;  ///< the result: all of the buffer was read
+};
+
+/// Makes many direct reads at once, without threads. It uses Linux's io_submit, because containers usually
+/// forbid io_uring. Not thread-safe.
+class DirectReader {
+ public:
+  static constexpr size_t kMostUnderWay = 128;
+
+  /// Null where the system refuses, for example because fs.aio-max-nr is used up.
+  static std::unique_ptr<DirectReader> New();
+  /// Waits for the reads under way, and drops all callbacks.
+  ~DirectReader();
+  DirectReader(const DirectReader&) = delete;
+  DirectReader& operator=(const DirectReader&) = delete;
+
+  /// The read waits for Submit. One of the calls below calls `done`, if any, when it has succeeded or failed.
+  /// REQUIRES: `read` lives until then
+  void Add(DirectRead* read, absl::AnyInvocable<void()> done = nullptr);
+  /// Begins those that wait, as far as there is room. It is much cheaper for many than for each.
+  void Submit();
+  /// For epoll: has an edge whenever a read ends.
+  int event_fd() const { return event_fd_; }
+  /// Calls the callbacks of the reads that have ended, and submits. Does not wait.
+  void Collect();
+  /// Submits, and waits until all have ended.
+  void Finish();
+
+ private:
+  struct Job {
+    DirectRead* read = nullptr;
+    absl::AnyInvocable<void()> done;
+  };
+
+  DirectReader(aio_context_t context, int event_fd);
+  size_t under_way() const { return kMostUnderWay - free_slots_.size(); }
+  /// Waits for `least` reads to end, unless a signal comes.
+  void TakeEnded(size_t least);
+
+  const aio_context_t context_;
+  const int event_fd_;
+  std::deque<Job> waiting_;
+  std::vector<Job> slots_;
+  std::vector<size_t> free_slots_;
+};
+
+}  // namespace kvorum

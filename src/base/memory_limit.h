@@ -1,0 +1,12 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace kvorum {
+
+/// The bytes of memory that this process may use, page cache included: the machine's, or less where one of
+/// its control groups (version 1 or 2) says so. `root` stands before /proc and /sys.
+uint64_t MemoryLimit(const std::string& root = "");
+
+}  // namespace kvorum

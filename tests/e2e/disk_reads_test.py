@@ -1,0 +1,187 @@
+"""A member with more data than memory. usage: disk_reads_test.py TEST
+
+The member is only told that it has little memory, and the test drops its file from the page cache.
+"""
+
+import contextlib
+import ctypes
+import json
+import mmap
+import os
+import pathlib
+import random
+import shlex
+import subprocess
+import sys
+from collections.abc import Iterator
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from cluster import KVORUM, Cluster, Member, Refused, run_tests, text64, wait_until
+
+SKIPPED = 77
+MEMORY_BYTES = 16 << 20
+UNSHARE = ["unshare", "--map-root-user", "--mount"]
+KVORUMCTL = os.path.join(os.path.dirname(KVORUM), "kvorumctl")
+
+# More than the I/O thread reads at once, and some that stand beside their keys.
+_random = random.Random(1)
+VALUES = {f"/k/{i:04}": _random.randbytes(_random.choice((50, 2040, 4085, 8000, 30_000))).hex() for i in range(1200)}
+LARGE_BYTES = 60_000
+LARGE = [key for key, value in VALUES.items() if len(value) == LARGE_BYTES]
+
+
+def below(prefix: str) -> dict[str, str]:
+    return {key: value for key, value in VALUES.items() if key.startswith(prefix)}
+
+
+def database(member: Member) -> pathlib.Path:
+    return next(pathlib.Path(member.directory).rglob("data.mdb"))
+
+
+def drop_from_memory(member: Member) -> None:
+    with open(database(member), "rb") as file:
+        os.fsync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def bytes_read(process: int | str) -> int:
+    lines = pathlib.Path(f"/proc/{process}/io").read_text().splitlines()
+    return int(dict(line.split(": ") for line in lines)["read_bytes"])
+
+
+def skip_unless(condition: bool, reason: str) -> None:
+    if not condition:
+        print(reason)
+        sys.exit(SKIPPED)
+
+
+@contextlib.contextmanager
+def filled(memory_bytes: int = MEMORY_BYTES, fault: str = "") -> Iterator[Member]:
+    """`fault` is what strace does to a system call."""
+    skip_unless(subprocess.run([*UNSHARE, "true"], check=False).returncode == 0, "no namespaces")
+    with Cluster(["kvorum"]) as cluster:
+        (member,) = cluster.start().members
+        client = member.client()
+        for key, value in VALUES.items():
+            client.put(key, value)
+        member.terminate()
+        drop_from_memory(member)
+        before = bytes_read("self")
+        database(member).read_bytes()
+        skip_unless(bytes_read("self") > before, "the temporary directory is not on a disk")
+
+        command = [KVORUM]
+        if fault:
+            command = ["strace", "-Dfqq", "--seccomp-bpf", "-o/dev/null", f"--trace={fault.split(':')[0]}",
+                       f"--inject={fault}", KVORUM]
+            member.environment["ASAN_OPTIONS"] = "detect_leaks=0"  # which cannot be done under strace
+        inner = ("mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && "
+                 f'echo {memory_bytes} | tee memory.max > memory/memory.limit_in_bytes && exec "$@"')
+        wrapper = pathlib.Path(cluster.folder, "with-little-memory")
+        wrapper.write_text(f'#!/bin/sh\nexec {shlex.join([*UNSHARE, "sh", "-c", inner, "sh", *command])} "$@"\n')
+        wrapper.chmod(0o700)
+        member.program = str(wrapper)
+        cluster.start()
+        drop_from_memory(member)
+        yield member
+
+
+def in_memory(member: Member, place: int) -> bool:
+    """Whether the page cache has all of the large value at this place of the file."""
+    first = place - place % mmap.PAGESIZE
+    size = place + LARGE_BYTES - first
+    pages = ctypes.create_string_buffer(-(-size // mmap.PAGESIZE))
+    with open(database(member), "r+b") as file, mmap.mmap(file.fileno(), size, offset=first) as mapped:
+        assert ctypes.CDLL(None).mincore(ctypes.byref(ctypes.c_char.from_buffer(mapped)), size, pages) == 0
+    return all(page & 1 for page in pages.raw)
+
+
+def cold_values(member: Member) -> dict[str, int]:
+    """The places of large values that are not in memory. Those near a page that the member has used stay there."""
+    content = database(member).read_bytes()
+    drop_from_memory(member)
+    places = {key: content.index(VALUES[key].encode()) for key in LARGE[::10]}
+    return {key: place for key, place in places.items() if not in_memory(member, place)}
+
+
+def in_memory_after_gets(member: Member, gets: int) -> list[bool]:
+    key, place = cold_values(member).popitem()
+    found = []
+    for _ in range(gets):
+        assert member.client().get(key) == VALUES[key]
+        found.append(in_memory(member, place))
+    return found
+
+
+def streamed(member: Member, prefix: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([KVORUMCTL, f"--endpoints={member.endpoint}", "get", "--stream", "--prefix", prefix],
+                          capture_output=True, text=True, timeout=60, check=False)
+
+
+def read_in_all_ways(member: Member) -> None:
+    client = member.client()
+    for key in list(VALUES)[::7]:
+        assert client.get(key) == VALUES[key], key
+    drop_from_memory(member)
+    assert client.prefix("/k/001") == below("/k/001")
+    assert client.prefix("/k/05", limit=30) == dict(list(below("/k/05").items())[:30])
+    assert streamed(member, "/k/0").stdout.split() == [text for pair in below("/k/0").items() for text in pair]
+    assert client.prefix("/k/") == VALUES
+
+
+def values_come_from_the_disk() -> None:
+    with filled() as member:
+        read_in_all_ways(member)
+
+
+def a_value_stays_in_memory_from_its_fourth_use() -> None:
+    with filled() as member:
+        assert in_memory_after_gets(member, 4) == [False, False, False, True]
+
+
+def a_database_that_fits_stays_in_memory_at_once() -> None:
+    with filled(memory_bytes=1 << 30) as member:
+        assert in_memory_after_gets(member, 1) == [True]
+
+
+def direct_reads_may_be_refused() -> None:
+    for fault in ("io_setup:error=EAGAIN", "io_submit:error=EINVAL"):
+        with filled(fault=fault) as member:
+            read_in_all_ways(member)
+
+
+def a_damaged_value_is_not_given_out() -> None:
+    with filled() as member:
+        key, place = cold_values(member).popitem()
+        with open(database(member), "r+b") as file:
+            os.pwrite(file.fileno(), b"!", place + 30_000)
+        drop_from_memory(member)
+        try:
+            member.client().get(key)
+        except Refused as refused:
+            assert "checksum mismatch" in refused.message, refused
+        else:
+            raise AssertionError("it was given out")
+        assert "checksum mismatch" in streamed(member, key).stderr
+
+
+def a_hanging_read_holds_up_neither_others_nor_the_end() -> None:
+    with filled(fault="io_getevents:retval=0") as member:
+        key, _ = cold_values(member).popitem()
+        before = bytes_read(member.process.pid)
+        with contextlib.closing(member.client().connect(60)) as connection:
+            connection.request("POST", "/v3/kv/range", json.dumps({"key": text64(key)}))
+            wait_until(lambda: bytes_read(member.process.pid) >= before + LARGE_BYTES, "the read has begun")
+        for i in range(16):  # on each I/O thread
+            member.client().put("small", str(i))
+            assert member.client().get("small") == str(i)
+        member.terminate()
+        assert "closed etcd server" in member.log() and "Sanitizer" not in member.log(), member.log()
+
+
+TESTS = [values_come_from_the_disk, a_value_stays_in_memory_from_its_fourth_use,
+         a_database_that_fits_stays_in_memory_at_once, direct_reads_may_be_refused, a_damaged_value_is_not_given_out,
+         a_hanging_read_holds_up_neither_others_nor_the_end]
+
+if __name__ == "__main__":
+    run_tests(TESTS)
