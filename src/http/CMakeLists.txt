@@ -1,7 +1,7 @@
 kvorum_library(http
   SRCS
     beast_impl.cc byte_stream.cc bytes_queue.cc client.cc client_connection.cc client_exchange.cc connecting.cc connection.cc dialer.cc handler.cc host_lookup.cc hpack_decoder.cc hpack_encoder.cc hpack_huffman.cc
-    http1_head.cc http1_session.cc http2_client.cc http2_client_connection.cc http2_connections.cc http2_frame_reader.cc http2_output.cc http2_rules.cc http2_sender.cc http2_session.cc http2_stream.cc listener.cc loop.cc output_queue.cc path.cc poller.cc proxy_tunnel.cc redirect.cc server.cc tcp_address.cc tls_certificate.cc tls_chain.cc
+    http1_head.cc http1_session.cc http2_client.cc http2_client_connection.cc http2_connections.cc http2_frame_reader.cc http2_known_heads.cc http2_output.cc http2_rules.cc http2_sender.cc http2_session.cc http2_stream.cc listener.cc loop.cc output_queue.cc path.cc poller.cc proxy_tunnel.cc redirect.cc server.cc tcp_address.cc tls_certificate.cc tls_chain.cc
     tls_constraints.cc tls_context.cc tls_error.cc tls_files.cc tls_names.cc tls_pem.cc tls_stream.cc tls_tickets.cc url.cc
   USES base
   LIBS Boost::headers PkgConfig::NGHTTP2 OpenSSL::SSL

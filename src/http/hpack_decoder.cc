@@ -113,6 +113,7 @@ bool HpackDecoder::ReadPart(Input& input, OnField on_field) {
     return false;
   }
   capacity_bytes_ = number;
+  ++table_version_;
   Evict();
   return true;
 }
@@ -156,6 +157,7 @@ void HpackDecoder::Insert(hpack::Field field) {
   const hpack::Field kept{text.view().substr(0, field.name.size()), text.view().substr(field.name.size())};
   table_.push_back({kept, std::move(text)});
   used_bytes_ += field.bytes();
+  ++table_version_;
   Evict();
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <string>
 #include <string_view>
@@ -23,6 +24,13 @@ class HpackDecoder {
   /// False: the block ended within a field.
   bool EndBlock();
 
+  /// False within a field.
+  bool between_fields() const { return incomplete_.empty(); }
+  /// While it stays the same, so do the fields that some bytes stand for.
+  uint64_t table_version() const { return table_version_; }
+  /// In place of Feed, for whole fields that are known to leave the table as it is.
+  void SkipFields() { block_has_field_ = true; }
+
  private:
   class Input;
   struct Entry {
@@ -43,6 +51,7 @@ class HpackDecoder {
   std::deque<Entry> table_;  // oldest first
   size_t used_bytes_ = 0;
   size_t capacity_bytes_ = hpack::kDefaultTableBytes;
+  uint64_t table_version_ = 0;
 
   bool block_has_field_ = false;
   std::string incomplete_;

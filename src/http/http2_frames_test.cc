@@ -136,6 +136,35 @@ RC_GTEST_PROP(Http2Frames, PaddingPrioritiesAndPortionsChangeNothing, ()) {
   RC_ASSERT(client.streams[1].resets.empty());
 }
 
+RC_GTEST_PROP(Http2Frames, RepeatedBytesMeanWhatTheTableSaysThen, ()) {
+  RawClient client;
+  TheirEncoder encoder;
+  for (uint32_t id = 1; id < 80; id += 2) {
+    if (*rc::gen::inRange(0, 20) == 0) encoder.LimitTable(*rc::gen::element<size_t>(0, 100, 4096));
+    const std::string query = *rc::gen::element<std::string>("a", "b");
+    Headers fields = {{":method", "POST"}, {":scheme", "http"}, {":path", "/work?" + query}};
+    const Headers own =
+        *rc::gen::element<Headers>(Headers{}, Headers{{"token", "alice"}}, Headers{{"token", "bob"}},
+                                   Headers{{"token", "bob"}, {"x", std::to_string(id)}},
+                                   Headers{{"token", "alice"}, {"connection", "close"}});
+    fields.insert(fields.end(), own.begin(), own.end());
+    const std::string block = encoder.Encode(fields);
+    const size_t cut =
+        *rc::gen::arbitrary<bool>() ? block.size() : *rc::gen::inRange<size_t>(0, block.size());
+    client.handler.work.clear();
+    client.Send(Frame(Type::kHeaders, http2::kEndStream, id, block.substr(0, cut)) +
+                Frame(Type::kContinuation, http2::kEndHeaders, id, block.substr(cut)));
+    if (!own.empty() && own.back().first == "connection") {
+      RC_ASSERT(client.handler.work.empty());
+      continue;
+    }
+    RC_ASSERT(client.handler.work.size() == 1u);
+    const Request& request = *client.handler.work[0];
+    RC_ASSERT(request.method == "POST" && request.query == query);
+    RC_ASSERT(Headers(request.headers.begin(), request.headers.end()) == own);
+  }
+}
+
 RC_GTEST_PROP(Http2Frames, ExactlyAsMuchIsSentAsTheWindowsAllow, ()) {
   constexpr int64_t kBody = 100'000;
   RawClient client;

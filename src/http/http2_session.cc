@@ -259,12 +259,30 @@ void Http2Session::Open(uint32_t id) {
 }
 
 void Http2Session::OnBlockPiece(std::string_view piece) {
-  // Also a block that nobody wants changes the decoder's table.
   Http2Stream* const stream = Find(header_stream_);
+  if (stream == nullptr || stream->header_bytes_ > 0 || !decoder_.between_fields()) {
+    Decode(piece, stream);  // also a block that nobody wants changes the decoder's table
+    return;
+  }
+  const uint64_t table = decoder_.table_version();
+  if (const Http2KnownHeads::Head* known = known_heads_.Find(piece, table)) {
+    decoder_.SkipFields();
+    stream->request_->Borrow(known->request);
+    stream->rules_ = known->rules;
+    stream->header_bytes_ = known->header_bytes;
+    held_header_bytes_ += known->header_bytes;
+  } else if (Decode(piece, stream) && decoder_.between_fields() && decoder_.table_version() == table &&
+             stream->header_bytes_ > 0 && !stream->malformed_) {
+    known_heads_.Add(piece, *stream->request_, stream->rules_, stream->header_bytes_);
+  }
+}
+
+bool Http2Session::Decode(std::string_view piece, Http2Stream* stream) {
   const bool decoded = decoder_.Feed(piece, [this, stream](std::string_view name, std::string_view value) {
     if (stream != nullptr) OnField(*stream, name, value);
   });
   if (!decoded) Terminate(http2::Error::kCompression, "bad_header_block");
+  return decoded;
 }
 
 void Http2Session::OnField(Http2Stream& stream, std::string_view name, std::string_view value) {

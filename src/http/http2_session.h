@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "http/hpack_decoder.h"
 #include "http/http2_frame_reader.h"
+#include "http/http2_known_heads.h"
 #include "http/http2_sender.h"
 #include "http/http2_stream.h"
 #include "http/session.h"
@@ -53,6 +54,8 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   Http2Stream* Find(uint32_t id);
   /// False, and the connection ends, where the client has not opened that stream yet.
   bool CheckOpened(uint32_t id);
+  /// Gives the fields to `stream`, if any. False, and the connection ends, where they are malformed.
+  bool Decode(std::string_view piece, Http2Stream* stream);
   void OnField(Http2Stream& stream, std::string_view name, std::string_view value);
   void OnRequestHead(Http2Stream& stream, bool end);
   void StartRequest(Http2Stream& stream);
@@ -79,6 +82,7 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
 
   Http2FrameReader reader_{this};
   HpackDecoder decoder_;
+  Http2KnownHeads known_heads_;
   Http2Sender sender_{&output_};
   Window window_;
   bool initial_window_changed_ = false;  // and the streams were not looked at since

@@ -59,6 +59,16 @@ class StoredRequest final : public Request {
     return kept;
   }
 
+  /// Takes the head of `other` without copying its texts.
+  void Borrow(std::shared_ptr<const StoredRequest> other) {
+    method = other->method;
+    path = other->path;
+    query = other->query;
+    authority = other->authority;
+    headers = other->headers;
+    lender_ = std::move(other);
+  }
+
   /// Sets path and query from the request's target.
   void SetTarget(std::string_view target) {
     const size_t mark = target.find('?');
@@ -78,7 +88,8 @@ class StoredRequest final : public Request {
 
   char* next_ = inline_;
   size_t left_ = kInlineBytes;
-  std::shared_ptr<Count> counted_in_;  // shared with the connection and its other requests
+  std::shared_ptr<Count> counted_in_;            // shared with the connection and its other requests
+  std::shared_ptr<const StoredRequest> lender_;  // shared with all who borrow from it
   std::vector<std::unique_ptr<char[]>> more_;
   char inline_[kInlineBytes];
 };
