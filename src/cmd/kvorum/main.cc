@@ -147,9 +147,10 @@ int Run(const std::vector<std::string>& arguments) {
 }  // namespace
 }  // namespace kvorum::cmd
 
-/// jemalloc's settings; MALLOC_CONF overrides them. Freed memory goes back to the system within a second,
-/// even if the process is idle by then. Huge pages would make each thread's first allocation take 2 MiB.
-const char* malloc_conf = "background_thread:true,max_background_threads:1,dirty_decay_ms:1000,thp:never";
+/// jemalloc's settings; MALLOC_CONF overrides them. Freed memory goes back to the system within five seconds,
+/// even if the process is idle by then; faster, it would keep a processor from requests for milliseconds at a
+/// time. Huge pages would make each thread's first allocation take 2 MiB.
+const char* malloc_conf = "background_thread:true,max_background_threads:1,dirty_decay_ms:5000,thp:never";
 
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();
