@@ -160,6 +160,7 @@ def operations(server: Server, memory: float) -> Iterator[tuple[str, float]]:
                 break
             time.sleep(1)  # until the two have a leader
     shutil.rmtree(joiner.directory)
+    os.sync()  # the disk is busy with freeing its files
     revision = cluster.status(server)["header"]["revision"]
     command = [os.path.join(BIN, "kvorumctl"), f"--endpoints={server.target}", "--command-timeout=10m"]
     yield "compaction of the history, s", seconds_of(
