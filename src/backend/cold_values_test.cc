@@ -1,17 +1,15 @@
 #include "backend/cold_values.h"
 
-#include <fcntl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <random>
 #include <string>
 
 #include "backend/backend_format.h"
 #include "backend/cache_bypass.h"
 #include "base/env.h"
-#include "base/resident.h"
+#include "base/random.h"
 #include "base/testing/temp_directory.h"
 #include "gtest/gtest.h"
 
@@ -21,19 +19,18 @@ namespace {
 constexpr size_t kPage = 4096;
 constexpr size_t kFileBytes = 4 << 20;
 
-/// A mapped file that is not in memory.
+/// A file, and in place of its map pages that were never used: on any file system these are not in memory.
 class ColdFile : public ::testing::Test {
  protected:
   void SetUp() override {
     content_.resize(kFileBytes);
-    for (char& byte : content_) byte = static_cast<char>(random_());
+    for (char& byte : content_) byte = static_cast<char>(random_.Next());
     auto file = PosixEnv().OpenForWriting(path(), Env::Create::kTruncate);
     ASSERT_TRUE(file.ok() && (*file)->Append(content_).ok() && (*file)->Sync().ok());
-    const int fd = open(path().c_str(), O_RDONLY | O_CLOEXEC);
-    ASSERT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
-    map_ = {static_cast<const char*>(mmap(nullptr, kFileBytes, PROT_READ, MAP_SHARED, fd, 0)), kFileBytes};
-    close(fd);
-    if (IsInMemory(map_) || Bypass(1) == nullptr) GTEST_SKIP() << "no direct reads from a disk here";
+    map_ = {
+        static_cast<const char*>(mmap(nullptr, kFileBytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)),
+        kFileBytes};
+    ASSERT_NE(Bypass(1), nullptr) << "no direct reads in " << directory_.path();
   }
   void TearDown() override { munmap(const_cast<char*>(map_.data()), map_.size()); }
 
@@ -55,7 +52,7 @@ class ColdFile : public ::testing::Test {
   }
 
   testing::TempDirectory directory_;
-  std::mt19937 random_{1};
+  Random random_{1};
   std::string content_;
   std::string_view map_;
 };
@@ -63,13 +60,13 @@ class ColdFile : public ::testing::Test {
 TEST_F(ColdFile, CopiesHaveTheirValuesAndChecksums) {
   for (int round = 0; round < 30; ++round) {
     std::vector<std::string_view> values;
-    for (size_t page = random_() % 5; page < kFileBytes / kPage - 100; page += random_() % 5) {
+    for (size_t page = random_.Below(5); page < kFileBytes / kPage - 100; page += random_.Below(5)) {
       // Mostly near the end of a page, where the checksum may need one more.
-      const size_t pages = 2 + random_() % (round % 2 == 0 ? 4 : 90);
-      values.push_back(ValueAt(page, pages * kPage - 16 - random_() % 8));
+      const size_t pages = 2 + random_.Below(round % 2 == 0 ? 4 : 90);
+      values.push_back(ValueAt(page, pages * kPage - 16 - random_.Below(8)));
       page += pages + 1;
     }
-    std::shuffle(values.begin(), values.end(), random_);
+    for (std::string_view& value : values) std::swap(value, values[random_.Below(values.size())]);
     const std::vector<std::string_view> originals = values;
     const auto bypass = Bypass(1 << 30);
     ColdValues cold(values, bypass.get(), map_);
@@ -80,7 +77,6 @@ TEST_F(ColdFile, CopiesHaveTheirValuesAndChecksums) {
       const size_t bytes = values[i].size() + kChecksumBytes;
       ASSERT_TRUE(std::string_view(values[i].data(), bytes) ==
                   content_.substr(static_cast<size_t>(originals[i].data() - map_.data()), bytes));
-      ASSERT_FALSE(IsInMemory(originals[i]));
     }
   }
 }

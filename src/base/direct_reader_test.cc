@@ -31,7 +31,7 @@ class DirectReads : public ::testing::Test {
     }
     fd_ = open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
     reader_ = DirectReader::New();
-    if (fd_ < 0 || reader_ == nullptr) GTEST_SKIP() << "no direct reads here";
+    ASSERT_TRUE(fd_ >= 0 && reader_ != nullptr) << "no direct reads in " << directory_.path();
     for (size_t i = 0; i < kBlocks; ++i) {
       reads_.push_back({.fd = fd_, .offset = i * sizeof(Block), .buffer = blocks_[i].bytes});
     }

@@ -21,7 +21,6 @@ from cluster import KVORUM, Cluster, Member, Refused, run_tests, text64, wait_un
 SKIPPED = 77
 MEMORY_BYTES = 16 << 20
 UNSHARE = ["unshare", "--map-root-user", "--mount"]
-KVORUMCTL = os.path.join(os.path.dirname(KVORUM), "kvorumctl")
 
 # More than the I/O thread reads at once, and some that stand beside their keys.
 _random = random.Random(1)
@@ -113,9 +112,12 @@ def in_memory_after_gets(member: Member, gets: int) -> list[bool]:
     return found
 
 
-def streamed(member: Member, prefix: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([KVORUMCTL, f"--endpoints={member.endpoint}", "get", "--stream", "--prefix", prefix],
-                          capture_output=True, text=True, timeout=60, check=False)
+def streamed(member: Member, key: str, end: str) -> subprocess.CompletedProcess[bytes]:
+    """KV.RangeStream, which the JSON gateway lacks: the messages in stdout, the trailers in stderr."""
+    request = bytes([0x0A, len(key), *key.encode(), 0x12, len(end), *end.encode()])
+    return subprocess.run(["curl", "-sv", "--http2-prior-knowledge", "-Hcontent-type: application/grpc", "--data-binary", "@-",
+                           f"http://{member.endpoint}/etcdserverpb.KV/RangeStream"],
+                          input=len(request).to_bytes(5, "big") + request, capture_output=True, timeout=60, check=False)
 
 
 def read_in_all_ways(member: Member) -> None:
@@ -125,7 +127,9 @@ def read_in_all_ways(member: Member) -> None:
     drop_from_memory(member)
     assert client.prefix("/k/001") == below("/k/001")
     assert client.prefix("/k/05", limit=30) == dict(list(below("/k/05").items())[:30])
-    assert streamed(member, "/k/0").stdout.split() == [text for pair in below("/k/0").items() for text in pair]
+    messages, at = streamed(member, "/k/0", "/k/1").stdout, 0
+    for key, value in below("/k/0").items():
+        at = messages.index(value.encode(), messages.index(key.encode(), at))
     assert client.prefix("/k/") == VALUES
 
 
@@ -162,7 +166,7 @@ def a_damaged_value_is_not_given_out() -> None:
             assert "checksum mismatch" in refused.message, refused
         else:
             raise AssertionError("it was given out")
-        assert "checksum mismatch" in streamed(member, key).stderr
+        assert b"checksum mismatch" in streamed(member, key, key + "0").stderr
 
 
 def a_hanging_read_holds_up_neither_others_nor_the_end() -> None:
