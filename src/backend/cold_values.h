@@ -12,7 +12,7 @@ namespace kvorum::backend {
 
 class CacheBypass;
 
-/// Those of some values of a view that are not in memory, on their way there. Most come through the page
+/// Those of some values of a view that are not in memory, on their way there. Some come through the page
 /// cache, where they stay at their address. Others are read past it, into buffers of this: the user makes
 /// `reads()` and then calls `UseCopies`. Not thread-safe.
 class ColdValues {
@@ -21,8 +21,8 @@ class ColdValues {
   static constexpr size_t kOwnPagesBytes = 4 << 10;
 
   ColdValues() = default;
-  /// Asks the system for those that come through the cache. Without `bypass`, these are all. Else `file` is
-  /// the map of its file, and only when the buffers of the whole process have reached their limit.
+  /// Asks the system for those that come through the cache: all without `bypass`, else those that it lets in,
+  /// and those for which the process has no buffers left. `file` is the map of the bypass's file.
   explicit ColdValues(std::span<const std::string_view> values, CacheBypass* bypass = nullptr,
                       std::string_view file = {});
 

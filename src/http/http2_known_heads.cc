@@ -22,7 +22,7 @@ const Http2KnownHeads::Head* Http2KnownHeads::Find(std::string_view coded, uint6
 void Http2KnownHeads::Add(std::string_view coded, const StoredRequest& request, const Http2Rules& rules,
                           size_t header_bytes) {
   if (coded.size() > kMostCodedBytes || header_bytes > kMostHeaderBytes) return;
-  // Not the request itself, whose end its connection waits for.
+  // A copy: a request that is still held after its stream has closed counts as abandoned work.
   auto copy = std::make_shared<StoredRequest>();
   copy->method = copy->Keep(request.method);
   copy->path = copy->Keep(request.path);

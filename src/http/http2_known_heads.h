@@ -12,8 +12,8 @@
 
 namespace kvorum::http {
 
-/// The last heads of a connection's requests, decoded and checked. Most clients send the same few bytes for
-/// each call of a method, and these mean the same until the decoder's table changes.
+/// The last heads of a connection's requests, decoded and checked. A client without deadlines sends the same
+/// few bytes for each call of a method, and these mean the same until the decoder's table changes.
 class Http2KnownHeads {
  public:
   /// What the beginning of a header block gave.
