@@ -59,7 +59,7 @@ absl::StatusOr<std::string> GetRole(const auth::Store& store, const EntryView& e
     const std::optional<auth::User> user = store.FindUser(entry.username);
     if (!user || std::find(user->roles.begin(), user->roles.end(), name) == user->roles.end()) return admin;
   }
-  const std::optional<auth::Role> role = store.FindRole(name);
+  const std::shared_ptr<const auth::Role> role = store.FindRole(name);
   if (!role) return auth::RoleNotFoundError();
   std::string body;
   if (name == auth::kRoot) {

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "apply/ability_requests.h"
 #include "apply/request_view.h"
 #include "apply/scan.h"
 #include "base/status.h"
@@ -223,7 +224,7 @@ std::optional<std::string_view> ParseClusterVersion(std::string_view body) {
 }
 
 std::optional<MemberAttributes> ParseMemberAttributes(std::string_view body) {
-  MemberAttributes out;
+  MemberAttributes out{.abilities = ParseAbilities(body)};
   const bool ok = Scan(body, [&out](const Field& field) {
     if (field.number == 1) {
       out.id = MemberId(field.varint);

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "apply/request.h"
 #include "base/ids.h"
+#include "cluster/abilities.h"
 #include "raft/types.h"
 #include "v2store/request.h"
 
@@ -56,6 +57,7 @@ struct MemberAttributes {
   std::string name;
   std::vector<std::string> client_urls;
   bool is_kvorum = false;
+  cluster::Abilities abilities;
 };
 std::optional<MemberAttributes> ParseMemberAttributes(std::string_view body);
 

@@ -107,6 +107,7 @@ void MembershipApplier::Add(const cluster::Member& member) {
              LogField::Id("local-member-id", cluster.local().value()),
              LogField::Id("added-peer-id", member.id.value()), {"added-peer-peer-urls", member.peer_urls});
   cluster.AddMember(member, Cluster::Persist::kYes);
+  state_.Announce(member.id, {});
   if (member.id != cluster.local()) state_.observer().OnPeerAdded(member);
 }
 
@@ -116,6 +117,7 @@ void MembershipApplier::Remove(MemberId id) {
   KVORUM_LOG(state_.logger(), kInfo, "removed member", LogField::Id("cluster-id", cluster.id().value()),
              LogField::Id("local-member-id", cluster.local().value()),
              LogField::Id("removed-remote-peer-id", id.value()));
+  state_.observer().OnAbilities();
   id == cluster.local() ? state_.observer().OnRemoved() : state_.observer().OnPeerRemoved(id);
 }
 

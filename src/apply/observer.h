@@ -19,6 +19,8 @@ class Observer {
   virtual void OnPermissions() {}
   /// The cluster's version changed, or what this member is in it.
   virtual void OnCluster() {}
+  /// The members may have other abilities in common than before, or the cluster uses others.
+  virtual void OnAbilities() {}
 
   // Another member came, has other peer URLs, or went.
   virtual void OnPeerAdded(const cluster::Member& /*peer*/) {}

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "apply/ability_requests.h"
 #include "apply/errors.h"
 #include "base/check.h"
 #include "base/planted_bug.h"
@@ -187,7 +188,7 @@ absl::StatusOr<KvReply> RequestApplier::RevokeLease(const EntryView& entry) {
   KVORUM_ASSIGN_OR_RETURN(const auto request, Decode<etcdserverpb::LeaseRevokeRequest>(entry));
   const LeaseId id(request.id());
   KVORUM_RETURN_IF_ERROR(permissions_.CheckLease(entry, id));
-  KVORUM_ASSIGN_OR_RETURN(std::vector<std::string> keys, state_.lessor().KeysOf(id));
+  KVORUM_ASSIGN_OR_RETURN(std::vector<std::string> keys, state_.lessor().BeginRevoke(id));
   const bool odd = state_.cluster().local().value() % 2 != 0;
   if (IsPlanted(PlantedBug::kRevokeOrder) && odd) std::reverse(keys.begin(), keys.end());
   if (!keys.empty()) {
@@ -201,9 +202,13 @@ absl::StatusOr<KvReply> RequestApplier::RevokeLease(const EntryView& entry) {
 }
 
 absl::StatusOr<KvReply> RequestApplier::CheckpointLeases(const EntryView& entry) {
-  KVORUM_ASSIGN_OR_RETURN(const auto request, Decode<etcdserverpb::LeaseCheckpointRequest>(entry));
-  for (const etcdserverpb::LeaseCheckpoint& item : request.checkpoints()) {
-    state_.lessor().Checkpoint(LeaseId(item.id()), item.remaining_ttl());
+  const std::optional<std::vector<lease::Checkpoint>> checkpoints = lease::DecodeCheckpoints(entry.body);
+  if (!checkpoints) return Malformed(entry);
+  for (const lease::Checkpoint& checkpoint : *checkpoints) state_.lessor().Apply(checkpoint);
+  if (const std::optional<AbilitySwitch> decision = ParseAbilitySwitch(entry.body)) {
+    const absl::Status known = cluster::CheckKnown(decision->abilities);
+    if (!known.ok()) return absl::InternalError(known.message());
+    state_.UseAbilities(decision->abilities, decision->found_at);
   }
   return Reply();
 }
@@ -313,7 +318,8 @@ absl::Status RequestApplier::SetLegacyAttributes(MemberId id, std::string_view j
   return UpdateAttributes({.id = id,
                            .name = std::move(said->name),
                            .client_urls = std::move(said->client_urls),
-                           .is_kvorum = said->is_kvorum});
+                           .is_kvorum = said->is_kvorum,
+                           .abilities = std::move(said->abilities)});
 }
 
 absl::Status RequestApplier::UpdateAttributes(MemberAttributes said) {
@@ -323,6 +329,7 @@ absl::Status RequestApplier::UpdateAttributes(MemberAttributes said) {
   }
   state_.cluster().UpdateAttributes(said.id, std::move(said.name), std::move(said.client_urls),
                                     Cluster::Persist::kYes, said.is_kvorum);
+  state_.Announce(said.id, std::move(said.abilities));
   return absl::OkStatus();
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "apply/scan.h"
+#include "base/planted_bug.h"
 #include "base/wire.h"
 
 namespace kvorum::apply {
@@ -219,6 +220,12 @@ std::optional<TxnRequestView> ParseTxnRequest(std::string_view encoded) {
 }
 
 bool IsReadOnly(const TxnRequestView& txn) { return OnlyRanges(txn.success) && OnlyRanges(txn.failure); }
+
+bool IsSerializable(const TxnRequestView& txn) {
+  if (txn.success.empty() && txn.failure.empty()) return IsPlanted(PlantedBug::kCompareUnconfirmed);
+  const auto asks = [](const RequestOpView& op) { return op.range.serializable; };
+  return std::ranges::all_of(txn.success, asks) && std::ranges::all_of(txn.failure, asks);
+}
 
 int64_t QuotaCost(const PutRequestView& put) {
   constexpr int64_t kOverheadBytes = 256;

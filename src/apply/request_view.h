@@ -90,6 +90,9 @@ inline constexpr int kMaxTxnDepth = 1000;
 
 /// Only ranges at the top level: nothing that has to go through the log (an empty transaction included).
 bool IsReadOnly(const TxnRequestView& txn);
+/// Whether a transaction asks to be answered from what a member has: it has ranges, and each of them does.
+/// Comparisons cannot. REQUIRES: IsReadOnly(txn)
+bool IsSerializable(const TxnRequestView& txn);
 /// What a transaction costs of the quota: of its two branches the larger sum over nested puts; 0 where there
 /// are none (docs/reference/v3-api.md, "Quota").
 int64_t QuotaCost(const PutRequestView& put);

@@ -27,16 +27,19 @@ absl::Status State::Open(const raft::Storage& log) {
   KVORUM_RETURN_IF_ERROR(OpenMembership(log));
   KVORUM_RETURN_IF_ERROR(auth_.Load());
   KVORUM_RETURN_IF_ERROR(alarms_.Load());
-  KVORUM_ASSIGN_OR_RETURN(lessor_, lease::Lessor::Open({.backend = options_.backend,
-                                                        .clock = options_.clock,
-                                                        .min_ttl_seconds = options_.min_lease_ttl_seconds,
-                                                        .logger = options_.logger,
-                                                        .metrics = options_.metrics}));
+  KVORUM_ASSIGN_OR_RETURN(lessor_,
+                          lease::Lessor::Open({.backend = options_.backend,
+                                               .clock = options_.clock,
+                                               .min_ttl_seconds = options_.min_lease_ttl_seconds,
+                                               .checkpoint_interval = options_.lease_checkpoint_interval,
+                                               .logger = options_.logger,
+                                               .metrics = options_.metrics}));
   KVORUM_ASSIGN_OR_RETURN(store_, mvcc::Store::Open({.backend = options_.backend,
                                                      .leases = &leases_,
                                                      .logger = options_.logger,
                                                      .metrics = options_.metrics,
                                                      .clock = options_.clock}));
+  KVORUM_RETURN_IF_ERROR(LoadAbilities());
   observer_.OnPermissions();
   observer_.OnAlarms();
   observer_.OnCluster();
@@ -91,10 +94,48 @@ void State::SetConfState(raft::ConfState conf_state) {
   SaveConfState(backend(), conf_state_);
 }
 
+absl::Status State::LoadAbilities() {
+  const cluster::Abilities in_use = cluster_.abilities_in_use();
+  lessor_->UseCountdowns(in_use.contains(cluster::kLeaseCountdown));
+  return cluster::CheckKnown(in_use);
+}
+
+void State::Announce(MemberId id, cluster::Abilities abilities) {
+  const cluster::Abilities before = cluster_.abilities_in_use();
+  cluster_.Announce(id, std::move(abilities), backend().applied().index + 1);
+  FollowAbilities(before);
+}
+
+void State::UseAbilities(const cluster::Abilities& abilities, uint64_t found_at) {
+  const cluster::Abilities before = cluster_.abilities_in_use();
+  cluster_.UseAbilities(abilities, found_at);
+  FollowAbilities(before);
+}
+
+void State::FollowAbilities(const cluster::Abilities& before) {
+  const cluster::Abilities now = cluster_.abilities_in_use();
+  if (now != before) {
+    KVORUM_LOG(logger(), kInfo, "the cluster uses other abilities",
+               {"abilities", std::vector<std::string>(now.begin(), now.end())});
+  }
+  lessor_->UseCountdowns(now.contains(cluster::kLeaseCountdown));
+  if (now.contains(cluster::kLeaseCountdown) && !before.contains(cluster::kLeaseCountdown)) {
+    lessor_->EraseCountdowns();
+    lessor_->CountDownAll();
+  }
+  observer_.OnAbilities();
+}
+
 absl::Status State::Reload(const raft::Snapshot& snapshot) {
   if (!IsPlanted(PlantedBug::kSnapshotKeepsLeases)) KVORUM_RETURN_IF_ERROR(lessor_->Reload());
-  KVORUM_RETURN_IF_ERROR(store_->Reload());
+  // Before the keys: nobody may read the new ones with the old permissions.
+  const uint64_t auth_revision = auth_.revision();
   KVORUM_RETURN_IF_ERROR(auth_.Load());
+  // The entries that would have ended these tokens are never applied here.
+  tokens_.ForgetIf([&](std::string_view user) {
+    return !auth_.enabled() || !auth_.CheckLogin({.user = user, .revision = auth_revision}).ok();
+  });
+  KVORUM_RETURN_IF_ERROR(store_->Reload());
   KVORUM_RETURN_IF_ERROR(alarms_.Load());
   const std::vector<cluster::Member> before = cluster_.members();
   KVORUM_RETURN_IF_ERROR(cluster_.Load());
@@ -105,6 +146,8 @@ absl::Status State::Reload(const raft::Snapshot& snapshot) {
   if (roster) cluster_.Restore(*roster);
   SetConfState(snapshot.metadata.conf_state);
   backend().EndEntry(backend().applied());
+  KVORUM_RETURN_IF_ERROR(LoadAbilities());
+  observer_.OnAbilities();
   observer_.OnPermissions();
   observer_.OnAlarms();
   observer_.OnCluster();

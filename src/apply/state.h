@@ -27,6 +27,7 @@ struct StateOptions {
   size_t max_learners = cluster::kMaxLearners;
   int64_t quota_bytes = 0;  ///< as Quota's
   int64_t min_lease_ttl_seconds = 1;
+  std::chrono::seconds lease_checkpoint_interval{300};
   std::chrono::nanoseconds auth_token_ttl = auth::SimpleTokens::kDefaultTtl;
 
   // Borrowed.
@@ -47,7 +48,7 @@ class State {
 
   /// Goes on from what the backend has; `log` is what there is behind its snapshot, also beyond the backend.
   /// Errors: DataLoss where the two contradict each other; RemovedError; FailedPrecondition where the log has
-  /// entries of a later release.
+  /// entries of a later release, or the cluster uses an ability of one.
   absl::Status Open(const raft::Storage& log);
   /// Goes over to the database that came with `snapshot`, which the backend has by now. An error: the state
   /// is of no use any more.
@@ -62,6 +63,9 @@ class State {
   /// Who votes as of the last entry that was applied.
   const raft::ConfState& conf_state() const { return conf_state_; }
   void SetConfState(raft::ConfState conf_state);
+  // As the cluster's, for the entry that is being applied; the other parts follow.
+  void Announce(MemberId id, cluster::Abilities abilities);
+  void UseAbilities(const cluster::Abilities& abilities, uint64_t found_at);
 
   auth::Store& auth() { return auth_; }
   const auth::Store& auth() const { return auth_; }
@@ -92,6 +96,8 @@ class State {
 
   absl::Status OpenMembership(const raft::Storage& log);
   absl::Status CheckLog(const raft::Storage& log) const;
+  absl::Status LoadAbilities();
+  void FollowAbilities(const cluster::Abilities& before);
   void TellPeers(const std::vector<cluster::Member>& before);
 
   const StateOptions options_;

@@ -1,6 +1,6 @@
 kvorum_library(auth
   SRCS
-    bcrypt.cc
+    basic_credentials.cc bcrypt.cc
     errors.cc
     jwt.cc
     passwords.cc

@@ -4,6 +4,7 @@
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
 
+#include <charconv>
 #include <memory>
 
 #include "base/check.h"
@@ -46,8 +47,21 @@ std::optional<std::string> HashPassword(const std::string& password, int cost) {
   return HashPassword(password, cost, salt);
 }
 
+std::optional<int> CostOf(std::string_view hash) {
+  constexpr std::string_view kAlphabet = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+  constexpr size_t kSalt = 7;  // where it begins
+  if (hash.size() != kHashLength || !hash.starts_with("$2") || hash[3] != '$' || hash[kSalt - 1] != '$' ||
+      hash.find_first_not_of(kAlphabet, kSalt) != std::string_view::npos) {
+    return std::nullopt;
+  }
+  int cost = 0;
+  const char* const end = hash.data() + kSalt - 1;
+  if (std::from_chars(end - 2, end, cost).ptr != end || cost < 4 || cost > 31) return std::nullopt;
+  return cost;
+}
+
 bool PasswordMatches(const std::string& password, const std::string& hash) {
-  if (hash.size() != kHashLength || !hash.starts_with("$2") || hash[3] != '$') return false;
+  if (!CostOf(hash)) return false;
   std::optional<std::string> computed = Crypt(password, hash);
   if (!computed || computed->size() != kHashLength) return false;
   (*computed)[kLetter] = hash[kLetter];

@@ -3,6 +3,7 @@
 #include <array>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace kvorum::auth {
 
@@ -16,5 +17,8 @@ std::optional<std::string> HashPassword(const std::string& password, int cost, c
 std::optional<std::string> HashPassword(const std::string& password, int cost = 10);
 /// False too for a hash that is none.
 bool PasswordMatches(const std::string& password, const std::string& hash);
+
+/// The cost of a hash that PasswordMatches can read; null for any other text.
+std::optional<int> CostOf(std::string_view hash);
 
 }  // namespace kvorum::auth

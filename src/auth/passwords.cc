@@ -71,7 +71,8 @@ class Passwords::State : public std::enable_shared_from_this<State> {
   };
 
   Pair PairOf(const std::string& hash, const std::string& password) const {
-    const std::string text = hash + password;  // a hash has one length
+    // With the length: an account without a password has an empty hash.
+    const std::string text = std::to_string(hash.size()) + ":" + hash + password;
     Pair pair{};
     unsigned int size = 0;
     KVORUM_CHECK(HMAC(EVP_sha256(), key_.data(), static_cast<int>(key_.size()),

@@ -22,9 +22,8 @@ bool Reaches(std::string_view to, std::string_view key) { return to.empty() || t
 
 void RangeSet::Add(std::string_view key, std::string_view end) {
   Interval added{.from = std::string(key), .to = EndOf(key, end)};
-  const auto first = std::find_if(intervals_.begin(), intervals_.end(), [&added](const Interval& interval) {
-    return Reaches(interval.to, added.from);
-  });
+  const auto first = std::ranges::partition_point(
+      intervals_, [&added](const Interval& interval) { return !Reaches(interval.to, added.from); });
   const auto last = std::find_if(first, intervals_.end(), [&added](const Interval& interval) {
     return !Reaches(added.to, interval.from);
   });

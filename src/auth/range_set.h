@@ -13,6 +13,7 @@ inline constexpr std::string_view kOpenEnd("\0", 1);
 /// key.
 class RangeSet {
  public:
+  /// Quick for ranges that come in the order of their keys.
   void Add(std::string_view key, std::string_view end);
   /// Whether each key of the range is in the set, by whichever of its ranges. A range that ends before it
   /// begins counts as its first key, as in etcd.

@@ -29,6 +29,8 @@ struct Permission {
   std::string key;
   std::string range_end;
 
+  bool reads() const { return type == kRead || type == kReadWrite; }
+  bool writes() const { return type == kWrite || type == kReadWrite; }
   bool operator==(const Permission&) const = default;
 };
 

@@ -24,8 +24,12 @@ std::optional<std::string> SimpleTokens::Find(std::string_view token) {
 }
 
 void SimpleTokens::ForgetUser(std::string_view user) {
+  ForgetIf([user](std::string_view owner) { return owner == user; });
+}
+
+void SimpleTokens::ForgetIf(absl::FunctionRef<bool(std::string_view user)> ended) {
   absl::MutexLock lock(&mutex_);
-  absl::erase_if(tokens_, [user](const auto& token) { return token.second.user == user; });
+  absl::erase_if(tokens_, [ended](const auto& token) { return ended(token.second.user); });
 }
 
 void SimpleTokens::Clear() {

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/container/node_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "base/clock.h"
 
@@ -27,6 +28,7 @@ class SimpleTokens {
   /// Whose token it is; null for an unknown one, or one whose time is over. Gives it its whole time again.
   std::optional<std::string> Find(std::string_view token);
   void ForgetUser(std::string_view user);
+  void ForgetIf(absl::FunctionRef<bool(std::string_view user)> ended);
   void Clear();
   size_t size() const;
 

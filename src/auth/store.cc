@@ -48,6 +48,20 @@ bool IsValidRange(std::string_view key, std::string_view end) {
   return end.empty() || end == kOpenEnd || key < end;
 }
 
+Rights Merge(const std::vector<std::shared_ptr<const Role>>& roles) {
+  std::vector<const Permission*> permissions;
+  for (const std::shared_ptr<const Role>& role : roles) {
+    for (const Permission& permission : role->permissions) permissions.push_back(&permission);
+  }
+  std::ranges::sort(permissions, {}, &Permission::key);
+  Rights rights;
+  for (const Permission* permission : permissions) {
+    if (permission->reads()) rights.read.Add(permission->key, permission->range_end);
+    if (permission->writes()) rights.write.Add(permission->key, permission->range_end);
+  }
+  return rights;
+}
+
 template <typename Map>
 std::vector<std::string> NamesOf(const Map& map) {
   std::vector<std::string> names;
@@ -78,7 +92,7 @@ absl::Status LoadInto(backend::ReadView& view, Bucket bucket,
 
 absl::Status Store::Load() {
   Users users;
-  Roles roles;
+  std::map<std::string, Role, std::less<>> roles;
   const std::unique_ptr<backend::ReadView> view = backend_.NewReadView();
   KVORUM_RETURN_IF_ERROR(LoadInto(*view, Bucket::kAuthUsers, &DecodeUser, users));
   KVORUM_RETURN_IF_ERROR(LoadInto(*view, Bucket::kAuthRoles, &DecodeRole, roles));
@@ -86,13 +100,22 @@ absl::Status Store::Load() {
   for (auto& [name, user] : users) std::sort(user.roles.begin(), user.roles.end());
   KVORUM_ASSIGN_OR_RETURN(const auto enabled, view->Get(Bucket::kAuth, kEnabledKey));
   KVORUM_ASSIGN_OR_RETURN(const auto revision, view->Get(Bucket::kAuth, kRevisionKey));
+  // The first revision is 1, written or not.
+  const uint64_t loaded = std::max<uint64_t>(revision ? FromBigEndian(*revision) : 0, 1);
 
   absl::MutexLock lock(&mutex_);
+  std::map<std::string, uint64_t, std::less<>> password_since;
+  for (const auto& [name, user] : users) {
+    const auto before = users_.find(name);
+    const bool same = before != users_.end() && before->second.password == user.password;
+    password_since[name] = same ? password_since_[name] : loaded;
+  }
+  password_since_ = std::move(password_since);
   users_ = std::move(users);
-  roles_ = std::move(roles);
+  roles_.clear();
+  for (auto& [name, role] : roles) roles_.emplace(name, std::make_shared<const Role>(std::move(role)));
   if (!IsPlanted(PlantedBug::kRightsKept)) rights_.clear();
-  // The first revision is 1, written or not.
-  revision_.store(std::max<uint64_t>(revision ? FromBigEndian(*revision) : 0, 1), std::memory_order_release);
+  revision_.store(loaded, std::memory_order_release);
   enabled_.store(enabled == "\1", std::memory_order_release);
   return absl::OkStatus();
 }
@@ -127,6 +150,7 @@ absl::Status Store::AddUser(std::string_view name, const NewPassword& password, 
   StoreUser(
       {.name = std::string(name), .password = *std::move(hash), .roles = {}, .no_password = no_password});
   RaiseRevision();
+  password_since_[std::string(name)] = revision();
   KVORUM_LOG(logger_, kInfo, "added a user", {"user-name", name});
   return absl::OkStatus();
 }
@@ -136,6 +160,7 @@ absl::Status Store::DeleteUser(std::string_view name) {
   if (enabled() && name == kRoot) return InvalidManagementError();
   const auto found = users_.find(name);
   if (found == users_.end()) return UserNotFoundError();
+  password_since_.erase(found->first);
   users_.erase(found);
   backend_.Delete(Bucket::kAuthUsers, name);
   RaiseRevision();
@@ -154,6 +179,7 @@ absl::Status Store::ChangePassword(std::string_view name, const NewPassword& pas
   user.password = *std::move(hash);
   StoreUser(std::move(user));
   RaiseRevision();
+  password_since_[std::string(name)] = revision();
   KVORUM_LOG(logger_, kInfo, "changed a password of a user", {"user-name", name});
   return absl::OkStatus();
 }
@@ -187,10 +213,8 @@ absl::Status Store::RevokeRole(std::string_view user, std::string_view role) {
 
 absl::Status Store::AddRole(std::string_view name) {
   if (name.empty()) return RoleEmptyError();
-  absl::MutexLock lock(&mutex_);
-  if (roles_.contains(name)) return RoleExistsError();
+  if (FindRole(name) != nullptr) return RoleExistsError();
   StoreRole({.name = std::string(name), .permissions = {}});
-  RaiseRevision();
   KVORUM_LOG(logger_, kInfo, "created a role", {"role-name", name});
   return absl::OkStatus();
 }
@@ -212,10 +236,9 @@ absl::Status Store::DeleteRole(std::string_view name) {
 
 absl::Status Store::GrantPermission(std::string_view role, const Permission& permission) {
   if (!IsValidRange(permission.key, permission.range_end)) return InvalidManagementError();
-  absl::MutexLock lock(&mutex_);
-  const auto found = roles_.find(role);
-  if (found == roles_.end()) return RoleNotFoundError();
-  Role changed = found->second;
+  const std::shared_ptr<const Role> found = FindRole(role);
+  if (found == nullptr) return RoleNotFoundError();
+  Role changed = *found;
   std::vector<Permission>& list = changed.permissions;
   const auto by_key = [](const Permission& a, std::string_view key) { return a.key < key; };
   const auto at = std::lower_bound(list.begin(), list.end(), permission.key, by_key);
@@ -228,7 +251,6 @@ absl::Status Store::GrantPermission(std::string_view role, const Permission& per
         permission);
   }
   StoreRole(std::move(changed));
-  RaiseRevision();
   KVORUM_LOG(logger_, kInfo, "granted/updated a permission to a user", {"role-name", role},
              {"key", permission.key}, {"range-end", permission.range_end});
   return absl::OkStatus();
@@ -236,16 +258,14 @@ absl::Status Store::GrantPermission(std::string_view role, const Permission& per
 
 absl::Status Store::RevokePermission(std::string_view role, std::string_view key,
                                      std::string_view range_end) {
-  absl::MutexLock lock(&mutex_);
-  const auto found = roles_.find(role);
-  if (found == roles_.end()) return RoleNotFoundError();
-  Role changed = found->second;
+  const std::shared_ptr<const Role> found = FindRole(role);
+  if (found == nullptr) return RoleNotFoundError();
+  Role changed = *found;
   const size_t dropped = std::erase_if(changed.permissions, [&](const Permission& permission) {
     return permission.key == key && permission.range_end == range_end;
   });
   if (dropped == 0) return PermissionNotGrantedError();
   StoreRole(std::move(changed));
-  RaiseRevision();
   KVORUM_LOG(logger_, kInfo, "revoked a permission on range", {"role-name", role}, {"key", key},
              {"range-end", range_end});
   return absl::OkStatus();
@@ -259,8 +279,10 @@ void Store::StoreUser(User user) {
 
 void Store::StoreRole(Role role) {
   backend_.Put(Bucket::kAuthRoles, role.name, Encode(role));
-  std::string name = role.name;
-  roles_.insert_or_assign(std::move(name), std::move(role));
+  auto stored = std::make_shared<const Role>(std::move(role));
+  absl::MutexLock lock(&mutex_);
+  roles_[stored->name].swap(stored);  // the old one is freed after the lock
+  RaiseRevision();
 }
 
 void Store::RaiseRevision() {
@@ -332,6 +354,14 @@ absl::Status ReadPermit::Check() const {
   return OldRevisionError();
 }
 
+absl::Status Store::CheckLogin(const Caller& login) const {
+  if (login.revision >= revision()) return absl::OkStatus();
+  absl::ReaderMutexLock lock(&mutex_);
+  const auto since = password_since_.find(login.user);
+  return since != password_since_.end() && since->second <= login.revision ? absl::OkStatus()
+                                                                           : OldRevisionError();
+}
+
 absl::Status Store::CheckAdmin(std::string_view user) const {
   if (!enabled()) return absl::OkStatus();
   if (user.empty()) return UserEmptyError();
@@ -341,34 +371,25 @@ absl::Status Store::CheckAdmin(std::string_view user) const {
 }
 
 std::shared_ptr<const Rights> Store::RightsOf(std::string_view user) const {
+  std::vector<std::shared_ptr<const Role>> roles;
+  bool root = false;
+  uint64_t as_of = 0;
   {
     absl::ReaderMutexLock lock(&mutex_);
     const auto known = rights_.find(absl::string_view(user.data(), user.size()));
     if (known != rights_.end()) return known->second;
-  }
-  absl::MutexLock lock(&mutex_);
-  const auto found = users_.find(user);
-  if (found == users_.end()) return nullptr;
-  std::shared_ptr<const Rights>& rights = rights_[std::string(user)];
-  if (rights == nullptr) rights = std::make_shared<const Rights>(Merge(found->second));
-  return rights;
-}
-
-Rights Store::Merge(const User& user) const {
-  Rights rights{.root = Has(user.roles, kRoot)};
-  for (const std::string& name : user.roles) {
-    const auto role = roles_.find(name);
-    if (role == roles_.end()) continue;
-    for (const Permission& permission : role->second.permissions) {
-      const bool both = permission.type == Permission::kReadWrite;
-      if (both || permission.type == Permission::kRead) {
-        rights.read.Add(permission.key, permission.range_end);
-      }
-      if (both || permission.type == Permission::kWrite) {
-        rights.write.Add(permission.key, permission.range_end);
-      }
+    const auto found = users_.find(user);
+    if (found == users_.end()) return nullptr;
+    root = Has(found->second.roles, kRoot);
+    for (const std::string& name : found->second.roles) {
+      if (const auto role = roles_.find(name); role != roles_.end()) roles.push_back(role->second);
     }
+    as_of = revision();
   }
+  // Without the lock: it takes the longer, the more permissions there are.
+  auto rights = std::make_shared<const Rights>(root ? Rights{.root = true} : Merge(roles));
+  absl::MutexLock lock(&mutex_);
+  if (revision() == as_of) rights_.emplace(user, rights);
   return rights;
 }
 
@@ -378,10 +399,10 @@ std::optional<User> Store::FindUser(std::string_view name) const {
   return found == users_.end() ? std::nullopt : std::optional(found->second);
 }
 
-std::optional<Role> Store::FindRole(std::string_view name) const {
+std::shared_ptr<const Role> Store::FindRole(std::string_view name) const {
   absl::ReaderMutexLock lock(&mutex_);
   const auto found = roles_.find(name);
-  return found == roles_.end() ? std::nullopt : std::optional(found->second);
+  return found == roles_.end() ? nullptr : found->second;
 }
 
 std::vector<std::string> Store::UserNames() const {

@@ -34,6 +34,7 @@ struct Caller {
 struct Identity {
   std::string user;
   uint64_t revision = 0;
+  bool by_token = false;  ///< else by a certificate, which a new password does not end
 
   operator Caller() const { return {.user = user, .revision = revision}; }  // NOLINT: one is the other
 };
@@ -118,23 +119,27 @@ class Store {
   };
   /// Errors: as CheckRange, but for a caller who may touch nothing.
   absl::StatusOr<Reach> ReachOf(const Caller& caller, Access access) const;
+  /// Whether a login at `login.revision` still counts: OldRevisionError where the user was deleted or got
+  /// another password since, or may have before this member started.
+  absl::Status CheckLogin(const Caller& login) const;
   /// Whether `user` may change users and settings.
   absl::Status CheckAdmin(std::string_view user) const;
 
   std::optional<User> FindUser(std::string_view name) const;
-  std::optional<Role> FindRole(std::string_view name) const;
+  /// Null: there is none. Shared with the store, which replaces it at a change.
+  std::shared_ptr<const Role> FindRole(std::string_view name) const;
   std::vector<std::string> UserNames() const;
   std::vector<std::string> RoleNames() const;
 
  private:
   using Users = std::map<std::string, User, std::less<>>;
-  using Roles = std::map<std::string, Role, std::less<>>;
+  using Roles = std::map<std::string, std::shared_ptr<const Role>, std::less<>>;
 
   /// Null: no such user.
   std::shared_ptr<const Rights> RightsOf(std::string_view user) const;
-  Rights Merge(const User& user) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void StoreUser(User user) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void StoreRole(Role role) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  /// And raises the revision.
+  void StoreRole(Role role) ABSL_LOCKS_EXCLUDED(mutex_);
   /// After each change.
   void RaiseRevision() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SaveEnabled(bool enabled) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -149,6 +154,8 @@ class Store {
   mutable absl::Mutex mutex_;
   Users users_ ABSL_GUARDED_BY(mutex_);
   Roles roles_ ABSL_GUARDED_BY(mutex_);
+  /// For each user, the revision from which on the password is known to be what it is.
+  std::map<std::string, uint64_t, std::less<>> password_since_ ABSL_GUARDED_BY(mutex_);
   /// Of users that were asked for since the last change.
   mutable absl::flat_hash_map<std::string, std::shared_ptr<const Rights>> rights_ ABSL_GUARDED_BY(mutex_);
 };

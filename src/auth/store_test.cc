@@ -29,6 +29,21 @@ class AuthStore : public ::testing::Test {
   Store store_{backend_.get(), &NullLogger()};
 };
 
+TEST_F(AuthStore, ALoginCountsUntilItsUserGetsAnotherPassword) {
+  MakeRoot();
+  ASSERT_TRUE(AddUser("joe").ok());
+  const Caller root = Now("root");
+  const Caller joe = Now("joe");
+  ASSERT_TRUE(store_.ChangePassword("joe", {.hash_base64 = hash_}).ok());
+  EXPECT_TRUE(store_.CheckLogin(root).ok());
+  EXPECT_FALSE(store_.CheckLogin(joe).ok());
+  const Caller again = Now("joe");
+  ASSERT_TRUE(store_.DeleteUser("joe").ok());
+  EXPECT_FALSE(store_.CheckLogin(again).ok());
+  ASSERT_TRUE(AddUser("joe").ok());
+  EXPECT_FALSE(store_.CheckLogin(again).ok());
+}
+
 TEST_F(AuthStore, NeedsRootToBeEnabled) {
   EXPECT_EQ(Text(store_.Enable()), "auth: root user does not exist");
   ASSERT_TRUE(AddUser("root").ok());
@@ -115,7 +130,7 @@ TEST_F(AuthStore, IsTheSameAfterARestart) {
   EXPECT_TRUE(again.enabled());
   EXPECT_EQ(again.revision(), store_.revision());
   EXPECT_EQ(again.FindUser("root"), store_.FindUser("root"));
-  EXPECT_EQ(again.FindRole("r"), store_.FindRole("r"));
+  EXPECT_EQ(*again.FindRole("r"), *store_.FindRole("r"));
 }
 
 TEST_F(AuthStore, HashesClearPasswordsAlikeEverywhere) {

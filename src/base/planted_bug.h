@@ -36,6 +36,11 @@
   X(kLeaseRevived, "lease-revived", "a lease that was revoked is there again after a restart")               \
   X(kLeaseNotExtended, "lease-not-extended", "a new leader lets leases end as if never renewed")             \
   X(kLeaseWallClock, "lease-wall-clock", "leases end by the wall clock, whatever it is set to")              \
+  X(kRenewalNotLogged, "renewal-not-logged", "a renewal is answered while the log counts its lease down")    \
+  X(kLeaseListUnconfirmed, "lease-list-unconfirmed", "leases are listed as the member knows them")           \
+  X(kCompareUnconfirmed, "compare-unconfirmed", "a transaction of comparisons alone is not confirmed")       \
+  X(kAnyRefusalRemoves, "any-refusal-removes", "a member takes each refusal for its own removal")            \
+  X(kLeaverTakesKey, "leaver-takes-key", "an abandoned lock call deletes the key that its retry holds")      \
   X(kLeaseKeyKept, "lease-key-kept", "a key stays with its old lease when it is put with another")           \
   X(kCompactionLosesLive, "compaction-loses-live", "a compaction drops what is read at its revision")        \
   X(kCompactedReadServed, "compacted-read-served", "a range at a compacted revision is not refused")         \

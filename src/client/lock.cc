@@ -84,7 +84,7 @@ class Lock::Impl {
       : client_(std::move(client)), lease_(std::move(lease)), place_(std::move(place)), key_(place_->key()) {}
   ~Impl() {
     // The lease's end would do it too; this is one step less for who waits.
-    client_->cluster->loop().Post([place = std::move(place_)] { place->Leave(); });
+    client_->cluster->loop().Post([place = std::move(place_)] { place->Release(); });
   }
 
   const std::string& key() const { return key_; }

@@ -1,5 +1,5 @@
 kvorum_library(cluster COLD
-  SRCS cluster.cc conf_state_json.cc ids.cc member_json.cc v2_store_json.cc version.cc
+  SRCS abilities.cc cluster.cc conf_state_json.cc ids.cc member_json.cc v2_store_json.cc version.cc
   USES base raft backend v2store
   LIBS OpenSSL::Crypto Boost::json
   TESTS cluster_test.cc v2_store_json_test.cc version_test.cc)

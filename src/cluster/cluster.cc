@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/status.h"
 #include "boost/json/parse.hpp"
+#include "cluster/members_json.h"
 #include "fmt/format.h"
 
 namespace kvorum::cluster {
@@ -16,6 +17,7 @@ using backend::Bucket;
 
 constexpr std::string_view kVersionKey = "clusterVersion";
 constexpr std::string_view kDowngradeKey = "downgrade";
+constexpr std::string_view kAbilitiesKey = "kvorumAbilities";
 constexpr std::string_view kRemovedValue = "removed";
 
 std::optional<uint64_t> ParseId(std::string_view text) {
@@ -87,8 +89,17 @@ absl::Status Cluster::Load() {
   if (downgrade_json) {
     KVORUM_ASSIGN_OR_RETURN(downgrade, DowngradeFromJson(*downgrade_json));
   }
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> abilities_json,
+                          view->Get(Bucket::kCluster, kAbilitiesKey));
+  AbilityState abilities;
+  if (abilities_json) {
+    KVORUM_ASSIGN_OR_RETURN(abilities, AbilityStateFromJson(*abilities_json));
+  }
+  // A release without abilities that ran on this database has left the record as it was, but not its own.
+  for (const auto& [id, member] : members) abilities.in_use = Common(abilities.in_use, member.abilities);
 
   absl::MutexLock lock(&mutex_);
+  abilities_ = std::move(abilities);
   members_ = std::move(members);
   RefreshLocal();
   removed_ = std::move(removed);
@@ -160,6 +171,35 @@ void Cluster::UpdateAttributes(MemberId id, std::string name, std::vector<std::s
   AddMember(*member, persist);
 }
 
+void Cluster::Announce(MemberId id, Abilities abilities, uint64_t index) {
+  std::optional<Member> member = Find(id);
+  KVORUM_CHECK(member, "member {:x} is unknown", id.value());
+  StoreAbilities({.in_use = Common(abilities_in_use(), abilities), .announced_at = index});
+  member->abilities = std::move(abilities);
+  AddMember(*member, Persist::kYes);
+}
+
+void Cluster::UseAbilities(const Abilities& abilities, uint64_t found_at) {
+  AbilityState state;
+  {
+    absl::ReaderMutexLock lock(&mutex_);
+    state = abilities_;
+  }
+  if (state.announced_at > found_at) return;
+  for (Member& member : members()) {
+    member.abilities.insert(abilities.begin(), abilities.end());
+    AddMember(member, Persist::kYes);
+  }
+  state.in_use.insert(abilities.begin(), abilities.end());
+  StoreAbilities(std::move(state));
+}
+
+void Cluster::StoreAbilities(AbilityState state) {
+  backend_->Put(Bucket::kCluster, kAbilitiesKey, Bytes::Copy(ToJson(state)));
+  absl::MutexLock lock(&mutex_);
+  abilities_ = std::move(state);
+}
+
 void Cluster::SetVersion(std::string version, Persist persist) {
   if (persist == Persist::kYes) backend_->Put(Bucket::kCluster, kVersionKey, Bytes::Copy(version));
   absl::MutexLock lock(&mutex_);
@@ -187,7 +227,10 @@ void Cluster::Restore(const Roster& roster) {
     const std::optional<Member> known = Find(member.id);
     if (known && !known->is_learner) member.is_learner = false;
     // The v2 store does not say what kind a member is of.
-    if (known && known->name == member.name) member.is_kvorum = known->is_kvorum;
+    if (known && known->name == member.name) {
+      member.is_kvorum = known->is_kvorum;
+      member.abilities = known->abilities;
+    }
     listed.insert(member.id);
     if (known != member) AddMember(member, Persist::kYes);
   }
@@ -292,6 +335,11 @@ std::string Cluster::version() const {
 Downgrade Cluster::downgrade() const {
   absl::ReaderMutexLock lock(&mutex_);
   return downgrade_;
+}
+
+Abilities Cluster::abilities_in_use() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return abilities_.in_use;
 }
 
 std::set<MemberId> Cluster::removed() const {

@@ -14,6 +14,7 @@
 #include "absl/synchronization/mutex.h"
 #include "backend/backend.h"
 #include "base/ids.h"
+#include "cluster/abilities.h"
 #include "raft/types.h"
 
 namespace kvorum::cluster {
@@ -27,6 +28,8 @@ struct Member {
   std::string name;
   std::vector<std::string> client_urls;
   bool is_kvorum = false;  ///< has said so; one of etcd says nothing
+  /// As far as known: earlier releases do not keep what they are told of them.
+  Abilities abilities;
 
   bool operator==(const Member&) const = default;
 };
@@ -103,6 +106,11 @@ class Cluster {
   void Promote(MemberId id, Persist persist);
   void UpdateAttributes(MemberId id, std::string name, std::vector<std::string> client_urls, Persist persist,
                         bool is_kvorum = false);
+  /// By the entry at `index` a member was added, or told its abilities: those that it lacks are used no more.
+  void Announce(MemberId id, Abilities abilities, uint64_t index);
+  /// All members were found to have these when the entry at `found_at` was applied: they are used from now
+  /// on, unless a member was announced since.
+  void UseAbilities(const Abilities& abilities, uint64_t found_at);
   void SetVersion(std::string version, Persist persist);
   void SetDowngrade(Downgrade downgrade, Persist persist);
   /// Puts what came with a snapshot in the place of members, removed members and, where it says one, version;
@@ -129,12 +137,14 @@ class Cluster {
   /// Rises when members or version changed; without a lock.
   uint64_t changes() const { return changes_.load(std::memory_order_acquire); }
   Downgrade downgrade() const;
+  Abilities abilities_in_use() const;
   std::set<MemberId> removed() const;
   /// Who votes and who learns by the membership, each list in id order.
   raft::ConfState conf_state() const;
 
  private:
   void Store(const Member& member);
+  void StoreAbilities(AbilityState state);
   absl::Status ValidateContext(const raft::ConfChange& change) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   bool UrlTaken(const Member& by, MemberId except) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
 
@@ -156,6 +166,7 @@ class Cluster {
   std::set<MemberId> removed_ ABSL_GUARDED_BY(mutex_);
   std::string version_ ABSL_GUARDED_BY(mutex_);
   Downgrade downgrade_ ABSL_GUARDED_BY(mutex_);
+  AbilityState abilities_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::cluster

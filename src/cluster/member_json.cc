@@ -21,6 +21,10 @@ void AppendList(std::string& out, const std::vector<std::string>& list) {
   out += ']';
 }
 
+void AppendAbilities(std::string& out, const Abilities& abilities) {
+  if (!abilities.empty()) out += ",\"abilities\":" + ToJson(abilities);
+}
+
 /// The fields of a member, in Go's order, without the closing brace.
 std::string Fields(const Member& member) {
   std::string out = "{\"id\":" + std::to_string(member.id.value()) + ",\"peerURLs\":";
@@ -39,6 +43,7 @@ std::string Fields(const Member& member) {
     AppendList(out, member.client_urls);
   }
   if (member.is_kvorum) out += ",\"kvorum\":true";
+  AppendAbilities(out, member.abilities);
   return out;
 }
 
@@ -89,6 +94,8 @@ absl::StatusOr<Member> MemberFrom(const json::object& object) {
   }
   KVORUM_ASSIGN_OR_RETURN(member.client_urls, ListFrom(object, "clientURLs"));
   KVORUM_ASSIGN_OR_RETURN(member.is_kvorum, BoolFrom(object, "kvorum"));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> abilities, ListFrom(object, "abilities"));
+  member.abilities.insert(abilities.begin(), abilities.end());
   return member;
 }
 
@@ -146,7 +153,32 @@ std::string AttributesToJson(const Member& member) {
     AppendList(out, member.client_urls);
   }
   if (member.is_kvorum) out += out.size() > 1 ? ",\"kvorum\":true" : "\"kvorum\":true";
+  if (member.is_kvorum) AppendAbilities(out, member.abilities);
   return out + "}";
+}
+
+std::string ToJson(const Abilities& abilities) {
+  std::string out;
+  AppendList(out, {abilities.begin(), abilities.end()});
+  return out;
+}
+
+std::string ToJson(const AbilityState& state) {
+  return fmt::format(R"({{"inUse":{},"announcedAt":{}}})", ToJson(state.in_use), state.announced_at);
+}
+
+absl::StatusOr<AbilityState> AbilityStateFromJson(std::string_view text) {
+  const absl::Status malformed = absl::DataLossError("the record of abilities cannot be read");
+  const absl::StatusOr<json::object> object = ObjectFrom(text);
+  if (!object.ok()) return malformed;
+  const absl::StatusOr<std::vector<std::string>> names = ListFrom(*object, "inUse");
+  const json::value* index = object->if_contains("announcedAt");
+  if (!names.ok() || index == nullptr) return malformed;
+  boost::system::error_code error;
+  AbilityState state{.in_use = {names->begin(), names->end()},
+                     .announced_at = index->to_number<uint64_t>(error)};
+  if (error) return malformed;
+  return state;
 }
 
 std::string RaftAttributesToJson(const Member& member) {

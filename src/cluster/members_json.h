@@ -16,4 +16,10 @@ std::string MembersToJson(const std::vector<Member>& members);
 /// Errors: DataLoss. null is an empty list.
 absl::StatusOr<std::vector<Member>> MembersFromJson(std::string_view text);
 
+/// `["a","b"]`
+std::string ToJson(const Abilities& abilities);
+/// As the cluster bucket has it (docs/formats.md, "Abilities and countdowns").
+std::string ToJson(const AbilityState& state);
+absl::StatusOr<AbilityState> AbilityStateFromJson(std::string_view json);
+
 }  // namespace kvorum::cluster

@@ -81,6 +81,7 @@ struct Config {
   bool pre_vote;
   bool strict_reconfig_check;
   std::string cluster_version_limit;
+  std::vector<std::string> disable_abilities;
   int64_t max_learners;
   std::string auto_compaction_mode;
   std::string auto_compaction_retention;

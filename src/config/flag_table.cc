@@ -156,6 +156,8 @@ FlagSection ClusteringSection() {
           Choice("cluster-version-limit", "", &Config::cluster_version_limit, "|3.4|3.5|3.6",
                  "Keep the cluster version at or below this release, so that etcd members of that release "
                  "can join or come back."),
+          {"disable-abilities", Kind::kList, "", "disable-abilities", &Config::disable_abilities,
+           "Abilities that this member does not announce, so that the cluster stops using them."},
           {"enable-v2", Kind::kBool, "true", "enable-v2", &Config::enable_v2,
            "Serve the v2 API. Its keys are replicated either way."},
           Choice("v2-deprecation", kV2NotYet, &Config::v2_deprecation,

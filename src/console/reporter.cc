@@ -66,6 +66,12 @@ class Reporter::PeerHandler final : public http::Handler {
  public:
   PeerHandler(const Reporter* reporter, http::Handler* next) : reporter_(*reporter), next_(*next) {}
 
+  std::vector<std::string> Routes() const override {
+    std::vector<std::string> routes = next_.Routes();
+    routes.emplace_back(kPath);
+    return routes;
+  }
+
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
     if (request.path != kPath) return next_.Start(request, writer);

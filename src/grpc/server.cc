@@ -70,6 +70,11 @@ class Server::Impl {
 
   bool Has(std::string_view path) const { return methods_.find(path) != methods_.end(); }
   std::vector<std::string> services() const { return {services_.begin(), services_.end()}; }
+  std::vector<std::string> methods() const {
+    std::vector<std::string> paths;
+    for (const auto& [path, method] : methods_) paths.emplace_back(path);
+    return paths;
+  }
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request, http::ResponseWriter& writer) {
     const MonotonicTime began = writer.loop().clock().Now();
@@ -195,6 +200,7 @@ void Server::AddStream(std::string method, MethodKind kind, StreamMethod impleme
 bool Server::Has(std::string_view path) const { return impl_->Has(path); }
 
 std::vector<std::string> Server::services() const { return impl_->services(); }
+std::vector<std::string> Server::Routes() const { return impl_->methods(); }
 
 std::unique_ptr<http::RequestSink> Server::Start(const http::Request& request, http::ResponseWriter& writer) {
   return impl_->Start(request, writer);

@@ -152,6 +152,7 @@ class Server final : public http::Handler {
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override;
+  std::vector<std::string> Routes() const override;
 
  private:
   class Impl;

@@ -124,6 +124,9 @@ class Handler {
   /// Begins an exchange. The writer lives until the sink is destroyed, which the connection does after the
   /// response ended or OnAbort. May answer before the body came. Never null.
   virtual std::unique_ptr<RequestSink> Start(const Request& request, ResponseWriter& writer) = 0;
+  /// The paths that it serves, as RouteTable names them, taken from what it dispatches by. A test calls each
+  /// of them without the right to.
+  virtual std::vector<std::string> Routes() const { return {}; }
 };
 
 /// A sink for handlers that want the whole body: collects up to `limit` bytes (413 `request body too large`

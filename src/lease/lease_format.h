@@ -1,8 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/bytes.h"
@@ -15,8 +18,24 @@ namespace kvorum::lease {
 struct StoredLease {
   LeaseId id;
   int64_t ttl_seconds = 0;
-  int64_t remaining_ttl_seconds = 0;  ///< as of the last checkpoint; 0: none
+  int64_t remaining_ttl_seconds = 0;  ///< as of etcd's kind of checkpoint; 0: none
+  int64_t countdown_seconds = 0;      ///< see Lessor; in a field that etcd does not know; 0: none
 };
+
+/// What the log says of a lease's time: etcdserverpb.LeaseCheckpoint, with a field of our own. With neither
+/// time, the lease has its whole TTL.
+struct Checkpoint {
+  LeaseId id;
+  int64_t remaining_ttl_seconds = 0;  ///< written by etcd and by earlier releases only
+  int64_t countdown_seconds = 0;
+
+  bool operator==(const Checkpoint&) const = default;
+};
+
+/// As an etcdserverpb.LeaseCheckpointRequest.
+std::string EncodeCheckpoints(std::span<const Checkpoint> checkpoints);
+/// Null where the request is malformed.
+std::optional<std::vector<Checkpoint>> DecodeCheckpoints(std::string_view request);
 
 std::string StoredLeaseKey(LeaseId id);
 Bytes EncodeStoredLease(const StoredLease& lease);

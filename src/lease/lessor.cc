@@ -12,7 +12,7 @@
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "lease/due_queue.h"
-#include "lease/lease_format.h"
+#include "lease/served_time.h"
 
 namespace kvorum::lease {
 namespace {
@@ -29,21 +29,29 @@ constexpr size_t kQueueSlack = 1024;
 /// In a queue: not at all.
 constexpr int64_t kNotQueued = std::numeric_limits<int64_t>::min();
 
+constexpr int64_t kNoCountdown = std::numeric_limits<int64_t>::max();
+
 int64_t AddSaturated(int64_t a, int64_t b) {
   int64_t sum = 0;
   return __builtin_add_overflow(a, b, &sum) ? std::numeric_limits<int64_t>::max() : sum;
 }
 int64_t CeilSeconds(int64_t ns) { return ns / kSecond + (ns % kSecond > 0 ? 1 : 0); }
+/// Of a time from the log, which may be any number.
+int64_t Nanoseconds(int64_t seconds) { return std::clamp<int64_t>(seconds, 0, kMaxTtlSeconds) * kSecond; }
 
 struct Lease {
   int64_t granted_ttl = 0;
-  int64_t remaining_ttl = 0;  ///< as of the last checkpoint; 0: none
+  int64_t remaining_ttl = 0;                ///< as of etcd's kind of checkpoint; 0: none
+  int64_t countdown_end_ns = kNoCountdown;  ///< in ServedTime
   /// When it ends; means something on the primary only. Renewals write it under a shared lock.
   int64_t expiry_ns = 0;
   /// Its entry in each queue. Invariant: on the primary, `queued_ns` <= `expiry_ns` unless it was offered.
   int64_t queued_ns = kNotQueued;
   int64_t checkpoint_ns = kNotQueued;
   std::unique_ptr<absl::btree_set<std::string, std::less<>>> keys;  ///< null while it has none
+  bool countdown_taken = false;  ///< by this primary, and may be on its way through the log
+  bool reset_queued = false;
+  bool revoking = false;
 
   int64_t expiry() const {
     return std::atomic_ref(const_cast<int64_t&>(expiry_ns)).load(std::memory_order_relaxed);
@@ -60,7 +68,6 @@ class LessorImpl final : public Lessor {
       : backend_(*options.backend),
         clock_(*options.clock),
         min_ttl_(options.min_ttl_seconds),
-        persist_checkpoints_(options.persist_checkpoints),
         checkpoint_interval_(std::chrono::nanoseconds(options.checkpoint_interval).count()),
         own_registry_(options.metrics == nullptr ? std::make_unique<metrics::Registry>() : nullptr),
         metrics_(options.metrics == nullptr ? *own_registry_ : *options.metrics) {}
@@ -69,22 +76,32 @@ class LessorImpl final : public Lessor {
 
   absl::StatusOr<int64_t> Grant(LeaseId id, int64_t ttl_seconds) override;
   absl::StatusOr<std::vector<std::string>> KeysOf(LeaseId id) const override;
+  absl::StatusOr<std::vector<std::string>> BeginRevoke(LeaseId id) override;
   absl::Status Remove(LeaseId id) override;
-  void Checkpoint(LeaseId id, int64_t remaining_ttl_seconds) override;
+  void Apply(const Checkpoint& checkpoint) override;
+  void UseCountdowns(bool use) override;
+  void EraseCountdowns() override;
   void Attach(LeaseId id, std::string_view key) override;
   void Detach(LeaseId id, std::string_view key) override;
 
   bool Exists(LeaseId id) const override;
   absl::StatusOr<int64_t> Renew(LeaseId id) override;
   absl::StatusOr<LeaseView> Get(LeaseId id, bool with_keys) const override;
+  bool HasCountdown(LeaseId id) const override;
   std::vector<LeaseId> List() const override;
   size_t size() const override;
 
+  void OnLeaderHeard(std::chrono::nanoseconds max_gap) override {
+    served_.OnLeaderHeard(Now(), max_gap.count());
+  }
   void Promote(std::chrono::nanoseconds extend) override;
   void Demote() override;
   bool primary() const override;
   std::vector<LeaseId> TakeExpired(size_t limit) override;
-  std::vector<CheckpointItem> TakeDueCheckpoints(size_t limit) override;
+  std::vector<Checkpoint> TakeCountdowns(size_t limit) override;
+  void CountDownAll() override;
+  std::vector<Checkpoint> TakeResets(size_t limit) override;
+  void OnReset(std::span<const Checkpoint> resets) override;
   void CheckInvariants() const override;
 
  private:
@@ -103,29 +120,40 @@ class LessorImpl final : public Lessor {
   int64_t RemainingSeconds(const Lease& lease) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void QueueExpiry(LeaseId id, Lease& lease, int64_t when_ns) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void QueueCheckpoint(LeaseId id, Lease& lease, int64_t when_ns) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  bool NeedsCheckpoints(const Lease& lease) const {
-    return lease.granted_ttl > checkpoint_interval_ / kSecond;
+  void QueueReset(LeaseId id, Lease& lease) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  /// Whether it can live for an interval without a renewal.
+  bool IsLong(const Lease& lease) const { return lease.granted_ttl > checkpoint_interval_ / kSecond; }
+  bool CountsDown(const Lease& lease) const ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    return use_countdowns_ && lease.countdown_end_ns != kNoCountdown;
   }
-  /// What to checkpoint of a lease whose turn has come, and when its next turn is.
-  std::optional<CheckpointItem> TakeCheckpoint(LeaseId id, Lease& lease, int64_t now)
+  /// Whether the log says, or may come to say, that it has less than its TTL.
+  bool IsShortened(const Lease& lease) const ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    return lease.countdown_taken || lease.remaining_ttl > 0 || CountsDown(lease);
+  }
+  /// The countdown of a lease whose turn has come, and when its next turn is.
+  std::optional<Checkpoint> TakeCountdown(LeaseId id, Lease& lease, int64_t now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  absl::StatusOr<int64_t> RenewAndCheckpoint(LeaseId id) ABSL_LOCKS_EXCLUDED(mutex_);
-  void Persist(LeaseId id, const Lease& lease) ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  absl::StatusOr<int64_t> RenewExclusively(LeaseId id) ABSL_LOCKS_EXCLUDED(mutex_);
+  void Persist(LeaseId id, const Lease& lease, int64_t countdown_seconds = 0);
 
   // Constant.
   backend::Backend& backend_;
   const Clock& clock_;
   const int64_t min_ttl_;
-  const bool persist_checkpoints_;
   const int64_t checkpoint_interval_;
   const std::unique_ptr<metrics::Registry> own_registry_;  ///< where the options bring none
   Metrics metrics_;
+  ServedTime served_;
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<LeaseId, Lease> leases_ ABSL_GUARDED_BY(mutex_);
   bool primary_ ABSL_GUARDED_BY(mutex_) = false;
-  DueQueue expiries_ ABSL_GUARDED_BY(mutex_);     ///< empty unless primary
-  DueQueue checkpoints_ ABSL_GUARDED_BY(mutex_);  ///< empty unless primary
+  int64_t promoted_ns_ ABSL_GUARDED_BY(mutex_) = 0;
+  int64_t all_due_ns_ ABSL_GUARDED_BY(mutex_) = 0;  ///< when a countdown was last made due for every lease
+  bool use_countdowns_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<LeaseId> resets_ ABSL_GUARDED_BY(mutex_);  ///< empty unless primary
+  DueQueue expiries_ ABSL_GUARDED_BY(mutex_);            ///< empty unless primary
+  DueQueue checkpoints_ ABSL_GUARDED_BY(mutex_);         ///< empty unless primary
 };
 
 LessorImpl::Metrics::Metrics(metrics::Registry& registry)
@@ -142,6 +170,7 @@ absl::Status LessorImpl::Reload() {
   absl::flat_hash_map<LeaseId, Lease> leases;
   absl::Status malformed;
   const auto view = backend_.NewReadView();
+  const int64_t served = served_.At(Now());
   KVORUM_RETURN_IF_ERROR(
       view->Scan(Bucket::kLease, "", "", [&](std::string_view key, std::string_view value) {
         const absl::StatusOr<StoredLease> stored = DecodeStoredLease(key, value);
@@ -152,6 +181,9 @@ absl::Status LessorImpl::Reload() {
         Lease lease;
         lease.granted_ttl = std::max(stored->ttl_seconds, min_ttl_);
         lease.remaining_ttl = stored->remaining_ttl_seconds;
+        if (stored->countdown_seconds > 0) {
+          lease.countdown_end_ns = AddSaturated(served, Nanoseconds(stored->countdown_seconds));
+        }
         leases.emplace(stored->id, std::move(lease));
         return true;
       }));
@@ -162,11 +194,12 @@ absl::Status LessorImpl::Reload() {
   return absl::OkStatus();
 }
 
-void LessorImpl::Persist(LeaseId id, const Lease& lease) {
+void LessorImpl::Persist(LeaseId id, const Lease& lease, int64_t countdown_seconds) {
   backend_.Put(Bucket::kLease, StoredLeaseKey(id),
                EncodeStoredLease({.id = id,
                                   .ttl_seconds = lease.granted_ttl,
-                                  .remaining_ttl_seconds = persist_checkpoints_ ? lease.remaining_ttl : 0}));
+                                  .remaining_ttl_seconds = lease.remaining_ttl,
+                                  .countdown_seconds = countdown_seconds}));
 }
 
 absl::StatusOr<int64_t> LessorImpl::Grant(LeaseId id, int64_t ttl_seconds) {
@@ -181,7 +214,7 @@ absl::StatusOr<int64_t> LessorImpl::Grant(LeaseId id, int64_t ttl_seconds) {
     const int64_t now = Now();
     lease.SetExpiry(AddSaturated(now, lease.granted_ttl * kSecond));
     QueueExpiry(id, lease, lease.expiry());
-    if (NeedsCheckpoints(lease)) QueueCheckpoint(id, lease, AddSaturated(now, checkpoint_interval_));
+    if (IsLong(lease)) QueueCheckpoint(id, lease, AddSaturated(now, checkpoint_interval_));
   }
   Persist(id, lease);
   metrics_.granted.Add();
@@ -197,6 +230,14 @@ absl::StatusOr<std::vector<std::string>> LessorImpl::KeysOf(LeaseId id) const {
   return std::vector<std::string>(it->second.keys->begin(), it->second.keys->end());
 }
 
+absl::StatusOr<std::vector<std::string>> LessorImpl::BeginRevoke(LeaseId id) {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (const auto it = leases_.find(id); it != leases_.end()) it->second.revoking = true;
+  }
+  return KeysOf(id);
+}
+
 absl::Status LessorImpl::Remove(LeaseId id) {
   absl::MutexLock lock(&mutex_);
   if (leases_.erase(id) == 0) return NotFoundError();  // the queues notice when they come to it
@@ -205,17 +246,38 @@ absl::Status LessorImpl::Remove(LeaseId id) {
   return absl::OkStatus();
 }
 
-void LessorImpl::Checkpoint(LeaseId id, int64_t remaining_ttl_seconds) {
+void LessorImpl::Apply(const Checkpoint& checkpoint) {
   absl::MutexLock lock(&mutex_);
-  const auto it = leases_.find(id);
+  const auto it = leases_.find(checkpoint.id);
   if (it == leases_.end()) return;
   Lease& lease = it->second;
-  lease.remaining_ttl = remaining_ttl_seconds;
-  if (persist_checkpoints_) Persist(id, lease);
-  // It was renewed while the checkpoint was on its way, which now would let it end too early.
-  const int64_t now = Now();
-  if (primary_ && remaining_ttl_seconds > 0 && CeilSeconds(lease.expiry() - now) > remaining_ttl_seconds) {
-    QueueCheckpoint(id, lease, now);
+  lease.remaining_ttl = checkpoint.remaining_ttl_seconds;
+  const int64_t countdown = use_countdowns_ ? std::max<int64_t>(0, checkpoint.countdown_seconds) : 0;
+  Persist(checkpoint.id, lease, countdown);
+  // Countdowns are rounded up, so this member may know better from an earlier one.
+  lease.countdown_end_ns = countdown == 0 ? kNoCountdown
+                                          : std::min(lease.countdown_end_ns,
+                                                     AddSaturated(served_.At(Now()), Nanoseconds(countdown)));
+  // It was meant for an earlier lease with this id.
+  if (primary_ && countdown > 0 && !lease.countdown_taken) QueueReset(checkpoint.id, lease);
+}
+
+void LessorImpl::UseCountdowns(bool use) {
+  absl::MutexLock lock(&mutex_);
+  use_countdowns_ = use;
+}
+
+void LessorImpl::EraseCountdowns() {
+  absl::MutexLock lock(&mutex_);
+  std::vector<LeaseId> ids;
+  for (const auto& [id, lease] : leases_) {
+    if (lease.countdown_end_ns != kNoCountdown) ids.push_back(id);
+  }
+  std::sort(ids.begin(), ids.end());
+  for (const LeaseId id : ids) {
+    Lease& lease = leases_.find(id)->second;
+    lease.countdown_end_ns = kNoCountdown;
+    Persist(id, lease);
   }
 }
 
@@ -253,6 +315,12 @@ bool LessorImpl::primary() const {
   return primary_;
 }
 
+bool LessorImpl::HasCountdown(LeaseId id) const {
+  absl::ReaderMutexLock lock(&mutex_);
+  const auto it = leases_.find(id);
+  return it != leases_.end() && CountsDown(it->second);
+}
+
 absl::StatusOr<int64_t> LessorImpl::Renew(LeaseId id) {
   {
     absl::ReaderMutexLock lock(&mutex_);
@@ -261,32 +329,31 @@ absl::StatusOr<int64_t> LessorImpl::Renew(LeaseId id) {
     if (it == leases_.end()) return NotFoundError();
     Lease& lease = it->second;
     const int64_t now = Now();
-    if (lease.expiry() <= now) return EndingError();
-    const bool queue =
-        NeedsCheckpoints(lease) && (lease.remaining_ttl > 0 || lease.checkpoint_ns == kNotQueued);
-    if (!queue) {
+    if (lease.revoking || lease.expiry() <= now) return EndingError();
+    if (!IsShortened(lease) && (!IsLong(lease) || lease.checkpoint_ns != kNotQueued)) {
       lease.SetExpiry(std::max(lease.expiry(), AddSaturated(now, lease.granted_ttl * kSecond)));
       metrics_.renewed.Add();
       return lease.granted_ttl;
     }
   }
-  return RenewAndCheckpoint(id);
+  return RenewExclusively(id);
 }
 
-absl::StatusOr<int64_t> LessorImpl::RenewAndCheckpoint(LeaseId id) {
+absl::StatusOr<int64_t> LessorImpl::RenewExclusively(LeaseId id) {
   absl::MutexLock lock(&mutex_);
   if (!primary_) return NotPrimaryError();
   const auto it = leases_.find(id);
   if (it == leases_.end()) return NotFoundError();
   Lease& lease = it->second;
   const int64_t now = Now();
-  if (lease.expiry() <= now) return EndingError();
+  if (lease.revoking || lease.expiry() <= now) return EndingError();
+  // Also where the answer has to wait: the lease must not end meanwhile.
   lease.SetExpiry(std::max(lease.expiry(), AddSaturated(now, lease.granted_ttl * kSecond)));
-  if (lease.remaining_ttl > 0) {
-    // A next primary would end it by the checkpoint: take that back soon.
-    QueueCheckpoint(id, lease, now);
-  } else if (lease.checkpoint_ns == kNotQueued) {
-    QueueCheckpoint(id, lease, AddSaturated(now, checkpoint_interval_));
+  lease.checkpoint_ns = kNotQueued;
+  if (IsLong(lease)) QueueCheckpoint(id, lease, AddSaturated(now, checkpoint_interval_));
+  if (IsShortened(lease) && !IsPlanted(PlantedBug::kRenewalNotLogged)) {
+    QueueReset(id, lease);
+    return NotLoggedError();
   }
   metrics_.renewed.Add();
   return lease.granted_ttl;
@@ -302,6 +369,7 @@ absl::StatusOr<LeaseView> LessorImpl::Get(LeaseId id, bool with_keys) const {
   const auto it = leases_.find(id);
   if (it == leases_.end()) return NotFoundError();
   const Lease& lease = it->second;
+  if (lease.revoking) return EndingError();
   LeaseView view = {.id = id,
                     .granted_ttl_seconds = lease.granted_ttl,
                     .remaining_ttl_seconds = RemainingSeconds(lease),
@@ -316,7 +384,7 @@ std::vector<LeaseId> LessorImpl::List() const {
     absl::ReaderMutexLock lock(&mutex_);
     by_time.reserve(leases_.size());
     for (const auto& [id, lease] : leases_) {
-      by_time.emplace_back(primary_ ? lease.expiry() : lease.TtlForPromotion(), id);
+      if (!lease.revoking) by_time.emplace_back(primary_ ? lease.expiry() : lease.TtlForPromotion(), id);
     }
   }
   std::sort(by_time.begin(), by_time.end());
@@ -346,20 +414,31 @@ void LessorImpl::QueueCheckpoint(LeaseId id, Lease& lease, int64_t when_ns) {
   checkpoints_.Assign(std::move(entries));
 }
 
+void LessorImpl::QueueReset(LeaseId id, Lease& lease) {
+  if (!std::exchange(lease.reset_queued, true)) resets_.push_back(id);
+}
+
 void LessorImpl::Promote(std::chrono::nanoseconds extend) {
   absl::MutexLock lock(&mutex_);
   primary_ = true;
-  const int64_t now = Now();
+  const int64_t now = promoted_ns_ = all_due_ns_ = Now();
+  served_.SetLeading(now, true);
+  const int64_t served = served_.At(now);
   std::vector<DueQueue::Entry> ends;
   ends.reserve(leases_.size());
   std::vector<DueQueue::Entry> checkpoints;
+  checkpoints.reserve(leases_.size());
   for (auto& [id, lease] : leases_) {
-    int64_t end = AddSaturated(now, AddSaturated(lease.TtlForPromotion() * kSecond, extend.count()));
+    int64_t left = AddSaturated(Nanoseconds(lease.TtlForPromotion()), extend.count());
+    lease.checkpoint_ns = now;
+    if (CountsDown(lease)) {
+      left = lease.countdown_end_ns - served;
+      if (left < extend.count()) left = std::min(extend.count(), left + extend.count());
+      lease.checkpoint_ns = now + kSecond;
+    }
+    int64_t end = AddSaturated(now, left);
     if (IsPlanted(PlantedBug::kLeaseNotExtended)) end = std::max(now, lease.expiry());
     ends.push_back({.when_ns = end, .id = id});
-    lease.checkpoint_ns = kNotQueued;
-    if (!NeedsCheckpoints(lease)) continue;
-    lease.checkpoint_ns = AddSaturated(now, checkpoint_interval_);
     checkpoints.push_back({.when_ns = lease.checkpoint_ns, .id = id});
   }
   // Where more end at a time than can be revoked, each waits for its turn.
@@ -381,7 +460,11 @@ void LessorImpl::Demote() {
   primary_ = false;
   expiries_.Clear();
   checkpoints_.Clear();
+  resets_.clear();
+  served_.SetLeading(Now(), false);
   for (auto& [id, lease] : leases_) {
+    lease.countdown_taken = false;
+    lease.reset_queued = false;
     lease.queued_ns = kNotQueued;
     lease.checkpoint_ns = kNotQueued;
   }
@@ -408,34 +491,72 @@ std::vector<LeaseId> LessorImpl::TakeExpired(size_t limit) {
   return expired;
 }
 
-std::optional<Lessor::CheckpointItem> LessorImpl::TakeCheckpoint(LeaseId id, Lease& lease, int64_t now) {
-  lease.checkpoint_ns = kNotQueued;
+std::optional<Checkpoint> LessorImpl::TakeCountdown(LeaseId id, Lease& lease, int64_t now) {
+  const int64_t due = std::exchange(lease.checkpoint_ns, kNotQueued);
   const int64_t left = lease.expiry() - now;
-  if (left <= 0) return std::nullopt;  // it is about to be revoked
-  const int64_t since_renewal = lease.granted_ttl * kSecond - left;
-  if (lease.remaining_ttl == 0 && since_renewal < checkpoint_interval_) {
-    QueueCheckpoint(id, lease, AddSaturated(now, checkpoint_interval_ - std::max<int64_t>(0, since_renewal)));
+  if (left <= 0 || lease.reset_queued) return std::nullopt;  // about to be revoked, or being renewed
+  // Most renewals leave the queue as it is. What was made due for all leases at once is written regardless.
+  const int64_t idle = lease.granted_ttl * kSecond - left;
+  if (due > all_due_ns_ && !IsShortened(lease) && idle < checkpoint_interval_) {
+    if (IsLong(lease)) QueueCheckpoint(id, lease, now + checkpoint_interval_ - std::max<int64_t>(0, idle));
     return std::nullopt;
   }
-  if (left > checkpoint_interval_) QueueCheckpoint(id, lease, AddSaturated(now, checkpoint_interval_));
-  int64_t remaining = CeilSeconds(left);
-  if (remaining >= lease.granted_ttl) remaining = 0;  // the granted TTL says it
-  if (remaining == lease.remaining_ttl) return std::nullopt;
-  return CheckpointItem{.id = id, .remaining_ttl_seconds = remaining};
+  // Where leaders last only seconds, each of them has to leave its progress behind.
+  QueueCheckpoint(id, lease, now + std::clamp(now - promoted_ns_, kSecond, checkpoint_interval_));
+  lease.countdown_taken = true;
+  // What a promotion added is left out, or it would be added again and again.
+  const int64_t owed = CountsDown(lease) ? lease.countdown_end_ns - served_.At(now)
+                                         : std::min(left, Nanoseconds(lease.TtlForPromotion()));
+  return Checkpoint{.id = id, .countdown_seconds = std::max<int64_t>(1, CeilSeconds(owed))};
 }
 
-std::vector<Lessor::CheckpointItem> LessorImpl::TakeDueCheckpoints(size_t limit) {
-  std::vector<CheckpointItem> items;
+std::vector<Checkpoint> LessorImpl::TakeCountdowns(size_t limit) {
+  std::vector<Checkpoint> countdowns;
   absl::MutexLock lock(&mutex_);
   const int64_t now = Now();
-  while (items.size() < limit) {
+  while (use_countdowns_ && countdowns.size() < limit) {
     const std::optional<DueQueue::Entry> due = checkpoints_.PopDue(now);
     if (!due) break;
     const auto it = leases_.find(due->id);
     if (it == leases_.end() || it->second.checkpoint_ns != due->when_ns) continue;
-    if (auto item = TakeCheckpoint(due->id, it->second, now)) items.push_back(*item);
+    if (auto countdown = TakeCountdown(due->id, it->second, now)) countdowns.push_back(*countdown);
   }
-  return items;
+  return countdowns;
+}
+
+void LessorImpl::CountDownAll() {
+  absl::MutexLock lock(&mutex_);
+  if (!primary_) return;
+  all_due_ns_ = Now();
+  std::vector<DueQueue::Entry> checkpoints;
+  checkpoints.reserve(leases_.size());
+  for (auto& [id, lease] : leases_) {
+    lease.checkpoint_ns = all_due_ns_;
+    checkpoints.push_back({.when_ns = all_due_ns_, .id = id});
+  }
+  checkpoints_.Assign(std::move(checkpoints));
+}
+
+std::vector<Checkpoint> LessorImpl::TakeResets(size_t limit) {
+  std::vector<Checkpoint> resets;
+  absl::MutexLock lock(&mutex_);
+  const auto end = resets_.begin() + static_cast<ptrdiff_t>(std::min(limit, resets_.size()));
+  for (auto id = resets_.begin(); id != end; ++id) {
+    const auto it = leases_.find(*id);
+    if (it != leases_.end() && std::exchange(it->second.reset_queued, false)) resets.push_back({.id = *id});
+  }
+  resets_.erase(resets_.begin(), end);
+  return resets;
+}
+
+void LessorImpl::OnReset(std::span<const Checkpoint> resets) {
+  absl::MutexLock lock(&mutex_);
+  for (const Checkpoint& reset : resets) {
+    const auto it = leases_.find(reset.id);
+    if (it == leases_.end()) continue;
+    it->second.countdown_taken = false;
+    it->second.reset_queued = false;
+  }
 }
 
 void LessorImpl::CheckInvariants() const {
@@ -465,6 +586,7 @@ absl::Status ExistsError() { return absl::AlreadyExistsError("lease already exis
 absl::Status TtlTooLargeError() { return absl::OutOfRangeError("too large lease TTL"); }
 absl::Status NotPrimaryError() { return absl::FailedPreconditionError("not a primary lessor"); }
 absl::Status EndingError() { return absl::UnavailableError("lease is about to be revoked"); }
+absl::Status NotLoggedError() { return absl::UnavailableError("the renewal waits for the log"); }
 
 absl::StatusOr<std::unique_ptr<Lessor>> Lessor::Open(const LessorOptions& options) {
   KVORUM_CHECK(options.backend != nullptr && options.clock != nullptr);

@@ -41,7 +41,27 @@ struct Fixture {
     auto opened = Lessor::Open({.backend = backend.get(), .clock = &clock, .metrics = &registry});
     EXPECT_TRUE(opened.ok()) << opened.status();
     lessor = *std::move(opened);
+    lessor->UseCountdowns(true);
     if (primary) lessor->Promote(nanoseconds(0));
+  }
+  /// Takes the countdowns that are due through the log.
+  std::vector<Checkpoint> CountDown() {
+    std::vector<Checkpoint> countdowns = lessor->TakeCountdowns(100);
+    for (const Checkpoint& countdown : countdowns) lessor->Apply(countdown);
+    return countdowns;
+  }
+  /// The same for resets.
+  void Reset() {
+    const std::vector<Checkpoint> resets = lessor->TakeResets(100);
+    for (const Checkpoint& reset : resets) lessor->Apply(reset);
+    lessor->OnReset(resets);
+  }
+  /// Time passes in which another member leads.
+  void Follow(seconds time) {
+    for (int i = 0; i <= time.count() * 10; ++i) {
+      if (i > 0) clock.Advance(milliseconds(100));
+      lessor->OnLeaderHeard(milliseconds(500));
+    }
   }
   int64_t Remaining(int64_t id) { return lessor->Get(LeaseId(id), false)->remaining_ttl_seconds; }
 
@@ -156,7 +176,7 @@ TEST(LeaseLessor, LeasesOutliveARestart) {
   ASSERT_TRUE(f.lessor->Grant(LeaseId(0x1234'5678'9abc'def0), 600).ok());
   ASSERT_TRUE(f.lessor->Grant(LeaseId(3), 30).ok());
   ASSERT_TRUE(f.lessor->Remove(LeaseId(3)).ok());
-  f.lessor->Checkpoint(LeaseId(0x1234'5678'9abc'def0), 123);
+  f.lessor->Apply({.id = LeaseId(0x1234'5678'9abc'def0), .remaining_ttl_seconds = 123});
   f.Reopen(/*primary=*/true);
   EXPECT_EQ(f.lessor->size(), 2u);
   EXPECT_EQ(f.Remaining(1), 10);
@@ -170,48 +190,99 @@ TEST(LeaseLessor, RefusesAMalformedRecord) {
   EXPECT_TRUE(absl::IsDataLoss(Lessor::Open({.backend = f.backend.get(), .clock = &f.clock}).status()));
 }
 
-TEST(LeaseLessor, CheckpointsLongLeasesEachInterval) {
+Checkpoint Countdown(int64_t left) { return {.id = LeaseId(1), .countdown_seconds = left}; }
+
+TEST(LeaseLessor, CountsLongLeasesDownEachInterval) {
   Fixture f;
   ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 1000).ok());
   ASSERT_TRUE(f.lessor->Grant(LeaseId(2), 200).ok());
   f.clock.Advance(seconds(300));
-  auto items = f.lessor->TakeDueCheckpoints(9);
-  ASSERT_EQ(items.size(), 1u);
-  EXPECT_EQ(items[0].id, LeaseId(1));
-  EXPECT_EQ(items[0].remaining_ttl_seconds, 700);
-  f.lessor->Checkpoint(LeaseId(1), 700);
-  EXPECT_THAT(f.lessor->TakeDueCheckpoints(9), IsEmpty());
+  EXPECT_THAT(f.CountDown(), ElementsAre(Countdown(700)));
+  EXPECT_THAT(f.CountDown(), IsEmpty());
   f.clock.Advance(seconds(300));
-  items = f.lessor->TakeDueCheckpoints(9);
-  ASSERT_EQ(items.size(), 1u);
-  EXPECT_EQ(items[0].remaining_ttl_seconds, 400);
+  EXPECT_THAT(f.CountDown(), ElementsAre(Countdown(400)));
+  f.Reopen(/*primary=*/true);
+  EXPECT_EQ(f.Remaining(1), 400);
 }
 
-TEST(LeaseLessor, ARenewalTakesTheCheckpointBack) {
+TEST(LeaseLessor, ALeaseThatIsRenewedGetsNoCountdown) {
+  Fixture f;
+  ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 600).ok());
+  for (int i = 0; i < 10; ++i) {
+    f.clock.Advance(seconds(200));
+    EXPECT_THAT(f.CountDown(), IsEmpty());
+    EXPECT_TRUE(f.lessor->Renew(LeaseId(1)).ok());
+  }
+}
+
+TEST(LeaseLessor, ARenewalWaitsUntilTheLogHasTakenTheCountdownBack) {
   Fixture f;
   ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 1000).ok());
   f.clock.Advance(seconds(300));
-  f.lessor->TakeDueCheckpoints(9);
-  f.lessor->Checkpoint(LeaseId(1), 700);
-  ASSERT_TRUE(f.lessor->Renew(LeaseId(1)).ok());
-  auto items = f.lessor->TakeDueCheckpoints(9);
-  ASSERT_EQ(items.size(), 1u);
-  EXPECT_EQ(items[0].remaining_ttl_seconds, 0);
-  f.lessor->Checkpoint(LeaseId(1), 0);
+  ASSERT_EQ(f.lessor->TakeCountdowns(9).size(), 1u);  // on its way through the log
+  EXPECT_EQ(f.lessor->Renew(LeaseId(1)).status(), NotLoggedError());
+  f.lessor->Apply(Countdown(700));
+  EXPECT_EQ(f.lessor->Renew(LeaseId(1)).status(), NotLoggedError());
+  f.Reset();
+  EXPECT_EQ(f.lessor->Renew(LeaseId(1)).value(), 1000);
   f.Reopen(/*primary=*/true);
   EXPECT_EQ(f.Remaining(1), 1000);
 }
 
-TEST(LeaseLessor, ARenewalThatOvertakesItsCheckpointIsNotLost) {
+TEST(LeaseLessor, ARenewalWaitsForACheckpointOfEtcdToo) {
   Fixture f;
-  ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 1000).ok());
-  f.clock.Advance(seconds(300));
-  ASSERT_EQ(f.lessor->TakeDueCheckpoints(9).size(), 1u);  // on its way through the log
-  ASSERT_TRUE(f.lessor->Renew(LeaseId(1)).ok());
-  f.lessor->Checkpoint(LeaseId(1), 700);
-  auto items = f.lessor->TakeDueCheckpoints(9);
-  ASSERT_EQ(items.size(), 1u);
-  EXPECT_EQ(items[0].remaining_ttl_seconds, 0);
+  ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 100).ok());
+  f.lessor->Apply({.id = LeaseId(1), .remaining_ttl_seconds = 12});
+  EXPECT_EQ(f.lessor->Renew(LeaseId(1)).status(), NotLoggedError());
+  f.Reset();
+  EXPECT_TRUE(f.lessor->Renew(LeaseId(1)).ok());
+}
+
+TEST(LeaseLessor, AFollowerCountsDownWhileThereIsALeader) {
+  Fixture f(/*primary=*/false);
+  ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 60).ok());
+  f.lessor->Apply(Countdown(30));
+  f.Follow(seconds(10));
+  f.clock.Advance(seconds(100));
+  f.Follow(seconds(5));
+  f.lessor->Promote(seconds(1));
+  EXPECT_EQ(f.Remaining(1), 15);
+}
+
+TEST(LeaseLessor, TheTimeToFindANewLeaderIsGivenOnce) {
+  Fixture f(/*primary=*/false);
+  ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 60).ok());
+  f.lessor->Apply(Countdown(3));
+  f.Follow(seconds(3));
+  f.lessor->Promote(seconds(2));
+  f.clock.Advance(seconds(1));
+  EXPECT_THAT(f.lessor->TakeExpired(9), IsEmpty());
+  f.lessor->Demote();
+  f.lessor->Promote(seconds(2));
+  f.clock.Advance(seconds(1));
+  EXPECT_THAT(f.lessor->TakeExpired(9), ElementsAre(LeaseId(1)));
+}
+
+TEST(LeaseLessor, CountdownsThatAreNotInUseAreNeitherWrittenNorBelieved) {
+  Fixture f(/*primary=*/false);
+  ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 60).ok());
+  f.lessor->Apply(Countdown(3));
+  f.lessor->UseCountdowns(false);
+  f.lessor->Promote(nanoseconds(0));
+  EXPECT_EQ(f.Remaining(1), 60);
+  EXPECT_THAT(f.CountDown(), IsEmpty());
+  f.lessor->EraseCountdowns();
+  f.Reopen(/*primary=*/true);
+  EXPECT_EQ(f.Remaining(1), 60);
+}
+
+TEST(LeaseLessor, ALeaseWhoseKeysAreBeingDeletedIsNeitherRenewedNorShown) {
+  Fixture f;
+  ASSERT_TRUE(f.lessor->Grant(LeaseId(1), 60).ok());
+  ASSERT_TRUE(f.lessor->BeginRevoke(LeaseId(1)).ok());
+  EXPECT_EQ(f.lessor->Renew(LeaseId(1)).status(), EndingError());
+  EXPECT_EQ(f.lessor->Get(LeaseId(1), false).status(), EndingError());
+  EXPECT_THAT(f.lessor->List(), IsEmpty());
 }
 
 TEST(LeaseLessor, CountsInTheMetrics) {
@@ -243,7 +314,7 @@ TEST(LeaseLessor, RenewalsFromManyThreadsAreAllSeen) {
   for (int i = 0; i < 200; ++i) {
     f.lessor->Attach(LeaseId(1 + i % 100), "k");
     f.lessor->TakeExpired(10);
-    f.lessor->TakeDueCheckpoints(10);
+    f.lessor->TakeCountdowns(10);
   }
   for (std::thread& thread : threads) thread.join();
   f.lessor->CheckInvariants();
@@ -345,6 +416,12 @@ RC_GTEST_PROP(LeaseLessorProperty, DoesWhatTheModelDoes, ()) {
       return model.leases.at(a.value()).expiry_ns < model.leases.at(b.value()).expiry_ns;
     }));
   }
+}
+
+TEST(LeaseFormat, CheckpointsComeBackAsTheyWere) {
+  const std::vector<Checkpoint> checkpoints = {Countdown(5), {.id = LeaseId(-2), .remaining_ttl_seconds = 7}};
+  EXPECT_EQ(DecodeCheckpoints(EncodeCheckpoints(checkpoints)), checkpoints);
+  EXPECT_EQ(DecodeCheckpoints("\x0a\x05\x08"), std::nullopt);
 }
 
 TEST(LeaseFormat, IsLeasepbUnderTheBigEndianId) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <utility>
+
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "proto/rpc.pb.h"
@@ -19,6 +21,10 @@ class KeyCalls {
                      Done<etcdserverpb::LeaseGrantResponse> done) = 0;
   virtual void Range(const etcdserverpb::RangeRequest& request, Done<etcdserverpb::RangeResponse> done) = 0;
   virtual void Txn(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) = 0;
+  /// As Txn, to take a key away for a caller who has gone: also where his credentials count no more.
+  virtual void Withdraw(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) {
+    Txn(request, std::move(done));
+  }
   /// `told` runs for each response, "created" included; with an error the watch is over.
   virtual void Watch(const etcdserverpb::WatchCreateRequest& request,
                      Done<etcdserverpb::WatchResponse> told) = 0;

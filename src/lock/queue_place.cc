@@ -20,6 +20,8 @@ using etcdserverpb::TxnResponse;
 using etcdserverpb::WatchResponse;
 
 constexpr int64_t kOwnLeaseSeconds = 60;
+/// After these the key is left to its lease.
+constexpr int kWithdrawTries = 5;
 
 }  // namespace
 
@@ -48,7 +50,8 @@ absl::Status PlainError(const absl::Status& status) { return absl::UnknownError(
 template <typename Response>
 KeyCalls::Done<Response> QueuePlace::Then(Next<Response> next) {
   return [self = shared_from_this(), next](const absl::StatusOr<Response>& response) {
-    if (!response.ok()) return self->End(PlainError(response.status()));
+    self->writing_ = false;
+    if (!response.ok()) return self->Fail(response.status());
     ((*self).*next)(*response);
   };
 }
@@ -80,32 +83,50 @@ void QueuePlace::TakePlace() {
   for (auto* ops : {txn.mutable_success(), txn.mutable_failure()}) {
     *ops->Add()->mutable_request_range() = OldestUnder(wanted_.name + "/");
   }
+  writing_ = true;
   calls_->Txn(txn, Then(&QueuePlace::OnPlace));
 }
 
 void QueuePlace::OnPlace(const TxnResponse& response) {
   entered_ = held_ = response.header();
-  revision_ = response.header().revision();
-  if (!response.succeeded()) {
-    const mvccpb::KeyValue& own = response.responses(0).response_range().kvs(0);
-    revision_ = own.create_revision();
-    if (own.value() != wanted_.value) {
-      TxnRequest txn = IfMadeAt(key_, revision_);
-      PutRequest* const put = txn.add_success()->mutable_request_put();
-      put->set_key(key_);
-      put->set_value(wanted_.value);
-      put->set_lease(wanted_.lease);
-      return calls_->Txn(txn, Then(&QueuePlace::OnValue));
-    }
+  if (response.succeeded()) {
+    revision_ = written_ = response.header().revision();
+    removable_ = true;
+    return OnWritten(response.responses(1).response_range());
   }
-  const auto& oldest = response.responses(1).response_range().kvs();
-  if (oldest.empty() || oldest[0].create_revision() == revision_) return End(absl::OkStatus());
-  FindElder();
+  revision_ = response.responses(0).response_range().kvs(0).create_revision();
+  // In a step of its own: a call that lay in a socket until it was abandoned does not get so far.
+  if (done_) Claim();
 }
 
-void QueuePlace::OnValue(const TxnResponse& response) {
-  if (!response.succeeded()) return End(absl::UnknownError(wanted_.lost_error));
-  FindElder();
+void QueuePlace::Claim() {
+  TxnRequest txn = IfMadeAt(key_, revision_);
+  PutRequest* const put = txn.add_success()->mutable_request_put();
+  put->set_key(key_);
+  put->set_lease(wanted_.lease);
+  // The second time, a later call has written its value.
+  written_ == 0 ? put->set_value(wanted_.value) : put->set_ignore_value(true);
+  *txn.add_success()->mutable_request_range() = OldestUnder(wanted_.name + "/");
+  writing_ = true;
+  calls_->Txn(txn, Then(&QueuePlace::OnClaimed));
+}
+
+void QueuePlace::OnClaimed(const TxnResponse& response) {
+  if (!response.succeeded()) {
+    // The call before has left meanwhile.
+    if (written_ == 0 && done_) return TakePlace();
+    return Fail(absl::UnknownError(wanted_.lost_error));
+  }
+  held_ = response.header();
+  written_ = response.header().revision();
+  const RangeResponse& oldest = response.responses(1).response_range();
+  removable_ = oldest.kvs(0).create_revision() != revision_;
+  OnWritten(oldest);
+}
+
+void QueuePlace::OnWritten(const RangeResponse& oldest) {
+  if (!done_) return Withdraw(kWithdrawTries);
+  oldest.kvs(0).create_revision() == revision_ ? Tell() : FindElder();
 }
 
 void QueuePlace::FindElder() {
@@ -135,7 +156,7 @@ void QueuePlace::OnEvents(const WatchResponse& response) {
     // "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
     const std::string& reason = response.cancel_reason();
     const size_t text = reason.find("desc = ");
-    return End(absl::UnknownError(text == std::string::npos ? reason : reason.substr(text + 7)));
+    return Fail(absl::UnknownError(text == std::string::npos ? reason : reason.substr(text + 7)));
   }
   // After a compaction that was faster than the watch the queue is looked at again.
   if (!response.canceled() && response.events().empty()) return;
@@ -152,28 +173,52 @@ void QueuePlace::CheckPlace() {
 
 void QueuePlace::OnOwnKey(const RangeResponse& response) {
   held_ = response.header();
-  const bool lost = response.kvs().empty() || response.kvs(0).create_revision() != revision_;
-  End(lost ? absl::UnknownError(wanted_.lost_error) : absl::OkStatus());
+  if (response.kvs().empty() || response.kvs(0).create_revision() != revision_) {
+    removable_ = false;
+    return Fail(absl::UnknownError(wanted_.lost_error));
+  }
+  response.kvs(0).mod_revision() == written_ ? Tell() : Claim();
 }
 
 void QueuePlace::Leave() {
+  if (!done_) return;
+  const std::shared_ptr<QueuePlace> self = shared_from_this();  // the callbacks may be all that keeps it
   done_ = nullptr;
+  if (writing_ || !outcome_.ok()) return;
   calls_->Cancel();
-  DeleteKey();
+  Withdraw(kWithdrawTries);
 }
 
-void QueuePlace::DeleteKey() {
-  if (key_.empty()) return;
-  // Of a put that is still on its way nothing is known; it comes before this in the log.
-  TxnRequest txn = revision_ == 0 ? TxnRequest() : IfMadeAt(key_, revision_);
+void QueuePlace::Release() {
+  TxnRequest txn = IfMadeAt(key_, revision_);
   txn.add_success()->mutable_request_delete_range()->set_key(key_);
   calls_->Txn(txn, [self = shared_from_this()](const absl::StatusOr<TxnResponse>&) {});
 }
 
-void QueuePlace::End(absl::Status status) {
-  auto done = std::exchange(done_, nullptr);
-  if (!status.ok()) DeleteKey();
-  if (done) done(std::move(status));
+void QueuePlace::Withdraw(int tries) {
+  if (!removable_) return Tell();
+  TxnRequest txn = IfMadeAt(key_, revision_);
+  if (!IsPlanted(PlantedBug::kLeaverTakesKey)) {
+    txn.mutable_compare(0)->set_target(Compare::MOD);
+    txn.mutable_compare(0)->set_mod_revision(written_);
+  }
+  txn.add_success()->mutable_request_delete_range()->set_key(key_);
+  calls_->Withdraw(txn, [self = shared_from_this(), tries](const absl::StatusOr<TxnResponse>& response) {
+    if (!response.ok() && tries > 1) self->Withdraw(tries - 1);
+    self->Tell();
+  });
+}
+
+void QueuePlace::Fail(const absl::Status& status) {
+  const std::shared_ptr<QueuePlace> self = shared_from_this();
+  outcome_ = PlainError(status);
+  // The caller hears of it when the place is gone, unless the cluster does not answer.
+  if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) Tell();
+  Withdraw(kWithdrawTries);
+}
+
+void QueuePlace::Tell() {
+  if (done_) std::exchange(done_, nullptr)(outcome_);
 }
 
 }  // namespace kvorum::lock

@@ -13,6 +13,11 @@ namespace kvorum::lock {
 /// A place in a queue of keys: whoever has the oldest key under "NAME/" holds the lock, or leads. The keys
 /// are those of etcd's clients, which stand in the same queues (docs/reference/v3-api.md, "Locks and
 /// elections"). One thread.
+///
+/// Calls with one lease share one key, and a call that was abandoned may learn of it long after its retry has
+/// the lock. So a key belongs to the call that wrote it last: only that one is told that it holds the lock,
+/// and only that one deletes the key when it leaves. A call that finds the key at the head of the queue never
+/// deletes it, for an earlier call may have been told.
 class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
  public:
   struct Wanted {
@@ -27,8 +32,10 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
   /// Takes a place, or finds the one that the lease has, and waits for its turn: `done` runs once, unless
   /// Leave was called. Errors are the text alone, as Unknown; the place is given up then.
   void Enter(absl::AnyInvocable<void(absl::Status)> done);
-  /// Gives the place up, for somebody who waits no longer.
+  /// Gives the place up, for somebody who waits no longer. Does nothing after `done`.
   void Leave();
+  /// Gives the lock back. REQUIRES: `done` has run without an error
+  void Release();
 
   // After `done`:
 
@@ -49,20 +56,27 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
   void OnLease(const etcdserverpb::LeaseGrantResponse& response);
   void TakePlace();
   void OnPlace(const etcdserverpb::TxnResponse& response);
-  void OnValue(const etcdserverpb::TxnResponse& response);
+  void Claim();
+  void OnClaimed(const etcdserverpb::TxnResponse& response);
+  void OnWritten(const etcdserverpb::RangeResponse& oldest);
   void FindElder();
   void OnElder(const etcdserverpb::RangeResponse& response);
   void WaitForEndOf(const std::string& key, int64_t revision);
   void OnEvents(const etcdserverpb::WatchResponse& response);
   void CheckPlace();
   void OnOwnKey(const etcdserverpb::RangeResponse& response);
-  void DeleteKey();
-  void End(absl::Status status);
+  void Withdraw(int tries);
+  void Fail(const absl::Status& status);
+  void Tell();
 
   const std::unique_ptr<KeyCalls> calls_;
   Wanted wanted_;
   std::string key_;
   int64_t revision_ = 0;
+  int64_t written_ = 0;     // the revision at which this call wrote the key last; 0: it has not
+  bool writing_ = false;    // what comes of it is waited for, also after Leave
+  bool removable_ = false;  // nobody was told that the key holds the lock, unless it was written since
+  absl::Status outcome_;
   etcdserverpb::ResponseHeader entered_;
   etcdserverpb::ResponseHeader held_;
   absl::AnyInvocable<void(absl::Status)> done_;

@@ -1,6 +1,6 @@
 kvorum_library(member
   SRCS
-    apply_loop.cc commit_notices.cc compactor.cc corruption_checker.cc downgrades.cc errors.cc key_tree.cc lease_keeper.cc lease_requests.cc
+    ability_keeper.cc apply_loop.cc commit_notices.cc compactor.cc corruption_checker.cc downgrades.cc errors.cc key_tree.cc lease_keeper.cc lease_requests.cc
     lost_proposals.cc member_changes.cc member_impl.cc member_versions.cc memory_log.cc metrics.cc pending_requests.cc proposer.cc
     publisher.cc raft_loop.cc raft_loop_storage.cc range_reader.cc read_rounds.cc read_view.cc read_witness.cc
     snapshot_installer.cc succession.cc v2_expirer.cc v2_gate.cc version_keeper.cc watch_stream.cc

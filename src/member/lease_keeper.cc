@@ -1,35 +1,74 @@
 #include "member/lease_keeper.h"
 
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "base/wire.h"
-#include "cluster/version.h"
 
 namespace kvorum::member {
 namespace {
 
 constexpr std::chrono::milliseconds kScanInterval(500);
 constexpr size_t kRevokeWindow = 500;
-constexpr size_t kMaxCheckpoints = 1000;
+/// Of each kind in one entry.
+constexpr size_t kMaxCheckpoints = 5000;
 
 }  // namespace
 
 void LeaseKeeper::Start() {
-  timer_ = ports_.apply_executor->PostAfter(kScanInterval, [this] { OnTick(); });
+  timer_ = ports_.apply_executor->PostAfter(kScanInterval, [this] {
+    if (stopped_) return;
+    Start();
+    OnTick();
+  });
 }
 
 void LeaseKeeper::Stop() {
   stopped_ = true;
   ports_.apply_executor->CancelTimer(timer_);
+  EndHandOver();
+}
+
+void LeaseKeeper::OnLeading() {
+  ++promotions_;
+  revoking_ = 0;
+  writing_ = false;
+  // At once: this leader may not last until the next tick.
+  if (!stopped_) OnTick();
+}
+
+void LeaseKeeper::Wake() {
+  if (woken_.exchange(true)) return;
+  ports_.apply_executor->Post([this] {
+    woken_.store(false);
+    WriteCheckpoints();
+  });
+}
+
+void LeaseKeeper::HandOver(std::chrono::nanoseconds patience, absl::AnyInvocable<void()> done) {
+  if (!lessor_->primary() || lessor_->size() == 0) return done();
+  ports_.apply_executor->Post([this, patience, done = std::move(done)]() mutable {
+    if (stopped_) return done();
+    if (handing_over_.empty()) {
+      hand_over_timer_ = ports_.apply_executor->PostAfter(patience, [this] { EndHandOver(); });
+    }
+    handing_over_.push_back(std::move(done));
+    lessor_->CountDownAll();
+    WriteCheckpoints();
+  });
+}
+
+void LeaseKeeper::EndHandOver() {
+  if (handing_over_.empty()) return;
+  ports_.apply_executor->CancelTimer(hand_over_timer_);
+  for (auto& done : std::exchange(handing_over_, {})) done();
 }
 
 void LeaseKeeper::OnTick() {
-  if (stopped_) return;
-  Start();
   if (!lessor_->primary()) return;
   RevokeExpired();
-  CheckpointDue();
+  countdowns_due_ = true;
+  WriteCheckpoints();
 }
 
 void LeaseKeeper::RevokeExpired() {
@@ -38,38 +77,41 @@ void LeaseKeeper::RevokeExpired() {
   more_expired_ = expired.size() == kRevokeWindow;
   revoking_ = expired.size();
   metrics_->leases_expired.Add(expired.size());
+  const auto revoked = [this, promotions = promotions_](const apply::Result&) {
+    // A revocation that failed is given out again by the lessor after a while.
+    if (promotions == promotions_ && --revoking_ == 0 && more_expired_ && !stopped_) RevokeExpired();
+  };
   for (LeaseId id : expired) {
     std::string request;
     wire::AppendUint(request, 1, static_cast<uint64_t>(id.value()));
     // One that was deposed without knowing may count a lease out that its successor has renewed.
-    proposer_->ProposeOwn(
-        {apply::RequestKind::kLeaseRevoke, request}, [this](apply::Result) { OnRevoked(); },
-        Proposer::Only::kAsLeader);
+    proposer_->ProposeOwn({apply::RequestKind::kLeaseRevoke, request}, revoked, Proposer::Only::kAsLeader);
   }
 }
 
-void LeaseKeeper::OnRevoked() {
-  // A revocation that failed is given out again by the lessor after a while.
-  if (--revoking_ == 0 && more_expired_ && !stopped_ && lessor_->primary()) RevokeExpired();
-}
-
-void LeaseKeeper::CheckpointDue() {
-  // Releases before 3.4 do not know such an entry.
-  const std::optional<cluster::Version> version = cluster::ParseVersion(cluster_->version());
-  if (!version || *version < cluster::Version{.major = 3, .minor = 4}) return;
-  const std::vector<lease::Lessor::CheckpointItem> due = lessor_->TakeDueCheckpoints(kMaxCheckpoints);
-  if (due.empty()) return;
-  std::string request;
-  for (const lease::Lessor::CheckpointItem& item : due) {
-    std::string checkpoint;
-    wire::AppendUint(checkpoint, 1, static_cast<uint64_t>(item.id.value()));
-    if (item.remaining_ttl_seconds != 0) {
-      wire::AppendUint(checkpoint, 2, static_cast<uint64_t>(item.remaining_ttl_seconds));
-    }
-    wire::AppendBytes(request, 1, checkpoint);
+void LeaseKeeper::WriteCheckpoints() {
+  if (writing_ || stopped_) return;
+  // Countdowns are taken first, so that no reset is followed by one that was taken after it.
+  std::vector<lease::Checkpoint> checkpoints;
+  if (std::exchange(countdowns_due_, false) || !handing_over_.empty()) {
+    checkpoints = lessor_->TakeCountdowns(kMaxCheckpoints);
+    if (checkpoints.empty()) EndHandOver();
   }
+  std::vector<lease::Checkpoint> resets = lessor_->TakeResets(kMaxCheckpoints);
+  checkpoints.insert(checkpoints.end(), resets.begin(), resets.end());
+  if (checkpoints.empty()) return;
+  writing_ = true;
   proposer_->ProposeOwn(
-      {apply::RequestKind::kLeaseCheckpoint, request}, [](apply::Result) {}, Proposer::Only::kAsLeader);
+      {apply::RequestKind::kLeaseCheckpoint, lease::EncodeCheckpoints(checkpoints)},
+      [this, promotions = promotions_, resets = std::move(resets)](const apply::Result& result) {
+        if (promotions != promotions_) return;
+        writing_ = false;
+        // After a failure, renewals that still wait ask again.
+        if (!result.status.ok()) return EndHandOver();
+        lessor_->OnReset(resets);
+        WriteCheckpoints();
+      },
+      Proposer::Only::kAsLeader);
 }
 
 }  // namespace kvorum::member

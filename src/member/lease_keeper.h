@@ -1,5 +1,10 @@
 #pragma once
 
+#include <atomic>
+#include <chrono>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
 #include "lease/lessor.h"
 #include "member/metrics.h"
 #include "member/ports.h"
@@ -7,34 +12,47 @@
 
 namespace kvorum::member {
 
-/// On the leader: has leases that ended revoked, and those that run long checkpointed, through the log
+/// On the leader: has leases that ended revoked, and writes the checkpoints that the lessor asks for
 /// (docs/reference/apply.md, "Request ids and limits"). Revocations go in windows: the next one is proposed
 /// when the one before was applied, so that many leases which end at once neither flood the log nor wait for
-/// a clock. Lives on the apply executor; not thread-safe.
+/// a clock. One entry of checkpoints is under way at a time. Lives on the apply executor; not thread-safe
+/// unless a method says so.
 class LeaseKeeper {
  public:
-  LeaseKeeper(lease::Lessor* lessor, const cluster::Cluster* cluster, Proposer* proposer, Metrics* metrics,
-              const Ports& ports)
-      : lessor_(lessor), cluster_(cluster), proposer_(proposer), metrics_(metrics), ports_(ports) {}
+  LeaseKeeper(lease::Lessor* lessor, Proposer* proposer, Metrics* metrics, const Ports& ports)
+      : lessor_(lessor), proposer_(proposer), metrics_(metrics), ports_(ports) {}
 
   void Start();
   void Stop();
+  /// The lessor was promoted.
+  void OnLeading();
+  /// A renewal waits for the log. Thread-safe.
+  void Wake();
+  /// Writes down how long each lease has left, for whoever leads next. `done` runs when that is in the log,
+  /// or after `patience`; inside the call where there is nothing to write. Thread-safe.
+  void HandOver(std::chrono::nanoseconds patience, absl::AnyInvocable<void()> done);
 
  private:
   void OnTick();
   void RevokeExpired();
-  void OnRevoked();
-  void CheckpointDue();
+  void WriteCheckpoints();
+  void EndHandOver();
 
   lease::Lessor* const lessor_;
-  const cluster::Cluster* const cluster_;
   Proposer* const proposer_;
   Metrics* const metrics_;
   const Ports ports_;
+  std::atomic<bool> woken_{false};  // a task of Wake is posted
+
   bool stopped_ = false;
   Executor::TimerId timer_ = 0;
-  size_t revoking_ = 0;  // revocations that were proposed and not answered
+  uint64_t promotions_ = 0;  // what was proposed before the last one is not waited for
+  size_t revoking_ = 0;      // revocations that were proposed and not answered
   bool more_expired_ = false;
+  bool writing_ = false;         // checkpoints are under way
+  bool countdowns_due_ = false;  // once for each tick, so that many leases do not fill the log
+  std::vector<absl::AnyInvocable<void()>> handing_over_;
+  Executor::TimerId hand_over_timer_ = 0;
 };
 
 }  // namespace kvorum::member

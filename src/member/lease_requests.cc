@@ -1,5 +1,6 @@
 #include "member/lease_requests.h"
 
+#include <type_traits>
 #include <utility>
 
 #include "base/planted_bug.h"
@@ -16,6 +17,7 @@ bool IsFinal(const absl::Status& status) { return status.ok() || status == lease
 
 void LeaseRequests::Renew(LeaseId id, Done<int64_t> done) {
   auto request = std::make_shared<Request<int64_t>>();
+  request->id = id;
   request->deadline = ports_.clock->Now() + member_.options().request_timeout();
   request->here = [this, id] { return lessor_.Renew(id); };
   request->there = [this, id](PeerCalls::Urls urls, MonotonicTime deadline, Done<int64_t> answered) {
@@ -27,6 +29,7 @@ void LeaseRequests::Renew(LeaseId id, Done<int64_t> done) {
 
 void LeaseRequests::TimeToLive(LeaseId id, bool with_keys, Done<lease::LeaseView> done) {
   auto request = std::make_shared<Request<lease::LeaseView>>();
+  request->id = id;
   request->deadline = ports_.clock->Now() + member_.options().request_timeout();
   request->here = [this, id, with_keys]() -> absl::StatusOr<lease::LeaseView> {
     absl::StatusOr<lease::LeaseView> view = lessor_.Get(id, with_keys);
@@ -40,6 +43,21 @@ void LeaseRequests::TimeToLive(LeaseId id, bool with_keys, Done<lease::LeaseView
   };
   request->done = std::move(done);
   Try(std::move(request));
+}
+
+void LeaseRequests::List(MonotonicTime deadline, Done<std::vector<LeaseId>> done) {
+  absl::AnyInvocable<void(absl::Status)> confirmed = [this,
+                                                      done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return done(std::move(status));
+    ports_.background_executor->Post([this, done = std::move(done)]() mutable {
+      // A lease that is being revoked is left out, so the answer waits until that entry is applied.
+      ports_.apply_executor->Post(
+          [leases = lessor_.List(), done = std::move(done)]() mutable { done(std::move(leases)); });
+    });
+  };
+  if (IsPlanted(PlantedBug::kLeaseListUnconfirmed) || member_.ConfirmRead(deadline, &confirmed)) {
+    confirmed(absl::OkStatus());
+  }
 }
 
 template <typename T>
@@ -59,8 +77,8 @@ void LeaseRequests::AskHere(RequestPtr<T> request) {
     if (!status.ok()) return TryAgain(std::move(request), std::move(status));
     absl::StatusOr<T> answer = request->here();
     if (IsFinal(answer.status())) return request->done(std::move(answer));
-    const bool ending = answer.status() == lease::EndingError();
-    TryAgain(std::move(request), ending ? TimeoutError() : answer.status());
+    if (answer.status() == lease::NotLoggedError()) write_resets_();
+    TryAgain(std::move(request), absl::IsUnavailable(answer.status()) ? TimeoutError() : answer.status());
   };
   // `confirmed` is taken only where it is to be called later.
   const bool sure = IsPlanted(PlantedBug::kRenewalUnconfirmed) || member_.ConfirmRead(deadline, &confirmed);
@@ -77,9 +95,29 @@ void LeaseRequests::AskLeader(MemberId leader, RequestPtr<T> request) {
   const RequestPtr<T> asked = request;
   asked->there(member->peer_urls, asked->deadline,
                [this, request = std::move(request)](absl::StatusOr<T> answer) mutable {
-                 if (IsFinal(answer.status())) return request->done(std::move(answer));
-                 TryAgain(std::move(request), TimeoutError());
+                 OnAnswer(std::move(request), std::move(answer));
                });
+}
+
+template <typename T>
+void LeaseRequests::OnAnswer(RequestPtr<T> request, absl::StatusOr<T> answer) {
+  if (!IsFinal(answer.status())) return TryAgain(std::move(request), TimeoutError());
+  if (answer.ok() && !Contradicts(request->id, answer)) return request->done(std::move(answer));
+  const MonotonicTime deadline = request->deadline;
+  absl::AnyInvocable<void(absl::Status)> confirmed =
+      [this, request = std::move(request), answer = std::move(answer)](const absl::Status& status) mutable {
+        if (status.ok() && !Contradicts(request->id, answer)) return request->done(std::move(answer));
+        TryAgain(std::move(request), TimeoutError());
+      };
+  if (member_.ConfirmRead(deadline, &confirmed)) confirmed(absl::OkStatus());
+}
+
+/// Whoever has the leader's address may not know the lease because it is of another cluster, or has stopped
+/// leading. And a leader that was just put back to an earlier release renews in spite of a countdown.
+template <typename T>
+bool LeaseRequests::Contradicts(LeaseId id, const absl::StatusOr<T>& answer) const {
+  if (!answer.ok()) return lessor_.Exists(id);
+  return std::is_same_v<T, int64_t> && lessor_.HasCountdown(id);
 }
 
 template <typename T>

@@ -11,13 +11,14 @@ namespace kvorum::member {
 
 /// Renewals and queries of leases, which only the leader can answer: here where this member leads, else on
 /// the leader through its peer URLs, again each 50 ms until the request time-out
-/// (docs/reference/peer-protocol.md, "/leases"). Never a log entry. Thread-safe.
+/// (docs/reference/peer-protocol.md, "/leases"). Thread-safe.
 class LeaseRequests {
  public:
   template <typename T>
   using Done = absl::AnyInvocable<void(absl::StatusOr<T>)>;
-  LeaseRequests(Member* member, lease::Lessor* lessor, const Ports& ports)
-      : member_(*member), lessor_(*lessor), ports_(ports) {}
+  /// `write_resets`: has the log take what renewals wait for (lease::Lessor::TakeResets).
+  LeaseRequests(Member* member, lease::Lessor* lessor, std::function<void()> write_resets, const Ports& ports)
+      : member_(*member), lessor_(*lessor), write_resets_(std::move(write_resets)), ports_(ports) {}
 
   /// What waits for its next try fails, and what comes after.
   void Stop();
@@ -25,10 +26,12 @@ class LeaseRequests {
   /// See Member.
   void Renew(LeaseId id, Done<int64_t> done);
   void TimeToLive(LeaseId id, bool with_keys, Done<lease::LeaseView> done);
+  void List(MonotonicTime deadline, Done<std::vector<LeaseId>> done);
 
  private:
   template <typename T>
   struct Request {
+    LeaseId id;
     MonotonicTime deadline;
     std::function<absl::StatusOr<T>()> here;
     std::function<void(PeerCalls::Urls urls, MonotonicTime deadline, Done<T> done)> there;
@@ -44,6 +47,10 @@ class LeaseRequests {
   template <typename T>
   void AskLeader(MemberId leader, RequestPtr<T> request);
   template <typename T>
+  void OnAnswer(RequestPtr<T> request, absl::StatusOr<T> answer);
+  template <typename T>
+  bool Contradicts(LeaseId id, const absl::StatusOr<T>& answer) const;
+  template <typename T>
   void TryAgain(RequestPtr<T> request, absl::Status overdue);
 
   /// Takes a request off the list of those that wait for their next try; false where it is not there.
@@ -51,6 +58,7 @@ class LeaseRequests {
 
   Member& member_;
   lease::Lessor& lessor_;
+  const std::function<void()> write_resets_;
   const Ports ports_;
 
   absl::Mutex mutex_;

@@ -42,7 +42,7 @@ class LeaseRequestsTest : public ::testing::Test {
   ManualExecutor executor_{&clock_};
   FakeCalls calls_;
   Ports ports_{.clock = &clock_, .apply_executor = &executor_, .calls = &calls_, .logger = &NullLogger()};
-  LeaseRequests requests_{&member_, &member_.leases(), ports_};
+  LeaseRequests requests_{&member_, &member_.leases(), [] {}, ports_};
   std::optional<absl::StatusOr<int64_t>> ttl_;
 };
 
@@ -72,7 +72,22 @@ TEST_F(LeaseRequestsTest, AFollowerTriesUntilTheLeaderAnswers) {
   EXPECT_EQ(calls_.asked, 3);
   calls_.on_renew = [](const std::string&, LeaseId) { return lease::NotFoundError(); };
   Pass(std::chrono::milliseconds(50));
+  EXPECT_FALSE(ttl_) << "whoever says that does not know our leases";
+  ASSERT_TRUE(member_.leases().Remove(kLease).ok());
+  Pass(std::chrono::milliseconds(50));
   EXPECT_EQ(ttl_->status(), lease::NotFoundError());
+}
+
+TEST_F(LeaseRequestsTest, ARenewalThatLeftTheCountdownInTheLogDoesNotCount) {
+  Follow(MemberId(2));
+  member_.leases().UseCountdowns(true);
+  member_.leases().Apply({.id = kLease, .countdown_seconds = 3});
+  calls_.on_renew = [](const std::string&, LeaseId) { return 60; };
+  Renew();
+  EXPECT_FALSE(ttl_);
+  member_.leases().UseCountdowns(false);
+  Pass(std::chrono::milliseconds(50));
+  EXPECT_EQ(ttl_->value(), 60);
 }
 
 TEST_F(LeaseRequestsTest, GivesUpWithTheReason) {

@@ -54,9 +54,13 @@ struct MemberOptions {
   bool strict_reconfig_check = true;
   size_t max_learners = cluster::kMaxLearners;
   std::chrono::nanoseconds auth_token_ttl = auth::SimpleTokens::kDefaultTtl;
+  /// A lease that is not renewed for so long gets a countdown.
+  std::chrono::seconds lease_checkpoint_interval{300};
   /// The release that other members are told: the cluster's version is the oldest one's. At most kApiVersion;
   /// an older one keeps a way into the cluster open for members of that release.
   std::string release = std::string(kApiVersion);
+  /// What this member tells the others that it can do.
+  cluster::Abilities abilities = cluster::KnownAbilities();
   /// How often the leader looks whether a downgrade has come to its end; 0: never.
   std::chrono::nanoseconds downgrade_check_time = std::chrono::seconds(5);
 
@@ -197,16 +201,22 @@ class Member : public PeerReceiver {
   };
   virtual void ReadDatabase(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) = 0;
 
-  /// The granted TTL, or "lease not found". Never a log entry: done in the leader's memory. `done` may run
-  /// inside the call, here and in LeaseTimeToLive, where nothing has to be waited for.
+  /// The granted TTL, or "lease not found". Done in the leader's memory, unless the lease has a countdown.
+  /// `done` may run inside the call, here and in LeaseTimeToLive, where nothing has to be waited for.
   virtual void RenewLease(LeaseId id, absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) = 0;
   virtual void LeaseTimeToLive(LeaseId id, bool with_keys,
                                absl::AnyInvocable<void(absl::StatusOr<lease::LeaseView>)> done) = 0;
+  /// A linearizable read.
+  virtual void ListLeases(MonotonicTime deadline,
+                          absl::AnyInvocable<void(absl::StatusOr<std::vector<LeaseId>>)> done) = 0;
 
   // The cluster (docs/reference/v3-api.md, "Members"). Each gives the members as of the change. Errors: those
   // of docs/reference/v3-errors.md, "Internal texts", and those of Propose.
   using MembersDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<cluster::Member>>)>;
 
+  // What AddMember and RemoveMember refuse at once, for it would risk the quorum.
+  virtual absl::Status CheckAdd(const cluster::Member& member) const = 0;
+  virtual absl::Status CheckRemove(MemberId id) const = 0;
   /// `member`: peer URLs, and whether it begins as a learner; gets its id from its URLs and the time. The new
   /// member is the one of `members` that has these URLs.
   virtual void AddMember(cluster::Member member, MonotonicTime deadline, MembersDone done) = 0;
@@ -215,6 +225,8 @@ class Member : public PeerReceiver {
                             MembersDone done) = 0;
   /// The leader decides whether the learner has caught up; asked for on another member, it is asked there.
   virtual void PromoteMember(MemberId id, MonotonicTime deadline, MembersDone done) = 0;
+  /// On the leader: whether it would promote the learner now.
+  virtual void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) = 0;
   /// `done` when `to` leads. Errors: "etcdserver: not leader", "etcdserver: bad leader transferee" and time
   /// outs.
   virtual void MoveLeader(MemberId to, MonotonicTime deadline,

@@ -178,6 +178,17 @@ void MemberChanges::Promote(MemberId id, MonotonicTime deadline, Done done) {
   PromoteThroughLeader(id, deadline, std::move(done));
 }
 
+void MemberChanges::CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) {
+  auto shared =
+      std::make_shared<decltype(done)>(std::move(done));  // with the call, which a stopped loop drops
+  const bool posted = loop_->WithCore([this, id, shared](raft::RawNode& node) {
+    if (node.soft_state().role != raft::Role::kLeader) return (*shared)(NotLeaderError());
+    const absl::Status ready = CheckReady(node, NodeOf(id));
+    (*shared)(ready.ok() ? CheckPromote(id) : ready);
+  });
+  if (!posted) (*shared)(StoppedError());
+}
+
 MemberChanges::Done MemberChanges::Counted(Done done) {
   return [this, done = std::move(done)](absl::StatusOr<std::vector<cluster::Member>> members) mutable {
     if (members.ok()) {
@@ -190,24 +201,19 @@ MemberChanges::Done MemberChanges::Counted(Done done) {
 }
 
 void MemberChanges::PromoteAsLeader(MemberId id, MonotonicTime deadline, Done done) {
-  auto shared = std::make_shared<Done>(std::move(done));  // with the call, which a stopped loop drops
-  const bool posted = loop_->WithCore([this, id, deadline, shared](raft::RawNode& node) {
-    if (node.soft_state().role != raft::Role::kLeader) {
-      return PromoteThroughLeader(id, deadline, std::move(*shared));
-    }
-    absl::Status status = CheckReady(node, NodeOf(id));
-    if (status.ok()) status = CheckPromote(id);
-    Done counted = Counted(std::move(*shared));
-    if (!status.ok()) return Refuse(std::move(status), std::move(counted));
-    cluster::ChangeContext context;
-    context.member.id = id;
-    context.is_promote = true;
-    Propose({.type = ConfChangeType::kAddNode,
-             .node_id = NodeOf(id),
-             .context = Bytes::Copy(cluster::ToJson(context))},
-            deadline, std::move(counted));
+  CheckPromotion(id, [this, id, deadline, done = std::move(done)](absl::Status status) mutable {
+    if (status == NotLeaderError()) return PromoteThroughLeader(id, deadline, std::move(done));
+    if (!status.ok()) return Refuse(std::move(status), Counted(std::move(done)));
+    ProposePromotion(id, deadline, Counted(std::move(done)));
   });
-  if (!posted) Refuse(StoppedError(), std::move(*shared));
+}
+
+void MemberChanges::ProposePromotion(MemberId id, MonotonicTime deadline, Done done) {
+  const cluster::ChangeContext context{.member = {.id = id}, .is_promote = true};
+  Propose({.type = ConfChangeType::kAddNode,
+           .node_id = NodeOf(id),
+           .context = Bytes::Copy(cluster::ToJson(context))},
+          deadline, std::move(done));
 }
 
 void MemberChanges::PromoteThroughLeader(MemberId id, MonotonicTime deadline, Done done) {
@@ -225,16 +231,21 @@ void MemberChanges::PromoteThroughLeader(MemberId id, MonotonicTime deadline, Do
   }
   const std::optional<cluster::Member> member = cluster_->Find(leader);
   if (!member || member->peer_urls.empty() || leader == cluster_->local()) return again(std::move(done));
-  ports_.calls->PromoteMember(
-      member->peer_urls, id, deadline,
-      [again, done = std::move(done)](absl::StatusOr<std::vector<cluster::Member>> members) mutable {
-        // What the leader refuses is its answer; anything else is tried again, perhaps with another leader.
-        const absl::StatusCode code = members.status().code();
-        const bool final = members.ok() || code == absl::StatusCode::kFailedPrecondition ||
-                           code == absl::StatusCode::kNotFound;
-        if (final) return done(std::move(members));
-        again(std::move(done));
-      });
+  ports_.calls->PromoteMember(member->peer_urls, id, deadline,
+                              [this, id, deadline, again, done = std::move(done)](
+                                  absl::StatusOr<std::vector<cluster::Member>> members) mutable {
+                                // This member has seen the caller's credentials, the leader has not.
+                                if (absl::IsUnauthenticated(members.status()))
+                                  return ProposePromotion(id, deadline, Counted(std::move(done)));
+                                // What the leader refuses is its answer; anything else is tried again,
+                                // perhaps with another leader.
+                                const absl::StatusCode code = members.status().code();
+                                const bool final = members.ok() ||
+                                                   code == absl::StatusCode::kFailedPrecondition ||
+                                                   code == absl::StatusCode::kNotFound;
+                                if (final) return done(std::move(members));
+                                again(std::move(done));
+                              });
 }
 
 // ---- Leadership.

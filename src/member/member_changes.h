@@ -36,6 +36,9 @@ class MemberChanges {
   void Remove(MemberId id, MonotonicTime deadline, Done done);
   void Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime deadline, Done done);
   void Promote(MemberId id, MonotonicTime deadline, Done done);
+  absl::Status CheckAdd(const cluster::Member& member) const;
+  absl::Status CheckRemove(MemberId id) const;
+  void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done);
   void MoveLeader(MemberId to, MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done);
 
  private:
@@ -43,12 +46,11 @@ class MemberChanges {
   void Propose(raft::ConfChange change, MonotonicTime deadline, Done done);
   void Refuse(absl::Status status, Done done);
 
-  absl::Status CheckAdd(const cluster::Member& member) const;
-  absl::Status CheckRemove(MemberId id) const;
   absl::Status CheckPromote(MemberId id) const;
   size_t ConnectedVoters(const std::vector<cluster::Member>& voters) const;
   std::vector<cluster::Member> Voters() const;
 
+  void ProposePromotion(MemberId id, MonotonicTime deadline, Done done);
   void PromoteAsLeader(MemberId id, MonotonicTime deadline, Done done);
   Done Counted(Done done);
   void PromoteThroughLeader(MemberId id, MonotonicTime deadline, Done done);

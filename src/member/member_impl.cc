@@ -73,6 +73,7 @@ apply::StateOptions MemberImpl::OptionsOfState(MemberId id, ClusterId cluster_id
           .max_learners = options_.max_learners,
           .quota_bytes = options_.quota_bytes,
           .min_lease_ttl_seconds = MinTtlSeconds(options_),
+          .lease_checkpoint_interval = options_.lease_checkpoint_interval,
           .auth_token_ttl = options_.auth_token_ttl,
           .backend = ports_.backend,
           .clock = ports_.clock,
@@ -83,6 +84,12 @@ apply::StateOptions MemberImpl::OptionsOfState(MemberId id, ClusterId cluster_id
 
 StateObserver::Hooks MemberImpl::HooksOfState() {
   return {.on_removed = [this] { ports_.apply_executor->PostAfter(kRemovedDelay, [this] { OnRemoved(); }); },
+          .on_abilities =
+              [this] {
+                ports_.apply_executor->Post([this] {
+                  if (!stopped_.load()) ability_keeper_.Check();
+                });
+              },
           .on_compaction = [this] { compactor_->Run(); },
           .on_v2_time =
               [this](raft::Index index, WallTime time) {
@@ -109,17 +116,16 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
       SnapshotInstaller::Parts{
           .state = &state_, .compactor = compactor_.get(), .shared = shared_.get(), .metrics = &metrics_},
       ports_);
-  apply_loop_ =
-      std::make_unique<ApplyLoop>(ApplyLoop::Parts{.state = &state_,
-                                                   .requests = &requests_,
-                                                   .v2_gate = &v2_gate_,
-                                                   .installer = installer_.get(),
-                                                   .compactor = compactor_.get(),
-                                                   .shared = shared_.get(),
-                                                   .metrics = &metrics_,
-                                                   .snapshot_index = start.log->FirstIndex() - 1,
-                                                   .on_leading = [this] { version_keeper_.OnLeading(); }},
-                                  options_, ports_);
+  apply_loop_ = std::make_unique<ApplyLoop>(ApplyLoop::Parts{.state = &state_,
+                                                             .requests = &requests_,
+                                                             .v2_gate = &v2_gate_,
+                                                             .installer = installer_.get(),
+                                                             .compactor = compactor_.get(),
+                                                             .shared = shared_.get(),
+                                                             .metrics = &metrics_,
+                                                             .snapshot_index = start.log->FirstIndex() - 1,
+                                                             .on_leading = [this] { OnLeading(); }},
+                                            options_, ports_);
 
   RaftLoop::Setup setup;
   setup.id = start.id;
@@ -134,9 +140,9 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   apply_loop_->Connect(loop_.get());
   proposer_.Connect(loop_.get());
   changes_.Connect(loop_.get());
-  lease_keeper_ =
-      std::make_unique<LeaseKeeper>(&state_.lessor(), &state_.cluster(), &proposer_, &metrics_, ports_);
-  lease_requests_ = std::make_unique<LeaseRequests>(this, &state_.lessor(), ports_);
+  lease_keeper_ = std::make_unique<LeaseKeeper>(&state_.lessor(), &proposer_, &metrics_, ports_);
+  lease_requests_ = std::make_unique<LeaseRequests>(
+      this, &state_.lessor(), [this] { lease_keeper_->Wake(); }, ports_);
   return absl::OkStatus();
 }
 
@@ -181,9 +187,27 @@ void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
   loop_->Start();
 }
 
+void MemberImpl::OnLeading() {
+  version_keeper_.OnLeading();
+  lease_keeper_->OnLeading();
+}
+
+void MemberImpl::MoveLeader(MemberId to, MonotonicTime deadline,
+                            absl::AnyInvocable<void(absl::Status)> done) {
+  lease_keeper_->HandOver(options_.election_timeout / 2,
+                          [this, to, deadline, done = std::move(done)]() mutable {
+                            changes_.MoveLeader(to, deadline, std::move(done));
+                          });
+}
+
 void MemberImpl::Stop(absl::AnyInvocable<void()> done) {
   stopped_.store(true);
   lease_requests_->Stop();
+  lease_keeper_->HandOver(options_.election_timeout / 2,
+                          [this, done = std::move(done)]() mutable { StopParts(std::move(done)); });
+}
+
+void MemberImpl::StopParts(absl::AnyInvocable<void()> done) {
   loop_->Stop([this, done = std::move(done)]() mutable {
     apply_loop_->Stop([this, done = std::move(done)]() mutable {
       lease_keeper_->Stop();
@@ -332,7 +356,10 @@ void MemberImpl::CatchUpWatchers() {
 void MemberImpl::Receive(raft::Message message) {
   // The database comes with a snapshot, so it is taken over by another way than a message alone.
   if (message.type == raft::MessageType::kSnap) return;
-  if (!IsFromRemoved(message)) loop_->Receive(std::move(message));
+  if (IsFromRemoved(message)) return;
+  if (message.type == raft::MessageType::kHeartbeat)
+    state_.lessor().OnLeaderHeard(options_.election_timeout / 2);
+  loop_->Receive(std::move(message));
 }
 
 bool MemberImpl::IsFromRemoved(const raft::Message& message) const {
@@ -357,6 +384,12 @@ void MemberImpl::ReceiveSnapshot(raft::Message message, absl::AnyInvocable<void(
     if (status.ok()) loop_->Receive(std::move(message));
     done(std::move(status));
   });
+}
+
+void MemberImpl::OnRefused(const Refusal& refusal) {
+  const bool removed = refusal.reason == Refusal::Reason::kSenderRemoved && refusal.cluster == cluster_id() &&
+                       refusal.sender.value() == id().value();
+  if (removed || IsPlanted(PlantedBug::kAnyRefusalRemoves)) OnRemoved();
 }
 
 void MemberImpl::OnRemoved() {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "apply/state.h"
+#include "member/ability_keeper.h"
 #include "member/apply_loop.h"
 #include "member/compactor.h"
 #include "member/corruption_checker.h"
@@ -62,12 +63,18 @@ class MemberImpl final : public Member {
                        absl::AnyInvocable<void(absl::StatusOr<lease::LeaseView>)> done) override {
     lease_requests_->TimeToLive(id, with_keys, std::move(done));
   }
+  void ListLeases(MonotonicTime deadline,
+                  absl::AnyInvocable<void(absl::StatusOr<std::vector<LeaseId>>)> done) override {
+    lease_requests_->List(deadline, std::move(done));
+  }
   void Receive(raft::Message message) override;
   void ReceiveSnapshot(raft::Message message, absl::AnyInvocable<void(absl::Status)> done) override;
   void ReportUnreachable(raft::NodeId id) override { loop_->ReportUnreachable(id); }
   void ReportGone(raft::NodeId id) override { loop_->ReportGone(id); }
   void ReportSnapshot(raft::NodeId id, bool finished) override { loop_->ReportSnapshot(id, finished); }
-  void OnRemoved() override;
+  void OnRefused(const Refusal& refusal) override;
+  absl::Status CheckAdd(const cluster::Member& member) const override { return changes_.CheckAdd(member); }
+  absl::Status CheckRemove(MemberId id) const override { return changes_.CheckRemove(id); }
   void AddMember(cluster::Member member, MonotonicTime deadline, MembersDone done) override {
     changes_.Add(std::move(member), deadline, std::move(done));
   }
@@ -81,9 +88,10 @@ class MemberImpl final : public Member {
   void PromoteMember(MemberId id, MonotonicTime deadline, MembersDone done) override {
     changes_.Promote(id, deadline, std::move(done));
   }
-  void MoveLeader(MemberId to, MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) override {
-    changes_.MoveLeader(to, deadline, std::move(done));
+  void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) override {
+    changes_.CheckPromotion(id, std::move(done));
   }
+  void MoveLeader(MemberId to, MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) override;
   void ChangeDowngrade(DowngradeAction action, std::string target_version, MonotonicTime deadline,
                        absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) override {
     downgrades_.Change(action, std::move(target_version), deadline, std::move(done));
@@ -106,6 +114,9 @@ class MemberImpl final : public Member {
   void AddPeers(const StartState& start);
   bool IsFromRemoved(const raft::Message& message) const;
   void Run(absl::AnyInvocable<void()> ready);
+  void StopParts(absl::AnyInvocable<void()> done);
+  void OnLeading();
+  void OnRemoved();
   void CatchUpWatchers();
   void RaiseNoSpace();
 
@@ -126,7 +137,9 @@ class MemberImpl final : public Member {
   Downgrades downgrades_{this, ports_};
   Publisher publisher_{&state_.cluster(), &proposer_, options_, ports_};
   CorruptionChecker corruption_checker_{this, &state_, &proposer_, options_, ports_};
-  VersionKeeper version_keeper_{&state_.cluster(), &proposer_, shared_.get(), options_, ports_};
+  AbilityKeeper ability_keeper_{&state_.cluster(), &proposer_, shared_.get()};
+  VersionKeeper version_keeper_{&state_.cluster(), &proposer_, &ability_keeper_,
+                                shared_.get(),     options_,   ports_};
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<SnapshotInstaller> installer_;
   std::unique_ptr<ApplyLoop> apply_loop_;

@@ -28,6 +28,10 @@ void AskVersions(const cluster::Cluster& cluster, const Ports& ports, std::strin
       [versions = std::move(versions), logger = ports.logger,
        done = std::move(done)](Answers<PeerVersions> answers) mutable {
         for (auto& [id, answer] : answers) {
+          if (answer.ok() && answer->member != MemberId(0) && answer->member != id) {
+            answer = absl::UnavailableError(
+                fmt::format("member {:x} answers at its peer URL", answer->member.value()));
+          }
           if (answer.ok()) {
             versions[id] = *std::move(answer);
             continue;

@@ -128,8 +128,16 @@ TEST_F(MembershipTest, TheLeaderCanBeRemoved) {
   EXPECT_TRUE(group_.Put(leader(), "a", seconds(5))->status.ok());
 }
 
-TEST_F(MembershipTest, WhoIsToldByOthersThatItWasRemovedEnds) {
-  group_.Follower().member().OnRemoved();
+TEST_F(MembershipTest, OnlyItsOwnClusterCanTellAMemberThatItWasRemoved) {
+  Member& member = group_.Follower().member();
+  const Refusal removed{.reason = Refusal::Reason::kSenderRemoved,
+                        .cluster = member.cluster_id(),
+                        .sender = raft::NodeId(member.id().value())};
+  member.OnRefused({.reason = Refusal::Reason::kOther, .cluster = removed.cluster, .sender = removed.sender});
+  member.OnRefused({.reason = removed.reason, .cluster = ClusterId(1), .sender = removed.sender});
+  member.OnRefused({.reason = removed.reason, .cluster = removed.cluster, .sender = raft::NodeId(999)});
+  EXPECT_FALSE(group_.Follower().removed());
+  member.OnRefused(removed);
   EXPECT_TRUE(group_.Follower().removed());
 }
 

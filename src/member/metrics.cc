@@ -105,6 +105,13 @@ void Metrics::SetClusterVersion(const std::string& version) {
   cluster_version_.With({version_label_}).Set(1);
 }
 
+void Metrics::SetAbilities(const cluster::Abilities& in_use) {
+  auto& family = registry_.NewGaugeFamily("kvorum_ability_in_use",
+                                          "1 while the cluster uses the ability, 0 otherwise.", {"name"});
+  for (const std::string& name : cluster::KnownAbilities())
+    family.With({name}).Set(in_use.contains(name) ? 1 : 0);
+}
+
 void Metrics::SetAlarms(const std::vector<apply::Alarm>& alarms) {
   const auto set = [this](const apply::Alarm& alarm, int64_t on) {
     alarms_.With({cluster::IdText(alarm.member.value()), apply::AlarmName(alarm.type)}).Set(on);

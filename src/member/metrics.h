@@ -21,6 +21,7 @@ class Metrics {
           int64_t quota_bytes);
 
   void SetClusterVersion(const std::string& version);
+  void SetAbilities(const cluster::Abilities& in_use);
   void SetAlarms(const std::vector<apply::Alarm>& alarms);
   void SetLearner(bool learner) { is_learner.Set(learner ? 1 : 0); }
   metrics::Histogram& ApplyDuration(uint32_t kind, bool success);

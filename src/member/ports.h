@@ -58,6 +58,15 @@ class PeerTransport {
   virtual bool LooksAtTerms(raft::NodeId id) const = 0;
 };
 
+/// Why somebody at a peer's URL turned a request of this member down. Whoever has that address now may be
+/// another member, or of another cluster.
+struct Refusal {
+  enum class Reason : uint8_t { kSenderRemoved, kOther };
+  Reason reason = Reason::kOther;
+  ClusterId cluster;    ///< of who answered; 0: not said
+  raft::NodeId sender;  ///< of the message, which may have been forwarded for another member
+};
+
 /// What the transport tells a member. Thread-safe; nothing here blocks.
 class PeerReceiver {
  public:
@@ -72,8 +81,7 @@ class PeerReceiver {
   /// The process of `id` seems to have ended: its connections were closed, and nobody takes new ones.
   virtual void ReportGone(raft::NodeId id) = 0;
   virtual void ReportSnapshot(raft::NodeId id, bool finished) = 0;
-  /// Another member says that this one was removed from the cluster.
-  virtual void OnRemoved() = 0;
+  virtual void OnRefused(const Refusal& refusal) = 0;
 };
 
 /// What other members show of themselves on their peer URLs.
@@ -81,6 +89,8 @@ struct PeerVersions {
   std::string server;   ///< "3.7.1"
   std::string cluster;  ///< "3.7.0", or "not_decided"
   std::string kvorum;   ///< Kvorum's own version; empty: a member of etcd
+  MemberId member;      ///< who answered; 0: not said
+  cluster::Abilities abilities;
 };
 struct PeerMembers {
   ClusterId cluster_id;
@@ -101,7 +111,8 @@ class PeerCalls {
   virtual void RenewLease(Urls urls, LeaseId id, MonotonicTime deadline, Done<int64_t> done) = 0;
   virtual void LeaseTimeToLive(Urls urls, LeaseId id, bool with_keys, MonotonicTime deadline,
                                Done<lease::LeaseView> done) = 0;
-  /// The members after the promotion.
+  /// The members after the promotion. Unauthenticated: the learner is ready, but the leader promotes it only
+  /// for root.
   virtual void PromoteMember(Urls urls, MemberId id, MonotonicTime deadline,
                              Done<std::vector<cluster::Member>> done) = 0;
   virtual void HashKv(Urls urls, ClusterId cluster, int64_t revision, MonotonicTime deadline,

@@ -110,8 +110,9 @@ void Proposer::ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, 
                  .deadline = deadline,
                  .entry = only == Only::kAsLeader ? Bytes() : entry,
                  .done = std::move(done)});
-  RaftLoop::Proposal proposal{
-      .id = id, .entry = std::move(entry), .deadline = deadline, .as_leader = only == Only::kAsLeader};
+  RaftLoop::Proposal proposal{.id = id, .entry = std::move(entry), .deadline = deadline};
+  // Not the core's term: the applier, which has decided this, may be elections behind it.
+  if (only == Only::kAsLeader) proposal.as_leader_of = raft::Term(shared_.applied_leader_term.load());
   loop_->Propose(std::span(&proposal, 1));
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "apply/ability_requests.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 
@@ -46,11 +47,12 @@ void Publisher::ChooseForm(const MemberVersions& versions) {
 void Publisher::Propose(MembershipForm form) {
   auto done = [this](const apply::Result& result) { OnProposed(result.status); };
   if (form == MembershipForm::kLegacy) {
-    proposer_->ProposeLegacyPut(
-        apply::LegacyAttributesPath(cluster_->local()),
-        cluster::AttributesToJson(
-            {.name = options_.name, .client_urls = options_.advertise_client_urls, .is_kvorum = true}),
-        std::move(done));
+    proposer_->ProposeLegacyPut(apply::LegacyAttributesPath(cluster_->local()),
+                                cluster::AttributesToJson({.name = options_.name,
+                                                           .client_urls = options_.advertise_client_urls,
+                                                           .is_kvorum = true,
+                                                           .abilities = options_.abilities}),
+                                std::move(done));
     return;
   }
   std::string attributes;
@@ -61,6 +63,7 @@ void Publisher::Propose(MembershipForm form) {
   wire::AppendUint(request, 1, cluster_->local().value());
   wire::AppendBytes(request, 2, attributes);
   wire::AppendUint(request, apply::kSaysKvorumField, 1);
+  apply::AppendAbilities(request, options_.abilities);
   proposer_->ProposeOwn({apply::RequestKind::kClusterMemberAttrSet, request}, std::move(done));
 }
 

@@ -304,13 +304,15 @@ void RaftLoop::ReportUnreachable(raft::NodeId id) {
 }
 
 void RaftLoop::ReportGone(raft::NodeId id) {
-  WithCore([this, id](raft::RawNode& node) {
-    if (!ticking_ || !options_.pre_vote || node.soft_state().lead != id) return;
-    KVORUM_LOG(*ports_.logger, kInfo, "the leader's process has ended; starting an election",
-               LogField::Id("leader", id.value()));
-    // Else it would go on refusing to vote, as long as the leader might still be there.
-    if (node.ForgetLeader().ok()) succession_.Begin(conf_state_, NodeOf(id_), id);
-  });
+  WithCore([this, id](raft::RawNode&) { ReplaceLeader(id, "the leader's process has ended"); });
+}
+
+void RaftLoop::ReplaceLeader(raft::NodeId gone, std::string_view why) {
+  if (!ticking_ || !options_.pre_vote || node_->soft_state().lead != gone) return;
+  KVORUM_LOG(*ports_.logger, kInfo, fmt::format("{}; starting an election", why),
+             LogField::Id("leader", gone.value()));
+  // Else it would go on refusing to vote, as long as the leader might still be there.
+  if (node_->ForgetLeader().ok()) succession_.Begin(conf_state_, NodeOf(id_), gone);
 }
 
 void RaftLoop::ProposeLost(raft::Term term) {
@@ -367,6 +369,14 @@ void RaftLoop::Send(raft::Message message) {
 void RaftLoop::ApplyConfChange(raft::ConfChangeV2 change) {
   WithCore([this, change = std::move(change)](raft::RawNode& node) {
     conf_state_ = node.ApplyConfChange(change);
+    const raft::NodeId leader = node.soft_state().lead;
+    const auto removes_leader = [leader](const raft::ConfChangeSingle& one) {
+      return one.type == raft::ConfChangeType::kRemoveNode && one.node_id == leader;
+    };
+    if (leader != raft::kNoNode && leader != NodeOf(id_) && conf_state_.voters_outgoing.empty() &&
+        std::ranges::any_of(change.changes, removes_leader)) {
+      ReplaceLeader(leader, "the leader was removed");
+    }
     ShowState();
     // Who was needed to commit the change may be gone for good by it: a restart that does not know that it is
     // committed would wait for them.
@@ -475,7 +485,7 @@ void RaftLoop::Step(raft::Message&& message) {
 void RaftLoop::Forget(absl::FunctionRef<bool(const Proposal&)> which) {
   std::erase_if(proposals_, [this, which](const Proposal& proposal) {
     if (!which(proposal)) return false;
-    if (proposal.as_leader) requests_->Expire(proposal.id);
+    if (proposal.as_leader_of) requests_->Expire(proposal.id);
     return true;
   });
 }
@@ -483,9 +493,9 @@ void RaftLoop::Forget(absl::FunctionRef<bool(const Proposal&)> which) {
 void RaftLoop::ProposeWaiting() {
   if (proposals_.empty()) return;
   // What a leader found is not handed on to its successor, who may know better.
-  if (node_->soft_state().role != raft::Role::kLeader) {
-    Forget([](const Proposal& proposal) { return proposal.as_leader; });
-  }
+  Forget([led = LedTerm()](const Proposal& proposal) {
+    return proposal.as_leader_of && (led == raft::Term(0) || *proposal.as_leader_of != led);
+  });
   const raft::NodeId leader = node_->soft_state().lead;
   if (leader == raft::kNoNode || LogIsBehind()) return;
   const bool notes = lost_proposals_.NotesIn(node_->term());

@@ -59,8 +59,8 @@ class RaftLoop {
     apply::RequestId id;
     Bytes entry;
     MonotonicTime deadline;
-    /// Proposed only while this member leads; where it does not, its time is over at once.
-    bool as_leader = false;
+    /// Proposed only while this member leads in that term; where it does not, its time is over at once.
+    std::optional<raft::Term> as_leader_of;
   };
 
   struct Setup {
@@ -204,6 +204,7 @@ class RaftLoop {
   void ShowState();
   void OnTick();
   /// Campaigns for the place of a leader that is gone.
+  void ReplaceLeader(raft::NodeId gone, std::string_view why);
   void Succeed();
   void AdvanceFirstElection();
   void FlushHardState();

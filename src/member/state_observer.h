@@ -15,6 +15,7 @@ class StateObserver final : public apply::Observer {
  public:
   struct Hooks {
     std::function<void()> on_removed;
+    std::function<void()> on_abilities;
     std::function<void()> on_compaction;
     std::function<void(raft::Index, WallTime)> on_v2_time;
     std::function<void()> on_quota_exceeded;  ///< on any thread
@@ -30,10 +31,15 @@ class StateObserver final : public apply::Observer {
     metrics_.auth_revision.Set(static_cast<int64_t>(state_->auth().revision()));
   }
   void OnCluster() override {
+    metrics_.SetAbilities(state_->cluster().abilities_in_use());
     metrics_.SetLearner(state_->cluster().IsLocalLearner());
     if (const std::string version = state_->cluster().version(); !version.empty()) {
       metrics_.SetClusterVersion(version);
     }
+  }
+  void OnAbilities() override {
+    metrics_.SetAbilities(state_->cluster().abilities_in_use());
+    hooks_.on_abilities();
   }
   void OnPeerAdded(const cluster::Member& peer) override {
     if (transport_ != nullptr) transport_->AddPeer(NodeOf(peer.id), peer.peer_urls);

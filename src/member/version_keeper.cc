@@ -47,9 +47,12 @@ void VersionKeeper::CheckVersion() {
   if (stopped_ || checking_ || !state_->is_leader()) return;
   checking_ = true;
   AskVersions(*cluster_, ports_, options_.release, ports_.clock->Now() + kAnswerTime,
-              [this](const MemberVersions& versions) {
+              [this, asked_at = state_->applied.load()](MemberVersions versions) {
                 checking_ = false;
-                if (!stopped_ && state_->is_leader()) Decide(versions);
+                if (stopped_ || !state_->is_leader()) return;
+                Decide(versions);
+                versions[cluster_->local()]->abilities = options_.abilities;
+                abilities_->Check(versions, asked_at);
               });
 }
 

@@ -5,6 +5,7 @@
 
 #include "cluster/cluster.h"
 #include "cluster/version.h"
+#include "member/ability_keeper.h"
 #include "member/member_versions.h"
 #include "member/proposer.h"
 #include "member/shared_state.h"
@@ -16,9 +17,15 @@ namespace kvorum::member {
 /// apply executor; not thread-safe.
 class VersionKeeper {
  public:
-  VersionKeeper(const cluster::Cluster* cluster, Proposer* proposer, const SharedState* state,
-                const MemberOptions& options, const Ports& ports)
-      : cluster_(cluster), proposer_(proposer), state_(state), options_(options), ports_(ports) {}
+  /// `abilities` is told what the members answer.
+  VersionKeeper(const cluster::Cluster* cluster, Proposer* proposer, AbilityKeeper* abilities,
+                const SharedState* state, const MemberOptions& options, const Ports& ports)
+      : cluster_(cluster),
+        proposer_(proposer),
+        abilities_(abilities),
+        state_(state),
+        options_(options),
+        ports_(ports) {}
 
   void Start();
   void Stop();
@@ -38,6 +45,7 @@ class VersionKeeper {
 
   const cluster::Cluster* const cluster_;
   Proposer* const proposer_;
+  AbilityKeeper* const abilities_;
   const SharedState* const state_;
   const MemberOptions options_;
   const Ports ports_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "auth/errors.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 
@@ -11,10 +12,9 @@ namespace kvorum::member {
 absl::StatusOr<int64_t> WatchStream::Watch(int64_t watch_id, mvcc::WatchSpec spec) {
   // A negative start makes no watcher.
   if (users_.enabled() && spec.start_revision >= 0) {
-    KVORUM_ASSIGN_OR_RETURN(const auth::Identity caller, identify_());
-    user_ = caller.user;
+    KVORUM_ASSIGN_OR_RETURN(caller_, identify_());
     const std::string_view key = spec.key.empty() ? std::string_view("\0", 1) : std::string_view(spec.key);
-    KVORUM_RETURN_IF_ERROR(users_.CheckRange(caller, auth::Access::kRead, key, spec.end));
+    KVORUM_RETURN_IF_ERROR(users_.CheckRange(caller_, auth::Access::kRead, key, spec.end));
   }
   return stream_->Watch(watch_id, std::move(spec));
 }
@@ -30,12 +30,13 @@ WatchStream::Taken WatchStream::Take(size_t max_bytes) {
 void WatchStream::CancelForbidden(Taken* taken) {
   checked_at_ = users_.state();
   if (!users_.enabled()) return;
-  if (user_.empty()) {
-    if (const absl::StatusOr<auth::Identity> caller = identify_(); caller.ok()) user_ = caller->user;
-  }
+  if (caller_.user.empty()) caller_ = identify_().value_or(auth::Identity());
+  // A watch outlives its token's time, but not its user's password.
+  const bool logged_out = caller_.by_token && !users_.CheckLogin(caller_).ok();
   taken->forbidden = stream_->CancelUnless([&](const mvcc::KeyRange& range) {
-    const auth::Caller caller{.user = user_, .revision = user_.empty() ? 0 : users_.revision()};
-    const absl::Status allowed = users_.CheckRange(caller, auth::Access::kRead, range.key, range.end);
+    const auth::Caller now{.user = caller_.user, .revision = caller_.user.empty() ? 0 : users_.revision()};
+    absl::Status allowed = users_.CheckRange(now, auth::Access::kRead, range.key, range.end);
+    if (allowed.ok() && logged_out) allowed = auth::InvalidTokenError();
     if (!allowed.ok()) taken->why = allowed;
     return allowed.ok();
   });

@@ -43,7 +43,7 @@ class WatchStream {
     });
   }
   /// Who watches; empty: nobody who has logged in.
-  std::string_view user() const { return user_; }
+  std::string_view user() const { return caller_.user; }
 
   int64_t SyncedRevision() { return stream_->SyncedRevision(); }
   int64_t SyncedRevision(int64_t watch_id) { return stream_->SyncedRevision(watch_id); }
@@ -61,7 +61,7 @@ class WatchStream {
   const auth::Store& users_;
   const Identify identify_;
   const std::unique_ptr<mvcc::WatchStream> stream_;
-  std::string user_;         // who watches, once it was asked
+  auth::Identity caller_;    // as of the last watcher that was made
   uint64_t checked_at_ = 0;  // the permissions' state when the watchers were looked at last
 };
 

@@ -12,7 +12,7 @@ kvorum_library(peer
     peer_handler.cc
     peer_metrics.cc
     pipeline.cc
-    prober.cc
+    prober.cc refusal.cc
     snapshot_file.cc
     snapshot_receiver.cc
     snapshot_sender.cc

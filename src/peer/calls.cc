@@ -77,7 +77,8 @@ void Ask(std::shared_ptr<Question<T>> question) {
 
 class Calls final : public member::PeerCalls {
  public:
-  Calls(http::Client* client, Logger* logger) : client_(client), logger_(logger) {}
+  Calls(http::Client* client, Logger* logger, ClusterId cluster)
+      : client_(client), logger_(logger), cluster_(cluster) {}
 
   void RenewLease(Urls urls, LeaseId id, MonotonicTime deadline, Done<int64_t> done) override {
     Start<int64_t>(std::move(urls), Post("/leases", EncodeRenewal(id)), deadline, std::move(done),
@@ -161,6 +162,10 @@ class Calls final : public member::PeerCalls {
 
   template <typename T, typename Read>
   void Start(Urls urls, ClientRequest request, MonotonicTime deadline, Done<T> done, Read read) {
+    const auto names_cluster = [](const auto& header) { return header.first == "x-etcd-cluster-id"; };
+    if (cluster_ != ClusterId(0) && std::ranges::none_of(request.headers, names_cluster)) {
+      request.headers.emplace_back("x-etcd-cluster-id", cluster::IdText(cluster_.value()));
+    }
     auto question = std::make_shared<Question<T>>();
     question->client = client_;
     question->logger = logger_;
@@ -183,6 +188,9 @@ class Calls final : public member::PeerCalls {
     if (response.status == 200) return absl::OkStatus();
     if (response.status == 404) return absl::NotFoundError("membership: ID not found");
     if (response.status == 408) return member::TimeoutError();
+    if (response.status == 401 && response.body.starts_with(kPromotionNeedsRoot)) {
+      return absl::UnauthenticatedError(std::string(kPromotionNeedsRoot));
+    }
     for (const std::string_view text :
          {"etcdserver: can only promote a learner member which is in sync with leader",
           "membership: can only promote a learner member"}) {
@@ -222,12 +230,13 @@ class Calls final : public member::PeerCalls {
 
   http::Client* const client_;
   Logger* const logger_;
+  const ClusterId cluster_;
 };
 
 }  // namespace
 
-std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger) {
-  return std::make_unique<Calls>(client, logger);
+std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger, ClusterId cluster) {
+  return std::make_unique<Calls>(client, logger, cluster);
 }
 
 }  // namespace kvorum::peer

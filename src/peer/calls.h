@@ -4,17 +4,21 @@
 
 #include "base/log.h"
 #include "http/client.h"
+#include "http/root_check.h"
 #include "member/member.h"
 #include "member/ports.h"
 
 namespace kvorum::peer {
 
-/// member::PeerCalls over HTTP. `client` is borrowed.
-std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger);
+/// member::PeerCalls over HTTP. `client` is borrowed. Members of other clusters than `cluster` refuse the
+/// questions, as far as they look; 0: it is not known yet.
+std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger,
+                                            ClusterId cluster = ClusterId(0));
 
 /// Answers what PeerCalls asks: /members, /members/promote/<id>, /members/hashkv, /leases, /leases/internal,
 /// /downgrade/enabled (docs/reference/peer-protocol.md, "Questions to other members"). Other paths are 404.
-/// Everything is borrowed.
-std::unique_ptr<http::Handler> NewCallsHandler(member::Member* member, Logger* logger);
+/// Everything is borrowed. `check_root`: who may promote.
+std::unique_ptr<http::Handler> NewCallsHandler(member::Member* member, Logger* logger,
+                                               http::RootCheck check_root = {});
 
 }  // namespace kvorum::peer

@@ -101,9 +101,16 @@ absl::StatusOr<member::PeerVersions> VersionsFromJson(std::string_view text) {
   std::optional<std::string> server = TextFrom(*object, "etcdserver");
   std::optional<std::string> cluster = TextFrom(*object, "etcdcluster");
   if (!server || !cluster) return Malformed("a version");
-  return member::PeerVersions{.server = *std::move(server),
-                              .cluster = *std::move(cluster),
-                              .kvorum = TextFrom(*object, "kvorum").value_or("")};
+  member::PeerVersions versions{.server = *std::move(server),
+                                .cluster = *std::move(cluster),
+                                .kvorum = TextFrom(*object, "kvorum").value_or(""),
+                                .member = MemberId(NumberFrom<uint64_t>(*object, "member").value_or(0))};
+  if (const json::value* names = object->if_contains("abilities"); names != nullptr && names->is_array()) {
+    for (const json::value& name : names->get_array()) {
+      if (name.is_string()) versions.abilities.emplace(name.get_string().data(), name.get_string().size());
+    }
+  }
+  return versions;
 }
 
 // ---- Leases.

@@ -46,4 +46,7 @@ absl::StatusOr<LeaseQuestion> ParseLeaseQuestion(std::string_view bytes);
 std::string EncodeLeaseView(const lease::LeaseView& view);
 absl::StatusOr<lease::LeaseView> ParseLeaseView(std::string_view bytes);
 
+/// With 401, to a promotion without root's credentials that would have been made.
+inline constexpr std::string_view kPromotionNeedsRoot = "the learner is ready, but only root may promote it";
+
 }  // namespace kvorum::peer

@@ -1,9 +1,11 @@
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "base/alive.h"
 #include "cluster/members_json.h"
 #include "fmt/format.h"
+#include "http/route_table.h"
 #include "member/errors.h"
 #include "peer/calls.h"
 #include "peer/calls_format.h"
@@ -34,6 +36,7 @@ class WayBack {
   WayBack(http::ResponseWriter& writer, Alive::Handle alive)
       : writer_(&writer), loop_(&writer.loop()), alive_(std::move(alive)) {}
 
+  http::Loop& loop() const { return *loop_; }
   void Send(Response answer) const {
     loop_->Post([writer = writer_, alive = alive_, answer = std::move(answer)]() mutable {
       if (alive) writer->Reply(answer.status, std::move(answer.headers), answer.body);
@@ -69,8 +72,20 @@ class Sink final : public http::RequestSink {
 
 class CallsHandler final : public http::Handler {
  public:
-  CallsHandler(member::Member* member, Logger* logger)
-      : member_(*member), logger_(*logger), cluster_id_(cluster::IdText(member->cluster_id().value())) {}
+  CallsHandler(member::Member* member, Logger* logger, http::RootCheck check_root)
+      : member_(*member),
+        logger_(*logger),
+        check_root_(std::move(check_root)),
+        cluster_id_(cluster::IdText(member->cluster_id().value())) {
+    routes_.Add("/members", {"GET", &CallsHandler::Members});
+    routes_.Add(fmt::format("{}*", kPromotePrefix), {"POST", &CallsHandler::Promote});
+    routes_.Add("/members/hashkv", {"GET", &CallsHandler::HashKv});
+    routes_.Add("/leases", {"POST", &CallsHandler::Renew});
+    routes_.Add("/leases/internal", {"POST", &CallsHandler::TimeToLive});
+    routes_.Add("/downgrade/enabled", {"GET", &CallsHandler::DowngradeEnabled});
+  }
+
+  std::vector<std::string> Routes() const override { return routes_.Patterns(); }
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
@@ -80,30 +95,29 @@ class CallsHandler final : public http::Handler {
   }
 
  private:
+  struct Route {
+    std::string_view method;
+    void (CallsHandler::*answer)(const http::Request& request, const std::string& body, const WayBack& back);
+  };
+
   void Handle(const http::Request& request, const std::string& body, const WayBack& back) {
-    const std::string_view path = request.path;
-    if (path == "/members") {
-      if (Allowed(request, "GET", back)) back.Send(Json(cluster::MembersToJson(member_.cluster().members())));
-    } else if (path.starts_with(kPromotePrefix)) {
-      if (Allowed(request, "POST", back)) Promote(path.substr(kPromotePrefix.size()), back);
-    } else if (path == "/members/hashkv") {
-      if (Allowed(request, "GET", back)) HashKv(request, body, back);
-    } else if (path == "/leases" || path == "/leases/internal") {
-      if (request.method != "POST") return back.Send(Error(405, "Method Not Allowed"));
-      path == "/leases" ? Renew(body, back) : TimeToLive(body, back);
-    } else if (path == "/downgrade/enabled") {
-      if (Allowed(request, "GET", back)) DowngradeEnabled(back);
-    } else {
-      back.Send(Error(404, "404 page not found"));
+    const Route* route = routes_.Find(request.path);
+    if (route == nullptr) return back.Send(Error(404, "404 page not found"));
+    if (request.method != route->method) {
+      Response answer = Error(405, "Method Not Allowed");
+      if (!request.path.starts_with("/leases"))
+        answer.headers.emplace_back("allow", route->method);  // as etcd
+      return back.Send(std::move(answer));
     }
+    const std::string_view* cluster = request.Find("x-etcd-cluster-id");
+    if (cluster != nullptr && !cluster->empty() && *cluster != cluster_id_) {
+      return back.Send(Error(412, "cluster ID mismatch"));
+    }
+    (this->*route->answer)(request, body, back);
   }
 
-  static bool Allowed(const http::Request& request, std::string_view method, const WayBack& back) {
-    if (request.method == method) return true;
-    Response answer = Error(405, "Method Not Allowed");
-    answer.headers.emplace_back("allow", method);
-    back.Send(std::move(answer));
-    return false;
+  void Members(const http::Request&, const std::string&, const WayBack& back) {
+    back.Send(Json(cluster::MembersToJson(member_.cluster().members())));
   }
 
   MonotonicTime Deadline() const { return SystemClock().Now() + member_.options().request_timeout(); }
@@ -119,12 +133,30 @@ class CallsHandler final : public http::Handler {
     return {.headers = {{"content-type", "application/protobuf"}}, .body = std::move(body)};
   }
 
-  void Promote(std::string_view id_text, const WayBack& back) {
+  void Promote(const http::Request& request, const std::string&, const WayBack& back) {
+    const std::string_view id_text = request.path.substr(kPromotePrefix.size());
     uint64_t id = 0;
     const auto [end, error] = std::from_chars(id_text.data(), id_text.data() + id_text.size(), id);
     if (error != std::errc() || end != id_text.data() + id_text.size()) {
       return back.Send(WithClusterId(Error(404, fmt::format("member {} not found in cluster", id_text))));
     }
+    http::CheckRoot(check_root_, request, back.loop(), [this, id, back](http::RootVerdict verdict) {
+      if (verdict == http::RootVerdict::kUnknown) return back.Send(Error(408, Text(member::TimeoutError())));
+      if (verdict != http::RootVerdict::kDenied || HasMemberThatForwards()) return PromoteNow(id, back);
+      member_.CheckPromotion(MemberId(id), [this, back](const absl::Status& status) {
+        back.Send(WithClusterId(status.ok() ? Error(401, kPromotionNeedsRoot) : PromoteError(status)));
+      });
+    });
+  }
+
+  /// Members of earlier releases hand promotions on without their caller's credentials.
+  bool HasMemberThatForwards() const {
+    return std::ranges::any_of(member_.cluster().members(), [](const cluster::Member& member) {
+      return member.is_kvorum && !member.is_learner && !member.abilities.contains(cluster::kOwnPromotion);
+    });
+  }
+
+  void PromoteNow(uint64_t id, const WayBack& back) {
     member_.PromoteMember(MemberId(id), Deadline(),
                           [this, id, back](const absl::StatusOr<std::vector<cluster::Member>>& members) {
                             if (members.ok()) return back.Send(Json(cluster::MembersToJson(*members)));
@@ -147,11 +179,7 @@ class CallsHandler final : public http::Handler {
             .body = R"({"message":"Internal Server Error"})"};
   }
 
-  void HashKv(const http::Request& request, const std::string& body, const WayBack& back) {
-    const std::string_view* cluster = request.Find("x-etcd-cluster-id");
-    if (cluster != nullptr && !cluster->empty() && *cluster != cluster_id_) {
-      return back.Send(Error(412, "cluster ID mismatch"));
-    }
+  void HashKv(const http::Request&, const std::string& body, const WayBack& back) {
     const absl::StatusOr<int64_t> revision = HashRequestFromJson(body);
     if (!revision.ok()) return back.Send(Error(400, "error unmarshalling request"));
     member_.HashKv(*revision, [this, back](const absl::StatusOr<mvcc::HashResult>& hash) {
@@ -160,7 +188,7 @@ class CallsHandler final : public http::Handler {
   }
 
   /// Only a leader renews; one that is not must not ask the next.
-  void Renew(const std::string& body, const WayBack& back) {
+  void Renew(const http::Request&, const std::string& body, const WayBack& back) {
     const absl::StatusOr<LeaseId> id = ParseRenewal(body);
     if (!id.ok()) return back.Send(Error(400, "error unmarshalling request"));
     if (!member_.status().is_leader) return back.Send(LeaseError(lease::NotPrimaryError(), 400));
@@ -170,13 +198,11 @@ class CallsHandler final : public http::Handler {
     });
   }
 
-  void TimeToLive(const std::string& body, const WayBack& back) {
+  void TimeToLive(const http::Request&, const std::string& body, const WayBack& back) {
     const absl::StatusOr<LeaseQuestion> question = ParseLeaseQuestion(body);
     if (!question.ok()) return back.Send(Error(400, "error unmarshalling request"));
-    if (!member_.status().is_leader) {
-      const bool known = member_.lessor().Exists(question->id);
-      return back.Send(LeaseError(known ? lease::NotPrimaryError() : lease::NotFoundError(), 500));
-    }
+    // Not even that a lease is unknown: its grant may not be applied here yet.
+    if (!member_.status().is_leader) return back.Send(LeaseError(lease::NotPrimaryError(), 500));
     member_.LeaseTimeToLive(question->id, question->with_keys,
                             [back](const absl::StatusOr<lease::LeaseView>& view) {
                               if (!view.ok()) return back.Send(LeaseError(view.status(), 500));
@@ -192,7 +218,7 @@ class CallsHandler final : public http::Handler {
     return Error(otherwise, Text(status));
   }
 
-  void DowngradeEnabled(const WayBack& back) {
+  void DowngradeEnabled(const http::Request&, const std::string&, const WayBack& back) {
     auto answer = [this, back] {
       const bool enabled = member_.cluster().downgrade().enabled;
       back.Send(
@@ -209,13 +235,16 @@ class CallsHandler final : public http::Handler {
 
   member::Member& member_;
   Logger& logger_;
+  const http::RootCheck check_root_;
   const std::string cluster_id_;
+  http::RouteTable<Route> routes_;
 };
 
 }  // namespace
 
-std::unique_ptr<http::Handler> NewCallsHandler(member::Member* member, Logger* logger) {
-  return std::make_unique<CallsHandler>(member, logger);
+std::unique_ptr<http::Handler> NewCallsHandler(member::Member* member, Logger* logger,
+                                               http::RootCheck check_root) {
+  return std::make_unique<CallsHandler>(member, logger, std::move(check_root));
 }
 
 }  // namespace kvorum::peer

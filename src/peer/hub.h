@@ -33,7 +33,9 @@ class Hub {
   virtual void ReportUnreachable(raft::NodeId id) = 0;
   virtual void ReportGone(raft::NodeId id) = 0;
   virtual void ReportSnapshot(raft::NodeId id, bool finished) = 0;
-  virtual void OnRemoved() = 0;
+  /// `response` came from `url`, instead of what a request for `remote` about a message of `sender` wanted.
+  virtual void OnRefused(raft::NodeId remote, raft::NodeId sender, const std::string& url,
+                         const http::ClientResponse& response) = 0;
 
   http::Loop& loop() const { return *options().loop; }
   Logger& logger() const { return *options().logger; }

@@ -1,5 +1,7 @@
 #include "peer/peer_handler.h"
 
+#include "http/route_table.h"
+
 namespace kvorum::peer {
 namespace {
 
@@ -10,6 +12,14 @@ class PeerHandler final : public http::Handler {
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
     return For(request.path).Start(request, writer);
+  }
+
+  std::vector<std::string> Routes() const override {
+    std::vector<std::string> routes;
+    for (const http::Handler* handler : {handlers_.transport, handlers_.calls, handlers_.pages}) {
+      http::AppendRoutes(routes, handler->Routes());
+    }
+    return routes;
   }
 
  private:

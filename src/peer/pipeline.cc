@@ -12,7 +12,6 @@ constexpr size_t kMaxWaiting = 64;
 constexpr auto kTimeout = std::chrono::seconds(10);
 
 constexpr int kNoContent = 204;
-constexpr int kForbidden = 403;
 
 }  // namespace
 
@@ -36,6 +35,7 @@ void Pipeline::PostNext() {
   if (under_way_ >= kMaxConnections || waiting_.empty() || stopped_) return;
   ++under_way_;
   Post post{.url = urls_->Pick(),
+            .sender = waiting_.front().from,
             .bytes = 0,
             .append = meter_ != nullptr && waiting_.front().type == raft::MessageType::kApp,
             .begun = hub_->loop().clock().Now()};
@@ -66,7 +66,7 @@ void Pipeline::OnResponse(const Post& post, absl::StatusOr<http::ClientResponse>
   } else {
     OnFailure(post, fmt::format("unexpected http status {} while posting to \"{}/raft\"", response->status,
                                 post.url));
-    if (response->status == kForbidden) hub_->OnRemoved();
+    hub_->OnRefused(remote_, post.sender, post.url, *response);
   }
   PostNext();
 }

@@ -26,6 +26,7 @@ class Pipeline final : public std::enable_shared_from_this<Pipeline> {
   void PostNext();
   struct Post {
     std::string url;
+    raft::NodeId sender;
     size_t bytes;
     bool append;  // counted by the meter
     MonotonicTime begun;

@@ -21,7 +21,6 @@ constexpr auto kResponseTimeout = std::chrono::minutes(5);
 constexpr auto kReadTimeout = std::chrono::seconds(5);
 
 constexpr int kNoContent = 204;
-constexpr int kForbidden = 403;
 
 }  // namespace
 
@@ -114,21 +113,20 @@ void SnapshotSender::Post(std::shared_ptr<Source> source) {
       shared_from_this(), std::move(source));
 }
 
-void SnapshotSender::OnHead(http::ClientResponse head) { http_status_ = head.status; }
+void SnapshotSender::OnHead(http::ClientResponse head) { answer_ = std::move(head); }
 
 void SnapshotSender::OnData(std::string_view data) {
-  answer_.append(data.substr(0, kAnswerBytes - std::min(kAnswerBytes, answer_.size())));
+  answer_.body.append(data.substr(0, kAnswerBytes - std::min(kAnswerBytes, answer_.body.size())));
 }
 
 void SnapshotSender::OnEnd(absl::Status status) {
   if (!done_) return;
   if (!status.ok()) return Fail(std::string(status.message()));
-  if (http_status_ != kNoContent) {
-    while (answer_.ends_with('\n')) answer_.pop_back();
-    Fail(fmt::format("unexpected http status {} while posting to \"{}/raft/snapshot\": {}", http_status_,
-                     url_, answer_));
-    if (http_status_ == kForbidden) hub_->OnRemoved();
-    return;
+  if (answer_.status != kNoContent) {
+    while (answer_.body.ends_with('\n')) answer_.body.pop_back();
+    hub_->OnRefused(remote_, raft::NodeId(hub_->identity().local().value()), url_, answer_);
+    return Fail(fmt::format("unexpected http status {} while posting to \"{}/raft/snapshot\": {}",
+                            answer_.status, url_, answer_.body));
   }
   KVORUM_LOG(hub_->logger(), kInfo, "sent database snapshot", {"snapshot-index", index_.value()},
              LogField::Id("remote-peer-id", remote_.value()), {"took", hub_->loop().clock().Now() - begun_});

@@ -49,8 +49,7 @@ class SnapshotSender final : public http::ResponseSink, public std::enable_share
   bool as_records_ = false;  // how the database goes
   std::string url_;
   std::shared_ptr<http::Exchange> exchange_;
-  int http_status_ = 0;
-  std::string answer_;
+  http::ClientResponse answer_;
 };
 
 }  // namespace kvorum::peer

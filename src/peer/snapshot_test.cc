@@ -181,8 +181,7 @@ TEST_F(SnapshotTest, IsRefusedWhereItIsNone) {
   EXPECT_EQ(Post(EncodeFrame({.type = MessageType::kVote, .to = NodeId(2), .from = NodeId(1)})),
             "400 wrong raft message type\n");
   EXPECT_THAT(Post(EncodeFrame(Snap(1, 2))), StartsWith("500 failed to save KV snapshot ("));
-  EXPECT_EQ(Post(EncodeFrame(Snap(1, 9)) + "db"),
-            "403 {\"message\":\"cannot process message to mismatch member\"}");
+  EXPECT_EQ(Post(EncodeFrame(Snap(1, 9)) + "db"), "412 to field mismatch\n");
   EXPECT_EQ(Post(EncodeFrame(Snap(1, 2)) + "db"), "204 ");
   EXPECT_EQ(two_.receiver.snapshots().size(), 1u);
 }

@@ -1,6 +1,7 @@
 #include "peer/stream_reader.h"
 
 #include "cluster/cluster.h"
+#include "peer/refusal.h"
 
 namespace kvorum::peer {
 
@@ -40,7 +41,7 @@ void StreamReader::Stop() {
 void StreamReader::Dial() {
   dialled_at_ = hub_->loop().clock().Now();
   http_status_ = 0;
-  refusal_.clear();
+  refusal_ = {};
   url_ = urls_->Pick();
   http::Headers headers = hub_->identity().request_headers();
   headers.emplace_back("x-raft-to", cluster::IdText(remote_.value()));
@@ -55,7 +56,10 @@ void StreamReader::Dial() {
 
 void StreamReader::OnHead(http::ClientResponse head) {
   http_status_ = head.status;
-  if (http_status_ != kOk) return;
+  if (http_status_ != kOk) {
+    refusal_ = std::move(head);
+    return;
+  }
   logged_refusal_.clear();
   status_->SetLooksAtTerms(head.Find(kLooksAtTerms) != nullptr);
   status_->SetTakesRecords(head.Find(kTakesRecords) != nullptr);
@@ -69,7 +73,7 @@ void StreamReader::OnHead(http::ClientResponse head) {
 
 void StreamReader::OnData(std::string_view data) {
   if (decoder_ == nullptr) {
-    refusal_.append(data.substr(0, kRefusalBytes - std::min(kRefusalBytes, refusal_.size())));
+    refusal_.body.append(data.substr(0, kRefusalBytes - std::min(kRefusalBytes, refusal_.body.size())));
     return;
   }
   received_bytes_.Add(data.size());
@@ -88,37 +92,40 @@ void StreamReader::OnEnd(absl::Status status) {
   if (unanswered && hub_->loop().clock().Now() < lost_at_ + kRefusedAtOnce) hub_->ReportGone(remote_);
   urls_->Rotate(url_);
   status_->Deactivate(Action("dial"), status.ok() ? Refusal() : std::string(status.message()));
-  if (status.ok() && http_status_ == kPreconditionFailed) LogRefusal();
-  if (status.ok() && http_status_ == kGone) hub_->OnRemoved();
+  if (status.ok() && http_status_ == kPreconditionFailed && refusal_.body != kToFieldMismatch) LogRefusal();
+  if (status.ok()) hub_->OnRefused(remote_, raft::NodeId(hub_->identity().local().value()), url_, refusal_);
   if (!stopped_) DialLater();
 }
 
 std::string StreamReader::Refusal() {
-  while (refusal_.ends_with('\n')) refusal_.pop_back();
+  while (refusal_.body.ends_with('\n')) refusal_.body.pop_back();
   switch (http_status_) {
     case kGone:
+      if (refusal_.body != kRemovedMember)
+        return fmt::format("unhandled stream status code: {}", http_status_);
       return "the member has been permanently removed from the cluster";
     case kNotFound:
       return fmt::format("peer {} failed to find local node {}", cluster::IdText(remote_.value()),
                          cluster::IdText(hub_->identity().local().value()));
     case kPreconditionFailed:
-      if (refusal_ == kIncompatibleVersion || refusal_ == kClusterIdMismatch) return refusal_;
-      return fmt::format("unhandled error \"{}\" when precondition failed", refusal_);
+      if (refusal_.body == kIncompatibleVersion || refusal_.body == kClusterIdMismatch) return refusal_.body;
+      return fmt::format("unhandled error \"{}\" when precondition failed", refusal_.body);
     default:
       return fmt::format("unhandled stream status code: {}", http_status_);
   }
 }
 
 void StreamReader::LogRefusal() {
-  if (refusal_ == logged_refusal_) return;
-  logged_refusal_ = refusal_;
+  if (refusal_.body == logged_refusal_) return;
+  logged_refusal_ = refusal_.body;
   KVORUM_LOG(hub_->logger(), kWarn,
-             refusal_ == kClusterIdMismatch
+             refusal_.body == kClusterIdMismatch
                  ? "request sent was ignored by remote peer due to cluster ID mismatch"
                  : "request sent was ignored by remote peer due to server version incompatibility",
              LogField::Id("local-member-id", hub_->identity().local().value()),
              LogField::Id("remote-peer-id", remote_.value()),
-             LogField::Id("local-member-cluster-id", hub_->options().cluster.value()), {"error", refusal_});
+             LogField::Id("local-member-cluster-id", hub_->options().cluster.value()),
+             {"error", refusal_.body});
 }
 
 void StreamReader::Lost(const absl::Status& status) {

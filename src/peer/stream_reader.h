@@ -47,7 +47,7 @@ class StreamReader final : public http::ResponseSink, public std::enable_shared_
   MonotonicTime lost_at_{};  // when an open stream last broke
   std::shared_ptr<http::Exchange> exchange_;
   int http_status_ = 0;                     // of the exchange; 0 before its head
-  std::string refusal_;                     // the body, where it is no stream
+  http::ClientResponse refusal_;            // where it is no stream
   std::string logged_refusal_;              // of the last line; empty again once a stream is open
   std::unique_ptr<StreamDecoder> decoder_;  // of a stream that is open
   Executor::TimerId timer_ = 0;

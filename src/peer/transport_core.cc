@@ -17,6 +17,8 @@ constexpr auto kRefusalLogInterval = std::chrono::seconds(1);
 constexpr int kMaxUploads = 2;
 
 /// What no member says to another.
+constexpr std::chrono::seconds kWrongAddressLogInterval(30);
+
 bool IsLocal(raft::MessageType type) {
   switch (type) {
     case raft::MessageType::kHup:
@@ -267,7 +269,7 @@ void TransportCore::AnswerStream(StreamRequest request, std::shared_ptr<StreamWr
                answer = std::move(answer)] {
     const http::Headers& headers = self->identity_.stream_headers();
     if (self->receiver_ == nullptr) return ReplyPlain(*answer, 503, {}, "the transport is stopped");
-    if (self->IsRemoved(request.from)) return ReplyPlain(*answer, 410, headers, "removed member");
+    if (self->IsRemoved(request.from)) return ReplyPlain(*answer, 410, headers, kRemovedMember);
     const std::shared_ptr<Peer> peer = self->Find(request.from);
     if (peer == nullptr) {
       self->AddRemote(request.sender);
@@ -278,7 +280,7 @@ void TransportCore::AnswerStream(StreamRequest request, std::shared_ptr<StreamWr
       return ReplyPlain(*answer, 404, headers, "error sender not found");
     }
     if (request.to != cluster::IdText(self->local().value())) {
-      return ReplyPlain(*answer, 412, headers, "to field mismatch");
+      return ReplyPlain(*answer, 412, headers, kToFieldMismatch);
     }
     peer->Attach(stream);
   });
@@ -310,7 +312,10 @@ void TransportCore::AnswerMessage(Sender sender, raft::Message message, std::sha
 bool TransportCore::Refuse(std::string_view objection, Answer& answer) const {
   if (objection.empty()) return false;
   http::Headers headers = identity_.cluster_header();
-  if (objection == kFromRemovedMember || objection == kToMismatchedMember) {
+  if (objection == kToMismatchedMember) {
+    // Not etcd's 403: members of etcd and of earlier releases take any 403 for their own removal, and end.
+    ReplyPlain(answer, 412, std::move(headers), kToFieldMismatch);
+  } else if (objection == kFromRemovedMember) {
     headers.emplace_back("content-type", "application/json");
     answer.Reply(403, std::move(headers), RefusalJson(objection));
   } else {
@@ -367,8 +372,20 @@ void TransportCore::ReportSnapshot(raft::NodeId id, bool finished) {
   if (receiver_ != nullptr) receiver_->ReportSnapshot(id, finished);
 }
 
-void TransportCore::OnRemoved() {
-  if (receiver_ != nullptr && !std::exchange(removed_told_, true)) receiver_->OnRemoved();
+void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const std::string& url,
+                              const http::ClientResponse& response) {
+  if (receiver_ == nullptr) return;
+  const member::Refusal refusal = RefusalOf(response, sender);
+  receiver_->OnRefused(refusal);
+  const std::string_view who = StrangerBehind(response, options_.cluster);
+  if (who.empty()) return;
+  const MonotonicTime now = loop().clock().Now();
+  const auto [logged_at, first] = wrong_address_logged_at_.try_emplace(remote, now);
+  if (!first && now < logged_at->second + kWrongAddressLogInterval) return;
+  logged_at->second = now;
+  KVORUM_LOG(logger(), kWarn, "a peer URL leads to the wrong address; correct it with member update",
+             LogField::Id("local-member-id", local().value()), LogField::Id("remote-peer-id", remote.value()),
+             {"remote-peer-url", url}, {"answered-by", who});
 }
 
 }  // namespace kvorum::peer

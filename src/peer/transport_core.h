@@ -11,6 +11,7 @@
 #include "peer/answer.h"
 #include "peer/hub.h"
 #include "peer/peer.h"
+#include "peer/refusal.h"
 
 namespace kvorum::peer {
 
@@ -76,7 +77,8 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   void ReportUnreachable(raft::NodeId id) override;
   void ReportGone(raft::NodeId id) override;
   void ReportSnapshot(raft::NodeId id, bool finished) override;
-  void OnRemoved() override;
+  void OnRefused(raft::NodeId remote, raft::NodeId sender, const std::string& url,
+                 const http::ClientResponse& response) override;
 
  private:
   void CountReceived(const raft::Message& message);
@@ -112,7 +114,7 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   member::PeerReceiver* receiver_ = nullptr;  // null before Start and after Stop
   const cluster::Cluster* cluster_ = nullptr;
   absl::flat_hash_map<raft::NodeId, std::unique_ptr<Remote>> remotes_;
-  bool removed_told_ = false;
+  absl::flat_hash_map<raft::NodeId, MonotonicTime> wrong_address_logged_at_;
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<raft::NodeId, std::shared_ptr<Peer>> peers_ ABSL_GUARDED_BY(mutex_);
@@ -122,8 +124,5 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
 /// `{"message":"cannot process message from removed member"}`: a refusal that tells a member that it was
 /// removed.
 std::string RefusalJson(std::string_view objection);
-
-inline constexpr std::string_view kFromRemovedMember = "cannot process message from removed member";
-inline constexpr std::string_view kToMismatchedMember = "cannot process message to mismatch member";
 
 }  // namespace kvorum::peer

@@ -99,18 +99,25 @@ class StreamSink final : public http::RequestSink {
 
 }  // namespace
 
+TransportHandler::TransportHandler(std::shared_ptr<TransportCore> core) : core_(std::move(core)) {
+  routes_.Add("/raft", &TransportHandler::StartMessage);
+  routes_.Add("/raft/snapshot", &TransportHandler::StartSnapshot);
+  routes_.Add("/raft/stream/*", &TransportHandler::StartStream);
+  routes_.Add("/raft/probing", &TransportHandler::StartProbe);
+}
+
 std::unique_ptr<http::RequestSink> TransportHandler::Start(const http::Request& request,
                                                            http::ResponseWriter& writer) {
   if (!core_->running()) return Refused(writer, 503, {}, "the member is not running");
-  if (request.path == "/raft") return StartMessage(request, writer);
-  if (request.path == "/raft/snapshot") return StartSnapshot(request, writer);
-  if (request.path.starts_with("/raft/stream/")) return StartStream(request, writer);
-  if (request.path == "/raft/probing") {
-    writer.Reply(200, {{"content-type", "text/plain; charset=utf-8"}},
-                 ProbeBody(core_->loop().clock().WallNow()));
-    return std::make_unique<IgnoringSink>();
-  }
+  if (const Route* route = routes_.Find(request.path)) return (this->**route)(request, writer);
   return Refused(writer, 404, {}, "404 page not found");
+}
+
+std::unique_ptr<http::RequestSink> TransportHandler::StartProbe(const http::Request&,
+                                                                http::ResponseWriter& writer) {
+  writer.Reply(200, {{"content-type", "text/plain; charset=utf-8"}},
+               ProbeBody(core_->loop().clock().WallNow()));
+  return std::make_unique<IgnoringSink>();
 }
 
 bool TransportHandler::Refuse(const http::Request& request, http::ResponseWriter& writer,

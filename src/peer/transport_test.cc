@@ -337,7 +337,7 @@ TEST_F(TransportTest, AnswersPosts) {
   one_.Start();
   EXPECT_EQ(Answer(Post(Vote(2, 1))), "204 ");
   EXPECT_EQ(Answer(Ask("POST", "/raft", "\xff")), "400 error unmarshalling raft message\n");
-  EXPECT_EQ(Answer(Post(Vote(2, 7))), "403 {\"message\":\"cannot process message to mismatch member\"}");
+  EXPECT_EQ(Answer(Post(Vote(2, 7))), "412 to field mismatch\n");
   EXPECT_EQ(Answer(Post({.type = MessageType::kHup, .to = NodeId(1), .from = NodeId(2)})),
             "500 error processing raft message\n");
   EXPECT_EQ(Answer(Post({.type = MessageType::kSnap, .to = NodeId(1), .from = NodeId(2)})),

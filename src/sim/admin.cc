@@ -209,6 +209,7 @@ void Admin::Send(const Order& order) {
   Node* const asked = AskedFor(order);
   if (asked == nullptr || !asked->ready()) return;
   Node& node = *asked;
+  if (order.kind == Kind::kRemove) stage_.ExpectRemoval(order.id);
   waiting_ = true;
   const uint64_t call = ++call_;
   const auto over = [this, call] {

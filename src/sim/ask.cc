@@ -56,7 +56,8 @@ struct Asker {
       return Propose<etcdserverpb::TxnResponse>(member, apply::RequestKind::kTxn, request, user,
                                                 std::move(done));
     }
-    Read(member, false,
+    const bool serializable = apply::IsSerializable(*apply::ParseTxnRequest(encoded));
+    Read(member, serializable,
          [&member = member, user = user, encoded = std::move(encoded),
           done = std::move(done)](const absl::Status& status) mutable {
            if (!status.ok()) return done(status);

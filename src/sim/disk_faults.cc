@@ -41,6 +41,13 @@ void DiskFaults::Flip() {
   stage_.HarmFiles(node, [&] { stage_.Say("bits flip on {}: {}", node.name(), node.disk().Flip()); });
 }
 
+void DiskFaults::DamageValue() {
+  Node& node = stage_.Any();
+  if (!node.up()) return;
+  stage_.Say("the next value that {} reads for an entry is damaged", node.name());
+  node.DamageNextValue(true);
+}
+
 void DiskFaults::SetBackDatabase() {
   Node& node = stage_.Any();
   if (node.IsJoining()) return;
@@ -69,6 +76,7 @@ void DiskFaults::LoseLog() {
 
 void DiskFaults::End() {
   for (Node* node : stage_.present()) {
+    if (node->up()) node->DamageNextValue(false);
     node->disk().env().ClearFaults();
     node->disk().env().SetFull(false);
     node->disk().manner().stall_one_in = 0;

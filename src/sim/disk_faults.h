@@ -20,6 +20,8 @@ class DiskFaults {
   void Lose();
   /// Bits of a file at rest flip.
   void Flip();
+  /// A value is read with a wrong checksum, once.
+  void DamageValue();
   /// A machine starts with the database as it was some time ago.
   void SetBackDatabase();
   /// The log is gone, the database is there.

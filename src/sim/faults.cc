@@ -55,6 +55,14 @@ void Faults::Begin() {
     scheduler.After(scheduler.Between(0, 8 * kSecond), [this] { stage_.vault().SetReachable(true); });
   });
   Recurring(plan.odd_entry_every, [this] { ProposeOddEntry(); });
+  Recurring(plan.reuse_every, [this] {
+    Node& node = stage_.Any();
+    stage_.Say("somebody else has the address of {}", node.name());
+    stage_.network().ReuseAddress(node.id());
+    HealLater();
+  });
+  Recurring(plan.damage_every, [this] { disks_.DamageValue(); });
+  Recurring(plan.ability_every, [this] { ChangeAbilities(); });
 }
 
 void Faults::Pause() {
@@ -98,6 +106,15 @@ void Faults::Slow() {
   scheduler.After(scheduler.Between(0, 6 * kSecond), [&node, thread, start = node.starts()] {
     if (node.starts() == start) node.Slow(thread, 0);
   });
+}
+
+/// As an upgrade, or the way back.
+void Faults::ChangeAbilities() {
+  Node& node = stage_.Any();
+  const bool all = stage_.scheduler().chance().OneIn(3, 4);
+  stage_.Say("{} is to have {} abilities", node.name(), all ? "all" : "no");
+  node.SetAbilities(all ? cluster::KnownAbilities() : cluster::Abilities());
+  stage_.Kill(node, false);
 }
 
 void Faults::JumpClock() {

@@ -27,6 +27,7 @@ class Faults {
   void Recurring(Instant mean, std::function<void()> fault);
   void Pause();
   void Slow();
+  void ChangeAbilities();
   void JumpClock();
   void Cut();
   void CutOff(const Node& alone, bool in, bool out);

@@ -87,6 +87,13 @@ struct LeaseHistory {
   int64_t revoked_revision = 0;  ///< of the answer's header; 0 without one
 };
 
+/// A list of all leases that a client was given.
+struct LeaseListing {
+  Instant invoked = 0;
+  Instant returned = 0;
+  std::set<int64_t> leases;
+};
+
 /// A node of the v2 store as a listing shows it.
 struct V2Node {
   std::string path;
@@ -238,8 +245,9 @@ struct LockHeld {
   uint64_t client = 0;
   std::string name;
   std::string key;
-  int64_t key_revision = 0;  ///< at which the key was made
-  int64_t revision = 0;      ///< by which he held it
+  int64_t key_revision = 0;     ///< at which the key was made
+  int64_t revision = 0;         ///< by which he held it
+  Instant given_back = kNever;  ///< when he began to
 };
 
 /// Everything that one run left, for the checkers.
@@ -248,6 +256,7 @@ struct History {
   std::vector<Revision> revisions;    ///< 2, 3, …, without a gap
   std::vector<WatchHistory> watches;
   std::vector<LeaseHistory> leases;
+  std::vector<LeaseListing> lease_listings;
   std::vector<V2Operation> v2_operations;  ///< in order of `invoked`
   std::vector<V2Event> v2_events;          ///< by index
   std::vector<V2WatchHistory> v2_watches;

@@ -1,5 +1,6 @@
 #include "sim/leaser.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -12,6 +13,7 @@ namespace {
 
 constexpr Instant kMillisecond = 1'000'000;
 constexpr Instant kPatience = 2'000 * kMillisecond;
+constexpr int64_t kLongestPauseSeconds = 9;
 constexpr Instant kMinWay = 20'000;
 constexpr Instant kMaxWay = 500'000;
 
@@ -31,7 +33,19 @@ void Leaser::Start() {
 }
 
 void Leaser::Again() {
-  scheduler_->After(scheduler_->Between(0, 4'000 * kMillisecond), [this] { Grant(); });
+  Call(
+      [this, invoked = scheduler_->now()](member::Member& member, auto answer) {
+        member.ListLeases(MonotonicTime::max(), [this, invoked, answer = std::move(answer)](
+                                                    absl::StatusOr<std::vector<LeaseId>> leases) mutable {
+          if (!leases.ok()) return;
+          answer([this, invoked, leases = *std::move(leases)] {
+            LeaseListing listing{.invoked = invoked, .returned = scheduler_->now()};
+            for (const LeaseId id : leases) listing.leases.insert(id.value());
+            history_->lease_listings.push_back(std::move(listing));
+          });
+        });
+      },
+      [this](bool) { scheduler_->After(scheduler_->Between(0, 4'000 * kMillisecond), [this] { Grant(); }); });
 }
 
 void Leaser::Call(
@@ -70,6 +84,7 @@ void Leaser::Grant() {
   history_->leases.emplace_back();
   lease().id = static_cast<int64_t>(id_ << 32 | ++leases_);
   lease().ttl_seconds = 2 + static_cast<int64_t>(scheduler_->chance().Below(8));
+  if (scheduler_->chance().OneIn(1, 8)) lease().ttl_seconds *= 100;
   lease().granted_invoked = scheduler_->now();
   etcdserverpb::LeaseGrantRequest request;
   request.set_id(lease().id);
@@ -129,7 +144,9 @@ void Leaser::Renew(uint64_t left) {
     // Forgotten: it ends by its time. The next one comes when it may be over, or before.
     return Again();
   }
-  const Instant pause = lease().ttl_seconds * 1'000 * kMillisecond / 3;
+  // Some renew late, when the lease has got a countdown.
+  const Instant ttl = std::min(lease().ttl_seconds, kLongestPauseSeconds) * 1'000 * kMillisecond;
+  const Instant pause = scheduler_->chance().OneIn(1, 4) ? ttl : ttl / 3;
   scheduler_->After(scheduler_->Between(pause / 10, pause), [this, left] {
     const size_t at = lease().renewals.size();
     lease().renewals.push_back({.invoked = scheduler_->now()});

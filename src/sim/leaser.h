@@ -9,7 +9,7 @@
 namespace kvorum::sim {
 
 /// A client that lives with leases: asks for one, puts a few keys under it, renews it for a while, then
-/// revokes it or forgets it; and so on.
+/// revokes it or forgets it, and lists all leases; and so on.
 class Leaser {
  public:
   Leaser(uint64_t id, Scheduler* scheduler, Client::Nodes nodes, History* history);

@@ -21,8 +21,19 @@ constexpr uint64_t kLocks = 2;
 /// The requests of one place in a queue, on their way to one process and back.
 class Locker::Calls final : public lock::KeyCalls {
  public:
-  Calls(uint64_t client, Node* node, Scheduler* scheduler, History* history)
-      : client_(client), node_(*node), start_(node->starts()), scheduler_(*scheduler), history_(*history) {}
+  explicit Calls(Locker* locker)
+      : locker_(*locker),
+        locker_alive_(locker->alive_.handle()),
+        client_(locker->id_),
+        node_(*locker->node_),
+        start_(node_.starts()),
+        scheduler_(locker->scheduler_),
+        history_(locker->history_) {
+    locker_.calls_.emplace(number_, this);
+  }
+  ~Calls() override {
+    if (locker_alive_) locker_.calls_.erase(number_);
+  }
 
   void Grant(const etcdserverpb::LeaseGrantRequest& request,
              Done<etcdserverpb::LeaseGrantResponse> done) override {
@@ -50,7 +61,14 @@ class Locker::Calls final : public lock::KeyCalls {
     Operate<etcdserverpb::RangeResponse>(request, std::move(done));
   }
   void Txn(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) override {
-    Operate<etcdserverpb::TxnResponse>(request, std::move(done));
+    // The checkers know a put by its value.
+    etcdserverpb::TxnRequest unique = request;
+    for (etcdserverpb::RequestOp& op : *unique.mutable_success()) {
+      if (!op.has_request_put()) continue;
+      op.mutable_request_put()->set_ignore_value(false);
+      op.mutable_request_put()->set_value(fmt::format("{}.{}", client_, ++locker_.values_));
+    }
+    Operate<etcdserverpb::TxnResponse>(unique, std::move(done));
   }
   void Watch(const etcdserverpb::WatchCreateRequest& request,
              Done<etcdserverpb::WatchResponse> told) override {
@@ -76,8 +94,10 @@ class Locker::Calls final : public lock::KeyCalls {
   }
   void Cancel() override { Begin(); }
 
-  /// The process is gone.
-  void Break() {
+  void StopWatching() { stream_.reset(); }
+  /// The process there is gone.
+  void Break(const Node& node) {
+    if (&node != &node_) return;
     stream_.reset();
     if (told_) std::exchange(told_, nullptr)(absl::UnavailableError("the connection broke"));
   }
@@ -155,6 +175,9 @@ class Locker::Calls final : public lock::KeyCalls {
     }
   }
 
+  Locker& locker_;
+  const Alive::Handle locker_alive_;
+  const uint64_t number_ = ++locker_.last_calls_;
   const uint64_t client_;
   Node& node_;
   const uint64_t start_;  // of the node's process
@@ -174,7 +197,7 @@ Locker::~Locker() = default;
 void Locker::Start() { Again(); }
 
 void Locker::Again() {
-  calls_ = nullptr;
+  waiting_ = false;
   place_.reset();
   if (!stopped_) scheduler_.After(scheduler_.Between(0, 1'000 * kMillisecond), [this] { Want(); });
 }
@@ -183,35 +206,46 @@ void Locker::Want() {
   const std::vector<Node*>& nodes = nodes_();
   node_ = nodes[scheduler_.chance().Below(nodes.size())];
   if (stopped_ || !node_->ready()) return Again();
-  auto granting = std::make_shared<Calls>(id_, node_, &scheduler_, &history_);
+  auto granting = std::make_shared<Calls>(this);
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_id(static_cast<int64_t>(id_ << 32 | ++leases_));
   grant.set_ttl(2 + static_cast<int64_t>(scheduler_.chance().Below(6)));
   granting->Grant(grant, [this, granting, lease = grant.id()](
                              const absl::StatusOr<etcdserverpb::LeaseGrantResponse>& granted) {
-    granted.ok() ? Enter(lease) : Again();
+    if (!granted.ok()) return Again();
+    name_ = fmt::format("lock{}", scheduler_.chance().Below(kLocks));
+    Enter(lease);
   });
 }
 
 void Locker::Enter(int64_t lease) {
-  name_ = fmt::format("lock{}", scheduler_.chance().Below(kLocks));
-  auto calls = std::make_unique<Calls>(id_, node_, &scheduler_, &history_);
-  calls_ = calls.get();
   place_ = std::make_shared<lock::QueuePlace>(
-      std::move(calls), lock::QueuePlace::Wanted{.name = name_,
-                                                 .lease = lease,
-                                                 .value = fmt::format("{}.{}", id_, leases_),
-                                                 .lost_error = "the lease ended"});
-  place_->Enter([this](const absl::Status& status) { OnHeld(status); });
+      std::make_unique<Calls>(this),
+      lock::QueuePlace::Wanted{.name = name_, .lease = lease, .value = "", .lost_error = "the lease ended"});
+  waiting_ = true;
+  const auto is_awaited = [this, weak = std::weak_ptr(place_)] { return waiting_ && weak.lock() == place_; };
+  place_->Enter([this, is_awaited](const absl::Status& status) {
+    if (is_awaited()) OnHeld(status);
+  });
   // Some do not wait for ever.
-  scheduler_.After(scheduler_.Between(0, 20'000 * kMillisecond), [this, weak = std::weak_ptr(place_)] {
-    if (weak.expired() || weak.lock() != place_ || place_->held().revision() != 0) return;
-    place_->Leave();
-    Again();
+  const Instant patience = (scheduler_.chance().OneIn(1, 2) ? 20'000 : 1'500) * kMillisecond;
+  scheduler_.After(scheduler_.Between(0, patience), [this, is_awaited, lease] {
+    if (is_awaited()) Abandon(lease);
   });
 }
 
+void Locker::Abandon(int64_t lease) {
+  // A server that stood still has not even heard of its turn.
+  if (scheduler_.chance().OneIn(1, 2)) calls_.rbegin()->second->StopWatching();
+  scheduler_.After(scheduler_.Between(0, 4'000 * kMillisecond), [place = place_] { place->Leave(); });
+  const std::vector<Node*>& nodes = nodes_();
+  node_ = nodes[scheduler_.chance().Below(nodes.size())];
+  if (stopped_ || !node_->ready() || scheduler_.chance().OneIn(1, 3)) return Again();
+  Enter(lease);
+}
+
 void Locker::OnHeld(const absl::Status& status) {
+  waiting_ = false;
   // Not inside the call: the place goes on with what it does.
   scheduler_.After(0, [this, status] {
     if (!status.ok()) return Again();
@@ -221,17 +255,26 @@ void Locker::OnHeld(const absl::Status& status) {
                               .key_revision = place_->revision(),
                               .revision = place_->held().revision()});
     // Perhaps for longer than the lease lives, as a process that stood still.
-    scheduler_.After(scheduler_.Between(0, 6'000 * kMillisecond), [this] { GiveBack(); });
+    scheduler_.After(scheduler_.Between(0, 6'000 * kMillisecond),
+                     [this, held = history_.locks.size() - 1] { GiveBack(held); });
   });
 }
 
-void Locker::GiveBack() {
-  if (place_ != nullptr && !scheduler_.chance().OneIn(1, 4)) place_->Leave();
+void Locker::GiveBack(size_t held) {
+  if (!scheduler_.chance().OneIn(1, 4)) {
+    history_.locks[held].given_back = scheduler_.now();
+    place_->Release();
+  }
   Again();
 }
 
 void Locker::Leave(const Node& node) {
-  if (calls_ != nullptr && node_ == &node) calls_->Break();
+  // Each may end others, or itself.
+  for (auto calls = calls_.begin(); calls != calls_.end();) {
+    const uint64_t number = calls->first;
+    calls->second->Break(node);
+    calls = calls_.upper_bound(number);
+  }
 }
 
 }  // namespace kvorum::sim

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
+#include "base/alive.h"
 #include "lock/queue_place.h"
 #include "sim/client.h"
 #include "sim/history.h"
@@ -12,7 +14,8 @@
 namespace kvorum::sim {
 
 /// Somebody who wants a lock, holds it for a while, perhaps longer than its lease lives, and gives it back,
-/// or forgets to. He stands in the queue as the server's lock service does it for its callers.
+/// or forgets to. He stands in the queue as the server's lock service does it for its callers. At times he
+/// abandons a call and asks again elsewhere; the first server hears of that seconds later.
 class Locker {
  public:
   Locker(uint64_t id, Scheduler* scheduler, Client::Nodes nodes, History* history);
@@ -29,8 +32,9 @@ class Locker {
   void Again();
   void Want();
   void Enter(int64_t lease);
+  void Abandon(int64_t lease);
   void OnHeld(const absl::Status& status);
-  void GiveBack();
+  void GiveBack(size_t held);
 
   const uint64_t id_;
   Scheduler& scheduler_;
@@ -39,9 +43,13 @@ class Locker {
   bool stopped_ = false;
   uint64_t leases_ = 0;
   Node* node_ = nullptr;
-  Calls* calls_ = nullptr;  // the place's
+  uint64_t values_ = 0;
+  uint64_t last_calls_ = 0;
+  std::map<uint64_t, Calls*> calls_;  // all that there are, by number
   std::string name_;
   std::shared_ptr<lock::QueuePlace> place_;
+  bool waiting_ = false;  // for place_
+  Alive alive_;
 };
 
 }  // namespace kvorum::sim

@@ -25,7 +25,9 @@ member::PeerVersions VersionsOf(const member::Member& member) {
   const std::string version = member.cluster().version();
   return {.server = member.options().release,
           .cluster = version.empty() ? "not_decided" : version,
-          .kvorum = std::string(kKvorumVersion)};
+          .kvorum = std::string(kKvorumVersion),
+          .member = member.id(),
+          .abilities = member.options().abilities};
 }
 
 }  // namespace
@@ -243,6 +245,11 @@ class Network::Calls final : public member::PeerCalls {
     scheduler.At(*arrival, [network = network_, local = local_, to, tell,
                             question = std::move(question)]() mutable {
       member::Member* member = network->MemberAt(to);
+      if (network->reused_.contains(to)) {
+        // Whoever it is knows none of our leases.
+        constexpr bool kOfLease = std::is_same_v<T, int64_t> || std::is_same_v<T, lease::LeaseView>;
+        return tell(kOfLease ? lease::NotFoundError() : absl::UnavailableError("cluster ID mismatch"));
+      }
       if (member == nullptr) {
         network->scheduler_->After(kRefused, [tell] { tell(absl::UnavailableError("connection refused")); });
         return;
@@ -332,7 +339,21 @@ bool Network::Meet(uint64_t a, uint64_t b) {
 
 void Network::TellRemoved(uint64_t id, uint64_t by) {
   if (cut_.contains({by, id})) return;
-  WhenAwake(id, ProcessAt(id), [](member::Member& member) { member.OnRemoved(); });
+  WhenAwake(id, ProcessAt(id), [id](member::Member& member) {
+    member.OnRefused({.reason = member::Refusal::Reason::kSenderRemoved,
+                      .cluster = member.cluster_id(),
+                      .sender = raft::NodeId(id)});
+  });
+}
+
+void Network::RefuseAsStranger(uint64_t sender) {
+  const bool foreign = scheduler_->chance().OneIn(1, 2);
+  WhenAwake(sender, ProcessAt(sender), [sender, foreign](member::Member& member) {
+    using enum member::Refusal::Reason;
+    member.OnRefused({.reason = foreign ? kSenderRemoved : kOther,
+                      .cluster = ClusterId(member.cluster_id().value() + (foreign ? 1 : 0)),
+                      .sender = raft::NodeId(sender)});
+  });
 }
 
 void Network::ProcessEnded(MemberId id) {
@@ -400,7 +421,8 @@ void Network::Deliver(raft::Message&& message) {
   const uint64_t from = message.from.value();
   const uint64_t to = message.to.value();
   member::Member* receiver = MemberAt(to);
-  if (receiver == nullptr || cut_.contains({from, to})) {
+  if (reused_.contains(to)) RefuseAsStranger(from);
+  if (receiver == nullptr || cut_.contains({from, to}) || reused_.contains(to)) {
     if (const auto sender = transports_.find(from); sender != transports_.end())
       sender->second->Unreachable(to);
     return;

@@ -67,7 +67,13 @@ class Network {
 
   /// From now on nothing goes from `from` to `to`.
   void Cut(MemberId from, MemberId to) { cut_.insert({from.value(), to.value()}); }
-  void HealAll() { cut_.clear(); }
+  /// From now on somebody else answers at the member's address: another member, or one of another cluster
+  /// that has removed members with these ids.
+  void ReuseAddress(MemberId id) { reused_.insert(id.value()); }
+  void HealAll() {
+    cut_.clear();
+    reused_.clear();
+  }
   bool Passes(MemberId from, MemberId to) const { return !cut_.contains({from.value(), to.value()}); }
 
   // For scripts.
@@ -98,6 +104,7 @@ class Network {
   bool Meet(uint64_t a, uint64_t b);
   /// Tells a process that it is none of the cluster's any more.
   void TellRemoved(uint64_t id, uint64_t by);
+  void RefuseAsStranger(uint64_t sender);
   /// When a message that leaves now arrives; nullopt where it is lost.
   std::optional<Instant> Arrival(Link link);
   void Deliver(raft::Message&& message);
@@ -107,6 +114,7 @@ class Network {
   Recorder* const recorder_;
   std::map<uint64_t, Machine*> machines_;
   std::set<Link> cut_;
+  std::set<uint64_t> reused_;
   std::map<Link, Instant> last_arrival_;
   std::map<uint64_t, Transport*> transports_;  // of the processes that run
   Filter filter_;

@@ -60,6 +60,9 @@ class Node final : public Machine {
   /// The release that the process says it is of, from the next start on.
   void SetRelease(std::string release) { options_.member.release = std::move(release); }
   const std::string& release() const { return options_.member.release; }
+  void SetAbilities(cluster::Abilities abilities) { options_.member.abilities = std::move(abilities); }
+  /// Whether the next value that applying an entry reads has a wrong checksum. REQUIRES: up()
+  void DamageNextValue(bool damage) { database_->DamageNextValue(damage); }
   /// Where it is to be found from now on.
   void SetPeerUrls(std::vector<std::string> urls) { peer_urls_ = std::move(urls); }
   /// --force-new-cluster of the next starts.

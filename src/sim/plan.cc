@@ -76,6 +76,10 @@ Plan Plan::Draw(uint64_t seed) {
   plan.lockers = chance(3) ? 2 + random.Below(5) : 0;
   plan.archive = chance(3);
   plan.archive_away_every = plan.archive && chance(2) ? between(2 * kSecond, 10 * kSecond) : 0;
+  plan.reuse_every = chance(3) ? between(2 * kSecond, 15 * kSecond) : 0;
+  plan.damage_every = chance(3) ? between(2 * kSecond, 15 * kSecond) : 0;
+  plan.ability_every = chance(6) ? between(2 * kSecond, 10 * kSecond) : 0;
+  if (chance(2)) plan.lease_checkpoint_seconds = between(1, 4);
   return plan;
 }
 
@@ -88,7 +92,7 @@ std::string Plan::Text() const {
       "write_error={}ms all_down={}ms commit={}ms transfer={}ms change={}ms disk_loss={}ms "
       "full={}ms flip={}ms set_back={}ms log_loss={}ms clock_jump={}ms slow={}ms "
       "snapshot={}ms defragment={}ms upgrade={}ms from {} odd_entry={}ms kill_at=1/{} users={} lockers={} "
-      "archive={} away={}ms",
+      "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
       clock_drift, ms(disk.max_sync), disk.stall_one_in, ms(network.max_delay), network.lost_one_in,
@@ -97,7 +101,7 @@ std::string Plan::Text() const {
       ms(change_every), ms(disk_loss_every), ms(full_every), ms(flip_every), ms(set_back_every),
       ms(log_loss_every), ms(clock_jump_every), ms(slow_every), ms(snapshot_every), ms(defragment_every),
       ms(upgrade_every), first_release, ms(odd_entry_every), kill_at_one_in, users, lockers, archive,
-      ms(archive_away_every));
+      ms(archive_away_every), ms(reuse_every), ms(damage_every), ms(ability_every), lease_checkpoint_seconds);
 }
 
 }  // namespace kvorum::sim

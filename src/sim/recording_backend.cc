@@ -5,7 +5,31 @@
 
 namespace kvorum::sim {
 
+class RecordingBackend::View final : public backend::ReadView {
+ public:
+  explicit View(RecordingBackend* backend) : backend_(*backend), view_(backend->inner_.NewReadView()) {}
+
+  absl::StatusOr<std::optional<std::string_view>> Get(backend::Bucket bucket, std::string_view key) override {
+    if (bucket == backend::Bucket::kKey && backend_.in_entry_ &&
+        std::exchange(backend_.damage_next_, false)) {
+      return absl::DataLossError("the checksum of a record does not fit");
+    }
+    return view_->Get(bucket, key);
+  }
+  absl::Status Scan(backend::Bucket bucket, std::string_view from, std::string_view to,
+                    absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
+    return view_->Scan(bucket, from, to, visit);
+  }
+
+ private:
+  RecordingBackend& backend_;
+  const std::unique_ptr<backend::ReadView> view_;
+};
+
+std::unique_ptr<backend::ReadView> RecordingBackend::NewReadView() { return std::make_unique<View>(this); }
+
 void RecordingBackend::EndEntry(backend::AppliedPosition position) {
+  in_entry_ = false;
   const uint64_t before = inner_.applied().index;
   inner_.EndEntry(position);
   // What a snapshot brought besides its database is written at the snapshot's own position.

@@ -19,8 +19,12 @@ class RecordingBackend final : public backend::Backend {
     durable_ = inner_.applied().index;
   }
 
+  /// Whether the next value of a key that is read while an entry is applied has a wrong checksum.
+  void DamageNextValue(bool damage) { damage_next_ = damage; }
+
   void BeginEntry() override {
     hash_ = kNothing;
+    in_entry_ = true;
     inner_.BeginEntry();
   }
   void EndEntry(backend::AppliedPosition position) override;
@@ -31,7 +35,7 @@ class RecordingBackend final : public backend::Backend {
                absl::AnyInvocable<void(absl::Status)> done) override;
 
   bool HasRoom() const override { return inner_.HasRoom(); }
-  std::unique_ptr<backend::ReadView> NewReadView() override { return inner_.NewReadView(); }
+  std::unique_ptr<backend::ReadView> NewReadView() override;
   void LogReaches(uint64_t index) override { inner_.LogReaches(index); }
   backend::AppliedPosition applied() const override { return inner_.applied(); }
   backend::Sizes sizes() const override { return inner_.sizes(); }
@@ -41,6 +45,8 @@ class RecordingBackend final : public backend::Backend {
   absl::Status Close() override { return inner_.Close(); }
 
  private:
+  class View;
+
   static constexpr uint64_t kNothing = 0xcbf29ce484222325;
   /// What it is compared with was made by the same run.
   void Hash(uint64_t fact) { hash_ = (std::rotl(hash_, 23) ^ fact) * 0xbf58476d1ce4e5b9; }
@@ -51,6 +57,8 @@ class RecordingBackend final : public backend::Backend {
   const MemberId member_;
   uint64_t& durable_;
   uint64_t hash_ = kNothing;  // of what the entry that is being applied wrote
+  bool in_entry_ = false;
+  bool damage_next_ = false;
 };
 
 }  // namespace kvorum::sim

@@ -232,7 +232,7 @@ void Run::Check() {
     add(users->violations());
     add(CheckRights(stage_.history()));
   }
-  add(CheckLocks(stage_.history(), model));
+  add(CheckLocks(stage_.history(), model, verdict));
   if (const Plan& plan = stage_.plan(); plan.archive) {
     const bool left = plan.change_every != 0 || plan.disk_loss_every != 0 || plan.log_loss_every != 0 ||
                       plan.flip_every != 0 || plan.set_back_every != 0;

@@ -45,6 +45,7 @@ Node& Stage::AddMachine(Node::Options options) {
   options.member.snapshot_catchup_entries = plan_.snapshot_catchup_entries;
   options.member.pre_vote = plan_.pre_vote;
   options.member.compaction_batch_limit = plan_.compaction_batch;
+  options.member.lease_checkpoint_interval = std::chrono::seconds(plan_.lease_checkpoint_seconds);
   if (!release_.empty()) options.member.release = release_;
   nodes_.push_back(std::make_unique<Node>(&scheduler_, &network_, std::move(options)));
   Node& node = *nodes_.back();
@@ -243,6 +244,9 @@ void Stage::HarmFiles(Node& node, absl::FunctionRef<void()> harm) {
 /// Whoever starts processes that end may do so with this one too.
 void Stage::EndRemoved(Node& node) {
   Say("{} ends, removed", node.name());
+  if (!removable_.contains(node.id())) {
+    violations_.push_back(fmt::format("{} ends as removed, although nobody removed it", node.name()));
+  }
   End(node, false);
   const bool again = scheduler_.chance().OneIn(1, 2);
   down_until_[&node] = again ? scheduler_.now() + scheduler_.Between(0, kSecond) : kNever;

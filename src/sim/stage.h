@@ -59,6 +59,8 @@ class Stage {
   /// The process dies by a power cut and `harm` is done to its files: perhaps it does not start from them any
   /// more, which is the end of this member.
   void HarmFiles(Node& node, absl::FunctionRef<void()> harm);
+  /// From now on the member may be removed.
+  void ExpectRemoval(MemberId id) { removable_.insert(id); }
   /// Its disk is gone, or it does not start from what is there.
   bool IsBroken(const Node& node) const { return broken_.contains(node.id()); }
   /// Its files were harmed, and it has not started since.
@@ -137,6 +139,7 @@ class Stage {
   std::map<Node*, Instant> down_until_;  // looked up only
   std::set<MemberId> broken_;
   std::set<MemberId> suspects_;
+  std::set<MemberId> removable_;
   std::string release_;
   uint64_t kills_ = 0;
   Violations violations_;

@@ -57,7 +57,7 @@ void UserAdmin::Look(member::Member& member, uint64_t index) {
     const auth::User user = *users.FindUser(name);
     for (const std::string& role_name : user.roles) {
       if (role_name == auth::kRoot) rights.roots.insert(name);
-      const std::optional<auth::Role> role = users.FindRole(role_name);
+      const std::shared_ptr<const auth::Role> role = users.FindRole(role_name);
       if (!role) continue;
       for (const auth::Permission& permission : role->permissions) {
         const bool both = permission.type == auth::Permission::kReadWrite;

@@ -57,6 +57,7 @@ Operation::Request Requests::Txn(int64_t last) {
       compare->set_value(fmt::format("{}", random_.Below(9)));
       break;
   }
+  if (random_.OneIn(1, 6)) return txn;  // as who checks a fencing token
   for (auto* branch : {txn.mutable_success(), txn.mutable_failure()}) {
     for (uint64_t n = random_.Below(3); n > 0; --n) {
       etcdserverpb::RequestOp* op = branch->Add();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -8,6 +9,7 @@
 
 #include "base/alive.h"
 #include "http/handler.h"
+#include "http/route_table.h"
 
 namespace kvorum::api_admin {
 
@@ -24,6 +26,9 @@ class Exchange final : public http::RequestSink {
  private:
   Alive alive_;
 };
+
+using Page = std::function<std::unique_ptr<http::RequestSink>(const http::Request&, http::ResponseWriter&)>;
+using Pages = http::RouteTable<Page>;
 
 /// Go's http.Error: as ResponseWriter::ReplyError, with the one method that is allowed.
 void ReplyMethodNotAllowed(http::ResponseWriter& writer, std::string_view allowed);

@@ -6,6 +6,7 @@
 #include "api/admin/pages.h"
 #include "base/check.h"
 #include "base/version.h"
+#include "cluster/members_json.h"
 #include "fmt/format.h"
 #include "http/path.h"
 #include "http/redirect.h"
@@ -49,11 +50,60 @@ class RewrittenSink final : public http::RequestSink {
   const std::unique_ptr<http::RequestSink> inner_;
 };
 
+/// A page that `serve` answers at once.
+template <typename Serve>
+Page AtOnce(Serve serve) {
+  return [serve](const http::Request& request, http::ResponseWriter& writer) {
+    serve(request, writer);
+    return std::make_unique<Exchange>();
+  };
+}
+
+/// Serves a table of pages, and nothing else.
+class PagesHandler : public http::Handler {
+ public:
+  std::unique_ptr<http::RequestSink> Start(const http::Request& request,
+                                           http::ResponseWriter& writer) override {
+    if (const Page* page = pages_.Find(request.path)) return (*page)(request, writer);
+    if (http::IsCleanPath(request.path)) {
+      ReplyNotFound(writer);
+    } else {
+      http::RedirectTo(307, http::CleanPath(request.path), request, writer);
+    }
+    return std::make_unique<Exchange>();
+  }
+  std::vector<std::string> Routes() const override { return pages_.Patterns(); }
+
+ protected:
+  Pages pages_;
+};
+
 /// What the client listener answers, behind the access rules.
 class ClientPages final : public http::Handler {
  public:
   explicit ClientPages(const HandlerOptions& options)
-      : options_(options), health_(options), metrics_(options.metrics) {}
+      : options_(options), health_(options), metrics_(options.metrics) {
+    if (options_.gateway != nullptr) AddGateway();
+    if (options_.console != nullptr) {
+      pages_.Add(std::string(kConsolePath), std::bind_front(&http::Handler::Start, options_.console));
+      pages_.Add(fmt::format("{}/*", kConsolePath), std::bind_front(&http::Handler::Start, options_.console));
+    }
+    health_.AddPages(&pages_);
+    if (options_.set_log_level)
+      pages_.Add("/config/local/log", std::bind_front(&ServeLogLevel, std::cref(options_)));
+    pages_.Add("/version",
+               AtOnce(std::bind_front(&ServeVersion, std::ref(*options_.member), kApiVersion, "")));
+    pages_.Add("/metrics", AtOnce(std::bind_front(&MetricsPage::Serve, &metrics_)));
+    pages_.Add("/debug/vars", AtOnce(std::bind_front(&ServeVars, std::cref(options_))));
+  }
+
+  std::vector<std::string> Routes() const override {
+    std::vector<std::string> routes = pages_.Patterns();
+    for (const http::Handler* inner : {options_.gateway, options_.v2}) {
+      if (inner != nullptr) http::AppendRoutes(routes, inner->Routes());
+    }
+    return routes;
+  }
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
@@ -77,33 +127,24 @@ class ClientPages final : public http::Handler {
   }
 
  private:
+  void AddGateway() {
+    pages_.Add(fmt::format("{}*", kGatewayPath), std::bind_front(&http::Handler::Start, options_.gateway));
+    pages_.Add(fmt::format("{}*", kOldGatewayPath),
+               [this](const http::Request& request, http::ResponseWriter& writer) {
+                 return StartAs(std::string(kGatewayPath).append(request.path.substr(kOldGatewayPath.size())),
+                                request, writer);
+               });
+    pages_.Add(std::string(kGatewayPath.substr(0, kGatewayPath.size() - 1)),
+               AtOnce([](const http::Request& request, http::ResponseWriter& writer) {
+                 http::RedirectTo(307, kGatewayPath, request, writer);
+               }));
+  }
+
   /// REQUIRES: the request's path is decoded and clean
   std::unique_ptr<http::RequestSink> StartPage(const http::Request& request, http::ResponseWriter& writer) {
-    const std::string_view path = request.path;
-    if (options_.gateway != nullptr && path.starts_with(kGatewayPath)) {
-      return options_.gateway->Start(request, writer);
-    }
-    if (options_.gateway != nullptr && path.starts_with(kOldGatewayPath)) {
-      return StartAs(std::string(kGatewayPath).append(path.substr(kOldGatewayPath.size())), request, writer);
-    }
-    if (options_.console != nullptr && IsBelow(path, kConsolePath))
-      return options_.console->Start(request, writer);
-    if (auto sink = health_.TryStart(request, writer)) return sink;
-    if (path == "/config/local/log" && options_.set_log_level)
-      return ServeLogLevel(options_, request, writer);
-    if (options_.gateway != nullptr && path == kGatewayPath.substr(0, kGatewayPath.size() - 1)) {
-      http::RedirectTo(307, kGatewayPath, request, writer);
-    } else if (path == "/version") {
-      ServeVersion(*options_.member, kApiVersion, "", request, writer);
-    } else if (path == "/metrics") {
-      metrics_.Serve(request, writer);
-    } else if (path == "/debug/vars") {
-      ServeVars(options_, request, writer);
-    } else if (options_.v2 != nullptr) {
-      return options_.v2->Start(request, writer);  // its other paths, and 404
-    } else {
-      ReplyNotFound(writer);
-    }
+    if (const Page* page = pages_.Find(request.path)) return (*page)(request, writer);
+    if (options_.v2 != nullptr) return options_.v2->Start(request, writer);  // its other paths, and 404
+    ReplyNotFound(writer);
     return std::make_unique<Exchange>();
   }
 
@@ -119,12 +160,15 @@ class ClientPages final : public http::Handler {
   const HandlerOptions options_;
   Health health_;
   MetricsPage metrics_;
+  Pages pages_;
 };
 
 class ClientHandler final : public http::Handler {
  public:
   explicit ClientHandler(const HandlerOptions& options)
       : logger_(*options.logger), rules_(options.cors, options.host_whitelist), pages_(options) {}
+
+  std::vector<std::string> Routes() const override { return pages_.Routes(); }
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
@@ -158,21 +202,11 @@ class ClientHandler final : public http::Handler {
   Preflight preflight_;
 };
 
-class MetricsHandler final : public http::Handler {
+class MetricsHandler final : public PagesHandler {
  public:
-  explicit MetricsHandler(const HandlerOptions& options) : health_(options), metrics_(options.metrics) {}
-
-  std::unique_ptr<http::RequestSink> Start(const http::Request& request,
-                                           http::ResponseWriter& writer) override {
-    if (auto sink = health_.TryStart(request, writer)) return sink;
-    if (!http::IsCleanPath(request.path)) {
-      http::RedirectTo(307, http::CleanPath(request.path), request, writer);
-    } else if (request.path == "/metrics") {
-      metrics_.Serve(request, writer);
-    } else {
-      ReplyNotFound(writer);
-    }
-    return std::make_unique<Exchange>();
+  explicit MetricsHandler(const HandlerOptions& options) : health_(options), metrics_(options.metrics) {
+    health_.AddPages(&pages_);
+    pages_.Add("/metrics", AtOnce(std::bind_front(&MetricsPage::Serve, &metrics_)));
   }
 
  private:
@@ -180,26 +214,18 @@ class MetricsHandler final : public http::Handler {
   MetricsPage metrics_;
 };
 
-class PeerHandler final : public http::Handler {
+class PeerHandler final : public PagesHandler {
  public:
-  explicit PeerHandler(const HandlerOptions& options) : member_(*options.member) {}
-
-  std::unique_ptr<http::RequestSink> Start(const http::Request& request,
-                                           http::ResponseWriter& writer) override {
-    if (request.path == "/version") {
-      // Other members learn here that this one is none of etcd, which passes over it.
-      const std::string kind = fmt::format(R"(,"kvorum":"{}")", kKvorumVersion);
-      ServeVersion(member_, member_.options().release, kind, request, writer);
-    } else if (!http::IsCleanPath(request.path)) {
-      http::RedirectTo(307, http::CleanPath(request.path), request, writer);
-    } else {
-      ReplyNotFound(writer);
-    }
-    return std::make_unique<Exchange>();
+  explicit PeerHandler(const HandlerOptions& options) {
+    member::Member& member = *options.member;
+    // Other members learn here that this one is none of etcd, which passes over it.
+    const std::string kind = fmt::format(R"(,"kvorum":"{}","member":{},"abilities":{})", kKvorumVersion,
+                                         member.id().value(), cluster::ToJson(member.options().abilities));
+    pages_.Add("/version",
+               AtOnce([&member, kind](const http::Request& request, http::ResponseWriter& writer) {
+                 ServeVersion(member, member.options().release, kind, request, writer);
+               }));
   }
-
- private:
-  member::Member& member_;
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "http/handler.h"
+#include "http/root_check.h"
 #include "member/member.h"
 
 namespace kvorum::api_admin {
@@ -18,6 +19,7 @@ struct HandlerOptions {
   metrics::Registry* metrics = nullptr;  ///< borrowed
   /// Changes the log level at run time (PUT /config/local/log); empty: that path is 404. Thread-safe.
   std::function<void(LogLevel)> set_log_level;
+  http::RootCheck check_root;                       ///< who may do that
   std::vector<std::string> cors = {"*"};            ///< --cors
   std::vector<std::string> host_whitelist = {"*"};  ///< --host-whitelist
   std::vector<std::string> command_line;            ///< for /debug/vars

@@ -78,22 +78,17 @@ Health::Health(const HandlerOptions& options)
                                                       "The total number of each kind of healthcheck.",
                                                       {"type", "name", "status"})) {}
 
-std::unique_ptr<http::RequestSink> Health::TryStart(const http::Request& request,
-                                                    http::ResponseWriter& writer) {
+void Health::AddPages(Pages* pages) {
   static const Probe kProbes[] = {{"livez", kLivezChecks}, {"readyz", kReadyzChecks}};
-  if (request.path == "/health") return StartLegacy(request, writer);
+  pages->Add("/health", std::bind_front(&Health::StartLegacy, this));
   for (const Probe& probe : kProbes) {
-    std::string_view path = request.path;
-    if (!path.starts_with("/") || path.substr(1, probe.type.size()) != probe.type) continue;
-    path.remove_prefix(1 + probe.type.size());
-    if (path.empty()) return StartProbe(probe, path, request, writer);
-    if (path[0] != '/') continue;
-    path.remove_prefix(1);
-    const bool known = std::any_of(probe.checks.begin(), probe.checks.end(),
-                                   [&](Check check) { return CheckName(check) == path; });
-    if (known) return StartProbe(probe, path, request, writer);
+    pages->Add(fmt::format("/{}", probe.type),
+               std::bind_front(&Health::StartProbe, this, std::cref(probe), std::string_view()));
+    for (const Check check : probe.checks) {
+      pages->Add(fmt::format("/{}/{}", probe.type, CheckName(check)),
+                 std::bind_front(&Health::StartProbe, this, std::cref(probe), std::string(CheckName(check))));
+    }
   }
-  return nullptr;
 }
 
 void Health::Read(http::Loop& loop, bool linearizable, absl::AnyInvocable<void(absl::Status)> done) {

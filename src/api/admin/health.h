@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "api/admin/exchange.h"
 #include "api/admin/handlers.h"
 
 namespace kvorum::api_admin {
@@ -12,8 +13,8 @@ class Health {
  public:
   explicit Health(const HandlerOptions& options);
 
-  /// Answers the request where its path is one of these; null where it is not.
-  std::unique_ptr<http::RequestSink> TryStart(const http::Request& request, http::ResponseWriter& writer);
+  /// Adds these paths, and those of the single checks.
+  void AddPages(Pages* pages);
 
  private:
   struct Probe;

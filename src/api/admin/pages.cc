@@ -129,22 +129,58 @@ void ServeVars(const HandlerOptions& options, const http::Request& request, http
                            JsonStrings(options.command_line), files.rlim_cur, raft));
 }
 
+namespace {
+
+class LogLevelSink final : public http::RequestSink {
+ public:
+  LogLevelSink(const HandlerOptions& options, const http::Request& request, http::ResponseWriter& writer)
+      : options_(options),
+        writer_(writer),
+        body_(http::CollectBody(writer, kMaxBody, [this, &request](std::string body) {
+          http::CheckRoot(options_.check_root, request, writer_.loop(),
+                          [this, alive = alive_.handle(), body = std::move(body)](http::RootVerdict verdict) {
+                            if (alive) Answer(verdict, body);
+                          });
+        })) {}
+
+  void OnData(std::string_view data) override { body_->OnData(data); }
+  void OnEnd() override { body_->OnEnd(); }
+  void OnAbort() override {
+    alive_.End();
+    body_->OnAbort();
+  }
+
+ private:
+  static constexpr size_t kMaxBody = 4096;
+
+  void Answer(http::RootVerdict verdict, const std::string& body) {
+    if (verdict == http::RootVerdict::kDenied)
+      return ReplyJsonError(writer_, 401, "Insufficient credentials");
+    if (verdict == http::RootVerdict::kUnknown) return ReplyJsonError(writer_, 503, "Try again");
+    const std::optional<std::string> text = LevelOf(body);
+    if (!text.has_value()) return ReplyJsonError(writer_, 400, "Invalid json body");
+    const std::optional<LogLevel> level = ParseLevel(*text);
+    if (!level.has_value()) return ReplyJsonError(writer_, 400, fmt::format("Invalid log level {}", *text));
+    options_.set_log_level(*level);
+    KVORUM_LOG(*options_.logger, kInfo, "changed the log level", {"level", ToLower(*text)});
+    writer_.SendOnlyHead(204, {});
+  }
+
+  const HandlerOptions& options_;
+  http::ResponseWriter& writer_;
+  Alive alive_;
+  const std::unique_ptr<http::RequestSink> body_;
+};
+
+}  // namespace
+
 std::unique_ptr<http::RequestSink> ServeLogLevel(const HandlerOptions& options, const http::Request& request,
                                                  http::ResponseWriter& writer) {
-  constexpr size_t kMaxBody = 4096;
   if (request.method != "PUT") {
     ReplyMethodNotAllowed(writer, "PUT");
     return std::make_unique<Exchange>();
   }
-  return http::CollectBody(writer, kMaxBody, [&options, &writer](const std::string& body) {
-    const std::optional<std::string> text = LevelOf(body);
-    if (!text.has_value()) return ReplyJsonError(writer, 400, "Invalid json body");
-    const std::optional<LogLevel> level = ParseLevel(*text);
-    if (!level.has_value()) return ReplyJsonError(writer, 400, fmt::format("Invalid log level {}", *text));
-    options.set_log_level(*level);
-    KVORUM_LOG(*options.logger, kInfo, "changed the log level", {"level", ToLower(*text)});
-    writer.SendOnlyHead(204, {});
-  });
+  return std::make_unique<LogLevelSink>(options, request, writer);
 }
 
 }  // namespace kvorum::api_admin

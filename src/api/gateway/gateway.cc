@@ -302,6 +302,8 @@ class Gateway final : public http::Handler {
  public:
   explicit Gateway(const GatewayOptions& options) : options_(options) {}
 
+  std::vector<std::string> Routes() const override { return RoutePaths(); }
+
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
     const Route* route = FindRoute(request.path);

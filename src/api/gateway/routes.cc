@@ -113,4 +113,10 @@ const Route* FindRoute(std::string_view path) {
   return found == table->end() ? nullptr : &found->second;
 }
 
+std::vector<std::string> RoutePaths() {
+  std::vector<std::string> paths;
+  for (const Entry& entry : kEntries) paths.emplace_back(entry.path);
+  return paths;
+}
+
 }  // namespace kvorum::api_gateway

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "google/protobuf/descriptor.h"
 
@@ -19,5 +21,6 @@ struct Route {
 /// Null for a path that is none of the gateway's (docs/reference/v3-api.md, "Services"). Lives for the whole
 /// process.
 const Route* FindRoute(std::string_view path);
+std::vector<std::string> RoutePaths();
 
 }  // namespace kvorum::api_gateway

@@ -1,38 +1,11 @@
 #include "api/v2/access.h"
 
-#include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "api/v2/auth_table.h"
+#include "auth/basic_credentials.h"
 #include "base/check.h"
 
 namespace kvorum::api_v2 {
 namespace {
-
-struct Credentials {
-  std::string user;
-  std::string password;
-};
-
-/// As Go reads them: the scheme in any case, padded base64, a colon after the name.
-std::optional<Credentials> BasicCredentials(std::string_view header) {
-  constexpr std::string_view kScheme = "Basic ";
-  constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  if (header.size() < kScheme.size() ||
-      !absl::EqualsIgnoreCase({header.data(), kScheme.size()}, {kScheme.data(), kScheme.size()})) {
-    return std::nullopt;
-  }
-  const std::string_view text = header.substr(kScheme.size());
-  const size_t end = std::min(text.find_last_not_of('=') + 1, text.size());
-  std::string plain;
-  if (text.size() % 4 != 0 || text.size() - end > 2 ||
-      text.substr(0, end).find_first_not_of(kAlphabet) != std::string_view::npos ||
-      !absl::Base64Unescape({text.data(), text.size()}, &plain)) {
-    return std::nullopt;
-  }
-  const size_t colon = plain.find(':');
-  if (colon == std::string::npos) return std::nullopt;
-  return Credentials{plain.substr(0, colon), plain.substr(colon + 1)};
-}
 
 /// What the caller shows; null where that is nothing.
 const std::string_view* Authorization(const http::Request& request) {
@@ -86,7 +59,8 @@ class AccessControlImpl final : public AccessControl {
   template <typename May>
   std::unique_ptr<Ticket> CheckUser(const http::Request& request, http::ResponseWriter& writer, Done done,
                                     May may) {
-    const std::optional<Credentials> credentials = BasicCredentials(*Authorization(request));
+    const std::optional<auth::BasicCredentials> credentials =
+        auth::ParseBasicCredentials(*Authorization(request));
     std::shared_ptr<const User> user = credentials ? table_.FindUser(credentials->user) : nullptr;
     if (user == nullptr) return Answer(Verdict::kDenied, std::move(done));
     const User& shown = *user;

@@ -169,7 +169,9 @@ std::unique_ptr<http::RequestSink> AuthEndpoint::StartEnable(const RoutedRequest
   const std::string_view method = call.request.method;
   if (method == "GET") {
     return Gated(call, false, false, [this](const ExchangePtr& exchange, const std::string&) {
-      exchange->ReplyJson(kOk, fmt::format("{{\"enabled\":{}}}\n", table_.enabled()));
+      WhenConfirmed(exchange, [this](const ExchangePtr& confirmed) {
+        confirmed->ReplyJson(kOk, fmt::format("{{\"enabled\":{}}}\n", table_.enabled()));
+      });
     });
   }
   if (method == "PUT") {
@@ -192,7 +194,9 @@ std::unique_ptr<http::RequestSink> AuthEndpoint::StartList(const RoutedRequest& 
     return IgnoreBody();
   }
   return Gated(call, true, false, [this, users](const ExchangePtr& exchange, const std::string&) {
-    users ? ListUsers(exchange) : ListRoles(exchange);
+    WhenConfirmed(exchange, [this, users](const ExchangePtr& confirmed) {
+      users ? ListUsers(confirmed) : ListRoles(confirmed);
+    });
   });
 }
 
@@ -201,7 +205,9 @@ std::unique_ptr<http::RequestSink> AuthEndpoint::StartRecord(const RoutedRequest
   const std::string_view method = call.request.method;
   if (method == "GET") {
     return Gated(call, true, false, [=, this](const ExchangePtr& exchange, const std::string&) {
-      users ? GetUser(exchange, name) : GetRole(exchange, name);
+      WhenConfirmed(exchange, [=, this](const ExchangePtr& confirmed) {
+        users ? GetUser(confirmed, name) : GetRole(confirmed, name);
+      });
     });
   }
   if (method == "PUT") {

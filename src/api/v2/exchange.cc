@@ -1,6 +1,7 @@
 #include "api/v2/exchange.h"
 
 #include "api/v2/http_status.h"
+#include "base/alive.h"
 #include "cluster/cluster.h"
 
 namespace kvorum::api_v2 {
@@ -23,6 +24,19 @@ class GatedSink final : public http::RequestSink {
   void Begin(const http::Request& request, AccessControl* access) {
     if (access == nullptr) return ServeIfReady();
     ticket_ = access->CheckRoot(request, writer_, [this](Verdict verdict) { OnVerdict(verdict); });
+  }
+
+  void BeginWithV3(const http::Request& request, const Gate& gate) {
+    http::CheckRoot(
+        *gate.v3, request, writer_.loop(),
+        [this, alive = alive_.handle(), &request, access = gate.access](http::RootVerdict verdict) {
+          if (!alive || !serve_) return;
+          if (verdict == http::RootVerdict::kOpen) return Begin(request, access);
+          if (verdict == http::RootVerdict::kUnknown) {
+            return Refuse(kUnavailable, "the credentials cannot be checked now, try again");
+          }
+          OnVerdict(verdict == http::RootVerdict::kRoot ? Verdict::kAllowed : Verdict::kDenied);
+        });
   }
 
   void OnData(std::string_view data) override {
@@ -81,6 +95,7 @@ class GatedSink final : public http::RequestSink {
   std::string body_;
   size_t kept_ = 0;  // bytes that the connection accounts for
   std::unique_ptr<AccessControl::Ticket> ticket_;
+  Alive alive_;
 };
 
 }  // namespace
@@ -118,7 +133,7 @@ void AddClusterId(Exchange& exchange, ClusterId id) {
 
 std::unique_ptr<http::RequestSink> StartGated(const RoutedRequest& call, const Gate& gate, Serve serve) {
   auto sink = std::make_unique<GatedSink>(call, gate, std::move(serve));
-  sink->Begin(call.request, gate.access);
+  gate.v3 != nullptr ? sink->BeginWithV3(call.request, gate) : sink->Begin(call.request, gate.access);
   return sink;
 }
 

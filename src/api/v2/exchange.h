@@ -51,6 +51,8 @@ struct Gate {
   AccessControl* access = nullptr;
   /// What the body may be long; 0: nobody reads it.
   size_t body_limit = 0;
+  /// Asked first; `access` is asked only where it finds authentication off. Borrowed; null: not asked.
+  const http::RootCheck* v3 = nullptr;
 };
 using Serve = absl::AnyInvocable<void(ExchangePtr exchange, std::string body)>;
 

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "http/path.h"
 #include "http/redirect.h"
+#include "http/route_table.h"
 
 namespace kvorum::api_v2 {
 namespace {
@@ -26,15 +27,17 @@ class V2Handler final : public http::Handler {
         machines_(NewMachinesEndpoint(options)),
         stats_(NewStatsEndpoint(options)),
         auth_(NewAuthEndpoint(options, access_.get())) {
-    routes_ = {{.path = "/v2/keys", .below = true, .endpoint = keys_.get()},
-               {.path = "/v2/members", .below = true, .endpoint = members_.get()},
-               {.path = "/v2/machines", .below = false, .endpoint = machines_.get()},
-               {.path = "/v2/stats", .below = true, .endpoint = stats_.get()},
-               {.path = "/v2/auth", .below = true, .endpoint = auth_.get()}};
+    AddTree("/v2/keys", keys_.get());
+    AddTree("/v2/members", members_.get());
+    routes_.Add("/v2/machines", machines_.get());
+    AddTree("/v2/stats", stats_.get());
+    AddTree("/v2/auth", auth_.get());
     if (options.discovery_scheme.empty()) return;
     token_ = NewTokenEndpoint(options, access_.get());
-    routes_.push_back({.path = "/new", .below = false, .endpoint = token_.get()});
+    routes_.Add("/new", token_.get());
   }
+
+  std::vector<std::string> Routes() const override { return routes_.Patterns(); }
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
@@ -52,27 +55,15 @@ class V2Handler final : public http::Handler {
         return IgnoreBody();
       }
     }
-    if (Endpoint* endpoint = Find(*path)) return endpoint->Start({request, *path, writer});
+    if (Endpoint* const* endpoint = routes_.Find(*path)) return (*endpoint)->Start({request, *path, writer});
     writer.ReplyError(404, "404 page not found");
     return IgnoreBody();
   }
 
  private:
-  struct Route {
-    std::string path;
-    bool below = false;  // whether the paths below are its own too
-    Endpoint* endpoint = nullptr;
-
-    bool Matches(std::string_view asked) const {
-      return asked.starts_with(path) && (asked.size() == path.size() || (below && asked[path.size()] == '/'));
-    }
-  };
-
-  Endpoint* Find(std::string_view path) const {
-    for (const Route& route : routes_) {
-      if (route.Matches(path)) return route.endpoint;
-    }
-    return nullptr;
+  void AddTree(const std::string& path, Endpoint* endpoint) {
+    routes_.Add(path + "/*", endpoint);
+    routes_.Add(path, endpoint);
   }
 
   const std::unique_ptr<AccessControl> access_;
@@ -82,7 +73,7 @@ class V2Handler final : public http::Handler {
   const std::unique_ptr<Endpoint> stats_;
   const std::unique_ptr<Endpoint> auth_;
   std::unique_ptr<Endpoint> token_;
-  std::vector<Route> routes_;
+  http::RouteTable<Endpoint*> routes_;
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "http/handler.h"
+#include "http/root_check.h"
 #include "member/member.h"
 #include "member/traffic_stats.h"
 
@@ -20,6 +21,8 @@ struct HandlerOptions {
   metrics::Registry* metrics = nullptr;         ///< borrowed
   /// --serve-discovery: the scheme of the URLs that /new answers with; empty: no discovery service.
   std::string discovery_scheme = {};
+  /// The users of the v3 API. While they count, they alone say who may change the members.
+  http::RootCheck check_v3_root = {};
 };
 
 /// Answers everything under /v2 on the client listener (docs/reference/v2-keys.md): /v2/keys, /v2/members,

@@ -117,7 +117,10 @@ std::optional<MemberId> ParseId(std::string_view text) {
 class MembersEndpoint final : public Endpoint {
  public:
   MembersEndpoint(const HandlerOptions& options, AccessControl* access)
-      : member_(*options.member), logger_(*options.logger), access_(*access) {}
+      : member_(*options.member),
+        logger_(*options.logger),
+        access_(*access),
+        check_v3_root_(options.check_v3_root) {}
 
   std::unique_ptr<http::RequestSink> Start(const RoutedRequest& call) override;
 
@@ -145,6 +148,7 @@ class MembersEndpoint final : public Endpoint {
   member::Member& member_;
   Logger& logger_;
   AccessControl& access_;
+  const http::RootCheck check_v3_root_;
 };
 
 std::unique_ptr<http::RequestSink> MembersEndpoint::Start(const RoutedRequest& call) {
@@ -159,7 +163,8 @@ std::unique_ptr<http::RequestSink> MembersEndpoint::Start(const RoutedRequest& c
   const std::string_view* header = call.request.Find("content-type");
   std::string content_type(header == nullptr ? std::string_view() : *header);
   const Gate gate{.access = method == "GET" ? nullptr : &access_,
-                  .body_limit = changes ? member_.options().max_request_bytes : 0};
+                  .body_limit = changes ? member_.options().max_request_bytes : 0,
+                  .v3 = method == "GET" ? nullptr : &check_v3_root_};
   return StartGated(call, gate,
                     [this, rest = std::move(rest), content_type = std::move(content_type),
                      method = std::string(method)](const ExchangePtr& exchange, const std::string& body) {

@@ -24,6 +24,7 @@ kvorum_library(api_v3
     record_source.cc
     request_stats.cc
     requests.cc
+    root_check.cc
     snapshot_service.cc
     stream.cc
     txn_check.cc

@@ -1,5 +1,6 @@
 #include <openssl/rand.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -9,6 +10,7 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
+#include "auth/bcrypt.h"
 #include "auth/errors.h"
 #include "base/check.h"
 #include "base/wire.h"
@@ -19,12 +21,14 @@ namespace {
 
 using apply::RequestKind;
 
-// Users and roles are changed through the log like everything else, and there it is decided who may do it.
-
 /// bcrypt looks at no more of a password, and Go's refuses it.
 constexpr size_t kMaxPasswordBytes = 72;
 /// A member of etcd ends when a longer name is to be stored, and again at each start.
 constexpr size_t kMaxNameBytes = 32768;
+
+/// Of a hash that a client brings: each login takes twice as long for each step, and others wait for it.
+constexpr int kMaxGivenCost = 16;
+constexpr size_t kMaxPermissionsOfRole = 100'000;
 
 absl::Status BusyError() {
   return absl::UnavailableError("etcdserver: too many passwords are being checked, try again");
@@ -48,35 +52,112 @@ auto Proposes(RequestKind kind) {
   };
 }
 
-/// The same with a password, of which the log gets the hash alone.
+absl::Status CheckGivenHash(const std::string& encoded, int own_cost) {
+  std::string hash;
+  const std::optional<int> cost = absl::Base64Unescape(encoded, &hash) ? auth::CostOf(hash) : std::nullopt;
+  if (!cost) return absl::InvalidArgumentError("etcdserver: hashedPassword is not a bcrypt hash in base64");
+  const int most = std::max(kMaxGivenCost, own_cost);
+  if (*cost <= most) return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format("etcdserver: the cost of hashedPassword is over {}", most));
+}
+
+/// Proposes a request with the hash that it has. None: nobody can log in by password.
 template <typename Request>
-auto ProposesHashed(RequestKind kind, bool (*has_password)(const Request& request)) {
-  return [kind, has_password](Call call) {
+void ProposeWithHash(Call call, RequestKind kind, Request request) {
+  request.clear_password();
+  if (!request.hashedpassword().empty()) {
+    const absl::Status usable = CheckGivenHash(request.hashedpassword(), call.core().options().bcrypt_cost);
+    if (!usable.ok()) return call.FailWith(usable);
+    // In the one spelling that every member reads.
+    std::string hash;
+    absl::Base64Unescape(request.hashedpassword(), &hash);
+    request.set_hashedpassword(absl::Base64Escape(hash));
+  }
+  Propose(std::move(call), kind, request.SerializeAsString());
+}
+
+/// Proposes a request with the hash of its password: the log never gets the password itself.
+template <typename Request>
+void HashAndPropose(Call call, RequestKind kind, Request request) {
+  if (request.password().size() > kMaxPasswordBytes) {
+    return call.FailWith(absl::UnknownError("bcrypt: password length exceeds 72 bytes"));
+  }
+  struct Hashing {
+    Call call;
     Request request;
-    if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-    if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
-    request.clear_hashedpassword();
-    if (request.name().empty() || !has_password(request)) {
-      request.clear_password();
-      return Propose(std::move(call), kind, request.SerializeAsString());
-    }
-    if (request.password().size() > kMaxPasswordBytes) {
-      return call.FailWith(absl::UnknownError("bcrypt: password length exceeds 72 bytes"));
-    }
-    struct Hashing {
-      Call call;
-      Request request;
-    };
-    auto hashing = std::make_shared<Hashing>(Hashing{std::move(call), std::move(request)});
-    const bool taken = hashing->call.core().passwords().Hash(
-        std::exchange(*hashing->request.mutable_password(), {}), hashing->call.loop(),
-        [hashing, kind](const std::optional<std::string>& hash) {
-          // None where a NUL ends what bcrypt reads: nobody gets in with that password.
-          hashing->request.set_hashedpassword(absl::Base64Escape(hash.value_or(std::string())));
-          Propose(std::move(hashing->call), kind, hashing->request.SerializeAsString());
-        });
-    if (!taken) hashing->call.FailWith(BusyError());
   };
+  auto hashing = std::make_shared<Hashing>(Hashing{std::move(call), std::move(request)});
+  const bool taken = hashing->call.core().passwords().Hash(
+      std::exchange(*hashing->request.mutable_password(), {}), hashing->call.loop(),
+      [hashing, kind](const std::optional<std::string>& hash) {
+        if (!hash) {
+          return hashing->call.FailWith(
+              absl::InvalidArgumentError("etcdserver: a password cannot contain NUL"));
+        }
+        hashing->request.set_hashedpassword(absl::Base64Escape(*hash));
+        Propose(std::move(hashing->call), kind, hashing->request.SerializeAsString());
+      });
+  if (!taken) hashing->call.FailWith(BusyError());
+}
+
+void UserAdd(Call call) {
+  etcdserverpb::AuthUserAddRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
+  const bool without = request.name().empty() || request.options().no_password();
+  if (without) request.clear_hashedpassword();
+  if (without || (request.password().empty() && !request.hashedpassword().empty())) {
+    return ProposeWithHash(std::move(call), RequestKind::kAuthUserAdd, std::move(request));
+  }
+  HashAndPropose(std::move(call), RequestKind::kAuthUserAdd, std::move(request));
+}
+
+void UserChangePassword(Call call) {
+  etcdserverpb::AuthUserChangePasswordRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (request.name().size() > kMaxNameBytes) return call.FailWith(NameTooLongError());
+  if (request.password().empty() || !request.hashedpassword().empty()) {
+    return ProposeWithHash(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
+  }
+  HashAndPropose(std::move(call), RequestKind::kAuthUserChangePassword, std::move(request));
+}
+
+// ---- Permissions.
+
+/// Whether the role has more rights on the keys of the request than it asks for.
+bool KeepsMore(const auth::Store& store, const etcdserverpb::AuthRoleGrantPermissionRequest& request) {
+  const std::shared_ptr<const auth::Role> role = store.FindRole(request.name());
+  const auth::Permission wanted{.type = request.perm().permtype()};
+  return role != nullptr && std::ranges::any_of(role->permissions, [&](const auth::Permission& has) {
+           return has.key == request.perm().key() && has.range_end == request.perm().range_end() &&
+                  ((has.reads() && !wanted.reads()) || (has.writes() && !wanted.writes()));
+         });
+}
+
+/// Of a role's permissions that begin at one key, a grant replaces only the first, on members of every
+/// release; else it adds another. So a wider one that is still there is revoked, and the grant is made again.
+void RoleGrantPermission(Call call) {
+  etcdserverpb::AuthRoleGrantPermissionRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  const std::shared_ptr<const auth::Role> role = call.member().auth().FindRole(request.name());
+  if (role != nullptr && role->permissions.size() >= kMaxPermissionsOfRole) {
+    return call.FailWith(absl::ResourceExhaustedError(
+        fmt::format("etcdserver: a role can have {} permissions at most", kMaxPermissionsOfRole)));
+  }
+  const std::string grant = request.SerializeAsString();
+  Propose(std::move(call), RequestKind::kAuthRoleGrantPermission, grant,
+          [request, grant](Call granted, const apply::Result& result) {
+            if (!KeepsMore(granted.member().auth(), request))
+              return granted.Reply(result.revision, result.term, result.body);
+            etcdserverpb::AuthRoleRevokePermissionRequest revoke;
+            revoke.set_role(request.name());
+            revoke.set_key(request.perm().key());
+            revoke.set_range_end(request.perm().range_end());
+            Propose(std::move(granted), RequestKind::kAuthRoleRevokePermission, revoke.SerializeAsString(),
+                    [grant](Call revoked, const apply::Result&) {
+                      Propose(std::move(revoked), RequestKind::kAuthRoleGrantPermission, grant);
+                    });
+          });
 }
 
 // ---- Logging in.
@@ -154,9 +235,7 @@ void CheckPassword(const std::shared_ptr<Login>& login) {
 void Authenticate(Call call) {
   etcdserverpb::AuthenticateRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-  WhenReadConfirmed(std::move(call), [request = std::move(request)](Call confirmed) mutable {
-    CheckPassword(std::make_shared<Login>(Login{std::move(confirmed), std::move(request)}));
-  });
+  CheckPassword(std::make_shared<Login>(Login{std::move(call), std::move(request)}));
 }
 
 void Status(Call call) {
@@ -181,23 +260,18 @@ void RegisterAuth(Core* core, grpc::Server* server) {
   add("AuthEnable", Proposes<AuthEnableRequest>(RequestKind::kAuthEnable));
   add("AuthDisable", Proposes<AuthDisableRequest>(RequestKind::kAuthDisable));
   add("Authenticate", &Authenticate);
-  add("UserAdd",
-      ProposesHashed<AuthUserAddRequest>(RequestKind::kAuthUserAdd, [](const AuthUserAddRequest& request) {
-        return !request.options().no_password();
-      }));
+  add("UserAdd", &UserAdd);
   add("UserGet", Proposes<AuthUserGetRequest>(RequestKind::kAuthUserGet));
   add("UserList", Proposes<AuthUserListRequest>(RequestKind::kAuthUserList));
   add("UserDelete", Proposes<AuthUserDeleteRequest>(RequestKind::kAuthUserDelete));
-  add("UserChangePassword",
-      ProposesHashed<AuthUserChangePasswordRequest>(
-          RequestKind::kAuthUserChangePassword, [](const AuthUserChangePasswordRequest&) { return true; }));
+  add("UserChangePassword", &UserChangePassword);
   add("UserGrantRole", Proposes<AuthUserGrantRoleRequest>(RequestKind::kAuthUserGrantRole));
   add("UserRevokeRole", Proposes<AuthUserRevokeRoleRequest>(RequestKind::kAuthUserRevokeRole));
   add("RoleAdd", Proposes<AuthRoleAddRequest>(RequestKind::kAuthRoleAdd));
   add("RoleGet", Proposes<AuthRoleGetRequest>(RequestKind::kAuthRoleGet));
   add("RoleList", Proposes<AuthRoleListRequest>(RequestKind::kAuthRoleList));
   add("RoleDelete", Proposes<AuthRoleDeleteRequest>(RequestKind::kAuthRoleDelete));
-  add("RoleGrantPermission", Proposes<AuthRoleGrantPermissionRequest>(RequestKind::kAuthRoleGrantPermission));
+  add("RoleGrantPermission", &RoleGrantPermission);
   add("RoleRevokePermission",
       Proposes<AuthRoleRevokePermissionRequest>(RequestKind::kAuthRoleRevokePermission));
 }

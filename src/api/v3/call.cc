@@ -4,6 +4,7 @@
 #include "api/v3/errors.h"
 #include "api/v3/request_stats.h"
 #include "base/status.h"
+#include "base/wire.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -38,6 +39,15 @@ class TurnProposals final : public http::TurnEnd {
   member::Member& member_;
   absl::InlinedVector<member::Member::Proposal, kMost> proposals_;
 };
+
+bool IsSet(std::string_view request, uint32_t flag) {
+  bool set = false;
+  wire::Reader reader(request);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == flag && field.type == wire::Type::kVarint) set = field.varint != 0;
+  }
+  return set;
+}
 
 }  // namespace
 
@@ -95,13 +105,18 @@ MonotonicTime Call::Measure(bool success, std::string_view body, size_t size, in
   return now;
 }
 
-void Admit(Call call, Audience audience, std::function<void(Call)> implementation) {
-  auto begin = [audience, implementation = std::move(implementation)](Call known) {
-    const absl::Status admitted = known.core().AdmitUser(known.info(), audience, known.request().size());
-    if (!admitted.ok()) return known.Fail(admitted);
+void Admit(Call call, const Door& door, std::function<void(Call)> implementation) {
+  auto begin = [audience = door.audience, implementation = std::move(implementation)](Call known) {
+    if (known.core().gate().closed()) {
+      const absl::Status admitted = known.core().AdmitUser(known.info(), audience, known.request().size());
+      if (!admitted.ok()) return known.Fail(admitted);
+    }
     implementation(std::move(known));
   };
-  if (call.core().gate().IsAhead(call.info())) return WhenReadConfirmed(std::move(call), std::move(begin));
+  const bool serializable = door.serializable_field != 0 && IsSet(call.request(), door.serializable_field);
+  if (call.core().gate().Confirms(call.info(), serializable ? Confirmation::kNone : door.confirmation)) {
+    return WhenReadConfirmed(std::move(call), std::move(begin));
+  }
   begin(std::move(call));
 }
 

@@ -73,7 +73,7 @@ bool Parse(std::string_view encoded, Message* message) {
 }
 
 /// Goes on with `implementation` where the method is for the caller.
-void Admit(Call call, Audience audience, std::function<void(Call)> implementation);
+void Admit(Call call, const Door& door, std::function<void(Call)> implementation);
 
 /// Adds a unary method that `implementation` answers.
 template <typename Implementation>
@@ -82,7 +82,9 @@ void AddUnary(Core* core, grpc::Server* server, std::string_view path, Implement
   KVORUM_CHECK(stats != nullptr, "{} is in no service", path);
   server->AddUnary(std::string(path), [core, stats, implementation](std::unique_ptr<grpc::UnaryCall> call) {
     Call begun(core, stats, std::move(call));
-    if (core->gate().closed()) return Admit(std::move(begun), stats->audience, implementation);
+    if (core->gate().closed() || stats->door.confirmation == Confirmation::kAlways) {
+      return Admit(std::move(begun), stats->door, implementation);
+    }
     implementation(std::move(begun));
   });
 }

@@ -63,33 +63,52 @@ member::Member::MembersDone AnswerChange(Call call) {
                                                });
 }
 
-void MemberAdd(Call call) {
-  etcdserverpb::MemberAddRequest request;
-  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-  absl::StatusOr<std::vector<std::string>> urls = PeerUrls(request.peerurls());
-  if (!urls.ok()) return call.FailWith(urls.status());
-  std::sort(urls->begin(), urls->end());
+/// Goes on with `change` where the caller is an administrator by what the whole cluster knows. What this
+/// member would refuse anyway, as `risk` says, is told at once: there may be no majority to ask.
+template <typename Change>
+void WhenAllowed(Call call, const absl::Status& risk, Change change) {
+  if (!risk.ok()) return call.Fail(risk);
+  WhenReadConfirmed(std::move(call), [change = std::move(change)](Call confirmed) mutable {
+    const absl::Status admitted = confirmed.core().gate().Admit(confirmed.info(), Audience::kAdministrators);
+    admitted.ok() ? change(std::move(confirmed)) : confirmed.Fail(admitted);
+  });
+}
+
+void AddAllowed(Call call, cluster::Member added) {
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
   auto done = AnswerOnLoop<absl::StatusOr<Members>>(
-      std::move(call), [urls = *urls](Call answered, const absl::StatusOr<Members>& members) {
+      std::move(call), [urls = added.peer_urls](Call answered, const absl::StatusOr<Members>& members) {
         etcdserverpb::MemberAddResponse response;
         for (const cluster::Member& each : *members) {
           if (each.peer_urls == urls) Fill(each, response.mutable_member());
         }
         AnswerWith(std::move(answered), *members, std::move(response));
       });
-  member.AddMember({.peer_urls = *std::move(urls), .is_learner = request.islearner()}, deadline,
-                   std::move(done));
+  member.AddMember(std::move(added), deadline, std::move(done));
+}
+
+void MemberAdd(Call call) {
+  etcdserverpb::MemberAddRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  absl::StatusOr<std::vector<std::string>> urls = PeerUrls(request.peerurls());
+  if (!urls.ok()) return call.FailWith(urls.status());
+  std::sort(urls->begin(), urls->end());
+  const cluster::Member added{.peer_urls = *std::move(urls), .is_learner = request.islearner()};
+  const absl::Status risk = call.member().CheckAdd(added);
+  WhenAllowed(std::move(call), risk, [added](Call allowed) { AddAllowed(std::move(allowed), added); });
 }
 
 void MemberRemove(Call call) {
   etcdserverpb::MemberRemoveRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-  member::Member& member = call.member();
-  const MonotonicTime deadline = call.Deadline();
-  member.RemoveMember(MemberId(request.id()), deadline,
-                      AnswerChange<etcdserverpb::MemberRemoveResponse>(std::move(call)));
+  const MemberId id(request.id());
+  const absl::Status risk = call.member().CheckRemove(id);
+  WhenAllowed(std::move(call), risk, [id](Call allowed) {
+    member::Member& member = allowed.member();
+    const MonotonicTime deadline = allowed.Deadline();
+    member.RemoveMember(id, deadline, AnswerChange<etcdserverpb::MemberRemoveResponse>(std::move(allowed)));
+  });
 }
 
 void MemberUpdate(Call call) {

@@ -40,6 +40,8 @@ void Session(Call call) {
     Add(reach->keys, response.mutable_writable());
   }
   response.set_administrator(users.CheckAdmin(caller->user).ok());
+  const auto& v2_open = call.core().options().v2_open;
+  response.set_v2_open(response.administrator() && v2_open && v2_open());
   if (response.administrator() && member.history() != nullptr) {
     if (const auto lag = member.history()->ArchiveLag()) {
       response.set_archive(call.core().options().archive);

@@ -150,7 +150,7 @@ void Core::AddMethods() {
     const std::vector<std::string> values = {std::string(kind), std::string(service), std::string(method)};
     auto stats = std::make_unique<MethodStats>();
     stats->path = fmt::format("/{}/{}", service, method);
-    stats->audience = AudienceOf(stats->path);
+    stats->door = DoorOf(stats->path);
     stats->started = &started.With(values);
     stats->received = &received.With(values);
     stats->sent = &sent.With(values);

@@ -20,7 +20,7 @@ struct MethodStats {
   static constexpr size_t kCodes = 17;
 
   std::string path;  ///< "/etcdserverpb.KV/Range"
-  Audience audience = Audience::kAdministrators;
+  Door door;
   metrics::Counter* started = nullptr;
   metrics::Counter* received = nullptr;
   metrics::Counter* sent = nullptr;

@@ -28,12 +28,11 @@ absl::Status LeaderMissingError() { return absl::UnknownError(R"("leader" field 
 void Campaign(grpc::Server* server, Call call) {
   v3electionpb::CampaignRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-  auto place = std::make_shared<QueuePlace>(
-      std::make_unique<InnerKeyCalls>(InnerCalls(server, call.info(), &call.loop())),
-      QueuePlace::Wanted{.name = request.name(),
-                         .lease = request.lease(),
-                         .value = request.value(),
-                         .lost_error = kNotLeader});
+  auto place = std::make_shared<QueuePlace>(std::make_unique<InnerKeyCalls>(server, call),
+                                            QueuePlace::Wanted{.name = request.name(),
+                                                               .lease = request.lease(),
+                                                               .value = request.value(),
+                                                               .lost_error = kNotLeader});
   call.OnCancel([place] { place->Leave(); });
   QueuePlace& entering = *place;
   entering.Enter([place = std::move(place), call = std::move(call),
@@ -57,11 +56,14 @@ void Proclaim(grpc::Server* server, Call call) {
   v3electionpb::ProclaimRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (!request.has_leader()) return call.FailWith(LeaderMissingError());
+  // Revision 0 would be true of a key that is not there, and make it.
+  if (request.leader().rev() <= 0) return call.FailWith(absl::UnknownError(kNotLeader));
   TxnRequest txn = IfLeading(request.leader());
   etcdserverpb::PutRequest* const put = txn.add_success()->mutable_request_put();
   put->set_key(request.leader().key());
   put->set_value(request.value());
-  put->set_lease(request.leader().lease());
+  // Without a lease the key would lead for ever.
+  request.leader().lease() == 0 ? put->set_ignore_lease(true) : put->set_lease(request.leader().lease());
   const InnerCalls calls(server, call.info(), &call.loop());
   CallInner<TxnResponse>(calls, std::move(call), "/etcdserverpb.KV/Txn", txn,
                          [](Call answered, const TxnResponse& done) {

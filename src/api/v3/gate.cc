@@ -6,6 +6,8 @@
 
 #include "auth/errors.h"
 #include "base/status.h"
+#include "proto/console.pb.h"
+#include "proto/history.pb.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -24,43 +26,54 @@ std::optional<std::string_view> TokenOf(const grpc::CallInfo& info) {
 
 }  // namespace
 
-Audience AudienceOf(std::string_view method) {
+Door DoorOf(std::string_view method) {
   using enum Audience;
-  static constexpr std::pair<std::string_view, Audience> kListed[] = {
-      {"/etcdserverpb.KV/Range", kByRequest},
-      {"/etcdserverpb.KV/RangeStream", kByRequest},
-      {"/etcdserverpb.KV/Put", kByRequest},
-      {"/etcdserverpb.KV/DeleteRange", kByRequest},
-      {"/etcdserverpb.KV/Txn", kUsers},
-      {"/etcdserverpb.Watch/Watch", kByRequest},
-      {"/etcdserverpb.Lease/LeaseGrant", kUsers},
-      {"/etcdserverpb.Lease/LeaseRevoke", kUsers},
-      {"/etcdserverpb.Lease/LeaseKeepAlive", kByRequest},
-      {"/etcdserverpb.Lease/LeaseTimeToLive", kUsers},
-      {"/etcdserverpb.Lease/LeaseLeases", kUsers},
-      {"/etcdserverpb.Cluster/MemberList", kUsers},
-      {"/etcdserverpb.Maintenance/Alarm", kUsers},
-      {"/etcdserverpb.Maintenance/Status", kUsers},
-      {"/etcdserverpb.Auth/Authenticate", kAnybody},
-      {"/kvorumpb.History/Changes", kByRequest},
-      {"/kvorumpb.History/At", kUsers},
-      {"/kvorumpb.Console/Session", kAnybody},
-      {"/kvorumpb.Console/Level", kByRequest},
-      {"/kvorumpb.Console/Search", kByRequest},
-      {"/kvorumpb.Console/Recent", kByRequest},
-      {"/kvorumpb.Console/Members", kUsers},
-      {"/v3lockpb.Lock/Lock", kByRequest},
-      {"/v3lockpb.Lock/Unlock", kByRequest},
-      {"/v3electionpb.Election/Campaign", kByRequest},
-      {"/v3electionpb.Election/Proclaim", kByRequest},
-      {"/v3electionpb.Election/Leader", kByRequest},
-      {"/v3electionpb.Election/Observe", kByRequest},
-      {"/v3electionpb.Election/Resign", kByRequest},
+  using enum Confirmation;
+  static constexpr std::pair<std::string_view, Door> kListed[] = {
+      {"/etcdserverpb.KV/Range", {kByRequest, kNone}},
+      {"/etcdserverpb.KV/RangeStream", {kByRequest, kNone}},
+      {"/etcdserverpb.KV/Put", {kByRequest, kNone}},
+      {"/etcdserverpb.KV/DeleteRange", {kByRequest, kNone}},
+      {"/etcdserverpb.KV/Txn", {kUsers, kNone}},
+      {"/etcdserverpb.Watch/Watch", {kByRequest, kNone}},
+      {"/etcdserverpb.Lease/LeaseGrant", {kUsers, kWhileClosed}},
+      {"/etcdserverpb.Lease/LeaseRevoke", {kUsers, kWhileClosed}},
+      {"/etcdserverpb.Lease/LeaseKeepAlive", {kByRequest, kNone}},
+      {"/etcdserverpb.Lease/LeaseTimeToLive", {kUsers, kWhileClosed}},
+      {"/etcdserverpb.Lease/LeaseLeases", {kUsers, kWhileClosed}},
+      {"/etcdserverpb.Cluster/MemberList", {kUsers, kNone}},
+      {"/etcdserverpb.Cluster/MemberAdd", {kAdministrators, kNone}},
+      {"/etcdserverpb.Cluster/MemberRemove", {kAdministrators, kNone}},
+      {"/etcdserverpb.Maintenance/Alarm", {kUsers, kAlways}},
+      {"/etcdserverpb.Maintenance/Status", {kUsers, kNone}},
+      {"/etcdserverpb.Maintenance/Defragment", {kAdministrators, kNone}},
+      {"/etcdserverpb.Maintenance/Hash", {kAdministrators, kNone}},
+      {"/etcdserverpb.Maintenance/HashKV", {kAdministrators, kNone}},
+      {"/etcdserverpb.Maintenance/Snapshot", {kAdministrators, kNone}},
+      {"/etcdserverpb.Auth/Authenticate", {kAnybody, kAlways}},
+      {"/etcdserverpb.Auth/AuthStatus", {kByRequest, kAlways}},
+      {"/etcdserverpb.Auth/UserGet", {kByRequest, kAlways}},
+      {"/etcdserverpb.Auth/RoleGet", {kByRequest, kAlways}},
+      {"/kvorumpb.History/Changes", {kByRequest, kNone}},
+      {"/kvorumpb.History/At", {kUsers, kAlways, kvorumpb::AtRequest::kSerializableFieldNumber}},
+      {"/kvorumpb.Console/Session", {kAnybody, kAlways, kvorumpb::SessionRequest::kSerializableFieldNumber}},
+      {"/kvorumpb.Console/Level", {kByRequest, kAlways, kvorumpb::LevelRequest::kSerializableFieldNumber}},
+      {"/kvorumpb.Console/Search", {kByRequest, kAlways, kvorumpb::SearchRequest::kSerializableFieldNumber}},
+      {"/kvorumpb.Console/Recent", {kByRequest, kAlways, kvorumpb::RecentRequest::kSerializableFieldNumber}},
+      {"/kvorumpb.Console/Watchers", {kAdministrators, kNone}},
+      {"/kvorumpb.Console/Members", {kUsers, kNone}},
+      {"/v3lockpb.Lock/Lock", {kByRequest, kNone}},
+      {"/v3lockpb.Lock/Unlock", {kByRequest, kNone}},
+      {"/v3electionpb.Election/Campaign", {kByRequest, kNone}},
+      {"/v3electionpb.Election/Proclaim", {kByRequest, kNone}},
+      {"/v3electionpb.Election/Leader", {kByRequest, kNone}},
+      {"/v3electionpb.Election/Observe", {kByRequest, kNone}},
+      {"/v3electionpb.Election/Resign", {kByRequest, kNone}},
   };
-  for (const auto& [name, audience] : kListed) {
-    if (name == method) return audience;
+  for (const auto& [name, door] : kListed) {
+    if (name == method) return door;
   }
-  return method.starts_with("/etcdserverpb.Auth/") ? kByRequest : kAdministrators;
+  return {};
 }
 
 absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const {
@@ -71,12 +84,15 @@ absl::StatusOr<auth::Identity> Gate::Identify(const grpc::CallInfo& info) const 
   if (const std::optional<std::string_view> token = TokenOf(info)) {
     if (credentials_.jwt != nullptr) {
       std::optional<auth::Identity> identity = credentials_.jwt->Find(*token);
-      return identity ? absl::StatusOr<auth::Identity>(*std::move(identity)) : auth::InvalidTokenError();
+      if (!identity) return auth::InvalidTokenError();
+      KVORUM_RETURN_IF_ERROR(store.CheckLogin(*identity));
+      identity->by_token = true;
+      return *std::move(identity);
     }
     std::optional<std::string> user;
     if (credentials_.simple_tokens) user = member_.tokens().Find(*token);
     if (!user) return auth::InvalidTokenError();
-    return auth::Identity{.user = *std::move(user), .revision = revision};
+    return auth::Identity{.user = *std::move(user), .revision = revision, .by_token = true};
   }
   // A gateway elsewhere shows its own certificate for all of its clients.
   if (!credentials_.certificates || info.request == nullptr || info.request->common_name.empty() ||
@@ -106,14 +122,19 @@ bool Gate::IsAhead(const grpc::CallInfo& info) const {
 }
 
 absl::Status Gate::CheckLease(const grpc::CallInfo& info, auth::Access access, LeaseId lease) const {
+  if (Admit(info, Audience::kAdministrators).ok()) return absl::OkStatus();
+  // One that is not there is answered as gone.
+  return CheckKeys(info, access, member_.lessor().KeysOf(lease).value_or(std::vector<std::string>()));
+}
+
+absl::Status Gate::CheckKeys(const grpc::CallInfo& info, auth::Access access,
+                             std::span<const std::string> keys) const {
   if (!closed()) return absl::OkStatus();
   const auth::Store& store = member_.auth();
   KVORUM_ASSIGN_OR_RETURN(const auth::Identity caller, Identify(info));
   if (caller.revision == 0) return auth::UserEmptyError();
   if (store.CheckAdmin(caller.user).ok()) return absl::OkStatus();
-  const absl::StatusOr<std::vector<std::string>> keys = member_.lessor().KeysOf(lease);
-  if (!keys.ok()) return absl::OkStatus();  // it is answered as one that is gone
-  for (const std::string& key : *keys) KVORUM_RETURN_IF_ERROR(store.CheckRange(caller, access, key, {}));
+  for (const std::string& key : keys) KVORUM_RETURN_IF_ERROR(store.CheckRange(caller, access, key, {}));
   return absl::OkStatus();
 }
 

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -21,8 +23,24 @@ enum class Audience : uint8_t {
   /// in the log (member/auth_requests.h).
   kByRequest,
 };
-/// A method that is not listed is for administrators.
-Audience AudienceOf(std::string_view method);
+
+/// Whether a call waits until this member has everything that the cluster had acknowledged when the call
+/// came: before that it may not know of a changed password, or that authentication is on at all.
+enum class Confirmation : uint8_t {
+  /// The log or the handler sees to it, or the member speaks of itself and has to do so without a majority.
+  kNone,
+  kWhileClosed,  ///< while authentication is on, as far as this member knows
+  kAlways,
+};
+
+struct Door {
+  Audience audience = Audience::kAdministrators;
+  Confirmation confirmation = Confirmation::kAlways;
+  /// The field of the request by which a caller does without the confirmation; 0: there is none.
+  uint32_t serializable_field = 0;
+};
+/// A method that is not listed is for administrators, and always confirmed.
+Door DoorOf(std::string_view method);
 
 /// How callers may say who they are.
 struct Credentials {
@@ -39,14 +57,22 @@ class Gate {
 
   bool closed() const { return member_.auth().enabled(); }
 
-  /// Nobody while authentication is off, and where the call has no credentials. Errors: InvalidTokenError.
+  /// Nobody while authentication is off, and where the call has no credentials. Errors: InvalidTokenError;
+  /// OldRevisionError for a token from before its user's password was changed.
   absl::StatusOr<auth::Identity> Identify(const grpc::CallInfo& info) const;
   absl::Status Admit(const grpc::CallInfo& info, Audience audience) const;
   /// The call has a token of a login that this member has not heard of yet: a confirmed read brings it.
   bool IsAhead(const grpc::CallInfo& info) const;
+  /// Whether a read has to be confirmed before the caller is judged.
+  bool Confirms(const grpc::CallInfo& info, Confirmation confirmation) const {
+    return confirmation == Confirmation::kAlways ||
+           (confirmation == Confirmation::kWhileClosed && closed()) || IsAhead(info);
+  }
 
   /// Whether the caller may touch every key that hangs on a lease.
   absl::Status CheckLease(const grpc::CallInfo& info, auth::Access access, LeaseId lease) const;
+  absl::Status CheckKeys(const grpc::CallInfo& info, auth::Access access,
+                         std::span<const std::string> keys) const;
 
  private:
   member::Member& member_;

@@ -2,6 +2,20 @@
 
 namespace kvorum::api_v3 {
 
+void InnerKeyCalls::Withdraw(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) {
+  call_.reset();
+  // As the member itself: the key is one that the caller wrote in this call.
+  auth::Caller root;
+  if (member_.auth().enabled()) root = {.user = auth::kRoot, .revision = member_.auth().revision()};
+  member_.Propose({apply::RequestKind::kTxn, request.SerializeAsString()}, root, MonotonicTime::max(),
+                  [&loop = loop_, done = std::move(done)](apply::Result result) mutable {
+                    loop.Post([done = std::move(done), status = std::move(result.status)]() mutable {
+                      if (!status.ok()) return done(status);
+                      done(etcdserverpb::TxnResponse());
+                    });
+                  });
+}
+
 void InnerKeyCalls::Watch(const etcdserverpb::WatchCreateRequest& request,
                           Done<etcdserverpb::WatchResponse> told) {
   etcdserverpb::WatchRequest wanted;

@@ -15,7 +15,8 @@ namespace kvorum::api_v3 {
 /// the caller's loop.
 class InnerKeyCalls final : public lock::KeyCalls {
  public:
-  explicit InnerKeyCalls(const InnerCalls& calls) : calls_(calls) {}
+  InnerKeyCalls(grpc::Server* server, const Call& call)
+      : calls_(server, call.info(), &call.loop()), member_(call.member()), loop_(call.loop()) {}
 
   void Grant(const etcdserverpb::LeaseGrantRequest& request,
              Done<etcdserverpb::LeaseGrantResponse> done) override {
@@ -27,6 +28,7 @@ class InnerKeyCalls final : public lock::KeyCalls {
   void Txn(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) override {
     Start("/etcdserverpb.KV/Txn", request, std::move(done));
   }
+  void Withdraw(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) override;
   void Watch(const etcdserverpb::WatchCreateRequest& request,
              Done<etcdserverpb::WatchResponse> told) override;
   void Cancel() override { call_.reset(); }
@@ -42,6 +44,8 @@ class InnerKeyCalls final : public lock::KeyCalls {
   }
 
   const InnerCalls calls_;
+  member::Member& member_;
+  http::Loop& loop_;
   std::unique_ptr<InnerCall> call_;  // under way
 };
 

@@ -29,15 +29,6 @@ void DeleteRange(Call call) {
   Propose(std::move(call), apply::RequestKind::kDeleteRange, encoded);
 }
 
-bool AllSerializable(const apply::TxnRequestView& txn) {
-  for (const auto* ops : {&txn.success, &txn.failure}) {
-    for (const apply::RequestOpView& op : *ops) {
-      if (op.kind == apply::RequestOpView::Kind::kRange && !op.range.serializable) return false;
-    }
-  }
-  return true;
-}
-
 /// REQUIRES: IsReadOnly(txn)
 void AnswerReadTxn(Call call, const apply::TxnRequestView& txn) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();
@@ -53,7 +44,7 @@ void Txn(Call call) {
   if (!parsed.ok()) return call.FailWith(parsed.status());
   const ParsedTxn& txn = **parsed;
   if (apply::IsReadOnly(txn.view)) {
-    if (AllSerializable(txn.view)) return AnswerReadTxn(std::move(call), txn.view);
+    if (apply::IsSerializable(txn.view)) return AnswerReadTxn(std::move(call), txn.view);
     return WhenReadConfirmed(std::move(call), [txn = *std::move(parsed)](Call confirmed) {
       AnswerReadTxn(std::move(confirmed), txn->view);
     });

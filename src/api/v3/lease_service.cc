@@ -50,6 +50,8 @@ void AnswerTimeToLive(Call call, LeaseId id, const absl::StatusOr<lease::LeaseVi
   if (view.ok()) {
     response.set_ttl(view->remaining_ttl_seconds);
     response.set_grantedttl(view->granted_ttl_seconds);
+    const absl::Status allowed = call.core().gate().CheckKeys(call.info(), auth::Access::kRead, view->keys);
+    if (!allowed.ok()) return call.Fail(allowed);
     for (const std::string& key : view->keys) response.add_keys(key);
   } else if (absl::IsNotFound(view.status())) {
     response.set_ttl(-1);
@@ -63,28 +65,39 @@ void TimeToLive(Call call) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   const LeaseId id(request.id());
-  if (request.keys()) {
-    const absl::Status allowed = call.core().gate().CheckLease(call.info(), auth::Access::kRead, id);
-    if (!allowed.ok()) return call.Fail(allowed);
-  }
   member::Member& member = call.member();
   member.LeaseTimeToLive(id, request.keys(),
                          [call = std::move(call), id](absl::StatusOr<lease::LeaseView> view) mutable {
                            http::Loop& loop = call.loop();
                            loop.Post([call = std::move(call), id, view = std::move(view)]() mutable {
-                             AnswerTimeToLive(std::move(call), id, view);
+                             if (!view.ok() || view->keys.empty())
+                               return AnswerTimeToLive(std::move(call), id, view);
+                             // The keys are the leader's: so must be the permissions that they are judged by.
+                             WhenReadConfirmed(std::move(call), [id, view = std::move(view)](Call confirmed) {
+                               AnswerTimeToLive(std::move(confirmed), id, view);
+                             });
                            });
                          });
 }
 
-void Leases(Call call) {
+void AnswerLeases(Call call, const absl::StatusOr<std::vector<LeaseId>>& leases) {
+  const Gate& gate = call.core().gate();
+  if (const absl::Status admitted = gate.Admit(call.info(), Audience::kUsers); !admitted.ok())
+    return call.Fail(admitted);
   etcdserverpb::LeaseLeasesResponse response;
-  for (const LeaseId id : call.member().lessor().List()) {
-    const absl::Status allowed = call.core().gate().CheckLease(call.info(), auth::Access::kRead, id);
+  for (const LeaseId id : *leases) {
+    const absl::Status allowed = gate.CheckLease(call.info(), auth::Access::kRead, id);
     if (!allowed.ok()) return call.Fail(allowed);
     response.add_leases()->set_id(id.value());
   }
   ReplyNow(std::move(call), response);
+}
+
+void Leases(Call call) {
+  member::Member& member = call.member();
+  const MonotonicTime deadline = call.Deadline();
+  member.ListLeases(deadline,
+                    AnswerOnLoop<absl::StatusOr<std::vector<LeaseId>>>(std::move(call), &AnswerLeases));
 }
 
 /// One LeaseKeepAlive stream: renewals run side by side, their answers leave in the order of the requests.
@@ -105,25 +118,20 @@ class KeepAliveHandler final : public grpc::StreamHandler {
     if (waiting_.size() >= kMaxWaiting || writer_.buffered() > kMaxBufferedBytes) {
       return Break("send", absl::ResourceExhaustedError("etcdserver: too many keep-alives at once"));
     }
-    const LeaseId lease(static_cast<int64_t>(id.number));
-    const absl::Status allowed = core_->gate().CheckLease(writer_.info(), auth::Access::kWrite, lease);
-    if (!allowed.ok()) return End(ToClientError(allowed));
     const uint64_t number = first_ + waiting_.size();
     // The header is of the time before the renewal.
-    waiting_.push_back({.id = lease, .revision = core_->member().current_revision()});
+    waiting_.push_back(
+        {.id = LeaseId(static_cast<int64_t>(id.number)), .revision = core_->member().current_revision()});
+    if (!core_->gate().closed()) return Renew(number);
+    // The caller is judged by the keys and permissions that the leader has.
     http::Loop& loop = writer_.loop();
-    core_->member().RenewLease(waiting_.back().id,
-                               [this, &loop, alive = alive_.handle(), number](absl::StatusOr<int64_t> ttl) {
-                                 // Inside the call, where nothing had to be waited for; elsewhere
-                                 // this may be gone.
-                                 if (loop.InThread()) {
-                                   if (alive) Renewed(number, ttl);
-                                   return;
-                                 }
-                                 loop.Post([this, alive, number, ttl = std::move(ttl)] {
-                                   if (alive) Renewed(number, ttl);
-                                 });
-                               });
+    absl::AnyInvocable<void(absl::Status)> confirmed = [this, &loop, alive = alive_.handle(),
+                                                        number](absl::Status status) {
+      loop.Post([this, alive, number, status = std::move(status)] {
+        if (alive && !ended_) status.ok() ? Renew(number) : Renewed(number, status);
+      });
+    };
+    if (core_->member().ConfirmRead(MonotonicTime::max(), &confirmed)) Renew(number);
   }
 
   void OnHalfClose() override {
@@ -142,6 +150,25 @@ class KeepAliveHandler final : public grpc::StreamHandler {
     bool done = false;
     int64_t ttl = 0;
   };
+
+  void Renew(uint64_t number) {
+    const LeaseId lease = waiting_[number - first_].id;
+    const absl::Status allowed = core_->gate().CheckLease(writer_.info(), auth::Access::kWrite, lease);
+    if (!allowed.ok()) return End(ToClientError(allowed));
+    http::Loop& loop = writer_.loop();
+    core_->member().RenewLease(lease,
+                               [this, &loop, alive = alive_.handle(), number](absl::StatusOr<int64_t> ttl) {
+                                 // Inside the call, where nothing had to be waited for; elsewhere this may be
+                                 // gone.
+                                 if (loop.InThread()) {
+                                   if (alive) Renewed(number, ttl);
+                                   return;
+                                 }
+                                 loop.Post([this, alive, number, ttl = std::move(ttl)] {
+                                   if (alive) Renewed(number, ttl);
+                                 });
+                               });
+  }
 
   void Renewed(uint64_t number, const absl::StatusOr<int64_t>& ttl) {
     if (ended_) return;

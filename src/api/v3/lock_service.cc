@@ -20,12 +20,11 @@ using v3lockpb::UnlockResponse;
 void Lock(grpc::Server* server, Call call) {
   LockRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-  auto place = std::make_shared<QueuePlace>(
-      std::make_unique<InnerKeyCalls>(InnerCalls(server, call.info(), &call.loop())),
-      QueuePlace::Wanted{.name = request.name(),
-                         .lease = request.lease(),
-                         .value = "",
-                         .lost_error = "mutex: session is expired"});
+  auto place = std::make_shared<QueuePlace>(std::make_unique<InnerKeyCalls>(server, call),
+                                            QueuePlace::Wanted{.name = request.name(),
+                                                               .lease = request.lease(),
+                                                               .value = "",
+                                                               .lost_error = "mutex: session is expired"});
   call.OnCancel([place] { place->Leave(); });
   QueuePlace& entering = *place;
   entering.Enter([place = std::move(place), call = std::move(call)](const absl::Status& status) mutable {

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "grpc/server.h"
+#include "http/root_check.h"
 #include "member/member.h"
 
 namespace kvorum::api_v3 {
@@ -35,6 +36,8 @@ struct ServicesOptions {
   /// header, on any thread. Null: Unimplemented.
   std::function<void(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done)>
       report_members = {};
+  /// Whether the v2 API needs no login, although this one does. Any thread; may be null.
+  std::function<bool()> v2_open = {};
   /// Told when a defragmentation that a client asked for begins, and when it ended. Any thread; may be null.
   std::function<void(bool under_way)> on_defragmentation = {};
 };
@@ -57,6 +60,9 @@ class Services {
   /// of calls.
   grpc::ServerOptions ServerOptions();
   void Register(grpc::Server* server);
+  /// For routes outside of these services: takes a token, a client certificate or, by Basic authentication, a
+  /// user's name and password.
+  http::RootCheck NewRootCheck(Confirmation confirmation);
   /// Waits for the ends of long reads, after which nothing of the database is in use. REQUIRES: every call
   /// was ended, and none follows
   void Stop();

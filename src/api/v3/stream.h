@@ -99,7 +99,7 @@ void AddStream(Core* core, grpc::Server* server, std::string_view path, grpc::Me
                     [core, stats, make](grpc::StreamWriter& writer) -> std::unique_ptr<grpc::StreamHandler> {
                       if (!core->gate().closed()) return make(core, stats, writer);
                       return std::make_unique<GuardedStream>(
-                          core, stats->audience, &writer,
+                          core, stats->door.audience, &writer,
                           [core, stats, make, &writer] { return make(core, stats, writer); });
                     });
 }

@@ -200,6 +200,13 @@ void Listeners::StartInner(const Handlers& handlers) {
   client_->Set(handlers.client);
   metrics_->Set(handlers.metrics);
   peer_->Set(handlers.peer);
+  for (const auto& [listener, handler] : {std::pair<const char*, http::Handler*>("grpc", handlers.grpc),
+                                          {"client", handlers.client},
+                                          {"metrics", handlers.metrics},
+                                          {"peer", handlers.peer}}) {
+    if (handler == nullptr) continue;
+    KVORUM_LOG(*logger_, kDebug, "serving routes", {"listener", listener}, {"routes", handler->Routes()});
+  }
   for (Group& group : inner_) Start(group);
 }
 

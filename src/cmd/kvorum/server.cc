@@ -10,6 +10,7 @@
 #include "api/admin/handlers.h"
 #include "api/gateway/gateway.h"
 #include "api/v2/handler.h"
+#include "api/v2/open_keys_warning.h"
 #include "api/v3/health_reporter.h"
 #include "api/v3/services.h"
 #include "archive/recorder.h"
@@ -31,6 +32,7 @@
 #include "config/flag_table.h"
 #include "console/pages.h"
 #include "console/reporter.h"
+#include "fmt/ranges.h"
 #include "grpc/server.h"
 #include "http/client.h"
 #include "member/member.h"
@@ -121,6 +123,7 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   options.strict_reconfig_check = config.strict_reconfig_check;
   options.max_learners = MaxLearners(config);
   if (!config.cluster_version_limit.empty()) options.release = config.cluster_version_limit + ".0";
+  for (const std::string& name : config.disable_abilities) options.abilities.erase(name);
   options.snapshot_count = config.snapshot_count;
   options.snapshot_catchup_entries = config.snapshot_catchup_entries;
   options.max_request_bytes = config.max_request_bytes;
@@ -141,6 +144,16 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   }
   options.warning_apply_duration = OrDefault(config.warning_apply_duration, options.warning_apply_duration);
   return options;
+}
+
+absl::Status CheckAbilities(const config::Config& config) {
+  const cluster::Abilities known = cluster::KnownAbilities();
+  for (const std::string& name : config.disable_abilities) {
+    if (known.contains(name)) continue;
+    return absl::InvalidArgumentError(fmt::format(
+        "--disable-abilities: there is no \"{}\"; this release has {}", name, fmt::join(known, ", ")));
+  }
+  return absl::OkStatus();
 }
 
 void AddFeatureMetrics(const config::Config& config, metrics::Registry* metrics) {
@@ -171,8 +184,7 @@ class ServerImpl final : public Server {
         peer_loops_(1, "peer-io"),
         listeners_(config, tls_, &loops_, &peer_loops_, logger),
         random_(SystemEntropy()),
-        client_(&peer_loops_.at(0), {.dial_timeout = DialTimeout(config), .tls = tls_.peers.client}),
-        calls_(peer::NewCalls(&client_, logger)) {}
+        client_(&peer_loops_.at(0), {.dial_timeout = DialTimeout(config), .tls = tls_.peers.client}) {}
 
   ~ServerImpl() override { StopExecutors(); }
 
@@ -237,6 +249,7 @@ class ServerImpl final : public Server {
   std::unique_ptr<api_v3::UserLimits> user_limits_;  // null: none
   std::unique_ptr<JsonLogger> audit_logger_;
   std::optional<api_v3::AuditLog> audit_;
+  std::optional<api_v2::OpenKeysWarning> open_keys_warning_;
   std::unique_ptr<api_v3::Services> services_;
   std::unique_ptr<grpc::Server> grpc_;
   std::unique_ptr<grpc::HealthService> health_;
@@ -306,7 +319,8 @@ absl::Status ServerImpl::DefragmentAtStart() {
 
 absl::Status ServerImpl::OpenStorage() {
   bootstrap::Options options = BootstrapOptions(config_, &logger_, &metrics_);
-  options.calls = calls_.get();
+  const std::unique_ptr<member::PeerCalls> first_calls = peer::NewCalls(&client_, &logger_);
+  options.calls = first_calls.get();
   {
     // Others may let it wait for long, or without end.
     const StopAtOnce stop([this](int signal) {
@@ -368,6 +382,7 @@ void ServerImpl::MakeTransport() {
   options.logger = &logger_;
   options.metrics = &metrics_;
   transport_ = peer::Transport::Create(options);
+  calls_ = peer::NewCalls(&client_, &logger_, options.cluster);
 }
 
 bool ServerImpl::HasOthers() {
@@ -428,6 +443,10 @@ void ServerImpl::MakeServices() {
     options.on_defragmentation = [this](bool under_way) { health_reporter_->SetDefragmenting(under_way); };
   }
   options.archive = config_.archive;
+  if (config_.enable_v2) {
+    open_keys_warning_.emplace(member_.get(), &background_executor_, &logger_, &metrics_);
+    options.v2_open = [this] { return open_keys_warning_->applies(); };
+  }
   options.report_members = [this](int64_t since, absl::AnyInvocable<void(std::string)> done) {
     reporter_->Report(since, std::move(done));
   };
@@ -449,6 +468,7 @@ void ServerImpl::MakeServices() {
   admin.logger = &logger_;
   admin.metrics = &metrics_;
   admin.set_log_level = [logger = json_logger_](LogLevel level) { logger->SetLevel(level); };
+  admin.check_root = services_->NewRootCheck(api_v3::Confirmation::kNone);
   admin.cors = config_.cors;
   admin.host_whitelist = config_.host_whitelist;
   admin.command_line = arguments_;
@@ -464,18 +484,21 @@ void ServerImpl::MakeServices() {
     }
   }
   if (config_.enable_v2) {
-    v2_handler_ = api_v2::NewHandler({.member = member_.get(),
-                                      .stats = &transport_->stats(),
-                                      .password_executor = &password_executor_,
-                                      .logger = &logger_,
-                                      .metrics = &metrics_,
-                                      .discovery_scheme = DiscoveryScheme(config_)});
+    v2_handler_ =
+        api_v2::NewHandler({.member = member_.get(),
+                            .stats = &transport_->stats(),
+                            .password_executor = &password_executor_,
+                            .logger = &logger_,
+                            .metrics = &metrics_,
+                            .discovery_scheme = DiscoveryScheme(config_),
+                            .check_v3_root = services_->NewRootCheck(api_v3::Confirmation::kAlways)});
     admin.v2 = v2_handler_.get();
   }
   client_handler_ = api_admin::NewClientHandler(admin);
   metrics_handler_ = api_admin::NewMetricsHandler(admin);
   admin_peer_handler_ = api_admin::NewPeerHandler(admin);
-  calls_handler_ = peer::NewCallsHandler(member_.get(), &logger_);
+  calls_handler_ =
+      peer::NewCallsHandler(member_.get(), &logger_, services_->NewRootCheck(api_v3::Confirmation::kAlways));
   report_handler_ = reporter_->NewPeerHandler(admin_peer_handler_.get());
   peer_handler_ = peer::NewPeerHandler(
       {.transport = &transport_->handler(), .calls = calls_handler_.get(), .pages = report_handler_.get()});
@@ -548,6 +571,7 @@ void ServerImpl::ProposeCompaction(int64_t revision, absl::AnyInvocable<void(abs
 }
 
 absl::Status ServerImpl::Bring() {
+  KVORUM_RETURN_IF_ERROR(CheckAbilities(config_));
   KVORUM_RETURN_IF_ERROR(listeners_.Bind());
   listeners_.StartPeers();
   KVORUM_RETURN_IF_ERROR(OpenStorage());

@@ -33,7 +33,8 @@ if(KVORUM_TESTS)
                      vote-not-synced position-not-committed revoke-order txn-half lease-not-extended
                      lease-key-kept compaction-loses-live compacted-read-served watch-skips-next
                      prev-kv-of-now rights-kept lock-taken-in-turn database-ahead-of-log proposes-twice
-                     proposes-installed)
+                     proposes-installed compare-unconfirmed lease-list-unconfirmed renewal-not-logged
+                     any-refusal-removes damage-is-false leaver-takes-key)
     set_tests_properties(sim.planted_bugs PROPERTIES TIMEOUT 900 COST 300)
   endif()
 endif()

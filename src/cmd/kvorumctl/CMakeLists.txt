@@ -23,6 +23,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     member_commands.cc
     metrics.cc
     mirror_command.cc
+    open_accounts.cc
     pager.cc
     pair_text.cc
     process.cc

@@ -11,6 +11,7 @@
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/endpoints.h"
 #include "cmd/kvorumctl/findings.h"
+#include "cmd/kvorumctl/open_accounts.h"
 #include "cmd/kvorumctl/readable.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
@@ -142,7 +143,9 @@ absl::Status Doctor(Session& session) {
     fmt::print(session.out, "failed to count the keys: {}\n", std::string(keys.message()));
   }
 
-  const std::vector<Finding> findings = Examine(patients, alarms);
+  std::vector<Finding> findings = Examine(patients, alarms);
+  std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));
+  std::ranges::stable_sort(findings, {}, &Finding::severity);
   const bool colored = cli::IsTerminal(1);
   for (const Finding& finding : findings) {
     static constexpr std::pair<const char*, int> kNames[] = {{"CRITICAL", 31}, {"WARNING", 33}, {"note", 36}};

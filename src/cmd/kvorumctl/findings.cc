@@ -165,6 +165,13 @@ class Examination {
                       metrics.clock_ahead->count() > 0 ? "ahead of" : "behind"),
           "Synchronize both machines with the same time servers. Certificates and logs depend on it.");
     }
+    if (metrics.Sum("kvorum_v2_open") > 0) {
+      Add(Severity::kWarning,
+          fmt::format(
+              "authentication is on, but the v2 API of {} is open: anybody can read and write its keys",
+              NameOf(patient)),
+          "Start it with --enable-v2=false, or enable the v2 API's own authentication.");
+    }
     const double files = metrics.Sum("process_open_fds");
     if (files > kFullShare * metrics.Sum("process_max_fds") && files > 0) {
       Add(Severity::kWarning,

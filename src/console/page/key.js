@@ -4,7 +4,7 @@ import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, re
 import { button, commandLine, copy, explain, fill, h, icon, iconButton, keyName, nothing, openDialog, openMenu, say, sayError, submitButton, tag, timeAgo, visible, visibleText } from './dom.js';
 import { hexId, keyCommand, number, size } from './format.js';
 import { copyKey } from './key_actions.js';
-import { leader, live, mayWrite, state } from './live.js';
+import { isSerializable, leader, live, mayWrite, state } from './live.js';
 import { counted, t } from './text.js';
 import { beginning, describe, differences, fromHex, highlight, isLong, layOutJson, preview, toHex, withLineEnds } from './values.js';
 
@@ -96,7 +96,7 @@ export class KeyView {
       }));
       this.hasMore = history.more ?? false;
       this.below = record || this.versions.length > 0 ? 0
-        : Number((await call('console/level', { prefix: toBase64(this.key), limit: '1' })).keys ?? 0);
+        : Number((await call('console/level', { serializable: isSerializable(), prefix: toBase64(this.key), limit: '1' })).keys ?? 0);
       if (this.editor) {
         if ((record?.mod_revision ?? 0) !== this.editor.modRevision) this.showConflict();
         return;

@@ -5,7 +5,7 @@ import { button, explain, fill, foundName, h, icon, iconButton, keyName, nothing
 import { number } from './format.js';
 import { KeyView } from './key.js';
 import { createKey, deletePrefix } from './key_actions.js';
-import { mayWrite, state } from './live.js';
+import { isSerializable, mayWrite, state } from './live.js';
 import { Overview } from './overview.js';
 import { t } from './text.js';
 import { KeyTree } from './tree.js';
@@ -133,7 +133,7 @@ export class Keys {
       let found = 0;
       try {
         do {
-          const answer = await call('console/search', { text: toBase64(fromText(text)), from: toBase64(from), limit: String(most - found) }, { signal });
+          const answer = await call('console/search', { serializable: isSerializable(), text: toBase64(fromText(text)), from: toBase64(from), limit: String(most - found) }, { signal });
           searched += Number(answer.searched ?? 0);
           from = fromBase64(answer.next);
           for (const entry of answer.found ?? []) {

@@ -25,9 +25,13 @@ const tell = (name, detail) => live.dispatchEvent(new CustomEvent(name, { detail
 
 const decode = (change) => ({ ...change, key: fromBase64(change.key), revision: Number(change.revision) });
 
+/** Whether to ask for keys as this member knows them: without a leader, that is better than nothing. */
+export const isSerializable = () => state.members === null || !leader();
+
 export async function refreshChanges() {
   const after = state.revision;
   const answer = await call('console/recent', {
+    serializable: isSerializable(),
     after_revision: String(after),
     limit: String(state.recent ? MOST_AT_ONCE : RECENT),
   });
@@ -147,12 +151,13 @@ export function stop() {
 
 /** Asks who is logged in. */
 export async function refreshSession() {
-  const session = await call('console/session', {}, { quiet: true });
+  const session = await call('console/session', { serializable: isSerializable() }, { quiet: true });
   state.session = {
     ...session,
     needsLogin: Boolean(session.authentication) && !session.user,
     hasToken: hasLogin(),
   };
+  tell('session');
   return state.session;
 }
 

@@ -85,8 +85,12 @@ function renderSummary() {
 }
 
 function renderBanner() {
-  banner.hidden = state.reachable;
-  if (state.reachable) return fill(banner);
+  banner.hidden = state.reachable && !state.session.v2_open;
+  if (banner.hidden) return fill(banner);
+  if (state.reachable) {
+    return fill(banner, icon('warning'),
+      h('span', {}, t('The v2 API needs no login: anybody can read and write its keys. Start the members with --enable-v2=false, or enable its own authentication.')));
+  }
   const others = (state.members ?? []).filter((member) => member.report && member.name !== state.session.member_name)
     .flatMap((member) => (member.clientURLs ?? []).slice(0, 1).map((url) => h('a', { href: `${url}/console/${location.hash}` }, member.name)));
   fill(banner, icon('warning'),
@@ -124,7 +128,9 @@ function fillFrame() {
   const { user } = state.session;
   renderSummary();
   live.addEventListener('members', renderSummary);
+  renderBanner();
   live.addEventListener('reachable', renderBanner);
+  live.addEventListener('session', renderBanner);
   document.querySelector('.frame').prepend(
     h('a', { class: 'skip', href: '#main', on: { click: (event) => { event.preventDefault(); main.focus(); } } }, t('Skip to the content')));
   document.querySelector('.top').append(

@@ -3,7 +3,7 @@
 import { call, fromBase64, toBase64 } from './api.js';
 import { fill, h, icon, keyName, nothing, timeAgo } from './dom.js';
 import { number, size } from './format.js';
-import { leader, live, state } from './live.js';
+import { isSerializable, leader, live, state } from './live.js';
 import { counted, t } from './text.js';
 
 const BIGGEST = 6;
@@ -13,7 +13,7 @@ const LEAST = 0.05; // unless even the biggest of them has fewer than this
 const MOST_LEVELS = 4;
 
 const level = async (prefix) => {
-  const answer = await call('console/level', { prefix: toBase64(prefix), limit: '1000' });
+  const answer = await call('console/level', { serializable: isSerializable(), prefix: toBase64(prefix), limit: '1000' });
   const prefixes = (answer.entries ?? []).filter((entry) => entry.is_prefix)
     .map((entry) => ({ name: fromBase64(entry.name), keys: Number(entry.keys) }));
   return { keys: Number(answer.keys ?? 0), prefixes };

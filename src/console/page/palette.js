@@ -3,6 +3,7 @@
 import { call, fromBase64, fromText, toBase64 } from './api.js';
 import { fill, h, icon, keyName } from './dom.js';
 import { address } from './keys.js';
+import { isSerializable } from './live.js';
 import { t } from './text.js';
 
 const FOUND = 8;
@@ -52,7 +53,7 @@ export function openPalette(views, commands) {
     typing = setTimeout(async () => {
       searching = new AbortController();
       try {
-        const answer = await call('console/search', { text: toBase64(fromText(input.value.trim())), limit: String(FOUND) }, { signal: searching.signal });
+        const answer = await call('console/search', { serializable: isSerializable(), text: toBase64(fromText(input.value.trim())), limit: String(FOUND) }, { signal: searching.signal });
         const keys = (answer.found ?? []).map((entry) => fromBase64(entry.name));
         items.push(...keys.map((key) => ({ name: 'dot', key, run: () => (location.hash = address(key)) })));
         render();

@@ -3,7 +3,7 @@
 import { call, fromBase64, toBase64 } from './api.js';
 import { fill, h, icon, keyName } from './dom.js';
 import { number } from './format.js';
-import { live } from './live.js';
+import { isSerializable, live } from './live.js';
 import { counted, t } from './text.js';
 
 const PAGE = 200; // and then as many as are there, so that a long level needs few steps
@@ -39,6 +39,7 @@ export class KeyTree {
 
   async loadNext(node, limit) {
     const answer = await call('console/level', {
+      serializable: isSerializable(),
       prefix: toBase64(node.name), from: toBase64(node.next), limit: String(limit),
     });
     const entries = (answer.entries ?? []).map((entry) => ({

@@ -148,6 +148,10 @@ class FakeMember final : public member::Member {
                        absl::AnyInvocable<void(absl::StatusOr<lease::LeaseView>)> done) override {
     done(lessor_->Get(id, with_keys));
   }
+  void ListLeases(MonotonicTime,
+                  absl::AnyInvocable<void(absl::StatusOr<std::vector<LeaseId>>)> done) override {
+    done(lessor_->List());
+  }
   void Receive(raft::Message) override {}
   void ReceiveSnapshot(raft::Message, absl::AnyInvocable<void(absl::Status)> done) override {
     done(absl::OkStatus());
@@ -155,7 +159,10 @@ class FakeMember final : public member::Member {
   void ReportUnreachable(raft::NodeId) override {}
   void ReportGone(raft::NodeId) override {}
   void ReportSnapshot(raft::NodeId, bool) override {}
-  void OnRemoved() override {}
+  void OnRefused(const Refusal&) override {}
+  absl::Status CheckAdd(const cluster::Member&) const override { return absl::OkStatus(); }
+  absl::Status CheckRemove(MemberId) const override { return absl::OkStatus(); }
+  void CheckPromotion(MemberId, absl::AnyInvocable<void(absl::Status)> done) override { done(change_status); }
   void AddMember(cluster::Member added, MonotonicTime, MembersDone done) override {
     added.id = cluster::MemberIdOf(added.peer_urls, "", 1);
     Change(std::move(done), [&] { cluster_->AddMember(added, cluster::Cluster::Persist::kNo); });

@@ -49,7 +49,8 @@ class RecordingReceiver final : public member::PeerReceiver {
     absl::MutexLock lock(&mutex_);
     reports_.emplace_back(id, finished);
   }
-  void OnRemoved() override {
+  void OnRefused(const member::Refusal& refusal) override {
+    if (refusal.reason != member::Refusal::Reason::kSenderRemoved) return;
     absl::MutexLock lock(&mutex_);
     removed_ = true;
   }

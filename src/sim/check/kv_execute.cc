@@ -292,7 +292,7 @@ bool IsSerializable(const Operation::Request& request) {
       return op.has_request_range() && op.request_range().serializable();
     });
   };
-  return all(txn->success()) && all(txn->failure());
+  return txn->success_size() + txn->failure_size() > 0 && all(txn->success()) && all(txn->failure());
 }
 
 bool Wrote(const Operation::Response& response) {

@@ -52,6 +52,7 @@ class Life {
     CheckEnds();
     CheckAttachments();
     CheckLeftovers();
+    CheckListings();
   }
 
   /// Whether the lease can have been over at `when`, or before it was granted.
@@ -200,6 +201,17 @@ class Life {
     }
     if (const Instant latest = LatestEnd(invoked); latest < invoked) {
       report(fmt::format("although it had to be over by {}", TimeText(latest)));
+    }
+  }
+
+  void CheckListings() {
+    const Instant over = std::min(lease_.revoked, ends_.empty() ? kNever : model_.seen(ends_.front()));
+    for (const LeaseListing& listing : history_.lease_listings) {
+      const bool listed = listing.leases.contains(lease_.id);
+      if (listed ? over < listing.invoked : !MayBeMissing(listing.invoked, listing.returned)) {
+        return Report("the list of {} to {} {}", TimeText(listing.invoked), TimeText(listing.returned),
+                      listed ? "has it after its end" : "lacks it");
+      }
     }
   }
 

@@ -40,6 +40,7 @@ struct LeaseRules {
 ///    end by time.
 ///  - What is over stays over: a renewal that was told so, or was refused, had a reason, and none is accepted
 ///    later.
+///  - A list of leases has those that surely lived, and none that was over.
 ///
 /// An end that a request of unknown outcome may have been is none. REQUIRES: each lease has an id of its own.
 Violations CheckLeases(const History& history, const KvModel& model, const KvVerdict& verdict,

@@ -21,7 +21,7 @@ int64_t EndOf(const LockHeld& held, const KvModel& model) {
 
 }  // namespace
 
-Violations CheckLocks(const History& history, const KvModel& model) {
+Violations CheckLocks(const History& history, const KvModel& model, const KvVerdict& verdict) {
   Reports reports;
   std::map<std::string, std::vector<const LockHeld*>> by_name;
   for (const LockHeld& held : history.locks) by_name[held.name].push_back(&held);
@@ -35,6 +35,11 @@ Violations CheckLocks(const History& history, const KvModel& model) {
       if (end == held->revision) {
         reports.Add("{} was told to hold {} at revision {}, at which {} is not there", held->client, name,
                     held->revision, held->key);
+      }
+      const size_t maker = end > model.last_revision() ? kNobody : verdict.maker(end);
+      if (maker != kNobody && history.operations[maker].invoked < held->given_back) {
+        reports.Add("{} holds {} from revision {} on, and a request takes {} away at revision {}",
+                    held->client, name, held->revision, held->key, end);
       }
       // Who asks twice with one key holds it once.
       if (last != nullptr && last->key_revision != held->key_revision && held->revision < last_end) {

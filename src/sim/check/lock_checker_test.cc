@@ -27,16 +27,22 @@ class LockChecker : public ::testing::Test {
     story_.history.locks.push_back(
         {.client = 2, .name = "l", .key = "l/2", .key_revision = 3, .revision = revision});
     Violations none;
-    return CheckLocks(story_.history, KvModel(story_.history.revisions, &none));
+    return CheckLocks(story_.history, KvModel(story_.history.revisions, &none), verdict_);
   }
 
   testing::Story story_;
+  KvVerdict verdict_;
 };
 
 TEST_F(LockChecker, FindsNothingWhereOneFollowsTheOther) { EXPECT_THAT(CheckWhenHeldFrom(4), IsEmpty()); }
 
 TEST_F(LockChecker, FindsTwoHolders) {
   EXPECT_THAT(CheckWhenHeldFrom(3), ElementsAre(HasSubstr("2 holds l from revision 3 on, and 1 does so")));
+}
+
+TEST_F(LockChecker, FindsAKeyThatIsTakenFromItsHolder) {
+  verdict_.makers = {0, 1, 2};
+  EXPECT_THAT(CheckWhenHeldFrom(4), ElementsAre(HasSubstr("a request takes l/1 away at revision 4")));
 }
 
 TEST_F(LockChecker, FindsAHolderWithoutAKey) {

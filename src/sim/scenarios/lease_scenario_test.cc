@@ -89,6 +89,70 @@ TEST(LeaseScenario, ADeposedLeaderThatRenewsIsFound) {
 }
 #endif
 
+TEST(LeaseScenario, ALeaseThatNobodyRenewsEndsHoweverOftenTheLeaderMoves) {
+  for (const Instant tenure : {150 * kMillisecond, 700 * kMillisecond, 3 * kSecond}) {
+    Scene scene;
+    scene.Grant(scene.Leader(), kLease, 5);
+    scene.Put(scene.Leader(), "k", "v", kLease);
+    const Instant latest = scene.scheduler().now() + 9 * kSecond;
+    while (scene.scheduler().now() < latest) {
+      Node& leader = scene.Leader();
+      leader.member()->MoveLeader(scene.Other(leader).id(), MonotonicTime::max(), [](const absl::Status&) {});
+      scene.Let(tenure);
+    }
+    EXPECT_EQ(scene.Get(scene.Leader(), "k"), "(none)") << tenure;
+  }
+}
+
+TEST(LeaseScenario, ALeaseThatNobodyRenewsEndsHoweverOftenASingleMemberCrashes) {
+  Scene scene(1);
+  Node& node = scene.Leader();
+  scene.Grant(node, kLease, 10);
+  scene.Put(node, "k", "v", kLease);
+  for (int life = 0; life < 12; ++life) {
+    EXPECT_TRUE(life > 4 || scene.Get(node, "k") == "v") << life;
+    scene.Let(1'700 * kMillisecond);
+    scene.Restart(node, /*power_cut=*/true);
+  }
+  EXPECT_EQ(scene.Get(node, "k"), "(none)");
+}
+
+TEST(LeaseScenario, TimeWithoutALeaderDoesNotCountAgainstALease) {
+  Scene scene;
+  Node& old = scene.Leader();
+  scene.Grant(old, kLease, 5);
+  scene.Put(old, "k", "v", kLease);
+  scene.Restart(old);
+  scene.Let(kSecond);
+  ASSERT_TRUE(scene.Leader().member()->lessor().HasCountdown(LeaseId(kLease)));
+  for (Node* node : scene.nodes()) scene.CutOff(*node);
+  scene.Let(60 * kSecond);
+  scene.network().HealAll();
+  EXPECT_TRUE(scene.Renew(scene.Leader(), kLease).ok());
+}
+
+/// Whether a lease that has little left of its countdown, and is renewed, outlives a power cut at once after.
+bool ARenewalOutlivesACrash() {
+  Scene scene(1);
+  Node& node = scene.Leader();
+  scene.Grant(node, kLease, 320);
+  scene.Put(node, "k", "v", kLease);
+  scene.Let(305 * kSecond);
+  EXPECT_TRUE(scene.Renew(node, kLease).ok());
+  scene.Restart(node, /*power_cut=*/true);
+  scene.Let(315 * kSecond);
+  return scene.Get(node, "k") == "v";
+}
+
+TEST(LeaseScenario, AnAnsweredRenewalOutlivesACrash) { EXPECT_TRUE(ARenewalOutlivesACrash()); }
+
+#if KVORUM_PLANTED_BUGS
+TEST(LeaseScenario, ARenewalThatIsNotLoggedIsFound) {
+  const Planting planting(PlantedBug::kRenewalNotLogged);
+  EXPECT_FALSE(ARenewalOutlivesACrash());
+}
+#endif
+
 TEST(LeaseScenario, ALeaseThatNobodyRenewsEndsUnderTheNextLeaderToo) {
   Scene scene;
   Node& old = scene.Leader();

@@ -1,0 +1,30 @@
+#pragma once
+
+#include "api/v2/auth_table.h"
+#include "base/executor.h"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "member/member.h"
+
+namespace kvorum::api_v2 {
+
+/// Warns while the v3 API needs a login and the v2 API, which has users of its own, does not: who has enabled
+/// the one easily believes that both are locked. Thread-safe.
+class OpenKeysWarning {
+ public:
+  /// All borrowed. The executor has stopped when this is destroyed, and the metrics are not read any more.
+  OpenKeysWarning(member::Member* member, Executor* executor, Logger* logger, metrics::Registry* metrics);
+
+  bool applies() const { return member_.auth().enabled() && !table_.enabled(); }
+
+ private:
+  void Check();
+
+  member::Member& member_;
+  const AuthTable table_;
+  Executor& executor_;
+  Logger& logger_;
+  MonotonicTime next_warning_ = MonotonicTime::min();  // of the executor
+};
+
+}  // namespace kvorum::api_v2

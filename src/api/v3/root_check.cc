@@ -1,0 +1,75 @@
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "api/v3/core.h"
+#include "api/v3/services.h"
+#include "auth/basic_credentials.h"
+
+namespace kvorum::api_v3 {
+namespace {
+
+using http::RootVerdict;
+
+/// One check; shared with whatever it waits for.
+struct PendingCheck {
+  Core& core;
+  grpc::CallInfo info;
+  http::Loop& loop;
+  absl::AnyInvocable<void(RootVerdict)> done;
+  std::unique_ptr<auth::Passwords::Ticket> ticket;
+};
+
+RootVerdict VerdictOf(const absl::Status& allowed) {
+  return allowed.ok() ? RootVerdict::kRoot : RootVerdict::kDenied;
+}
+
+void CheckByPassword(const std::shared_ptr<PendingCheck>& check, const auth::BasicCredentials& credentials) {
+  const std::optional<auth::User> user = check->core.member().auth().FindUser(credentials.user);
+  if (!user || user->no_password.value_or(false)) return check->done(RootVerdict::kDenied);
+  check->ticket =
+      check->core.passwords().Check(user->name, user->password, credentials.password, check->loop,
+                                    [check, name = user->name](auth::Verdict verdict) {
+                                      if (verdict == auth::Verdict::kBusy)
+                                        return check->done(RootVerdict::kUnknown);
+                                      if (verdict == auth::Verdict::kDenied)
+                                        return check->done(RootVerdict::kDenied);
+                                      check->done(VerdictOf(check->core.member().auth().CheckAdmin(name)));
+                                    });
+}
+
+void Decide(const std::shared_ptr<PendingCheck>& check) {
+  const Gate& gate = check->core.gate();
+  if (!gate.closed()) return check->done(RootVerdict::kOpen);
+  const std::string_view* header = check->info.Find("authorization");
+  if (const auto credentials = header == nullptr ? std::nullopt : auth::ParseBasicCredentials(*header)) {
+    return CheckByPassword(check, *credentials);
+  }
+  check->done(VerdictOf(gate.Admit(check->info, Audience::kAdministrators)));
+}
+
+}  // namespace
+
+http::RootCheck Services::NewRootCheck(Confirmation confirmation) {
+  return [&core = *core_, confirmation](const http::Request& request, http::Loop& loop,
+                                        absl::AnyInvocable<void(RootVerdict)> done) {
+    const auto check =
+        std::make_shared<PendingCheck>(PendingCheck{.core = core,
+                                                    .info = {.remote = request.remote,
+                                                             .metadata = request.headers,
+                                                             .request = request.shared_from_this()},
+                                                    .loop = loop,
+                                                    .done = std::move(done)});
+    if (!core.gate().Confirms(check->info, confirmation)) return Decide(check);
+    // The request is let go on its own loop.
+    absl::AnyInvocable<void(absl::Status)> confirmed = [check = check,
+                                                        &loop](const absl::Status& status) mutable {
+      loop.Post([check = std::move(check), ok = status.ok()] {
+        ok ? Decide(check) : check->done(RootVerdict::kUnknown);
+      });
+    };
+    if (core.member().ConfirmRead(core.Deadline(check->info, loop.clock().Now()), &confirmed)) Decide(check);
+  };
+}
+
+}  // namespace kvorum::api_v3

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cluster/abilities.h"
+
+namespace kvorum::apply {
+
+// Abilities in log entries (docs/formats.md, "Abilities and countdowns"). They stand in fields that etcd and
+// earlier releases pass over.
+
+/// Adds them to a kClusterMemberAttrSet.
+void AppendAbilities(std::string& request, const cluster::Abilities& abilities);
+/// Of such a request; none where it names none.
+cluster::Abilities ParseAbilities(std::string_view request);
+
+/// The decision to use abilities, as Cluster::UseAbilities takes it.
+struct AbilitySwitch {
+  cluster::Abilities abilities;
+  uint64_t found_at = 0;
+};
+/// As a kLeaseCheckpoint without leases: of the requests that every release knows, the one that does nothing.
+std::string EncodeAbilitySwitch(const AbilitySwitch& decision);
+/// Null for any other kLeaseCheckpoint.
+std::optional<AbilitySwitch> ParseAbilitySwitch(std::string_view request);
+
+}  // namespace kvorum::apply

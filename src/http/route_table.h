@@ -1,0 +1,44 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace kvorum::http {
+
+/// What serves which path. A pattern is a whole path, or a prefix followed by '*'. Filled before it is used;
+/// then thread-safe.
+template <typename Target>
+class RouteTable {
+ public:
+  void Add(std::string pattern, Target target) {
+    routes_.emplace_back(std::move(pattern), std::move(target));
+  }
+
+  /// The first that matches, or null.
+  const Target* Find(std::string_view path) const {
+    for (const auto& [pattern, target] : routes_) {
+      const std::string_view text = pattern;
+      if (text.ends_with('*') ? path.starts_with(text.substr(0, text.size() - 1)) : path == text)
+        return &target;
+    }
+    return nullptr;
+  }
+
+  std::vector<std::string> Patterns() const {
+    std::vector<std::string> patterns;
+    patterns.reserve(routes_.size());
+    for (const auto& route : routes_) patterns.push_back(route.first);
+    return patterns;
+  }
+
+ private:
+  std::vector<std::pair<std::string, Target>> routes_;
+};
+
+inline void AppendRoutes(std::vector<std::string>& routes, const std::vector<std::string>& more) {
+  routes.insert(routes.end(), more.begin(), more.end());
+}
+
+}  // namespace kvorum::http

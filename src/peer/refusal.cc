@@ -1,0 +1,42 @@
+#include "peer/refusal.h"
+
+#include <string>
+
+#include "peer/identity.h"
+
+namespace kvorum::peer {
+namespace {
+
+constexpr int kForbidden = 403;
+constexpr int kGone = 410;
+constexpr int kServerError = 500;
+
+bool Says(const http::ClientResponse& response, std::string_view text) {
+  return response.body.find(text) != std::string::npos;
+}
+
+ClusterId ClusterOf(const http::ClientResponse& response) {
+  const std::string* id = response.Find("x-etcd-cluster-id");
+  return ClusterId(id == nullptr ? 0 : ParseId(*id).value_or(0));
+}
+
+}  // namespace
+
+member::Refusal RefusalOf(const http::ClientResponse& response, raft::NodeId sender) {
+  const bool removed = (response.status == kForbidden && Says(response, kFromRemovedMember)) ||
+                       (response.status == kGone && Says(response, kRemovedMember));
+  return {.reason = removed ? member::Refusal::Reason::kSenderRemoved : member::Refusal::Reason::kOther,
+          .cluster = ClusterOf(response),
+          .sender = sender};
+}
+
+std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId cluster) {
+  const ClusterId theirs = ClusterOf(response);
+  // A member that starts or stops answers 503 without saying who it is.
+  if (theirs == ClusterId(0)) return response.status < kServerError ? "a server that is no member" : "";
+  if (theirs != cluster) return "a member of another cluster";
+  const bool other = Says(response, kToMismatchedMember) || Says(response, kToFieldMismatch);
+  return other ? "another member of this cluster" : "";
+}
+
+}  // namespace kvorum::peer

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <string_view>
+
+#include "base/ids.h"
+#include "http/client.h"
+#include "member/ports.h"
+#include "raft/types.h"
+
+namespace kvorum::peer {
+
+// What members answer to requests of /raft that they turn down, and what that means
+// (docs/reference/peer-protocol.md, "Pipeline" and "Streams").
+
+inline constexpr std::string_view kFromRemovedMember = "cannot process message from removed member";
+inline constexpr std::string_view kToMismatchedMember = "cannot process message to mismatch member";
+inline constexpr std::string_view kRemovedMember = "removed member";
+inline constexpr std::string_view kToFieldMismatch = "to field mismatch";
+
+member::Refusal RefusalOf(const http::ClientResponse& response, raft::NodeId sender);
+
+/// Who gave `response`, in words, if it shows that this was not the member of `cluster` that was meant; else
+/// empty.
+std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId cluster);
+
+}  // namespace kvorum::peer
