@@ -7,6 +7,14 @@ if(NOT KVORUM_SANITIZE)
   set_tests_properties(etcd_tls.records_are_read_alike PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 
+# One cluster of this release and the last one.
+if(NOT KVORUM_SANITIZE)
+  add_test(NAME kvorum_release COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py)
+  # Beside other tests, the compilers would take the processors from those that wait for an election.
+  set_tests_properties(kvorum_release PROPERTIES TIMEOUT 1800 FIXTURES_SETUP kvorum_release RUN_SERIAL ON)
+endif()
+kvorum_cluster_tests(releases ${CMAKE_CURRENT_SOURCE_DIR}/releases_test.py NEEDS kvorum_release)
+
 # The same with newer releases, built from their Go modules. Once is enough: the release build's turn.
 find_program(KVORUM_GO go HINTS /usr/local/go/bin)
 if(KVORUM_SANITIZE)

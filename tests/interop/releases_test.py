@@ -1,0 +1,114 @@
+"""Members of the last release and of this one in one cluster, through an upgrade and back."""
+
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+import cluster
+import kvorum_release
+from calls import call, login, metric, refusal, secure
+from cluster import text64, wait_until
+
+COUNTDOWN = 'kvorum_ability_in_use{name="lease-countdown"}'
+FLAGS = ["--bcrypt-cost=4", "--snapshot-count=200", "--snapshot-catchup-entries=10"]
+
+
+def install(members, member, program, extra=()):
+    member.terminate()
+    member.program = program
+    member.start(members.initial_cluster(), extra=extra)
+    members.wait_ready([member])
+
+
+def wait_for_ability(members, in_use):
+    for member in members.members:
+        if member.program == cluster.KVORUM:
+            wait_until(lambda member=member: metric(member, COUNTDOWN) == in_use, f"{member.name} says {in_use}")
+
+
+def time_left(members):
+    return int(call(members.leader(), "lease/timetolive", {"ID": 7})["TTL"])
+
+
+def a_cluster_is_upgraded_and_put_back_under_load():
+    released = kvorum_release.program()
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
+        for member in members.members:
+            member.program = released
+        members.start()
+        call(members.leader(), "lease/grant", {"ID": 7, "TTL": 200})
+        load = cluster.Load(members, writers=2)
+        for program in (cluster.KVORUM, released, cluster.KVORUM):
+            for member in members.members:
+                install(members, member, program)
+                wait_for_ability(members, all(each.program == cluster.KVORUM for each in members.members))
+                load.wait_for(100)
+                members.move_leader(member)
+                for through in members.members:
+                    assert call(through, "lease/keepalive", {"ID": 7})["TTL"] == "200"
+        load.stop().check()
+        members.check_same()
+
+
+def a_countdown_from_before_the_way_back_shortens_no_lease():
+    with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
+        member = members.start().members[0]
+        wait_for_ability(members, True)
+        call(member, "lease/grant", {"ID": 7, "TTL": 200})
+        wait_until(lambda: time_left(members) <= 194, "the lease runs down")
+        install(members, member, kvorum_release.program())
+        call(member, "lease/keepalive", {"ID": 7})
+        install(members, member, cluster.KVORUM)
+        assert time_left(members) > 195
+        wait_for_ability(members, True)
+        install(members, member, cluster.KVORUM)
+        assert time_left(members) > 195
+
+
+def an_ability_is_switched_off_by_one_member():
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
+        members.start()
+        wait_for_ability(members, True)
+        install(members, members.members[0], cluster.KVORUM, extra=["--disable-abilities=lease-countdown"])
+        wait_for_ability(members, False)
+        install(members, members.members[0], cluster.KVORUM)
+        wait_for_ability(members, True)
+        learner = members.add("kvorum", learner=True, start=False)
+        members.members.remove(learner)
+        wait_for_ability(members, False)
+
+
+def what_is_mended_at_the_door_holds_on_released_members():
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
+        new, old, _ = members.members
+        old.program = kvorum_release.program()
+        members.start()
+        secure(new)
+        root = login(new, "root")
+        for kind, end in (("READ", ""), ("READWRITE", "apq"), ("READ", "apq")):
+            call(new, "auth/role/grant",
+                 {"name": "ann", "perm": {"permType": kind, "key": text64("app"), "range_end": text64(end)}}, root)
+        assert "permission denied" in refusal(old, "kv/put", {"key": text64("app/config")}, login(old, "ann"))
+        call(new, "auth/user/changepw", {"name": "ann"}, root)
+        assert "authentication failed" in refusal(old, "auth/authenticate", {"name": "ann"})
+
+
+def a_released_member_outlives_a_wrong_address():
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
+        old, new, gone = members.members
+        old.program = kvorum_release.program()
+        members.start()
+        members.move_leader(old)
+        number = gone.id()
+        gone.kill()
+        call(old, "cluster/member/update", {"ID": str(number), "peerURLs": [f"http://localhost:{new.listen_port}"]})
+        failures = f'etcd_network_peer_sent_failures_total{{To="{number:x}"}}'
+        before = metric(old, failures) or 0
+        wait_until(lambda: metric(old, failures) > before + 30, "it has been refused there")
+        members.wait_ready([old, new])
+
+
+if __name__ == "__main__":
+    cluster.run_tests([a_cluster_is_upgraded_and_put_back_under_load,
+                       a_countdown_from_before_the_way_back_shortens_no_lease, an_ability_is_switched_off_by_one_member,
+                       what_is_mended_at_the_door_holds_on_released_members, a_released_member_outlives_a_wrong_address])

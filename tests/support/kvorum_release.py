@@ -1,0 +1,48 @@
+"""The last release of Kvorum, built from this repository's history. usage: kvorum_release.py
+
+Prints where its server is. It is built once and kept under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum); building takes
+some minutes.
+"""
+
+import fcntl
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+
+COMMIT = "eb7a725"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+def program() -> str:
+    """The server's path. Errors: RuntimeError where it can't be built."""
+    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
+    folder = cache / "kvorum" / f"kvorum-{COMMIT}"
+    path = folder / "kvorum"
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / "lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if path.exists():
+            return str(path)
+        with tempfile.TemporaryDirectory(prefix="kvorum-release-") as source:
+            # -O1 without debug information compiles in about half the time of a release build.
+            for command in (["git", "clone", "--quiet", "--no-checkout", str(ROOT), "."],
+                            ["git", "checkout", "--quiet", COMMIT],
+                            ["cmake", "-S.", "-Bbuild", "-GNinja", "-DCMAKE_BUILD_TYPE=None", "-DKVORUM_UNITY=ON",
+                             "-DCMAKE_CXX_FLAGS=-O1 -DNDEBUG -w", "-DKVORUM_TESTS=OFF"],
+                            ["ninja", "-Cbuild", f"-j{len(os.sched_getaffinity(0))}", "kvorum"]):
+                done = subprocess.run(command, cwd=source, capture_output=True, text=True, check=False)
+                if done.returncode != 0:
+                    raise RuntimeError(f"{' '.join(command)}: {(done.stdout + done.stderr).strip()[-2000:]}")
+            shutil.copy(pathlib.Path(source) / "build" / "bin" / "kvorum", folder / "kvorum.part")
+        (folder / "kvorum.part").rename(path)
+    return str(path)
+
+
+if __name__ == "__main__":
+    try:
+        print(program())
+    except RuntimeError as error:
+        sys.exit(f"kvorum_release.py: {error}")
