@@ -142,7 +142,8 @@ class Backend {
   virtual void Replace(std::unique_ptr<ReadView> content, AppliedPosition position,
                        absl::AnyInvocable<void(absl::Status)> done) = 0;
 
-  /// Commits what is there and closes. No call may follow. REQUIRES: no entry is open, no view is left
+  /// Commits what is there and closes. No call may follow. Of an entry that was not ended nothing is
+  /// committed, and entries before it may be lost as in a crash. REQUIRES: no view is left
   virtual absl::Status Close() = 0;
 };
 

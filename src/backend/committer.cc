@@ -35,7 +35,7 @@ bool LmdbBackend::WaitForWork() {
     RotateIfDue();
     if (!calls_.empty() || reap_ || MayCommit()) return true;
     if (closing_ && rewriter_ == nullptr && rewrites_ == 0) {
-      if (!rotation_wanted_.load()) return false;
+      if (!rotation_wanted_.load() || !failure_.ok()) return false;
     }
     if (deadline_ && failure_.ok()) {
       wake_.WaitUntil(&mutex_, *deadline_);

@@ -288,11 +288,11 @@ Sizes LmdbBackend::sizes() const {
 }
 
 absl::Status LmdbBackend::Close() {
-  KVORUM_CHECK(gate_.load() != kEntry, "closed in the middle of an entry");
   std::unique_ptr<ThreadExecutor> rewriter;
   {
     absl::MutexLock lock(&mutex_);
     closing_ = true;
+    if (in_entry_) failure_.Update(absl::AbortedError("closed in the middle of an entry"));
     if (copy_ != nullptr) copy_->Cancel();
     rewriter = std::move(rewriter_);
   }

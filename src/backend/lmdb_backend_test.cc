@@ -622,5 +622,15 @@ TEST(BackendReplace, EndsADefragmentationAndIsEndedByAClose) {
   EXPECT_EQ(backend->applied().index, closed.ok() ? 11u : 9u);
 }
 
+TEST(LmdbBackendClose, CommitsNothingOfAnEntryWithoutAnEnd) {
+  const TempDirectory directory;
+  std::unique_ptr<Backend> backend = Open(Options(directory));
+  backend->BeginEntry();
+  Put(*backend, Bucket::kLease, "half", "done");
+  EXPECT_TRUE(absl::IsAborted(backend->Close()));
+  backend.reset();
+  EXPECT_EQ(Get(*Open(Options(directory)), Bucket::kLease, "half"), "(none)");
+}
+
 }  // namespace
 }  // namespace kvorum::backend

@@ -18,7 +18,7 @@ namespace {
 using backend::Bucket;
 
 constexpr std::chrono::seconds kRemovedDelay(1);
-constexpr size_t kCatchUpRecords = 1000;
+constexpr size_t kCatchUpRecords = 16'000;
 
 int64_t MinTtlSeconds(const MemberOptions& options) {
   const int64_t ticks = options.election_timeout / options.heartbeat_interval;

@@ -45,6 +45,7 @@ class WatchStream {
   /// Who watches; empty: nobody who has logged in.
   std::string_view user() const { return caller_.user; }
 
+  size_t watcher_count() const { return stream_->watcher_count(); }
   int64_t SyncedRevision() { return stream_->SyncedRevision(); }
   int64_t SyncedRevision(int64_t watch_id) { return stream_->SyncedRevision(watch_id); }
 

@@ -46,8 +46,9 @@ std::vector<KeyHistory::Item> KeyHistory::Changes(int64_t before, size_t most) c
 }
 
 bool KeyHistory::Compact(int64_t at, std::vector<Item>* dropped) {
-  const ptrdiff_t position = Position(at);
+  ptrdiff_t position = Position(at);
   if (position < 0) return true;
+  while (position > 0 && items_[position - 1].main == at) --position;
   const bool past_deletion = items_[position].tombstone != 0 && items_[position].main < at;
   const bool newer = position + 1 < static_cast<ptrdiff_t>(items_.size());
   const bool drop_read = IsPlanted(PlantedBug::kCompactionLosesLive) && newer;

@@ -50,8 +50,9 @@ class KeyHistory {
   bool live() const { return items_.back().tombstone == 0; }
   Revision newest() const { return items_.back().revision(); }
 
-  /// Drops what no reader at `at` or later sees, except a deletion at exactly `at`, and appends it to
-  /// `dropped`, oldest first. False where nothing is left: the key is to be forgotten.
+  /// Drops what no reader at `at` or later sees, and appends it to `dropped`, oldest first. All changes at
+  /// exactly `at` stay, because a watch may start there. False where nothing is left: the key is to be
+  /// forgotten.
   bool Compact(int64_t at, std::vector<Item>* dropped);
 
   /// Where a single put is left: its life, to be kept without this object.

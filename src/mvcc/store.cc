@@ -13,6 +13,14 @@ namespace {
 
 /// How many keys a reader walks over under one hold of the lock: about 100 µs.
 constexpr size_t kWalkedPerHold = 4096;
+/// How many bytes of keys are handed to a visitor under one hold of the lock.
+constexpr size_t kVisitedBytesPerHold = 256 << 10;
+/// One reading of history ends with the revision that exceeds this.
+constexpr size_t kHistoryBytesPerRead = 1 << 20;
+
+absl::Status MissingRecordError(int64_t revision) {
+  return absl::DataLossError(fmt::format("a record of revision {} or before is missing", revision));
+}
 
 }  // namespace
 
@@ -47,17 +55,21 @@ absl::StatusOr<KeyChanges> StoreImpl::Changes(std::string_view key, int64_t befo
       absl::ReaderMutexLock lock(&mutex_);
       known = generation_.load(std::memory_order_acquire);
       result.revision = current_revision();
-      items = index_.Changes(key, before, most);
+      items = index_.Changes(key, std::min(before, result.revision + 1), most);
     }
     uint64_t generation = 0;
     result.pin = NewView(&generation);
     if (generation != known) continue;
+    size_t bytes = 0;
     for (const KeyHistory::Item& item : items) {
+      if (bytes > kChangesBytes && result.changes.size() > 1) break;
       const bool deleted = item.tombstone != 0;
       KVORUM_ASSIGN_OR_RETURN(
           const auto record,
           result.pin->Get(backend::Bucket::kKey, RevisionKey(item.revision(), deleted).view()));
+      if (!record && item.main >= compact_revision()) return MissingRecordError(item.main);
       if (!record) break;  // a compaction came this far meanwhile
+      bytes += record->size();
       result.changes.push_back({.revision = item.revision(), .record = *record, .deleted = deleted});
     }
     return result;
@@ -69,12 +81,14 @@ std::optional<std::string> StoreImpl::VisitKeys(
     absl::FunctionRef<void(std::string_view key, Revision revision)> visit) {
   absl::ReaderMutexLock lock(&mutex_);
   size_t seen = 0;
+  size_t bytes = 0;
   std::optional<std::string> next;
   index_.ForEach(range, current_revision(), [&](const IndexedKey& key, Revision revision) {
-    if (seen++ == most) {
+    if (seen++ == most || bytes >= kVisitedBytesPerHold) {
       next = std::string(key.view());
       return false;
     }
+    bytes += key.size;
     visit(key.view(), revision);
     return true;
   });
@@ -135,9 +149,7 @@ absl::StatusOr<RangeResult> StoreImpl::Read(const RangeOptions& options, std::op
                                               : Fetch(found->revisions, &result);
     if (!complete.ok()) return complete.status();
     if (*complete) return result;
-    if (compact_revision() <= found->at) {
-      return absl::DataLossError(fmt::format("a record of revision {} or before is missing", found->at));
-    }
+    if (compact_revision() <= found->at) return MissingRecordError(found->at);
     if (options.revision > 0) return CompactedError();
   }
 }
@@ -254,6 +266,7 @@ absl::Status StoreImpl::StartCompaction(int64_t revision) {
 }
 
 bool StoreImpl::CompactStep(size_t max_records) {
+  if (abandoned_) return false;
   KVORUM_CHECK(!in_txn_);
   const bool more = compactor_.Step(max_records);
   compacting_.store(more, std::memory_order_release);
@@ -278,6 +291,7 @@ absl::StatusOr<int64_t> StoreImpl::ReadChanges(backend::ReadView& view, int64_t 
                                                size_t max_records, std::vector<HistoryChange>* changes) {
   absl::Status bad;
   int64_t complete = to;
+  size_t bytes = 0;
   const auto visit = [&](std::string_view key, std::string_view value) {
     const std::optional<ParsedRevision> parsed = ParseRevisionKey(key);
     const std::optional<Record> record = ParseRecord(value);
@@ -285,10 +299,12 @@ absl::StatusOr<int64_t> StoreImpl::ReadChanges(backend::ReadView& view, int64_t 
       bad = absl::DataLossError("a record of the key bucket is malformed");
       return false;
     }
-    if (changes->size() >= max_records && changes->back().revision.main != parsed->revision.main) {
+    const bool enough = changes->size() >= max_records || bytes >= kHistoryBytesPerRead;
+    if (enough && changes->back().revision.main != parsed->revision.main) {
       complete = changes->back().revision.main;
       return false;
     }
+    bytes += value.size();
     changes->push_back({.revision = parsed->revision,
                         .tombstone = parsed->tombstone,
                         .creates = !parsed->tombstone && record->create_revision == record->mod_revision,
@@ -302,8 +318,8 @@ absl::StatusOr<int64_t> StoreImpl::ReadChanges(backend::ReadView& view, int64_t 
   return complete;
 }
 
-std::optional<std::string_view> StoreImpl::RecordAt(backend::ReadView& view, std::string_view key,
-                                                    int64_t revision) {
+absl::StatusOr<std::optional<std::string_view>> StoreImpl::RecordAt(backend::ReadView& view,
+                                                                    std::string_view key, int64_t revision) {
   std::optional<Revision> found;
   {
     absl::ReaderMutexLock lock(&mutex_);
@@ -311,8 +327,10 @@ std::optional<std::string_view> StoreImpl::RecordAt(backend::ReadView& view, std
     found = index_.Find(key, revision);
   }
   if (!found.has_value()) return std::nullopt;
-  const auto record = view.Get(backend::Bucket::kKey, RevisionKey(*found).view());
-  return record.ok() ? *record : std::nullopt;
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> record,
+                          view.Get(backend::Bucket::kKey, RevisionKey(*found).view()));
+  if (!record.has_value() && revision >= compact_revision()) return MissingRecordError(revision);
+  return record;
 }
 
 void StoreImpl::CheckInvariants() const {

@@ -89,11 +89,14 @@ class Store {
   /// Thread-safe. Errors: CompactedError, FutureRevisionError, DataLoss.
   virtual absl::StatusOr<RangeResult> Range(const RangeOptions& options) = 0;
 
-  /// The last `most` changes of a key before revision `before`. Thread-safe. Errors: DataLoss.
+  /// The last `most` changes of a key before revision `before`. They end early once there are two or more
+  /// that exceed kChangesBytes. Thread-safe. Errors: DataLoss.
   virtual absl::StatusOr<KeyChanges> Changes(std::string_view key, int64_t before, size_t most) = 0;
+  static constexpr size_t kChangesBytes = size_t{2} << 20;
 
-  /// The first `most` keys of a range, as they are now: `visit` must return at once. Gives where to go on,
-  /// or nothing at the range's end. Thread-safe.
+  /// The first `most` keys of a range, as they are now, or fewer if they are long. `visit` runs under the
+  /// lock of the index and may do no more than copy the key. Gives where to go on, or nothing at the range's
+  /// end. Thread-safe.
   virtual std::optional<std::string> VisitKeys(
       const KeyRange& range, size_t most,
       absl::FunctionRef<void(std::string_view key, Revision revision)> visit) = 0;
@@ -177,6 +180,9 @@ class WriteTxn {
 
   /// Publishes: readers see the changes, watchers get their events.
   virtual void End() = 0;
+  /// Ends a transaction that cannot be completed. Readers and watchers never see its changes. They stay in
+  /// the backend's open entry, which must not be ended, and no transaction may follow.
+  virtual void Abandon() = 0;
 };
 
 }  // namespace kvorum::mvcc

@@ -66,8 +66,8 @@ class StoreImpl final : public Store, public WatchHistory {
   }
   absl::StatusOr<int64_t> ReadChanges(backend::ReadView& view, int64_t from, int64_t to, size_t max_records,
                                       std::vector<HistoryChange>* changes) override;
-  std::optional<std::string_view> RecordAt(backend::ReadView& view, std::string_view key,
-                                           int64_t revision) override;
+  absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view, std::string_view key,
+                                                           int64_t revision) override;
 
  private:
   class Txn;
@@ -180,6 +180,7 @@ class StoreImpl final : public Store, public WatchHistory {
 
   // The writer's.
   bool in_txn_ = false;
+  bool abandoned_ = false;  // the open transaction will never end
   /// Invariant: each key lives.
   absl::flat_hash_map<const IndexedKey*, LeaseId> leases_;
   std::vector<PublishedChange> changes_;  // of the open transaction

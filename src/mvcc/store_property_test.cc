@@ -137,7 +137,8 @@ struct Run {
     for (const auto& change : model.changes) by_key[change.key].push_back(&change);
     for (const auto& [key, changes] : by_key) {
       for (size_t i = 0; i < changes.size(); ++i) {
-        const bool superseded = i + 1 < changes.size() && changes[i + 1]->main <= model.compacted;
+        const bool superseded = i + 1 < changes.size() && changes[i + 1]->main <= model.compacted &&
+                                changes[i]->main < model.compacted;
         const bool dead = changes[i]->tombstone && changes[i]->main < model.compacted;
         expected += superseded || dead ? 0 : 1;
       }

@@ -27,10 +27,13 @@ struct WatchSpec {
 struct WatchBatch {
   int64_t watch_id = 0;
   /// Everything up to here was handed out to the watcher: never under the last event's revision. 0 in a
-  /// compaction notice.
+  /// notice that it is gone. Clients resume from here, so it must not run ahead of the events, as etcd's
+  /// does.
   int64_t revision = 0;
   /// Not 0: the watcher was behind this compaction; it is gone, and there are no events.
   int64_t compact_revision = 0;
+  /// Not OK: its next events cannot be read from the database; it is gone, and there are no events.
+  absl::Status failure;
   /// Each the wire form of one `WatchResponse.events` element, tag and length included, so that a response is
   /// its head followed by these bytes, and may be split between any two. Watchers share the buffers.
   std::vector<Bytes> events;
@@ -49,17 +52,18 @@ class WatchStream {
   /// follow, read the store's before the call and pass the one after it as `start_revision`. A start that was
   /// compacted is accepted; a notice follows. Errors (texts of docs/reference/v3-api.md, "Watch"):
   /// InvalidArgument "mvcc: watcher range is empty", "mvcc: duplicate watch ID provided on the WatchStream";
-  /// CompactedError for a negative start.
+  /// CompactedError for a negative start; ResourceExhausted beyond kMaxWatchers.
   virtual absl::StatusOr<int64_t> Watch(int64_t watch_id, WatchSpec spec) = 0;
-  /// False where there is no such id (any more: it is free again when its compaction notice was taken).
+  static constexpr size_t kMaxWatchers = 250'000;
+  /// False where there is no such id. A watcher that is gone by a notice keeps its id until this is called.
   virtual bool Cancel(int64_t watch_id) = 0;
 
   /// Cancels the watchers whose keys `allowed` refuses, and gives their ids, in ascending order.
   virtual std::vector<int64_t> CancelUnless(absl::FunctionRef<bool(const KeyRange&)> allowed) = 0;
 
   /// What is there to be sent, about `max_bytes` of it (at least one batch): in the order in which it came,
-  /// so fair between the stream's watchers; all events of one revision of one watcher in one batch. Arms
-  /// `ready` again, and calls it where something is left.
+  /// so fair between the stream's watchers; all events of one revision of one watcher in one batch, and
+  /// so is what one turn read of its history. Arms `ready` again, and calls it where something is left.
   virtual std::vector<WatchBatch> Take(size_t max_bytes) = 0;
 
   /// The revision up to which every event of every watcher was taken; 0 where some watcher is behind or
@@ -78,10 +82,10 @@ class WatchHub {
  public:
   virtual ~WatchHub() = default;
 
-  /// `ready` is called, from any thread and without the hub's locks, when there is something to take and it
-  /// was not called since the last `Take`; it must return at once, without calling into the stream (typically
-  /// it posts to the stream's executor). It is not called any more once the stream's destructor returns; the
-  /// stream must go before the store does. Thread-safe.
+  /// `ready` is called, from any thread and without the hub's locks, when there is something to take or
+  /// the last watcher has caught up, and it was not called since the last `Take`; it must return at once,
+  /// without calling into the stream (typically it posts to the stream's executor). It is not called any more
+  /// once the stream's destructor returns; the stream must go before the store does. Thread-safe.
   virtual std::unique_ptr<WatchStream> NewStream(absl::AnyInvocable<void()> ready) = 0;
 
   /// One fair turn of reading history for streams that are behind, at most about `max_records` records; true

@@ -9,23 +9,79 @@ namespace {
 
 /// How many watchers one turn serves at most, and how many it looks at for them.
 constexpr size_t kWatchersPerTurn = 512;
-/// Up to this many revisions times watchers are read under the lock, so that watchers that are almost there
+/// Up to this many changes times watchers are read under the lock, so that watchers that are almost there
 /// get there while transactions go on.
 constexpr int64_t kReadUnderLock = 4096;
+/// History is read in pieces, so that a turn ends soon after its watchers have enough.
+constexpr size_t kRecordsPerPiece = 1000;
+constexpr size_t kPiecesPerTurn = 32;
+
+// What a turn reads for a watcher becomes one response. It ends with the revision that reaches one of these.
+constexpr int64_t kTurnRevisions = 1000;  // as in etcd
+constexpr int64_t kTurnBytes = 1 << 20;   // for each stream
+/// Clients of etcd expect the events before a watch's creation in one response, so a watcher that was never
+/// synced gets more, as long as the queues of all streams leave room for those that keep up.
+constexpr int64_t kFirstTurnBytes = 16 << 20;
+constexpr int64_t kFirstTurnTotalBytes = kTotalBytes / 4 * 3;
+
+/// Of all watchers of a turn together. Only a single watcher gets more, because a revision is never split.
+constexpr size_t kTurnEvents = 1 << 20;
 
 }  // namespace
 
 /// One reading of history, for some of the watchers that are behind.
 struct WatchHubImpl::Turn {
   struct Entry {
-    Watcher* watcher;  ///< holds a reference
+    Watcher* watcher;   ///< holds a reference
+    WatchGroup* group;  ///< in `table`
     int64_t next;
-    std::vector<QueuedEvent> events;
+    bool was_synced;
+    std::vector<QueuedEvent> events = {};
+    int64_t revisions = 0;     ///< of `events`
+    int64_t stop = INT64_MAX;  ///< no events behind this revision
+    absl::Status failure = {};
+
+    int64_t last() const { return std::min(stop, watcher->stream->turn_stop); }
+    bool has_enough() const { return last() != INT64_MAX || !failure.ok(); }
+    void DropFrom(int64_t revision) {
+      for (; !events.empty() && events.back().revision >= revision; events.pop_back()) watcher->Unref();
+    }
   };
+
+  void Add(Entry& entry, const Bytes& event, int64_t main) {
+    if (entry.events.empty() || entry.events.back().revision != main) ++entry.revisions;
+    if (entry.revisions == kTurnRevisions) entry.stop = main;
+    entry.watcher->Ref();
+    entry.events.push_back(
+        {.watcher = entry.watcher, .event = event, .revision = main, .header = 0, .charge = 0});
+    ++events;
+    const auto size = static_cast<int64_t>(sizeof(QueuedEvent) + event.size());
+    StreamState* stream = entry.watcher->stream;
+    stream->turn_bytes += size;
+    total_bytes += size;
+    const bool more = !entry.was_synced && total_bytes < kFirstTurnTotalBytes;
+    if (stream->turn_bytes >= (more ? kFirstTurnBytes : kTurnBytes)) stream->turn_stop = main;
+  }
+
+  /// Leaves revision `main` and what follows to a later turn for half of the watchers.
+  void Shed(int64_t main) {
+    for (const size_t kept = (serving + 1) / 2; serving > kept; --serving) {
+      Entry& entry = entries[serving - 1];
+      entry.DropFrom(main);
+      entry.stop = std::min(entry.stop, main - 1);
+      std::erase(entry.group->synced, entry.watcher);
+    }
+    events = 0;
+    for (size_t i = 0; i < serving; ++i) events += entries[i].events.size();
+  }
+
   std::vector<Entry> entries;
-  Streams streams;     ///< of the entries; each once
-  WatcherTable table;  ///< of the entries; each group lists them in `synced`
-  int64_t from = 0;
+  size_t serving = 0;              ///< so many of the first entries were not shed
+  size_t events = 0;               ///< of those
+  Streams streams;                 ///< of the entries; each once
+  WatcherTable table;              ///< of the entries; each group lists them in `synced`
+  int64_t total_bytes = 0;         ///< of the queues of all streams, with what was read
+  uint64_t published_changes = 0;  ///< the hub's, at `to`
   int64_t to = 0;
   int64_t complete = 0;  ///< the last revision of which everything was read
   /// Not 0: watchers that want what is older cannot have it.
@@ -37,8 +93,20 @@ bool WatchHubImpl::CatchUpStep(size_t max_records) {
   Streams ready;
   BeginTurn(&turn);
   if (!turn.entries.empty()) {
-    ReadTurn(&turn, turn.from, turn.to, max_records);
+    size_t records = 0;
+    for (size_t piece = 0; piece < kPiecesPerTurn && records < max_records; ++piece) {
+      const size_t read = ReadPiece(&turn, std::min(kRecordsPerPiece, max_records - records));
+      records += read;
+      if (read == 0 || turn.complete >= turn.to) break;
+      if (std::ranges::all_of(turn.entries, &Turn::Entry::has_enough)) break;
+    }
     EndTurn(&turn, &ready);
+    const auto failed =
+        std::ranges::find_if(turn.entries, [](const auto& entry) { return !entry.failure.ok(); });
+    if (failed != turn.entries.end()) {
+      KVORUM_LOG(logger_, kError, "failed to read the history for watchers; cancelling them",
+                 {"error", std::string(failed->failure.message())});
+    }
   }
   for (const auto& stream : ready) stream->ready.Call();
   absl::MutexLock lock(&mutex_);
@@ -50,10 +118,12 @@ bool WatchHubImpl::CatchUpStep(size_t max_records) {
 void WatchHubImpl::BeginTurn(Turn* turn) {
   absl::MutexLock lock(&mutex_);
   turn->to = published_;
+  turn->published_changes = published_changes_;
+  turn->total_bytes = queued_bytes_.load(std::memory_order_relaxed);
   Watcher* next = queue_.front();
   for (size_t seen = 0; next != nullptr && seen < kWatchersPerTurn; ++seen) {
     Watcher* watcher = std::exchange(next, next->list_next);
-    if (!turn->entries.empty() && watcher->next_revision < turn->from) continue;
+    if (!turn->entries.empty() && watcher->next_revision <= turn->complete) continue;
     StreamState* stream = watcher->stream;
     queue_.Remove(watcher);
     {
@@ -65,68 +135,80 @@ void WatchHubImpl::BeginTurn(Turn* turn) {
         continue;
       }
     }
-    if (turn->entries.empty()) turn->from = watcher->next_revision;
-    if (stream->turn_room == 0) {
-      stream->turn_room = kTurnBytes;
+    if (turn->entries.empty()) turn->complete = watcher->next_revision - 1;
+    if (!std::exchange(stream->in_turn, true)) {
+      stream->turn_bytes = 0;
       stream->turn_stop = INT64_MAX;
       turn->streams.push_back(stream->shared_from_this());
     }
     watcher->state = WatcherState::kInTurn;
     watcher->turn_slot = static_cast<uint32_t>(turn->entries.size());
     watcher->Ref();
-    turn->entries.push_back({watcher, watcher->next_revision, {}});
     const WatchGroup* group = watcher->group;
     const std::string_view end =
         group->single ? "" : std::string_view(static_cast<const RangeGroup*>(group)->end);
-    turn->table.Acquire({group->key, end})->synced.push_back(watcher);
+    WatchGroup* own = turn->table.Acquire({group->key, end});
+    own->synced.push_back(watcher);
+    turn->entries.push_back({.watcher = watcher,
+                             .group = own,
+                             .next = watcher->next_revision,
+                             .was_synced = watcher->was_synced});
   }
+  turn->serving = turn->entries.size();
 }
 
-void WatchHubImpl::ReadTurn(Turn* turn, int64_t from, int64_t to, size_t max_records) {
+size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
   const std::unique_ptr<backend::ReadView> view = history_->NewView();
+  const int64_t from = turn->complete + 1;
   std::vector<HistoryChange> changes;
-  const absl::StatusOr<int64_t> complete = history_->ReadChanges(*view, from, to, max_records, &changes);
-  if (!complete.ok()) {
-    KVORUM_LOG(logger_, kError, "failed to read the history for watchers; cancelling them as compacted",
-               {"from-revision", from}, {"to-revision", to},
-               {"error", std::string(complete.status().message())});
-    turn->compacted = to + 1;
-    return;
+  const absl::StatusOr<int64_t> complete =
+      history_->ReadChanges(*view, from, turn->to, max_records, &changes);
+  if (complete.ok()) {
+    for (const HistoryChange& change : changes) {
+      ServeChange(turn, view.get(), change);
+      if (turn->events > kTurnEvents && turn->serving > 1) turn->Shed(change.revision.main);
+    }
+    turn->complete = *complete;
+  } else {
+    // A damaged record does not tell its key. Watchers that start later may be behind it.
+    const int64_t reached = changes.empty() ? from : changes.back().revision.main;
+    for (Turn::Entry& entry : turn->entries) {
+      if (entry.next <= reached && !entry.has_enough()) entry.failure = complete.status();
+    }
   }
-  for (const HistoryChange& change : changes) ServeChange(turn, view.get(), change);
-  turn->complete = *complete;
   // What was compacted before the reading ended may be missing in it.
   turn->compacted = std::max<int64_t>(history_->compact_revision(), 0);
+  return complete.ok() ? changes.size() : 0;
 }
 
 void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView* view, const HistoryChange& change) {
   const int64_t main = change.revision.main;
   EventForms forms(change.key, change.record, main, change.tombstone, change.creates);
+  absl::Status previous_read;
+  const auto previous = [&]() -> std::optional<std::string_view> {
+    const int64_t before = IsPlanted(PlantedBug::kPrevKvOfNow) ? main : main - 1;
+    const auto record = history_->RecordAt(*view, change.key, before);
+    previous_read = record.status();
+    return record.ok() ? *record : std::nullopt;
+  };
   turn->table.ForEachMatch(change.key, [&](WatchGroup& group) {
     for (Watcher* watcher : group.synced) {
       Turn::Entry& entry = turn->entries[watcher->turn_slot];
-      StreamState* stream = watcher->stream;
-      if (main < entry.next || main > stream->turn_stop || !watcher->Wants(change.tombstone)) continue;
-      const Bytes& event = forms.For(*watcher, [&] {
-        const int64_t before = IsPlanted(PlantedBug::kPrevKvOfNow) ? main : main - 1;
-        return history_->RecordAt(*view, change.key, before);
-      });
-      watcher->Ref();
-      entry.events.push_back(
-          {.watcher = watcher, .event = event, .revision = main, .header = main, .charge = 0});
-      stream->turn_room -= static_cast<int64_t>(sizeof(QueuedEvent) + event.size());
-      if (stream->turn_room <= 0 && stream->turn_stop == INT64_MAX) stream->turn_stop = main;
+      if (main < entry.next || main > entry.last() || !watcher->Wants(change.tombstone)) continue;
+      turn->Add(entry, forms.For(*watcher, previous), main);
+      if (forms.NeedsPrevious(*watcher)) entry.failure.Update(previous_read);
     }
   });
 }
 
 void WatchHubImpl::EndTurn(Turn* turn, Streams* ready) {
   absl::MutexLock lock(&mutex_);
-  const int64_t gap = published_ - turn->to;
+  const int64_t gap =
+      std::max(published_ - turn->to, static_cast<int64_t>(published_changes_ - turn->published_changes));
   if (turn->complete == turn->to && gap > 0 &&
       gap * static_cast<int64_t>(turn->entries.size()) <= kReadUnderLock) {
     turn->to = published_;
-    ReadTurn(turn, turn->complete + 1, published_, SIZE_MAX);
+    ReadPiece(turn, kReadUnderLock);
   }
   // Those for whom nothing was read were before the others, and stay so.
   for (const bool served : {false, true}) {
@@ -134,40 +216,40 @@ void WatchHubImpl::EndTurn(Turn* turn, Streams* ready) {
       if ((turn->entries[i].next <= turn->complete) == served) FinishEntry(turn, i, ready);
     }
   }
-  for (const auto& stream : turn->streams) stream->turn_room = 0;
+  for (const auto& stream : turn->streams) stream->in_turn = false;
 }
 
 void WatchHubImpl::FinishEntry(Turn* turn, size_t i, Streams* ready) {
   Turn::Entry& entry = turn->entries[i];
   Watcher* watcher = entry.watcher;
-  const auto drop = [&] {
-    for (const QueuedEvent& event : entry.events) event.watcher->Unref();
-    entry.events.clear();
-  };
+  StreamState* stream = watcher->stream;
+  const bool compacted = entry.next < turn->compacted;
   if (watcher->state == WatcherState::kGone) {
-    drop();
-  } else if (entry.next < turn->compacted) {
-    drop();
+    entry.DropFrom(0);
+  } else if (compacted || !entry.failure.ok()) {
+    entry.DropFrom(0);
+    if (!compacted) watcher->failure = entry.failure;
     watcher->Ref();
-    entry.events.push_back(
-        {.watcher = watcher, .event = Bytes(), .revision = 0, .header = turn->compacted, .charge = 0});
-    StreamState* stream = watcher->stream;
+    entry.events.push_back({.watcher = watcher,
+                            .event = Bytes(),
+                            .revision = 0,
+                            .header = compacted ? turn->compacted : 0,
+                            .charge = 0});
     Retire(watcher);
     Deliver(stream, &entry.events, ready);
   } else {
-    const int64_t end = std::min(turn->complete, watcher->stream->turn_stop);
-    if (!entry.events.empty()) {
-      entry.events.back().header = end;
-      Deliver(watcher->stream, &entry.events, ready);
-    }
+    const int64_t end = std::min(turn->complete, entry.last());
+    for (QueuedEvent& event : entry.events) event.header = end;
     watcher->next_revision = std::max(entry.next, end + (IsPlanted(PlantedBug::kWatchSkipsNext) ? 2 : 1));
     if (watcher->next_revision > published_) {
-      --watcher->stream->behind;
+      --stream->behind;
       metrics_.slow_watchers.Add(-1);
       MakeSynced(watcher);
     } else {
       Queue(watcher);
     }
+    // Also without events: a progress request may be waiting for this.
+    if (!entry.events.empty() || stream->behind == 0) Deliver(stream, &entry.events, ready);
   }
   watcher->Unref();
 }

@@ -30,15 +30,16 @@ class WatchHistory {
   virtual int64_t compact_revision() const = 0;
   virtual std::unique_ptr<backend::ReadView> NewView() = 0;
 
-  /// The changes with from <= main <= to, oldest first, until `max_records` and the last main revision begun
-  /// are read; the last main revision of which everything was read. Where it is under the compact revision
-  /// by the end, changes may be missing.
+  /// The changes with from <= main <= to, oldest first, until `max_records` or a megabyte, and the last main
+  /// revision begun, are read; the last main revision of which everything was read. Where it is under the
+  /// compact revision by the end, changes may be missing. After an error, `changes` has those before it.
   virtual absl::StatusOr<int64_t> ReadChanges(backend::ReadView& view, int64_t from, int64_t to,
                                               size_t max_records, std::vector<HistoryChange>* changes) = 0;
 
   /// The record that the key had at `revision`; nothing where it had none, or where that was compacted.
-  virtual std::optional<std::string_view> RecordAt(backend::ReadView& view, std::string_view key,
-                                                   int64_t revision) = 0;
+  virtual absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view,
+                                                                   std::string_view key,
+                                                                   int64_t revision) = 0;
 };
 
 }  // namespace kvorum::mvcc

@@ -8,6 +8,12 @@
 #include "mvcc/watch_stream.h"
 
 namespace kvorum::mvcc {
+namespace {
+
+/// A transaction with more events than this, summed over all watchers, is not handed out by the writer.
+constexpr size_t kMaxPublishedEvents = 1 << 20;
+
+}  // namespace
 
 const Bytes& EventForms::Get(Bytes* form, const std::string_view* previous) {
   if (form->is_null()) {
@@ -35,16 +41,7 @@ void WatchHubImpl::Restart(int64_t revision) {
     const int64_t next = published_ + 1;
     published_ = revision;
     table_.ForEach([&](WatchGroup& group) ABSL_NO_THREAD_SAFETY_ANALYSIS {
-      for (size_t i = group.synced.size(); i-- > 0;) {
-        Watcher* watcher = group.synced[i];
-        watcher->next_revision = std::max(watcher->next_revision, next);
-        if (watcher->next_revision > revision || IsPlanted(PlantedBug::kWatchLostInReload)) continue;
-        group.RemoveSynced(watcher);
-        synced_prev_kv_ -= watcher->prev_kv ? 1 : 0;
-        ++watcher->stream->behind;
-        metrics_.slow_watchers.Add(1);
-        Queue(watcher);
-      }
+      if (!IsPlanted(PlantedBug::kWatchLostInReload)) QueueSynced(group, next, revision);
     });
     tell = TellBehind();
   }
@@ -69,32 +66,72 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
   std::unique_ptr<backend::ReadView> view;
   std::vector<Previous> previous;
   Streams ready;
+  bool readable = true;
+  bool tell = false;
   for (;;) {
     {
       absl::MutexLock lock(&mutex_);
       KVORUM_CHECK(main == published_ + 1, "revision {} published after {}", main, published_);
-      if (synced_prev_kv_ == 0 || !FindWanted(changes, &previous)) {
-        if (changes.size() == 1) {
+      // Catching up comes to the same damaged record, and tells the watchers that need it.
+      const bool leave = !readable || HasTooManyEvents(changes);
+      if (leave || synced_prev_kv_ == 0 || !FindWanted(changes, &previous)) {
+        if (leave) {
+          LeaveToCatchUp(main, changes);
+          tell = TellBehind();
+        } else if (changes.size() == 1) {
           PublishOne(main, changes[0], previous.data(), &ready);
         } else {
           StageAll(main, changes, previous);
           FlushStaged(main, &ready);
         }
         published_ = main;
+        published_changes_ += changes.size();
         break;
       }
     }
     if (view == nullptr) view = history_->NewView();
-    for (size_t i = 0; i < changes.size(); ++i) {
-      if (!previous[i].wanted || previous[i].read) continue;
-      previous[i].record = history_->RecordAt(*view, changes[i].key, main - 1);
-      previous[i].read = true;
-    }
+    readable = ReadPrevious(*view, main, changes, &previous);
   }
+  if (tell) on_behind_.Call();
   for (size_t i = 0; i < ready.size(); ++i) {
     if (i + 4 < ready.size()) __builtin_prefetch(&ready[i + 4]->ready);
     ready[i]->ready.Call();
   }
+}
+
+bool WatchHubImpl::HasTooManyEvents(const std::vector<PublishedChange>& changes) const {
+  if (changes.size() == 1 || changes.size() * registered_ <= kMaxPublishedEvents) return false;
+  size_t events = 0;
+  for (const PublishedChange& change : changes) {
+    table_.ForEachMatch(change.key, [&events](WatchGroup& group) { events += group.members; });
+    if (events > kMaxPublishedEvents) return true;
+  }
+  return false;
+}
+
+/// Makes the watchers that may be concerned read this transaction from history.
+void WatchHubImpl::LeaveToCatchUp(int64_t main, const std::vector<PublishedChange>& changes) {
+  const auto keys = std::ranges::minmax_element(changes, {}, &PublishedChange::key);
+  table_.ForEach([&](WatchGroup& group) ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    const KeyRange range = group.single ? KeyRange{group.key, {}} : static_cast<RangeGroup&>(group).range();
+    const bool overlaps = range.key <= keys.max->key && range.contains(std::max(range.key, keys.min->key));
+    if (overlaps) QueueSynced(group, main, main);
+  });
+}
+
+/// False where a record that is wanted cannot be read.
+bool WatchHubImpl::ReadPrevious(backend::ReadView& view, int64_t main,
+                                const std::vector<PublishedChange>& changes,
+                                std::vector<Previous>* previous) {
+  for (size_t i = 0; i < changes.size(); ++i) {
+    Previous& p = (*previous)[i];
+    if (!p.wanted || p.read) continue;
+    const auto record = history_->RecordAt(view, changes[i].key, main - 1);
+    if (!record.ok()) return false;
+    p.record = *record;
+    p.read = true;
+  }
+  return true;
 }
 
 /// Marks the changes whose previous record some synced watcher wants; true where one of them was not read.
@@ -194,6 +231,7 @@ void WatchHubImpl::FlushStaged(int64_t main, Streams* ready) {
 }
 
 void WatchHubImpl::MakeSynced(Watcher* watcher) {
+  watcher->was_synced = true;
   watcher->group->AddSynced(watcher);
   synced_prev_kv_ += watcher->prev_kv ? 1 : 0;
 }
@@ -207,6 +245,19 @@ void WatchHubImpl::FallBehind(Watcher* watcher, int64_t next_revision) {
   watcher->stream->parked.PushBack(watcher);
   ++watcher->stream->behind;
   metrics_.slow_watchers.Add(1);
+}
+
+void WatchHubImpl::QueueSynced(WatchGroup& group, int64_t from, int64_t to) {
+  for (size_t i = group.synced.size(); i-- > 0;) {
+    Watcher* watcher = group.synced[i];
+    watcher->next_revision = std::max(watcher->next_revision, from);
+    if (watcher->next_revision > to) continue;
+    group.RemoveSynced(watcher);
+    synced_prev_kv_ -= watcher->prev_kv ? 1 : 0;
+    ++watcher->stream->behind;
+    metrics_.slow_watchers.Add(1);
+    Queue(watcher);
+  }
 }
 
 void WatchHubImpl::Queue(Watcher* watcher) {
@@ -238,6 +289,7 @@ void WatchHubImpl::Retire(Watcher* watcher) {
   }
   watcher->state = WatcherState::kGone;
   --watcher->stream->watchers;
+  --registered_;
   table_.Release(watcher->group);
   watcher->group = nullptr;
   metrics_.watchers.Add(-1);
@@ -255,6 +307,7 @@ void WatchHubImpl::Register(Watcher* watcher, const KeyRange& range, int64_t sta
     absl::MutexLock lock(&mutex_);
     watcher->group = table_.Acquire(range);
     ++watcher->stream->watchers;
+    ++registered_;
     metrics_.watchers.Add(1);
     watcher->next_revision = start_revision == 0 ? published_ + 1 : start_revision;
     if (watcher->next_revision > published_) {

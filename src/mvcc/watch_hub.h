@@ -32,10 +32,13 @@ class EventForms {
   EventForms(std::string_view key, std::string_view record, int64_t main, bool tombstone, bool creates)
       : key_(key), record_(record), main_(main), tombstone_(tombstone), creates_(creates) {}
 
-  /// `previous()` gives the record of before; asked at most once.
+  /// Whether the watcher's event has the record of before.
+  bool NeedsPrevious(const Watcher& watcher) const { return watcher.prev_kv && !creates_; }
+
+  /// `previous()` gives the record of before; asked at most once, and only if NeedsPrevious.
   template <typename Previous>
   const Bytes& For(const Watcher& watcher, Previous previous) {
-    if (!watcher.prev_kv || creates_) return Get(&plain_, nullptr);
+    if (!NeedsPrevious(watcher)) return Get(&plain_, nullptr);
     if (!with_previous_.is_null()) return with_previous_;
     const std::optional<std::string_view> record = previous();
     return Get(&with_previous_, record.has_value() ? &*record : nullptr);
@@ -91,6 +94,12 @@ class WatchHubImpl final : public WatchHub {
   void Unpark(StreamState* stream);
 
   // Publishing.
+  bool HasTooManyEvents(const std::vector<PublishedChange>& changes) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void LeaveToCatchUp(int64_t main, const std::vector<PublishedChange>& changes)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool ReadPrevious(backend::ReadView& view, int64_t main, const std::vector<PublishedChange>& changes,
+                    std::vector<Previous>* previous);
   bool FindWanted(const std::vector<PublishedChange>& changes, std::vector<Previous>* previous)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void StageAll(int64_t main, const std::vector<PublishedChange>& changes,
@@ -102,6 +111,8 @@ class WatchHubImpl final : public WatchHub {
   // The states of a watcher.
   void MakeSynced(Watcher* watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void FallBehind(Watcher* watcher, int64_t next_revision) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  /// Those of the group's synced watchers that want something from `from` to `to` read it from history.
+  void QueueSynced(WatchGroup& group, int64_t from, int64_t to) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Queue(Watcher* watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Retire(Watcher* watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// Whether the owner is to be told of work for CatchUpStep.
@@ -109,7 +120,8 @@ class WatchHubImpl final : public WatchHub {
 
   // Catching up.
   void BeginTurn(Turn* turn);
-  void ReadTurn(Turn* turn, int64_t from, int64_t to, size_t max_records);
+  /// Reads on behind `turn->complete`. Gives how many records that were; 0 after an error.
+  size_t ReadPiece(Turn* turn, size_t max_records);
   void ServeChange(Turn* turn, backend::ReadView* view, const HistoryChange& change);
   void EndTurn(Turn* turn, Streams* ready);
   void FinishEntry(Turn* turn, size_t entry, Streams* ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -127,6 +139,8 @@ class WatchHubImpl final : public WatchHub {
   size_t synced_prev_kv_ ABSL_GUARDED_BY(mutex_) = 0;  ///< synced watchers that want prev_kv
   /// Every transaction up to here was handed out.
   int64_t published_ ABSL_GUARDED_BY(mutex_) = 1;
+  uint64_t published_changes_ ABSL_GUARDED_BY(mutex_) = 0;  ///< counts them
+  size_t registered_ ABSL_GUARDED_BY(mutex_) = 0;           ///< watchers
   WatcherList queue_ ABSL_GUARDED_BY(mutex_);
   /// Whether the owner knows that catch-up is needed.
   bool behind_known_ ABSL_GUARDED_BY(mutex_) = false;

@@ -5,9 +5,11 @@
 namespace kvorum::mvcc {
 namespace {
 
-/// A batch is ended where a revision does after this much, so that what a stream missed comes in pieces.
+/// After this much, a batch takes only events that must not be separated from its last one.
 constexpr size_t kBatchBytes = 512 << 10;
 constexpr size_t kBatchEvents = 1000;
+/// How many watchers are looked at under one hold of the hub's lock.
+constexpr size_t kWatchersPerHold = 256;
 
 }  // namespace
 
@@ -41,28 +43,33 @@ absl::StatusOr<int64_t> WatchStreamImpl::Watch(int64_t watch_id, WatchSpec spec)
     return absl::InvalidArgumentError("mvcc: watcher range is empty");
   }
   if (spec.start_revision < 0) return CompactedError();
+  if (watchers_.size() >= kMaxWatchers) {
+    return absl::ResourceExhaustedError("mvcc: too many watchers on the WatchStream");
+  }
   if (watch_id == 0) {
-    while (watchers_.contains(next_id_)) ++next_id_;
+    while (IsInUse(next_id_)) ++next_id_;
     watch_id = next_id_++;
-  } else if (watchers_.contains(watch_id)) {
+  } else if (IsInUse(watch_id)) {
     return absl::InvalidArgumentError("mvcc: duplicate watch ID provided on the WatchStream");
   }
   auto* watcher = new Watcher;
   watcher->stream = state_.get();
   watcher->id = watch_id;
+  watcher->start_revision = spec.start_revision;
   watcher->prev_kv = spec.prev_kv;
   watcher->no_put = spec.no_put;
   watcher->no_delete = spec.no_delete;
   watchers_.emplace(watch_id, watcher);
-  latest_start_ = std::max(latest_start_, spec.start_revision);
+  if (latest_start_) latest_start_ = std::max(*latest_start_, spec.start_revision);
   hub_.Register(watcher, range, spec.start_revision);
   return watch_id;
 }
 
 bool WatchStreamImpl::Cancel(int64_t watch_id) {
   const auto it = watchers_.find(watch_id);
-  if (it == watchers_.end()) return false;
+  if (it == watchers_.end()) return gone_.erase(watch_id) > 0;
   Watcher* watcher = it->second;
+  if (watcher->start_revision == latest_start_) latest_start_.reset();
   watchers_.erase(it);
   hub_.Unregister({&watcher, 1});
   watcher->cancelled = true;
@@ -78,9 +85,10 @@ std::vector<int64_t> WatchStreamImpl::CancelUnless(absl::FunctionRef<bool(const 
   };
   std::vector<Known> known;
   known.reserve(watchers_.size());
-  {
+  for (auto it = watchers_.begin(); it != watchers_.end();) {
     absl::MutexLock lock(&hub_.mutex_);
-    for (const auto& [id, watcher] : watchers_) {
+    for (size_t seen = 0; seen < kWatchersPerHold && it != watchers_.end(); ++seen, ++it) {
+      const auto& [id, watcher] = *it;
       const WatchGroup* const group = watcher->group;
       if (group == nullptr) continue;  // it gets nothing more
       known.push_back({id, group->key, group->single ? "" : static_cast<const RangeGroup*>(group)->end});
@@ -101,7 +109,7 @@ WatchBatch& WatchStreamImpl::BatchFor(std::vector<WatchBatch>* batches, const Qu
   if (watcher->take_number == take_number_ && event.revision != 0) {
     WatchBatch& open = (*batches)[watcher->batch];
     const bool full = open.bytes >= kBatchBytes || open.event_count >= kBatchEvents;
-    if (!full || watcher->last_revision == event.revision) return open;
+    if (!full || open.revision == event.header) return open;
   }
   watcher->take_number = take_number_;
   watcher->batch = static_cast<uint32_t>(batches->size());
@@ -131,7 +139,9 @@ std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes) {
       WatchBatch& batch = BatchFor(&batches, event);
       if (event.event.is_null()) {
         batch.compact_revision = event.header;
+        batch.failure = watcher->failure;
         watcher->cancelled = true;
+        gone_.insert(watcher->id);
         watchers_.erase(watcher->id);
         watcher->Unref();
       } else {
@@ -139,7 +149,6 @@ std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes) {
         batch.bytes += event.event.size();
         ++batch.event_count;
         batch.events.push_back(std::move(event.event));
-        watcher->last_revision = event.revision;
         ++sent;
       }
     }
@@ -151,20 +160,20 @@ std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes) {
   return batches;
 }
 
+int64_t WatchStreamImpl::LatestStart() {
+  if (latest_start_) return *latest_start_;
+  int64_t latest = 0;
+  for (const auto& [id, watcher] : watchers_) latest = std::max(latest, watcher->start_revision);
+  latest_start_ = latest;
+  return latest;
+}
+
 int64_t WatchStreamImpl::SyncedRevision() {
+  const int64_t latest_start = LatestStart();
   absl::MutexLock lock(&hub_.mutex_);
-  if (state_->watchers == 0 || state_->behind > 0) return 0;
-  {
-    absl::MutexLock stream_lock(&state_->mutex);
-    if (state_->queued() > 0) return 0;
-  }
-  const int64_t published = hub_.published_;
-  if (latest_start_ > published + 1) {
-    for (const auto& [id, watcher] : watchers_) {
-      if (watcher->state == WatcherState::kSynced && watcher->next_revision > published + 1) return 0;
-    }
-  }
-  return published;
+  if (state_->watchers == 0 || state_->behind > 0 || latest_start > hub_.published_ + 1) return 0;
+  absl::MutexLock stream_lock(&state_->mutex);
+  return state_->queued() > 0 ? 0 : hub_.published_;
 }
 
 int64_t WatchStreamImpl::SyncedRevision(int64_t watch_id) {

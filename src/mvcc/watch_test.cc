@@ -1,8 +1,8 @@
 #include "mvcc/watch.h"
 
-#include "backend/memory_backend.h"
 #include "gtest/gtest.h"
 #include "mvcc/store.h"
+#include "mvcc/testing/damaged_backend.h"
 #include "mvcc/testing/watch_texts.h"
 
 namespace kvorum::mvcc {
@@ -39,6 +39,10 @@ struct WatchTest : ::testing::Test {
         texts.push_back(fmt::format("{}: compacted {}", batch.watch_id, batch.compact_revision));
         continue;
       }
+      if (!batch.failure.ok()) {
+        texts.push_back(fmt::format("{}: {}", batch.watch_id, std::string(batch.failure.message())));
+        continue;
+      }
       texts.push_back(fmt::format("{}: {} | {}", batch.watch_id, fmt::join(testing::EventTexts(batch), ", "),
                                   batch.revision));
     }
@@ -51,7 +55,7 @@ struct WatchTest : ::testing::Test {
   metrics::Registry registry;
   int ready_calls = 0;
   int behind_calls = 0;
-  std::unique_ptr<backend::MemoryBackend> backend = backend::MemoryBackend::Create();
+  std::unique_ptr<testing::DamagedBackend> backend = std::make_unique<testing::DamagedBackend>();
   std::unique_ptr<Store> store;
   std::unique_ptr<WatchStream> stream;
 };
@@ -126,9 +130,87 @@ TEST_F(OneStream, IsToldThatItsStartWasCompacted) {
   CatchUp();
   EXPECT_EQ(Take(), (Strings{"0: compacted 5", "1: a=5@5, a=6@6 | 6"}));
   EXPECT_EQ(stream->watcher_count(), 1u);
-  EXPECT_FALSE(stream->Cancel(0));
   Put("a", "7");
   EXPECT_EQ(Take(), (Strings{"1: a=7@7 | 7"}));
+}
+
+TEST_F(OneStream, KeepsTheIdOfACompactedWatcherUntilItIsCancelled) {
+  Put("a", "2");
+  Compact(2);
+  EXPECT_EQ(*stream->Watch(1, {.key = "a", .start_revision = 1}), 1);
+  CatchUp();
+  EXPECT_EQ(Take(), (Strings{"1: compacted 2"}));
+  EXPECT_EQ(Watch({.key = "b"}), 0);
+  EXPECT_EQ(Watch({.key = "b"}), 2);
+  EXPECT_TRUE(stream->Cancel(1));
+  EXPECT_FALSE(stream->Cancel(1));
+}
+
+TEST_F(OneStream, GetsAllEventsOfTheCompactedRevision) {
+  Put("a", "2");
+  {
+    auto txn = store->Begin();
+    txn->DeleteRange({"a", kZero});
+    txn->Put("a", "3", LeaseId(0));
+    txn->Put("b", "3", LeaseId(0));
+    txn->DeleteRange({"b", kZero});
+  }
+  Compact(3);
+  Watch({.key = "a", .end = "z", .start_revision = 3});
+  CatchUp();
+  EXPECT_EQ(Take(), (Strings{"0: a-@3, a=3@3, b=3@3, b-@3 | 3"}));
+}
+
+TEST_F(OneStream, EndsWhereItsHistoryIsDamaged) {
+  for (const char* value : {"2", "rotten", "4"}) Put("a", value);
+  backend->Damage("rotten");
+  Watch({.key = "a", .start_revision = 2});
+  Watch({.key = "a", .start_revision = 4});
+  CatchUp();
+  EXPECT_EQ(Take(), (Strings{"0: checksum mismatch", "1: a=4@4 | 4"}));
+}
+
+TEST_F(OneStream, EndsWhereThePreviousRecordIsDamaged) {
+  Put("a", "rotten");
+  backend->Damage("rotten");
+  Watch({.key = "a", .prev_kv = true});
+  Watch({.key = "a"});
+  Put("a", "3");
+  EXPECT_EQ(behind_calls, 1);
+  CatchUp();
+  Strings taken = Take();
+  std::sort(taken.begin(), taken.end());
+  EXPECT_EQ(taken, (Strings{"0: checksum mismatch", "1: a=3@3 | 3"}));
+}
+
+TEST_F(OneStream, GetsAHugeTransactionFromHistoryInTurns) {
+  constexpr size_t kKeys = 11'000;
+  constexpr int kWatchers = 100;
+  for (int i = 0; i < kWatchers; ++i) Watch({.key = "a", .end = "b"});
+  Watch({.key = "elsewhere"});
+  {
+    auto txn = store->Begin();
+    for (size_t i = 0; i < kKeys; ++i) txn->Put(fmt::format("a{}", i), "", LeaseId(0));
+  }
+  EXPECT_EQ(Gauge("pending_events_total"), 0) << "the writer leaves them to the catch-up";
+  EXPECT_EQ(Gauge("slow_watcher_total"), kWatchers);
+  int served = 0;
+  while (stream->SyncedRevision() == 0) {
+    CatchUp();
+    EXPECT_LE(Gauge("pending_events_total"), 1 << 20);
+    for (const WatchBatch& batch : stream->Take(SIZE_MAX)) {
+      EXPECT_EQ(batch.event_count, kKeys);
+      ++served;
+    }
+  }
+  EXPECT_EQ(served, kWatchers);
+}
+
+TEST_F(OneStream, RefusesTooManyWatchers) {
+  for (size_t i = 0; i < WatchStream::kMaxWatchers; ++i) Watch({.key = "a"});
+  EXPECT_TRUE(absl::IsResourceExhausted(stream->Watch(0, {.key = "a"}).status()));
+  stream->Cancel(0);
+  EXPECT_TRUE(stream->Watch(0, {.key = "a"}).ok());
 }
 
 TEST_F(OneStream, LeavesOutWhatTheFiltersDrop) {

@@ -11,8 +11,6 @@ namespace {
 constexpr int64_t kStreamBytes = 1 << 20;
 constexpr size_t kStreamEvents = 1024;
 constexpr size_t kStreamEventsPerWatcher = 8;
-/// Over this for all streams together, each may hold only one transaction.
-constexpr int64_t kTotalBytes = 64 << 20;
 /// A queue keeps room for this many when it is taken, so that the writer allocates nothing for a stream that
 /// gets an event now and then.
 constexpr size_t kKeptEvents = 4;
@@ -87,7 +85,7 @@ std::vector<QueuedEvent> StreamState::TakeSome(size_t max_bytes) {
     const QueuedEvent& event = queue_[end];
     if (end > head_ && taken_bytes >= max_bytes) {
       const QueuedEvent& last = queue_[end - 1];
-      const bool next = last.watcher != event.watcher || last.revision != event.revision;
+      const bool next = last.watcher != event.watcher || last.header != event.header;
       if (next || IsPlanted(PlantedBug::kWatchSplitsRevision)) break;
     }
     taken_bytes += event.event.size();

@@ -41,7 +41,7 @@ enum class WatcherState : uint8_t {
   kQueued,  ///< behind; waits for its turn to read history
   kParked,  ///< behind; its stream has no room
   kInTurn,  ///< behind; the catch-up thread reads for it
-  kGone,    ///< compacted or cancelled: gets nothing more
+  kGone,    ///< compacted, failed or cancelled: gets nothing more
 };
 
 /// One watcher. Counted: its stream, each queued event of it and the catch-up turn that works for it hold
@@ -51,12 +51,14 @@ struct Watcher {
   StreamState* stream = nullptr;
   WatchGroup* group = nullptr;  ///< while registered
   int64_t id = 0;
+  int64_t start_revision = 0;  ///< as it was asked for
   bool prev_kv = false;
   bool no_put = false;
   bool no_delete = false;
 
   // Guarded by the hub's mutex; `next_revision` is the turn's while kInTurn.
   WatcherState state = WatcherState::kSynced;
+  bool was_synced = false;
   uint32_t group_slot = 0;    ///< in WatchGroup::synced, while kSynced
   int64_t next_revision = 0;  ///< its events from here on are still to come into the stream's queue
   Watcher* list_previous = nullptr;
@@ -64,12 +66,12 @@ struct Watcher {
 
   // The catch-up thread's.
   uint32_t turn_slot = 0;
+  absl::Status failure;  ///< set before its notice is queued, and read by who takes that
 
   // The stream's thread's.
   bool cancelled = false;
   uint32_t batch = 0;  ///< its open batch within the Take numbered `take_number`
   uint64_t take_number = 0;
-  int64_t last_revision = 0;  ///< of the last event taken
 
   std::atomic<uint32_t> references{1};  // dropped by whichever thread is last
 
@@ -93,17 +95,19 @@ class WatcherList {
   Watcher* tail_ = nullptr;
 };
 
-/// Something for one watcher: an event, or with a null `event` the notice that it was compacted.
+/// Something for one watcher: an event, or with a null `event` the notice that it is gone.
 struct QueuedEvent {
   Watcher* watcher;  ///< holds a reference
   Bytes event;
   int64_t revision;  ///< of the event; 0 in a notice
-  int64_t header;    ///< for WatchBatch::revision; in a notice the compact revision
-  uint32_t charge;   ///< what it counts in the queue's bytes
+  /// For WatchBatch::revision; a watcher's events with the same one go into one batch. In a notice the
+  /// compact revision.
+  int64_t header;
+  uint32_t charge;  ///< what it counts in the queue's bytes
 };
 
-/// What a turn may read for one stream, in bytes of events.
-inline constexpr int64_t kTurnBytes = 1 << 20;
+/// When all queues together hold more bytes than this, each may hold only one transaction.
+inline constexpr int64_t kTotalBytes = 64 << 20;
 
 /// What hub and stream share of a stream. The stream holds it, and whoever is about to call its `ready` or
 /// reads history for it.
@@ -118,8 +122,8 @@ class StreamState : public std::enable_shared_from_this<StreamState> {
   /// Appends, and empties `events`. True where `ready` is to be called.
   bool Append(std::vector<QueuedEvent>* events) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   bool AppendOne(QueuedEvent event) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
-  /// Moves the oldest events out, about `max_bytes` of them; never some of a watcher's events of one revision
-  /// only.
+  /// Moves the oldest events out, about `max_bytes` of them; never only some of those that go into one
+  /// batch.
   std::vector<QueuedEvent> TakeSome(size_t max_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   size_t queued() const ABSL_SHARED_LOCKS_REQUIRED(mutex) { return queue_.size() - head_; }
   /// Less than half of what it may hold is queued.
@@ -152,7 +156,8 @@ class StreamState : public std::enable_shared_from_this<StreamState> {
   SharedCallback ready;
 
   // The catch-up turn's.
-  int64_t turn_room = 0;          ///< bytes that may still be read for it
+  bool in_turn = false;
+  int64_t turn_bytes = 0;         ///< of the events that were read for it
   int64_t turn_stop = INT64_MAX;  ///< no events behind this revision
 };
 

@@ -17,6 +17,7 @@ class StoreImpl::Txn final : public WriteTxn {
   int64_t revision() const override { return begin_ + (changed() ? 1 : 0); }
   bool changed() const override { return next_sub_ > 0; }
   void End() override;
+  void Abandon() override { ended_ = store_.abandoned_ = true; }
 
  private:
   Revision NextRevision() { return {begin_ + 1, next_sub_++}; }

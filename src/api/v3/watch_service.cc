@@ -115,7 +115,8 @@ class WatchHandler final : public grpc::StreamHandler {
         Cancel(request.cancel_request().watch_id());
         break;
       case etcdserverpb::WatchRequest::kProgressRequest:
-        AnswerProgressRequest();
+        progress_requested_ = true;
+        Pump();  // what comes before the answer goes before it
         break;
       case etcdserverpb::WatchRequest::REQUEST_UNION_NOT_SET:
         return;
@@ -156,9 +157,6 @@ class WatchHandler final : public grpc::StreamHandler {
 
   void Create(const etcdserverpb::WatchCreateRequest& request) {
     const int64_t current = core_->member().current_revision();
-    if (request.watch_id() != 0 && compacted_.contains(request.watch_id())) {
-      return Refuse(current, "mvcc: duplicate watch ID provided on the WatchStream");
-    }
     mvcc::WatchSpec spec;
     spec.key = request.key();
     spec.end = request.range_end();
@@ -200,17 +198,17 @@ class WatchHandler final : public grpc::StreamHandler {
   }
 
   void Cancel(int64_t id) {
-    // A watcher that a compaction ended keeps its id until its client cancels it.
-    if (compacted_.erase(id) == 0 && !stream_->Cancel(id)) return;
+    if (!stream_->Cancel(id)) return;
     options_.erase(id);
     Send({.revision = core_->member().current_revision(), .watch_id = id, .canceled = true});
+    AnswerProgressRequest();  // it may have waited for this watcher
   }
 
-  /// One response for all watchers, where every one of them is caught up.
+  /// One response for all watchers, as soon as every one of them is caught up. Requests that wait share it.
   void AnswerProgressRequest() {
-    Pump();  // what comes before the answer goes before it
-    if (ended_) return;
+    if (!progress_requested_ || ended_) return;
     const int64_t revision = stream_->SyncedRevision();
+    progress_requested_ = revision == 0 && stream_->watcher_count() > 0;
     if (revision != 0) Send({.revision = revision, .watch_id = kNoWatchId});
   }
 
@@ -266,6 +264,7 @@ class WatchHandler final : public grpc::StreamHandler {
         SendBatch(term, std::move(batch));
       }
     }
+    AnswerProgressRequest();
     if (events == 0) return;
     const std::chrono::nanoseconds elapsed = SystemClock().Now() - begin;
     metrics_->watch.Observe(elapsed);
@@ -274,9 +273,15 @@ class WatchHandler final : public grpc::StreamHandler {
 
   void SendBatch(uint64_t term, mvcc::WatchBatch batch) {
     if (batch.compact_revision != 0) {
-      compacted_.insert(batch.watch_id);
       options_.erase(batch.watch_id);
       return Send({.watch_id = batch.watch_id, .canceled = true, .compact_revision = batch.compact_revision});
+    }
+    if (!batch.failure.ok()) {
+      options_.erase(batch.watch_id);
+      return Send({.revision = core_->member().current_revision(),
+                   .watch_id = batch.watch_id,
+                   .canceled = true,
+                   .cancel_reason = RpcErrorText(batch.failure)});
     }
     if (!options_.empty()) {
       if (const auto found = options_.find(batch.watch_id); found != options_.end()) {
@@ -320,7 +325,7 @@ class WatchHandler final : public grpc::StreamHandler {
 
   bool ended_ = false;
   absl::flat_hash_map<int64_t, WatchOptions> options_;  // of those that have any
-  absl::flat_hash_set<int64_t> compacted_;              // ended by a compaction, not cancelled since
+  bool progress_requested_ = false;                     // and not answered yet
   bool ticking_ = false;
   Executor::TimerId ticker_ = 0;
   std::chrono::nanoseconds tick_interval_{0};

@@ -131,7 +131,7 @@ class WatchCheck {
     for (int64_t revision = next_; revision <= last; ++revision) {
       const std::vector<mvccpb::Event>& events = model_.events(revision);
       for (size_t k = 0; k < events.size(); ++k) {
-        if (Wanted(events[k]) && !MayBeGone(events, k)) return {revision, events[k]};
+        if (Wanted(events[k])) return {revision, events[k]};
       }
     }
     return {0, {}};
@@ -147,7 +147,6 @@ class WatchCheck {
       for (size_t k = 0; k < events.size(); ++k) {
         if (!Wanted(events[k])) continue;
         const bool matches = i < sent.size() && Same(sent[i], events[k]);
-        if (!matches && MayBeGone(events, k)) continue;
         if (i == sent.size()) {
           if (whole) Report("ends in the middle of revision {}, before {}", revision, Describe(events[k]));
           return;
@@ -174,16 +173,6 @@ class WatchCheck {
     return std::any_of(compactions_.begin(), compactions_.end(), [&](const Compaction& compaction) {
       return compaction.revision >= least && compaction.revision <= most && compaction.invoked <= received();
     });
-  }
-
-  /// A compaction leaves of its own revision what stands at its end: an event that another one of the same
-  /// key follows in it is gone.
-  bool MayBeGone(const std::vector<mvccpb::Event>& events, size_t k) const {
-    const int64_t revision = events[k].kv().mod_revision();
-    return std::any_of(
-               events.begin() + static_cast<ptrdiff_t>(k) + 1, events.end(),
-               [&](const mvccpb::Event& later) { return later.kv().key() == events[k].kv().key(); }) &&
-           Compacted(revision, revision);
   }
 
   bool CheckPrevious(const mvccpb::Event& sent, const mvccpb::Event& event, int64_t revision) {

@@ -180,7 +180,7 @@ TEST_F(WatchChecker, CatchesAWrongPreviousPair) {
   EXPECT_THAT(Check(), IsEmpty());
 }
 
-TEST_F(WatchChecker, AllowsForWhatACompactionTookOutOfItsOwnRevision) {
+TEST_F(WatchChecker, WantsAllEventsOfTheCompactedRevision) {
   TxnRequest again;
   *again.add_success()->mutable_request_delete_range() = Delete("b", std::string(1, '\0'));
   *again.add_success()->mutable_request_put() = Put("b", "7");
@@ -193,9 +193,7 @@ TEST_F(WatchChecker, AllowsForWhatACompactionTookOutOfItsOwnRevision) {
   ExpectCaught("what comes next is delete \"b\"@8");
   story_.Do(Compact(8));
   watch().received.back() = story_.now();
-  EXPECT_THAT(Check(), IsEmpty());
-  response.mutable_events()->Clear();
-  ExpectCaught("put \"b\"=\"7\" create 8 mod 8 version 1 of revision 8 was not sent");
+  ExpectCaught("what comes next is delete \"b\"@8");
 }
 
 TEST_F(WatchChecker, CatchesAPreviousPairThatNobodyAskedFor) {
