@@ -29,7 +29,7 @@ class EntryApplier {
   /// Applies the entry that follows the last one. `is_awaited` is asked, once at most, whether somebody waits
   /// for the request of that id: without him no reply is made. An entry that no rule fits has no effect. An
   /// error: the member must not go on, because its database fails or its release is too old for the entry;
-  /// nothing was changed.
+  /// nothing of the entry is visible to readers or reaches the disk.
   absl::StatusOr<Outcome> Apply(const raft::Entry& entry, absl::FunctionRef<bool(RequestId)> is_awaited);
 
  private:

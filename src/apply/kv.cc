@@ -1,10 +1,12 @@
 #include "apply/kv.h"
 
+#include <cstring>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "apply/range_view.h"
+#include "apply/read_cost.h"
 #include "base/check.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
@@ -47,38 +49,129 @@ size_t FieldSize(uint32_t field, size_t size) {
   return wire::VarintSize(wire::Tag(field, Type::kLength)) + wire::VarintSize(size) + size;
 }
 
-// Effects of single requests, inside a transaction. `body` is null where nobody wants the reply.
+/// What the writer makes of a read. Other members do not share a failure of this database, so whatever its
+/// code is, it must not become the result of the request.
+absl::StatusOr<mvcc::RangeResult> AsWriter(absl::StatusOr<mvcc::RangeResult> found) {
+  if (found.ok()) return found;
+  return absl::DataLossError(found.status().message());
+}
 
-absl::Status Put(mvcc::WriteTxn& txn, const PutRequestView& request, std::string* body) {
-  if (!request.ignore_value && !request.ignore_lease && (!request.prev_kv || body == nullptr)) {
+size_t BytesOf(const std::vector<std::string_view>& records) {
+  size_t bytes = 0;
+  for (const std::string_view record : records) bytes += record.size();
+  return bytes;
+}
+
+/// A reply in the making. When it would get too large it is given up, and the request goes on without it.
+class Body {
+ public:
+  explicit Body(Want want) : wanted_(want == Want::kReply) {}
+
+  bool wanted() const { return wanted_; }
+  bool given_up() const { return given_up_; }
+  /// Whether it is still wanted with so many bytes more.
+  bool HasRoomFor(size_t bytes) {
+    if (wanted_ && bytes_.size() + bytes > kMaxReplyBytes) {
+      wanted_ = false;
+      given_up_ = true;
+    }
+    return wanted_;
+  }
+  std::string& bytes() { return bytes_; }
+
+  /// What is appended between these two becomes an element of `responses`, with `header` in front of it.
+  size_t BeginOp() {
+    heads_.push_back({.at = bytes_.size(), .heads_before = heads_bytes_, .bytes = {}});
+    return heads_.size() - 1;
+  }
+  void EndOp(size_t op, uint32_t field, std::string_view header) {
+    Head& head = heads_[op];
+    const size_t size =
+        FieldSize(kHeader, header.size()) + bytes_.size() - head.at + heads_bytes_ - head.heads_before;
+    wire::AppendVarint(head.bytes, wire::Tag(kResponses, Type::kLength));
+    wire::AppendVarint(head.bytes, FieldSize(field, size));
+    wire::AppendVarint(head.bytes, wire::Tag(field, Type::kLength));
+    wire::AppendVarint(head.bytes, size);
+    wire::AppendBytes(head.bytes, kHeader, header);
+    heads_bytes_ += head.bytes.size();
+  }
+
+  /// Puts the heads in their places: each byte moves once, however deep it is nested.
+  std::string Take() {
+    size_t end = bytes_.size();
+    bytes_.resize(end + heads_bytes_);
+    char* const data = bytes_.data();
+    for (size_t i = heads_.size(); i-- > 0;) {
+      const Head& head = heads_[i];
+      std::memmove(data + head.at + heads_bytes_, data + head.at, end - head.at);
+      heads_bytes_ -= head.bytes.size();
+      head.bytes.copy(data + head.at + heads_bytes_, head.bytes.size());
+      end = head.at;
+    }
+    return std::move(bytes_);
+  }
+
+ private:
+  struct Head {
+    size_t at;            // in bytes_
+    size_t heads_before;  // heads_bytes_ when its operation began
+    std::string bytes;
+  };
+
+  bool wanted_;
+  bool given_up_ = false;
+  std::string bytes_;  // without the heads
+  std::vector<Head> heads_;
+  size_t heads_bytes_ = 0;
+};
+
+// Effects of single requests, inside a transaction.
+
+absl::Status Put(mvcc::WriteTxn& txn, const PutRequestView& request, Body& body) {
+  const bool tells_previous = request.prev_kv && body.wanted();
+  if (!request.ignore_value && !request.ignore_lease && !tells_previous) {
     txn.Put(request.key, request.value, request.lease);
     return absl::OkStatus();
   }
   KVORUM_ASSIGN_OR_RETURN(const mvcc::RangeResult found,
-                          txn.Range({.range = RangeOf(request.key, {}), .limit = 1}));
+                          AsWriter(txn.Range({.range = RangeOf(request.key, {}), .limit = 1})));
   RecordView old;
   if (!found.records.empty()) old = ParseRecord(found.records[0]);
-  if (request.prev_kv && body != nullptr && !found.records.empty()) {
-    AppendKvField(*body, kPutPrevKv, found.records[0], /*keys_only=*/false);
+  if (tells_previous && !found.records.empty() && body.HasRoomFor(found.records[0].size())) {
+    AppendKvField(body.bytes(), kPutPrevKv, found.records[0], /*keys_only=*/false);
   }
   txn.Put(request.key, request.ignore_value ? old.value : request.value,
           request.ignore_lease ? old.lease : request.lease);
   return absl::OkStatus();
 }
 
-absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& request, std::string* body) {
+absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& request, Body& body) {
   const mvcc::KeyRange range = RangeOf(request.key, request.range_end);
   mvcc::RangeResult found;
-  if (request.prev_kv && body != nullptr) {
-    KVORUM_ASSIGN_OR_RETURN(found, txn.Range({.range = range}));
+  if (request.prev_kv && body.wanted()) {
+    KVORUM_ASSIGN_OR_RETURN(found, AsWriter(txn.Range({.range = range})));
   }
   const int64_t deleted = txn.DeleteRange(range);
-  if (body == nullptr) return absl::OkStatus();
-  if (deleted != 0) wire::AppendUint(*body, kDeleted, static_cast<uint64_t>(deleted));
+  if (!body.HasRoomFor(BytesOf(found.records))) return absl::OkStatus();
+  if (deleted != 0) wire::AppendUint(body.bytes(), kDeleted, static_cast<uint64_t>(deleted));
   for (std::string_view record : found.records) {
-    AppendKvField(*body, kDeletePrevKvs, record, /*keys_only=*/false);
+    AppendKvField(body.bytes(), kDeletePrevKvs, record, /*keys_only=*/false);
   }
   return absl::OkStatus();
+}
+
+/// Ends a transaction whose operations ended with `done`.
+absl::StatusOr<KvReply> Finish(mvcc::WriteTxn& txn, const absl::Status& done, Body& body) {
+  if (!done.ok()) {
+    txn.Abandon();
+    return done;
+  }
+  const int64_t revision = txn.revision();
+  txn.End();
+  if (body.given_up()) {
+    return absl::ResourceExhaustedError("etcdserver: the request was applied, but its response is too large");
+  }
+  return KvReply{.body = body.Take(), .revision = revision};
 }
 
 // What a put needs, before anything is changed.
@@ -138,9 +231,10 @@ bool Holds(const CompareView& compare, const RecordView& record) {
   }
 }
 
-bool Holds(Read read, const CompareView& compare) {
+absl::StatusOr<bool> Holds(Read read, const CompareView& compare) {
   absl::StatusOr<mvcc::RangeResult> found = read({.range = RangeOf(compare.key, compare.range_end)});
-  if (!found.ok()) return false;
+  if (!found.ok() && IsPlanted(PlantedBug::kDamageIsFalse)) return false;
+  if (!found.ok()) return found.status();
   constexpr int32_t kValueTarget = 3;
   if (found->records.empty()) return compare.target != kValueTarget && Holds(compare, RecordView());
   for (std::string_view record : found->records) {
@@ -156,13 +250,16 @@ class TxnRun {
   TxnRun(Read read, mvcc::WriteTxn* txn, int64_t revision) : read_(read), txn_(txn), revision_(revision) {}
 
   /// Decides the branch of `request` and of every transaction inside it, depth first.
-  void Choose(const TxnRequestView& request) {
+  absl::Status Choose(const TxnRequestView& request) {
     bool holds = true;
-    for (const CompareView& compare : request.compare) holds = holds && Holds(read_, compare);
+    for (size_t i = 0; holds && i < request.compare.size(); ++i) {
+      KVORUM_ASSIGN_OR_RETURN(holds, Holds(read_, request.compare[i]));
+    }
     path_.push_back(holds);
     for (const RequestOpView& op : holds ? request.success : request.failure) {
-      if (op.kind == RequestOpView::Kind::kTxn) Choose(*op.txn);
+      if (op.kind == RequestOpView::Kind::kTxn) KVORUM_RETURN_IF_ERROR(Choose(*op.txn));
     }
+    return absl::OkStatus();
   }
 
   /// Whether everything on the chosen path can be done, as the store is before the transaction.
@@ -172,8 +269,8 @@ class TxnRun {
     return CheckNext(store, leases, request);
   }
 
-  /// Does it; the fields `succeeded` and `responses` go to `body` unless it is null.
-  absl::Status Run(const TxnRequestView& request, std::string* body) {
+  /// Does it; the fields `succeeded` and `responses` go to `body`.
+  absl::Status Run(const TxnRequestView& request, Body& body) {
     next_ = 0;
     return RunNext(request, body);
   }
@@ -185,6 +282,7 @@ class TxnRun {
     for (const RequestOpView& op : path_[next_++] ? request.success : request.failure) {
       switch (op.kind) {
         case Kind::kRange:
+          // A negative revision in the log must fail where it does on etcd. The API rewrites it to 0.
           if (op.range.revision == 0) break;
           if (op.range.revision > revision_) return mvcc::FutureRevisionError();
           if (op.range.revision < store.compact_revision()) return mvcc::CompactedError();
@@ -204,58 +302,53 @@ class TxnRun {
     return absl::OkStatus();
   }
 
-  absl::Status RunNext(const TxnRequestView& request, std::string* body) {
+  absl::Status RunNext(const TxnRequestView& request, Body& body) {
     const bool succeeded = path_[next_++];
-    if (body != nullptr && succeeded) wire::AppendUint(*body, kSucceeded, 1);
+    if (body.wanted() && succeeded) wire::AppendUint(body.bytes(), kSucceeded, 1);
     for (const RequestOpView& op : succeeded ? request.success : request.failure) {
-      KVORUM_RETURN_IF_ERROR(op.kind == RequestOpView::Kind::kRange ? RunRange(op.range, body)
-                                                                    : RunOp(op, body));
-      if (IsPlanted(PlantedBug::kTxnHalf) && body == nullptr) break;
+      KVORUM_RETURN_IF_ERROR(RunOp(op, body));
+      if (IsPlanted(PlantedBug::kTxnHalf) && !body.wanted()) break;
     }
     return absl::OkStatus();
   }
 
-  absl::Status RunOp(const RequestOpView& op, std::string* body) {
+  absl::Status RunOp(const RequestOpView& op, Body& body) {
     using Kind = RequestOpView::Kind;
-    std::string reply;
-    std::string* const out = body == nullptr ? nullptr : &reply;
+    if (op.kind == Kind::kNone) {
+      if (body.wanted()) wire::AppendBytes(body.bytes(), kResponses, {});
+      return absl::OkStatus();
+    }
+    const size_t begun = body.wanted() ? body.BeginOp() : 0;
     uint32_t field = 0;
     switch (op.kind) {
+      case Kind::kRange:
+        field = kResponseRange;
+        KVORUM_RETURN_IF_ERROR(RunRange(op.range, body));
+        break;
       case Kind::kPut:
         field = kResponsePut;
-        KVORUM_RETURN_IF_ERROR(Put(*txn_, op.put, out));
+        KVORUM_RETURN_IF_ERROR(Put(*txn_, op.put, body));
         break;
       case Kind::kDeleteRange:
         field = kResponseDeleteRange;
-        KVORUM_RETURN_IF_ERROR(DeleteRange(*txn_, op.delete_range, out));
+        KVORUM_RETURN_IF_ERROR(DeleteRange(*txn_, op.delete_range, body));
         break;
       case Kind::kTxn:
         field = kResponseTxn;
-        KVORUM_RETURN_IF_ERROR(RunNext(*op.txn, out));
+        KVORUM_RETURN_IF_ERROR(RunNext(*op.txn, body));
         break;
       case Kind::kNone:
-        if (body != nullptr) wire::AppendBytes(*body, kResponses, {});
-        return absl::OkStatus();
-      case Kind::kRange:
-        KVORUM_CHECK(false, "a range in the place of a write");
+        break;
     }
-    if (body == nullptr) return absl::OkStatus();
-    const std::string header = op.kind == Kind::kTxn ? std::string() : RevisionHeader();
-    AppendOpHead(*body, field, FieldSize(kHeader, header.size()) + reply.size());
-    wire::AppendBytes(*body, kHeader, header);
-    body->append(reply);
+    if (body.wanted()) body.EndOp(begun, field, op.kind == Kind::kTxn ? std::string() : RevisionHeader());
     return absl::OkStatus();
   }
 
-  absl::Status RunRange(const RangeRequestView& request, std::string* body) {
-    if (body == nullptr) return absl::OkStatus();
+  absl::Status RunRange(const RangeRequestView& request, Body& body) {
+    if (!body.wanted()) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, read_(OptionsFor(request)));
     const RangeSelection selection = SelectRecords(request, std::move(found.records), found.count);
-    const std::string header = RevisionHeader();
-    AppendOpHead(*body, kResponseRange,
-                 FieldSize(kHeader, header.size()) + RangeBodySize(request, selection));
-    wire::AppendBytes(*body, kHeader, header);
-    AppendRangeBody(*body, request, selection);
+    if (body.HasRoomFor(RangeBodySize(request, selection))) AppendRangeBody(body.bytes(), request, selection);
     return absl::OkStatus();
   }
 
@@ -267,14 +360,6 @@ class TxnRun {
     return header;
   }
 
-  /// The beginning of a `responses` element whose `field` holds `size` bytes.
-  static void AppendOpHead(std::string& body, uint32_t field, size_t size) {
-    wire::AppendVarint(body, wire::Tag(kResponses, Type::kLength));
-    wire::AppendVarint(body, FieldSize(field, size));
-    wire::AppendVarint(body, wire::Tag(field, Type::kLength));
-    wire::AppendVarint(body, size);
-  }
-
   Read read_;
   mvcc::WriteTxn* const txn_;
   const int64_t revision_;  // of the store before the transaction
@@ -282,58 +367,63 @@ class TxnRun {
   size_t next_ = 0;
 };
 
+absl::StatusOr<KvReply> ReadTxnAt(mvcc::Store& store, const TxnRequestView& request, int64_t revision,
+                                  const std::atomic<bool>* cancelled) {
+  auto read = [&](mvcc::RangeOptions options) -> absl::StatusOr<mvcc::RangeResult> {
+    if (cancelled != nullptr && cancelled->load()) return absl::CancelledError("context canceled");
+    if (options.revision <= 0) options.revision = revision;
+    return store.Range(options);
+  };
+  TxnRun run(read, nullptr, revision);
+  KVORUM_RETURN_IF_ERROR(run.Choose(request));
+  KVORUM_RETURN_IF_ERROR(run.Check(store, nullptr, request));
+  Body body(Want::kReply);
+  KVORUM_RETURN_IF_ERROR(run.Run(request, body));
+  if (body.given_up()) return ReadsTooMuchError();
+  return KvReply{.body = body.Take(), .revision = revision};
+}
+
 }  // namespace
 
 absl::StatusOr<KvReply> ApplyPut(mvcc::Store& store, const mvcc::LeaseBinder& leases,
                                  const PutRequestView& request, Want want) {
   KVORUM_RETURN_IF_ERROR(CheckLease(leases, request.lease));
-  KVORUM_RETURN_IF_ERROR(
-      CheckIgnored([&store](const mvcc::RangeOptions& options) { return store.Range(options); }, request));
-  KvReply reply;
-  std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
-  KVORUM_RETURN_IF_ERROR(Put(*txn, request, want == Want::kReply ? &reply.body : nullptr));
-  reply.revision = txn->revision();
-  txn->End();
-  return reply;
+  KVORUM_RETURN_IF_ERROR(CheckIgnored(
+      [&store](const mvcc::RangeOptions& options) { return AsWriter(store.Range(options)); }, request));
+  Body body(want);
+  const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
+  return Finish(*txn, Put(*txn, request, body), body);
 }
 
 absl::StatusOr<KvReply> ApplyDeleteRange(mvcc::Store& store, const DeleteRangeRequestView& request,
                                          Want want) {
-  KvReply reply;
-  std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
-  KVORUM_RETURN_IF_ERROR(DeleteRange(*txn, request, want == Want::kReply ? &reply.body : nullptr));
-  reply.revision = txn->revision();
-  txn->End();
-  return reply;
+  Body body(want);
+  const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
+  return Finish(*txn, DeleteRange(*txn, request, body), body);
 }
 
 absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& leases,
                                  const TxnRequestView& request, Want want) {
-  KvReply reply;
-  std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
-  auto read = [&txn](const mvcc::RangeOptions& options) { return txn->Range(options); };
+  const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
+  auto read = [&txn](const mvcc::RangeOptions& options) { return AsWriter(txn->Range(options)); };
   TxnRun run(read, txn.get(), store.current_revision());
-  run.Choose(request);
+  KVORUM_RETURN_IF_ERROR(run.Choose(request));
   KVORUM_RETURN_IF_ERROR(run.Check(store, &leases, request));
-  KVORUM_RETURN_IF_ERROR(run.Run(request, want == Want::kReply ? &reply.body : nullptr));
-  reply.revision = txn->revision();
-  txn->End();
-  return reply;
+  Body body(want);
+  return Finish(*txn, run.Run(request, body), body);
 }
 
-absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request) {
+absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request,
+                                const std::atomic<bool>* cancelled) {
   KVORUM_CHECK(IsReadOnly(request));
-  KvReply reply;
-  reply.revision = store.current_revision();
-  auto read = [&store, revision = reply.revision](mvcc::RangeOptions options) {
-    if (options.revision <= 0) options.revision = revision;
-    return store.Range(options);
-  };
-  TxnRun run(read, nullptr, reply.revision);
-  run.Choose(request);
-  KVORUM_RETURN_IF_ERROR(run.Check(store, nullptr, request));
-  KVORUM_RETURN_IF_ERROR(run.Run(request, &reply.body));
-  return reply;
+  // One that is overtaken by a compaction starts again at a newer revision.
+  constexpr int kAttempts = 5;
+  for (int attempt = 1;; ++attempt) {
+    const int64_t revision = store.current_revision();
+    absl::StatusOr<KvReply> reply = ReadTxnAt(store, request, revision, cancelled);
+    const bool overtaken = mvcc::IsCompacted(reply.status()) && store.compact_revision() > revision;
+    if (!overtaken || attempt == kAttempts) return reply;
+  }
 }
 
 absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& request) {

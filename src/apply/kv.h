@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -25,7 +26,13 @@ struct KvReply {
 /// Whether somebody waits for the reply; without one the effect is the same and the body stays empty.
 enum class Want : uint8_t { kEffectOnly, kReply };
 
-/// Writer only; each is a transaction of its own on the store.
+/// No reply grows beyond this. Requests are measured before they are proposed (read_cost.h), so it is only
+/// reached if the data grows in between.
+inline constexpr size_t kMaxReplyBytes = size_t{512} << 20;
+
+/// Writer only; each is a transaction of its own on the store. Errors besides: ResourceExhausted if the
+/// request was applied, but its reply exceeds kMaxReplyBytes; DataLoss if the database cannot be read, after
+/// which nothing of the request is visible and no other one may follow.
 absl::StatusOr<KvReply> ApplyPut(mvcc::Store& store, const mvcc::LeaseBinder& leases,
                                  const PutRequestView& request, Want want);
 absl::StatusOr<KvReply> ApplyDeleteRange(mvcc::Store& store, const DeleteRangeRequestView& request,
@@ -35,7 +42,9 @@ absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& le
 
 /// Answers a transaction that changes nothing (IsReadOnly) without the log: all of it at one revision, the
 /// newest. Thread-safe. The caller confirms the read first, where the transaction is to be linearizable.
-absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request);
+/// Ends with Cancelled soon after `cancelled` is set.
+absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& request,
+                                const std::atomic<bool>* cancelled = nullptr);
 
 /// Answers a range without the log. Thread-safe. The caller confirms the read first.
 absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& request);

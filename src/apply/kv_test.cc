@@ -179,18 +179,13 @@ class Model {
     response->set_count(static_cast<int64_t>(found.size()));
     if (request.count_only()) return;
     std::vector<KeyValue> kvs;
-    const bool filtered = request.min_mod_revision() != 0 || request.max_create_revision() != 0;
     for (const auto& [key, kv] : found) {
       if (request.min_mod_revision() != 0 && kv.mod_revision() < request.min_mod_revision()) continue;
       if (request.max_create_revision() != 0 && kv.create_revision() > request.max_create_revision())
         continue;
       kvs.push_back(kv);
     }
-    // Without an order, only what the limit lets through is sorted.
     const size_t limit = static_cast<size_t>(request.limit());
-    if (request.sort_order() == RangeRequest::NONE && limit != 0 && !filtered && kvs.size() > limit + 1) {
-      kvs.resize(limit + 1);
-    }
     const auto by = [&request](const KeyValue& kv) -> std::pair<int64_t, std::string> {
       switch (request.sort_target()) {
         case RangeRequest::VERSION:

@@ -124,10 +124,12 @@ RecordView ParseRecord(std::string_view record) {
   return view;
 }
 
+bool IsInStoreOrder(const RangeRequestView& request) {
+  return !SortDescending(request).has_value() && !HasFilter(request);
+}
+
 int64_t FetchLimit(const RangeRequestView& request) {
-  if (request.limit <= 0 || request.sort_order != RangeRequestView::Order::kNone || HasFilter(request)) {
-    return 0;
-  }
+  if (request.limit <= 0 || !IsInStoreOrder(request)) return 0;
   return request.limit == INT64_MAX ? 0 : request.limit + 1;
 }
 

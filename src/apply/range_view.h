@@ -26,6 +26,9 @@ struct RecordView {
 /// REQUIRES: a record of the store, which is well formed.
 RecordView ParseRecord(std::string_view record);
 
+/// The reply has the records as the store gives them: no filter, no other order.
+bool IsInStoreOrder(const RangeRequestView& request);
+
 /// How many records the store has to give for `request` (its RangeOptions::limit): 0 for all, where they have
 /// to be filtered or sorted first; else one more than asked for, to know whether there are more.
 int64_t FetchLimit(const RangeRequestView& request);

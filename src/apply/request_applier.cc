@@ -32,11 +32,6 @@ absl::Status LaterReleaseError(std::string_view what) {
       fmt::format("{}: start a newer release of Kvorum (the data is not damaged)", what));
 }
 
-/// After these the member must not go on: its database cannot be read, or its release is too old.
-bool IsFatal(const absl::Status& status) {
-  return status.code() == absl::StatusCode::kInternal || status.code() == absl::StatusCode::kDataLoss;
-}
-
 template <typename Message>
 absl::StatusOr<Message> Decode(const EntryView& entry) {
   Message message;
@@ -54,7 +49,11 @@ absl::StatusOr<Result> RequestApplier::Apply(const EntryView& entry, Want want) 
   result.status = Gate(entry);
   if (result.status.ok()) {
     absl::StatusOr<KvReply> reply = Dispatch(entry, want);
-    if (!reply.ok() && IsFatal(reply.status())) return reply.status();
+    if (absl::IsDataLoss(reply.status())) {
+      return absl::DataLossError(
+          fmt::format("cannot apply log entry {}: {}", Index(), std::string(reply.status().message())));
+    }
+    if (absl::IsInternal(reply.status())) return reply.status();  // this release is too old
     if (reply.ok()) {
       result.body = std::move(reply->body);
       result.revision = reply->revision;

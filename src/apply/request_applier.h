@@ -16,7 +16,7 @@ class RequestApplier {
   explicit RequestApplier(State* state) : state_(*state), permissions_(state->auth(), state->lessor()) {}
 
   /// Applies a request. The result has no term yet. One that no rule fits has no effect. An error: the member
-  /// must not go on, because its database fails or its release is too old for the entry; nothing was changed.
+  /// must not go on, because its database fails or its release is too old for the entry.
   absl::StatusOr<Result> Apply(const EntryView& entry, Want want);
   /// What a request of the v2 API says of the membership; the v2 store itself is not touched. An error: as
   /// above.

@@ -169,7 +169,9 @@ TEST(Range, AsksForOneMoreThanTheLimit) {
   EXPECT_EQ(FetchLimit({.limit = 5}), 6);
   EXPECT_EQ(FetchLimit({.limit = 0}), 0);
   EXPECT_EQ(FetchLimit({.limit = INT64_MAX}), 0);
-  EXPECT_EQ(FetchLimit({.limit = 5, .sort_order = RangeRequestView::Order::kAscend}), 0);
+  EXPECT_EQ(FetchLimit({.limit = 5, .sort_order = RangeRequestView::Order::kAscend}), 6);
+  EXPECT_EQ(FetchLimit({.limit = 5, .sort_order = RangeRequestView::Order::kDescend}), 0);
+  EXPECT_EQ(FetchLimit({.limit = 5, .sort_target = RangeRequestView::Target::kCreate}), 0);
 }
 
 }  // namespace

@@ -32,6 +32,7 @@
   X(kSnapshotKeepsLeases, "snapshot-keeps-leases", "a snapshot brings keys, but not their leases")           \
   X(kRevokeOrder, "revoke-order", "a lease's keys are deleted in an order of each member's own")             \
   X(kTxnHalf, "txn-half", "a transaction is applied in part where no client waits for it")                   \
+  X(kDamageIsFalse, "damage-is-false", "a comparison with a damaged record counts as false")                 \
   X(kRenewalUnconfirmed, "renewal-unconfirmed", "a deposed leader renews leases")                            \
   X(kLeaseRevived, "lease-revived", "a lease that was revoked is there again after a restart")               \
   X(kLeaseNotExtended, "lease-not-extended", "a new leader lets leases end as if never renewed")             \

@@ -89,9 +89,8 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
     bytes_since_cut_ += entry.data.size();
     // What the database has already was applied in an earlier run.
     if (entry.index.value() > done) {
-      if (const absl::Status status = ApplyEntry(entry); !status.ok()) {
+      if (!ApplyEntry(entry).ok()) {
         answers_.clear();
-        loop_->Fail(status);
         return false;
       }
       parts_.shared->applied_term.store(entry.term.value(), std::memory_order_relaxed);
@@ -122,7 +121,12 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
   };
   const bool remembers_writer = ports_.history != nullptr && parts_.state->auth().enabled();
   const int64_t revision = remembers_writer ? parts_.state->store().current_revision() : 0;
-  KVORUM_ASSIGN_OR_RETURN(apply::EntryApplier::Outcome outcome, entries_.Apply(entry, is_awaited));
+  absl::StatusOr<apply::EntryApplier::Outcome> applied = entries_.Apply(entry, is_awaited);
+  if (!applied.ok()) {
+    loop_->Fail(applied.status());  // before `request` goes: its caller must not be answered from this thread
+    return applied.status();
+  }
+  apply::EntryApplier::Outcome& outcome = *applied;
   if (remembers_writer) RememberWriter(entry, revision);
   if (entry.type == raft::EntryType::kNormal && entry.data.empty()) {
     OnFirstOfTerm(entry.term);

@@ -1,6 +1,7 @@
 #include "member/key_tree.h"
 
 #include <algorithm>
+#include <cstring>
 #include <deque>
 #include <iterator>
 
@@ -12,10 +13,14 @@ namespace {
 /// Keys that a search looks at under one hold of the index' lock, and for one page.
 constexpr size_t kKeysPerHold = 1024;
 constexpr int64_t kKeysPerSearch = 256 * kKeysPerHold;
+/// A page of a search or of a level also ends after so many bytes of names were looked at.
+constexpr size_t kNameBytesPerPage = size_t{32} << 20;
 
 /// Of the search for the last changes: how many revisions at a time at most, and how many records.
 constexpr int64_t kRevisionsPerRead = 256;
 constexpr size_t kChangesPerCall = 20'000;
+/// A large record counts once more for each so many bytes.
+constexpr size_t kBytesPerChange = 4096;
 
 constexpr std::string_view kOpenEnd("\0", 1);
 
@@ -35,10 +40,11 @@ std::string_view Earlier(std::string_view a, std::string_view b) {
 
 char ToLower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
 
-/// Whether `name` has `lower` in it, whatever the case of its letters.
-bool Contains(std::string_view name, std::string_view lower) {
-  return std::search(name.begin(), name.end(), lower.begin(), lower.end(),
-                     [](char a, char b) { return ToLower(a) == b; }) != name.end();
+/// Whether `name` has `lower` in it, whatever the case of its letters. Takes linear time, unlike std::search.
+bool Contains(std::string_view name, std::string_view lower, std::string* scratch) {
+  scratch->resize(name.size());
+  std::transform(name.begin(), name.end(), scratch->begin(), &ToLower);
+  return ::memmem(scratch->data(), scratch->size(), lower.data(), lower.size()) != nullptr;
 }
 
 /// Calls `visit(from, to)` for what a set of keys has of a range, in order, until it returns false.
@@ -78,13 +84,14 @@ std::optional<KeyTree::Entry> KeyTree::First(std::string_view from, std::string_
 KeyTree::Entry KeyTree::Together(std::string prefix, std::string_view first_key,
                                  std::string_view separator) const {
   const int64_t keys = Count(prefix, EndOf(prefix));
-  while (true) {
-    const size_t next = first_key.find(separator, prefix.size());
-    if (next == std::string_view::npos) break;
-    const std::string_view longer = first_key.substr(0, next + separator.size());
-    if (Count(longer, EndOf(longer)) != keys) break;
-    prefix = longer;
+  std::vector<std::string_view> longer;
+  for (size_t at = prefix.size(); (at = first_key.find(separator, at)) != std::string_view::npos;) {
+    at += separator.size();
+    longer.push_back(first_key.substr(0, at));
   }
+  const auto unshared = std::ranges::partition_point(
+      longer, [&](std::string_view name) { return Count(name, EndOf(name)) == keys; });
+  if (unshared != longer.begin()) prefix = *std::prev(unshared);
   return {.name = std::move(prefix), .is_prefix = true, .keys = keys};
 }
 
@@ -93,11 +100,13 @@ absl::StatusOr<KeyTree::Page> KeyTree::Level(std::string_view prefix, std::strin
   const std::string end = EndOf(prefix);
   Page page{.keys = Count(prefix, end)};
   std::string cursor(std::max(prefix, from));
+  size_t bytes = 0;
   while (std::optional<Entry> first = First(cursor, end)) {
-    if (page.entries.size() == most) {
+    if (page.entries.size() == most || bytes >= kNameBytesPerPage) {
       page.next = std::move(cursor);
       break;
     }
+    bytes += first->name.size();
     const size_t part = first->name.find(separator, prefix.size());
     if (part == std::string::npos) {
       cursor = first->name + '\0';
@@ -115,7 +124,7 @@ absl::StatusOr<KeyTree::Page> KeyTree::Level(std::string_view prefix, std::strin
 
 absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most) const {
   const int64_t current = store_->current_revision();
-  const int64_t begin = std::max<int64_t>({after, store_->compact_revision() - 1, 0}) + 1;
+  const int64_t begin = std::max<int64_t>({std::min(after, current), store_->compact_revision() - 1, 0}) + 1;
   Changes recent;
   size_t seen = 0;
   int64_t revisions = kRevisionsPerRead;
@@ -125,7 +134,8 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most) con
     std::deque<Change> piece;
     size_t read = 0;
     const auto visit = [&](const mvcc::Store::ChangeView& change) {
-      if (!reach_.keys.Contains(change.key, {})) return ++read < kChangesPerCall;
+      read += 1 + (change.key.size() + change.value_bytes) / kBytesPerChange;
+      if (!reach_.keys.Contains(change.key, {})) return read < kChangesPerCall;
       piece.push_back({.key = std::string(change.key),
                        .revision = change.revision.main,
                        .created = change.created,
@@ -135,7 +145,7 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most) con
         recent.more = true;
         piece.pop_front();
       }
-      return ++read < kChangesPerCall;
+      return read < kChangesPerCall;
     };
     KVORUM_RETURN_IF_ERROR(store_->VisitChanges(from, to, visit));
     if (read >= kChangesPerCall && from < to) {  // too many to reach the last ones, which count
@@ -158,19 +168,26 @@ absl::StatusOr<KeyTree::Page> KeyTree::Search(std::string_view text, std::string
   std::string lower(text);
   std::transform(lower.begin(), lower.end(), lower.begin(), &ToLower);
   Page page;
+  size_t bytes = 0;
+  std::vector<Entry> copied;
+  std::string scratch;
   ForEachPart(reach_.keys, from, "", [&](std::string_view begin, std::string_view end) {
     std::optional<std::string> next(begin);
     while (next) {
-      if (page.entries.size() >= most || page.keys >= kKeysPerSearch) {
+      if (page.entries.size() >= most || page.keys >= kKeysPerSearch || bytes >= kNameBytesPerPage) {
         page.next = *std::move(next);
         return false;
       }
       const std::string at = *std::move(next);
+      copied.clear();
       next = store_->VisitKeys({at, end}, kKeysPerHold, [&](std::string_view key, mvcc::Revision revision) {
-        ++page.keys;
-        if (Contains(key, lower))
-          page.entries.push_back({.name = std::string(key), .mod_revision = revision.main});
+        copied.push_back({.name = std::string(key), .mod_revision = revision.main});
       });
+      for (Entry& entry : copied) {
+        ++page.keys;
+        bytes += entry.name.size();
+        if (Contains(entry.name, lower, &scratch)) page.entries.push_back(std::move(entry));
+      }
     }
     return true;
   });

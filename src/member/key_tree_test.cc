@@ -71,6 +71,14 @@ TEST_F(KeyTreeTest, FindsAPartOfAName) {
   EXPECT_EQ(found, "key/4999 other/Needle-4999 ");
 }
 
+TEST_F(KeyTreeTest, EndsAPageEarlyWhereNamesAreLong) {
+  for (int i = 0; i < 40; ++i) member_.Put({{fmt::format("{:02}{}", i, std::string(1 << 20, 'x')), ""}});
+  const KeyTree::Page searched = *Tree().Search("none", "", 1000);
+  EXPECT_EQ(searched.keys, 32);
+  EXPECT_TRUE(searched.next.starts_with("32"));
+  EXPECT_EQ(Tree().Level("", "/", "", 1000)->entries.size(), 32u);
+}
+
 TEST_F(KeyTreeTest, TellsWhatChangedLast) {
   const auto describe = [&](int64_t after, size_t most) {
     const KeyTree::Changes recent = *Tree().Recent(after, most);

@@ -7,25 +7,6 @@
 #include "base/status.h"
 
 namespace kvorum::member {
-namespace {
-
-using apply::RangeRequestView;
-
-bool Filtered(const RangeRequestView& request) {
-  return request.min_mod_revision != 0 || request.max_mod_revision != 0 || request.min_create_revision != 0 ||
-         request.max_create_revision != 0;
-}
-
-/// Ascending by key is the store's order, in which the first records are enough.
-RangeRequestView Simplified(RangeRequestView request) {
-  if (request.sort_order == RangeRequestView::Order::kAscend &&
-      request.sort_target == RangeRequestView::Target::kKey) {
-    request.sort_order = RangeRequestView::Order::kNone;
-  }
-  return request;
-}
-
-}  // namespace
 
 absl::Status RecordPiece::Check() const {
   for (size_t i = 0; i < count; ++i) KVORUM_RETURN_IF_ERROR(found.Check(i));
@@ -38,17 +19,16 @@ size_t RecordPiece::EncodedSize() const {
   return size;
 }
 
-RangeReader::RangeReader(mvcc::Store* store, const RangeRequestView& request, Checks checks,
+RangeReader::RangeReader(mvcc::Store* store, const apply::RangeRequestView& request, Checks checks,
                          const auth::ReadPermit& permit)
     : store_(store),
-      request_(Simplified(request)),
+      request_(request),
       permit_(permit),
       fetch_(apply::FetchLimit(request_)),
-      plain_(request_.sort_order == RangeRequestView::Order::kNone &&
-             request_.sort_target == RangeRequestView::Target::kKey && !Filtered(request_)),
+      plain_(apply::IsInStoreOrder(request_)),
       checks_later_(checks == Checks::kLater && plain_ && !request_.keys_only) {}
 
-absl::Status RangeReader::Next(int64_t records) {
+absl::Status RangeReader::Next(int64_t records, size_t max_bytes) {
   const bool first = next_key_.empty();
   const int64_t limit = fetch_ == 0 ? records : std::min(records, fetch_ - taken_);
   mvcc::RangeOptions options = {
@@ -57,21 +37,34 @@ absl::Status RangeReader::Next(int64_t records) {
       .limit = limit,
       .count_only = request_.count_only,
       .skip_count = !first,
-      .check_later = checks_later_,
+      .check_later = true,
   };
   absl::StatusOr<mvcc::RangeResult> result = store_->Range(options);
   if (!result.ok()) return result.status();
   result_ = *std::move(result);
+  if (!checks_later_) KVORUM_RETURN_IF_ERROR(CheckUpTo(max_bytes));
   if (first) {
     revision_ = result_.revision;
     count_ = result_.count;
   }
-  const auto got = static_cast<int64_t>(result_.records.size());
-  taken_ += got;
-  complete_ = request_.count_only || request_.range_end.empty() || got < limit || taken_ == count_ ||
-              (fetch_ != 0 && taken_ >= fetch_);
+  taken_ += std::ssize(result_.records);
+  complete_ = request_.count_only || request_.range_end.empty() || result_.records.empty() ||
+              taken_ == count_ || (fetch_ != 0 && taken_ >= fetch_);
   if (!complete_) next_key_ = std::move(result_.next_key);
   return permit_.Check();
+}
+
+absl::Status RangeReader::CheckUpTo(size_t max_bytes) {
+  std::vector<std::string_view>& records = result_.records;
+  size_t checked = 0;
+  for (size_t bytes = 0; checked < records.size() && bytes < max_bytes; ++checked) {
+    KVORUM_RETURN_IF_ERROR(result_.Check(checked));
+    bytes += records[checked].size();
+  }
+  if (checked == records.size()) return absl::OkStatus();
+  records.resize(checked);
+  result_.next_key = std::string(apply::ParseRecord(records.back()).key) + '\0';
+  return absl::OkStatus();
 }
 
 void RangeReader::Restart() {

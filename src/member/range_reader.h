@@ -4,6 +4,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -39,8 +40,9 @@ class RangeReader {
     kLater,  ///< in a range of whole records as they come, by RangeResult::Check; else at once
   };
 
-  /// Reads up to `records` more. Errors: as Store::Range and ReadPermit::Check. REQUIRES: !complete()
-  absl::Status Next(int64_t records);
+  /// Reads up to `records` more. Records that are checked at once also end with the one that reaches
+  /// `max_bytes`. Errors: as Store::Range and ReadPermit::Check. REQUIRES: !complete()
+  absl::Status Next(int64_t records, size_t max_bytes = SIZE_MAX);
   /// Everything that the request needs was read.
   bool complete() const { return complete_; }
   /// Begins again, at the store's revision of then.
@@ -49,7 +51,9 @@ class RangeReader {
   /// The last piece, in key order, as it may be given to SelectRecords where it is the only one. Lives until
   /// the next.
   std::vector<std::string_view>& piece() { return result_.records; }
-  /// The same without the one record that only shows that there are more than the request's limit.
+  /// The same, taken out with what keeps its records alive.
+  mvcc::RangeResult TakeFound() { return std::exchange(result_, {}); }
+  /// `piece` without the one record that only shows that there are more than the request's limit.
   std::span<const std::string_view> LimitedPiece() const;
   /// The same, taken out, of a range that checks later.
   RecordPiece TakePiece();
@@ -67,6 +71,7 @@ class RangeReader {
   friend class ReadView;
   RangeReader(mvcc::Store* store, const apply::RangeRequestView& request, Checks checks,
               const auth::ReadPermit& permit);
+  absl::Status CheckUpTo(size_t max_bytes);
 
   mvcc::Store* store_;
   apply::RangeRequestView request_;

@@ -33,7 +33,8 @@ absl::StatusOr<apply::KvReply> ReadView::ShortRange(const apply::RangeRequestVie
   return reply;
 }
 
-absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn) const {
+absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn,
+                                             const std::atomic<bool>* cancelled) const {
   std::optional<auth::ReadPermit> permit;  // each is of the caller's revision: the last one speaks for all
   for (const apply::CompareView& compare : txn.compare) {
     KVORUM_ASSIGN_OR_RETURN(permit, users_.PermitRead(caller_, compare.key, compare.range_end));
@@ -43,9 +44,19 @@ absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn) c
       KVORUM_ASSIGN_OR_RETURN(permit, users_.PermitRead(caller_, op.range.key, op.range.range_end));
     }
   }
-  KVORUM_ASSIGN_OR_RETURN(apply::KvReply reply, apply::ReadTxn(*store_, txn));
+  KVORUM_ASSIGN_OR_RETURN(apply::KvReply reply, apply::ReadTxn(*store_, txn, cancelled));
   if (permit) KVORUM_RETURN_IF_ERROR(permit->Check());
   return reply;
+}
+
+absl::StatusOr<bool> ReadView::ReadsAtMost(const apply::TxnRequestView& txn, apply::ReadCost limit,
+                                           const std::atomic<bool>* cancelled) const {
+  const auto is_cancelled = [cancelled] { return cancelled != nullptr && cancelled->load(); };
+  absl::StatusOr<bool> fits = apply::ReadsAtMost(*store_, txn, limit, [&](const mvcc::KeyRange& range) {
+    return !is_cancelled() && users_.PermitRead(caller_, range.key, range.end).ok();
+  });
+  if (is_cancelled()) return absl::CancelledError("context canceled");
+  return fits;
 }
 
 }  // namespace kvorum::member

@@ -1,8 +1,11 @@
 #pragma once
 
+#include <atomic>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "apply/kv.h"
+#include "apply/read_cost.h"
 #include "apply/request_view.h"
 #include "auth/store.h"
 #include "member/key_tree.h"
@@ -26,8 +29,13 @@ class ReadView {
   absl::StatusOr<apply::KvReply> ShortRange(const apply::RangeRequestView& request) const;
   /// The keys that the caller may read. Errors: those of auth::Store::ReachOf.
   absl::StatusOr<KeyTree> Tree() const;
-  /// REQUIRES: IsReadOnly(txn)
-  absl::StatusOr<apply::KvReply> Txn(const apply::TxnRequestView& txn) const;
+  /// As apply::ReadTxn. REQUIRES: IsReadOnly(txn)
+  absl::StatusOr<apply::KvReply> Txn(const apply::TxnRequestView& txn,
+                                     const std::atomic<bool>* cancelled = nullptr) const;
+  /// As apply::ReadsAtMost. What the caller may not read does not count, so that the result says nothing
+  /// about it. Ends with Cancelled soon after `cancelled` is set.
+  absl::StatusOr<bool> ReadsAtMost(const apply::TxnRequestView& txn, apply::ReadCost limit,
+                                   const std::atomic<bool>* cancelled = nullptr) const;
 
  private:
   friend class Member;

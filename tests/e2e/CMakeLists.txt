@@ -26,6 +26,7 @@ add_dependencies(interop_test kvorum kvorumutl)
 kvorum_cluster_tests(process ${CMAKE_CURRENT_SOURCE_DIR}/process_test.py)
 
 kvorum_cluster_tests(disk_reads ${CMAKE_CURRENT_SOURCE_DIR}/disk_reads_test.py SANITIZED SKIPS)
+kvorum_cluster_tests(requests ${CMAKE_CURRENT_SOURCE_DIR}/requests_test.py)
 kvorum_cluster_tests(discovery ${CMAKE_CURRENT_SOURCE_DIR}/discovery_test.py)
 kvorum_cluster_tests(cluster ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py SANITIZED)
 kvorum_cluster_tests(v2_access ${CMAKE_CURRENT_SOURCE_DIR}/v2_access_test.py)

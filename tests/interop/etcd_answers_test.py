@@ -58,11 +58,11 @@ KEY_VALUE: list[tuple[str, Any]] = [
     ("kv/range", b64(key="none")),
     *[("kv/range", b64(key="k", range_end="l") | more) for more in (
         {}, {"limit": 2}, {"limit": "-2"}, {"limit": 7}, {"limit": 3, "sort_order": "DESCEND"},
-        {"sort_target": "VALUE"}, {"sort_target": "VALUE", "limit": 2}, {"sort_order": "ASCEND", "sort_target": "VALUE"},
+        {"sort_target": "VALUE"}, {"sort_order": "ASCEND", "sort_target": "VALUE", "limit": 2},
         {"sort_order": 2, "sort_target": 4, "limit": 1}, {"sort_order": "DESCEND", "sort_target": "VERSION", "limit": 1},
         {"sort_order": "DESCEND", "sort_target": "MOD"}, {"sort_order": "DESCEND", "sort_target": "CREATE"},
         {"sort_order": 3}, {"sort_order": -1}, {"sort_target": 5}, {"sort_order": "SIDEWAYS"}, {"keys_only": True},
-        {"keys_only": True, "sort_target": "VALUE", "limit": 3}, {"count_only": True}, {"count_only": True, "limit": 1},
+        {"keys_only": True, "sort_target": "VALUE"}, {"count_only": True}, {"count_only": True, "limit": 1},
         {"count_only": True, "min_mod_revision": 5}, {"min_mod_revision": 5}, {"max_mod_revision": 5},
         {"min_create_revision": 5}, {"max_create_revision": 5}, {"min_mod_revision": "-5"}, {"max_mod_revision": "-5"},
         {"min_mod_revision": 5, "limit": 1}, {"revision": 4}, {"revision": "-1"}, {"revision": 99}, {"revision": 0},

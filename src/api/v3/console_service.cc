@@ -3,6 +3,7 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
+#include "api/v3/long_read.h"
 #include "base/version.h"
 #include "proto/console.pb.h"
 
@@ -12,6 +13,7 @@ namespace {
 using member::KeyTree;
 
 constexpr int64_t kMostEntries = 1000;
+constexpr size_t kMaxSeparatorBytes = 64;
 constexpr std::string_view kOpenEnd("\0", 1);
 
 template <typename Ranges>
@@ -73,24 +75,24 @@ void ReadTree(Call call, Read read, Respond respond) {
   if (!caller.ok()) return call.Fail(caller.status());
   absl::StatusOr<KeyTree> tree = call.member().OpenRead(*caller).Tree();
   if (!tree.ok()) return call.Fail(tree.status());
-  Executor& executor = call.core().bulk_executor();
-  executor.Post([call = std::move(call), tree = *std::move(tree), read = std::move(read), respond]() mutable {
-    auto found = read(tree);
-    http::Loop& loop = call.loop();
-    loop.Post([call = std::move(call), found = std::move(found), respond]() mutable {
-      if (!found.ok()) return call.Fail(found.status());
-      const std::string body = respond(call, *found).SerializeAsString();
-      const int64_t revision = call.member().current_revision();
-      const uint64_t term = call.member().status().term;
-      call.Reply(revision, term, body);
-    });
-  });
+  ReadOffLoop(
+      std::move(call),
+      [tree = *std::move(tree), read = std::move(read)](const std::atomic<bool>&) { return read(tree); },
+      [respond](Call answered, const auto& found) {
+        const std::string body = respond(answered, found).SerializeAsString();
+        const int64_t revision = answered.member().current_revision();
+        const uint64_t term = answered.member().status().term;
+        answered.Reply(revision, term, body);
+      });
 }
 
 void Level(Call call) {
   kvorumpb::LevelRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   if (request.separator().empty()) request.set_separator("/");
+  if (request.separator().size() > kMaxSeparatorBytes) {
+    return call.FailWith(absl::InvalidArgumentError("kvorum: the separator is too long"));
+  }
   ReadTree(
       std::move(call),
       [request](const KeyTree& tree) {

@@ -11,7 +11,7 @@ namespace {
 
 constexpr int64_t kMostChanges = 1000;
 /// Of one response; a value that is larger alone is sent all the same.
-constexpr size_t kMostBytes = size_t{2} << 20;
+constexpr size_t kMostBytes = mvcc::Store::kChangesBytes;
 
 void AnswerChanges(Call call, const kvorumpb::ChangesRequest& request) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();
@@ -33,7 +33,8 @@ void AnswerChanges(Call call, const kvorumpb::ChangesRequest& request) {
     }
     kvorumpb::Change& told = *response.add_changes();
     mvccpb::KeyValue& pair = *told.mutable_event()->mutable_kv();
-    pair.ParseFromArray(change.record.data(), static_cast<int>(change.record.size()));
+    if (!Parse(change.record, &pair))
+      return call.Fail(absl::DataLossError("a record of the key is malformed"));
     pair.set_mod_revision(change.revision.main);
     if (change.deleted) told.mutable_event()->set_type(mvccpb::Event::DELETE);
     if (member.history() == nullptr) continue;
@@ -62,8 +63,9 @@ void At(Call call) {
   kvorumpb::AtRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   member::Member& member = call.member();
-  const WallTime end_of_second{std::chrono::seconds(request.unix_seconds() + 1) -
-                               std::chrono::nanoseconds(1)};
+  constexpr int64_t kLastSecond = INT64_MAX / 1'000'000'000 - 1;  // that nanoseconds can count
+  const std::chrono::seconds second(std::clamp(request.unix_seconds(), -kLastSecond, kLastSecond));
+  const WallTime end_of_second{second + std::chrono::seconds(1) - std::chrono::nanoseconds(1)};
   const std::optional<int64_t> revision =
       member.history() == nullptr ? std::nullopt : member.history()->RevisionAt(end_of_second);
   if (!revision) {

@@ -4,13 +4,46 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
+#include "api/v3/long_read.h"
 #include "api/v3/range.h"
 #include "api/v3/requests.h"
 #include "apply/kv.h"
+#include "apply/read_cost.h"
 #include "base/status.h"
 
 namespace kvorum::api_v3 {
 namespace {
+
+/// What an I/O thread reads or measures itself.
+constexpr apply::ReadCost kInlineCost = {.keys = kInlineRecords, .bytes = kInlineBytes};
+
+using SharedTxn = std::shared_ptr<const ParsedTxn>;  // by the call's loop and a thread for long reads
+
+/// Whether it is known to read little. If that cannot be found out, the long way finds the error again.
+bool ReadsLittle(const member::ReadView& view, const apply::TxnRequestView& txn) {
+  return apply::ReadsFewKeys(txn) || view.ReadsAtMost(txn, kInlineCost).value_or(false);
+}
+
+/// Proposes `request->encoded`, unless `request->view` reads too much.
+void ProposeMeasured(Call call, apply::RequestKind kind, std::unique_ptr<ParsedTxn> request) {
+  if (apply::ReadsFewKeys(request->view)) return Propose(std::move(call), kind, request->encoded);
+  absl::StatusOr<auth::Identity> caller = call.Identify();
+  if (!caller.ok()) return call.Fail(caller.status());
+  member::Member& member = call.member();
+  if (ReadsLittle(member.OpenRead(*caller), request->view)) {
+    return Propose(std::move(call), kind, request->encoded);
+  }
+  const SharedTxn shared = std::move(request);
+  ReadOffLoop(
+      std::move(call),
+      [&member, caller = *std::move(caller), shared](const std::atomic<bool>& cancelled) {
+        return member.OpenRead(caller).ReadsAtMost(shared->view, apply::kMaxReadCost, &cancelled);
+      },
+      [kind, shared](Call measured, bool fits) {
+        if (!fits) return measured.Fail(apply::ReadsTooMuchError());
+        Propose(std::move(measured), kind, shared->encoded);
+      });
+}
 
 void Put(Call call) {
   const auto put = ParsePut(call.request());
@@ -26,14 +59,50 @@ void DeleteRange(Call call) {
   const auto del = ParseDeleteRange(call.request());
   if (!del.ok()) return call.FailWith(del.status());
   const std::string_view encoded = del->encoded(call.request());
-  Propose(std::move(call), apply::RequestKind::kDeleteRange, encoded);
+  if (!del->view.prev_kv || del->view.range_end.empty()) {
+    return Propose(std::move(call), apply::RequestKind::kDeleteRange, encoded);
+  }
+  // It is measured as a transaction with this one operation.
+  auto request = std::make_unique<ParsedTxn>();
+  request->encoded = encoded;
+  apply::RequestOpView& op = request->view.success.emplace_back();
+  op.kind = apply::RequestOpView::Kind::kDeleteRange;
+  op.delete_range = del->view;  // points into the call, which outlives the measuring
+  ProposeMeasured(std::move(call), apply::RequestKind::kDeleteRange, std::move(request));
 }
 
-/// REQUIRES: IsReadOnly(txn)
-void AnswerReadTxn(Call call, const apply::TxnRequestView& txn) {
+void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn) {
+  struct Answer {
+    int64_t revision;
+    Bytes body;
+  };
+  member::Member& member = call.member();
+  ReadOffLoop(
+      std::move(call),
+      [&member, caller = std::move(caller),
+       txn = std::move(txn)](const std::atomic<bool>& cancelled) -> absl::StatusOr<Answer> {
+        const member::ReadView view = member.OpenRead(caller);
+        KVORUM_ASSIGN_OR_RETURN(const bool fits,
+                                view.ReadsAtMost(txn->view, apply::kMaxReadCost, &cancelled));
+        if (!fits) return apply::ReadsTooMuchError();
+        KVORUM_ASSIGN_OR_RETURN(const apply::KvReply reply, view.Txn(txn->view, &cancelled));
+        return Answer{.revision = reply.revision, .body = Bytes::Copy(reply.body)};
+      },
+      [](Call read, Answer answer) {
+        grpc::Payload payload;
+        read.core().header().Append(payload.head, answer.revision, read.member().status().term);
+        if (!answer.body.empty()) payload.shared.push_back(std::move(answer.body));
+        read.Reply(std::move(payload), 0);
+      });
+}
+
+/// REQUIRES: IsReadOnly(txn->view)
+void AnswerReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
-  const absl::StatusOr<apply::KvReply> reply = call.member().OpenRead(*caller).Txn(txn);
+  const member::ReadView view = call.member().OpenRead(*caller);
+  if (!ReadsLittle(view, txn->view)) return AnswerLongReadTxn(std::move(call), *caller, std::move(txn));
+  const absl::StatusOr<apply::KvReply> reply = view.Txn(txn->view);
   if (!reply.ok()) return call.Fail(reply.status());
   call.Reply(reply->revision, call.member().status().term, reply->body);
 }
@@ -44,15 +113,15 @@ void Txn(Call call) {
   if (!parsed.ok()) return call.FailWith(parsed.status());
   const ParsedTxn& txn = **parsed;
   if (apply::IsReadOnly(txn.view)) {
-    if (apply::IsSerializable(txn.view)) return AnswerReadTxn(std::move(call), txn.view);
-    return WhenReadConfirmed(std::move(call), [txn = *std::move(parsed)](Call confirmed) {
-      AnswerReadTxn(std::move(confirmed), txn->view);
+    if (apply::IsSerializable(txn.view)) return AnswerReadTxn(std::move(call), *std::move(parsed));
+    return WhenReadConfirmed(std::move(call), [txn = *std::move(parsed)](Call confirmed) mutable {
+      AnswerReadTxn(std::move(confirmed), std::move(txn));
     });
   }
   if (absl::Status quota = call.member().CheckQuota(apply::QuotaCost(txn.view)); !quota.ok()) {
     return call.Fail(quota);
   }
-  Propose(std::move(call), apply::RequestKind::kTxn, txn.encoded);
+  ProposeMeasured(std::move(call), apply::RequestKind::kTxn, *std::move(parsed));
 }
 
 /// Answers when the removal is finished and on disk here.

@@ -172,6 +172,9 @@ TEST_F(ApiV3LongRange, SortsAndFiltersOverAllOfIt) {
   EXPECT_THAT(Keys(last), ElementsAre("k024999", "k024998", "k024997"));
   EXPECT_TRUE(last.more());
   EXPECT_EQ(Range("key: 'k' range_end: 'l' min_mod_revision: 3").kvs_size(), 0);
+  const RangeResponse reversed = Range("key: 'k' range_end: 'l' sort_order: DESCEND");
+  ASSERT_EQ(reversed.kvs_size(), kKeys);
+  for (int i = 0; i < kKeys; ++i) ASSERT_EQ(reversed.kvs(i).value(), std::to_string(i + 1));
   const RangeResponse keys = Range("key: 'k' range_end: 'l' keys_only: true");
   ASSERT_EQ(keys.kvs_size(), kKeys);
   EXPECT_EQ(keys.kvs(kKeys - 1).key(), "k024999");

@@ -146,7 +146,7 @@ struct LongRead {
 struct LongReply {
   int64_t revision = 0;
   int64_t count = 0;
-  std::vector<RecordPiece> records;  // of a range that checks later; then `body` is what follows them
+  std::vector<RecordPiece> records;  // if there are any, `body` is what follows them
   std::string body;
 };
 
@@ -180,10 +180,21 @@ absl::Status ReadKeys(const LongRead& read, RangeReader& range, LongReply* reply
 }
 
 absl::Status ReadSelected(const LongRead& read, RangeReader& range, LongReply* reply) {
-  KVORUM_ASSIGN_OR_RETURN(const SelectedRecords selected, SelectAll(range, *read.cancelled));
-  const size_t size = apply::RangeBodySize(read.request, selected.selection);
-  if (size > kMaxSendBytes) return TooLargeToSend(size);
-  apply::AppendRangeBody(reply->body, read.request, selected.selection);
+  KVORUM_ASSIGN_OR_RETURN(SelectedRecords selected, SelectAll(range, *read.cancelled));
+  RangeSelection& selection = selected.selection;
+  if (read.request.keys_only) {
+    const size_t size = apply::RangeBodySize(read.request, selection);
+    if (size > kMaxSendBytes) return TooLargeToSend(size);
+    apply::AppendRangeBody(reply->body, read.request, selection);
+    return absl::OkStatus();
+  }
+  // One piece with all records, which are checked by now. Pieces are let go in order, so the pins follow it.
+  RecordPiece& all = reply->records.emplace_back();
+  all.count = selection.records.size();
+  all.found.records = std::move(selection.records);
+  all.found.unchecked.resize(all.count);
+  for (mvcc::RangeResult& pin : selected.pins) reply->records.emplace_back().found = std::move(pin);
+  reply->body = Tail(selection.more, selection.count);
   return absl::OkStatus();
 }
 
@@ -242,7 +253,7 @@ void Serve(Call call, uint64_t term, const RangeRequestView& request) {
       call.member().OpenRead(*caller).Range(request, RangeReader::Checks::kLater);
   if (!opened.ok()) return call.Fail(opened.status());
   RangeReader& range = *opened;
-  if (absl::Status status = range.Next(kInlineRecords); !status.ok()) {
+  if (absl::Status status = range.Next(kInlineRecords, kInlineBytes); !status.ok()) {
     core.range_duration(false).Observe(SystemClock().Now() - call.ready());
     return call.Fail(status);
   }
@@ -254,9 +265,8 @@ void Serve(Call call, uint64_t term, const RangeRequestView& request) {
   }
   auto cancelled = std::make_shared<std::atomic<bool>>(false);
   call.OnCancel([cancelled] { cancelled->store(true, std::memory_order_relaxed); });
-  const RangeRequestView simplified = range.request();
   core.bulk_executor().Post(
-      [read = LongRead{std::move(call), simplified, term, std::move(cancelled)},
+      [read = LongRead{std::move(call), request, term, std::move(cancelled)},
        range = std::move(range)]() mutable { ReadLong(std::move(read), std::move(range)); });
 }
 
@@ -266,16 +276,11 @@ absl::StatusOr<SelectedRecords> SelectAll(RangeReader& range, const std::atomic<
   SelectedRecords selected;
   std::vector<std::string_view> records;
   while (true) {
-    size_t size = 0;
-    for (const std::string_view record : range.piece()) size += record.size();
-    selected.storage.push_back(Bytes::Build(size, [&](char* out) {
-      for (const std::string_view record : range.piece()) {
-        std::memcpy(out, record.data(), record.size());
-        records.emplace_back(out, record.size());
-        out += record.size();
-      }
-    }));
-    if (range.complete() || cancelled.load(std::memory_order_relaxed)) break;
+    const std::vector<std::string_view> piece = std::move(range.piece());
+    records.insert(records.end(), piece.begin(), piece.end());
+    selected.pins.emplace_back().pin = range.TakeFound().pin;
+    if (cancelled.load(std::memory_order_relaxed)) return absl::CancelledError("context canceled");
+    if (range.complete()) break;
     if (absl::Status status = range.Next(kPieceRecords); !status.ok()) return status;
   }
   selected.selection = apply::SelectRecords(range.request(), std::move(records), range.count());

@@ -23,16 +23,18 @@ void Range(Call call);
 void RegisterRangeStream(Core* core, grpc::Server* server);
 
 inline constexpr int64_t kInlineRecords = 1000;
+/// Of records that a loop has to look at before it can answer.
+inline constexpr int64_t kInlineBytes = 4 << 20;
 /// Records that one walk over the index takes at most, of a long read.
 inline constexpr int64_t kPieceRecords = 10'000;
 
 /// The records of a range that filters, or has another order than the store's.
 struct SelectedRecords {
-  std::vector<Bytes> storage;  ///< what the selection points into
+  std::vector<mvcc::RangeResult> pins;  ///< what the selection points into; they keep old pages in use
   apply::RangeSelection selection;
 };
 /// Reads the rest of the range, on a thread that may take its time; `cancelled`: nobody wants it any more.
-/// Errors: as Store::Range. REQUIRES: range.Next was called
+/// Errors: as Store::Range; Cancelled. REQUIRES: range.Next was called
 absl::StatusOr<SelectedRecords> SelectAll(member::RangeReader& range, const std::atomic<bool>& cancelled);
 
 }  // namespace kvorum::api_v3

@@ -9,7 +9,9 @@
 #include "api/v3/range.h"
 #include "api/v3/requests.h"
 #include "api/v3/stream.h"
+#include "apply/read_cost.h"
 #include "base/alive.h"
+#include "base/status.h"
 #include "base/wire.h"
 
 namespace kvorum::api_v3 {
@@ -20,6 +22,28 @@ using member::RangeReader;
 
 constexpr int64_t kFirstChunkRecords = 10;
 constexpr uint32_t kRangeResponse = 1;  // the one field of RangeStreamResponse
+
+/// The records of a sorted range. They are copies, because the client may take its time.
+struct SortedCopy {
+  Bytes storage;
+  apply::RangeSelection selection;
+};
+
+absl::StatusOr<SortedCopy> ReadSorted(RangeReader& range, const std::atomic<bool>& cancelled) {
+  KVORUM_RETURN_IF_ERROR(range.Next(kInlineRecords, kInlineBytes));
+  KVORUM_ASSIGN_OR_RETURN(SelectedRecords selected, SelectAll(range, cancelled));
+  SortedCopy copy{.storage = {}, .selection = std::move(selected.selection)};
+  int64_t bytes = 0;
+  for (const std::string_view record : copy.selection.records) bytes += std::ssize(record);
+  if (bytes > apply::kMaxReadCost.bytes) return apply::ReadsTooMuchError();
+  copy.storage = Bytes::Build(bytes, [&copy](char* out) {
+    for (std::string_view& record : copy.selection.records) {
+      record = {out, record.copy(out, record.size())};
+      out += record.size();
+    }
+  });
+  return copy;
+}
 
 /// One KV.RangeStream: chunks of records, all of the revision that the first one saw, sent as fast as the
 /// client takes them.
@@ -107,19 +131,13 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     reading_ = std::make_shared<std::atomic<bool>>(false);
     core_->bulk_executor().Post([read = Read{encoded_, std::move(range_), reading_}, &loop = writer_.loop(),
                                  this, alive = alive_.handle()]() mutable {
-      absl::Status status = read.range->Next(kPieceRecords);
-      SelectedRecords sorted;
-      if (status.ok()) {
-        absl::StatusOr<SelectedRecords> selected = SelectAll(*read.range, *read.cancelled);
-        status = selected.status();
-        if (selected.ok()) sorted = *std::move(selected);
-      }
-      loop.Post([this, alive = std::move(alive), range = std::move(read.range), status = std::move(status),
+      absl::StatusOr<SortedCopy> sorted = ReadSorted(*read.range, *read.cancelled);
+      loop.Post([this, alive = std::move(alive), range = std::move(read.range),
                  sorted = std::move(sorted)]() mutable {
         if (!alive || ended_) return;
-        if (!status.ok()) return End(ToClientError(status));
+        if (!sorted.ok()) return End(ToClientError(sorted.status()));
         range_ = std::move(range);
-        sorted_ = std::move(sorted);
+        sorted_ = *std::move(sorted);
         begun_ = true;
         Pump();
       });
@@ -229,7 +247,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
   std::shared_ptr<const std::string> encoded_;  // what request_ points into; shared with Sort's task
   RangeRequestView request_;
   std::unique_ptr<RangeReader> range_;
-  std::optional<SelectedRecords> sorted_;
+  std::optional<SortedCopy> sorted_;
   size_t next_ = 0;                             // of sorted_
   std::shared_ptr<std::atomic<bool>> reading_;  // set: nobody wants it; shared with Sort's task
   int64_t chunk_records_ = kFirstChunkRecords;

@@ -27,6 +27,17 @@ constexpr int kMaxNesting = 300;
 int64_t Int(const FieldValue& value) { return static_cast<int64_t>(value.number); }
 bool Bool(const FieldValue& value) { return value.number != 0; }
 
+/// A negative revision means the newest, but members take it for a compacted one when they apply a
+/// transaction.
+void ReplaceNegativeRevisions(etcdserverpb::TxnRequest* txn) {
+  for (auto* ops : {txn->mutable_success(), txn->mutable_failure()}) {
+    for (etcdserverpb::RequestOp& op : *ops) {
+      if (op.has_request_txn()) ReplaceNegativeRevisions(op.mutable_request_txn());
+      if (op.request_range().revision() < 0) op.mutable_request_range()->clear_revision();
+    }
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<apply::RangeRequestView> ParseRange(std::string_view request) {
@@ -86,6 +97,7 @@ absl::StatusOr<std::unique_ptr<ParsedTxn>> ParseTxn(std::string_view request, si
   input.SetRecursionLimit(kMaxNesting);
   if (!txn->ParseFromCodedStream(&input)) return MalformedRequestError();
   KVORUM_RETURN_IF_ERROR(CheckTxn(*txn, max_ops));
+  ReplaceNegativeRevisions(txn);
   // Unknown fields stay out of the log: its readers may take them for known ones of the wrong type.
   txn->DiscardUnknownFields();
   auto parsed = std::make_unique<ParsedTxn>();

@@ -117,10 +117,23 @@ TEST(ApiV3Requests, LimitsOperationsOverAllLevels) {
   EXPECT_EQ(CheckTxn(compares, 4), TooManyOperationsError());
 }
 
+TEST(ApiV3Requests, LimitsTheOperationsOfAllLevelsTogether) {
+  auto txn = FromText<etcdserverpb::TxnRequest>("success { request_range { key: 'k' } }");
+  for (int level = 0; level < 3; ++level) {
+    EXPECT_TRUE(CheckTxn(txn, 128).ok());
+    etcdserverpb::TxnRequest outer;
+    for (int i = 0; i < 32; ++i) *outer.add_success()->mutable_request_txn() = txn;
+    txn = std::move(outer);
+  }
+  EXPECT_EQ(CheckTxn(txn, 128), TooManyOperationsError());
+}
+
 TEST(ApiV3Requests, FindsDuplicateKeys) {
   const std::string put_k = "request_put { key: 'k' }";
   const std::string put_j = "request_put { key: 'j' }";
   const std::string del_k = "request_delete_range { key: 'k' }";
+  const std::string del_all = "request_delete_range { key: 'a' range_end: '\\0' }";
+  const std::string keep_k = "request_put { key: 'k' ignore_value: true }";
   auto op = [](const std::string& what) { return "success { " + what + " } "; };
   auto nested = [](const std::string& then, const std::string& otherwise) {
     return "request_txn { " + (then.empty() ? "" : "success { " + then + " } ") +
@@ -139,6 +152,14 @@ TEST(ApiV3Requests, FindsDuplicateKeys) {
        op(put_k) + op("request_delete_range { key: 'a' range_end: 'k' }"), false},
       {"an open range is not seen", op(put_k) + op("request_delete_range { key: 'a' range_end: '\\0' }"),
        false},
+      {"a value is kept after an open range", op(del_all) + op(keep_k), true},
+      {"a lease is kept after an open range", op(del_all) + op("request_put { key: 'k' ignore_lease: true }"),
+       true},
+      {"the same, nested", op(nested("", del_all)) + op(nested(keep_k, "")), true},
+      {"a value is kept before an open range", op(keep_k) + op(del_all), false},
+      {"a value is kept in the other branch", op(nested(del_all, keep_k)), false},
+      {"a value is kept in front of an open range",
+       op("request_delete_range { key: 'l' range_end: '\\0' }") + op(keep_k), false},
       {"a range that is none", op(put_k) + op("request_delete_range { key: 'z' range_end: 'a' }"), false},
       {"two deletes", op(del_k) + op(del_k), false},
       {"ranges never clash", op("request_range { key: 'k' }") + op(put_k) + op("request_range { key: 'k' }"),

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <string_view>
 
 #include "absl/container/flat_hash_set.h"
@@ -14,6 +15,19 @@ namespace {
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 using Ops = google::protobuf::RepeatedPtrField<RequestOp>;
+
+/// All levels together may have so many times the operations of one list. The limit for each list alone lets
+/// their number grow exponentially with the depth.
+constexpr size_t kMaxLists = 256;
+
+size_t CountOperations(const TxnRequest& txn) {
+  size_t count = txn.compare_size();
+  for (const Ops* ops : {&txn.success(), &txn.failure()}) {
+    for (const RequestOp& op : *ops)
+      count += 1 + (op.has_request_txn() ? CountOperations(op.request_txn()) : 0);
+  }
+  return count;
+}
 
 absl::Status CheckShape(const TxnRequest& txn, size_t max_ops);
 
@@ -143,10 +157,40 @@ absl::StatusOr<Touched> CheckDuplicates(const Ops& ops) {
   return touched;
 }
 
+/// The first key from which on everything may have been deleted.
+using DeletedFrom = std::optional<std::string_view>;
+
+DeletedFrom Earlier(DeletedFrom a, DeletedFrom b) { return !a || (b && *b < *a) ? b : a; }
+
+/// A put may follow a delete without an end. But it cannot keep the value or the lease of a key that is gone
+/// by then: members would store the key without them.
+absl::StatusOr<DeletedFrom> CheckKeptAfterDelete(const TxnRequest& txn, DeletedFrom before) {
+  DeletedFrom after = before;
+  for (const Ops* ops : {&txn.success(), &txn.failure()}) {
+    DeletedFrom deleted = before;
+    for (const RequestOp& op : *ops) {
+      if (op.has_request_txn()) {
+        KVORUM_ASSIGN_OR_RETURN(deleted, CheckKeptAfterDelete(op.request_txn(), deleted));
+      }
+      const etcdserverpb::DeleteRangeRequest& del = op.request_delete_range();
+      if (del.range_end() == std::string_view("\0", 1)) deleted = Earlier(deleted, del.key());
+      const etcdserverpb::PutRequest& put = op.request_put();
+      if ((put.ignore_value() || put.ignore_lease()) && deleted && *deleted <= put.key()) {
+        return DuplicateKeyError();
+      }
+    }
+    after = Earlier(after, deleted);
+  }
+  return after;
+}
+
 }  // namespace
 
 absl::Status CheckTxn(const TxnRequest& txn, size_t max_ops) {
   KVORUM_RETURN_IF_ERROR(CheckShape(txn, max_ops));
+  if (CountOperations(txn) > kMaxLists * std::min<size_t>(max_ops, INT32_MAX))
+    return TooManyOperationsError();
+  KVORUM_RETURN_IF_ERROR(CheckKeptAfterDelete(txn, std::nullopt).status());
   KVORUM_RETURN_IF_ERROR(CheckDuplicates(txn.success()).status());
   return CheckDuplicates(txn.failure()).status();
 }

@@ -29,11 +29,6 @@ bool Passes(const RangeRequest& request, const mvccpb::KeyValue& pair) {
          within(pair.create_revision(), request.min_create_revision(), request.max_create_revision());
 }
 
-bool HasFilter(const RangeRequest& request) {
-  return request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
-         request.min_create_revision() != 0 || request.max_create_revision() != 0;
-}
-
 int OrderBy(RangeRequest::SortTarget target, const mvccpb::KeyValue& a, const mvccpb::KeyValue& b) {
   switch (target) {
     case RangeRequest::KEY:
@@ -91,10 +86,6 @@ class Run {
     if (request.count_only()) return response;
     const size_t limit =
         request.limit() > 0 ? static_cast<size_t>(request.limit()) : std::numeric_limits<size_t>::max();
-    // Without an order the first ones by key are taken, and these are sorted then.
-    if (request.sort_order() == RangeRequest::NONE && !HasFilter(request) && found.size() > limit) {
-      found.resize(limit + 1);
-    }
     std::erase_if(found, [&request](Pair pair) { return !Passes(request, *pair); });
     const bool down = request.sort_order() == RangeRequest::DESCEND;
     std::stable_sort(found.begin(), found.end(), [&request, down](Pair a, Pair b) {

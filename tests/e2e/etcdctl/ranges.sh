@@ -19,7 +19,7 @@ run etcdctl get k --prefix --order ASCEND --sort-by VALUE
 run etcdctl get k --prefix --order DESCEND --sort-by MODIFY
 run etcdctl get k --prefix --order ASCEND --sort-by CREATE
 run etcdctl get k --prefix --order DESCEND --sort-by VERSION --limit 1
-run etcdctl get k --prefix --sort-by VALUE --limit 2
+run etcdctl get k --prefix --order ASCEND --sort-by VALUE --limit 2
 run etcdctl get k3 --rev 4
 run etcdctl get k3 --rev 7
 run etcdctl get k --prefix --rev 3 -w json

@@ -1,0 +1,150 @@
+#include "apply/read_cost.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "apply/range_view.h"
+#include "base/status.h"
+#include "fmt/format.h"
+
+namespace kvorum::apply {
+namespace {
+
+constexpr size_t kFewKeys = 16;
+/// Counting at an old revision walks the index, which is so many times faster than reading records.
+constexpr int64_t kCountedPerKey = 16;
+
+/// What an operation other than a nested transaction reads.
+std::optional<mvcc::RangeOptions> ReadOf(const RequestOpView& op) {
+  using Kind = RequestOpView::Kind;
+  if (op.kind == Kind::kRange) {
+    return mvcc::RangeOptions{.range = {op.range.key, op.range.range_end},
+                              .revision = op.range.revision,
+                              .limit = FetchLimit(op.range),
+                              .count_only = op.range.count_only};
+  }
+  if (op.kind == Kind::kPut && (op.put.prev_kv || op.put.ignore_value || op.put.ignore_lease)) {
+    return mvcc::RangeOptions{.range = {op.put.key, {}}};
+  }
+  if (op.kind == Kind::kDeleteRange && op.delete_range.prev_kv) {
+    return mvcc::RangeOptions{.range = {op.delete_range.key, op.delete_range.range_end}};
+  }
+  return std::nullopt;
+}
+
+/// Calls `visit` with the operations of both branches, and of the transactions inside them.
+void ForEachOp(const TxnRequestView& txn, absl::FunctionRef<void(const RequestOpView&)> visit) {
+  for (const auto* ops : {&txn.success, &txn.failure}) {
+    for (const RequestOpView& op : *ops) {
+      visit(op);
+      if (op.kind == RequestOpView::Kind::kTxn) ForEachOp(*op.txn, visit);
+    }
+  }
+}
+
+/// The puts of a transaction, which its ranges may read before the store has them.
+class OwnPuts {
+ public:
+  explicit OwnPuts(const TxnRequestView& txn) {
+    ForEachOp(txn, [this](const RequestOpView& op) {
+      if (op.kind != RequestOpView::Kind::kPut) return;
+      puts_.push_back(
+          {.key = op.put.key, .bytes = static_cast<int64_t>(op.put.key.size() + op.put.value.size())});
+    });
+    std::ranges::sort(puts_, {}, &OwnPut::key);
+    for (const OwnPut& put : puts_) bytes_before_.push_back(bytes_before_.back() + put.bytes);
+  }
+
+  ReadCost In(const mvcc::KeyRange& range) const {
+    const auto begin = std::ranges::lower_bound(puts_, range.key, {}, &OwnPut::key);
+    const auto end = std::partition_point(begin, puts_.end(),
+                                          [&range](const OwnPut& put) { return range.contains(put.key); });
+    return {.keys = end - begin,
+            .bytes = bytes_before_[end - puts_.begin()] - bytes_before_[begin - puts_.begin()]};
+  }
+
+ private:
+  struct OwnPut {
+    std::string_view key;
+    int64_t bytes;
+  };
+  std::vector<OwnPut> puts_;
+  std::vector<int64_t> bytes_before_ = {0};  // of each put, and of the end
+};
+
+/// Adds up all that a transaction may read.
+class CostMeter {
+ public:
+  CostMeter(mvcc::Store* store, ReadCost limit) : store_(*store), left_(limit) {}
+
+  bool exceeded() const { return left_.keys < 0 || left_.bytes < 0; }
+
+  void Add(ReadCost cost) {
+    left_.keys -= cost.keys;
+    left_.bytes -= cost.bytes;
+  }
+
+  absl::Status Add(mvcc::RangeOptions read) {
+    read.limit = read.limit > 0 ? std::min(read.limit, left_.keys + 1) : left_.keys + 1;
+    read.check_later = true;
+    const absl::StatusOr<mvcc::RangeResult> found = store_.Range(read);
+    // A revision that is compacted or in the future ends the request before it reads anything.
+    if (absl::IsOutOfRange(found.status())) return absl::OkStatus();
+    KVORUM_RETURN_IF_ERROR(found.status());
+    left_.keys -= std::max<int64_t>(std::ssize(found->records), 1);
+    for (const std::string_view record : found->records) left_.bytes -= std::ssize(record);
+    if (read.revision > 0)
+      left_.keys -= std::max(found->count, store_.CountKeys(read.range)) / kCountedPerKey;
+    return absl::OkStatus();
+  }
+
+ private:
+  mvcc::Store& store_;
+  ReadCost left_;
+};
+
+}  // namespace
+
+absl::Status ReadsTooMuchError() {
+  return absl::ResourceExhaustedError(fmt::format("etcdserver: the request reads more than {} keys or {} MiB",
+                                                  kMaxReadCost.keys, kMaxReadCost.bytes >> 20));
+}
+
+bool ReadsFewKeys(const TxnRequestView& txn) {
+  size_t reads = txn.compare.size();
+  bool single =
+      std::ranges::all_of(txn.compare, [](const CompareView& one) { return one.range_end.empty(); });
+  ForEachOp(txn, [&](const RequestOpView& op) {
+    const std::optional<mvcc::RangeOptions> read = ReadOf(op);
+    if (read) ++reads;
+    if (op.kind == RequestOpView::Kind::kTxn || (read && !read->range.single())) single = false;
+  });
+  return single && reads <= kFewKeys;
+}
+
+absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, ReadCost limit,
+                                 absl::FunctionRef<bool(const mvcc::KeyRange&)> counts) {
+  const OwnPuts own_puts(txn);
+  CostMeter meter(&store, limit);
+  absl::Status status;
+  const auto add = [&](const mvcc::RangeOptions& read) {
+    if (status.ok() && !meter.exceeded() && counts(read.range)) status = meter.Add(read);
+  };
+  const auto add_compares = [&](const TxnRequestView& of) {
+    for (const CompareView& compare : of.compare) add({.range = {compare.key, compare.range_end}});
+  };
+  add_compares(txn);
+  ForEachOp(txn, [&](const RequestOpView& op) {
+    if (op.kind == RequestOpView::Kind::kTxn) add_compares(*op.txn);
+    const std::optional<mvcc::RangeOptions> read = ReadOf(op);
+    if (!read) return;
+    add(*read);
+    if (op.kind == RequestOpView::Kind::kRange && !read->count_only) meter.Add(own_puts.In(read->range));
+  });
+  KVORUM_RETURN_IF_ERROR(status);
+  return !meter.exceeded();
+}
+
+}  // namespace kvorum::apply

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "apply/request_view.h"
+#include "mvcc/store.h"
+
+namespace kvorum::apply {
+
+// How much of the store a transaction reads. A short request can name the same large range many times, and
+// once it is in the log every member has to carry it out while all other writes wait. So it is measured
+// before, without touching the values.
+
+struct ReadCost {
+  int64_t keys = 0;
+  int64_t bytes = 0;  ///< of their records
+};
+
+/// What one request may read (docs/limits.md, "Size limits").
+inline constexpr ReadCost kMaxReadCost = {.keys = 1'000'000, .bytes = 256 << 20};
+/// ResourceExhausted, for a request beyond that.
+absl::Status ReadsTooMuchError();
+
+/// It reads only a few single keys, and need not be measured.
+bool ReadsFewKeys(const TxnRequestView& txn);
+
+/// Whether the transaction reads no more than `limit` from the store as it is now; all branches
+/// count. The work is in proportion to `limit`. A range for which `counts` returns false is left out.
+/// Thread-safe. Errors: those of the database.
+absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, ReadCost limit,
+                                 absl::FunctionRef<bool(const mvcc::KeyRange&)> counts);
+
+}  // namespace kvorum::apply
