@@ -10,8 +10,10 @@
 #include "boost/json/serialize.hpp"
 #include "boost/json/string.hpp"
 #include "fmt/format.h"
+#include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/message.h"
 #include "google/protobuf/util/json_util.h"
+#include "proto/rpc.pb.h"
 
 namespace kvorum::api_gateway {
 namespace {
@@ -20,6 +22,48 @@ std::unique_ptr<google::protobuf::Message> New(const google::protobuf::Descripto
   const auto* prototype = google::protobuf::MessageFactory::generated_factory()->GetPrototype(&type);
   KVORUM_CHECK(prototype != nullptr, "{} is no generated class", type.full_name());
   return std::unique_ptr<google::protobuf::Message>(prototype->New());
+}
+
+/// Of messages in a response. More than any transaction has that a member accepts, because the response to
+/// one that was applied must reach the client.
+constexpr int kMaxResponseDepth = 1000;
+
+absl::Status AppendJson(const google::protobuf::Message& message, std::string* json) {
+  google::protobuf::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  std::string printed;
+  const auto status = google::protobuf::util::MessageToJsonString(message, &printed, options);
+  if (!status.ok()) return absl::InternalError(std::string(status.message()));
+  if (json->empty()) {
+    *json = std::move(printed);
+  } else {
+    *json += printed;
+  }
+  return absl::OkStatus();
+}
+
+/// The library prints no more than 64 levels, so nested transactions are put together here.
+absl::Status AppendTxnJson(etcdserverpb::TxnResponse& txn, std::string* json) {
+  const auto is_nested = [](const etcdserverpb::ResponseOp& op) { return op.has_response_txn(); };
+  if (std::none_of(txn.responses().begin(), txn.responses().end(), is_nested)) return AppendJson(txn, json);
+  google::protobuf::RepeatedPtrField<etcdserverpb::ResponseOp> responses;
+  responses.Swap(txn.mutable_responses());
+  KVORUM_RETURN_IF_ERROR(AppendJson(txn, json));
+  json->pop_back();  // the closing brace
+  *json += json->back() == '{' ? R"("responses":[)" : R"(,"responses":[)";
+  for (etcdserverpb::ResponseOp& op : responses) {
+    if (is_nested(op)) {
+      *json += R"({"response_txn":)";
+      KVORUM_RETURN_IF_ERROR(AppendTxnJson(*op.mutable_response_txn(), json));
+      *json += '}';
+    } else {
+      KVORUM_RETURN_IF_ERROR(AppendJson(op, json));
+    }
+    *json += ',';
+  }
+  json->back() = ']';
+  *json += '}';
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -34,14 +78,15 @@ absl::StatusOr<std::string> JsonToMessage(const google::protobuf::Descriptor& ty
 absl::StatusOr<std::string> MessageToJson(const google::protobuf::Descriptor& type,
                                           std::string_view message) {
   const std::unique_ptr<google::protobuf::Message> parsed = New(type);
-  if (!parsed->ParseFromArray(message.data(), static_cast<int>(message.size()))) {
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(message.data()),
+                                               static_cast<int>(message.size()));
+  input.SetRecursionLimit(kMaxResponseDepth);
+  if (!parsed->ParseFromCodedStream(&input) || !input.ConsumedEntireMessage()) {
     return absl::InternalError(fmt::format("a response that is no {}", type.full_name()));
   }
-  google::protobuf::util::JsonPrintOptions options;
-  options.preserve_proto_field_names = true;
   std::string json;
-  const auto status = google::protobuf::util::MessageToJsonString(*parsed, &json, options);
-  if (!status.ok()) return absl::InternalError(std::string(status.message()));
+  auto* const txn = google::protobuf::DynamicCastToGenerated<etcdserverpb::TxnResponse>(parsed.get());
+  KVORUM_RETURN_IF_ERROR(txn != nullptr ? AppendTxnJson(*txn, &json) : AppendJson(*parsed, &json));
   return json;
 }
 

@@ -28,6 +28,15 @@ TEST(ApiGatewayTranscoder, WritesEtcdsForm) {
             R"("kvs":[{"key":"Zm9v","create_revision":"2","value":"Yv//"}],"more":true,"count":"1"})");
 }
 
+TEST(ApiGatewayTranscoder, WritesNestedTransactions) {
+  etcdserverpb::TxnResponse txn;
+  txn.add_responses()->mutable_response_put();
+  txn.add_responses()->mutable_response_txn()->set_succeeded(true);
+  txn.mutable_responses(1)->mutable_response_txn()->add_responses()->mutable_response_txn();
+  EXPECT_EQ(Json(txn), R"({"responses":[{"response_put":{}},)"
+                       R"({"response_txn":{"succeeded":true,"responses":[{"response_txn":{}}]}}]})");
+}
+
 TEST(ApiGatewayTranscoder, KeepsDeclaredNamesAndSetMembers) {
   etcdserverpb::LeaseTimeToLiveResponse lease;
   lease.set_id(5);

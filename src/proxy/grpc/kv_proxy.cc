@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "google/protobuf/io/coded_stream.h"
 #include "grpc/metadata.h"
 #include "proxy/grpc/kv_messages.h"
 
@@ -43,9 +44,15 @@ bool LostConnection(const absl::Status& status) {
 
 bool NoLeader(const absl::Status& status) { return status == NoLeaderError(); }
 
+/// Of messages. More than a member accepts in a transaction or puts into its response.
+constexpr int kMaxDepth = 1000;
+
 template <typename Message>
 bool Parse(std::string_view bytes, Message* message) {
-  return message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(bytes.data()),
+                                               static_cast<int>(bytes.size()));
+  input.SetRecursionLimit(kMaxDepth);
+  return message->ParseFromCodedStream(&input) && input.ConsumedEntireMessage();
 }
 
 void ReplyBytes(UnaryCall& call, std::string_view response) {

@@ -19,6 +19,7 @@ class FakeMember {
     methods_.AddUnary("/etcdserverpb.KV/Range", [this](auto call) { Range(std::move(call)); });
     methods_.AddUnary("/etcdserverpb.KV/Put", [this](auto call) { Put(std::move(call)); });
     methods_.AddUnary("/etcdserverpb.KV/Compact", [](auto call) { call->Reply(grpc::Payload{}); });
+    methods_.AddUnary("/etcdserverpb.KV/Txn", [](auto call) { call->Reply(grpc::Payload{}); });
     server_.emplace(&loops_, http::ServerOptions{.grpc_handler = &methods_});
     address = *server_->Listen({"http://127.0.0.1:0"});
     server_->Start();
@@ -185,6 +186,14 @@ TEST_F(KvProxyTest, KnowsWhatIsCompacted) {
   ASSERT_TRUE(client_->Call("/etcdserverpb.KV/Compact", request.SerializeAsString()).status.ok());
   EXPECT_EQ(Get("a", true, "", 4), "etcdserver: mvcc: required revision has been compacted");
   EXPECT_EQ(Get("a", true, "", 5), "1");
+}
+
+TEST_F(KvProxyTest, PassesOnTransactionsAsDeepAsAMemberAccepts) {
+  etcdserverpb::TxnRequest request;
+  etcdserverpb::TxnRequest* inner = &request;
+  for (int depth = 1; depth < 128; ++depth) inner = inner->add_success()->mutable_request_txn();
+  inner->add_success()->mutable_request_put()->set_key("a");
+  EXPECT_EQ(client_->Call("/etcdserverpb.KV/Txn", request.SerializeAsString()).status, absl::OkStatus());
 }
 
 TEST_F(KvProxyTest, RefusesAnEmptyKey) { EXPECT_EQ(Get("", true), "etcdserver: key is not provided"); }
