@@ -46,9 +46,8 @@ Watch Client::StartWatch(const KeyRange& keys, OnWatch on_watch, WatchOptions op
   callbacks.on_response = [told, impl = impl_](etcdserverpb::WatchResponse& response) {
     if (response.canceled() || response.compact_revision() != 0) return (*told)(RefusalOf(response));
     if (response.events().empty()) return;
-    WatchBatch batch{.events = {}, .revision = response.header().revision()};
+    WatchBatch batch{.events = {}, .revision = response.events().rbegin()->kv().mod_revision()};
     for (mvccpb::Event& event : *response.mutable_events()) {
-      batch.revision = std::max(batch.revision, event.kv().mod_revision());
       batch.events.push_back(impl->encoder.Decode(event));
     }
     (*told)(std::move(batch));

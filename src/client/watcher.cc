@@ -44,7 +44,7 @@ void Watcher::OnMessage(std::string_view message) {
     if (!ended_.exchange(true)) callbacks_.on_response(response);
     return stream_->End();
   }
-  int64_t told = response.header().revision();
+  const int64_t told = response.header().revision();
   if (response.created()) {
     // From here on, also on the next member: what happens meanwhile belongs to it.
     if (next_ == 0) next_ = told + 1;
@@ -57,8 +57,10 @@ void Watcher::OnMessage(std::string_view message) {
     return event.kv().mod_revision() >= next_;
   });
   events->erase(events->begin(), first);
-  if (!events->empty()) told = std::max(told, events->rbegin()->kv().mod_revision());
-  next_ = std::max(next_, told + 1);
+  // Beside events the header says nothing: etcd puts its newest revision there while older events are to
+  // come.
+  if (!events->empty()) next_ = events->rbegin()->kv().mod_revision() + 1;
+  if (progress) next_ = std::max(next_, told + 1);
   if ((progress || !events->empty()) && !ended_) callbacks_.on_response(response);
 }
 

@@ -190,6 +190,15 @@ TEST_P(ClientLibrary, AWatchLosesNothingAndTellsNothingTwiceWhileTheServerDies) 
   EXPECT_TRUE(seen.error().ok());
 }
 
+// etcd sends 1000 revisions at a time, each with its newest revision in the header.
+TEST_P(ClientLibrary, AWatchGetsAllOfALongHistory) {
+  constexpr size_t kPuts = 1100;
+  for (size_t i = 0; i < kPuts; ++i) ASSERT_TRUE(client_->Put("w", "v").Wait().ok());
+  Seen seen;
+  const Watch watch = client_->StartWatch("w", seen.Callback(), {.start_revision = 1});
+  EXPECT_TRUE(Eventually([&] { return seen.values().size() == kPuts; })) << seen.values().size();
+}
+
 TEST_P(ClientLibrary, AWatchOfForgottenRevisionsSaysSo) {
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(client_->Put("w", "v").Wait().ok());
   ASSERT_TRUE(client_->Compact(5).Wait().ok());
