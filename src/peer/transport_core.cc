@@ -380,9 +380,9 @@ void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const st
   const std::string_view who = StrangerBehind(response, options_.cluster);
   if (who.empty()) return;
   const MonotonicTime now = loop().clock().Now();
-  const auto [logged_at, first] = wrong_address_logged_at_.try_emplace(remote, now);
-  if (!first && now < logged_at->second + kWrongAddressLogInterval) return;
-  logged_at->second = now;
+  absl::erase_if(wrong_address_logged_at_,
+                 [now](const auto& logged) { return now > logged.second + kWrongAddressLogInterval; });
+  if (!wrong_address_logged_at_.try_emplace(url, now).second) return;
   KVORUM_LOG(logger(), kWarn, "a peer URL leads to the wrong address; correct it with member update",
              LogField::Id("local-member-id", local().value()), LogField::Id("remote-peer-id", remote.value()),
              {"remote-peer-url", url}, {"answered-by", who});

@@ -114,7 +114,7 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   member::PeerReceiver* receiver_ = nullptr;  // null before Start and after Stop
   const cluster::Cluster* cluster_ = nullptr;
   absl::flat_hash_map<raft::NodeId, std::unique_ptr<Remote>> remotes_;
-  absl::flat_hash_map<raft::NodeId, MonotonicTime> wrong_address_logged_at_;
+  absl::flat_hash_map<std::string, MonotonicTime> wrong_address_logged_at_;  // by URL, of the last interval
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<raft::NodeId, std::shared_ptr<Peer>> peers_ ABSL_GUARDED_BY(mutex_);

@@ -77,6 +77,7 @@ void Watcher::Take(uint64_t attempt) {
     return;
   }
   for (const mvcc::WatchBatch& batch : stream_->Take(kTakeBytes)) {
+    if (!batch.failure.ok()) return End();
     etcdserverpb::WatchResponse response;
     if (batch.compact_revision != 0) {
       response.set_canceled(true);

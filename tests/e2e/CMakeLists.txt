@@ -61,7 +61,7 @@ kvorum_cluster_tests(console ${CMAKE_CURRENT_SOURCE_DIR}/console_test.py)
 kvorum_cluster_tests(locks ${CMAKE_CURRENT_SOURCE_DIR}/locks_test.py)
 
 # Who gets in; what holds of reads, leases, peers and locks.
-kvorum_cluster_tests(doors ${CMAKE_CURRENT_SOURCE_DIR}/doors_test.py SANITIZED UNSANITIZED left_open)
+kvorum_cluster_tests(doors ${CMAKE_CURRENT_SOURCE_DIR}/doors_test.py SANITIZED UNSANITIZED "left_open|every_route")
 kvorum_cluster_tests(promises ${CMAKE_CURRENT_SOURCE_DIR}/promises_test.py SANITIZED)
 
 # Data directories of earlier releases.

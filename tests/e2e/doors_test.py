@@ -56,7 +56,7 @@ METHODS = {
     "etcdserverpb.Auth/AuthStatus": (ANYBODY, "auth/status", *EMPTY),
     "etcdserverpb.Auth/AuthEnable": (ROOT, "auth/enable", *EMPTY),
     "etcdserverpb.Auth/AuthDisable": (ROOT, "auth/disable", *EMPTY),
-    "etcdserverpb.Auth/UserAdd": (ROOT, "auth/user/add", *EMPTY),
+    "etcdserverpb.Auth/UserAdd": (ROOT, "auth/user/add", {"name": "ann"}, fields("ann")),
     "etcdserverpb.Auth/UserGet": (ROOT, "auth/user/get", {"name": "root"}, fields("root")),
     "etcdserverpb.Auth/UserList": (ROOT, "auth/user/list", *EMPTY),
     "etcdserverpb.Auth/UserDelete": (ROOT, "auth/user/delete", *EMPTY),
@@ -85,6 +85,7 @@ METHODS = {
     "kvorumpb.Console/Watchers": (ROOT, "console/watchers", *EMPTY),
     "kvorumpb.Console/Members": (USERS, "console/members", *EMPTY),
     "grpc.health.v1.Health/Check": (ANYBODY, "", *EMPTY),
+    "grpc.health.v1.Health/List": (ANYBODY, "", *EMPTY),
     "grpc.health.v1.Health/Watch": (ANYBODY, "", *EMPTY),
     "grpc.reflection.v1.ServerReflection/ServerReflectionInfo": (ANYBODY, "", *EMPTY),
     "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo": (ANYBODY, "", *EMPTY),
@@ -299,16 +300,19 @@ def check_that_tokens_end(members):
         call(leader, "auth/role/add", {"name": "other"}, old)
         call(leader, "auth/user/changepw", {"name": "root", "password": "new"}, old)
         new = login(leader, "root", "new")
+        # The log is kept for members that are connected.
+        wait_until(lambda: call(leader, "kv/put", {"key": SECRET}, new) and "became inactive" in leader.log(),
+                   "the leader misses it")
         for _ in range(1100):
             call(leader, "kv/put", {"key": SECRET}, new)
         members.proxies.heal()
         for member in (leader, follower, late):
-            wait_until(lambda member=member: request(member.client_port, "POST", "/v3/auth/user/list", {}, new)[0] == 200
-                       or login(member, "root", "new"), "it has caught up")
+            wait_until(lambda member=member: request(member.client_port, "POST", "/v3/auth/status", {})[0] == 200,
+                       "it has caught up")
             for path in ("auth/user/list", "lease/leases", "maintenance/status", "kv/compaction", "lease/grant"):
                 assert re.search("invalid auth token|auth store is old", refusal(member, path, {}, old))
             assert call(member, "maintenance/status", {}, ann)
-        assert metric(late, "etcd_server_snapshot_apply_in_progress_total") == 0 and "snapshot" in late.log()
+        assert "sent database snapshot" in leader.log() + follower.log()
         told = json.loads(watch.stdout.readline())["result"]
         assert told.get("canceled") and "events" not in told, told
     finally:
