@@ -72,7 +72,8 @@ function(kvorum_library name)
   target_link_libraries(kvorum_${name} PUBLIC kvorum_pch ${ARG_USES} ${ARG_LIBS})
   kvorum_unite(kvorum_${name})
   if(ARG_COLD)
-    target_compile_options(kvorum_${name} PRIVATE -O1)
+    # Not in a build without optimisation, whose precompiled header GCC would refuse.
+    target_compile_options(kvorum_${name} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
   endif()
   if(KVORUM_FUZZERS)
     # Fuzzers see which lines an input reaches only in code that is instrumented for it.
