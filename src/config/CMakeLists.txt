@@ -18,7 +18,8 @@ kvorum_library(config COLD
     config_rows_test.cc
     config_test.cc
     go_text_test.cc
-    url_test.cc)
+    url_test.cc
+    yaml_test.cc)
 if(KVORUM_TESTS)
   target_compile_definitions(config_test PRIVATE KVORUM_CONFIG_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
 endif()

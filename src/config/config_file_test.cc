@@ -92,14 +92,5 @@ TEST(ConfigFile, SaysWhatIsMeantWhereItCanBeTold) {
   EXPECT_THAT(ErrorOf("name = a"), HasSubstr("a key ends with a colon and a space"));
 }
 
-TEST(ConfigFile, BoundsWhatAFewLinesMayStandFor) {
-  std::string many = "a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n";
-  for (int i = 1; i < 12; ++i) {
-    many += fmt::format("a{0}: &a{0} [*a{1}, *a{1}, *a{1}, *a{1}, *a{1}, *a{1}, *a{1}, *a{1}]\n", i, i - 1);
-  }
-  EXPECT_THAT(ErrorOf(many), HasSubstr("document contains excessive aliasing"));
-  EXPECT_THAT(ErrorOf(std::string(100'000, '[')), HasSubstr("nested too deeply"));
-}
-
 }  // namespace
 }  // namespace kvorum::config

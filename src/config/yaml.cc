@@ -20,8 +20,11 @@ namespace {
 
 /// Depth at which a value's own conversion, a recursion, would need too much of the stack.
 constexpr int kMaxDepth = 200;
-/// Values that aliases may stand for, in all: a few lines can name billions.
-constexpr int kMaxAliased = 100'000;
+/// Values and merges that aliases may stand for, in all, and their text: a few lines can name billions.
+constexpr int kMaxAliased = 200'000;
+constexpr size_t kMaxAliasedBytes = size_t{128} << 20;
+/// The prefix of a %TAG directive is copied into each value that names it.
+constexpr size_t kMaxTagPrefixBytes = 256;
 
 constexpr std::string_view kTagPrefix = "tag:yaml.org,2002:";
 
@@ -75,6 +78,7 @@ class Parser {
     KVORUM_RETURN_IF_ERROR(Next());  // the stream's start
     KVORUM_RETURN_IF_ERROR(Next());
     if (event_.type == YAML_STREAM_END_EVENT) return nullptr;
+    KVORUM_RETURN_IF_ERROR(CheckTagPrefixes());
     KVORUM_RETURN_IF_ERROR(Next());
     KVORUM_ASSIGN_OR_RETURN(const Node* root, ReadNode(1));
     KVORUM_RETURN_IF_ERROR(Next());  // the document's end
@@ -95,6 +99,16 @@ class Parser {
                                                         : static_cast<int>(parser_.problem_mark.line) + 1;
     const std::string key = KeyOn(line);
     return ErrorAt(line, key.empty() ? Explained(parser_) : fmt::format("{} ({})", Explained(parser_), key));
+  }
+
+  /// REQUIRES: the event at hand is a document's start
+  absl::Status CheckTagPrefixes() const {
+    const auto& directives = event_.data.document_start.tag_directives;
+    for (const yaml_tag_directive_t* directive = directives.start; directive != directives.end; ++directive) {
+      const std::string_view prefix = reinterpret_cast<const char*>(directive->prefix);
+      if (prefix.size() > kMaxTagPrefixBytes) return ErrorAt(Line(), "the prefix of a %TAG is too long");
+    }
+    return absl::OkStatus();
   }
 
   int Line() const { return static_cast<int>(event_.start_mark.line) + 1; }
@@ -278,15 +292,13 @@ absl::StatusOr<YamlValue> Resolve(const Node& node) {
 /// Makes values of nodes: aliases and merges are what they stand for.
 class Converter {
  public:
-  absl::StatusOr<YamlValue> Convert(const Node& node) {
-    if (aliases_ > 0 && ++aliased_ > kMaxAliased) {
-      return ErrorAt(node.line, "document contains excessive aliasing");
-    }
+  absl::StatusOr<YamlValue> Convert(const Node& node, int depth) {
+    KVORUM_RETURN_IF_ERROR(Visit(node, depth));
     YamlValue value;
     switch (node.kind) {
       case Node::Kind::kAlias:
         KVORUM_RETURN_IF_ERROR(Follow(node, [&](const Node& target) -> absl::Status {
-          KVORUM_ASSIGN_OR_RETURN(value, Convert(target));
+          KVORUM_ASSIGN_OR_RETURN(value, Convert(target, depth));
           return absl::OkStatus();
         }));
         break;
@@ -301,7 +313,7 @@ class Converter {
       case Node::Kind::kList: {
         YamlValue::List list;
         for (const Node* child : node.children) {
-          KVORUM_ASSIGN_OR_RETURN(YamlValue element, Convert(*child));
+          KVORUM_ASSIGN_OR_RETURN(YamlValue element, Convert(*child, depth + 1));
           list.push_back(std::move(element));
         }
         value.data = std::move(list);
@@ -309,7 +321,7 @@ class Converter {
       }
       case Node::Kind::kMap: {
         Entries entries;
-        KVORUM_RETURN_IF_ERROR(Fill(node, &entries));
+        KVORUM_RETURN_IF_ERROR(Fill(node, depth + 1, &entries));
         YamlValue::Map map;
         for (auto& [key, entry] : entries) map.push_back(std::move(entry));
         value.data = std::move(map);
@@ -323,57 +335,67 @@ class Converter {
  private:
   using Entries = std::map<std::string, YamlEntry>;
 
+  /// Keeps the work within its bounds. Called for every node each time it is used.
+  absl::Status Visit(const Node& node, int depth) {
+    if (depth > kMaxDepth) return ErrorAt(node.line, "nested too deeply");
+    if (open_.empty()) return absl::OkStatus();
+    aliased_bytes_ += node.text.size();
+    if (++aliased_ <= kMaxAliased && aliased_bytes_ <= kMaxAliasedBytes) return absl::OkStatus();
+    return ErrorAt(node.line, "document contains excessive aliasing");
+  }
+
   template <typename Use>
   absl::Status Follow(const Node& alias, const Use& use) {
     if (std::find(open_.begin(), open_.end(), &alias) != open_.end()) {
       return ErrorAt(alias.line, fmt::format("anchor '{}' value contains itself", alias.text));
     }
     open_.push_back(&alias);
-    ++aliases_;
     absl::Status status = use(*alias.children[0]);
-    --aliases_;
     open_.pop_back();
     return status;
   }
 
   /// Puts the map's entries in, in their order: the last one of a key counts, merged ones as well.
-  absl::Status Fill(const Node& map, Entries* entries) {
+  /// `depth` is that of the entries.
+  absl::Status Fill(const Node& map, int depth, Entries* entries) {
     for (size_t i = 0; i + 1 < map.children.size(); i += 2) {
       const Node& key = *map.children[i];
       const Node& value = *map.children[i + 1];
       const bool merges =
           key.kind == Node::Kind::kScalar && key.text == "<<" && (key.plain || key.tag == "merge");
       if (merges) {
-        KVORUM_RETURN_IF_ERROR(Merge(value, entries));
+        KVORUM_RETURN_IF_ERROR(Merge(value, depth, entries));
         continue;
       }
-      KVORUM_ASSIGN_OR_RETURN(std::string name, KeyText(key));
-      KVORUM_ASSIGN_OR_RETURN(YamlValue converted, Convert(value));
+      KVORUM_ASSIGN_OR_RETURN(std::string name, KeyText(key, depth));
+      KVORUM_ASSIGN_OR_RETURN(YamlValue converted, Convert(value, depth));
       YamlEntry& entry = (*entries)[name];
       entry = {std::move(name), key.line, std::move(converted)};
     }
     return absl::OkStatus();
   }
 
-  absl::Status Merge(const Node& value, Entries* entries) {
-    if (value.kind != Node::Kind::kList) return MergeOne(value, entries);
+  absl::Status Merge(const Node& value, int depth, Entries* entries) {
+    if (value.kind != Node::Kind::kList) return MergeOne(value, depth, entries);
+    KVORUM_RETURN_IF_ERROR(Visit(value, depth));
     for (auto one = value.children.rbegin(); one != value.children.rend(); ++one) {
-      KVORUM_RETURN_IF_ERROR(MergeOne(**one, entries));
+      KVORUM_RETURN_IF_ERROR(MergeOne(**one, depth, entries));
     }
     return absl::OkStatus();
   }
 
-  absl::Status MergeOne(const Node& value, Entries* entries) {
+  absl::Status MergeOne(const Node& value, int depth, Entries* entries) {
+    KVORUM_RETURN_IF_ERROR(Visit(value, depth));
     const Node& target = value.kind == Node::Kind::kAlias ? *value.children[0] : value;
     if (target.kind != Node::Kind::kMap) {
       return ErrorAt(value.line, "map merge requires map or sequence of maps as the value");
     }
-    if (value.kind != Node::Kind::kAlias) return Fill(value, entries);
-    return Follow(value, [&](const Node& map) { return Fill(map, entries); });
+    if (value.kind != Node::Kind::kAlias) return Fill(value, depth + 1, entries);
+    return Follow(value, [&](const Node& map) { return Fill(map, depth + 1, entries); });
   }
 
-  absl::StatusOr<std::string> KeyText(const Node& node) {
-    KVORUM_ASSIGN_OR_RETURN(const YamlValue key, Convert(node));
+  absl::StatusOr<std::string> KeyText(const Node& node, int depth) {
+    KVORUM_ASSIGN_OR_RETURN(const YamlValue key, Convert(node, depth));
     if (const auto* text = std::get_if<std::string>(&key.data)) return *text;
     if (const auto* truth = std::get_if<bool>(&key.data)) return std::string(*truth ? "true" : "false");
     if (const auto* integer = std::get_if<int64_t>(&key.data)) return fmt::format("{}", *integer);
@@ -382,8 +404,8 @@ class Converter {
   }
 
   std::vector<const Node*> open_;  // aliases that are being followed
-  int aliases_ = 0;
   int aliased_ = 0;
+  size_t aliased_bytes_ = 0;
 };
 
 }  // namespace
@@ -393,7 +415,7 @@ absl::StatusOr<YamlFile> ReadYaml(std::string_view content) {
   YamlFile file;
   KVORUM_ASSIGN_OR_RETURN(const Node* root, parser.ReadDocument());
   if (root == nullptr) return file;
-  KVORUM_ASSIGN_OR_RETURN(file.root, Converter().Convert(*root));
+  KVORUM_ASSIGN_OR_RETURN(file.root, Converter().Convert(*root, 1));
   file.rest_line = parser.LineBehind();
   return file;
 }
