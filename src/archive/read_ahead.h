@@ -7,13 +7,13 @@
 #include <future>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "archive/target.h"
+#include "base/cpu_limit.h"
 
 namespace kvorum::archive {
 
@@ -57,7 +57,7 @@ class ReadAhead {
     }
   }
 
-  const size_t most_ = std::clamp(2 * size_t{std::thread::hardware_concurrency()}, size_t{2}, size_t{8});
+  const size_t most_ = std::clamp(2 * CpuLimit(), size_t{2}, size_t{8});
   const size_t count_;
   const Make make_;
   size_t begun_ = 0;

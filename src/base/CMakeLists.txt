@@ -14,6 +14,8 @@ kvorum_library(base
     check.cc
     clock.cc
     cond_var.cc
+    control_group.cc
+    cpu_limit.cc
     crc32c.cc
     direct_reader.cc
     go_json.cc
@@ -47,7 +49,7 @@ kvorum_library(base
     metrics_test.cc
     posix_env_test.cc
     direct_reader_test.cc
-    memory_limit_test.cc
+    control_group_test.cc
     random_test.cc
     removed_file_test.cc
     resident_test.cc

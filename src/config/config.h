@@ -50,7 +50,7 @@ struct Config {
   Duration grpc_keepalive_timeout;
   bool socket_reuse_port;
   bool socket_reuse_address;
-  uint64_t io_threads;  ///< 0: as many as there are cores
+  uint64_t io_threads;  ///< 0: as many as CpuLimit says
 
   // Clustering.
   std::vector<Url> initial_advertise_peer_urls;

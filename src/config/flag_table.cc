@@ -120,7 +120,7 @@ FlagSection MemberSection() {
           {"socket-reuse-address", Kind::kBool, "false", "socket-options.reuse-address",
            &Config::socket_reuse_address, "Set SO_REUSEADDR on listening sockets."},
           {"io-threads", Kind::kUint, "0", "io-threads", &Config::io_threads,
-           "Number of threads that serve connections (0: one per core)."},
+           "Number of threads that serve connections (0: one per core that the process may use)."},
           NotBuilt("raft-read-timeout", Kind::kDuration, "5s", "",
                    "configurable timeouts for connections between members"),
           NotBuilt("raft-write-timeout", Kind::kDuration, "5s", "",

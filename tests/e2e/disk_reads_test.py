@@ -10,17 +10,25 @@ import mmap
 import os
 import pathlib
 import random
-import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-from cluster import KVORUM, Cluster, Member, Refused, run_tests, text64, wait_until
+from control_group import limited
 
-SKIPPED = 77
+from cluster import (
+    KVORUM,
+    Cluster,
+    Member,
+    Refused,
+    run_tests,
+    skip_unless,
+    text64,
+    wait_until,
+)
+
 MEMORY_BYTES = 16 << 20
-UNSHARE = ["unshare", "--map-root-user", "--mount"]
 
 # More than the I/O thread reads at once, and some that stand beside their keys.
 _random = random.Random(1)
@@ -48,16 +56,9 @@ def bytes_read(process: int | str) -> int:
     return int(dict(line.split(": ") for line in lines)["read_bytes"])
 
 
-def skip_unless(condition: bool, reason: str) -> None:
-    if not condition:
-        print(reason)
-        sys.exit(SKIPPED)
-
-
 @contextlib.contextmanager
 def filled(memory_bytes: int = MEMORY_BYTES, fault: str = "") -> Iterator[Member]:
     """`fault` is what strace does to a system call."""
-    skip_unless(subprocess.run([*UNSHARE, "true"], check=False).returncode == 0, "no namespaces")
     with Cluster(["kvorum"]) as cluster:
         (member,) = cluster.start().members
         client = member.client()
@@ -74,12 +75,7 @@ def filled(memory_bytes: int = MEMORY_BYTES, fault: str = "") -> Iterator[Member
             command = ["strace", "-Dfqq", "--seccomp-bpf", "-o/dev/null", f"--trace={fault.split(':')[0]}",
                        f"--inject={fault}", KVORUM]
             member.environment["ASAN_OPTIONS"] = "detect_leaks=0"  # which cannot be done under strace
-        inner = ("mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && "
-                 f'echo {memory_bytes} | tee memory.max > memory/memory.limit_in_bytes && exec "$@"')
-        wrapper = pathlib.Path(cluster.folder, "with-little-memory")
-        wrapper.write_text(f'#!/bin/sh\nexec {shlex.join([*UNSHARE, "sh", "-c", inner, "sh", *command])} "$@"\n')
-        wrapper.chmod(0o700)
-        member.program = str(wrapper)
+        member.program = limited(cluster.folder, command, memory_bytes)
         cluster.start()
         drop_from_memory(member)
         yield member

@@ -66,6 +66,13 @@ def wait_until(condition, what, patience=PATIENCE):
         time.sleep(0.02)
 
 
+def skip_unless(condition, reason):
+    """Ends the test with the status that ctest reports as skipped (SKIPS in tests/CMakeLists.txt)."""
+    if not condition:
+        print(reason)
+        sys.exit(77)
+
+
 class Refused(Exception):
     """An answer that is an error."""
 

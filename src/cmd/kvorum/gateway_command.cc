@@ -5,10 +5,10 @@
 #include <iostream>
 #include <memory>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "base/arguments.h"
+#include "base/cpu_limit.h"
 #include "base/json_logger.h"
 #include "base/random.h"
 #include "base/status.h"
@@ -144,7 +144,7 @@ std::unique_ptr<JsonLogger> StandardErrorLogger() {
 int Serve(const Settings& settings, JsonLogger& logger) {
   if (const absl::Status enough = FilesForClients(ProcessKind::kProxy).status(); !enough.ok())
     return Fail(enough, logger);
-  http::LoopGroup loops(std::max(1U, std::thread::hardware_concurrency()), "gateway");
+  http::LoopGroup loops(CpuLimit(), "gateway");
   absl::StatusOr<std::unique_ptr<proxy_tcp::Gateway>> gateway =
       proxy_tcp::Gateway::Start(&loops, {.listen_address = settings.listen_address,
                                          .remotes = settings.remotes,

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <climits>
 #include <iostream>
-#include <thread>
 
+#include "base/cpu_limit.h"
 #include "base/json_logger.h"
 #include "base/status.h"
 #include "cmd/kvorum/command_errors.h"
@@ -106,7 +106,7 @@ proxy_grpc::ProxyOptions ReadFlags(FlagReader& flags) {
   options.server.keepalive_min_time = flags.Duration("grpc-keepalive-min-time");
   options.server.keepalive_interval = flags.Duration("grpc-keepalive-interval");
   options.server.keepalive_timeout = flags.Duration("grpc-keepalive-timeout");
-  options.io_threads = std::max(1U, std::thread::hardware_concurrency());
+  options.io_threads = CpuLimit();
   return options;
 }
 

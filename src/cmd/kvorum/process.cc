@@ -16,6 +16,7 @@
 
 #include "absl/time/clock.h"
 #include "base/check.h"
+#include "base/cpu_limit.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "http/host_lookup.h"
@@ -137,7 +138,7 @@ uint64_t RaiseFileLimit() {
 absl::StatusOr<int> FilesForClients(ProcessKind kind, uint64_t io_threads) {
   const uint64_t files = kind == ProcessKind::kMember ? 150 : 32;  // a member's as etcd keeps them
   const uint64_t files_of_loop = kind == ProcessKind::kMember ? 2 : 4;
-  const uint64_t loops = io_threads == 0 ? std::max(1U, std::thread::hardware_concurrency()) : io_threads;
+  const uint64_t loops = io_threads == 0 ? CpuLimit() : io_threads;
   const uint64_t kept = files + files_of_loop * loops;
   const uint64_t limit = RaiseFileLimit();
   if (limit > kept) return static_cast<int>(std::min<uint64_t>(limit - kept, INT_MAX));

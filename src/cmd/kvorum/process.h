@@ -57,7 +57,7 @@ uint64_t RaiseFileLimit();
 enum class ProcessKind : uint8_t { kMember, kProxy };
 
 /// The same, and how many descriptors clients' connections may take: the others are for files, other members
-/// and the `io_threads` loops (0: as many as there are cores). Errors: ResourceExhausted where the process
+/// and the `io_threads` loops (0: as many as CpuLimit says). Errors: ResourceExhausted where the process
 /// may open too few.
 absl::StatusOr<int> FilesForClients(ProcessKind kind, uint64_t io_threads = 0);
 

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "api/admin/handlers.h"
+#include "base/cpu_limit.h"
 #include "base/status.h"
 #include "cmd/kvorum/initial_cluster.h"
 #include "cmd/kvorum/member_tls.h"
@@ -137,7 +138,7 @@ class Proxy {
  private:
   static size_t IoThreads(const config::Config& config) {
     if (config.io_threads > 0) return config.io_threads;
-    return std::max(1u, std::thread::hardware_concurrency());
+    return CpuLimit();
   }
 
   proxy_http::ReverseProxyOptions Options(const std::vector<std::string>& peer_urls) {

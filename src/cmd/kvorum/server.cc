@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <limits>
-#include <thread>
 
 #include "absl/synchronization/notification.h"
 #include "api/admin/handlers.h"
@@ -15,6 +14,7 @@
 #include "api/v3/services.h"
 #include "archive/recorder.h"
 #include "backend/lmdb_backend.h"
+#include "base/cpu_limit.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "base/thread_executor.h"
@@ -77,7 +77,7 @@ uint64_t MapSize(const config::Config& config) {
 
 size_t IoThreads(const config::Config& config) {
   if (config.io_threads > 0) return config.io_threads;
-  return std::max(1u, std::thread::hardware_concurrency());
+  return CpuLimit();
 }
 
 std::chrono::nanoseconds DialTimeout(const config::Config& config) {

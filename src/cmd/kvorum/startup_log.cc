@@ -2,9 +2,8 @@
 
 #include <sys/stat.h>
 
-#include <thread>
-
 #include "absl/strings/str_join.h"
+#include "base/cpu_limit.h"
 #include "base/version.h"
 #include "git_revision.h"
 
@@ -42,15 +41,14 @@ void WriteNote(const config::Note& note, Logger& logger) {
 }
 
 void LogStarting(const config::Config& config, bool initialized, Logger& logger) {
-  const int64_t cpus = std::thread::hardware_concurrency();
   const std::string member_dir = config.data_dir + "/member";
   KVORUM_LOG(
       logger, kInfo, "starting an etcd server", {"etcd-version", kApiVersion},
       {"kvorum-version", kKvorumVersion}, {"git-sha", kGitRevision}, {"go-version", kNoGo},
-      {"go-os", "linux"}, {"go-arch", "amd64"}, {"max-cpu-set", cpus}, {"max-cpu-available", cpus},
-      {"member-initialized", initialized}, {"name", config.name}, {"data-dir", config.data_dir},
-      {"wal-dir", config.wal_dir}, {"wal-dir-dedicated", config.wal_dir}, {"member-dir", member_dir},
-      {"force-new-cluster", config.force_new_cluster},
+      {"go-os", "linux"}, {"go-arch", "amd64"}, {"max-cpu-set", CpuLimit()},
+      {"max-cpu-available", CpuSetSize()}, {"member-initialized", initialized}, {"name", config.name},
+      {"data-dir", config.data_dir}, {"wal-dir", config.wal_dir}, {"wal-dir-dedicated", config.wal_dir},
+      {"member-dir", member_dir}, {"force-new-cluster", config.force_new_cluster},
       {"heartbeat-interval", Milliseconds(config.heartbeat_interval_ms)},
       {"election-timeout", Milliseconds(config.election_timeout_ms)},
       {"initial-election-tick-advance", config.initial_election_tick_advance},
