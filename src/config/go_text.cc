@@ -197,7 +197,8 @@ std::optional<std::chrono::nanoseconds> ParseDuration(std::string_view text) {
     if (!TakeDurationPart(&text, &total)) return std::nullopt;
   }
   if (!negative && total == kDurationLimit) return std::nullopt;
-  return std::chrono::nanoseconds(static_cast<int64_t>(negative ? 0 - total : total));
+  const std::chrono::nanoseconds length(std::min<uint64_t>(total, kLongestDuration.count()));
+  return negative ? -length : length;
 }
 
 }  // namespace kvorum::config

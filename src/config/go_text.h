@@ -30,7 +30,11 @@ NumberError ParseUint(std::string_view text, uint64_t max, uint64_t* value);
 /// The same with a sign.
 NumberError ParseInt(std::string_view text, int64_t* value);
 
-/// "1h30m", "1.5s", "-2ms", "0"; nullopt where Go's time.ParseDuration fails.
+/// Thirty years: as good as never, and a point in time plus several of them still fits into 64 bits.
+inline constexpr std::chrono::nanoseconds kLongestDuration = std::chrono::hours(30 * 365 * 24);
+
+/// "1h30m", "1.5s", "-2ms", "0"; nullopt where Go's time.ParseDuration fails. Longer durations than
+/// kLongestDuration, of either sign, are cut to that.
 std::optional<std::chrono::nanoseconds> ParseDuration(std::string_view text);
 
 }  // namespace kvorum::config

@@ -23,8 +23,11 @@ TEST(ConfigGoText, ReadsDurations) {
   EXPECT_EQ(nanos("1µs"), 1'000);
   EXPECT_EQ(nanos("0.100000000000000000000h"), 360'000'000'000);
   EXPECT_EQ(nanos("0.3333333333333333333h"), 1'200'000'000'000);
-  EXPECT_EQ(nanos("2562047h47m16.854775807s"), std::numeric_limits<int64_t>::max());
-  EXPECT_EQ(nanos("-9223372036854775808ns"), std::numeric_limits<int64_t>::min());
+}
+
+TEST(ConfigGoText, CutsDurationsToWhatAClockCanAdd) {
+  EXPECT_EQ(ParseDuration("2562047h47m16.854775807s"), kLongestDuration);
+  EXPECT_EQ(ParseDuration("-9223372036854775808ns"), -kLongestDuration);
 }
 
 TEST(ConfigGoText, RefusesWhatIsNoDuration) {
@@ -35,7 +38,8 @@ TEST(ConfigGoText, RefusesWhatIsNoDuration) {
 }
 
 RC_GTEST_PROP(ConfigGoTextProperty, DurationsComeBackFromTheirText, (int64_t nanos)) {
-  RC_ASSERT(ParseDuration(FormatDuration(std::chrono::nanoseconds(nanos))).value().count() == nanos);
+  RC_ASSERT(ParseDuration(FormatDuration(std::chrono::nanoseconds(nanos))).value().count() ==
+            std::clamp(nanos, -kLongestDuration.count(), kLongestDuration.count()));
 }
 
 TEST(ConfigGoText, ReadsIntegersInEveryBase) {

@@ -272,7 +272,7 @@ absl::StatusOr<Retention> AutoCompaction(const Config& config) {
     }
     constexpr int64_t kMaxHours = 2'562'047;
     if (count > kMaxHours) return Invalid(fmt::format("error parsing CompactionRetention: {} hours", count));
-    retention.period = std::chrono::hours(count);
+    retention.period = std::min<Duration>(std::chrono::hours(count), kLongestDuration);
     return retention;
   }
   const std::optional<Duration> period = ParseDuration(text);

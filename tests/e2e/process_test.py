@@ -1,14 +1,28 @@
-"""How the programs live with what a process is given: streams, descriptors, directories, texts. usage: process_test.py
-TEST"""
+"""How the programs live with what a process is given: streams, descriptors, directories, texts, CPUs.
+usage: process_test.py TEST"""
 
+import contextlib
+import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-from cluster import KVORUM, PATIENCE, Cluster, free_port, run_tests
+from control_group import limited
+
+from cluster import (
+    KVORUM,
+    PATIENCE,
+    Cluster,
+    free_port,
+    run_tests,
+    skip_unless,
+    text64,
+    wait_until,
+)
 
 KVORUMUTL = KVORUM + "utl"
 
@@ -89,10 +103,72 @@ def a_directory_that_others_may_read_gets_a_warning() -> None:
         assert '\\"drwxr-xr-x\\"' in line and member.directory in line, line
 
 
+def thread_names(command: list[str], ready: str, first: str) -> list[str]:
+    """The names of a program's threads, once it has logged `ready` and the thread `first` has named itself."""
+    with tempfile.NamedTemporaryFile() as log, subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=log) as process:
+        def names() -> list[str]:
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a thread has ended
+                return [file.read_text().strip() for file in pathlib.Path(f"/proc/{process.pid}/task").glob("*/comm")]
+            return []
+
+        try:
+            wait_until(lambda: ready in pathlib.Path(log.name).read_text() and first in names(), f"{command} is ready")
+            return wait_until(names, "the threads are listed")
+        finally:
+            process.kill()
+
+
+def check_pools_for_one_cpu(folder: str, program: list[str]) -> None:
+    skip_unless(len(os.sched_getaffinity(0)) > 1, "there is only one CPU")
+    nobody = f"127.0.0.1:{free_port()}"
+    cases = [
+        (new_member(folder + "/member")[1:], "ready to serve client requests", "io"),
+        (["--proxy=on", f"--data-dir={folder}/proxy", f"--initial-cluster=a=http://{nobody}",
+          f"--listen-client-urls=http://127.0.0.1:{free_port()}"], "started listening", "io"),
+        (["gateway", "start", f"--endpoints={nobody}", f"--listen-addr=127.0.0.1:{free_port()}"], "ready to proxy", "gateway"),
+        (["grpc-proxy", "start", f"--endpoints={nobody}", f"--listen-addr=127.0.0.1:{free_port()}",
+          f"--data-dir={folder}/grpc"], "started gRPC proxy", "client"),
+    ]
+    for arguments, ready, pool in cases:
+        names = thread_names(program + arguments, ready, f"{pool}0")
+        assert f"{pool}1" not in names, (arguments, names)
+
+
+def threads_follow_the_cpu_set() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        check_pools_for_one_cpu(folder, ["taskset", "-c", str(min(os.sched_getaffinity(0))), KVORUM])
+
+
+def threads_follow_the_cpu_quota() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        check_pools_for_one_cpu(folder, [limited(folder, [KVORUM], cpus=1)])
+
+
+def no_duration_makes_a_timer_spin() -> None:
+    """A timer that is always due would leave the one I/O thread no time for the put."""
+    usage = shell('"$@" 2>&1', KVORUM, "--help").stdout.decode()
+    flags = set(re.findall(r"^  --([a-z-]+) '\d\w*s'$", usage, re.MULTILINE)) - {"raft-read-timeout", "raft-write-timeout"}
+    assert "watch-progress-notify-interval" in flags and len(flags) > 10, flags
+    for given in ([f"--{flag}=2562047h47m16s" for flag in flags],
+                  ["--watch-progress-notify-interval=-1s", "--backend-batch-interval=-1s"]):
+        with Cluster(["kvorum"], flags=["--io-threads=1", *given]) as cluster:
+            (member,) = cluster.start().members
+            watch = member.client().connect(PATIENCE)
+            watch.request("POST", "/v3/watch", json.dumps({"create_request": {"key": text64("k"), "progress_notify": True}}))
+            answers = watch.getresponse()
+            assert b'"created"' in answers.readline()
+            cluster.etcdctl("put", "k", "v")
+            assert b'"events"' in answers.readline(), "progress was reported"
+            member.terminate()
+
+
 if __name__ == "__main__":
     run_tests([
         no_data_file_gets_a_log_line,
         an_error_stands_whole_in_the_last_line,
         what_a_process_lacks_is_said_in_one_line,
         a_directory_that_others_may_read_gets_a_warning,
+        threads_follow_the_cpu_set,
+        threads_follow_the_cpu_quota,
+        no_duration_makes_a_timer_spin,
     ])

@@ -89,7 +89,8 @@ proxy_grpc::ProxyOptions ReadFlags(FlagReader& flags) {
   options.metrics_url = flags.Text("metrics-addr");
   options.advertise_url = flags.Text("advertise-client-url");
   options.resolver_prefix = flags.Text("resolver-prefix");
-  options.resolver_ttl = std::chrono::seconds(flags.Int("resolver-ttl"));
+  constexpr int64_t kMaxSeconds = config::kLongestDuration / std::chrono::seconds(1);
+  options.resolver_ttl = std::chrono::seconds(std::min(flags.Int("resolver-ttl"), kMaxSeconds));
   options.key_prefix = flags.Text("namespace");
   options.host_name = HostName();
   options.serializable_ordering = flags.IsOn("experimental-serializable-ordering");

@@ -10,6 +10,7 @@
 #include "cmd/kvorum/member_tls.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/watchdog.h"
+#include "config/go_text.h"
 #include "discovery/srv.h"
 #include "discovery/v2.h"
 #include "dns/resolver.h"
@@ -32,7 +33,7 @@ constexpr size_t kMaxFormBytes = 11 << 20;
 constexpr size_t kMessageOverhead = 512 << 10;
 
 std::chrono::nanoseconds Milliseconds(uint64_t count) {
-  constexpr uint64_t kMax = 1'000'000'000'000;  // thirty years: what nanoseconds can hold
+  constexpr uint64_t kMax = config::kLongestDuration / std::chrono::milliseconds(1);
   return std::chrono::milliseconds(std::min(count, kMax));
 }
 

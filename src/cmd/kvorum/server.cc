@@ -51,6 +51,9 @@ constexpr std::chrono::seconds kShutdownGrace(1);
 /// How long host names of peer URLs may take to be known.
 constexpr std::chrono::seconds kResolvePatience(30);
 
+/// As in etcd. With much less, an I/O thread would do nothing but report progress.
+constexpr config::Duration kMinProgressInterval = std::chrono::milliseconds(100);
+
 constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
 /// What the database may grow to where no quota holds it.
 constexpr uint64_t kUnlimitedMapBytes = uint64_t{1} << 42;
@@ -281,7 +284,8 @@ absl::Status ServerImpl::OpenBackend() {
   }
   backend::LmdbOptions options;
   options.directory = prepared_.layout.backend_dir;
-  options.batch_interval = OrDefault(config_.backend_batch_interval, options.batch_interval);
+  if (config_.backend_batch_interval > config::Duration(0))
+    options.batch_interval = config_.backend_batch_interval;
   if (config_.backend_batch_limit > 0) {
     options.batch_limit_writes = static_cast<uint64_t>(config_.backend_batch_limit);
   }
@@ -428,8 +432,9 @@ void ServerImpl::MakeServices() {
   options.logger = &logger_;
   options.metrics = &metrics_;
   options.max_txn_ops = config_.max_txn_ops;
-  options.watch_progress_interval =
-      OrDefault(config_.watch_progress_notify_interval, options.watch_progress_interval);
+  if (config_.watch_progress_notify_interval > config::Duration(0)) {
+    options.watch_progress_interval = std::max(config_.watch_progress_notify_interval, kMinProgressInterval);
+  }
   options.warning_unary_request_duration =
       OrDefault(config_.warning_unary_request_duration, options.warning_unary_request_duration);
   options.extensive_metrics = config_.metrics == "extensive";
