@@ -48,14 +48,17 @@ class Exchange {
     char buffer[4096];
     while (received_.find(text) == std::string::npos) {
       const ssize_t n = recv(fd_, buffer, sizeof buffer, 0);
+      closed_ = n == 0;
       if (n <= 0) break;
       received_.append(buffer, n);
     }
     return received_;
   }
+  bool closed() const { return closed_; }
 
  private:
   int fd_;
+  bool closed_ = false;
   std::string received_;
 };
 
@@ -224,6 +227,21 @@ TEST_F(ApiGateway, ServesWebSockets) {
 
   Exchange bad(address_, "GET", "/v3/watch", "Upgrade: websocket\r\nConnection: Upgrade\r\n", "");
   EXPECT_THAT(bad.ReadUntil("Version 13"), HasSubstr("HTTP/1.1 400 "));
+}
+
+TEST_F(ApiGateway, ClosesAWebSocketThatBreaksTheProtocol) {
+  const std::pair<std::string, std::string> cases[] = {
+      {Frame("", 3), "\x03\xea"},                                          // a reserved opcode: 1002
+      {std::string("\x81\x02{}"), "\x03\xea"},                             // not masked
+      {Frame("\xff"), "\x03\xef"},                                         // not UTF-8: 1007
+      {std::string("\x81\xfe\x7f\x00\x00\x00\x00\x00x", 9), "\x03\xf1"}};  // too long: 1009
+  for (const auto& [frame, code] : cases) {
+    Exchange watch(address_, "GET", "/v3/watch", kUpgrade, "");
+    watch.ReadUntil("\r\n\r\n");
+    watch.Write(frame);
+    EXPECT_THAT(watch.ReadUntil("never"), HasSubstr("\x88\x02" + code));
+    EXPECT_TRUE(watch.closed());
+  }
 }
 
 TEST_F(ApiGateway, MakesALargeResponse) {

@@ -91,7 +91,8 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
     const bool good = wslay_event_recv(frames_) == 0;
     receiving_ = false;
     Flush();
-    const bool closed = !good || wslay_event_get_close_received(frames_) != 0;
+    // wslay reads no more after a Close, and after a frame that breaks the protocol (RFC 6455 §7.1.7).
+    const bool closed = !good || wslay_event_want_read(frames_) == 0;
     if (closed || response_ended_) Finish();
   }
   void OnEnd() override {}
