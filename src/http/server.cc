@@ -18,6 +18,7 @@
 #include "http/connecting.h"
 #include "http/connection.h"
 #include "http/listener.h"
+#include "http/tls_error.h"
 #include "http/tls_names.h"
 
 namespace kvorum::http {
@@ -292,7 +293,11 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
 
   void LogRejected(const std::string& remote, const TlsPeer& peer, const std::string& error) {
     const std::string message = fmt::format("rejected connection on {}", options_.name);
-    if (peer.has_certificate) {
+    if (error == kTlsClosedText || error == kTlsResetText) {
+      // Nothing was refused: port checks hang up, and so do clients that dial more often than they need to.
+      KVORUM_LOG(*options_.logger, kDebug, message, {"remote-addr", remote},
+                 {"server-name", peer.server_name}, {"error", error});
+    } else if (peer.has_certificate) {
       KVORUM_LOG(*options_.logger, kWarn, message, {"remote-addr", remote}, {"server-name", peer.server_name},
                  {"ip-addresses", peer.addresses}, {"dns-names", peer.dns_names}, {"error", error});
     } else {

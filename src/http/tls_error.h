@@ -3,10 +3,15 @@
 #include <openssl/ssl.h>
 
 #include <string>
+#include <string_view>
 
 namespace kvorum::http {
 
 // What went wrong with TLS, in the words of Go's crypto/tls.
+
+/// The other side closed the connection during the handshake, or reset it.
+inline constexpr std::string_view kTlsClosedText = "EOF";
+inline constexpr std::string_view kTlsResetText = "read: connection reset by peer";
 
 /// Why the last operation on `connection` failed: takes the thread's queue of OpenSSL errors. `refused`: what
 /// the verification said, or empty.

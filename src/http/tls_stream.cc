@@ -123,7 +123,7 @@ class TlsCore final : public ByteStream::User, public std::enable_shared_from_th
   void AdvanceReadable();
   /// What an operation of OpenSSL's says that did not succeed. True: it waits for input or room.
   bool Explain(int result);
-  void Break(std::string why);
+  void Break(std::string_view why);
 
   void WantInput();
   void AdaptInput(size_t size);
@@ -291,14 +291,14 @@ bool TlsCore::Explain(int result) {
       return true;
     case SSL_ERROR_ZERO_RETURN:
       end_received_ = true;
-      if (!established_) Break("EOF");
+      if (!established_) Break(kTlsClosedText);
       return false;
     default:
       break;
   }
   const unsigned long error = ERR_peek_error();
   if (stream_ended_ && (error == 0 || ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING)) {
-    Break(stream_broken_ ? "read: connection reset by peer" : (established_ ? "unexpected EOF" : "EOF"));
+    Break(stream_broken_ ? kTlsResetText : (established_ ? "unexpected EOF" : kTlsClosedText));
   } else if (answered_plainly_ && context_->side() == SslContext::Side::kClient) {
     Break("http: server gave HTTP response to HTTPS client");
   } else {
@@ -307,9 +307,9 @@ bool TlsCore::Explain(int result) {
   return false;
 }
 
-void TlsCore::Break(std::string why) {
+void TlsCore::Break(std::string_view why) {
   ERR_clear_error();
-  if (error_.empty()) error_ = std::move(why);
+  if (error_.empty()) error_ = why;
 }
 
 void TlsCore::AdvanceRead() {
