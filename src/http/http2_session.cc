@@ -25,8 +25,6 @@ constexpr double kIdleFramesBurst = 1000;
 constexpr double kIdleFramesPerSecond = 100;
 constexpr double kIdleFramesPerRequest = 4;
 constexpr int kMaxPingStrikes = 2;
-/// Without a stream, pings are not expected at all: gRPC's limit is one in two hours.
-constexpr auto kIdlePingGap = std::chrono::hours(2);
 /// How long the first step of a graceful GOAWAY waits for the client's answer.
 constexpr auto kDrainPingWait = std::chrono::milliseconds(500);
 constexpr std::string_view kDrainPing = "draining";
@@ -227,8 +225,7 @@ void Http2Session::OnPing(std::string_view payload, bool ack) {
     ping_strikes_ = 0;
     return;
   }
-  const std::chrono::nanoseconds gap = streams_.empty() ? kIdlePingGap : options_.keepalive_min_time;
-  if (previous != MonotonicTime{} && now_ - previous < gap) ++ping_strikes_;
+  if (previous != MonotonicTime{} && now_ - previous < options_.keepalive_min_time) ++ping_strikes_;
   if (ping_strikes_ > kMaxPingStrikes) Terminate(http2::Error::kEnhanceYourCalm, "too_many_pings");
 }
 

@@ -451,12 +451,15 @@ TEST_F(Http2SessionTest, PingsAtTheAllowedPaceAreFine) {
   EXPECT_TRUE(peer().goaways.empty());
 }
 
-TEST_F(Http2SessionTest, PingsWithoutAStreamAreNotExpected) {
+TEST_F(Http2SessionTest, AnIdleConnectionMayPingAtThatPaceToo) {
   Talk();
-  for (int i = 0; i < 4; ++i) {
-    driver().Advance(std::chrono::minutes(1));
-    Slip(Frame(Type::kPing, 0, 0, "12345678"));
+  const std::string ping = Frame(Type::kPing, 0, 0, "12345678");
+  for (int i = 0; i < 20; ++i) {
+    driver().Advance(options_.keepalive_min_time);
+    Slip(ping);
   }
+  EXPECT_TRUE(peer().goaways.empty());
+  Slip(ping + ping + ping);
   ExpectCalm("too_many_pings");
 }
 
