@@ -41,7 +41,7 @@ set(KVORUM_USES_console "base;backend;cluster;http;member")
 set(KVORUM_USES_api_v2 "base;config;auth;raft;cluster;v2store;http;apply;member")
 set(KVORUM_USES_client "base;http;grpc;lock")
 set(KVORUM_USES_proxy_tcp "base;http;dns")
-set(KVORUM_USES_proxy_http "base;http;grpc;api_v2;api_admin")
+set(KVORUM_USES_proxy_http "base;http;grpc;api_v2;api_admin;api_gateway")
 set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 
 # floor 4

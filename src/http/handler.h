@@ -56,6 +56,10 @@ class ResponseWriter {
   /// A header that every head gets, behind those it is sent with. Before the head; the texts live until then.
   void AddHeader(std::string_view name, std::string_view value) { added_.emplace_back(name, value); }
 
+  /// The head may take any time. An HTTP/1.1 client that closes its side before then counts as gone at once.
+  /// Others get a few seconds for their answer, because they may have closed only the side that sends.
+  void ExpectLongWait() { long_wait_ = true; }
+
   /// Once, first. A `content-length` header makes the body that long; otherwise HTTP/1.1 sends chunks. After
   /// a 101, over HTTP/1.1 alone, the connection speaks the protocol that the request asked to change to:
   /// bytes go both ways as they are, and OnEnd is not called.
@@ -95,9 +99,11 @@ class ResponseWriter {
  protected:
   /// What an implementation's heads end with.
   std::span<const HeaderView> added_headers() const { return added_; }
+  bool long_wait() const { return long_wait_; }
 
  private:
   absl::InlinedVector<HeaderView, 3> added_;
+  bool long_wait_ = false;
 };
 
 /// Takes the body of one request; called on the connection's loop.

@@ -263,6 +263,7 @@ class Http1Session::Exchange final : public ResponseWriter {
     resumed = true;
     session_->host_->WantFlush();
   }
+  bool only_waits() const { return long_wait() && !head_sent; }
   bool input_paused() const { return input_paused_ && !ended; }
 
   bool Keep(ptrdiff_t bytes) override {
@@ -559,7 +560,7 @@ void Http1Session::RefuseWith(std::string_view status, std::string_view body) {
 void Http1Session::ReceiveEnd() {
   end_received_ = now_ = host_->loop().clock().Now();
   // Who waits for what may never happen and sends no more has gone away.
-  const bool rests = Resting() && output_.empty();
+  const bool rests = (Resting() && output_.empty()) || (exchange_ != nullptr && exchange_->only_waits());
   if (exchange_ == nullptr || !exchange_->started || !exchange_->parser.is_done() || exchange_->upgraded ||
       rests) {
     // No further request can come, and one that is incomplete stays so.

@@ -415,6 +415,14 @@ TEST_F(Http1SessionTest, AHalfClosedClientThatOnlyWaitsIsGone) {
   EXPECT_TRUE(driver().finished());
 }
 
+TEST_F(Http1SessionTest, AHalfClosedClientIsGoneIfItsAnswerMayTakeLong) {
+  Exchange(Get("/hold"));
+  OnHeld([](ResponseWriter& writer) { writer.ExpectLongWait(); });
+  driver().FeedEnd();
+  EXPECT_EQ(handler_.aborted, 1);
+  EXPECT_TRUE(driver().finished());
+}
+
 TEST_F(Http1SessionTest, WhatWaitsIsToldOfTheEnd) {
   Exchange(Get("/hold"));
   driver().Drain();

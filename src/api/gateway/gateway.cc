@@ -323,6 +323,7 @@ class Gateway final : public http::Handler {
       ReplyFailure(writer, absl::InvalidArgumentError(fmt::format("invalid grpc-timeout: {}", *timeout)));
       return std::make_unique<NullSink>();
     }
+    if (MayTakeLong(request.path)) writer.ExpectLongWait();
     std::unique_ptr<CallSink> sink;
     if (route->server_streams) {
       sink = std::make_unique<StreamSink>(*route, options_.max_request_bytes, writer);

@@ -119,4 +119,10 @@ std::vector<std::string> RoutePaths() {
   return paths;
 }
 
+bool MayTakeLong(std::string_view path) {
+  return path.starts_with("/v3") &&
+         (path.ends_with("/lock/lock") || path.ends_with("/election/campaign") ||
+          path.ends_with("/election/observe") || path.ends_with("/console/search"));
+}
+
 }  // namespace kvorum::api_gateway

@@ -23,4 +23,8 @@ struct Route {
 const Route* FindRoute(std::string_view path);
 std::vector<std::string> RoutePaths();
 
+/// Whether the call behind a decoded path, below /v3/ or /v3beta/, may wait or work for any length of time
+/// before it answers.
+bool MayTakeLong(std::string_view path);
+
 }  // namespace kvorum::api_gateway

@@ -6,6 +6,7 @@
 #include "api/admin/access.h"
 #include "api/admin/exchange.h"
 #include "api/admin/pages.h"
+#include "api/gateway/routes.h"
 #include "base/check.h"
 #include "base/random.h"
 #include "base/status.h"
@@ -137,6 +138,7 @@ class OuterHandler final : public http::Handler {
       http::RedirectTo(301, http::CleanPath(*path), request, writer);
       return true;
     }
+    if (api_gateway::MayTakeLong(*path)) writer.ExpectLongWait();
     if (*path != "/metrics") return false;
     metrics_.Serve(request, writer);
     return true;
