@@ -66,7 +66,8 @@ class ResponseWriter {
   virtual void SendHead(int status, const Headers& headers) = 0;
   /// Instead of SendHead, Send and End: a response without a body.
   virtual void SendOnlyHead(int status, const Headers& headers) = 0;
-  /// Queues a piece of the body. The connection's memory is bounded by its user: see `buffered`.
+  /// Queues a piece of the body. The connection's memory is bounded by its user: see `buffered`. An answer to
+  /// HEAD, or with the status 204 or 304, has no body: the piece is dropped.
   virtual void Send(Bytes data) = 0;
   void Send(std::string_view data) { Send(Bytes::Copy(data)); }
   /// Once, last. Trailers are sent where the protocol and the request allow.

@@ -276,6 +276,7 @@ class Http1Session::Exchange final : public ResponseWriter {
   HeadEnd head_end;
   Parser parser;
   std::unique_ptr<RequestSink> sink;
+  bool is_head = false;  // known from the first bytes, so also of a request that is malformed
   bool started = false;
   bool received_end = false;  // the sink knows that the request is complete
   bool head_sent = false;
@@ -311,7 +312,7 @@ class Http1Session::Exchange final : public ResponseWriter {
       return;
     }
     const bool never_body = status / 100 == 1 || status == 204 || status == 304;
-    no_body_ = never_body || parser.request->method == "HEAD";
+    no_body_ = never_body || is_head;
     bool has_date = false;
     HeadText head;
     head.Add(parser.minor_version == 0 ? "HTTP/1.0 " : "HTTP/1.1 ");
@@ -432,6 +433,7 @@ size_t Http1Session::Process(std::string_view input) {
 
 bool Http1Session::FeedHead(std::string_view* input) {
   Exchange& exchange = *exchange_;
+  exchange.is_head = input->starts_with("HEAD ");
   const size_t size = exchange.head_end.Find(*input);
   if ((size == 0 ? input->size() : size) > options_.max_header_bytes) {
     Refuse("431 Request Header Fields Too Large");
@@ -550,6 +552,7 @@ void Http1Session::Refuse(std::string_view status, std::string_view detail) {
 }
 
 void Http1Session::RefuseWith(std::string_view status, std::string_view body) {
+  if (exchange_->is_head) body = {};
   output_.Append(fmt::format(
       "HTTP/1.1 {}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n{}", status, body));
   closing_ = true;

@@ -232,6 +232,11 @@ TEST_F(Http1SessionTest, ClosesWhenTheClientSaysSo) {
   EXPECT_TRUE(driver().finished());
 }
 
+TEST_F(Http1SessionTest, AMalformedHeadRequestIsRefusedWithoutABody) {
+  const std::string answer = Exchange("HEAD /hello HTTP/1.1\r\n\r\n");
+  EXPECT_TRUE(answer.starts_with("HTTP/1.1 400 ") && answer.ends_with("\r\n\r\n")) << answer;
+}
+
 TEST_F(Http1SessionTest, HeadHasTheLengthButNoBody) {
   const std::string answer = Exchange("HEAD /hello HTTP/1.1\r\nHost: a\r\n\r\n");
   EXPECT_THAT(answer, HasSubstr("Content-Length: 5\r\n"));

@@ -204,6 +204,9 @@ TEST(Http2Frames, ConnectionErrors) {
       {"a reset of an idle stream", Frame(Type::kReset, 0, 1, BigEndian(8)), Error::kProtocol},
       {"a window of an idle stream", Widen(1, 1), Error::kProtocol},
       {"an even stream", Ask(2, "/hello"), Error::kProtocol},
+      {"a stream below an earlier one", Ask(3, "/hold") + Ask(1, "/hello"), Error::kProtocol},
+      {"a head behind the client's reset",
+       Begin(1, "/hold") + Frame(Type::kReset, 0, 1, BigEndian(8)) + Ask(1, "/hello"), Error::kProtocol},
       {"too much padding", Begin(1, "/hold") + Frame(Type::kData, http2::kPadded, 1, "\2x"),
        Error::kProtocol},
       {"no room for the padding's length", Frame(Type::kHeaders, http2::kPadded, 1), Error::kFrameSize},
@@ -258,7 +261,28 @@ TEST(Http2Frames, StreamErrorsAbortTheirRequestAndNoOther) {
   }
 }
 
-TEST(Http2Frames, WhatComesForAClosedStreamIsDroppedButCounts) {
+TEST(Http2Frames, DataForAStreamThatTheClientEndedIsRefusedOnce) {
+  RawClient client;
+  client.Send(Ask(1, "/hello"));
+  client.Send(Frame(Type::kData, 0, 1, "x") + Frame(Type::kData, 0, 1, "y") + Ask(3, "/hello"));
+  EXPECT_THAT(client.streams[1].resets, testing::ElementsAre(Error::kStreamClosed));
+  EXPECT_EQ(client.streams[3].body, "hello");
+}
+
+TEST(Http2Frames, HeadHasTheLengthButNoBody) {
+  RawClient client;
+  const auto head = [](uint32_t id, const std::string& path) {
+    return Frame(Type::kHeaders, kWhole, id, "\x02\x04HEAD" + Block(path).substr(1));
+  };
+  client.Send(head(1, "/hello") + head(3, "/chunks") + head(5, "/nothing"));
+  EXPECT_THAT(client.streams[1].fields, testing::Contains(testing::Pair("content-length", "5")));
+  for (const uint32_t id : {1, 3, 5}) {
+    EXPECT_TRUE(client.streams[id].ended) << id;
+    EXPECT_EQ(client.streams[id].body, "") << id;
+  }
+}
+
+TEST(Http2Frames, WhatComesForAStreamThatTheServerResetIsDroppedButCounts) {
   RawClient client;
   client.Send(Begin(1, "/early"));
   const size_t credit = client.connection_credit;

@@ -55,6 +55,7 @@ void Http2Sender::SendWindowUpdate(uint32_t id, size_t increment) {
 }
 
 void Http2Sender::SendReset(uint32_t id, http2::Error error) {
+  highest_reset_id_ = std::max(highest_reset_id_, id);
   SendNumber(http2::FrameType::kReset, id, static_cast<uint32_t>(error));
 }
 

@@ -55,6 +55,8 @@ class Http2Sender {
   void SendWindowUpdate(uint32_t id, size_t increment);
   /// For a stream that has no response, or a complete one.
   void SendReset(uint32_t id, http2::Error error);
+  /// No stream with a higher id was reset from this side.
+  uint32_t highest_reset_id() const { return highest_reset_id_; }
 
   // A response: its head, pieces of its body and its end, or a reset at any time.
 
@@ -114,6 +116,7 @@ class Http2Sender {
   int64_t initial_window_ = http2::kDefaultWindow;
   size_t frame_bytes_ = http2::kDefaultFrameBytes;
   bool active_ = false;
+  uint32_t highest_reset_id_ = 0;
 };
 
 }  // namespace kvorum::http

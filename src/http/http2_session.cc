@@ -241,6 +241,7 @@ void Http2Session::OnBlockBegin(uint32_t id) {
   if (id % 2 == 0) return Terminate(http2::Error::kProtocol, "bad_stream_id");
   if (id > last_id_) return Open(id);
   Http2Stream* const stream = Find(id);
+  if (stream == nullptr && !MayBeUnaware(id)) return Terminate(http2::Error::kProtocol, "closed_stream");
   if (stream != nullptr && stream->received_end_) Refuse(*stream, http2::Error::kStreamClosed);
 }
 
@@ -361,7 +362,10 @@ void Http2Session::OnDataBegin(uint32_t id, size_t length, size_t content) {
   if (!window_.Receive(length)) return Terminate(http2::Error::kFlowControl, "window_exceeded");
   Consume(length - content);
   Http2Stream* const stream = Find(id);
-  if (stream == nullptr) return;
+  if (stream == nullptr) {
+    if (!MayBeUnaware(id)) sender_.SendReset(id, http2::Error::kStreamClosed);
+    return;
+  }
   if (stream->received_end_) return Refuse(*stream, http2::Error::kStreamClosed);
   if (!stream->window_.Receive(length)) return Refuse(*stream, http2::Error::kFlowControl);
   if (!stream->rules_.OnData(content)) return Refuse(*stream);

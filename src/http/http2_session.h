@@ -13,8 +13,7 @@
 
 namespace kvorum::http {
 
-/// The server's side of an HTTP/2 connection (RFC 9113): its streams, and its limits. Priorities are ignored,
-/// and so are frames for streams that are closed.
+/// The server's side of an HTTP/2 connection (RFC 9113): its streams, and its limits. Priorities are ignored.
 class Http2Session final : public Session, private Http2FrameReader::Visitor {
  public:
   Http2Session(SessionHost* host, const ServerOptions& options, MonotonicTime now);
@@ -54,6 +53,9 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   Http2Stream* Find(uint32_t id);
   /// False, and the connection ends, where the client has not opened that stream yet.
   bool CheckOpened(uint32_t id);
+  /// Whether the client may not know yet that this side has closed the stream. Its frames are then dropped
+  /// without an error (RFC 9113 §5.1). In doubt true, because nothing is remembered of each closed stream.
+  bool MayBeUnaware(uint32_t id) const { return final_goaway_ || id <= sender_.highest_reset_id(); }
   /// Gives the fields to `stream`, if any. False, and the connection ends, where they are malformed.
   bool Decode(std::string_view piece, Http2Stream* stream);
   void OnField(Http2Stream& stream, std::string_view name, std::string_view value);

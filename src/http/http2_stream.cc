@@ -45,6 +45,7 @@ void Http2Stream::OnField(std::string_view name, std::string_view value) {
 void Http2Stream::SendHead(int status, const Headers& headers) {
   if (!MaySend()) return;
   KVORUM_CHECK(!std::exchange(head_sent_, true), "a second head");
+  no_body_ = request_->method == "HEAD" || status == 204 || status == 304;
   session_->sender_.SendHead(*this, status, headers, added_headers(), /*end=*/false);
   session_->host_->WantFlush();
 }
@@ -60,7 +61,7 @@ void Http2Stream::SendOnlyHead(int status, const Headers& headers) {
 
 void Http2Stream::Send(Bytes data) {
   // Also on a broken connection it counts as buffered, so that a producer stops.
-  if (ended_ || session_->aborted_ || data.empty()) return;
+  if (ended_ || no_body_ || session_->aborted_ || data.empty()) return;
   KVORUM_CHECK(head_sent_ || session_->broken_, "a body before the head");
   session_->sender_.Queue(*this, std::move(data));
   if (queued_bytes() >= kHighWater) over_high_water_ = true;

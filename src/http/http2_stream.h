@@ -84,7 +84,8 @@ class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
   bool parked_ = false;        // waits for the connection to drain before it starts
   bool received_end_ = false;  // the client's side is complete
   bool head_sent_ = false;
-  bool ended_ = false;  // nothing may follow from the handler
+  bool no_body_ = false;  // what the handler sends after the head is dropped
+  bool ended_ = false;    // nothing may follow from the handler
   bool over_high_water_ = false;
   std::string parked_body_;
 };

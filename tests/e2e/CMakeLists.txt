@@ -22,8 +22,11 @@ kvorum_test(interop_test UNSANITIZED
   LIBS kvorum_test_support kvorum_bbolt)
 add_dependencies(interop_test kvorum kvorumutl)
 
-# What a process is given: streams, descriptors, directories, texts.
-kvorum_cluster_tests(process ${CMAKE_CURRENT_SOURCE_DIR}/process_test.py)
+# What a process is given: streams, descriptors, directories, texts, CPUs, a sandbox.
+kvorum_cluster_tests(process ${CMAKE_CURRENT_SOURCE_DIR}/process_test.py SKIPS)
+kvorum_cluster_tests(service ${CMAKE_CURRENT_SOURCE_DIR}/service_test.py SKIPS)
+
+kvorum_cluster_tests(http ${CMAKE_CURRENT_SOURCE_DIR}/http_test.py SANITIZED)
 
 kvorum_cluster_tests(disk_reads ${CMAKE_CURRENT_SOURCE_DIR}/disk_reads_test.py SANITIZED SKIPS)
 kvorum_cluster_tests(requests ${CMAKE_CURRENT_SOURCE_DIR}/requests_test.py)

@@ -69,8 +69,12 @@ elseif(KVORUM_GO)
   add_test(NAME etcd_config.files_are_read_alike
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/etcd_config_test.py ${rows})
   set_tests_properties(etcd_config.files_are_read_alike PROPERTIES TIMEOUT 300 FIXTURES_REQUIRED etcd_3.7)
+  kvorum_cluster_tests(h2spec ${CMAKE_CURRENT_SOURCE_DIR}/h2spec_test.py)
+  set_tests_properties(h2spec.it_can_be_built PROPERTIES TIMEOUT 900 FIXTURES_SETUP h2spec)
+  set_tests_properties(h2spec.the_http_proxy_passes h2spec.a_member_passes_what_does_not_race_with_its_answer
+                       PROPERTIES FIXTURES_REQUIRED h2spec)
 else()
-  message(STATUS "No Go: clusters with etcd 3.5, 3.6 and 3.7 are not tested")
+  message(STATUS "No Go: clusters with etcd 3.5, 3.6 and 3.7 are not tested, and h2spec is not run")
 endif()
 
 # Which certificates are taken: the tables are held to etcd where it is there.

@@ -22,7 +22,11 @@ def go_program() -> str | None:
 
 def program(minor: str, name: str = "etcd") -> str:
     """The program's path. Errors: RuntimeError where it can't be built."""
-    release = RELEASES[minor]
+    return go_built(name, PACKAGES[name], RELEASES[minor])
+
+
+def go_built(name: str, package: str, release: str, *modules: str) -> str:
+    """The same for any program of a Go module. `modules`: libraries with their versions, as MODULE@VERSION."""
     cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
     folder = os.path.join(cache, "kvorum", f"{name}-{release}")
     path = os.path.join(folder, name)
@@ -38,8 +42,8 @@ def program(minor: str, name: str = "etcd") -> str:
             return path
         with open(os.path.join(folder, "go.mod"), "w", encoding="utf-8") as file:
             file.write("module kvorum.etcd\n")
-        package = PACKAGES[name]
-        for command in (["get", f"{package}@{release}"], ["build", "-buildvcs=false", "-o", path + ".part", package]):
+        for command in (["get", f"{package}@{release}", *modules],
+                        ["build", "-buildvcs=false", "-o", path + ".part", package]):
             done = subprocess.run([go, *command], cwd=folder, capture_output=True, text=True, check=False)
             if done.returncode != 0:
                 raise RuntimeError(f"go {' '.join(command)}: {done.stderr.strip()[-2000:]}")
