@@ -117,6 +117,8 @@ void Archiver::Report(const absl::Status& status) {
   if (!status.ok()) {
     failures_.Add();
     known_ = false;  // what was written is looked up again
+    // The others may not have reached the archive either: their time begins when it is back.
+    advanced_ = options_.clock->Now();
   }
   if (status.ok() == !failing_) return;
   failing_ = !status.ok();

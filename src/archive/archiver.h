@@ -108,7 +108,7 @@ class Archiver {
   bool known_ = false;  ///< what the archive has
   raft::Term last_term_;
   MonotonicTime refreshed_{};
-  MonotonicTime advanced_{};  ///< when the archive's end last moved, whoever moved it
+  MonotonicTime advanced_{};  ///< when the archive's end last moved, whoever moved it, or was out of reach
   int pieces_since_join_ = 0;
   uint64_t joined_to_ = 0;
   bool failing_ = false;
