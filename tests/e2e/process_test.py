@@ -131,7 +131,7 @@ def check_pools_for_one_cpu(folder: str, program: list[str]) -> None:
     ]
     for arguments, ready, pool in cases:
         names = thread_names(program + arguments, ready, f"{pool}0")
-        assert f"{pool}1" not in names, (arguments, names)
+        assert f"{pool}1" not in names and "bulk-read-1" not in names, (arguments, names)
 
 
 def threads_follow_the_cpu_set() -> None:

@@ -100,6 +100,7 @@ STYLE_RULES = [
            lambda path: production(path) and not starts(path, MAY_CATCH)),
     banned(r"(?<![\w_])assert\s*\(", "assert is banned, use KVORUM_CHECK"),
     banned(r"\bstd::(recursive_|shared_)?mutex\b", "std::mutex is banned, use absl::Mutex with ABSL_GUARDED_BY"),
+    banned(r"\bhardware_concurrency\b", "the machine's number of cores is banned, use CpuLimit", production),
     banned(r"\bstd::condition_variable\b", "std::condition_variable is banned, use absl::CondVar"),
     banned(r"\b(Lock|Await|Wait)\w*With(Timeout|Deadline)\b",
            "a wait by the wall clock is banned, use kvorum::CondVar or a timer of an Executor",

@@ -40,6 +40,7 @@ class StyleRules(unittest.TestCase):
             ("std::condition_variable c;", "CondVar"),
             ("c.WaitWithTimeout(&m, t);", "wall clock"),
             ("done.WaitForNotificationWithDeadline(t);", "wall clock"),
+            ("n = std::thread::hardware_concurrency();", "CpuLimit"),
             ("int x = rand();", "Random"),
             ('#include "wal/testing/x.h"', "test code"),
             ("strcpy(a, b);", "unbounded"),

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "api/v3/errors.h"
+#include "base/cpu_limit.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "base/version.h"
@@ -121,7 +122,7 @@ Core::Core(const ServicesOptions& options)
           "stream"),
       passwords_(&password_executor_, options.bcrypt_cost) {
   AddMethods();
-  const size_t threads = std::clamp<size_t>(std::thread::hardware_concurrency(), 1, 8);
+  const size_t threads = std::min<size_t>(CpuLimit(), 8);
   for (size_t i = 0; i < threads; ++i) {
     bulk_.push_back(std::make_unique<ThreadExecutor>(fmt::format("bulk-read-{}", i)));
   }
