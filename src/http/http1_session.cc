@@ -22,6 +22,8 @@ namespace {
 
 /// Input of later requests that may wait while one is being answered.
 constexpr size_t kPendingLimit = 64 << 10;
+/// Output of an upgraded connection that may wait for its client before no more input is read.
+constexpr size_t kUnreadLimit = 4 << 20;
 /// Rest of a body that is read and dropped after an early answer, to keep the connection.
 constexpr size_t kDiscardLimit = 256 << 10;
 /// The shortest end of a chunked body. Beast 1.81's parser, once it asked for more, asserts that it gets at
@@ -599,6 +601,8 @@ bool Http1Session::Resting() const {
 bool Http1Session::WantsInput() const {
   if (closing_ || end_received_) return false;
   if (exchange_ != nullptr && exchange_->input_paused()) return false;
+  // After an upgrade any frame may queue an answer, as a WebSocket's ping does.
+  if (exchange_ != nullptr && exchange_->upgraded && output_.size() > kUnreadLimit) return false;
   const bool in_head = exchange_ != nullptr && !exchange_->started;
   return pending_.size() < (in_head ? options_.max_header_bytes + 1 : kPendingLimit);
 }

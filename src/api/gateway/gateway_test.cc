@@ -43,6 +43,12 @@ class Exchange {
   void Write(const std::string& text) {
     KVORUM_CHECK(send(fd_, text.data(), text.size(), 0) == static_cast<ssize_t>(text.size()));
   }
+  /// False if the server does not take all of it.
+  bool Offer(const std::string& text) {
+    const timeval patience{.tv_sec = 1, .tv_usec = 0};
+    setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    return send(fd_, text.data(), text.size(), 0) == static_cast<ssize_t>(text.size());
+  }
   /// Everything that came, until `text` was among it or the server closed.
   const std::string& ReadUntil(const std::string& text) {
     char buffer[4096];
@@ -242,6 +248,16 @@ TEST_F(ApiGateway, ClosesAWebSocketThatBreaksTheProtocol) {
     EXPECT_THAT(watch.ReadUntil("never"), HasSubstr("\x88\x02" + code));
     EXPECT_TRUE(watch.closed());
   }
+}
+
+TEST_F(ApiGateway, StopsReadingAWebSocketThatPingsAndDoesNotRead) {
+  Exchange watch(address_, "GET", "/v3/watch", kUpgrade, "");
+  watch.ReadUntil("\r\n\r\n");
+  std::string pings;
+  for (int i = 0; i < 8192; ++i) pings += Frame(std::string(125, 'p'), 9);
+  int mebibytes = 0;
+  while (mebibytes < 128 && watch.Offer(pings)) ++mebibytes;
+  EXPECT_LT(mebibytes, 128);
 }
 
 TEST_F(ApiGateway, MakesALargeResponse) {
