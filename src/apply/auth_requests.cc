@@ -138,10 +138,16 @@ absl::Status WritePermissions::CheckRange(const EntryView& entry, const RangeReq
 }
 
 absl::Status WritePermissions::CheckPut(const EntryView& entry, const PutRequestView& request) const {
-  if (!store_.enabled()) return absl::OkStatus();
+  return store_.enabled() ? CheckPut(entry, request, nullptr) : absl::OkStatus();
+}
+
+absl::Status WritePermissions::CheckPut(const EntryView& entry, const PutRequestView& request,
+                                        CheckedLeases* checked) const {
   KVORUM_RETURN_IF_ERROR(Check(entry, Access::kWrite, request.key, {}));
   // Who could not take the lease's keys away may not hang another one on it.
-  KVORUM_RETURN_IF_ERROR(CheckLease(entry, request.lease));
+  if (request.lease != LeaseId(0) && (checked == nullptr || checked->insert(request.lease.value()).second)) {
+    KVORUM_RETURN_IF_ERROR(CheckLease(entry, request.lease));
+  }
   const bool shown = request.prev_kv && !IsPlanted(PlantedBug::kPreviousUnjudged);
   return shown ? Check(entry, Access::kRead, request.key, {}) : absl::OkStatus();
 }
@@ -155,14 +161,21 @@ absl::Status WritePermissions::CheckDeleteRange(const EntryView& entry,
 
 absl::Status WritePermissions::CheckTxn(const EntryView& entry, const TxnRequestView& request) const {
   if (!store_.enabled()) return absl::OkStatus();
+  CheckedLeases checked;
+  return CheckTxn(entry, request, &checked);
+}
+
+absl::Status WritePermissions::CheckTxn(const EntryView& entry, const TxnRequestView& request,
+                                        CheckedLeases* checked) const {
   for (const CompareView& compare : request.compare) {
     KVORUM_RETURN_IF_ERROR(Check(entry, Access::kRead, compare.key, compare.range_end));
   }
-  KVORUM_RETURN_IF_ERROR(CheckOps(entry, request.success));
-  return CheckOps(entry, request.failure);
+  KVORUM_RETURN_IF_ERROR(CheckOps(entry, request.success, checked));
+  return CheckOps(entry, request.failure, checked);
 }
 
-absl::Status WritePermissions::CheckOps(const EntryView& entry, const std::vector<RequestOpView>& ops) const {
+absl::Status WritePermissions::CheckOps(const EntryView& entry, const std::vector<RequestOpView>& ops,
+                                        CheckedLeases* checked) const {
   for (const RequestOpView& op : ops) {
     switch (op.kind) {
       case RequestOpView::Kind::kNone:
@@ -171,13 +184,13 @@ absl::Status WritePermissions::CheckOps(const EntryView& entry, const std::vecto
         KVORUM_RETURN_IF_ERROR(CheckRange(entry, op.range));
         break;
       case RequestOpView::Kind::kPut:
-        KVORUM_RETURN_IF_ERROR(CheckPut(entry, op.put));
+        KVORUM_RETURN_IF_ERROR(CheckPut(entry, op.put, checked));
         break;
       case RequestOpView::Kind::kDeleteRange:
         KVORUM_RETURN_IF_ERROR(CheckDeleteRange(entry, op.delete_range));
         break;
       case RequestOpView::Kind::kTxn:
-        KVORUM_RETURN_IF_ERROR(CheckTxn(entry, *op.txn));
+        KVORUM_RETURN_IF_ERROR(CheckTxn(entry, *op.txn, checked));
         break;
     }
   }
@@ -186,10 +199,8 @@ absl::Status WritePermissions::CheckOps(const EntryView& entry, const std::vecto
 
 absl::Status WritePermissions::CheckLease(const EntryView& entry, LeaseId lease) const {
   if (lease == LeaseId(0) || store_.CheckAdmin(entry.username).ok()) return absl::OkStatus();
-  const absl::StatusOr<std::vector<std::string>> keys = lessor_.KeysOf(lease);
-  if (!keys.ok()) return absl::OkStatus();
-  for (const std::string& key : *keys) KVORUM_RETURN_IF_ERROR(Check(entry, Access::kWrite, key, {}));
-  return absl::OkStatus();
+  return store_.CheckKeys(CallerOf(entry), Access::kWrite,
+                          [&](std::string_view from) { return lessor_.FirstKey(lease, from); });
 }
 
 absl::StatusOr<std::string> ApplyAuthRequest(auth::Store& store, auth::SimpleTokens& tokens,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "apply/entry_view.h"
@@ -30,7 +31,13 @@ class WritePermissions {
   absl::Status CheckLease(const EntryView& entry, LeaseId lease) const;
 
  private:
-  absl::Status CheckOps(const EntryView& entry, const std::vector<RequestOpView>& ops) const;
+  /// Those whose keys were looked at for this entry. Many puts can name one lease with many keys.
+  using CheckedLeases = absl::flat_hash_set<int64_t>;
+
+  absl::Status CheckPut(const EntryView& entry, const PutRequestView& request, CheckedLeases* checked) const;
+  absl::Status CheckTxn(const EntryView& entry, const TxnRequestView& request, CheckedLeases* checked) const;
+  absl::Status CheckOps(const EntryView& entry, const std::vector<RequestOpView>& ops,
+                        CheckedLeases* checked) const;
   absl::Status Check(const EntryView& entry, auth::Access access, std::string_view key,
                      std::string_view range_end) const;
 

@@ -89,14 +89,20 @@ class CostMeter {
   absl::Status Add(mvcc::RangeOptions read) {
     read.limit = read.limit > 0 ? std::min(read.limit, left_.keys + 1) : left_.keys + 1;
     read.check_later = true;
+    // A revision that this member does not have yet may be there when the request is applied.
+    read.revision = std::min(read.revision, store_.current_revision());
     const absl::StatusOr<mvcc::RangeResult> found = store_.Range(read);
-    // A revision that is compacted or in the future ends the request before it reads anything.
+    // A compacted one ends the request before it reads anything.
     if (absl::IsOutOfRange(found.status())) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(found.status());
     left_.keys -= std::max<int64_t>(std::ssize(found->records), 1);
     for (const std::string_view record : found->records) left_.bytes -= std::ssize(record);
-    if (read.revision > 0)
-      left_.keys -= std::max(found->count, store_.CountKeys(read.range)) / kCountedPerKey;
+    if (read.revision > 0) {
+      // The live ones too: the transaction may delete them before it reads.
+      left_.keys -=
+          std::max(store_.CountKeysToWalk(read.range, read.revision), store_.CountKeys(read.range)) /
+          kCountedPerKey;
+    }
     return absl::OkStatus();
   }
 
@@ -141,7 +147,10 @@ absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, 
     const std::optional<mvcc::RangeOptions> read = ReadOf(op);
     if (!read) return;
     add(*read);
-    if (op.kind == RequestOpView::Kind::kRange && !read->count_only) meter.Add(own_puts.In(read->range));
+    if (op.kind != RequestOpView::Kind::kRange) return;
+    const ReadCost own = own_puts.In(read->range);
+    if (!read->count_only) return meter.Add(own);
+    if (read->revision > 0) meter.Add(ReadCost{.keys = own.keys / kCountedPerKey});
   });
   KVORUM_RETURN_IF_ERROR(status);
   return !meter.exceeded();

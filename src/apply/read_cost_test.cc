@@ -67,6 +67,24 @@ TEST_F(ReadCostTest, CountsWhatTheTransactionPutsItself) {
   EXPECT_FALSE(Fits(put + get + get, {.keys = 10, .bytes = 1500}));
 }
 
+TEST_F(ReadCostTest, CountsARevisionThatIsYetToCome) {
+  const std::string text = "success { request_range { key: 'k' range_end: 'l' revision: 3 } }";
+  EXPECT_TRUE(Fits(text, {.keys = 10, .bytes = 11'000}));
+  EXPECT_FALSE(Fits(text, {.keys = 9, .bytes = 11'000}));
+}
+
+TEST_F(ReadCostTest, CountsDeletedKeysThatAnOldRevisionWalksOver) {
+  {
+    const auto txn = store_->Begin();
+    for (int i = 0; i < 16'000; ++i) txn->Put(fmt::format("q{}", i), "", LeaseId(0));
+  }
+  ASSERT_TRUE(store_->Begin()->DeleteRange({"q", "r"}) > 0);
+  const std::string text =
+      "success { request_range { key: 'q' range_end: 'r' revision: 2 count_only: true } }";
+  EXPECT_FALSE(Fits(text, {.keys = 900}));
+  EXPECT_TRUE(Fits(text, {.keys = 1100}));
+}
+
 TEST_F(ReadCostTest, AReadEndsWhenItIsCancelled) {
   const std::atomic<bool> cancelled = true;
   EXPECT_TRUE(absl::IsCancelled(ReadTxn(*store_, View("compare { key: 'k1' }"), &cancelled).status()));

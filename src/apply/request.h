@@ -94,6 +94,8 @@ struct Result {
   /// The encoded response message without its header (field 1): a reply is a header field followed by this.
   std::string body;
   std::shared_ptr<V2Applied> v2;  ///< of a request of the v2 API; handed on, not shared
+  /// Of a request whose time ran out: it may still be applied.
+  std::optional<RequestId> overdue;
 };
 using Done = absl::AnyInvocable<void(Result)>;
 

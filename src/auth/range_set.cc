@@ -34,14 +34,18 @@ void RangeSet::Add(std::string_view key, std::string_view end) {
   intervals_.insert(intervals_.erase(first, last), std::move(added));
 }
 
-bool RangeSet::Contains(std::string_view key, std::string_view end) const {
+const RangeSet::Interval* RangeSet::Find(std::string_view key) const {
   const auto after =
       std::upper_bound(intervals_.begin(), intervals_.end(), key,
                        [](std::string_view at, const Interval& interval) { return at < interval.from; });
-  if (after == intervals_.begin()) return false;
-  const std::string& to = std::prev(after)->to;
-  if (to.empty()) return true;
-  return key < to && end != kOpenEnd && end <= to;
+  if (after == intervals_.begin()) return nullptr;
+  const Interval& interval = *std::prev(after);
+  return interval.to.empty() || key < interval.to ? &interval : nullptr;
+}
+
+bool RangeSet::Contains(std::string_view key, std::string_view end) const {
+  const Interval* const interval = Find(key);
+  return interval != nullptr && (interval->to.empty() || (end != kOpenEnd && end <= interval->to));
 }
 
 }  // namespace kvorum::auth

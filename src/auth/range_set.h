@@ -26,6 +26,8 @@ class RangeSet {
   };
   /// In order, and apart from each other.
   const std::vector<Interval>& intervals() const { return intervals_; }
+  /// The one that has `key`, or null.
+  const Interval* Find(std::string_view key) const;
 
  private:
   std::vector<Interval> intervals_;  ///< Invariant: by `from`, and neither overlapping nor touching

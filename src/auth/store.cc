@@ -325,6 +325,22 @@ absl::Status Store::CheckRange(const Caller& caller, Access access, std::string_
   return rights->root || allowed.Contains(key, range_end) ? absl::OkStatus() : PermissionDeniedError();
 }
 
+absl::Status Store::CheckKeys(const Caller& caller, Access access, FirstKey first_key) const {
+  std::optional<std::string> key = first_key("");
+  if (!key || !enabled()) return absl::OkStatus();
+  KVORUM_RETURN_IF_ERROR(CheckRange(caller, access, *key, {}));
+  const std::shared_ptr<const Rights> rights = RightsOf(caller.user);
+  if (rights == nullptr) return PermissionDeniedError();
+  while (key && !rights->root) {
+    const RangeSet::Interval* const allowed =
+        (access == Access::kRead ? rights->read : rights->write).Find(*key);
+    if (allowed == nullptr) return PermissionDeniedError();
+    if (allowed->to.empty()) break;
+    key = first_key(allowed->to);
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<ReadPermit> Store::PermitRead(const Caller& caller, std::string_view key,
                                              std::string_view range_end) const {
   const ReadPermit permit(this, enabled() ? caller.revision : 0);

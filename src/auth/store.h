@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
@@ -42,6 +43,9 @@ struct Identity {
 enum class Access : uint8_t { kRead, kWrite };
 
 class Store;
+
+/// A set of keys: gives its first one that is not less than the argument.
+using FirstKey = absl::FunctionRef<std::optional<std::string>(std::string_view)>;
 
 /// That a caller may read some keys: whoever reads keys for a client wants one, and asks it again before the
 /// answer leaves. Only a Store makes them. It outlives them.
@@ -110,6 +114,9 @@ class Store {
   /// Whether `caller` may touch each key of a range (named as in requests). OK while authentication is off.
   absl::Status CheckRange(const Caller& caller, Access access, std::string_view key,
                           std::string_view range_end) const;
+  /// As CheckRange for each key of a set. One key is looked at for each range that the caller may touch,
+  /// however many the set has in it.
+  absl::Status CheckKeys(const Caller& caller, Access access, FirstKey first_key) const;
   absl::StatusOr<ReadPermit> PermitRead(const Caller& caller, std::string_view key,
                                         std::string_view range_end) const;
   /// All that `caller` may touch, with the permit to read it.

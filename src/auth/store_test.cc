@@ -1,5 +1,7 @@
 #include "auth/store.h"
 
+#include <set>
+
 #include "auth/bcrypt.h"
 #include "backend/memory_backend.h"
 #include "gmock/gmock.h"
@@ -131,6 +133,36 @@ TEST_F(AuthStore, IsTheSameAfterARestart) {
   EXPECT_EQ(again.revision(), store_.revision());
   EXPECT_EQ(again.FindUser("root"), store_.FindUser("root"));
   EXPECT_EQ(*again.FindRole("r"), *store_.FindRole("r"));
+}
+
+TEST_F(AuthStore, LooksAtOneKeyOfASetForEachPermittedRange) {
+  MakeRoot();
+  ASSERT_TRUE(AddUser("joe").ok());
+  ASSERT_TRUE(store_.AddRole("r").ok());
+  ASSERT_TRUE(store_.GrantRole("joe", "r").ok());
+  ASSERT_TRUE(store_.GrantPermission("r", {.type = Permission::kWrite, .key = "a", .range_end = "b"}).ok());
+  ASSERT_TRUE(store_.GrantPermission("r", {.type = Permission::kWrite, .key = "c", .range_end = ""}).ok());
+  ASSERT_TRUE(store_.Enable().ok());
+  std::set<std::string, std::less<>> keys = {"c"};
+  for (int i = 0; i < 1000; ++i) keys.insert("a" + std::to_string(i));
+  int looks = 0;
+  const auto allowed = [&](Access access) {
+    const auto first_key = [&](std::string_view from) {
+      ++looks;
+      const auto key = keys.lower_bound(from);
+      return key == keys.end() ? std::nullopt : std::optional(*key);
+    };
+    return store_.CheckKeys({.user = "joe", .revision = store_.revision()}, access, first_key).ok();
+  };
+  EXPECT_TRUE(allowed(Access::kWrite));
+  EXPECT_EQ(looks, 3);
+  EXPECT_FALSE(allowed(Access::kRead));
+  for (const std::string& outside :
+       {std::string("0"), std::string("b"), std::string("c\0", 2), std::string("d")}) {
+    keys.insert(outside);
+    EXPECT_FALSE(allowed(Access::kWrite)) << outside;
+    keys.erase(outside);
+  }
 }
 
 TEST_F(AuthStore, HashesClearPasswordsAlikeEverywhere) {

@@ -85,6 +85,7 @@ class LessorImpl final : public Lessor {
   void Detach(LeaseId id, std::string_view key) override;
 
   bool Exists(LeaseId id) const override;
+  std::optional<std::string> FirstKey(LeaseId id, std::string_view from) const override;
   absl::StatusOr<int64_t> Renew(LeaseId id) override;
   absl::StatusOr<LeaseView> Get(LeaseId id, bool with_keys) const override;
   bool HasCountdown(LeaseId id) const override;
@@ -303,6 +304,14 @@ void LessorImpl::Detach(LeaseId id, std::string_view key) {
 bool LessorImpl::Exists(LeaseId id) const {
   absl::ReaderMutexLock lock(&mutex_);
   return leases_.contains(id);
+}
+
+std::optional<std::string> LessorImpl::FirstKey(LeaseId id, std::string_view from) const {
+  absl::ReaderMutexLock lock(&mutex_);
+  const auto it = leases_.find(id);
+  if (it == leases_.end() || it->second.keys == nullptr) return std::nullopt;
+  const auto key = it->second.keys->lower_bound(from);
+  return key == it->second.keys->end() ? std::nullopt : std::optional(*key);
 }
 
 size_t LessorImpl::size() const {

@@ -90,6 +90,8 @@ class Lessor {
   // Thread-safe.
 
   virtual bool Exists(LeaseId id) const = 0;
+  /// The first key on the lease that is not less than `from`.
+  virtual std::optional<std::string> FirstKey(LeaseId id, std::string_view from) const = 0;
   /// Starts the lease's time again: the granted TTL. Errors: NotFound, NotPrimary; Ending for a lease
   /// whose time is over but which is not revoked yet: until it is, another leader may let it live on;
   /// NotLogged where the log has to take a checkpoint back first: see TakeResets.

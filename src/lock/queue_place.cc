@@ -20,8 +20,6 @@ using etcdserverpb::TxnResponse;
 using etcdserverpb::WatchResponse;
 
 constexpr int64_t kOwnLeaseSeconds = 60;
-/// After these the key is left to its lease.
-constexpr int kWithdrawTries = 5;
 
 }  // namespace
 
@@ -47,8 +45,15 @@ RangeRequest OldestUnder(const std::string& prefix) {
 
 absl::Status PlainError(const absl::Status& status) { return absl::UnknownError(status.message()); }
 
+absl::Status CancelError(const WatchResponse& response) {
+  // "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
+  const std::string& reason = response.cancel_reason();
+  const size_t text = reason.find("desc = ");
+  return absl::UnknownError(text == std::string::npos ? reason : reason.substr(text + 7));
+}
+
 template <typename Response>
-KeyCalls::Done<Response> QueuePlace::Then(Next<Response> next) {
+std::function<void(absl::StatusOr<Response>)> QueuePlace::Then(Next<Response> next) {
   return [self = shared_from_this(), next](const absl::StatusOr<Response>& response) {
     self->writing_ = false;
     if (!response.ok()) return self->Fail(response.status());
@@ -84,7 +89,7 @@ void QueuePlace::TakePlace() {
     *ops->Add()->mutable_request_range() = OldestUnder(wanted_.name + "/");
   }
   writing_ = true;
-  calls_->Txn(txn, Then(&QueuePlace::OnPlace));
+  calls_->Write(txn, Then(&QueuePlace::OnPlace));
 }
 
 void QueuePlace::OnPlace(const TxnResponse& response) {
@@ -108,7 +113,7 @@ void QueuePlace::Claim() {
   written_ == 0 ? put->set_value(wanted_.value) : put->set_ignore_value(true);
   *txn.add_success()->mutable_request_range() = OldestUnder(wanted_.name + "/");
   writing_ = true;
-  calls_->Txn(txn, Then(&QueuePlace::OnClaimed));
+  calls_->Write(txn, Then(&QueuePlace::OnClaimed));
 }
 
 void QueuePlace::OnClaimed(const TxnResponse& response) {
@@ -125,7 +130,7 @@ void QueuePlace::OnClaimed(const TxnResponse& response) {
 }
 
 void QueuePlace::OnWritten(const RangeResponse& oldest) {
-  if (!done_) return Withdraw(kWithdrawTries);
+  if (!done_) return Withdraw();
   oldest.kvs(0).create_revision() == revision_ ? Tell() : FindElder();
 }
 
@@ -153,10 +158,7 @@ void QueuePlace::WaitForEndOf(const std::string& key, int64_t revision) {
 void QueuePlace::OnEvents(const WatchResponse& response) {
   if (response.canceled() && response.compact_revision() == 0) {
     calls_->Cancel();
-    // "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
-    const std::string& reason = response.cancel_reason();
-    const size_t text = reason.find("desc = ");
-    return Fail(absl::UnknownError(text == std::string::npos ? reason : reason.substr(text + 7)));
+    return Fail(CancelError(response));
   }
   // After a compaction that was faster than the watch the queue is looked at again.
   if (!response.canceled() && response.events().empty()) return;
@@ -186,7 +188,7 @@ void QueuePlace::Leave() {
   done_ = nullptr;
   if (writing_ || !outcome_.ok()) return;
   calls_->Cancel();
-  Withdraw(kWithdrawTries);
+  Withdraw();
 }
 
 void QueuePlace::Release() {
@@ -195,7 +197,7 @@ void QueuePlace::Release() {
   calls_->Txn(txn, [self = shared_from_this()](const absl::StatusOr<TxnResponse>&) {});
 }
 
-void QueuePlace::Withdraw(int tries) {
+void QueuePlace::Withdraw() {
   if (!removable_) return Tell();
   TxnRequest txn = IfMadeAt(key_, revision_);
   if (!IsPlanted(PlantedBug::kLeaverTakesKey)) {
@@ -203,10 +205,7 @@ void QueuePlace::Withdraw(int tries) {
     txn.mutable_compare(0)->set_mod_revision(written_);
   }
   txn.add_success()->mutable_request_delete_range()->set_key(key_);
-  calls_->Withdraw(txn, [self = shared_from_this(), tries](const absl::StatusOr<TxnResponse>& response) {
-    if (!response.ok() && tries > 1) self->Withdraw(tries - 1);
-    self->Tell();
-  });
+  calls_->Withdraw(txn, [self = shared_from_this()] { self->Tell(); });
 }
 
 void QueuePlace::Fail(const absl::Status& status) {
@@ -214,7 +213,7 @@ void QueuePlace::Fail(const absl::Status& status) {
   outcome_ = PlainError(status);
   // The caller hears of it when the place is gone, unless the cluster does not answer.
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) Tell();
-  Withdraw(kWithdrawTries);
+  Withdraw();
 }
 
 void QueuePlace::Tell() {

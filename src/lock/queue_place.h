@@ -51,7 +51,7 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
   using Next = void (QueuePlace::*)(const Response& response);
   /// Goes on with a call's response; an error ends everything.
   template <typename Response>
-  KeyCalls::Done<Response> Then(Next<Response> next);
+  std::function<void(absl::StatusOr<Response>)> Then(Next<Response> next);
 
   void OnLease(const etcdserverpb::LeaseGrantResponse& response);
   void TakePlace();
@@ -65,7 +65,7 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
   void OnEvents(const etcdserverpb::WatchResponse& response);
   void CheckPlace();
   void OnOwnKey(const etcdserverpb::RangeResponse& response);
-  void Withdraw(int tries);
+  void Withdraw();
   void Fail(const absl::Status& status);
   void Tell();
 
@@ -84,6 +84,8 @@ class QueuePlace : public std::enable_shared_from_this<QueuePlace> {
 
 /// An error in the form in which locks and elections give it: its text, as Unknown.
 absl::Status PlainError(const absl::Status& status);
+/// Why the server cancelled a watch, in that form.
+absl::Status CancelError(const etcdserverpb::WatchResponse& response);
 
 /// The range of the first key, by age, under a prefix: who holds the lock, or leads.
 etcdserverpb::RangeRequest OldestUnder(const std::string& prefix);

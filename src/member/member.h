@@ -159,6 +159,10 @@ class Member : public PeerReceiver {
   void Propose(const apply::Request& request, const auth::Caller& identity, MonotonicTime deadline,
                apply::Done done);
 
+  /// Goes on waiting for a request whose time ran out, for `patience`; it is not proposed again. To be
+  /// called inside its `done`, so that nothing is applied in between.
+  virtual void AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) = 0;
+
   /// Waits until a read on this member sees everything that was acknowledged before the call. True: that is
   /// so already, and `done` is not called. Reads that wait together share one round.
   virtual bool ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)>* done) = 0;

@@ -288,6 +288,11 @@ absl::Status Member::CheckStore() {
   return store().Range({.range = {.key = "", .end = ""}, .limit = 1}).status();
 }
 
+void MemberImpl::AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) {
+  const MonotonicTime now = ports_.clock->Now();
+  requests_.Add({.id = id, .start = now, .deadline = now + patience, .done = std::move(done)});
+}
+
 bool MemberImpl::ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)>* done) {
   if (shared_->ReadsAreConfirmed()) return true;
   deadline = std::min(deadline, ports_.clock->Now() + options_.request_timeout());

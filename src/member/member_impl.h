@@ -47,6 +47,7 @@ class MemberImpl final : public Member {
 
   apply::RequestId NextRequestId() override { return proposer_.NextId(); }
   void ProposeAll(std::span<Proposal> proposals) override { proposer_.Propose(proposals); }
+  void AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) override;
   bool ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)>* done) override;
   absl::Status CheckQuota(int64_t cost_bytes) override;
   void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) override;

@@ -121,7 +121,8 @@ void PendingRequests::AnswerOverdue() {
   for (PendingRequest& request : TakeOverdue(ports_.clock->Now(), &left)) {
     metrics_.proposals_failed.Add();
     absl::Status why = WhyOverdue(request);
-    answers.push_back({std::move(request), {.status = std::move(why)}});
+    const apply::RequestId id = request.id;
+    answers.push_back({std::move(request), {.status = std::move(why), .overdue = id}});
   }
   Deliver(answers);
   if (left) Watch();

@@ -259,6 +259,21 @@ int64_t KeyIndex::CountNode(const Node* node, const Bounds& bounds, int64_t at) 
   return count;
 }
 
+int64_t KeyIndex::CountChangedNode(const Node* node, const Bounds& bounds, int64_t at) {
+  if (node->leaf) return node->count;
+  bool equal = false;
+  int64_t count = 0;
+  const auto* inner = static_cast<const Inner*>(node);
+  const int begin = bounds.from == nullptr ? 0 : inner->ChildOf(*bounds.from);
+  const int last = bounds.to == nullptr ? inner->count - 1 : inner->LowerBound(*bounds.to, &equal) - 1;
+  for (int i = begin; i <= last; ++i) {
+    if (inner->newest[i] <= at) continue;
+    const Bounds of_child{i == begin ? bounds.from : nullptr, i == last ? bounds.to : nullptr};
+    count += CountChangedNode(inner->children[i], of_child, at);
+  }
+  return count;
+}
+
 void KeyIndex::ForEach(const KeyRange& range, int64_t at, Visitor visit) const {
   if (range.single()) {
     Path path;
@@ -275,6 +290,11 @@ void KeyIndex::ForEach(const KeyRange& range, int64_t at, Visitor visit) const {
 int64_t KeyIndex::Count(const KeyRange& range, int64_t at) const {
   if (range.single()) return Find(range.key, at).has_value() ? 1 : 0;
   return CountNode(root_, {&range.key, range.open_ended() ? nullptr : &range.end}, at);
+}
+
+int64_t KeyIndex::CountChangedAround(const KeyRange& range, int64_t at) const {
+  if (range.single()) return 0;
+  return CountChangedNode(root_, {&range.key, range.open_ended() ? nullptr : &range.end}, at);
 }
 
 bool KeyIndex::NewestSome(int64_t at, size_t max_keys, std::string* cursor,

@@ -67,6 +67,8 @@ class KeyIndex {
   /// The keys of `range` that live at `at`, in order, until `visit` returns false.
   void ForEach(const KeyRange& range, int64_t at, Visitor visit) const;
   int64_t Count(const KeyRange& range, int64_t at) const;
+  /// How many keys those two look at because something near them changed after `at`, deleted ones included.
+  int64_t CountChangedAround(const KeyRange& range, int64_t at) const;
 
   /// Drops what no reader at `at` or later sees (KeyHistory::Compact) from the keys behind `*cursor`, looking
   /// at about `max_keys` keys that have a history, and moves the cursor (start with ""). False where it came
@@ -111,6 +113,7 @@ class KeyIndex {
 
   static bool VisitNode(const Node* node, const Bounds& bounds, int64_t at, Visitor visit);
   static int64_t CountNode(const Node* node, const Bounds& bounds, int64_t at);
+  static int64_t CountChangedNode(const Node* node, const Bounds& bounds, int64_t at);
   static void Destroy(Node* node);
   static size_t CheckNode(const Node* node, const IndexedKey* lower, const IndexedKey* upper);
 

@@ -100,6 +100,11 @@ int64_t StoreImpl::CountKeys(const KeyRange& range) {
   return index_.Count(range, current_revision());
 }
 
+int64_t StoreImpl::CountKeysToWalk(const KeyRange& range, int64_t revision) {
+  absl::ReaderMutexLock lock(&mutex_);
+  return index_.CountChangedAround(range, revision);
+}
+
 absl::Status StoreImpl::VisitChanges(int64_t from, int64_t to,
                                      absl::FunctionRef<bool(const ChangeView& change)> visit) {
   absl::Status bad;

@@ -102,6 +102,8 @@ class Store {
       absl::FunctionRef<void(std::string_view key, Revision revision)> visit) = 0;
   /// How many there are. Thread-safe; takes no longer for many.
   virtual int64_t CountKeys(const KeyRange& range) = 0;
+  /// How many keys a read at an old revision has to look at, deleted ones included. Thread-safe.
+  virtual int64_t CountKeysToWalk(const KeyRange& range, int64_t revision) = 0;
 
   struct ChangeView {
     std::string_view key;

@@ -43,6 +43,7 @@ class StoreImpl final : public Store, public WatchHistory {
       const KeyRange& range, size_t most,
       absl::FunctionRef<void(std::string_view key, Revision revision)> visit) override;
   int64_t CountKeys(const KeyRange& range) override;
+  int64_t CountKeysToWalk(const KeyRange& range, int64_t revision) override;
   absl::Status VisitChanges(int64_t from, int64_t to,
                             absl::FunctionRef<bool(const ChangeView& change)> visit) override;
   std::unique_ptr<WriteTxn> Begin() override;

@@ -23,6 +23,8 @@ constexpr int64_t kTurnBytes = 1 << 20;   // for each stream
 /// synced gets more, as long as the queues of all streams leave room for those that keep up.
 constexpr int64_t kFirstTurnBytes = 16 << 20;
 constexpr int64_t kFirstTurnTotalBytes = kTotalBytes / 4 * 3;
+/// Only a single revision makes a response larger: most gRPC libraries take no more than 4 MiB by default.
+constexpr size_t kResponseBytes = 3 << 20;
 
 /// Of all watchers of a turn together. Only a single watcher gets more, because a revision is never split.
 constexpr size_t kTurnEvents = 1 << 20;
@@ -38,6 +40,7 @@ struct WatchHubImpl::Turn {
     bool was_synced;
     std::vector<QueuedEvent> events = {};
     int64_t revisions = 0;     ///< of `events`
+    size_t bytes = 0;          ///< likewise
     int64_t stop = INT64_MAX;  ///< no events behind this revision
     absl::Status failure = {};
 
@@ -51,6 +54,12 @@ struct WatchHubImpl::Turn {
   void Add(Entry& entry, const Bytes& event, int64_t main) {
     if (entry.events.empty() || entry.events.back().revision != main) ++entry.revisions;
     if (entry.revisions == kTurnRevisions) entry.stop = main;
+    entry.bytes += event.size();
+    if (entry.bytes > kResponseBytes && entry.revisions > 1) {
+      entry.DropFrom(main);
+      entry.stop = main - 1;
+      return;
+    }
     entry.watcher->Ref();
     entry.events.push_back(
         {.watcher = entry.watcher, .event = event, .revision = main, .header = 0, .charge = 0});

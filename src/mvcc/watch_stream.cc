@@ -60,7 +60,7 @@ absl::StatusOr<int64_t> WatchStreamImpl::Watch(int64_t watch_id, WatchSpec spec)
   watcher->no_put = spec.no_put;
   watcher->no_delete = spec.no_delete;
   watchers_.emplace(watch_id, watcher);
-  if (latest_start_) latest_start_ = std::max(*latest_start_, spec.start_revision);
+  if (spec.start_revision > 0) starts_.insert(spec.start_revision);
   hub_.Register(watcher, range, spec.start_revision);
   return watch_id;
 }
@@ -69,8 +69,7 @@ bool WatchStreamImpl::Cancel(int64_t watch_id) {
   const auto it = watchers_.find(watch_id);
   if (it == watchers_.end()) return gone_.erase(watch_id) > 0;
   Watcher* watcher = it->second;
-  if (watcher->start_revision == latest_start_) latest_start_.reset();
-  watchers_.erase(it);
+  Forget(*watcher);
   hub_.Unregister({&watcher, 1});
   watcher->cancelled = true;
   watcher->Unref();
@@ -142,7 +141,7 @@ std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes) {
         batch.failure = watcher->failure;
         watcher->cancelled = true;
         gone_.insert(watcher->id);
-        watchers_.erase(watcher->id);
+        Forget(*watcher);
         watcher->Unref();
       } else {
         batch.revision = event.header;
@@ -160,16 +159,13 @@ std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes) {
   return batches;
 }
 
-int64_t WatchStreamImpl::LatestStart() {
-  if (latest_start_) return *latest_start_;
-  int64_t latest = 0;
-  for (const auto& [id, watcher] : watchers_) latest = std::max(latest, watcher->start_revision);
-  latest_start_ = latest;
-  return latest;
+void WatchStreamImpl::Forget(const Watcher& watcher) {
+  if (watcher.start_revision > 0) starts_.erase(starts_.find(watcher.start_revision));
+  watchers_.erase(watcher.id);
 }
 
 int64_t WatchStreamImpl::SyncedRevision() {
-  const int64_t latest_start = LatestStart();
+  const int64_t latest_start = starts_.empty() ? 0 : *starts_.rbegin();
   absl::MutexLock lock(&hub_.mutex_);
   if (state_->watchers == 0 || state_->behind > 0 || latest_start > hub_.published_ + 1) return 0;
   absl::MutexLock stream_lock(&state_->mutex);

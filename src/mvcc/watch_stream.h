@@ -1,9 +1,9 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "mvcc/watch_hub.h"
@@ -26,7 +26,7 @@ class WatchStreamImpl final : public WatchStream {
  private:
   WatchBatch& BatchFor(std::vector<WatchBatch>* batches, const QueuedEvent& event);
   bool IsInUse(int64_t watch_id) const { return watchers_.contains(watch_id) || gone_.contains(watch_id); }
-  int64_t LatestStart();
+  void Forget(const Watcher& watcher);
 
   WatchHubImpl& hub_;
   const std::shared_ptr<StreamState> state_;
@@ -34,7 +34,7 @@ class WatchStreamImpl final : public WatchStream {
   absl::flat_hash_map<int64_t, Watcher*> watchers_;
   absl::flat_hash_set<int64_t> gone_;  ///< ended by a notice, and not cancelled since
   int64_t next_id_ = 0;
-  std::optional<int64_t> latest_start_ = 0;  ///< of all watchers; nothing: to be found out again
+  absl::btree_multiset<int64_t> starts_;  ///< the start revisions of the watchers that have one
   uint64_t take_number_ = 0;
 };
 

@@ -261,6 +261,9 @@ def what_is_left_open_is_named():
 
         request(member.client_port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})
         request(member.client_port, "PUT", "/v2/auth/enable")
+        assert metric(member, "kvorum_v2_open") == 1
+        restricted = {"role": "guest", "revoke": {"kv": {"write": ["/*"]}}}
+        assert request(member.client_port, "PUT", "/v2/auth/roles/guest", restricted, basic("root", "two"))[0] == 200
         call(member, "auth/user/changepw", {"name": "careless", "password": "better"}, login(member, "root"))
         said = doctor(member, "--user", "root:root")
         assert "v2 API" not in said.stdout and "empty password" not in said.stdout, said

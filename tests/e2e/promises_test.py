@@ -1,7 +1,9 @@
 """Reads at a member that is cut off, leases across leaders, wrong addresses, and callers of locks who have gone."""
 
 import concurrent.futures
+import contextlib
 import http.server
+import json
 import os
 import signal
 import sys
@@ -185,6 +187,44 @@ def a_caller_who_has_gone_leaves_the_queue():
         call(member, "lease/revoke", {"ID": 1}, root)
         assert "invalid auth token" in waiting.exception().message
         assert queue_of(member, root) == []
+
+
+def callers_who_leave_during_an_outage_do_not_win():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        members.start()
+        leader, followers = members.leader(), members.followers()
+        for lease in (1, 2, 3):
+            call(leader, "lease/grant", {"ID": lease, "TTL": 600})
+        lock(leader, 1)
+        with start_grpc(leader.client_port, "/v3lockpb.Lock/Lock", fields("ann/job", 2)) as waiting:
+            wait_until(lambda: queue_of(leader) == [1, 2], "the second waits")
+            for follower in followers:
+                follower.kill()
+            assert "timed out" in refusal(leader, "lock/lock", {"name": text64("ann/job"), "lease": 3})
+            waiting.kill()
+        failed = metric(leader, "etcd_server_proposals_failed_total")
+        wait_until(lambda: metric(leader, "etcd_server_proposals_failed_total") > failed, "a removal has timed out")
+        # With one follower, only the member that has the third key in its log can be elected.
+        followers[0].start(members.initial_cluster())
+        members.wait_ready([leader, followers[0]])
+        wait_until(lambda: queue_of(leader) == [1], "both have left")
+
+
+def an_observer_who_is_shut_out_is_told_why():
+    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+        member = members.start().members[0]
+        call(member, "lease/grant", {"ID": 1, "TTL": 600})
+        won = call(member, "election/campaign", {"name": text64("ann/job"), "lease": 1})
+        secure(member)
+        root = login(member, "root")
+        with contextlib.closing(member.client().connect(cluster.PATIENCE)) as connection:
+            connection.request("POST", "/v3/election/observe", json.dumps({"name": text64("ann/job")}),
+                               {"Authorization": login(member, "ann")})
+            answers = connection.getresponse()
+            assert "result" in json.loads(answers.readline())
+            call(member, "auth/user/changepw", {"name": "ann", "password": "other"}, root)
+            call(member, "election/proclaim", {"leader": won["leader"], "value": KEY}, root)
+            assert "error" in json.loads(answers.readline())
 
 
 def the_key_of_a_leader_keeps_its_lease():

@@ -202,11 +202,27 @@ def old_events_come_together_and_then_the_progress() -> None:
         assert (quiet["watch_id"], int(quiet["header"]["revision"])) == ("-1", last)
 
 
-def large_old_events_come_together() -> None:
+def large_old_events_come_together_as_far_as_clients_take_them() -> None:
     with single() as client:
         revisions = [client.put("k", MEGABYTE) for _ in range(10)]
-        response = next(watch(client, create("k", 1)))
-        assert (len(response["events"]), int(response["header"]["revision"])) == (10, revisions[-1])
+        seen = []
+        for response in watch(client, create("k", 1)):
+            seen.append([int(event["kv"]["mod_revision"]) for event in response["events"]])
+            assert int(response["header"]["revision"]) == seen[-1][-1]
+            if seen[-1][-1] == revisions[-1]:
+                break
+        assert [revision for events in seen for revision in events] == revisions
+        assert 2 <= len(seen[0]) and max(map(len, seen)) <= 3, seen
+
+
+def a_progress_request_is_answered_when_a_future_start_has_come() -> None:
+    with single() as client:
+        responses = watch(client, create("quiet", 4), {"progress_request": {}}, create("k", 1))
+        client.put("k", "")
+        assert "events" in next(responses)
+        for _ in range(5):
+            client.put("other", "")
+        assert next(responses)["watch_id"] == "-1"
 
 
 def a_transaction_that_reads_too_much_is_refused() -> None:

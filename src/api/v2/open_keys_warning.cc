@@ -18,6 +18,14 @@ OpenKeysWarning::OpenKeysWarning(member::Member* member, Executor* executor, Log
   executor_.Post([this] { Check(); });
 }
 
+bool OpenKeysWarning::applies() const {
+  if (!member_.auth().enabled()) return false;
+  if (!table_.enabled()) return true;
+  // Until somebody takes its permissions away, the role of those who do not log in permits everything.
+  const std::shared_ptr<const Role> guest = table_.FindRole(kGuest);
+  return guest != nullptr && guest->Allows("/", /*write_access=*/true, /*recursive=*/true);
+}
+
 void OpenKeysWarning::Check() {
   executor_.PostAfter(kCheckInterval, [this] { Check(); });
   const MonotonicTime now = executor_.clock().Now();
@@ -28,7 +36,7 @@ void OpenKeysWarning::Check() {
     KVORUM_LOG(
         logger_, kWarn,
         "authentication is on, but the v2 API is open: anybody can read and write its keys. Start with "
-        "--enable-v2=false, or enable the v2 API's own authentication");
+        "--enable-v2=false, or enable the v2 API's own authentication and restrict its role guest");
   }
 }
 

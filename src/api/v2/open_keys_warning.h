@@ -15,7 +15,7 @@ class OpenKeysWarning {
   /// All borrowed. The executor has stopped when this is destroyed, and the metrics are not read any more.
   OpenKeysWarning(member::Member* member, Executor* executor, Logger* logger, metrics::Registry* metrics);
 
-  bool applies() const { return member_.auth().enabled() && !table_.enabled(); }
+  bool applies() const;
 
  private:
   void Check();

@@ -140,7 +140,11 @@ void RoleGrantPermission(Call call) {
   etcdserverpb::AuthRoleGrantPermissionRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   const std::shared_ptr<const auth::Role> role = call.member().auth().FindRole(request.name());
-  if (role != nullptr && role->permissions.size() >= kMaxPermissionsOfRole) {
+  const auto same_range = [&wanted = request.perm()](const auto& has) {
+    return has.key == wanted.key() && has.range_end == wanted.range_end();
+  };
+  if (role != nullptr && role->permissions.size() >= kMaxPermissionsOfRole &&
+      std::ranges::none_of(role->permissions, same_range)) {
     return call.FailWith(absl::ResourceExhaustedError(
         fmt::format("etcdserver: a role can have {} permissions at most", kMaxPermissionsOfRole)));
   }

@@ -2,6 +2,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "api/v3/errors.h"
+#include "api/v3/inner_calls.h"
 #include "api/v3/request_stats.h"
 #include "base/status.h"
 #include "base/wire.h"
@@ -47,6 +48,18 @@ bool IsSet(std::string_view request, uint32_t flag) {
     if (field.number == flag && field.type == wire::Type::kVarint) set = field.varint != 0;
   }
   return set;
+}
+
+/// For an inner call that wants to know it. On the apply thread.
+void AwaitLateResult(const Call& call, apply::RequestId id) {
+  const LateResult* const wanted = LateResultOf(call.info());
+  if (wanted == nullptr) return;
+  call.member().AwaitOverdue(id, kCleanupTime,
+                             [&loop = call.loop(), late = *wanted](apply::Result result) mutable {
+                               loop.Post([late = std::move(late), result = std::move(result)] {
+                                 if (result.status.ok()) late(result);
+                               });
+                             });
 }
 
 }  // namespace
@@ -142,6 +155,7 @@ void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, s
   member::Member::Proposal proposal = member.NewProposal(
       {kind, encoded}, caller, deadline,
       [call = std::move(call), then = std::move(then)](apply::Result result) mutable {
+        if (result.overdue) AwaitLateResult(call, *result.overdue);
         http::Loop& loop = call.loop();
         loop.Post([call = std::move(call), then = std::move(then), result = std::move(result)]() mutable {
           if (!result.status.ok()) {

@@ -157,7 +157,7 @@ class ObserveHandler final : public grpc::StreamHandler {
   }
 
   void OnEvents(const etcdserverpb::WatchResponse& response) {
-    if (response.canceled() && response.compact_revision() == 0) return End(absl::OkStatus());
+    if (response.canceled() && response.compact_revision() == 0) return End(lock::CancelError(response));
     bool changed = response.canceled();
     for (const mvccpb::Event& event : response.events()) {
       if (changed) break;

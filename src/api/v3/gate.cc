@@ -122,20 +122,30 @@ bool Gate::IsAhead(const grpc::CallInfo& info) const {
 }
 
 absl::Status Gate::CheckLease(const grpc::CallInfo& info, auth::Access access, LeaseId lease) const {
-  if (Admit(info, Audience::kAdministrators).ok()) return absl::OkStatus();
   // One that is not there is answered as gone.
-  return CheckKeys(info, access, member_.lessor().KeysOf(lease).value_or(std::vector<std::string>()));
+  return CheckKeySet(info, access,
+                     [&](std::string_view from) { return member_.lessor().FirstKey(lease, from); });
 }
 
 absl::Status Gate::CheckKeys(const grpc::CallInfo& info, auth::Access access,
                              std::span<const std::string> keys) const {
+  // Those of etcd's leaders come in any order.
+  std::vector<std::string_view> sorted(keys.begin(), keys.end());
+  std::ranges::sort(sorted);
+  return CheckKeySet(info, access, [&sorted](std::string_view from) -> std::optional<std::string> {
+    const auto key = std::ranges::lower_bound(sorted, from);
+    return key == sorted.end() ? std::nullopt : std::optional(std::string(*key));
+  });
+}
+
+absl::Status Gate::CheckKeySet(const grpc::CallInfo& info, auth::Access access,
+                               auth::FirstKey first_key) const {
   if (!closed()) return absl::OkStatus();
   const auth::Store& store = member_.auth();
   KVORUM_ASSIGN_OR_RETURN(const auth::Identity caller, Identify(info));
   if (caller.revision == 0) return auth::UserEmptyError();
   if (store.CheckAdmin(caller.user).ok()) return absl::OkStatus();
-  for (const std::string& key : keys) KVORUM_RETURN_IF_ERROR(store.CheckRange(caller, access, key, {}));
-  return absl::OkStatus();
+  return store.CheckKeys(caller, access, first_key);
 }
 
 }  // namespace kvorum::api_v3

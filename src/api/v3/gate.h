@@ -75,6 +75,8 @@ class Gate {
                          std::span<const std::string> keys) const;
 
  private:
+  absl::Status CheckKeySet(const grpc::CallInfo& info, auth::Access access, auth::FirstKey first_key) const;
+
   member::Member& member_;
   const Credentials credentials_;
 };

@@ -9,8 +9,9 @@ namespace kvorum::api_v3 {
 namespace {
 
 struct InnerRequest final : http::Request {
-  InnerRequest(std::string_view name, std::shared_ptr<const http::Request> from)
-      : method_name(name), caller(std::move(from)) {
+  InnerRequest(std::string_view name, std::shared_ptr<const http::Request> from,
+               LateResult late_result = nullptr)
+      : method_name(name), caller(std::move(from)), late(std::move(late_result)) {
     protocol = http::Protocol::kHttp2;
     method = "POST";
     path = method_name;
@@ -28,6 +29,7 @@ struct InnerRequest final : http::Request {
 
   const std::string method_name;
   const std::shared_ptr<const http::Request> caller;  // holds the texts
+  const LateResult late;
 };
 
 /// Where the server writes a response to. What it says is handed on in a later turn of the loop: it may say
@@ -98,8 +100,13 @@ class Exchange final : public InnerCall, private http::ResponseWriter {
 
 }  // namespace
 
-std::unique_ptr<InnerCall> InnerCalls::Start(std::string_view method, std::string_view request,
-                                             Done done) const {
+const LateResult* LateResultOf(const grpc::CallInfo& info) {
+  const auto* const inner = dynamic_cast<const InnerRequest*>(info.request.get());
+  return inner != nullptr && inner->late ? &inner->late : nullptr;
+}
+
+std::unique_ptr<InnerCall> InnerCalls::Start(std::string_view method, std::string_view request, Done done,
+                                             LateResult late) const {
   struct Answer {
     Done done;
     std::string response;
@@ -113,7 +120,8 @@ std::unique_ptr<InnerCall> InnerCalls::Start(std::string_view method, std::strin
         if (!status.ok()) return ended(status);
         ended(std::move(answer->response));
       });
-  exchange->Begin(*server_, std::make_shared<InnerRequest>(method, caller_), request, /*last=*/true);
+  exchange->Begin(*server_, std::make_shared<InnerRequest>(method, caller_, std::move(late)), request,
+                  /*last=*/true);
   return exchange;
 }
 

@@ -28,19 +28,24 @@ class InnerKeyCalls final : public lock::KeyCalls {
   void Txn(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) override {
     Start("/etcdserverpb.KV/Txn", request, std::move(done));
   }
-  void Withdraw(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) override;
+  void Write(const etcdserverpb::TxnRequest& request,
+             std::function<void(absl::StatusOr<etcdserverpb::TxnResponse>)> done) override;
+  void Withdraw(const etcdserverpb::TxnRequest& request, absl::AnyInvocable<void()> done) override;
   void Watch(const etcdserverpb::WatchCreateRequest& request,
              Done<etcdserverpb::WatchResponse> told) override;
   void Cancel() override { call_.reset(); }
 
  private:
   template <typename Request, typename Response>
-  void Start(std::string_view method, const Request& request, Done<Response> done) {
-    call_ = calls_.Start<Response>(method, request,
-                                   [this, done = std::move(done)](absl::StatusOr<Response> response) mutable {
-                                     const std::unique_ptr<InnerCall> ended = std::move(call_);
-                                     done(std::move(response));
-                                   });
+  void Start(std::string_view method, const Request& request, Done<Response> done,
+             LateResult late = nullptr) {
+    call_ = calls_.Start<Response>(
+        method, request,
+        [this, done = std::move(done)](absl::StatusOr<Response> response) mutable {
+          const std::unique_ptr<InnerCall> ended = std::move(call_);
+          done(std::move(response));
+        },
+        std::move(late));
   }
 
   const InnerCalls calls_;

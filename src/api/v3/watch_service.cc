@@ -18,6 +18,7 @@
 namespace kvorum::api_v3 {
 namespace {
 
+constexpr std::chrono::milliseconds kProgressRetry(500);
 constexpr int64_t kNoWatchId = -1;
 constexpr size_t kOverheadBytes = 512 << 10;  // docs/reference/v3-api.md, "Limits and keep-alive"
 
@@ -97,6 +98,7 @@ class WatchHandler final : public grpc::StreamHandler {
   ~WatchHandler() override {
     directory_->Remove(writer_.loop(), this);
     if (ticking_) writer_.loop().CancelTimer(ticker_);
+    if (progress_timer_) writer_.loop().CancelTimer(*progress_timer_);
   }
 
   void OnMessage(std::string_view message) override {
@@ -210,6 +212,12 @@ class WatchHandler final : public grpc::StreamHandler {
     const int64_t revision = stream_->SyncedRevision();
     progress_requested_ = revision == 0 && stream_->watcher_count() > 0;
     if (revision != 0) Send({.revision = revision, .watch_id = kNoWatchId});
+    // Nothing wakes the stream when the store reaches the start of a watch whose keys do not change.
+    if (!progress_requested_ || progress_timer_) return;
+    progress_timer_ = writer_.loop().PostAfter(kProgressRetry, [this] {
+      progress_timer_.reset();
+      Pump();
+    });
   }
 
   /// Arms the ticker: the interval and up to a tenth more, so that streams do not all tick together.
@@ -326,6 +334,7 @@ class WatchHandler final : public grpc::StreamHandler {
   bool ended_ = false;
   absl::flat_hash_map<int64_t, WatchOptions> options_;  // of those that have any
   bool progress_requested_ = false;                     // and not answered yet
+  std::optional<Executor::TimerId> progress_timer_;
   bool ticking_ = false;
   Executor::TimerId ticker_ = 0;
   std::chrono::nanoseconds tick_interval_{0};

@@ -170,7 +170,8 @@ class Examination {
           fmt::format(
               "authentication is on, but the v2 API of {} is open: anybody can read and write its keys",
               NameOf(patient)),
-          "Start it with --enable-v2=false, or enable the v2 API's own authentication.");
+          "Start it with --enable-v2=false, or enable the v2 API's own authentication and restrict its role "
+          "guest.");
     }
     const double files = metrics.Sum("process_open_fds");
     if (files > kFullShare * metrics.Sum("process_max_fds") && files > 0) {

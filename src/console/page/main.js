@@ -89,7 +89,7 @@ function renderBanner() {
   if (banner.hidden) return fill(banner);
   if (state.reachable) {
     return fill(banner, icon('warning'),
-      h('span', {}, t('The v2 API needs no login: anybody can read and write its keys. Start the members with --enable-v2=false, or enable its own authentication.')));
+      h('span', {}, t('The v2 API needs no login: anybody can read and write its keys. Start the members with --enable-v2=false, or enable its own authentication and restrict its role guest.')));
   }
   const others = (state.members ?? []).filter((member) => member.report && member.name !== state.session.member_name)
     .flatMap((member) => (member.clientURLs ?? []).slice(0, 1).map((url) => h('a', { href: `${url}/console/${location.hash}` }, member.name)));

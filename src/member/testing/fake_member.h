@@ -112,6 +112,7 @@ class FakeMember final : public member::Member {
     return state_;
   }
   apply::RequestId NextRequestId() override { return apply::RequestId(next_id_.fetch_add(1)); }
+  void AwaitOverdue(apply::RequestId, std::chrono::nanoseconds, apply::Done) override {}
   void ProposeAll(std::span<Proposal> proposals) override {
     for (Proposal& proposal : proposals) proposal.is_v2 ? ApplyV2(proposal) : Answer(proposal);
   }
