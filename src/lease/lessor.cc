@@ -98,6 +98,7 @@ class LessorImpl final : public Lessor {
   void Promote(std::chrono::nanoseconds extend) override;
   void Demote() override;
   bool primary() const override;
+  void Reprieve(std::chrono::nanoseconds grace) override;
   std::vector<LeaseId> TakeExpired(size_t limit) override;
   std::vector<Checkpoint> TakeCountdowns(size_t limit) override;
   void CountDownAll() override;
@@ -476,6 +477,16 @@ void LessorImpl::Demote() {
     lease.reset_queued = false;
     lease.queued_ns = kNotQueued;
     lease.checkpoint_ns = kNotQueued;
+  }
+}
+
+void LessorImpl::Reprieve(std::chrono::nanoseconds grace) {
+  absl::MutexLock lock(&mutex_);
+  if (!primary_) return;
+  const int64_t end = AddSaturated(Now(), grace.count());
+  for (auto& [id, lease] : leases_) {
+    // Only one that was given out is queued for a time after its end.
+    if (lease.queued_ns <= lease.expiry()) lease.SetExpiry(std::max(lease.expiry(), end));
   }
 }
 

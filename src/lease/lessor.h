@@ -112,6 +112,8 @@ class Lessor {
   virtual void Demote() = 0;
   virtual bool primary() const = 0;
 
+  /// No lease ends within `grace` from now, except those that were given out already.
+  virtual void Reprieve(std::chrono::nanoseconds grace) = 0;
   /// Leases that have ended and were not given out in the last few seconds, at most `limit`: to be revoked
   /// through the log. Empty unless primary.
   virtual std::vector<LeaseId> TakeExpired(size_t limit) = 0;

@@ -16,11 +16,22 @@ constexpr size_t kMaxCheckpoints = 5000;
 }  // namespace
 
 void LeaseKeeper::Start() {
-  timer_ = ports_.apply_executor->PostAfter(kScanInterval, [this] {
+  timer_ = ports_.apply_executor->PostAfter(kScanInterval, [this, due = ports_.clock->Now() + kScanInterval] {
     if (stopped_) return;
     Start();
+    const MonotonicTime now = ports_.clock->Now();
+    if (now > due + election_timeout_) OnPause();
     OnTick();
+    if (reprieved_until_ && now > *reprieved_until_) reprieved_until_.reset();
   });
+}
+
+/// The process stood still, and renewals lie in its sockets. Not twice in a row: a member that is slow all
+/// the time must still end leases.
+void LeaseKeeper::OnPause() {
+  if (reprieved_until_) return;
+  reprieved_until_ = ports_.clock->Now() + 2 * election_timeout_;
+  lessor_->Reprieve(2 * election_timeout_);
 }
 
 void LeaseKeeper::Stop() {

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <optional>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -19,8 +20,13 @@ namespace kvorum::member {
 /// unless a method says so.
 class LeaseKeeper {
  public:
-  LeaseKeeper(lease::Lessor* lessor, Proposer* proposer, Metrics* metrics, const Ports& ports)
-      : lessor_(lessor), proposer_(proposer), metrics_(metrics), ports_(ports) {}
+  LeaseKeeper(lease::Lessor* lessor, Proposer* proposer, Metrics* metrics, const Ports& ports,
+              std::chrono::nanoseconds election_timeout)
+      : lessor_(lessor),
+        proposer_(proposer),
+        metrics_(metrics),
+        ports_(ports),
+        election_timeout_(election_timeout) {}
 
   void Start();
   void Stop();
@@ -33,6 +39,7 @@ class LeaseKeeper {
   void HandOver(std::chrono::nanoseconds patience, absl::AnyInvocable<void()> done);
 
  private:
+  void OnPause();
   void OnTick();
   void RevokeExpired();
   void WriteCheckpoints();
@@ -42,12 +49,14 @@ class LeaseKeeper {
   Proposer* const proposer_;
   Metrics* const metrics_;
   const Ports ports_;
+  const std::chrono::nanoseconds election_timeout_;
   std::atomic<bool> woken_{false};  // a task of Wake is posted
 
   bool stopped_ = false;
   Executor::TimerId timer_ = 0;
-  uint64_t promotions_ = 0;  // what was proposed before the last one is not waited for
-  size_t revoking_ = 0;      // revocations that were proposed and not answered
+  std::optional<MonotonicTime> reprieved_until_;  // set until a tick after that time has ended leases
+  uint64_t promotions_ = 0;                       // what was proposed before the last one is not waited for
+  size_t revoking_ = 0;                           // revocations that were proposed and not answered
   bool more_expired_ = false;
   bool writing_ = false;         // checkpoints are under way
   bool countdowns_due_ = false;  // once for each tick, so that many leases do not fill the log

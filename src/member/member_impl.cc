@@ -140,7 +140,8 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   apply_loop_->Connect(loop_.get());
   proposer_.Connect(loop_.get());
   changes_.Connect(loop_.get());
-  lease_keeper_ = std::make_unique<LeaseKeeper>(&state_.lessor(), &proposer_, &metrics_, ports_);
+  lease_keeper_ = std::make_unique<LeaseKeeper>(&state_.lessor(), &proposer_, &metrics_, ports_,
+                                                options_.election_timeout);
   lease_requests_ = std::make_unique<LeaseRequests>(
       this, &state_.lessor(), [this] { lease_keeper_->Wake(); }, ports_);
   return absl::OkStatus();

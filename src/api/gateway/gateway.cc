@@ -2,13 +2,15 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "api/gateway/routes.h"
 #include "api/gateway/transcoder.h"
 #include "api/gateway/websocket.h"
-#include "base/alive.h"
 #include "base/check.h"
 #include "base/thread_executor.h"
 #include "fmt/format.h"
@@ -167,6 +169,8 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   /// A message of the response, and how the call ended.
   virtual void OnMessage(std::string_view message) = 0;
   virtual void OnStatus(const absl::Status& status) = 0;
+  /// Of messages that it has got and not yet written.
+  virtual size_t held_bytes() const { return 0; }
 
   /// Answers with an error of our own, and gives the call up.
   void EndWith(const absl::Status& status) {
@@ -223,7 +227,7 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   void End(const http::Headers& trailers) override { EndOfCall(grpc::StatusOf(trailers)); }
   /// Calls are broken off at their deadline alone.
   void Abort(uint32_t) override { EndOfCall(absl::DeadlineExceededError("context deadline exceeded")); }
-  size_t buffered() const override { return writer_.buffered(); }
+  size_t buffered() const override { return writer_.buffered() + held_bytes(); }
   void PauseInput() override { writer_.PauseInput(); }
   void ResumeInput() override { writer_.ResumeInput(); }
   bool Keep(ptrdiff_t bytes) override { return writer_.Keep(bytes); }
@@ -240,26 +244,51 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   std::unique_ptr<http::RequestSink> call_;  // last: uses this as its writer
 };
 
+/// Makes JSON of a response on the loop if it is small, else on another thread. Destroyed, it tells nobody.
+class Converter {
+ public:
+  using Done = absl::AnyInvocable<void(const absl::StatusOr<std::string>& json)>;
+
+  Converter(const Route& route, http::Loop& loop, Executor* executor)
+      : route_(route), loop_(loop), executor_(*executor) {}
+  ~Converter() { wanted_->store(false); }
+
+  static bool IsSmall(std::string_view message) { return message.size() <= kInlineJsonBytes; }
+  absl::StatusOr<std::string> Now(std::string_view message) const {
+    return MessageToJson(*route_.response, message);
+  }
+  void Later(std::string message, Done done) {
+    executor_.Post([&loop = loop_, type = route_.response, message = std::move(message), wanted = wanted_,
+                    done = std::move(done)]() mutable {
+      if (!wanted->load()) return;
+      loop.Post([wanted, json = MessageToJson(*type, message), done = std::move(done)]() mutable {
+        if (wanted->load()) done(json);
+      });
+    });
+  }
+
+ private:
+  const Route& route_;
+  http::Loop& loop_;
+  Executor& executor_;
+  const std::shared_ptr<std::atomic<bool>> wanted_ =
+      std::make_shared<std::atomic<bool>>(true);  // with the tasks
+};
+
 /// One message back: its JSON is the body.
 class UnarySink final : public CallSink {
  public:
   UnarySink(const Route& route, size_t max_request_bytes, http::ResponseWriter& writer,
             Executor* json_executor)
-      : CallSink(route, max_request_bytes, writer), json_executor_(*json_executor) {}
+      : CallSink(route, max_request_bytes, writer), converter_(route, writer.loop(), json_executor) {}
 
  private:
   void OnMessage(std::string_view message) override { response_ = message; }
 
   void OnStatus(const absl::Status& status) override {
     if (!status.ok()) return ReplyFailure(writer(), status);
-    if (response_.size() <= kInlineJsonBytes) return Answer(MessageToJson(*route().response, response_));
-    http::Loop& loop = writer().loop();
-    json_executor_.Post(
-        [this, &loop, type = route().response, response = std::move(response_), alive = alive_.handle()] {
-          loop.Post([this, alive, json = MessageToJson(*type, response)] {
-            if (alive) Answer(json);
-          });
-        });
+    if (Converter::IsSmall(response_)) return Answer(converter_.Now(response_));
+    converter_.Later(std::move(response_), [this](const absl::StatusOr<std::string>& json) { Answer(json); });
   }
 
   void Answer(const absl::StatusOr<std::string>& json) {
@@ -267,25 +296,48 @@ class UnarySink final : public CallSink {
     writer().Reply(200, JsonHead(), *json);
   }
 
-  Executor& json_executor_;
+  Converter converter_;
   std::string response_;
-  Alive alive_;
 };
 
 /// Many messages back: a line `{"result":…}` each.
 class StreamSink final : public CallSink {
  public:
-  using CallSink::CallSink;
+  StreamSink(const Route& route, size_t max_request_bytes, http::ResponseWriter& writer,
+             Executor* json_executor)
+      : CallSink(route, max_request_bytes, writer), converter_(route, writer.loop(), json_executor) {}
 
  private:
   void OnMessage(std::string_view message) override {
-    const absl::StatusOr<std::string> json = MessageToJson(*route().response, message);
-    if (!json.ok()) return EndWith(json.status());
+    if (converting_bytes_ == 0 && Converter::IsSmall(message)) return SendLine(converter_.Now(message));
+    // The one thread keeps them in order.
+    const size_t bytes = message.size() + 1;
+    converting_bytes_ += bytes;
+    converter_.Later(std::string(message), [this, bytes](const absl::StatusOr<std::string>& json) {
+      converting_bytes_ -= bytes;
+      if (finished_) return;
+      SendLine(json);
+      if (finished_ || converting_bytes_ > 0) return;
+      status_ ? Finish(*status_) : OnWritable();
+    });
+  }
+
+  void SendLine(const absl::StatusOr<std::string>& json) {
+    if (!json.ok()) {
+      Finish(json.status());
+      return EndWith(json.status());
+    }
     if (!std::exchange(begun_, true)) writer().SendHead(200, JsonHead());
     writer().Send(std::string_view(fmt::format("{{\"result\":{}}}\n", *json)));
   }
 
   void OnStatus(const absl::Status& status) override {
+    status_ = status;
+    if (converting_bytes_ == 0) Finish(status);
+  }
+
+  void Finish(const absl::Status& status) {
+    if (std::exchange(finished_, true)) return;
     if (!begun_) {
       if (!status.ok()) return ReplyFailure(writer(), status);
       writer().SendHead(200, JsonHead());
@@ -295,7 +347,13 @@ class StreamSink final : public CallSink {
     writer().End();
   }
 
+  size_t held_bytes() const override { return converting_bytes_; }
+
+  Converter converter_;
+  size_t converting_bytes_ = 0;
+  std::optional<absl::Status> status_;  // of the call, once it has ended
   bool begun_ = false;
+  bool finished_ = false;
 };
 
 class Gateway final : public http::Handler {
@@ -326,7 +384,7 @@ class Gateway final : public http::Handler {
     if (MayTakeLong(request.path)) writer.ExpectLongWait();
     std::unique_ptr<CallSink> sink;
     if (route->server_streams) {
-      sink = std::make_unique<StreamSink>(*route, options_.max_request_bytes, writer);
+      sink = std::make_unique<StreamSink>(*route, options_.max_request_bytes, writer, &json_executor_);
     } else {
       sink = std::make_unique<UnarySink>(*route, options_.max_request_bytes, writer, &json_executor_);
     }

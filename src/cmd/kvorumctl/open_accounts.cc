@@ -14,7 +14,9 @@ Finding NotChecked(const absl::Status& why) {
   return {
       .severity = Severity::kNote,
       .what = fmt::format("accounts were not checked for the empty password: {}", std::string(why.message())),
-      .advice = "Run the command as a user with the root role, while the cluster has a leader."};
+      .advice = absl::IsDeadlineExceeded(why)
+                    ? "Run the command with a longer --command-timeout, while the cluster has a leader."
+                    : "Run the command as a user with the root role, while the cluster has a leader."};
 }
 
 bool IsRefusal(const absl::Status& status) {

@@ -51,6 +51,22 @@ TEST(LeaseScenario, AStuckDiskOfTheLeaderEndsNoLease) {
   EXPECT_EQ(scene.Get(old, "k"), "v");
 }
 
+TEST(LeaseScenario, AfterAPauseOfAllMembersALeaseCanBeRenewedButNeedNotBe) {
+  Scene scene;
+  Node& leader = scene.Leader();
+  scene.Grant(leader, kLease, 4);
+  scene.Put(leader, "k", "v", kLease);
+  scene.Grant(leader, kLease + 1, 4);
+  scene.Put(leader, "forgotten", "v", kLease + 1);
+  for (const auto& node : scene.nodes()) node->Pause();
+  scene.Let(10 * kSecond);
+  for (const auto& node : scene.nodes()) node->Resume();
+  EXPECT_TRUE(scene.Renew(leader, kLease).ok());
+  EXPECT_TRUE(Renewing(scene, leader, 8));
+  EXPECT_EQ(scene.Get(leader, "k"), "v");
+  EXPECT_NE(scene.Get(leader, "forgotten"), "v");
+}
+
 /// A leader is stopped until the lease is half over for its successor; then it comes back, hears nobody for a
 /// moment, and is asked to renew. Whether the lease lives on for as long as that promises.
 bool ARenewalByADeposedLeaderIsKept() {
