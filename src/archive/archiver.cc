@@ -222,7 +222,7 @@ absl::StatusOr<EncodedLog> Archiver::ReadLog() {
   const wal::SnapshotRecord start{.index = raft::Index(position()), .term = last_term_, .conf_state = {}};
   KVORUM_ASSIGN_OR_RETURN(
       wal::LogContents contents,
-      wal::ReadSegments(*options_.env, options_.wal_dir, segments, start, wal::Collect::kEverything));
+      wal::ReadSegments(*options_.env, options_.wal_dir, segments, start, wal::Collect::kUntilReplaced));
   const uint64_t committed = std::min(contents.hard_state.commit.value(), taken_.load());
   const RecentLog::State last = recent_.last();
   MarkBuilder marks(*options_.moments, *options_.clock);

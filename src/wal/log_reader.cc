@@ -48,6 +48,7 @@ class Collector {
 
   /// The error says what is wrong, not where.
   absl::Status Take(const Record& record) {
+    if (replaced_) return absl::OkStatus();
     switch (static_cast<RecordType>(record.type)) {
       case RecordType::kMetadata:
         return TakeMetadata(record.data);
@@ -113,9 +114,14 @@ class Collector {
 
   absl::Status TakeSnapshot(std::string_view data) {
     KVORUM_ASSIGN_OR_RETURN(SnapshotRecord record, DecodeSnapshotRecord(data));
-    if (collect_ == Collect::kEverything && record.index == start_.index && record.term != start_.term) {
+    if (collect_ != Collect::kNoEntries && record.index == start_.index && record.term != start_.term) {
       return absl::DataLossError(fmt::format("wal: snapshot mismatch: term {} at index {}, expected {}",
                                              record.term, record.index, start_.term));
+    }
+    if (collect_ == Collect::kUntilReplaced && record.index > start_.index) {
+      const uint64_t slot = record.index - start_.index - 1;
+      replaced_ = slot >= contents_->entries.size() || contents_->entries[slot].term != record.term;
+      if (replaced_) return absl::OkStatus();
     }
     // A snapshot that came from a leader replaces a log that differs at its index, with all that follows.
     const bool differs = term_at_start_ != raft::Term(0) && term_at_start_ != record.term;
@@ -130,6 +136,7 @@ class Collector {
   LogContents* const contents_;
   raft::Term highest_entry_term_;
   raft::Term term_at_start_;  // of the entry at the start's index; 0: none was seen
+  bool replaced_ = false;
 };
 
 constexpr size_t kFirstReadBytes = size_t{1} << 20;

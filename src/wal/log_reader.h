@@ -28,8 +28,13 @@ struct LogContents {
   bool clean_after_end = false;  ///< nothing but zeros after `end`, as far as that is known
 };
 
-/// Whether the entries are wanted, or only what stands between them.
-enum class Collect : uint8_t { kEverything, kNoEntries };
+enum class Collect : uint8_t {
+  kEverything,
+  kNoEntries,  ///< only what stands between them
+  /// The log as it was before a later snapshot of a leader replaced it. Behind that, entries are missing, and
+  /// the commit index no longer speaks of those before.
+  kUntilReplaced,
+};
 
 /// Reads the segments, one after another (docs/reference/wal-and-snap.md, "Reading the log"). `start` is the
 /// snapshot before the entries wanted. Errors: DataLoss, with file and offset.

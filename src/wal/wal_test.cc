@@ -3,6 +3,8 @@
 #include "base/testing/fault_env.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "wal/log_reader.h"
+#include "wal/segments.h"
 #include "wal/testing.h"
 
 namespace kvorum::wal {
@@ -281,6 +283,24 @@ TEST_F(WalLog, TakesASnapshotThatJumpsOverEntries) {
   EXPECT_EQ(recovered.hard_state, State(2, 1, 101));
   wal_.reset();
   EXPECT_THAT(ValidSnapshots("wal", options_).value(), ElementsAre(SnapshotRecord(), snapshot));
+}
+
+TEST_F(WalLog, GivesWhatItHadBeforeASnapshotReplacedIt) {
+  for (const uint64_t index : {4, 100}) {  // of an entry that differs, and behind the end
+    const std::string directory = "wal" + std::to_string(index);
+    const std::unique_ptr<Wal> wal = Wal::Create(directory, Metadata(), options_).value();
+    const std::vector<raft::Entry> old = {MakeEntry(1, 1, "a"), MakeEntry(1, 2, "b"), MakeEntry(1, 3, "lost"),
+                                          MakeEntry(1, 4, "lost")};
+    const std::vector<raft::Entry> later = {MakeEntry(2, index + 1, "c")};
+    const SnapshotRecord snapshot = Snap(index, 2);
+    const Batch batches[] = {{State(1, 1, 2), old}, {State(2, 1, index + 1), later, &snapshot}};
+    ASSERT_TRUE(wal->Save(batches).ok());
+    const std::vector<Segment> segments = ListSegments(*options_.env, directory, NullLogger()).value();
+    const LogContents contents =
+        ReadSegments(*options_.env, directory, segments, SnapshotRecord(), Collect::kUntilReplaced).value();
+    EXPECT_EQ(contents.entries, old);
+    EXPECT_EQ(contents.hard_state.commit, raft::Index(2));
+  }
 }
 
 // What is behind a snapshot of the leader counts only where the log agreed with it.
