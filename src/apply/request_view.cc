@@ -222,7 +222,9 @@ std::optional<TxnRequestView> ParseTxnRequest(std::string_view encoded) {
 bool IsReadOnly(const TxnRequestView& txn) { return OnlyRanges(txn.success) && OnlyRanges(txn.failure); }
 
 bool IsSerializable(const TxnRequestView& txn) {
-  if (txn.success.empty() && txn.failure.empty()) return IsPlanted(PlantedBug::kCompareUnconfirmed);
+  if (txn.success.empty() && txn.failure.empty()) {
+    return txn.compare.empty() || IsPlanted(PlantedBug::kCompareUnconfirmed);
+  }
   const auto asks = [](const RequestOpView& op) { return op.range.serializable; };
   return std::ranges::all_of(txn.success, asks) && std::ranges::all_of(txn.failure, asks);
 }

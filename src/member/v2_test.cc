@@ -94,7 +94,7 @@ TEST_F(V2Test, ComesBackFromASnapshotAndTheLog) {
   world_.Crash();
   world_.options().snapshot_count = 10;
   ASSERT_TRUE(world_.Start().ok());
-  for (int i = 0; i < 35; ++i) {
+  for (int i = 0; i < 37; ++i) {
     EventOf(world_.DoV2(Put("/1/k" + std::to_string(i), "v")));
     world_.Put("v3", "x");
   }

@@ -175,7 +175,8 @@ TEST_F(PeerCallsTest, AFollowerRenewsNothingAndAsksNobody) {
   EXPECT_EQ(renewal.status, 400);
   EXPECT_EQ(renewal.body, "not a primary lessor\n");
   EXPECT_EQ(Raw("POST", "/leases/internal", EncodeLeaseQuestion({.id = LeaseId(7)})).status, 500);
-  EXPECT_EQ(Raw("POST", "/leases/internal", EncodeLeaseQuestion({.id = LeaseId(8)})).status, 404);
+  EXPECT_EQ(Raw("POST", "/leases/internal", EncodeLeaseQuestion({.id = LeaseId(8)})).status, 500)
+      << "the leader may have granted it";
   EXPECT_TRUE(absl::IsUnavailable(Renew({listener_.Url()}, 7).status()));
 }
 

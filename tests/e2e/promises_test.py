@@ -247,4 +247,5 @@ if __name__ == "__main__":
                        a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal,
                        a_lease_whose_keys_are_gone_is_not_renewed, a_wrong_address_ends_nobody_and_is_named,
                        a_write_after_the_removal_of_the_leader_works, an_abandoned_call_leaves_the_lock_to_its_retry,
-                       a_caller_who_has_gone_leaves_the_queue, the_key_of_a_leader_keeps_its_lease])
+                       a_caller_who_has_gone_leaves_the_queue, callers_who_leave_during_an_outage_do_not_win,
+                       an_observer_who_is_shut_out_is_told_why, the_key_of_a_leader_keeps_its_lease])

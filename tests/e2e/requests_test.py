@@ -273,7 +273,8 @@ if __name__ == "__main__":
         a_put_cannot_keep_what_its_transaction_deleted, a_compaction_keeps_all_events_of_its_revision,
         hashes_equal_etcds_after_such_a_compaction, a_limit_is_applied_after_sorting,
         a_negative_revision_is_the_newest, a_deep_transaction_is_answered,
-        old_events_come_together_and_then_the_progress, large_old_events_come_together,
+        old_events_come_together_and_then_the_progress, large_old_events_come_together_as_far_as_clients_take_them,
+        a_progress_request_is_answered_when_a_future_start_has_come,
         a_transaction_that_reads_too_much_is_refused, a_delete_that_returns_too_much_is_refused,
         the_console_copes_with_long_names,
     ])

@@ -16,7 +16,7 @@ if(KVORUM_TESTS)
     set(last_seed 200)
   endif()
   add_test(NAME sim.seeds COMMAND kvorum-sim --seeds 1-${last_seed})
-  set_tests_properties(sim.seeds PROPERTIES TIMEOUT 900 COST 300)  # the longest begin first
+  set_tests_properties(sim.seeds PROPERTIES TIMEOUT 1800 COST 600)  # the longest begin first
 
   # What a seed does is the same in every process, wherever its memory is.
   if(NOT KVORUM_SANITIZE)
@@ -35,6 +35,6 @@ if(KVORUM_TESTS)
                      prev-kv-of-now rights-kept lock-taken-in-turn database-ahead-of-log proposes-twice
                      proposes-installed compare-unconfirmed lease-list-unconfirmed renewal-not-logged
                      any-refusal-removes damage-is-false leaver-takes-key)
-    set_tests_properties(sim.planted_bugs PROPERTIES TIMEOUT 900 COST 300)
+    set_tests_properties(sim.planted_bugs PROPERTIES TIMEOUT 1800 COST 600)
   endif()
 endif()

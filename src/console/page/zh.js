@@ -204,8 +204,7 @@ export default {
   'Password': '密码',
   'Log in': '登录',
   'User or password is wrong.': '用户名或密码错误。',
-  'The v2 API needs no login: anybody can read and write its keys. Start the members with --enable-v2=false, or enable its own authentication and restrict its role guest.':
-    'v2 API 无需登录：任何人都能读写它的键。请用 --enable-v2=false 启动成员，或启用它自己的认证并限制其 guest 角色。',
+  'The v2 API needs no login: anybody can read and write its keys. Start the members with --enable-v2=false, or enable its own authentication and restrict its role guest.': 'v2 API 无需登录：任何人都能读写它的键。请用 --enable-v2=false 启动成员，或启用它自己的认证并限制其 guest 角色。',
   'Your session has expired.': '登录已过期。',
   'You were logged out after 30 minutes of inactivity.': '30 分钟没有操作，已退出登录。',
   'Go to a view or key, or run a command': '转到视图或键，或执行操作',
