@@ -9,8 +9,9 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-import cluster
 from calls import basic, call, fields, grpc, login, metric, refusal, request, secure
+
+import cluster
 from cluster import text64, wait_until
 
 ANYBODY, USERS, ROOT, NOBODY = {"stranger", "ann", "root"}, {"ann", "root"}, {"root"}, set()

@@ -10,8 +10,9 @@ import sys
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-import cluster
 from calls import call, fields, login, metric, refusal, request, secure, start_grpc
+
+import cluster
 from cluster import text64, wait_until
 
 QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--bcrypt-cost=4"]

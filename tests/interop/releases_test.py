@@ -4,9 +4,10 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-import cluster
 import kvorum_release
 from calls import call, login, metric, refusal, secure
+
+import cluster
 from cluster import text64, wait_until
 
 COUNTDOWN = 'kvorum_ability_in_use{name="lease-countdown"}'
