@@ -135,6 +135,8 @@ absl::Status Archiver::Work() {
   if (taken == 0) return absl::OkStatus();
   const MonotonicTime now = options_.clock->Now();
   const bool mine = options_.is_leader();
+  // The leader before may have written since this member looked.
+  if (!std::exchange(led_, mine) && mine) known_ = false;
   if (!known_ || (!mine && now >= refreshed_ + kRefreshInterval)) KVORUM_RETURN_IF_ERROR(Refresh());
   if (taken > position() && (mine || now >= advanced_ + kPatience)) {
     if (catalog_.bases.empty()) {

@@ -105,6 +105,7 @@ class Archiver {
 
   // Of the executor.
   Catalog catalog_;
+  bool led_ = false;    ///< in the last turn
   bool known_ = false;  ///< what the archive has
   raft::Term last_term_;
   MonotonicTime refreshed_{};
