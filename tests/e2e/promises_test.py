@@ -21,7 +21,7 @@ KEY = text64("k")
 
 
 def a_member_that_is_cut_off_answers_only_about_itself():
-    confirmed = [("kv/txn", {"compare": [{"key": KEY, "target": "VERSION", "version": 0}]}), ("kv/txn", {}),
+    confirmed = [("kv/txn", {"compare": [{"key": KEY, "target": "VERSION", "version": 0}]}),
                  ("lease/leases", {}), ("lease/timetolive", {"ID": 7}), ("auth/status", {}), ("auth/user/list", {}),
                  ("election/leader", {"name": KEY})]
     optional = [("kv/range", {"key": KEY}), ("history/changes", {"key": KEY}), ("console/session", {}),

@@ -244,24 +244,29 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   std::unique_ptr<http::RequestSink> call_;  // last: uses this as its writer
 };
 
+/// A response as JSON; of a stream, as a line `{"result":…}`.
+absl::StatusOr<Bytes> BodyOf(const Route& route, std::string_view message) {
+  const absl::StatusOr<std::string> json = MessageToJson(*route.response, message);
+  if (!json.ok()) return json.status();
+  return route.server_streams ? Bytes::Copy(fmt::format("{{\"result\":{}}}\n", *json)) : Bytes::Copy(*json);
+}
+
 /// Makes JSON of a response on the loop if it is small, else on another thread. Destroyed, it tells nobody.
 class Converter {
  public:
-  using Done = absl::AnyInvocable<void(const absl::StatusOr<std::string>& json)>;
+  using Done = absl::AnyInvocable<void(const absl::StatusOr<Bytes>& json)>;
 
   Converter(const Route& route, http::Loop& loop, Executor* executor)
       : route_(route), loop_(loop), executor_(*executor) {}
   ~Converter() { wanted_->store(false); }
 
   static bool IsSmall(std::string_view message) { return message.size() <= kInlineJsonBytes; }
-  absl::StatusOr<std::string> Now(std::string_view message) const {
-    return MessageToJson(*route_.response, message);
-  }
+  absl::StatusOr<Bytes> Now(std::string_view message) const { return BodyOf(route_, message); }
   void Later(std::string message, Done done) {
-    executor_.Post([&loop = loop_, type = route_.response, message = std::move(message), wanted = wanted_,
+    executor_.Post([&loop = loop_, &route = route_, message = std::move(message), wanted = wanted_,
                     done = std::move(done)]() mutable {
       if (!wanted->load()) return;
-      loop.Post([wanted, json = MessageToJson(*type, message), done = std::move(done)]() mutable {
+      loop.Post([wanted, json = BodyOf(route, message), done = std::move(done)]() mutable {
         if (wanted->load()) done(json);
       });
     });
@@ -288,19 +293,23 @@ class UnarySink final : public CallSink {
   void OnStatus(const absl::Status& status) override {
     if (!status.ok()) return ReplyFailure(writer(), status);
     if (Converter::IsSmall(response_)) return Answer(converter_.Now(response_));
-    converter_.Later(std::move(response_), [this](const absl::StatusOr<std::string>& json) { Answer(json); });
+    converter_.Later(std::move(response_), [this](const absl::StatusOr<Bytes>& json) { Answer(json); });
   }
 
-  void Answer(const absl::StatusOr<std::string>& json) {
+  void Answer(const absl::StatusOr<Bytes>& json) {
     if (!json.ok()) return ReplyFailure(writer(), json.status());
-    writer().Reply(200, JsonHead(), *json);
+    http::Headers head = JsonHead();
+    head.emplace_back("content-length", fmt::format_int(json->size()).str());
+    writer().SendHead(200, head);
+    writer().Send(*json);
+    writer().End();
   }
 
   Converter converter_;
   std::string response_;
 };
 
-/// Many messages back: a line `{"result":…}` each.
+/// Many messages back, a line each.
 class StreamSink final : public CallSink {
  public:
   StreamSink(const Route& route, size_t max_request_bytes, http::ResponseWriter& writer,
@@ -313,7 +322,7 @@ class StreamSink final : public CallSink {
     // The one thread keeps them in order.
     const size_t bytes = message.size() + 1;
     converting_bytes_ += bytes;
-    converter_.Later(std::string(message), [this, bytes](const absl::StatusOr<std::string>& json) {
+    converter_.Later(std::string(message), [this, bytes](const absl::StatusOr<Bytes>& json) {
       converting_bytes_ -= bytes;
       if (finished_) return;
       SendLine(json);
@@ -322,13 +331,13 @@ class StreamSink final : public CallSink {
     });
   }
 
-  void SendLine(const absl::StatusOr<std::string>& json) {
+  void SendLine(const absl::StatusOr<Bytes>& json) {
     if (!json.ok()) {
       Finish(json.status());
       return EndWith(json.status());
     }
     if (!std::exchange(begun_, true)) writer().SendHead(200, JsonHead());
-    writer().Send(std::string_view(fmt::format("{{\"result\":{}}}\n", *json)));
+    writer().Send(*json);
   }
 
   void OnStatus(const absl::Status& status) override {
