@@ -167,7 +167,10 @@ absl::Status Archiver::Refresh() {
   refreshed_ = options_.clock->Now();
   const uint64_t end = catalog_.End().index;
   if (end > position() || !known_) {
-    if (end > position()) advanced_ = refreshed_;
+    if (end > position()) {
+      advanced_ = refreshed_;
+      takes_gap_ = false;
+    }
     const std::vector<LogPiece> chain =
         catalog_.bases.empty() ? std::vector<LogPiece>() : catalog_.After(catalog_.bases.back().at.index);
     last_term_ = raft::Term(0);
@@ -252,7 +255,8 @@ absl::Status Archiver::WriteLog() {
     if (log.chunks.empty()) {
       absl::StatusOr<EncodedLog> read = ReadLog();
       if (!read.ok()) {
-        // Another member may have what this one lacks.
+        // Another member may have what this one lacks; the next turn looks whether it has written it.
+        known_ = false;
         if (options_.clock->Now() < advanced_ + 2 * kPatience) return absl::OkStatus();
         KVORUM_LOG(*options_.logger, kWarn,
                    "the archive will have a gap: the log no longer has the next entries",
