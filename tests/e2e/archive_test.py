@@ -260,6 +260,23 @@ def a_target_that_fails_gets_everything_later() -> None:
             member.kill()
 
 
+def what_version_1_stored_is_restored() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        stored = os.path.join(os.path.dirname(os.path.abspath(__file__)), "testdata", "archive-1.tar.xz")
+        subprocess.run(["tar", "-xJf", stored, "-C", folder], check=True)
+        run("kvorumutl", "verify", os.path.join(folder, "archive"))
+        for source in ("archive", "data"):
+            member = restored(os.path.join(folder, source), os.path.join(folder, f"from-{source}"))
+            try:
+                client = member.client()
+                assert hash_at(client, 22) == 525741328
+                assert client.prefix("key/") == {f"key/{i}": f"second {i}" for i in range(10)}
+                lease = client.call("lease/timetolive", {"ID": "77", "keys": True})
+                assert [cluster.plain(key) for key in lease["keys"]] == ["leased"], lease
+            finally:
+                member.terminate()
+
+
 def a_bucket_is_an_archive() -> None:
     """With a real server of the protocol."""
     weed = seaweedfs()
@@ -324,4 +341,5 @@ def seaweedfs() -> str:
 if __name__ == "__main__":
     cluster.run_tests([a_deleted_prefix_comes_back_both_ways, any_point_has_the_hash_that_it_had,
                        what_etcd_left_goes_back_too, only_what_a_newer_base_covers_is_removed, kills_leave_no_gap,
-                       a_target_that_fails_gets_everything_later, a_bucket_is_an_archive])
+                       a_target_that_fails_gets_everything_later, what_version_1_stored_is_restored,
+                       a_bucket_is_an_archive])
