@@ -9,6 +9,8 @@ namespace kvorum::member {
 class Inspect {
  public:
   static mvcc::Store& Store(Member& member) { return member.store(); }
+  /// Stops the process if an invariant does not hold. REQUIRES: no task of the Raft thread is running
+  static void CheckReplication(Member& member) { member.CheckReplication(); }
 };
 
 }  // namespace kvorum::member

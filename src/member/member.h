@@ -273,6 +273,7 @@ class Member : public PeerReceiver {
  private:
   friend class Inspect;
   virtual mvcc::Store& store() = 0;
+  virtual void CheckReplication() {}
 };
 
 }  // namespace kvorum::member

@@ -108,6 +108,7 @@ class MemberImpl final : public Member {
 
  private:
   mvcc::Store& store() override { return state_.store(); }
+  void CheckReplication() override { loop_->CheckInvariants(); }
 
   apply::StateOptions OptionsOfState(MemberId id, ClusterId cluster_id);
   StateObserver::Hooks HooksOfState();

@@ -198,10 +198,28 @@ bool RaftLoop::AwaitsOwnWrites() const {
   });
 }
 
-void RaftLoop::AskForDone() {
+bool RaftLoop::AwaitsApplied() const {
   // Who has a leader, or is one, and is not held up needs to know what was applied only to forget it.
-  const bool wanted = soft_state_.lead == raft::kNoNode || !proposals_.empty() || !conf_changes_.empty() ||
-                      reads_.waiting() || unreported_bytes_ > kMaxUnreportedBytes;
+  return soft_state_.lead == raft::kNoNode || !proposals_.empty() || !conf_changes_.empty() ||
+         reads_.waiting() || unreported_bytes_ > kMaxUnreportedBytes;
+}
+
+void RaftLoop::CheckInvariants() {
+  node_->CheckInvariants();
+  const bool awaits_applied = AwaitsApplied();
+  const bool awaits_writes = AwaitsOwnWrites();
+  absl::MutexLock lock(&mutex_);
+  if (!ticking_ || turn_posted_ || state_->failed.load()) return;
+  // The loop sleeps, so it must have nothing to do, and be woken by what it waits for.
+  KVORUM_CHECK(!node_->HasReady());
+  KVORUM_CHECK(due_.empty());
+  KVORUM_CHECK(outgoing_.empty());
+  KVORUM_CHECK(!awaits_applied || (applied_wanted_ && inbox_->applied.empty()));
+  KVORUM_CHECK(!awaits_writes || (appended_wanted_ && inbox_->appended.empty()));
+}
+
+void RaftLoop::AskForDone() {
+  const bool wanted = AwaitsApplied();
   const bool appended_wanted = AwaitsOwnWrites();
   absl::MutexLock lock(&mutex_);
   applied_wanted_ = wanted;
@@ -269,6 +287,8 @@ void RaftLoop::Receive(raft::Message&& message) {
     return Send(std::move(*answer));
   if (message.type == raft::MessageType::kReadIndexResp && message.entries.size() == 1) {
     reads_.OnAnswer({.index = message.index, .context = message.entries[0].data}, Applied());
+    // The entries that they wait for may be with the applier already, which wakes nobody by itself.
+    if (reads_.waiting()) Post([](Inbox&) {});
     return AskForReads();
   }
   if (message.type == raft::MessageType::kProp && !KeepAppliable(message)) return;

@@ -116,6 +116,9 @@ class RaftLoop {
   /// Since when the oldest write of the log has been under way; nothing: none is.
   std::optional<MonotonicTime> OldestWrite() const;
 
+  /// REQUIRES: between two tasks of the raft executor
+  void CheckInvariants();
+
  private:
   /// The core's view of the log: as `log`, but the configuration of a restart is the applied one.
   class CoreStorage;
@@ -168,6 +171,7 @@ class RaftLoop {
   /// Says whether a turn is due at once when something was applied, or written.
   void AskForDone();
   bool AwaitsOwnWrites() const;
+  bool AwaitsApplied() const;
   /// Starts a round for the reads that wait, unless one is under way: asks the leader past the core where
   /// another member leads. A question that is lost is asked again through the core.
   void AskForReads();

@@ -26,7 +26,9 @@ void Disk::Record(Recorder* recorder, MemberId member) {
   member_ = member;
 }
 
-void Disk::Attach(std::unique_ptr<wal::Wal> wal, std::string wal_dir, const std::string& snap_dir) {
+void Disk::Attach(std::unique_ptr<wal::Wal> wal, std::string wal_dir, const std::string& snap_dir,
+                  SimExecutor* caller) {
+  caller_ = caller;
   wal_ = std::move(wal);
   wal_dir_ = std::move(wal_dir);
   snap_dir_ = snap_dir;
@@ -132,9 +134,31 @@ void Disk::Enqueue(Write write) {
   if (under_way_.empty()) Begin();
 }
 
-void Disk::Begin() {
+void Disk::SaveNow(std::vector<Write> writes) {
+  if (!under_way_.empty()) return LogStorage::SaveNow(std::move(writes));
+  for (const Write& write : writes) recorder_->Handed(member_, write);
+  // No time passes inside a task. So the write either ends at once and the caller pays for it afterwards, or
+  // it ends while the caller is blocked, which leaves time for a crash.
+  if (scheduler_->chance().OneIn(1, 3)) {
+    waiting_ = std::move(writes);
+    return caller_->Block(Begin());
+  }
+  under_way_ = std::move(writes);
+  caller_->Block(WriteTime());
+  Finish();
+}
+
+Instant Disk::WriteTime() {
+  const Instant time = SyncTime();
+  write_times_.Add(std::chrono::nanoseconds(time));
+  return time;
+}
+
+Instant Disk::Begin() {
   under_way_.swap(waiting_);
-  Later(SyncTime(), [this] { Finish(); });
+  const Instant time = WriteTime();
+  Later(time, [this] { Finish(); });
+  return time;
 }
 
 absl::Status Disk::WriteOut(std::vector<Write>& writes) {

@@ -9,10 +9,12 @@
 #include "base/alive.h"
 #include "base/testing/fault_env.h"
 #include "member/ports.h"
+#include "sim/executor.h"
 #include "sim/recorder.h"
 #include "sim/scheduler.h"
 #include "snap/snapshotter.h"
 #include "wal/wal.h"
+#include "wal/write_times.h"
 
 namespace kvorum::sim {
 
@@ -39,8 +41,9 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   testing::FaultEnv& env() { return env_; }
   DiskManner& manner() { return manner_; }
 
-  /// A process begins to write: it owns these files until Detach.
-  void Attach(std::unique_ptr<wal::Wal> wal, std::string wal_dir, const std::string& snap_dir);
+  /// A process begins to write: it owns these files until Detach. `caller` is the thread that calls SaveNow.
+  void Attach(std::unique_ptr<wal::Wal> wal, std::string wal_dir, const std::string& snap_dir,
+              SimExecutor* caller);
   /// The process is gone with everything that was on its way. With `torn` the write under way has reached the
   /// disk in part; `lost` bytes that were not synced are forgotten (a power cut).
   void Detach(bool torn, bool power_cut);
@@ -61,6 +64,8 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
 
   // wal::LogStorage
   void Enqueue(Write write) override;
+  void SaveNow(std::vector<Write> writes) override;
+  bool IsQuick() const override { return write_times_.IsQuick(); }
   void ReleaseTo(raft::Index index) override;
   // member::SnapshotStorage
   void Save(raft::Snapshot snapshot, absl::AnyInvocable<void(absl::Status)> done) override;
@@ -70,10 +75,12 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   void ReleaseDatabases(raft::Index index) override;
 
  private:
-  void Begin();
+  /// Returns how long the write takes.
+  Instant Begin();
   void Finish();
   absl::Status WriteOut(std::vector<Write>& writes);
   Instant SyncTime();
+  Instant WriteTime();
   /// Runs `task` later, unless the process is gone by then.
   void Later(Instant delay, Scheduler::Task task);
 
@@ -90,6 +97,8 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   // Of the process that runs.
   std::unique_ptr<wal::Wal> wal_;
   std::unique_ptr<snap::Snapshotter> snapshotter_;
+  SimExecutor* caller_ = nullptr;
+  wal::WriteTimes write_times_;
   std::vector<Write> waiting_;
   std::vector<Write> under_way_;
   size_t unsynced_ = 0;  // of what was written, in writes

@@ -69,12 +69,17 @@ void SimExecutor::Wake() {
 }
 
 void SimExecutor::Run() {
+  if (blocked_until_ > scheduler_->now()) {
+    turn_ = scheduler_->At(blocked_until_, [this] { Run(); });
+    return;
+  }
   awake_ = false;
   running_ = true;
-  for (size_t n = tasks_.size(); n > 0; --n) {
+  for (size_t n = tasks_.size(); n > 0 && blocked_until_ <= scheduler_->now(); --n) {
     Task task = std::move(tasks_.front());
     tasks_.pop_front();
     task();
+    if (check_) check_();
   }
   running_ = false;
   if (!tasks_.empty()) Wake();

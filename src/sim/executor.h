@@ -1,6 +1,8 @@
 #pragma once
 
+#include <algorithm>
 #include <deque>
+#include <functional>
 #include <unordered_map>
 
 #include "base/executor.h"
@@ -26,6 +28,10 @@ class SimExecutor final : public Executor {
   /// From now on it takes up to so much longer before it gets going.
   void SetLag(Instant lag) { lag_ = lag; }
   void Resume();
+  /// The task that is running waits for `time`: nothing else runs until then.
+  void Block(Instant time) { blocked_until_ = std::max(blocked_until_, scheduler_->now()) + time; }
+  /// `check` runs after each task.
+  void AfterEachTask(std::function<void()> check) { check_ = std::move(check); }
 
  private:
   struct Timer {
@@ -46,6 +52,8 @@ class SimExecutor final : public Executor {
   bool running_ = false;
   bool paused_ = false;
   Instant lag_ = 0;
+  Instant blocked_until_ = 0;
+  std::function<void()> check_;
 };
 
 }  // namespace kvorum::sim

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/status.h"
 #include "bootstrap/bootstrap.h"
+#include "member/inspect.h"
 
 namespace kvorum::sim {
 
@@ -14,6 +15,8 @@ constexpr char kDataDirectory[] = "/data";
 constexpr uint64_t kSegmentBytes = 64 << 10;
 constexpr size_t kKeepSegments = 3;
 constexpr std::chrono::seconds kBaseInterval(10);
+/// The check walks over all keys.
+constexpr uint64_t kTasksPerStateCheck = 64;
 
 wal::Options WalOptions(testing::FaultEnv* env, const Clock* clock) {
   return {.env = env, .clock = clock, .segment_size_bytes = kSegmentBytes};
@@ -84,9 +87,8 @@ absl::Status Node::Bring() {
   KVORUM_ASSIGN_OR_RETURN(member::StartState start, StateFromDisk(&wal));
   const bootstrap::Layout layout = bootstrap::LayoutOf(kDataDirectory, "");
   disk_.Record(network_->recorder(), id_);
-  disk_.Attach(std::move(wal), layout.wal_dir, layout.snap_dir);
-
   raft_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
+  disk_.Attach(std::move(wal), layout.wal_dir, layout.snap_dir, raft_.get());
   apply_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
   background_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
   random_ = std::make_unique<Random>(scheduler_->chance().Next());
@@ -116,11 +118,20 @@ absl::Status Node::Bring() {
   member_options.name = options_.name;
   member_options.advertise_client_urls = {"http://" + options_.name + ":2379"};
   KVORUM_ASSIGN_OR_RETURN(member_, member::Member::Create(member_options, ports, std::move(start)));
+  raft_->AfterEachTask([this] { member::Inspect::CheckReplication(*member_); });
+  apply_->AfterEachTask([this] { CheckState(); });
   member_->Start([this] {
     ready_ = true;
     if (history_ != nullptr) history_->archiver()->Start();
   });
   return absl::OkStatus();
+}
+
+void Node::CheckState() {
+  member::Inspect::CheckReplication(*member_);
+  if (++apply_tasks_ % kTasksPerStateCheck != 0) return;
+  member::Inspect::Store(*member_).CheckInvariants();
+  member_->lessor().CheckInvariants();
 }
 
 void Node::KeepArchive(ClusterId cluster, const bootstrap::Layout& layout) {

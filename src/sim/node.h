@@ -110,6 +110,7 @@ class Node final : public Machine {
 
  private:
   absl::Status Bring();
+  void CheckState();
   void KeepArchive(ClusterId cluster, const bootstrap::Layout& layout);
   absl::StatusOr<member::StartState> StateFromDisk(std::unique_ptr<wal::Wal>* wal);
   absl::Status FinishInstall(const member::StartState& start);
@@ -123,6 +124,7 @@ class Node final : public Machine {
   Disk disk_;
   std::unique_ptr<backend::MemoryBackend> backend_;
   uint64_t starts_ = 0;
+  uint64_t apply_tasks_ = 0;
   bool has_run_ = false;
   bool force_new_cluster_ = false;
   uint64_t durable_ = 0;  // the database had everything up to this index on its disk

@@ -80,6 +80,9 @@ Plan Plan::Draw(uint64_t seed) {
   plan.damage_every = chance(3) ? between(2 * kSecond, 15 * kSecond) : 0;
   plan.ability_every = chance(6) ? between(2 * kSecond, 10 * kSecond) : 0;
   if (chance(2)) plan.lease_checkpoint_seconds = between(1, 4);
+  // So quick that followers write their log on the Raft thread, always or at times.
+  if (chance(2)) plan.disk.max_sync = between(plan.disk.min_sync, kMillisecond);
+  plan.hash_check_every = chance(3) ? between(kSecond / 2, 5 * kSecond) : 0;
   return plan;
 }
 
@@ -87,21 +90,22 @@ std::string Plan::Text() const {
   const auto ms = [](Instant time) { return time / kMillisecond; };
   return fmt::format(
       "members={} clients={}+{}+{} v2={}+{} ttl={}s keys={} think={}ms stay={} "
-      "snapshot_count={}+{} batch={} pre_vote={} drift={} sync<={}ms stall=1/{} "
+      "snapshot_count={}+{} batch={} pre_vote={} drift={} sync<={}us stall=1/{} "
       "delay<={}ms lost=1/{} doubled=1/{} late=1/{} kill={}ms power={}ms pause={}ms cut={}ms "
       "write_error={}ms all_down={}ms commit={}ms transfer={}ms change={}ms disk_loss={}ms "
       "full={}ms flip={}ms set_back={}ms log_loss={}ms clock_jump={}ms slow={}ms "
       "snapshot={}ms defragment={}ms upgrade={}ms from {} odd_entry={}ms kill_at=1/{} users={} lockers={} "
-      "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s",
+      "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
-      clock_drift, ms(disk.max_sync), disk.stall_one_in, ms(network.max_delay), network.lost_one_in,
+      clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), network.lost_one_in,
       network.doubled_one_in, network.late_one_in, ms(kill_every), ms(power_cut_every), ms(pause_every),
       ms(cut_every), ms(write_error_every), ms(all_down_every), ms(commit_every), ms(transfer_every),
       ms(change_every), ms(disk_loss_every), ms(full_every), ms(flip_every), ms(set_back_every),
       ms(log_loss_every), ms(clock_jump_every), ms(slow_every), ms(snapshot_every), ms(defragment_every),
       ms(upgrade_every), first_release, ms(odd_entry_every), kill_at_one_in, users, lockers, archive,
-      ms(archive_away_every), ms(reuse_every), ms(damage_every), ms(ability_every), lease_checkpoint_seconds);
+      ms(archive_away_every), ms(reuse_every), ms(damage_every), ms(ability_every), lease_checkpoint_seconds,
+      ms(hash_check_every));
 }
 
 }  // namespace kvorum::sim

@@ -75,6 +75,7 @@ namespace kvorum::sim {
 // - A value that applying an entry reads may have a wrong checksum. The process ends then; the value is good
 //   again afterwards.
 // - Members come back with and without their abilities. No lease ends early by that.
+// - Members compare their hashes at any time. None is ever accused of corruption.
 // - Messages and files are not forged: whoever can write a correct checksum is no fault but an attack.
 //
 // When the faults end, every member must answer within `patience`, and all come to the same revision.
@@ -117,11 +118,12 @@ struct Plan {
   Instant slow_every = 0;        ///< threads
   Instant snapshot_every = 0;    ///< of the database, for an operator
   Instant defragment_every = 0;
-  Instant upgrade_every = 0;    ///< of a member, or towards the next release
-  Instant odd_entry_every = 0;  ///< proposals that no client of ours makes
-  Instant reuse_every = 0;      ///< addresses
-  Instant damage_every = 0;     ///< values
-  Instant ability_every = 0;    ///< a member comes back with other abilities
+  Instant upgrade_every = 0;     ///< of a member, or towards the next release
+  Instant odd_entry_every = 0;   ///< proposals that no client of ours makes
+  Instant reuse_every = 0;       ///< addresses
+  Instant damage_every = 0;      ///< values
+  Instant ability_every = 0;     ///< a member comes back with other abilities
+  Instant hash_check_every = 0;  ///< members compare their hashes, also at each start
   int64_t lease_checkpoint_seconds = 300;
   bool users = false;                  ///< clients are users, whose permissions change
   uint64_t lockers = 0;                ///< who want locks

@@ -46,6 +46,12 @@ Node& Stage::AddMachine(Node::Options options) {
   options.member.pre_vote = plan_.pre_vote;
   options.member.compaction_batch_limit = plan_.compaction_batch;
   options.member.lease_checkpoint_interval = std::chrono::seconds(plan_.lease_checkpoint_seconds);
+  if (plan_.hash_check_every != 0) {
+    options.member.initial_corrupt_check = true;
+    options.member.compact_hash_check = true;
+    options.member.corrupt_check_time = std::chrono::nanoseconds(plan_.hash_check_every);
+    options.member.compact_hash_check_time = options.member.corrupt_check_time;
+  }
   if (!release_.empty()) options.member.release = release_;
   nodes_.push_back(std::make_unique<Node>(&scheduler_, &network_, std::move(options)));
   Node& node = *nodes_.back();
@@ -252,8 +258,18 @@ void Stage::EndRemoved(Node& node) {
   down_until_[&node] = again ? scheduler_.now() + scheduler_.Between(0, kSecond) : kNever;
 }
 
+void Stage::CheckNotAccused(Node& node) {
+  if (plan_.hash_check_every == 0) return;
+  const auto corrupt = [](const apply::Alarm& alarm) { return alarm.type == apply::AlarmType::kCorrupt; };
+  const bool refused = node.fatal().message().find("data inconsistency") != std::string::npos;
+  if (!refused && std::ranges::none_of(node.running()->alarms(), corrupt)) return;
+  violations_.push_back(fmt::format("{} takes equal data for corrupt", node.name()));
+  scheduler_.Stop();
+}
+
 void Stage::Supervise() {
   for (Node* node : present_) {
+    if (node->up()) CheckNotAccused(*node);
     if (node->up() && node->removed()) EndRemoved(*node);
     if (node->up() && node->ended()) Kill(*node, false);
     if (!node->up() && scheduler_.now() >= down_until_[node]) Start(*node);

@@ -112,6 +112,7 @@ class Stage {
   void Start(Node& node);
   void End(Node& node, bool power_cut);
   void EndRemoved(Node& node);
+  void CheckNotAccused(Node& node);
   /// Ends processes that want to end, and starts those that are down; again and again.
   void Supervise();
   void CommitDatabases();

@@ -12,17 +12,9 @@
 #include "absl/synchronization/mutex.h"
 #include "base/clock.h"
 #include "base/thread_executor.h"
+#include "wal/write_times.h"
 
 namespace kvorum::wal {
-
-namespace {
-
-/// What it takes to wake a thread and be woken by it, on a busy machine.
-constexpr std::chrono::microseconds kQuick(500);
-/// Of this many writes about the mean counts.
-constexpr int kLatelyWrites = 8;
-
-}  // namespace
 
 class LogWriter::Impl {
  public:
@@ -70,7 +62,7 @@ class LogWriter::Impl {
     if (HasWork()) WakeUp();
   }
 
-  bool IsQuick() const { return mean_time_.load(std::memory_order_relaxed) < kQuick; }
+  bool IsQuick() const { return write_times_.IsQuick(); }
 
   void ReleaseTo(raft::Index index) {
     absl::MutexLock lock(&mutex_);
@@ -135,8 +127,7 @@ class LogWriter::Impl {
     }
     const MonotonicTime start = SystemClock().Now();
     const absl::Status status = wal_->Save(batches_);
-    const std::chrono::nanoseconds mean = mean_time_.load(std::memory_order_relaxed);
-    mean_time_.store(mean + (SystemClock().Now() - start - mean) / kLatelyWrites, std::memory_order_relaxed);
+    write_times_.Add(SystemClock().Now() - start);
     for (Write& write : *writes) {
       if (write.done) write.done(status);
     }
@@ -174,7 +165,7 @@ class LogWriter::Impl {
   const std::unique_ptr<Wal> wal_;
   std::vector<Batch> batches_;
 
-  std::atomic<std::chrono::nanoseconds> mean_time_{std::chrono::nanoseconds(0)};  // of a write, lately
+  WriteTimes write_times_;
   std::atomic<bool> preparing_{false};    // a task for the next segment is with the helper
   std::atomic<bool> stop_helper_{false};  // read while that task runs
 
