@@ -27,8 +27,9 @@ set(KVORUM_USES_dns "base")
 set(KVORUM_USES_discovery "base;config;http;grpc;dns")
 
 # floor 2
+set(KVORUM_USES_replication "base;raft;wal")
 set(KVORUM_USES_apply "base;raft;backend;mvcc;v2store;lease;auth;cluster")
-set(KVORUM_USES_member "base;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;apply")
+set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;apply")
 set(KVORUM_USES_peer "base;raft;backend;bbolt;snap;http;cluster;lease;mvcc;apply;member")
 set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;apply;member")
 set(KVORUM_USES_archive "base;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")

@@ -1,13 +1,12 @@
 kvorum_library(member
   SRCS
-    ability_keeper.cc apply_loop.cc commit_notices.cc compactor.cc corruption_checker.cc downgrades.cc errors.cc key_tree.cc lease_keeper.cc lease_requests.cc
-    lost_proposals.cc member_changes.cc member_impl.cc member_versions.cc memory_log.cc metrics.cc pending_requests.cc proposer.cc
-    publisher.cc raft_loop.cc raft_loop_storage.cc range_reader.cc read_rounds.cc read_view.cc read_witness.cc
-    snapshot_installer.cc succession.cc v2_expirer.cc v2_gate.cc version_keeper.cc watch_stream.cc
-  USES base raft wal snap backend mvcc v2store lease auth cluster apply
+    ability_keeper.cc apply_loop.cc compactor.cc corruption_checker.cc downgrades.cc errors.cc key_tree.cc lease_keeper.cc lease_requests.cc
+    member_changes.cc member_impl.cc member_versions.cc metrics.cc pending_requests.cc proposer.cc
+    publisher.cc range_reader.cc read_view.cc
+    snapshot_installer.cc v2_expirer.cc v2_gate.cc version_keeper.cc watch_stream.cc
+  USES base raft replication wal snap backend mvcc v2store lease auth cluster apply
   LIBS kvorum_proto
   TESTS
-    commit_notices_test.cc
     corruption_test.cc
     crash_test.cc
     found_entries_test.cc
@@ -17,8 +16,6 @@ kvorum_library(member
     lease_requests_test.cc
     member_test.cc
     membership_test.cc
-    memory_log_test.cc
-    read_rounds_test.cc
     read_witness_test.cc
     snapshot_test.cc
     threads_test.cc

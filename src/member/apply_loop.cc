@@ -79,6 +79,8 @@ void ApplyLoop::ApplyBatch(const std::vector<raft::Entry>& entries, absl::AnyInv
   if (entries.back().index.value() == parts_.shared->applied.load()) CutIfDue(entries.back().term);
 }
 
+absl::Status ApplyLoop::Validate(const raft::Entry& entry) const { return apply::CheckProposal(entry); }
+
 void ApplyLoop::OnLeadershipLost() { parts_.state->lessor().Demote(); }
 
 bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
@@ -169,7 +171,7 @@ void ApplyLoop::DeliverConfChanges() { parts_.requests->Deliver(conf_answers_); 
 
 void ApplyLoop::OnFirstOfTerm(raft::Term term) {
   parts_.shared->applied_leader_term.store(term.value(), std::memory_order_release);
-  loop_->ProposeLost(term);
+  loop_->OnTermApplied(term);
   entry_start_ = ports_.clock->Now();
   if (!parts_.shared->is_leader() || parts_.shared->term.load() != term.value()) return;
   parts_.state->lessor().Promote(options_.election_timeout);
@@ -180,7 +182,7 @@ void ApplyLoop::OnFirstOfTerm(raft::Term term) {
 
 // ---- Snapshots.
 
-SnapshotPoint ApplyLoop::PointHere(raft::Term term) {
+replication::SnapshotPoint ApplyLoop::PointHere(raft::Term term) {
   return {.index = raft::Index(parts_.shared->applied.load()),
           .term = term,
           .conf_state = parts_.state->conf_state(),
@@ -249,7 +251,7 @@ void ApplyLoop::CutIfDue(raft::Term term) {
   last_cut_ = applied;
   bytes_since_cut_ = 0;
   SnapshotPoint point = PointHere(term);
-  loop_->CutMemory(point);
+  loop_->CompactMemory(point);
   if (!snapshot_due) return;
 
   KVORUM_LOG(*ports_.logger, kInfo, "triggering snapshot",
@@ -269,7 +271,9 @@ void ApplyLoop::Save(SnapshotPoint point) {
       return;
     }
     const uint64_t index = point.index.value();
-    loop_->SaveSnapshot(std::move(point), [this, index] {
+    loop_->SaveSnapshot(std::move(point), [this, index](bool saved) {
+      // A database that came with a snapshot up to here was installed, or is not needed.
+      if (saved) ports_.snapshots->ReleaseDatabases(raft::Index(index));
       KVORUM_LOG(*ports_.logger, kInfo, "saved snapshot to disk", {"snapshot-index", index});
       ports_.apply_executor->Post([this] { snapshot_running_ = false; });
     });

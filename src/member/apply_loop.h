@@ -8,15 +8,15 @@
 #include "apply/state.h"
 #include "member/compactor.h"
 #include "member/pending_requests.h"
-#include "member/raft_loop.h"
 #include "member/snapshot_installer.h"
 #include "member/v2_gate.h"
+#include "replication/raft_loop.h"
 
 namespace kvorum::member {
 
 /// The one writer of the state, on the apply executor: takes committed entries, answers those who wait for
 /// them, and says when a snapshot is due. What an entry does is apply/'s. Public methods are thread-safe.
-class ApplyLoop final : public RaftLoop::Applier {
+class ApplyLoop final : public replication::StateMachine {
  public:
   struct Parts {
     apply::State* state = nullptr;
@@ -33,7 +33,7 @@ class ApplyLoop final : public RaftLoop::Applier {
   ApplyLoop(const Parts& parts, const MemberOptions& options, const Ports& ports);
 
   /// Before Start: where committed entries come from.
-  void Connect(RaftLoop* loop) { loop_ = loop; }
+  void Connect(replication::RaftLoop* loop) { loop_ = loop; }
 
   /// A compaction that was interrupted goes on.
   void Start();
@@ -41,6 +41,8 @@ class ApplyLoop final : public RaftLoop::Applier {
   void Stop(absl::AnyInvocable<void()> done);
 
   void Apply(std::vector<raft::Entry> entries, bool idle, absl::AnyInvocable<void()> applied) override;
+  absl::Status Validate(const raft::Entry& entry) const override;
+  void OnLogDurable(raft::Index index) override { ports_.backend->LogReaches(index.value()); }
   void OnLeadershipLost() override;
   void SendSnapshot(raft::Message message) override;
   void Install(raft::Snapshot snapshot, absl::AnyInvocable<void()> installed) override;
@@ -48,6 +50,8 @@ class ApplyLoop final : public RaftLoop::Applier {
   void Copy(absl::AnyInvocable<void(StateCopy)> done);
 
  private:
+  using SnapshotPoint = replication::SnapshotPoint;
+
   /// Applies quick entries on this thread where the apply executor has nothing to do; else false, and nothing
   /// has happened.
   bool TryApply(const std::vector<raft::Entry>& entries, absl::AnyInvocable<void()>& applied);
@@ -74,7 +78,7 @@ class ApplyLoop final : public RaftLoop::Applier {
   const Parts parts_;
   const MemberOptions options_;
   const Ports ports_;
-  RaftLoop* loop_ = nullptr;
+  replication::RaftLoop* loop_ = nullptr;
 
   // Owned by the apply executor.
   apply::EntryApplier entries_;

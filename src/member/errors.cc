@@ -4,8 +4,6 @@ namespace kvorum::member {
 
 absl::Status RequestTooLargeError() { return absl::InvalidArgumentError("etcdserver: request is too large"); }
 absl::Status TooManyRequestsError() { return absl::ResourceExhaustedError("etcdserver: too many requests"); }
-absl::Status StoppedError() { return absl::UnavailableError("etcdserver: server stopped"); }
-absl::Status TimeoutError() { return absl::UnavailableError("etcdserver: request timed out"); }
 absl::Status LeaderFailTimeoutError() {
   return absl::UnavailableError("etcdserver: request timed out, possibly due to previous leader failure");
 }
@@ -15,9 +13,7 @@ absl::Status ConnectionLostTimeoutError() {
 absl::Status AppliedWaitTimeoutError() {
   return absl::UnavailableError("etcdserver: request timed out, waiting for the applied index took too long");
 }
-absl::Status LeaderChangedError() { return absl::UnavailableError("etcdserver: leader changed"); }
 absl::Status NoLeaderError() { return absl::UnavailableError("etcdserver: no leader"); }
-absl::Status NotLeaderError() { return absl::FailedPreconditionError("etcdserver: not leader"); }
 absl::Status BadTransfereeError() {
   return absl::FailedPreconditionError("etcdserver: bad leader transferee");
 }

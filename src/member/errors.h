@@ -1,21 +1,23 @@
 #pragma once
 
 #include "absl/status/status.h"
+#include "replication/errors.h"
 
 namespace kvorum::member {
 
 // The errors of a member, with etcd's texts (docs/reference/v3-errors.md).
 
+using replication::LeaderChangedError;
+using replication::NotLeaderError;
+using replication::StoppedError;
+using replication::TimeoutError;
+
 absl::Status RequestTooLargeError();        ///< "etcdserver: request is too large"
 absl::Status TooManyRequestsError();        ///< "etcdserver: too many requests"
-absl::Status StoppedError();                ///< "etcdserver: server stopped"
-absl::Status TimeoutError();                ///< "etcdserver: request timed out"
 absl::Status LeaderFailTimeoutError();      ///< "…, possibly due to previous leader failure"
 absl::Status ConnectionLostTimeoutError();  ///< "…, possibly due to connection lost"
 absl::Status AppliedWaitTimeoutError();     ///< "…, waiting for the applied index took too long"
-absl::Status LeaderChangedError();          ///< "etcdserver: leader changed"
 absl::Status NoLeaderError();               ///< "etcdserver: no leader"
-absl::Status NotLeaderError();              ///< "etcdserver: not leader"
 absl::Status BadTransfereeError();          ///< "etcdserver: bad leader transferee"
 absl::Status TransferTimeoutError();        ///< "…, leader transfer took too long"
 absl::Status UnhealthyError();              ///< "etcdserver: unhealthy cluster"

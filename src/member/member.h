@@ -24,28 +24,21 @@
 #include "mvcc/store.h"
 #include "raft/storage.h"
 #include "raft/types.h"
+#include "replication/options.h"
 #include "v2store/store.h"
 
 namespace kvorum::member {
 
-struct MemberOptions {
+struct MemberOptions : replication::Options {
   std::string name = "default";
   std::vector<std::string> advertise_client_urls;
-  std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
-  std::chrono::nanoseconds election_timeout = std::chrono::milliseconds(1000);
-  bool initial_election_tick_advance = true;
-  bool pre_vote = true;
   uint64_t snapshot_count = 10'000;
-  uint64_t snapshot_catchup_entries = 5'000;
   uint64_t max_request_bytes = 1'572'864;
   /// Revocations of leases go on until the applier is twice as far behind as where others are refused.
   bool priority_requests = false;
   /// Proposals that wait for their result are refused beyond this.
   uint64_t max_pending_bytes = uint64_t{512} << 20;
   int64_t quota_bytes = int64_t{2} << 30;  ///< negative: none
-  /// A member without followers may wait on the raft executor until its log is written, however long that
-  /// takes.
-  bool core_may_wait = true;
   size_t compaction_batch_limit = 1'000;
   /// Between the steps; 0: as long as leaves others most of the applier's time.
   std::chrono::nanoseconds compaction_sleep_interval{0};
@@ -69,9 +62,6 @@ struct MemberOptions {
   std::chrono::nanoseconds corrupt_check_time{0};  ///< on the leader, so often; 0: never
   bool compact_hash_check = false;                 ///< of compactions, on the leader
   std::chrono::nanoseconds compact_hash_check_time = std::chrono::minutes(1);
-
-  /// How long a request may take: 5 s and twice the election timeout.
-  std::chrono::nanoseconds request_timeout() const { return std::chrono::seconds(5) + 2 * election_timeout; }
 };
 
 /// What a member goes on from: a log in memory, read from disk or made by bootstrap, and whose member it is.

@@ -5,7 +5,6 @@
 
 #include "base/status.h"
 #include "member/errors.h"
-#include "raft/raft.h"
 
 namespace kvorum::member {
 namespace {
@@ -24,14 +23,13 @@ size_t Started(const std::vector<cluster::Member>& members) {
 }
 
 /// A learner may vote when it has nine tenths of what the leader has.
-absl::Status CheckReady(const raft::RawNode& node, raft::NodeId id) {
-  const raft::ProgressMap& progress = node.raft().membership().progress;
-  const auto learner = progress.find(id);
-  const auto leader = progress.find(node.raft().id());
-  if (learner == progress.end()) return MemberNotFoundError();
-  if (leader == progress.end()) return NotLeaderError();
-  const auto has = static_cast<double>(learner->second.match.value());
-  const auto all = static_cast<double>(leader->second.match.value());
+absl::Status CheckReady(const replication::RaftLoop::MatchIndexes& indexes, MemberId id, MemberId local) {
+  const auto learner = indexes.find(NodeOf(id));
+  const auto leader = indexes.find(NodeOf(local));
+  if (learner == indexes.end()) return MemberNotFoundError();
+  if (leader == indexes.end()) return NotLeaderError();
+  const auto has = static_cast<double>(learner->second.value());
+  const auto all = static_cast<double>(leader->second.value());
   return has < all * 0.9 ? LearnerNotReadyError() : absl::OkStatus();
 }
 
@@ -179,14 +177,11 @@ void MemberChanges::Promote(MemberId id, MonotonicTime deadline, Done done) {
 }
 
 void MemberChanges::CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) {
-  auto shared =
-      std::make_shared<decltype(done)>(std::move(done));  // with the call, which a stopped loop drops
-  const bool posted = loop_->WithCore([this, id, shared](raft::RawNode& node) {
-    if (node.soft_state().role != raft::Role::kLeader) return (*shared)(NotLeaderError());
-    const absl::Status ready = CheckReady(node, NodeOf(id));
-    (*shared)(ready.ok() ? CheckPromote(id) : ready);
+  loop_->GetMatchIndexes([this, id, done = std::move(done)](const auto& indexes) mutable {
+    if (!indexes.ok()) return done(indexes.status());
+    const absl::Status ready = CheckReady(*indexes, id, cluster_->local());
+    done(ready.ok() ? CheckPromote(id) : ready);
   });
-  if (!posted) (*shared)(StoppedError());
 }
 
 MemberChanges::Done MemberChanges::Counted(Done done) {
@@ -263,8 +258,7 @@ void MemberChanges::MoveLeader(MemberId to, MonotonicTime deadline,
                LogField::Id("local-member-id", cluster_->local().value()),
                LogField::Id("current-leader-member-id", cluster_->local().value()),
                LogField::Id("transferee-member-id", to.value()));
-    const bool posted = loop_->WithCore([to](raft::RawNode& node) { node.TransferLeader(NodeOf(to)); });
-    if (!posted) status = StoppedError();
+    if (!loop_->TransferLeadership(NodeOf(to))) status = StoppedError();
   }
   ports_.apply_executor->Post(
       [this, status = std::move(status), to, deadline = Bound(deadline), done = std::move(done)]() mutable {

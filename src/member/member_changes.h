@@ -7,8 +7,8 @@
 #include "member/member.h"
 #include "member/metrics.h"
 #include "member/proposer.h"
-#include "member/raft_loop.h"
 #include "member/shared_state.h"
+#include "replication/raft_loop.h"
 
 namespace kvorum::member {
 
@@ -26,7 +26,7 @@ class MemberChanges {
         metrics_(metrics),
         options_(options),
         ports_(ports) {}
-  void Connect(RaftLoop* loop) { loop_ = loop; }
+  void Connect(replication::RaftLoop* loop) { loop_ = loop; }
   /// Fails those who wait for a leader. On the apply executor.
   void Stop();
 
@@ -65,7 +65,7 @@ class MemberChanges {
   Metrics* const metrics_;
   const MemberOptions options_;
   const Ports ports_;
-  RaftLoop* loop_ = nullptr;
+  replication::RaftLoop* loop_ = nullptr;
 
   // Owned by the apply executor.
   bool stopped_ = false;

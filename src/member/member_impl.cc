@@ -127,16 +127,26 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                              .on_leading = [this] { OnLeading(); }},
                                             options_, ports_);
 
-  RaftLoop::Setup setup;
-  setup.id = start.id;
-  setup.log = std::move(start.log);
-  setup.applied = raft::Index(applied.index);
+  replication::Core::Setup setup{.id = raft::NodeId(start.id.value()), .applied = raft::Index(applied.index)};
   if (applied.index > 0 && !IsPlanted(PlantedBug::kConfChangeForgotten)) {
     setup.conf_state = state_.conf_state();
   }
-  setup.bootstrap_members = std::move(start.bootstrap_members);
-  KVORUM_ASSIGN_OR_RETURN(loop_, RaftLoop::Create(std::move(setup), options_, ports_, shared_.get(),
-                                                  &metrics_, &requests_, apply_loop_.get()));
+  for (const cluster::Member& founder : start.bootstrap_members) {
+    setup.founders.push_back(
+        {.id = raft::NodeId(founder.id.value()), .context = Bytes::Copy(cluster::ToJson(founder))});
+  }
+  KVORUM_ASSIGN_OR_RETURN(loop_, replication::RaftLoop::Create(setup, std::move(start.log), options_,
+                                                               {.executor = ports_.raft_executor,
+                                                                .log = ports_.log,
+                                                                .snapshots = ports_.snapshots,
+                                                                .transport = ports_.transport,
+                                                                .state_machine = apply_loop_.get(),
+                                                                .waiters = &requests_,
+                                                                .state = shared_.get(),
+                                                                .random = ports_.random,
+                                                                .logger = ports_.logger,
+                                                                .metrics = metrics_.registry(),
+                                                                .on_fatal = ports_.on_fatal}));
   apply_loop_->Connect(loop_.get());
   proposer_.Connect(loop_.get());
   changes_.Connect(loop_.get());
@@ -227,11 +237,10 @@ void MemberImpl::StopParts(absl::AnyInvocable<void()> done) {
 MemberStatus MemberImpl::status() const {
   MemberStatus status;
   status.leader = MemberId(shared_->leader.load(std::memory_order_acquire));
-  const MonotonicTime lost{std::chrono::nanoseconds(shared_->leader_lost_at.load(std::memory_order_acquire))};
+  const MonotonicTime lost = shared_->leader_lost_at.load(std::memory_order_acquire);
   status.is_electing = status.leader == MemberId(0) && lost != MonotonicTime() &&
                        ports_.clock->Now() < lost + options_.election_timeout;
-  status.leader_since =
-      WallTime(std::chrono::nanoseconds(shared_->leader_since.load(std::memory_order_acquire)));
+  status.leader_since = shared_->leader_since.load(std::memory_order_acquire);
   status.term = shared_->term.load(std::memory_order_acquire);
   status.applied_index = shared_->applied.load(std::memory_order_acquire);
   status.applied_term = shared_->applied_term.load(std::memory_order_relaxed);
@@ -297,7 +306,7 @@ void MemberImpl::AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds pati
 bool MemberImpl::ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)>* done) {
   if (shared_->ReadsAreConfirmed()) return true;
   deadline = std::min(deadline, ports_.clock->Now() + options_.request_timeout());
-  loop_->Read(deadline, std::move(*done));
+  loop_->ConfirmRead(deadline, std::move(*done));
   return false;
 }
 

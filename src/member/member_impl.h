@@ -18,7 +18,6 @@
 #include "member/pending_requests.h"
 #include "member/proposer.h"
 #include "member/publisher.h"
-#include "member/raft_loop.h"
 #include "member/shared_state.h"
 #include "member/snapshot_installer.h"
 #include "member/state_observer.h"
@@ -26,6 +25,7 @@
 #include "member/v2_expirer.h"
 #include "member/v2_gate.h"
 #include "member/version_keeper.h"
+#include "replication/raft_loop.h"
 
 namespace kvorum::member {
 
@@ -145,7 +145,7 @@ class MemberImpl final : public Member {
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<SnapshotInstaller> installer_;
   std::unique_ptr<ApplyLoop> apply_loop_;
-  std::unique_ptr<RaftLoop> loop_;
+  std::unique_ptr<replication::RaftLoop> loop_;
   std::unique_ptr<LeaseKeeper> lease_keeper_;
   std::unique_ptr<LeaseRequests> lease_requests_;
 

@@ -18,8 +18,6 @@ Metrics::Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const
                  int64_t quota_bytes)
     : own_(registry == nullptr ? std::make_unique<metrics::Registry>() : nullptr),
       registry_(registry == nullptr ? *own_ : *registry),
-      leader_changes(registry_.NewCounter("etcd_server_leader_changes_seen_total",
-                                          "The number of leader changes seen.")),
       proposals_failed(registry_.NewCounter("etcd_server_proposals_failed_total",
                                             "The total number of failed proposals seen.")),
       is_learner(registry_.NewGauge("etcd_server_is_learner",
@@ -29,17 +27,8 @@ Metrics::Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const
       slow_apply(registry_.NewCounter("etcd_server_slow_apply_total",
                                       "The total number of slow apply requests (likely overloaded from "
                                       "slow disk).")),
-      read_indexes_failed(registry_.NewCounter("etcd_server_read_indexes_failed_total",
-                                               "The total number of failed read indexes seen.")),
-      slow_read_indexes(registry_.NewCounter("etcd_server_slow_read_indexes_total",
-                                             "The total number of pending read indexes not in sync with "
-                                             "leader's or timed out read index requests.")),
       leases_expired(registry_.NewCounter("etcd_debugging_server_lease_expired_total",
                                           "The total number of expired leases.")),
-      heartbeat_send_failures(
-          registry_.NewCounter("etcd_server_heartbeat_send_failures_total",
-                               "The total number of leader heartbeat send failures (likely overloaded from "
-                               "slow disk).")),
       hash_duration(registry_.NewHistogram("etcd_mvcc_hash_duration_seconds",
                                            "The latency distribution of storage hash operation.", 0.01, 2,
                                            15)),

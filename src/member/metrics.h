@@ -20,6 +20,7 @@ class Metrics {
   Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const SharedState> state,
           int64_t quota_bytes);
 
+  metrics::Registry* registry() { return &registry_; }
   void SetClusterVersion(const std::string& version);
   void SetAbilities(const cluster::Abilities& in_use);
   void SetAlarms(const std::vector<apply::Alarm>& alarms);
@@ -31,15 +32,11 @@ class Metrics {
   metrics::Registry& registry_;             // shares the state with the member, which it outlives
 
  public:
-  metrics::Counter& leader_changes;
   metrics::Counter& proposals_failed;
   metrics::Gauge& is_learner;
   metrics::Gauge& auth_revision;
   metrics::Counter& slow_apply;
-  metrics::Counter& read_indexes_failed;
-  metrics::Counter& slow_read_indexes;
   metrics::Counter& leases_expired;
-  metrics::Counter& heartbeat_send_failures;
   metrics::Histogram& hash_duration;
   metrics::Gauge& snapshot_apply_in_progress;
   metrics::Counter& learner_promote_successes;

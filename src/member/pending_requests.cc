@@ -65,8 +65,8 @@ PendingRequest PendingRequests::Take(apply::RequestId id) {
   return request;
 }
 
-void PendingRequests::Expire(apply::RequestId id) {
-  Shard& shard = ShardOf(id);
+void PendingRequests::Expire(replication::ProposalId id) {
+  Shard& shard = ShardOf(apply::RequestId(id.value()));
   absl::MutexLock lock(&shard.mutex);
   const auto it = shard.requests.find(id.value());
   if (it != shard.requests.end()) it->second.deadline = MonotonicTime::min();
@@ -99,8 +99,10 @@ std::vector<PendingRequests::Waiting> PendingRequests::All() {
     absl::MutexLock lock(&shard.mutex);
     for (const auto& [id, request] : shard.requests) {
       if (request.entry.is_null()) continue;
-      all.push_back(
-          {.id = request.id, .start = request.start, .deadline = request.deadline, .entry = request.entry});
+      all.push_back({.id = replication::ProposalId(id),
+                     .start = request.start,
+                     .deadline = request.deadline,
+                     .entry = request.entry});
     }
   }
   std::ranges::sort(all, {}, &Waiting::id);
@@ -148,7 +150,7 @@ void PendingRequests::Stop() {
 }
 
 absl::Status PendingRequests::WhyOverdue(const PendingRequest& request) const {
-  const MonotonicTime elected{std::chrono::nanoseconds(state_.elected_at.load())};
+  const MonotonicTime elected = state_.elected_at.load();
   const MonotonicTime previous_lost = elected - 2 * options_.election_timeout;
   if (request.start > previous_lost && request.start < elected) return LeaderFailTimeoutError();
   const raft::NodeId leader(state_.leader.load());

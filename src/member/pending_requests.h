@@ -35,7 +35,7 @@ struct PendingRequest {
 /// with the applier alone. A request's number, which is given here, says which is its own.
 ///
 /// Thread-safe; answers are given on the apply executor.
-class PendingRequests {
+class PendingRequests final : public replication::Waiters {
  public:
   PendingRequests(const MemberOptions& options, const Ports& ports, SharedState* state,
                   const cluster::Cluster* cluster, Metrics* metrics);
@@ -46,17 +46,8 @@ class PendingRequests {
   void Add(PendingRequest request);
   /// Takes the one that waits for `id`; its `done` is null where nobody does.
   PendingRequest Take(apply::RequestId id);
-  /// Its time is over now: nobody will propose it.
-  void Expire(apply::RequestId id);
-
-  struct Waiting {
-    apply::RequestId id;
-    MonotonicTime start;
-    MonotonicTime deadline;
-    Bytes entry;
-  };
-  /// Those that may be proposed again, by id.
-  std::vector<Waiting> All();
+  void Expire(replication::ProposalId id) override;
+  std::vector<Waiting> All() override;
 
   // On the apply executor.
 

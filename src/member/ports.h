@@ -19,6 +19,7 @@
 #include "member/history.h"
 #include "mvcc/store.h"
 #include "raft/types.h"
+#include "replication/ports.h"
 #include "snap/snapshotter.h"
 #include "wal/log_storage.h"
 
@@ -38,12 +39,8 @@ struct OutgoingSnapshot {
 };
 
 /// Where raft messages to other members leave. Nothing here blocks.
-class PeerTransport {
+class PeerTransport : public replication::Transport {
  public:
-  virtual ~PeerTransport() = default;
-  /// No kSnap is among them. In order for each receiver, as far as the wire allows; may be lost. Thread-safe:
-  /// called on the raft executor, and for reads on the thread that asks or answers.
-  virtual void Send(std::vector<raft::Message> messages) = 0;
   /// Streams the database; what became of it is told by PeerReceiver::ReportSnapshot, always. Thread-safe.
   virtual void SendSnapshot(OutgoingSnapshot snapshot) = 0;
   /// The members to keep connections to changed. Called on the apply executor, or before the member starts. A
@@ -51,11 +48,6 @@ class PeerTransport {
   virtual void AddPeer(raft::NodeId id, const std::vector<std::string>& peer_urls) = 0;
   virtual void RemovePeer(raft::NodeId id) = 0;
   virtual void UpdatePeer(raft::NodeId id, const std::vector<std::string>& peer_urls) = 0;
-  /// Since when there has been a connection to the member without a break; null: there is none. Thread-safe.
-  virtual std::optional<MonotonicTime> ActiveSince(raft::NodeId id) const = 0;
-  /// Whether the member takes proposals in the term alone that they are meant for (LostProposals).
-  /// Thread-safe.
-  virtual bool LooksAtTerms(raft::NodeId id) const = 0;
 };
 
 /// Why somebody at a peer's URL turned a request of this member down. Whoever has that address now may be
@@ -123,11 +115,8 @@ class PeerCalls {
 };
 
 /// Where the member's snapshots are kept: asynchronous, for a snapshot is a file that is synced.
-class SnapshotStorage {
+class SnapshotStorage : public replication::SnapshotWriter {
  public:
-  virtual ~SnapshotStorage() = default;
-  /// `done` runs on the storage's thread. Thread-safe.
-  virtual void Save(raft::Snapshot snapshot, absl::AnyInvocable<void(absl::Status)> done) = 0;
   /// The database that was received with the snapshot at `index`. NotFound where there is none, DataLoss
   /// where it is damaged. `done` runs on the storage's thread. Thread-safe.
   virtual void OpenDatabase(

@@ -60,7 +60,7 @@ absl::Status Proposer::CheckLimits(const Member::Proposal& proposal) const {
 void Proposer::Propose(std::span<Member::Proposal> proposals) {
   const MonotonicTime now = ports_.clock->Now();
   const MonotonicTime latest = now + options_.request_timeout();
-  absl::InlinedVector<RaftLoop::Proposal, kUsualBatch> entries;
+  absl::InlinedVector<replication::Proposal, kUsualBatch> entries;
   for (Member::Proposal& proposal : proposals) {
     if (absl::Status limits = CheckLimits(proposal); !limits.ok()) {
       Refuse(std::move(limits), std::move(proposal.done));
@@ -73,7 +73,9 @@ void Proposer::Propose(std::span<Member::Proposal> proposals) {
                    .bytes = proposal.entry.size(),
                    .entry = proposal.entry,
                    .done = std::move(proposal.done)});
-    entries.push_back({.id = proposal.id, .entry = std::move(proposal.entry), .deadline = deadline});
+    entries.push_back({.id = replication::ProposalId(proposal.id.value()),
+                       .entry = std::move(proposal.entry),
+                       .deadline = deadline});
   }
   if (!entries.empty()) loop_->Propose(std::span(entries.data(), entries.size()));
 }
@@ -110,7 +112,8 @@ void Proposer::ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, 
                  .deadline = deadline,
                  .entry = only == Only::kAsLeader ? Bytes() : entry,
                  .done = std::move(done)});
-  RaftLoop::Proposal proposal{.id = id, .entry = std::move(entry), .deadline = deadline};
+  replication::Proposal proposal{
+      .id = replication::ProposalId(id.value()), .entry = std::move(entry), .deadline = deadline};
   // Not the core's term: the applier, which has decided this, may be elections behind it.
   if (only == Only::kAsLeader) proposal.as_leader_of = raft::Term(shared_.applied_leader_term.load());
   loop_->Propose(std::span(&proposal, 1));

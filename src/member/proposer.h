@@ -9,7 +9,7 @@
 #include "auth/store.h"
 #include "member/member.h"
 #include "member/pending_requests.h"
-#include "member/raft_loop.h"
+#include "replication/raft_loop.h"
 
 namespace kvorum::member {
 
@@ -21,7 +21,7 @@ class Proposer {
   Proposer(const MemberOptions& options, const Ports& ports, const apply::State* state,
            const SharedState* shared, PendingRequests* requests, Metrics* metrics,
            std::function<absl::Status()> check_v2);
-  void Connect(RaftLoop* loop) { loop_ = loop; }
+  void Connect(replication::RaftLoop* loop) { loop_ = loop; }
 
   /// Unique among all members and runs (docs/reference/apply.md, "Request ids and limits").
   apply::RequestId NextId() { return apply::RequestId(id_prefix_ | requests_.NextNumber()); }
@@ -57,7 +57,7 @@ class Proposer {
   PendingRequests& requests_;
   Metrics& metrics_;
   const std::function<absl::Status()> check_v2_;
-  RaftLoop* loop_ = nullptr;
+  replication::RaftLoop* loop_ = nullptr;
   const uint64_t id_prefix_;
 };
 

@@ -5,7 +5,6 @@
 #include "api/v3/errors.h"
 #include "base/version.h"
 #include "cluster/version.h"
-#include "member/metrics.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::api_v3 {

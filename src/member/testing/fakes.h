@@ -10,66 +10,15 @@
 #include <vector>
 
 #include "backend/memory_backend.h"
-#include "base/clock.h"
-#include "base/executor.h"
+#include "base/testing/manual_executor.h"
 #include "gtest/gtest.h"
 #include "member/ports.h"
 #include "raft/storage.h"
 
 namespace kvorum::member {
 
-class FakeClock final : public Clock {
- public:
-  MonotonicTime Now() const override { return now_; }
-  WallTime WallNow() const override { return WallTime(kBegin + now_.time_since_epoch()); }
-  void Set(MonotonicTime now) { now_ = now; }
-
- private:
-  static constexpr std::chrono::seconds kBegin{1'600'000'000};
-  MonotonicTime now_{std::chrono::hours(1)};
-};
-
-/// An executor whose tasks run when it is told to.
-class ManualExecutor final : public Executor {
- public:
-  explicit ManualExecutor(const Clock* clock) : clock_(clock) {}
-
-  void Post(Task task) override { tasks_.push_back(std::move(task)); }
-  TimerId PostAt(MonotonicTime deadline, Task task) override {
-    timers_.emplace(std::pair(deadline, ++last_timer_), std::move(task));
-    return last_timer_;
-  }
-  void CancelTimer(TimerId timer) override {
-    std::erase_if(timers_, [timer](const auto& entry) { return entry.first.second == timer; });
-  }
-  const Clock& clock() const override { return *clock_; }
-
-  /// Runs one task, or one timer that is due; false where there is none.
-  bool RunOne() {
-    Task task;
-    if (!tasks_.empty()) {
-      task = std::move(tasks_.front());
-      tasks_.pop_front();
-    } else if (!timers_.empty() && timers_.begin()->first.first <= clock_->Now()) {
-      task = std::move(timers_.begin()->second);
-      timers_.erase(timers_.begin());
-    } else {
-      return false;
-    }
-    task();
-    return true;
-  }
-  std::optional<MonotonicTime> NextTimer() const {
-    if (timers_.empty()) return std::nullopt;
-    return timers_.begin()->first.first;
-  }
-
- private:
-  const Clock* const clock_;
-  std::deque<Task> tasks_;
-  std::map<std::pair<MonotonicTime, TimerId>, Task> timers_;
-  TimerId last_timer_ = 0;
-};
+using FakeClock = kvorum::testing::ManualClock;
+using kvorum::testing::ManualExecutor;
 
 /// What is on the disk of the log and of the snapshots, and what is on its way there.
 class FakeDisk final : public wal::LogStorage, public SnapshotStorage {

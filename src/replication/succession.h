@@ -6,7 +6,7 @@
 #include "base/executor.h"
 #include "raft/types.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 
 /// Campaigns for the place of a leader whose process ended, without waiting for the election timeout. Who is
 /// left takes turns, so that they do not split the vote, and goes round a few times: the others may notice
@@ -24,6 +24,7 @@ class Succession {
   void Begin(const raft::ConfState& conf, raft::NodeId self, raft::NodeId gone);
   /// Somebody leads, or nobody may any more.
   void End();
+  bool running() const { return timer_ != 0; }
 
  private:
   void Arm(std::chrono::nanoseconds delay);
@@ -36,4 +37,4 @@ class Succession {
   Executor::TimerId timer_ = 0;
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

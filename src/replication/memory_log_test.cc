@@ -1,8 +1,8 @@
-#include "member/memory_log.h"
+#include "replication/memory_log.h"
 
 #include "gtest/gtest.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 namespace {
 
 using raft::Index;
@@ -13,12 +13,12 @@ class MemoryLogTest : public ::testing::Test {
     const Bytes data = Bytes::Copy(std::string(bytes, 'x'));
     for (uint64_t i = log_->storage().LastIndex().value() + 1; i <= last; ++i) {
       log_->Append({{.term = raft::Term(1), .index = Index(i), .data = data}});
-      if (i % 100 == 0) Cut(i);
+      if (i % 100 == 0) Compact(i);
     }
   }
-  void Cut(uint64_t applied) {
-    log_->Cut({.index = Index(applied), .term = raft::Term(1), .conf_state = {}, .data = {}}, followers_,
-              now_);
+  void Compact(uint64_t applied) {
+    log_->Compact({.index = Index(applied), .term = raft::Term(1), .conf_state = {}, .data = {}}, followers_,
+                  now_);
   }
   uint64_t first() const { return log_->storage().FirstIndex().value(); }
 
@@ -83,9 +83,9 @@ TEST_F(MemoryLogTest, BeginsBehindWhatWasInstalled) {
   Append(200, 10);
   log_->Install({.data = {}, .metadata = {.conf_state = {}, .index = Index(5000), .term = raft::Term(2)}});
   EXPECT_EQ(first(), 5001u);
-  Cut(150);  // of before
+  Compact(150);  // of before
   EXPECT_EQ(first(), 5001u);
 }
 
 }  // namespace
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -1,9 +1,11 @@
-#include "member/commit_notices.h"
+#include "replication/commit_notices.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::member {
+#include "base/check.h"
+
+namespace kvorum::replication {
 namespace {
 
 constexpr size_t kMostFollowers = 64;
@@ -70,4 +72,9 @@ void CommitNotices::End() {
   if (timer_ != 0) executor_.CancelTimer(std::exchange(timer_, 0));
 }
 
-}  // namespace kvorum::member
+void CommitNotices::CheckInvariants(bool is_leader) const {
+  KVORUM_CHECK(held_.empty() || is_leader);
+  KVORUM_CHECK(held_.empty() == (timer_ == 0), "notices are held back for ever");
+}
+
+}  // namespace kvorum::replication

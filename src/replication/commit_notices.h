@@ -9,7 +9,7 @@
 #include "raft/membership.h"
 #include "raft/types.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 
 /// Holds back the messages in which a leader only tells a follower that more is committed. Where writes
 /// follow each other, the next one tells it as well, and the follower wakes up once for each write instead of
@@ -38,6 +38,8 @@ class CommitNotices {
   /// This member leads no more, or stops.
   void End();
 
+  void CheckInvariants(bool is_leader) const;
+
  private:
   bool HasClients(raft::NodeId follower, MonotonicTime now);
   void Forget(raft::NodeId follower);
@@ -53,4 +55,4 @@ class CommitNotices {
   absl::flat_hash_map<raft::NodeId, MonotonicTime> asked_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -1,9 +1,9 @@
-#include "member/succession.h"
+#include "replication/succession.h"
 
 #include <set>
 #include <utility>
 
-namespace kvorum::member {
+namespace kvorum::replication {
 namespace {
 
 constexpr int kRounds = 4;
@@ -36,4 +36,4 @@ void Succession::Arm(std::chrono::nanoseconds delay) {
   });
 }
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -1,12 +1,13 @@
-#include "member/read_rounds.h"
+#include "replication/read_rounds.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
-#include "member/errors.h"
+#include "base/check.h"
+#include "replication/errors.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 namespace {
 
 constexpr std::chrono::milliseconds kAskAgainInterval(500);
@@ -37,6 +38,14 @@ void Tell(std::vector<PendingRead> reads, const absl::Status& status) {
 
 }  // namespace
 
+ReadRounds::ReadRounds(metrics::Registry* metrics, uint64_t first_round)
+    : failed_rounds_(metrics->NewCounter("etcd_server_read_indexes_failed_total",
+                                         "The total number of failed read indexes seen.")),
+      slow_rounds_(metrics->NewCounter("etcd_server_slow_read_indexes_total",
+                                       "The total number of pending read indexes not in sync with "
+                                       "leader's or timed out read index requests.")),
+      round_(first_round) {}
+
 bool ReadRounds::Add(PendingRead& read) {
   absl::MutexLock lock(&mutex_);
   if (closed_) return false;
@@ -62,7 +71,7 @@ Bytes ReadRounds::AskAgain(MonotonicTime now) {
   absl::MutexLock lock(&mutex_);
   if (!asking_) return Start(now);
   if (now - asked_at_ < kAskAgainInterval) return {};
-  metrics_->slow_read_indexes.Add();
+  slow_rounds_.Add();
   asked_at_ = now;
   return ContextOf(++round_);
 }
@@ -103,7 +112,7 @@ void ReadRounds::OnLeaderChange() {
     asking_ = false;
     lost = std::exchange(asked_, {});
   }
-  metrics_->read_indexes_failed.Add();
+  failed_rounds_.Add();
   Tell(std::move(lost), LeaderChangedError());
 }
 
@@ -116,14 +125,14 @@ void ReadRounds::OnTick(MonotonicTime now) {
     TakeOverdue(asked_, now, overdue);
     if (asking_ && asked != 0 && asked_.empty()) {
       asking_ = false;
-      metrics_->read_indexes_failed.Add();
+      failed_rounds_.Add();
     }
     for (auto it = unapplied_.begin(); it != unapplied_.end();) {
       TakeOverdue(it->second, now, overdue);
       it = it->second.empty() ? unapplied_.erase(it) : std::next(it);
     }
   }
-  for (PendingRead& read : overdue) read.done(read.overdue);
+  Tell(std::move(overdue), TimeoutError());
 }
 
 void ReadRounds::FailAll(const absl::Status& status) {
@@ -141,4 +150,11 @@ void ReadRounds::FailAll(const absl::Status& status) {
   Tell(std::move(failed), status);
 }
 
-}  // namespace kvorum::member
+void ReadRounds::CheckInvariants() const {
+  absl::MutexLock lock(&mutex_);
+  KVORUM_CHECK(asking_ == !asked_.empty(), "reads wait for a round that is not under way");
+  KVORUM_CHECK(first_asked_ <= round_);
+  for (const auto& [index, reads] : unapplied_) KVORUM_CHECK(!reads.empty(), "at {}", index);
+}
+
+}  // namespace kvorum::replication

@@ -1,4 +1,4 @@
-#include "member/memory_log.h"
+#include "replication/memory_log.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "raft/errors.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 namespace {
 
 /// What a member without followers keeps; nobody will ask for it.
@@ -45,7 +45,7 @@ uint64_t MemoryLog::CutByBytes(uint64_t cut, uint64_t limit) {
   return cut;
 }
 
-void MemoryLog::Cut(const SnapshotPoint& point, const Followers& followers, MonotonicTime now) {
+void MemoryLog::Compact(const SnapshotPoint& point, const Followers& followers, MonotonicTime now) {
   absl::StatusOr<raft::Snapshot> snapshot =
       storage_->CreateSnapshot(point.index, &point.conf_state, point.data);
   if (raft::ErrorCode(snapshot.status()) == raft::Error::kSnapshotOutOfDate) return;
@@ -68,4 +68,4 @@ void MemoryLog::Cut(const SnapshotPoint& point, const Followers& followers, Mono
   KVORUM_CHECK(status.ok(), "{}", status.ToString());
 }
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -1,8 +1,8 @@
-#include "member/lost_proposals.h"
+#include "replication/lost_proposals.h"
 
 #include <algorithm>
 
-namespace kvorum::member {
+namespace kvorum::replication {
 
 bool LostProposals::NotesIn(raft::Term term) {
   if (term == term_ && !notes_) return false;
@@ -20,17 +20,17 @@ bool LostProposals::NotesIn(raft::Term term) {
   return notes_;
 }
 
-std::vector<PendingRequests::Waiting> LostProposals::Take() {
-  std::vector<PendingRequests::Waiting> lost = requests_.All();
-  std::erase_if(lost, [this](const PendingRequests::Waiting& request) {
+std::vector<Waiters::Waiting> LostProposals::Take() {
+  std::vector<Waiters::Waiting> lost = waiters_.All();
+  std::erase_if(lost, [this](const Waiters::Waiting& request) {
     return (request.start <= not_before_ && !IsPlanted(PlantedBug::kProposesInstalled)) ||
            (noted_.contains(request.id.value()) && !IsPlanted(PlantedBug::kProposesTwice));
   });
   notes_ = false;
   noted_ = {};
   taken_at_ = clock_.Now();
-  for (const PendingRequests::Waiting& request : lost) taken_.insert(request.id.value());
+  for (const Waiters::Waiting& request : lost) taken_.insert(request.id.value());
   return lost;
 }
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -1,9 +1,9 @@
-#include "member/read_rounds.h"
+#include "replication/read_rounds.h"
 
 #include "gtest/gtest.h"
-#include "member/errors.h"
+#include "replication/errors.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 namespace {
 
 using raft::Index;
@@ -12,13 +12,11 @@ using std::chrono::milliseconds;
 class ReadRoundsTest : public ::testing::Test {
  protected:
   void Add(int id, MonotonicTime deadline = MonotonicTime::max()) {
-    PendingRead read{.deadline = deadline,
-                     .done = [this, id](absl::Status status) { told_[id] = status; },
-                     .overdue = TimeoutError()};
+    PendingRead read{.deadline = deadline, .done = [this, id](absl::Status status) { told_[id] = status; }};
     EXPECT_TRUE(rounds_.Add(read));
   }
 
-  Metrics metrics_{nullptr, MemberId(1), std::make_shared<SharedState>(), 0};
+  metrics::Registry metrics_;
   ReadRounds rounds_{&metrics_, 0};
   MonotonicTime now_;
   std::map<int, absl::Status> told_;
@@ -54,7 +52,7 @@ TEST_F(ReadRoundsTest, AsksAgainWhenNobodyAnswers) {
   EXPECT_TRUE(rounds_.Ask(now_ + milliseconds(500)).is_null());
   const Bytes again = rounds_.AskAgain(now_ + milliseconds(500));
   EXPECT_NE(again.view(), context.view());
-  EXPECT_EQ(metrics_.slow_read_indexes.value(), 1u);
+  EXPECT_EQ(metrics_.NewCounter("etcd_server_slow_read_indexes_total", "").value(), 1u);
   rounds_.OnAnswer({.index = Index(5), .context = context}, Index(5));
   EXPECT_TRUE(told_.at(1).ok()) << "the first answer comes late";
   Add(2);
@@ -108,4 +106,4 @@ TEST_F(ReadRoundsTest, TimesOutWhereverAReadWaits) {
 }
 
 }  // namespace
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

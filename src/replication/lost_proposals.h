@@ -5,13 +5,12 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
-#include "apply/request.h"
 #include "base/clock.h"
 #include "base/planted_bug.h"
-#include "member/pending_requests.h"
 #include "raft/types.h"
+#include "replication/ports.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 
 /// Finds the requests that were lost with a leader, so that they are proposed again, and none of them twice.
 ///
@@ -26,20 +25,20 @@ namespace kvorum::member {
 /// On the raft executor only.
 class LostProposals {
  public:
-  LostProposals(PendingRequests* requests, const Clock* clock, std::chrono::nanoseconds request_timeout)
-      : requests_(*requests), clock_(*clock), request_timeout_(request_timeout) {}
+  LostProposals(Waiters* waiters, const Clock* clock, std::chrono::nanoseconds request_timeout)
+      : waiters_(*waiters), clock_(*clock), request_timeout_(request_timeout) {}
 
   /// Whether what is proposed in `term` has to be noted. To be asked before each batch.
   bool NotesIn(raft::Term term);
-  void Note(apply::RequestId id) { noted_.insert(id.value()); }
+  void Note(ProposalId id) { noted_.insert(id.value()); }
   /// Of what waits now nothing is proposed again.
   void LeaveAlone() { not_before_ = clock_.Now(); }
 
   /// Those that were lost. REQUIRES: the first entry of the term is applied, NotesIn is true of it, and what
   /// waits to be proposed is noted
-  std::vector<PendingRequests::Waiting> Take();
+  std::vector<Waiters::Waiting> Take();
   /// Whether Take gave it: then it was on its way to the core still, and is not to be proposed for itself.
-  bool WasTaken(apply::RequestId id) const { return !taken_.empty() && taken_.contains(id.value()); }
+  bool WasTaken(ProposalId id) const { return !taken_.empty() && taken_.contains(id.value()); }
   void OnTick(MonotonicTime now) {
     if (!taken_.empty() && now > taken_at_ + request_timeout_) taken_ = {};
   }
@@ -54,7 +53,7 @@ class LostProposals {
   }
 
  private:
-  PendingRequests& requests_;
+  Waiters& waiters_;
   const Clock& clock_;
   const std::chrono::nanoseconds request_timeout_;
   raft::Term term_;                      // the newest that something was proposed in
@@ -66,4 +65,4 @@ class LostProposals {
   MonotonicTime not_before_ = MonotonicTime::min();
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "member/shared_state.h"
 #include "raft/types.h"
+#include "replication/shared_state.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 
 /// Lets a leader answer a follower's question for a linearizable read at once, without asking around, where
 /// leader and follower alone are a quorum: in clusters of two or three voters.
@@ -36,6 +36,8 @@ class ReadWitness {
   /// The answer to `question`, or null where the core has to find it. Thread-safe.
   std::optional<raft::Message> Answer(const raft::Message& question, const SharedState& state) const;
 
+  void CheckInvariants(uint64_t term_led) const;
+
  private:
   const raft::NodeId self_;
   // What was shown last; the raft executor's own.
@@ -47,4 +49,4 @@ class ReadWitness {
   std::vector<raft::NodeId> partners_ ABSL_GUARDED_BY(mutex_);  // with any of them this member is a quorum
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -1,13 +1,13 @@
-#include "member/commit_notices.h"
+#include "replication/commit_notices.h"
 
 #include <gtest/gtest.h>
 
 #include <utility>
 #include <vector>
 
-#include "member/testing/fakes.h"
+#include "base/testing/manual_executor.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 namespace {
 
 using raft::Index;
@@ -53,8 +53,8 @@ class CommitNoticesTest : public ::testing::Test {
     }
   }
 
-  FakeClock clock_;
-  ManualExecutor executor_{&clock_};
+  kvorum::testing::ManualClock clock_;
+  kvorum::testing::ManualExecutor executor_{&clock_};
   raft::Membership membership_;
   std::vector<raft::Message> later_;
   CommitNotices notices_{&executor_, [this](std::vector<raft::Message> sent) {
@@ -126,4 +126,4 @@ TEST_F(CommitNoticesTest, NothingLeavesAfterTheEnd) {
 }
 
 }  // namespace
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -8,16 +8,15 @@
 #include "absl/synchronization/mutex.h"
 #include "base/bytes.h"
 #include "base/clock.h"
-#include "member/metrics.h"
+#include "base/metrics.h"
 #include "raft/types.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 
 /// A read that waits to be confirmed.
 struct PendingRead {
   MonotonicTime deadline;
   absl::AnyInvocable<void(absl::Status)> done;
-  absl::Status overdue;  ///< what it gets when its time is over
 };
 
 /// Linearizable reads (docs/reference/raft.md, "Linearizable reads"; docs/reference/apply.md, "Request ids
@@ -26,7 +25,7 @@ struct PendingRead {
 class ReadRounds {
  public:
   /// `first_round`: no other member, and no earlier run of this one, may come near it.
-  ReadRounds(Metrics* metrics, uint64_t first_round) : metrics_(metrics), round_(first_round) {}
+  ReadRounds(metrics::Registry* metrics, uint64_t first_round);
 
   /// False, and the read is left alone, after FailAll.
   bool Add(PendingRead& read);
@@ -51,10 +50,13 @@ class ReadRounds {
     return !unapplied_.empty();
   }
 
+  void CheckInvariants() const;
+
  private:
   Bytes Start(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  Metrics* const metrics_;
+  metrics::Counter& failed_rounds_;
+  metrics::Counter& slow_rounds_;
 
   mutable absl::Mutex mutex_;
   std::vector<PendingRead> queued_ ABSL_GUARDED_BY(mutex_);  // for the next round
@@ -68,4 +70,4 @@ class ReadRounds {
   std::multimap<raft::Index, std::vector<PendingRead>> unapplied_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

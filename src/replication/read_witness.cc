@@ -1,10 +1,11 @@
-#include "member/read_witness.h"
-
-#include "base/planted_bug.h"
+#include "replication/read_witness.h"
 
 #include <algorithm>
 
-namespace kvorum::member {
+#include "base/check.h"
+#include "base/planted_bug.h"
+
+namespace kvorum::replication {
 namespace {
 
 constexpr size_t kMostVoters = 3;
@@ -51,4 +52,9 @@ std::optional<raft::Message> ReadWitness::Answer(const raft::Message& question,
                        .entries = question.entries};
 }
 
-}  // namespace kvorum::member
+void ReadWitness::CheckInvariants(uint64_t term_led) const {
+  absl::MutexLock lock(&mutex_);
+  KVORUM_CHECK(term_ == term_led, "it answers for term {}, but leads in {}", term_, term_led);
+}
+
+}  // namespace kvorum::replication

@@ -10,7 +10,7 @@
 #include "raft/storage.h"
 #include "raft/types.h"
 
-namespace kvorum::member {
+namespace kvorum::replication {
 
 /// A point at which the log in memory may be cut: what a raft snapshot at `index` says.
 struct SnapshotPoint {
@@ -48,7 +48,7 @@ class MemoryLog {
     std::optional<raft::Index> needed;
   };
   /// Everything up to the point is in the database: drops what nobody will ask for.
-  void Cut(const SnapshotPoint& point, const Followers& followers, MonotonicTime now);
+  void Compact(const SnapshotPoint& point, const Followers& followers, MonotonicTime now);
 
  private:
   uint64_t CutByBytes(uint64_t cut, uint64_t limit);
@@ -71,4 +71,4 @@ class MemoryLog {
   std::map<raft::NodeId, Kept> pins_;
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::replication

@@ -1,0 +1,24 @@
+kvorum_library(replication
+  SRCS
+    commit_notices.cc
+    core.cc
+    elections.cc
+    inbox.cc
+    log_pipeline.cc
+    lost_proposals.cc
+    memory_log.cc
+    outbox.cc
+    proposal_queue.cc
+    raft_loop.cc
+    read_index.cc
+    read_rounds.cc
+    read_witness.cc
+    state_publisher.cc
+    succession.cc
+  USES base raft wal
+  TESTS
+    commit_notices_test.cc
+    inbox_test.cc
+    memory_log_test.cc
+    read_rounds_test.cc
+    read_witness_test.cc)

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/log.h"
+#include "base/random.h"
+#include "raft/raw_node.h"
+#include "raft/storage.h"
+#include "replication/options.h"
+
+namespace kvorum::replication {
+
+/// The most that one message to a follower carries.
+inline constexpr uint64_t kMaxBatchBytes = uint64_t{1} << 20;
+/// The most that the core hands to the state machine before it hears that something was applied.
+inline constexpr uint64_t kMaxCommittedBytes = uint64_t{16} << 20;
+/// The most that a leader has and the majority lacks, or the majority has and the leader's disk lacks.
+inline constexpr uint64_t kMaxUncommittedBytes = uint64_t{256} << 20;
+
+/// The Raft state machine with our settings, and the state that its last Ready announced. RaftLoop owns it,
+/// and lends it to the other parts. On the Raft thread only.
+class Core {
+ public:
+  struct Setup {
+    raft::NodeId id;
+    /// The configuration as of `applied`. If there is none, the log's snapshot has it.
+    std::optional<raft::ConfState> conf_state;
+    raft::Index applied;
+    /// The first members of a new cluster; empty on a restart.
+    std::vector<raft::RawNode::Peer> founders;
+  };
+  /// Borrows `log`, `random` and `logger`.
+  static absl::StatusOr<std::unique_ptr<Core>> Create(const Setup& setup, const Options& options,
+                                                      const raft::MemoryStorage* log, Random* random,
+                                                      Logger* logger);
+  ~Core();
+
+  raft::NodeId id() const { return id_; }
+  raft::RawNode& node() { return *node_; }
+  const raft::RawNode& node() const { return *node_; }
+
+  /// REQUIRES: node().HasReady()
+  raft::Ready TakeReady();
+  void ApplyConfChange(const raft::ConfChangeV2& change) { conf_state_ = node_->ApplyConfChange(change); }
+  // These two can only be refused for harmless reasons, which go to the debug log.
+  void Step(raft::Message&& message);
+  void Campaign();
+  /// The term in which this member leads right now; 0 if it does not.
+  raft::Term LedTerm() const;
+
+  // As of the last Ready. Inside a turn, node() may be ahead.
+  const raft::SoftState& soft_state() const { return soft_state_; }
+  const raft::HardState& hard_state() const { return hard_state_; }
+  const raft::ConfState& conf_state() const { return conf_state_; }
+  bool is_leader() const { return soft_state_.role == raft::Role::kLeader; }
+  bool IsOnlyVoter() const;
+  bool HasFollowers() const { return conf_state_.voters.size() + conf_state_.learners.size() > 1; }
+  bool IsAlone() const { return IsOnlyVoter() && !HasFollowers(); }
+
+  /// REQUIRES: between two turns
+  void CheckInvariants() const;
+
+ private:
+  class Storage;
+  class QuietLogger;
+
+  Core(const Setup& setup, const raft::MemoryStorage* log, Logger* logger);
+
+  const raft::NodeId id_;
+  Logger& logger_;
+  const std::unique_ptr<QuietLogger> node_logger_;
+  const std::unique_ptr<Storage> storage_;
+  std::unique_ptr<raft::RawNode> node_;
+  raft::SoftState soft_state_;
+  raft::HardState hard_state_;
+  raft::ConfState conf_state_;
+};
+
+}  // namespace kvorum::replication

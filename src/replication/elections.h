@@ -1,0 +1,62 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "base/executor.h"
+#include "base/log.h"
+#include "replication/core.h"
+#include "replication/ports.h"
+#include "replication/shared_state.h"
+#include "replication/succession.h"
+
+namespace kvorum::replication {
+
+/// Starts elections earlier than Raft's timeout would, where waiting gains nothing: for the only voter, after
+/// a start, and when the leader has ended or was removed. On the Raft thread only.
+class Elections {
+ public:
+  /// All borrowed.
+  struct Parts {
+    Core* core = nullptr;
+    const SharedState* state = nullptr;
+    const Transport* transport = nullptr;  ///< may be null
+    Executor* executor = nullptr;
+    Logger* logger = nullptr;
+    std::function<void()> turn;  ///< runs a turn of the loop, inside the call
+  };
+  Elections(Parts parts, const Options& options);
+
+  void Start();
+  void Stop();
+
+  /// In each turn: the only voter need not wait for anybody.
+  void CampaignIfAlone();
+  /// Before each tick of the core.
+  void OnTick();
+  /// The process of `id` has ended.
+  void OnGone(raft::NodeId id) { ReplaceLeader(id, "the leader's process has ended"); }
+  /// After the core has applied `change`.
+  void OnConfChange(const raft::ConfChangeV2& change);
+  void OnNewLeader() { succession_.End(); }
+
+  /// REQUIRES: between two turns
+  void CheckInvariants() const;
+
+ private:
+  void ReplaceLeader(raft::NodeId gone, std::string_view why);
+  void CampaignForLostLeader();
+  bool ReachesQuorum() const;
+
+  const Parts parts_;
+  const Options options_;
+  Core& core_;
+  /// Invariant: it runs only with pre-vote, and never on a leader.
+  Succession succession_;
+  bool running_ = false;
+  /// Until then, the first election timeout is cut short as soon as a quorum is connected.
+  std::optional<MonotonicTime> advance_until_;
+};
+
+}  // namespace kvorum::replication

@@ -1,0 +1,257 @@
+#include "replication/log_pipeline.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "raft/raft.h"
+
+namespace kvorum::replication {
+namespace {
+
+/// A larger write goes to the log writer, so that the next messages can be read meanwhile.
+constexpr uint64_t kMaxInlineBytes = uint64_t{16} << 10;
+/// How long a follower that got a snapshot has to ask for the entries after it.
+constexpr std::chrono::seconds kPinTime(30);
+
+}  // namespace
+
+LogPipeline::LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, const Options& options)
+    : parts_(std::move(parts)),
+      core_(*parts_.core),
+      may_wait_alone_(options.core_may_wait),
+      log_(std::move(log), options.snapshot_catchup_entries),
+      last_snapshot_record_(log_.storage().FirstIndex() - 1) {}
+
+// ---- To the disk.
+
+void LogPipeline::Append(raft::Message&& message) {
+  const raft::HardState state{.term = message.term, .vote = message.vote, .commit = message.commit};
+  const bool promises =
+      !message.entries.empty() || !message.responses.empty() || message.snapshot.has_value();
+  if (!promises) {
+    // Nothing waits for the commit index alone to be on disk, so it goes with the next write.
+    hard_state_unwritten_ = hard_state_unwritten_ || !state.empty();
+    return;
+  }
+  wal::LogStorage::Write write;
+  if (!state.empty()) {
+    write.hard_state = state;
+  } else if (hard_state_unwritten_ || message.snapshot) {
+    write.hard_state = core_.hard_state();
+  }
+  hard_state_unwritten_ = false;
+  if (message.snapshot) {
+    // Its file was written before the core heard of it.
+    const raft::SnapshotMetadata& metadata = message.snapshot->metadata;
+    write.snapshot = wal::SnapshotRecord{
+        .index = metadata.index, .term = metadata.term, .conf_state = metadata.conf_state};
+    last_snapshot_record_ = metadata.index;
+  }
+  unwritten_bytes_ += raft::PayloadSize(message.entries);
+  write.entries = message.entries;
+  Appended appended{.snapshot = std::move(message.snapshot),
+                    .entries = std::move(message.entries),
+                    .responses = std::move(message.responses)};
+  write.done = [this, appended = std::move(appended)](const absl::Status& status) mutable {
+    if (OnWritten(status)) parts_.inbox->AddAppended(std::move(appended));
+  };
+  Submit(std::move(write));
+}
+
+void LogPipeline::FlushHardState() {
+  if (!std::exchange(hard_state_unwritten_, false)) return;
+  wal::LogStorage::Write write;
+  write.hard_state = core_.hard_state();
+  write.done = [this](const absl::Status& status) { OnWritten(status); };
+  Submit(std::move(write));
+}
+
+bool LogPipeline::ShouldWriteInline(const wal::LogStorage::Write& write) const {
+  if (core_.IsAlone()) return may_wait_alone_;
+  // The leader waits for this very write, and for nothing else that is worth a thread switch.
+  return core_.soft_state().role == raft::Role::kFollower &&
+         raft::PayloadSize(write.entries) <= kMaxInlineBytes && parts_.storage->IsQuick();
+}
+
+void LogPipeline::Submit(wal::LogStorage::Write&& write) {
+  {
+    absl::MutexLock lock(&mutex_);
+    write_starts_.push_back(parts_.clock->Now());
+    oldest_write_.store(write_starts_.front(), std::memory_order_relaxed);
+  }
+  // No write may overtake one that waits for FlushInline.
+  if (inline_writes_.empty() && !ShouldWriteInline(write)) return parts_.storage->Enqueue(std::move(write));
+  inline_writes_.push_back(std::move(write));
+}
+
+void LogPipeline::FlushInline() {
+  if (!inline_writes_.empty()) parts_.storage->SaveNow(std::exchange(inline_writes_, {}));
+}
+
+bool LogPipeline::OnWritten(const absl::Status& status) {
+  {
+    absl::MutexLock lock(&mutex_);
+    KVORUM_CHECK(!write_starts_.empty(), "a write has ended twice");
+    write_starts_.pop_front();
+    oldest_write_.store(write_starts_.empty() ? MonotonicTime::max() : write_starts_.front(),
+                        std::memory_order_relaxed);
+  }
+  if (!status.ok()) parts_.on_failure(status);
+  return status.ok();
+}
+
+std::optional<MonotonicTime> LogPipeline::OldestWrite() const {
+  const MonotonicTime since = oldest_write_.load(std::memory_order_relaxed);
+  if (since == MonotonicTime::max()) return std::nullopt;
+  return since;
+}
+
+bool LogPipeline::AwaitsWrites() const {
+  if (!core_.is_leader() || core_.IsOnlyVoter() || unwritten_bytes_ > kMaxBatchBytes) return true;
+  // Until another member has more than is committed, a leader's own copy commits nothing.
+  const raft::Raft& raft = core_.node().raft();
+  return std::ranges::any_of(raft.membership().progress, [&](const auto& member) {
+    return member.first != core_.id() && member.second.match > raft.log().committed();
+  });
+}
+
+bool LogPipeline::IsBehind() const { return unwritten_bytes_ > kMaxUncommittedBytes && core_.is_leader(); }
+
+// ---- Back from the disk.
+
+void LogPipeline::OnAppended(Appended&& appended) {
+  const uint64_t bytes = raft::PayloadSize(appended.entries);
+  KVORUM_CHECK(bytes <= unwritten_bytes_, "{} bytes were written of {}", bytes, unwritten_bytes_);
+  unwritten_bytes_ -= bytes;
+  if (appended.snapshot) return Install(std::move(appended));
+  log_.Append(std::move(appended.entries));
+  for (raft::Message& response : appended.responses) {
+    if (installing_ > 0 && response.type == raft::MessageType::kStorageAppendResp) {
+      after_install_.push_back(std::move(response));
+    } else {
+      parts_.outbox->Deliver(std::move(response));
+    }
+  }
+}
+
+void LogPipeline::Install(Appended&& appended) {
+  const raft::Index index = appended.snapshot->metadata.index;
+  // The log begins behind everything that was applied so far.
+  published_durable_ = index;
+  parts_.state_machine->OnLogDurable(index);
+  log_.Install(*appended.snapshot);
+  log_.Append(std::move(appended.entries));
+  // The leader may know that the snapshot is durable. The core has to wait until it is installed.
+  std::vector<raft::Message> for_core;
+  for (raft::Message& response : appended.responses) {
+    if (response.snapshot) {
+      for_core.push_back(std::move(response));
+    } else {
+      parts_.outbox->Deliver(std::move(response));
+    }
+  }
+  ++installing_;
+  parts_.state_machine->Install(
+      *std::move(appended.snapshot), [this, index, for_core = std::move(for_core)]() mutable {
+        parts_.inbox->Call(
+            [this, for_core = std::move(for_core)]() mutable { OnInstalled(std::move(for_core)); });
+        parts_.storage->ReleaseTo(index);
+      });
+}
+
+void LogPipeline::OnInstalled(std::vector<raft::Message> responses) {
+  KVORUM_CHECK(installing_ > 0);
+  for (raft::Message& response : responses) parts_.outbox->Deliver(std::move(response));
+  if (--installing_ > 0) return;
+  for (raft::Message& response : std::exchange(after_install_, {})) {
+    parts_.outbox->Deliver(std::move(response));
+  }
+}
+
+void LogPipeline::PublishDurableIndex() {
+  const raft::RaftLog& log = core_.node().raft().log();
+  if (log.HasUnstableSnapshot()) return;
+  const raft::Index durable = log.unstable().offset() - 1;
+  if (std::exchange(published_durable_, durable) != durable) parts_.state_machine->OnLogDurable(durable);
+}
+
+// ---- The log in memory.
+
+MemoryLog::Followers LogPipeline::DescribeFollowers() const {
+  MemoryLog::Followers followers{.any = core_.HasFollowers(), .needed = std::nullopt};
+  if (!core_.is_leader() || parts_.transport == nullptr) return followers;
+  for (const auto& [id, progress] : core_.node().raft().membership().progress) {
+    const raft::Index next = progress.match + 1;
+    const bool gets_snapshot = progress.state == raft::ProgressState::kSnapshot;
+    if (id == core_.id() || gets_snapshot || next < log_.storage().FirstIndex()) continue;
+    if (!parts_.transport->ActiveSince(id)) continue;
+    followers.needed = std::min(followers.needed.value_or(next), next);
+  }
+  return followers;
+}
+
+void LogPipeline::ScheduleCompaction(SnapshotPoint point) {
+  // If one is due already, this one is skipped: the next comes soon.
+  if (!due_compaction_) due_compaction_ = std::move(point);
+}
+
+void LogPipeline::CompactIfDue() {
+  if (!due_compaction_ || due_compaction_->index > log_.storage().LastIndex()) return;
+  log_.Compact(*std::exchange(due_compaction_, std::nullopt), DescribeFollowers(), parts_.clock->Now());
+}
+
+void LogPipeline::OnSnapshotSent(raft::NodeId follower, bool arrived) {
+  if (!arrived) return log_.Unpin(follower);
+  log_.ArrivedAt(follower, parts_.clock->Now() + kPinTime);
+}
+
+// ---- This member's own snapshots.
+
+void LogPipeline::SaveSnapshot(SnapshotPoint point, absl::AnyInvocable<void(bool saved)> done) {
+  if (point.index <= last_snapshot_record_) return done(false);
+  raft::Snapshot snapshot{.data = std::move(point.data)};
+  snapshot.metadata = {.conf_state = std::move(point.conf_state), .index = point.index, .term = point.term};
+  raft::SnapshotMetadata metadata = snapshot.metadata;
+  parts_.snapshots->Save(std::move(snapshot), [this, metadata = std::move(metadata),
+                                               done = std::move(done)](const absl::Status& status) mutable {
+    if (!status.ok()) return parts_.on_failure(status);
+    parts_.inbox->Call([this, metadata = std::move(metadata), done = std::move(done)]() mutable {
+      WriteSnapshotRecord(std::move(metadata), std::move(done));
+    });
+  });
+}
+
+void LogPipeline::WriteSnapshotRecord(raft::SnapshotMetadata metadata,
+                                      absl::AnyInvocable<void(bool saved)> done) {
+  const raft::Index index = metadata.index;
+  if (index <= last_snapshot_record_) return done(false);
+  last_snapshot_record_ = index;
+  wal::LogStorage::Write write;
+  // The log vouches for a snapshot only up to its commit index, so that goes along.
+  write.hard_state = core_.hard_state();
+  hard_state_unwritten_ = false;
+  write.snapshot = wal::SnapshotRecord{
+      .index = index, .term = metadata.term, .conf_state = std::move(metadata.conf_state)};
+  write.done = [this, index, done = std::move(done)](const absl::Status& status) mutable {
+    if (!OnWritten(status)) return;
+    parts_.inbox->Call([this, index, done = std::move(done)]() mutable {
+      parts_.storage->ReleaseTo(index);
+      done(true);
+    });
+  };
+  Submit(std::move(write));
+}
+
+void LogPipeline::CheckInvariants() const {
+  KVORUM_CHECK(inline_writes_.empty(), "the loop sleeps on a write");
+  KVORUM_CHECK(installing_ > 0 || after_install_.empty());
+  KVORUM_CHECK(last_snapshot_record_ <= core_.hard_state().commit, "a snapshot at {}, commit {}",
+               last_snapshot_record_, core_.hard_state().commit);
+  KVORUM_CHECK(published_durable_ <= log_.storage().LastIndex(), "{} counts as durable, but {} is written",
+               published_durable_, log_.storage().LastIndex());
+  absl::MutexLock lock(&mutex_);
+  KVORUM_CHECK(write_starts_.empty() == !OldestWrite());
+}
+
+}  // namespace kvorum::replication

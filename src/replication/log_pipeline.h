@@ -1,0 +1,110 @@
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "replication/core.h"
+#include "replication/inbox.h"
+#include "replication/memory_log.h"
+#include "replication/outbox.h"
+#include "replication/ports.h"
+#include "wal/log_storage.h"
+
+namespace kvorum::replication {
+
+/// Takes entries, the hard state and snapshot records from the core to the disk, and from there into the log
+/// in memory:
+///
+///     Append ─▶ LogStorage::Enqueue, or FlushInline ─▶ Inbox ─▶ OnAppended ─▶ MemoryLog, responses
+///
+/// The Raft thread writes the log itself when that saves two thread switches and keeps nobody waiting: on a
+/// member without followers, and on a follower whose disk is quick.
+///
+/// On the Raft thread only, except where noted.
+class LogPipeline {
+ public:
+  /// All borrowed.
+  struct Parts {
+    Core* core = nullptr;
+    Inbox* inbox = nullptr;
+    Outbox* outbox = nullptr;
+    StateMachine* state_machine = nullptr;
+    wal::LogStorage* storage = nullptr;
+    SnapshotWriter* snapshots = nullptr;
+    const Transport* transport = nullptr;  ///< may be null
+    const Clock* clock = nullptr;
+    std::function<void(const absl::Status&)> on_failure;  ///< on any thread
+  };
+  LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, const Options& options);
+
+  /// Takes a message of the core to raft::kAppendThread.
+  void Append(raft::Message&& message);
+  /// Writes a commit index that no other write has carried yet.
+  void FlushHardState();
+  /// Makes the writes that the Raft thread does itself. Waits for the disk.
+  void FlushInline();
+  bool has_inline_writes() const { return !inline_writes_.empty(); }
+  void OnAppended(Appended&& appended);
+  /// Tells the state machine how far the log is durable. To be called before it gets entries that are not.
+  void PublishDurableIndex();
+
+  /// Whether something waits for the end of a write, so that the loop has to wake up for it.
+  bool AwaitsWrites() const;
+  /// The disk is so far behind the followers' that a leader takes no more proposals.
+  bool IsBehind() const;
+  /// When the oldest write that is under way began. Thread-safe.
+  std::optional<MonotonicTime> OldestWrite() const;
+
+  /// Compacts the log in memory at `point`, as soon as the entries up to there are durable.
+  void ScheduleCompaction(SnapshotPoint point);
+  void CompactIfDue();
+  /// See RaftLoop::SaveSnapshot.
+  void SaveSnapshot(SnapshotPoint point, absl::AnyInvocable<void(bool saved)> done);
+
+  /// Keeps the entries after `index` for a follower that is sent a snapshot.
+  void OnSnapshotSending(raft::NodeId follower, raft::Index index) { log_.Pin(follower, index); }
+  void OnSnapshotSent(raft::NodeId follower, bool arrived);
+  void OnLeadershipLost() { log_.UnpinAll(); }
+
+  /// REQUIRES: between two turns
+  void CheckInvariants() const;
+
+ private:
+  bool ShouldWriteInline(const wal::LogStorage::Write& write) const;
+  /// REQUIRES: `write.done` begins by calling OnWritten
+  void Submit(wal::LogStorage::Write&& write);
+  /// On the storage's thread. Returns false if the write failed, and with it the member.
+  bool OnWritten(const absl::Status& status);
+  void Install(Appended&& appended);
+  void OnInstalled(std::vector<raft::Message> responses);
+  void WriteSnapshotRecord(raft::SnapshotMetadata metadata, absl::AnyInvocable<void(bool saved)> done);
+  MemoryLog::Followers DescribeFollowers() const;
+
+  const Parts parts_;
+  Core& core_;
+  const bool may_wait_alone_;
+
+  MemoryLog log_;
+  std::vector<wal::LogStorage::Write> inline_writes_;
+  bool hard_state_unwritten_ = false;  // only the commit index has moved since the last write
+  uint64_t unwritten_bytes_ = 0;       // submitted, and not back through OnAppended
+  raft::Index last_snapshot_record_;
+  raft::Index published_durable_;
+  std::optional<SnapshotPoint> due_compaction_;
+  // While a snapshot is being installed, the core must not hear that later entries are on disk: it would
+  // forget where they end. Invariant: nothing is held back unless installing_ > 0.
+  size_t installing_ = 0;
+  std::vector<raft::Message> after_install_;
+
+  mutable absl::Mutex mutex_;
+  std::deque<MonotonicTime> write_starts_ ABSL_GUARDED_BY(mutex_);
+  /// The first of them, or the end of time. An atomic, because each get asks for the member's status.
+  std::atomic<MonotonicTime> oldest_write_{MonotonicTime::max()};
+};
+
+}  // namespace kvorum::replication

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+namespace kvorum::replication {
+
+/// The times of Raft, and how much of the log stays in memory.
+struct Options {
+  std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(100);
+  std::chrono::nanoseconds election_timeout = std::chrono::milliseconds(1000);
+  bool initial_election_tick_advance = true;
+  bool pre_vote = true;
+  uint64_t snapshot_catchup_entries = 5'000;
+  /// A member without followers may wait on the Raft thread until its log is written, however long that
+  /// takes.
+  bool core_may_wait = true;
+
+  /// How long a request may take: 5 s and twice the election timeout.
+  std::chrono::nanoseconds request_timeout() const { return std::chrono::seconds(5) + 2 * election_timeout; }
+};
+
+}  // namespace kvorum::replication

@@ -1,0 +1,118 @@
+#include "replication/proposal_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "raft/raft.h"
+
+namespace kvorum::replication {
+namespace {
+
+constexpr size_t kMaxForwardedConfChanges = 64;
+/// A batch reserves room for this many at once.
+constexpr size_t kUsualProposals = 256;
+
+}  // namespace
+
+ProposalQueue::ProposalQueue(Core* core, Waiters* waiters, const Transport* transport, const Clock* clock,
+                             std::chrono::nanoseconds request_timeout)
+    : core_(*core),
+      waiters_(*waiters),
+      transport_(transport),
+      clock_(*clock),
+      request_timeout_(request_timeout),
+      lost_(waiters, clock, request_timeout) {}
+
+void ProposalQueue::Add(Proposal&& proposal) {
+  if (!lost_.WasTaken(proposal.id)) proposals_.push_back(std::move(proposal));
+}
+
+void ProposalQueue::AddForwarded(raft::Message&& message) {
+  // Its sender will propose it again.
+  if (!LostProposals::IsFor(message, core_.LedTerm())) return;
+  const bool changes_conf =
+      message.entries.size() == 1 && message.entries[0].type != raft::EntryType::kNormal;
+  if (!changes_conf || !core_.is_leader()) return core_.Step(std::move(message));
+  if (conf_changes_.size() >= kMaxForwardedConfChanges) return;
+  conf_changes_.push_back({.message = std::move(message), .deadline = clock_.Now() + request_timeout_});
+}
+
+/// What a leader has decided is not handed on to its successor, which may know better.
+bool ProposalQueue::IsStale(const Proposal& proposal) const {
+  if (!proposal.as_leader_of) return false;
+  const raft::Term led = core_.LedTerm();
+  return led == raft::Term(0) || *proposal.as_leader_of != led;
+}
+
+void ProposalQueue::Drop(absl::FunctionRef<bool(const Proposal&)> which) {
+  std::erase_if(proposals_, [this, which](const Proposal& proposal) {
+    if (!which(proposal)) return false;
+    if (proposal.as_leader_of) waiters_.Expire(proposal.id);
+    return true;
+  });
+}
+
+void ProposalQueue::Propose(bool log_is_behind) {
+  if (!proposals_.empty()) {
+    Drop([this](const Proposal& proposal) { return IsStale(proposal); });
+    if (!log_is_behind) ProposeEntries();
+  }
+  ProposeConfChanges();
+}
+
+void ProposalQueue::ProposeEntries() {
+  raft::RawNode& node = core_.node();
+  const raft::NodeId leader = node.soft_state().lead;
+  if (leader == raft::kNoNode) return;
+  const bool notes = lost_.NotesIn(node.term());
+  if (leader != core_.id() && !transport_->LooksAtTerms(leader)) lost_.LeaveAlone();
+  while (!proposals_.empty()) {
+    std::vector<Bytes> batch;
+    batch.reserve(std::min(proposals_.size(), kUsualProposals));
+    uint64_t bytes = 0;
+    for (const Proposal& proposal : proposals_) {
+      if (!batch.empty() && bytes + proposal.entry.size() > kMaxBatchBytes) break;
+      bytes += proposal.entry.size();
+      batch.push_back(proposal.entry);
+    }
+    const auto end = proposals_.begin() + std::ssize(batch);
+    // Refused while too much is uncommitted or leadership is moving. A later turn tries again.
+    if (!node.ProposeBatch(std::move(batch)).ok()) return;
+    if (notes) {
+      for (auto proposal = proposals_.begin(); proposal != end; ++proposal) lost_.Note(proposal->id);
+    }
+    proposals_.erase(proposals_.begin(), end);
+  }
+}
+
+void ProposalQueue::ProposeConfChanges() {
+  raft::RawNode& node = core_.node();
+  while (!conf_changes_.empty() && node.soft_state().lead != raft::kNoNode) {
+    const bool leads = node.soft_state().role == raft::Role::kLeader;
+    if (leads && !node.raft().MayChangeMembership()) return;
+    raft::Message message = conf_changes_.front().message;
+    if (!node.Step(std::move(message)).ok()) return;
+    conf_changes_.pop_front();
+  }
+}
+
+void ProposalQueue::RequeueLost(raft::Term term) {
+  if (core_.node().term() != term || !lost_.NotesIn(term)) return;
+  for (const Proposal& proposal : proposals_) lost_.Note(proposal.id);
+  for (Waiters::Waiting& lost : lost_.Take()) {
+    proposals_.push_back({.id = lost.id, .entry = std::move(lost.entry), .deadline = lost.deadline});
+  }
+}
+
+void ProposalQueue::OnTick(MonotonicTime now) {
+  std::erase_if(conf_changes_, [now](const ConfChangeProposal& change) { return change.deadline <= now; });
+  Drop([now](const Proposal& proposal) { return proposal.deadline <= now; });
+  lost_.OnTick(now);
+}
+
+void ProposalQueue::CheckInvariants() const {
+  KVORUM_CHECK(std::ranges::none_of(proposals_, [this](const Proposal& one) { return IsStale(one); }));
+}
+
+}  // namespace kvorum::replication

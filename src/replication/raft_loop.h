@@ -1,0 +1,139 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "replication/core.h"
+#include "replication/elections.h"
+#include "replication/inbox.h"
+#include "replication/log_pipeline.h"
+#include "replication/outbox.h"
+#include "replication/ports.h"
+#include "replication/proposal_queue.h"
+#include "replication/read_index.h"
+#include "replication/shared_state.h"
+#include "replication/state_publisher.h"
+
+namespace kvorum::replication {
+
+/// A replicated log. Other threads put their input into the inbox. Each turn, on the Raft thread, gives all
+/// of it to the core, and hands the result out in parallel: entries to the disk, messages to the peers,
+/// committed entries to the state machine.
+///
+/// Public methods are thread-safe. After Stop they do nothing, except that callbacks with a status get an
+/// error. Stop the loop first, then the log's storage, then the executor, and only then destroy it.
+class RaftLoop {
+ public:
+  /// All borrowed.
+  struct Ports {
+    Executor* executor = nullptr;  ///< the Raft thread
+    wal::LogStorage* log = nullptr;
+    SnapshotWriter* snapshots = nullptr;
+    Transport* transport = nullptr;  ///< null if there are no other members
+    StateMachine* state_machine = nullptr;
+    Waiters* waiters = nullptr;
+    SharedState* state = nullptr;
+    Random* random = nullptr;
+    Logger* logger = nullptr;
+    metrics::Registry* metrics = nullptr;
+    std::function<void(absl::Status)> on_fatal;  ///< see Fail; may be null
+  };
+  static absl::StatusOr<std::unique_ptr<RaftLoop>> Create(const Core::Setup& setup,
+                                                          std::unique_ptr<raft::MemoryStorage> log,
+                                                          const Options& options, const Ports& ports);
+
+  /// Starts ticking.
+  void Start();
+  /// `done` runs on the Raft thread.
+  void Stop(absl::AnyInvocable<void()> done);
+  /// Something failed that must not. Nothing is acknowledged any more, and `on_fatal` is called once.
+  void Fail(const absl::Status& status);
+
+  // For clients.
+
+  /// Proposes them in this order, and moves from them.
+  void Propose(std::span<Proposal> proposals);
+  void ProposeConfChange(const raft::ConfChange& change, MonotonicTime deadline);
+  /// Calls `done` when this member has applied everything that was committed anywhere before the call. It
+  /// runs on the Raft thread, on the thread that brings the leader's answer, or inside the call.
+  void ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
+    reads_.Confirm(deadline, std::move(done));
+  }
+  /// Returns false once stopped.
+  bool TransferLeadership(raft::NodeId to);
+  using MatchIndexes = std::map<raft::NodeId, raft::Index>;
+  /// How much of the log each member has. Errors: NotLeaderError, StoppedError.
+  void GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done);
+  std::optional<MonotonicTime> OldestWrite() const { return log_.OldestWrite(); }
+
+  // For the transport.
+
+  void Receive(raft::Message&& message);
+  void ReportUnreachable(raft::NodeId id);
+  void ReportGone(raft::NodeId id);
+  void ReportSnapshot(raft::NodeId id, bool finished);
+
+  // For the state machine.
+
+  /// A change that it has accepted, or refused (node id 0). The core takes it before it hears that the entry
+  /// was applied.
+  void ApplyConfChange(raft::ConfChangeV2 change);
+  /// Runs `task` on the Raft thread, once the core knows of all that was applied before the call.
+  void AfterApplied(Executor::Task task);
+  /// The first entry of `term` was applied. Proposes again what was lost with the previous leader.
+  void OnTermApplied(raft::Term term);
+  /// Everything up to `point` is applied, durably or not, so the log in memory may be compacted.
+  void CompactMemory(SnapshotPoint point);
+  /// Everything up to `point` is applied durably. Writes a snapshot file and its record in the log, and
+  /// releases the log before it. `done` runs on the Raft thread, unless the member fails; `saved` is false if
+  /// a newer snapshot came from the leader meanwhile.
+  void SaveSnapshot(SnapshotPoint point, absl::AnyInvocable<void(bool saved)> done);
+
+  /// Stops the process if an invariant of any part does not hold. REQUIRES: no other call and no task of the
+  /// Raft thread is running
+  void CheckInvariants() const;
+
+ private:
+  RaftLoop(std::unique_ptr<Core> core, std::unique_ptr<raft::MemoryStorage> log, uint64_t first_read_round,
+           const Options& options, const Ports& ports);
+
+  bool failed() const { return ports_.state->failed.load(std::memory_order_relaxed); }
+  bool RemoveInvalidEntries(raft::Message& proposal) const;
+
+  // On the Raft thread.
+  void Turn();
+  void Consume(Inbox::Batch& batch);
+  void HandleReady();
+  void OnSoftStateChange(const raft::SoftState& before);
+  void PublishState();
+  /// Hands a message to the log or the state machine, and returns true, if it is for one of them.
+  bool HandOut(raft::Message& message);
+  Inbox::Wakeups NeededWakeups() const;
+  void Tick();
+
+  const Options options_;
+  const Ports ports_;
+  metrics::Counter& late_heartbeats_;
+
+  const std::unique_ptr<Core> core_;
+  Inbox inbox_;
+  Outbox outbox_;
+  LogPipeline log_;
+  ProposalQueue proposals_;
+  ReadIndex reads_;
+  Elections elections_;
+  StatePublisher publisher_;
+
+  // Owned by the Raft thread.
+  uint64_t unreported_bytes_ = 0;  // handed to the state machine since the core last heard from it
+  bool ticking_ = false;
+  Executor::TimerId tick_timer_ = 0;
+  MonotonicTime last_tick_;
+};
+
+}  // namespace kvorum::replication

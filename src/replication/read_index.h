@@ -1,0 +1,73 @@
+#pragma once
+
+#include "absl/functional/any_invocable.h"
+#include "base/metrics.h"
+#include "replication/core.h"
+#include "replication/inbox.h"
+#include "replication/ports.h"
+#include "replication/read_rounds.h"
+#include "replication/read_witness.h"
+#include "replication/shared_state.h"
+
+namespace kvorum::replication {
+
+/// Confirms linearizable reads (docs/reference/raft.md, "Linearizable reads"), by the shortest way:
+///
+/// | this member is                      | it asks                                          | Raft thread |
+/// | alone                               | nobody (SharedState::ReadsAreConfirmed)          | no          |
+/// | a follower                          | the leader, from the reader's thread             | no          |
+/// | the leader of 2 or 3 voters, asked  | nobody: the follower is its quorum (ReadWitness) | no          |
+/// | any other leader                    | its followers, through the core                  | yes         |
+///
+/// A request that gets no answer is repeated through the core.
+class ReadIndex {
+ public:
+  /// All borrowed.
+  struct Parts {
+    Core* core = nullptr;
+    Inbox* inbox = nullptr;
+    const SharedState* state = nullptr;
+    Transport* transport = nullptr;  ///< may be null
+    const Clock* clock = nullptr;
+    metrics::Registry* metrics = nullptr;
+  };
+  /// `first_round`: see ReadRounds.
+  ReadIndex(const Parts& parts, uint64_t first_round)
+      : parts_(parts), id_(parts.core->id()), rounds_(parts.metrics, first_round), witness_(id_) {}
+
+  // Thread-safe.
+
+  /// See RaftLoop::ConfirmRead.
+  void Confirm(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done);
+  /// Handles a message of another member without the core if it can, and returns whether it did.
+  bool Intercept(const raft::Message& message);
+
+  // On the Raft thread.
+
+  /// Has the core start a round, or repeat one that got no answer.
+  void RequestThroughCore();
+  void OnReadState(const raft::ReadState& answer) { rounds_.OnAnswer(answer, applied()); }
+  void OnApplied() { rounds_.OnApplied(applied()); }
+  /// The role, term or membership may have changed. To be called before any message leaves that shows it.
+  void OnStateChange() { witness_.Show(parts_.core->LedTerm().value(), parts_.core->conf_state()); }
+  void OnNewLeader() { rounds_.OnLeaderChange(); }
+  void OnTick(MonotonicTime now) { rounds_.OnTick(now); }
+  bool AwaitsApplied() const { return rounds_.waiting(); }
+  /// Fails the reads that wait, and all later ones.
+  void Stop();
+
+  /// REQUIRES: between two turns
+  void CheckInvariants() const;
+
+ private:
+  raft::Index applied() const { return raft::Index(parts_.state->applied.load(std::memory_order_acquire)); }
+  void StartRound();
+  void Send(raft::Message message) const;
+
+  const Parts parts_;
+  const raft::NodeId id_;
+  ReadRounds rounds_;
+  ReadWitness witness_;
+};
+
+}  // namespace kvorum::replication

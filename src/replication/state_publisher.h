@@ -1,0 +1,36 @@
+#pragma once
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "replication/core.h"
+#include "replication/shared_state.h"
+
+namespace kvorum::replication {
+
+/// Makes the core's state known to other threads, the log and the metrics. On the Raft thread only.
+class StatePublisher {
+ public:
+  /// Borrows everything.
+  StatePublisher(const Core* core, SharedState* state, const Clock* clock, Logger* logger,
+                 metrics::Registry* metrics);
+
+  /// The leader was `before`, and is now the one in the core's soft state. Either may be none.
+  void OnLeaderChange(raft::NodeId before);
+  /// To be called before any message leaves that shows the new state.
+  void Publish();
+
+  /// REQUIRES: between two turns
+  void CheckInvariants() const;
+
+ private:
+  void LogLeaderChange(raft::NodeId before, raft::NodeId now) const;
+
+  const Core& core_;
+  SharedState& state_;
+  const Clock& clock_;
+  Logger& logger_;
+  metrics::Counter& leader_changes_;
+};
+
+}  // namespace kvorum::replication
