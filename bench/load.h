@@ -7,7 +7,7 @@
 
 #include "grpc/client.h"
 #include "histogram.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 #include "options.h"
 #include "requests.h"
 

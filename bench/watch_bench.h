@@ -1,6 +1,6 @@
 #pragma once
 
-#include "http/loop.h"
+#include "http/io/loop.h"
 #include "options.h"
 
 namespace kvorum::bench {

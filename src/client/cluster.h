@@ -13,8 +13,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "grpc/client.h"
-#include "http/loop.h"
-#include "http/tls.h"
+#include "http/io/loop.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::client {
 

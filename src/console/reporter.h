@@ -6,7 +6,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/executor.h"
 #include "console/measurements.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "http/handler.h"
 #include "member/member.h"
 

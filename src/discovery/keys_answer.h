@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "http/client.h"
+#include "http/client/client.h"
 
 namespace kvorum::discovery {
 

@@ -8,7 +8,7 @@
 #include "absl/time/clock.h"
 #include "base/log.h"
 #include "discovery/registration.h"
-#include "http/client.h"
+#include "http/client/client.h"
 
 namespace kvorum::discovery {
 

@@ -10,8 +10,8 @@
 #include "absl/time/clock.h"
 #include "base/log.h"
 #include "discovery/registration.h"
-#include "http/loop.h"
-#include "http/tls.h"
+#include "http/io/loop.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::discovery {
 

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "grpc/client.h"
-#include "http/tls.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::grpc {
 

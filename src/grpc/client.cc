@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "fmt/format.h"
 #include "grpc/client_core.h"
-#include "http/dialer.h"
+#include "http/io/dialer.h"
 #include "http/text.h"
 
 namespace kvorum::grpc {

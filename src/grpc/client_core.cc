@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "fmt/format.h"
 #include "grpc/metadata.h"
-#include "http/nghttp2_text.h"
+#include "http/client/nghttp2_text.h"
 #include "http/text.h"
 
 namespace kvorum::grpc {

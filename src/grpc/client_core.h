@@ -6,9 +6,9 @@
 
 #include "grpc/client.h"
 #include "grpc/framing.h"
-#include "http/byte_stream.h"
-#include "http/http2_client.h"
-#include "http/http2_stream.h"
+#include "http/client/http2_client.h"
+#include "http/http2/stream.h"
+#include "http/io/byte_stream.h"
 
 namespace kvorum::grpc {
 

@@ -3,7 +3,7 @@
 // that many bytes.
 #include "grpc/framing.h"
 #include "grpc/server.h"
-#include "http/session_driver.h"
+#include "http/testing/session_driver.h"
 
 using namespace kvorum;
 

@@ -8,7 +8,7 @@
 #include "grpc/framing.h"
 #include "grpc/metadata.h"
 #include "grpc/test_service.h"
-#include "http/session_driver.h"
+#include "http/testing/session_driver.h"
 
 namespace kvorum::grpc {
 namespace {

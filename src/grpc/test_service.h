@@ -12,7 +12,7 @@
 #include "grpc/metadata.h"
 #include "grpc/server.h"
 #include "http/server.h"
-#include "http/session_driver.h"
+#include "http/testing/session_driver.h"
 
 // For tests: a gRPC server on a port of its own, and blocking calls to it.
 

@@ -1,11 +1,11 @@
-#include "http/tls.h"
+#include "http/tls/tls.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "grpc/test_service.h"
-#include "http/raw_server.h"
-#include "http/test_certificates.h"
+#include "http/testing/raw_server.h"
+#include "http/testing/test_certificates.h"
 
 namespace kvorum::grpc {
 namespace {

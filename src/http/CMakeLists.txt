@@ -1,18 +1,29 @@
 kvorum_library(http
   SRCS
-    beast_impl.cc byte_stream.cc bytes_queue.cc client.cc client_connection.cc client_exchange.cc connecting.cc connection.cc dialer.cc handler.cc host_lookup.cc hpack_decoder.cc hpack_encoder.cc hpack_huffman.cc
-    http1_head.cc http1_session.cc http2_client.cc http2_client_connection.cc http2_connections.cc http2_frame_reader.cc http2_known_heads.cc http2_output.cc http2_rules.cc http2_sender.cc http2_session.cc http2_stream.cc listener.cc loop.cc output_queue.cc path.cc poller.cc proxy_tunnel.cc redirect.cc server.cc tcp_address.cc tls_certificate.cc tls_chain.cc
-    tls_constraints.cc tls_context.cc tls_error.cc tls_files.cc tls_names.cc tls_pem.cc tls_stream.cc tls_tickets.cc url.cc
+    connection.cc handler.cc path.cc redirect.cc server.cc url.cc
+    client/client.cc client/connection.cc client/exchange.cc client/http2_client.cc
+    client/http2_client_connection.cc client/http2_connections.cc client/http2_output.cc
+    http1/beast_impl.cc http1/head.cc http1/session.cc
+    http2/frame_reader.cc http2/hpack_decoder.cc http2/hpack_encoder.cc http2/hpack_huffman.cc http2/known_heads.cc
+    http2/rules.cc http2/sender.cc http2/session.cc http2/stream.cc
+    io/byte_stream.cc io/bytes_queue.cc io/connecting.cc io/dialer.cc io/file_reads.cc io/host_lookup.cc
+    io/listener.cc io/loop.cc io/output_queue.cc io/poller.cc io/proxy_tunnel.cc io/tcp_address.cc
+    tls/certificate.cc tls/chain.cc tls/constraints.cc tls/context.cc tls/error.cc tls/files.cc tls/names.cc
+    tls/pem.cc tls/stream.cc tls/tickets.cc
   USES base
   LIBS Boost::headers PkgConfig::NGHTTP2 OpenSSL::SSL
   TESTS
-    byte_stream_test.cc client_pipeline_test.cc client_test.cc host_lookup_test.cc hpack_test.cc http1_session_test.cc http2_client_test.cc http2_frames_test.cc http2_session_test.cc loop_test.cc output_queue_test.cc path_test.cc
-    server_test.cc tls_pem_test.cc tls_stream_test.cc tls_test.cc url_test.cc
+    path_test.cc server_test.cc url_test.cc
+    client/client_test.cc client/http2_client_test.cc client/pipeline_test.cc
+    http1/session_test.cc
+    http2/frames_test.cc http2/hpack_test.cc http2/session_test.cc
+    io/byte_stream_test.cc io/host_lookup_test.cc io/loop_test.cc io/output_queue_test.cc
+    tls/pem_test.cc tls/stream_test.cc tls/tls_test.cc
 )
 
-kvorum_fuzzer(hpack_fuzzer SRCS hpack_fuzzer.cc LIBS kvorum_http CORPUS corpus/hpack)
+kvorum_fuzzer(hpack_fuzzer SRCS http2/hpack_fuzzer.cc LIBS kvorum_http CORPUS corpus/hpack)
 kvorum_fuzzer(http1_fuzzer SRCS session_fuzzer.cc LIBS kvorum_http CORPUS corpus/http1)
 kvorum_fuzzer(http2_fuzzer SRCS session_fuzzer.cc LIBS kvorum_http CORPUS corpus/http2)
-kvorum_fuzzer(http_client_fuzzer SRCS client_fuzzer.cc LIBS kvorum_http CORPUS corpus/client)
-kvorum_fuzzer(http2_client_fuzzer SRCS http2_client_fuzzer.cc LIBS kvorum_http CORPUS corpus/http2_client)
-kvorum_fuzzer(tls_fuzzer SRCS tls_fuzzer.cc LIBS kvorum_http CORPUS corpus/tls)
+kvorum_fuzzer(http_client_fuzzer SRCS client/client_fuzzer.cc LIBS kvorum_http CORPUS corpus/client)
+kvorum_fuzzer(http2_client_fuzzer SRCS client/http2_client_fuzzer.cc LIBS kvorum_http CORPUS corpus/http2_client)
+kvorum_fuzzer(tls_fuzzer SRCS tls/tls_fuzzer.cc LIBS kvorum_http CORPUS corpus/tls)

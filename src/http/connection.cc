@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "http/http2_format.h"
+#include "http/http2/frame_format.h"
 
 namespace kvorum::http {
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "http/byte_stream.h"
+#include "http/io/byte_stream.h"
 #include "http/session.h"
 
 namespace kvorum::http {

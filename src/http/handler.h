@@ -10,7 +10,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
 #include "base/bytes.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 
 namespace kvorum::http {
 

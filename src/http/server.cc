@@ -15,11 +15,11 @@
 #include "base/check.h"
 #include "base/cond_var.h"
 #include "fmt/format.h"
-#include "http/connecting.h"
 #include "http/connection.h"
-#include "http/listener.h"
-#include "http/tls_error.h"
-#include "http/tls_names.h"
+#include "http/io/connecting.h"
+#include "http/io/listener.h"
+#include "http/tls/error.h"
+#include "http/tls/names.h"
 
 namespace kvorum::http {
 

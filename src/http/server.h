@@ -9,8 +9,8 @@
 #include "absl/status/statusor.h"
 #include "base/log.h"
 #include "http/handler.h"
-#include "http/loop.h"
-#include "http/tls.h"
+#include "http/io/loop.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::http {
 
@@ -25,7 +25,8 @@ struct ServerOptions {
   std::shared_ptr<const TlsContext> tls;  ///< for https and unixs; null: those are refused
   std::chrono::nanoseconds handshake_timeout = std::chrono::seconds(30);
   size_t max_handshakes = 1024;  ///< under way at a time; another one ends the oldest
-  /// A client that shows a certificate with names or addresses must have come from one of them (tls_names.h).
+  /// A client that shows a certificate with names or addresses must have come from one of them
+  /// (http/tls/names.h).
   bool check_client_names = false;
   std::string name = "client endpoint";  ///< what the log calls it
 

@@ -14,7 +14,7 @@
 #include <fstream>
 #include <thread>
 
-#include "http/session_driver.h"
+#include "http/testing/session_driver.h"
 
 namespace kvorum::http {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "http/handler.h"
-#include "http/output_queue.h"
+#include "http/io/output_queue.h"
 #include "http/server.h"
 
 namespace kvorum::http {

@@ -1,6 +1,6 @@
 // Feeds bytes to a server connection without a socket: the first byte of the input says how the rest is cut
 // into portions; the protocol is told as Connection tells it, by the first bytes.
-#include "http/session_driver.h"
+#include "http/testing/session_driver.h"
 
 using namespace kvorum::http;
 

@@ -6,7 +6,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "http/handler.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 
 namespace kvorum::peer {
 

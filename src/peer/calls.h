@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "base/log.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "http/root_check.h"
 #include "member/member.h"
 #include "member/ports.h"

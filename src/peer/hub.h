@@ -6,7 +6,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/thread_executor.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "peer/identity.h"
 #include "peer/message_stats.h"
 #include "peer/peer_metrics.h"

@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "base/ids.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "member/ports.h"
 #include "raft/types.h"
 

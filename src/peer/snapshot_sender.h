@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "http/client.h"
+#include "http/client/client.h"
 #include "peer/hub.h"
 
 namespace kvorum::peer {

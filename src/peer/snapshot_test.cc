@@ -4,7 +4,7 @@
 #include "absl/synchronization/notification.h"
 #include "backend/database_file.h"
 #include "bbolt/bbolt.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "peer/identity.h"
 #include "peer/snapshot_file.h"
 #include "peer/stream_codec.h"

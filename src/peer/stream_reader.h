@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "http/client.h"
+#include "http/client/client.h"
 #include "peer/hub.h"
 #include "peer/stream_codec.h"
 

@@ -9,7 +9,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/metrics.h"
 #include "http/handler.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 #include "peer/message_stats.h"
 #include "peer/stream_codec.h"
 

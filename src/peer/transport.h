@@ -12,8 +12,8 @@
 #include "base/metrics.h"
 #include "cluster/cluster.h"
 #include "http/handler.h"
-#include "http/loop.h"
-#include "http/tls.h"
+#include "http/io/loop.h"
+#include "http/tls/tls.h"
 #include "member/ports.h"
 #include "member/traffic_stats.h"
 

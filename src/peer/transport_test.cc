@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "absl/synchronization/notification.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "peer/identity.h"
 #include "peer/prober.h"
 #include "peer/testing/transport_node.h"

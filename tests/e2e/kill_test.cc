@@ -6,7 +6,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/random.h"
 #include "grpc/client.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 #include "proto/rpc.pb.h"
 #include "support/server.h"
 

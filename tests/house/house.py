@@ -26,15 +26,15 @@ MAY_CATCH = ("src/config/config_file.cc", "src/http/")
 # Programs speak on standard output; everything else logs.
 MAY_PRINT = ("src/cmd/", "src/base/check.cc")
 
-# One stands before Abseil's waits, the others are parts of tests.
-MAY_WAIT_BY_WALL_CLOCK = ("src/base/tsan_mutex.cc", "src/http/scripted_server.h", "src/http/stream_end.h")
+# It stands before Abseil's waits.
+MAY_WAIT_BY_WALL_CLOCK = ("src/base/tsan_mutex.cc",)
 
 # What measures may let time pass.
 MAY_SLEEP = ("bench/",)
 
 
 def is_test(path):
-    return (path.endswith(("_test.cc", "_fuzzer.cc", "_fuzz.cc", "_bench.cc")) or "/testing" in path
+    return (path.endswith(("_test.cc", "_fuzzer.cc", "_fuzz.cc", "_bench.cc", "/test_service.h")) or "/testing" in path
             or not path.startswith("src/"))
 
 

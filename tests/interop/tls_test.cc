@@ -1,4 +1,4 @@
-#include "http/tls.h"
+#include "http/tls/tls.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,10 +7,10 @@
 #include "grpc/client.h"
 #include "grpc/metadata.h"
 #include "grpc/server.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "http/server.h"
-#include "http/session_driver.h"
-#include "http/test_certificates.h"
+#include "http/testing/session_driver.h"
+#include "http/testing/test_certificates.h"
 #include "proto/rpc.pb.h"
 #include "support/process.h"
 

@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "base/random.h"
 #include "grpc/client.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 #include "sim/history.h"
 #include "sim/ledger.h"
 #include "sim/workload.h"

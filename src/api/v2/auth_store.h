@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "api/v2/auth_records.h"
 #include "base/log.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 #include "member/member.h"
 
 namespace kvorum::api_v2 {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 
 namespace kvorum::api_v2 {
 

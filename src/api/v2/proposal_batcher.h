@@ -6,7 +6,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 #include "member/member.h"
 
 namespace kvorum::api_v2 {

@@ -8,7 +8,6 @@
 #include "backend/cold_values.h"
 #include "base/direct_reader.h"
 #include "base/resident.h"
-#include "http/poller.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -20,48 +19,6 @@ using member::RecordPiece;
 /// is short, the system may not begin to read at all, so that the use itself has to.
 constexpr std::chrono::microseconds kFirstDiskWait(100);
 constexpr std::chrono::microseconds kLongestDiskWait(6'400);
-
-/// The direct reads of one loop. Those of a turn are submitted together.
-class LoopReader final : public http::Poller::Descriptor, public http::TurnEnd {
- public:
-  /// Null where the system gives none. On the loop.
-  static LoopReader* Of(http::Loop& loop) {
-    thread_local LoopReader* const reader = Make(loop);
-    return reader;
-  }
-
-  LoopReader(http::Loop& loop, std::unique_ptr<DirectReader> reader)
-      : loop_(loop), reader_(std::move(reader)) {}
-
-  void Add(DirectRead* read, absl::AnyInvocable<void()> done) {
-    reader_->Add(read, std::move(done));
-    if (!std::exchange(submits_, true)) loop_.AtTurnEnd(self_);
-  }
-
-  void OnTurnEnd() override {
-    submits_ = false;
-    reader_->Submit();
-  }
-  void OnReadable(bool /*ended*/) override { reader_->Collect(); }
-  void OnWritable() override {}
-  void OnLoopEnd() override { std::exchange(self_, nullptr); }
-
- private:
-  static LoopReader* Make(http::Loop& loop) {
-    std::unique_ptr<DirectReader> reader = DirectReader::New();
-    if (reader == nullptr) return nullptr;
-    const int event_fd = reader->event_fd();
-    const auto made = std::make_shared<LoopReader>(loop, std::move(reader));
-    if (!loop.poller().Add(event_fd, http::Poller::kInput, made.get())) return nullptr;
-    made->self_ = made;
-    return made.get();
-  }
-
-  http::Loop& loop_;
-  const std::unique_ptr<DirectReader> reader_;
-  std::shared_ptr<LoopReader> self_;  // until the loop's end; shared with the loop for the end of a turn
-  bool submits_ = false;
-};
 
 /// Waits for the disk. What cannot be read past the page cache comes through it.
 void Load(RecordPiece* piece) {
@@ -107,7 +64,7 @@ void AwaitCache(Waiting waiting, std::chrono::microseconds wait = kFirstDiskWait
 }
 
 void ReadOnLoop(Waiting waiting) {
-  LoopReader* const reader = LoopReader::Of(waiting.loop);
+  http::Loop& loop = waiting.loop;
   DirectRead* const read = waiting.piece.cold.reads().data();
   absl::AnyInvocable<void()> done = [waiting = std::move(waiting)]() mutable {
     RecordPiece& piece = waiting.piece;
@@ -115,8 +72,7 @@ void ReadOnLoop(Waiting waiting) {
     piece.cold = ColdValues(piece.records());
     AwaitCache(std::move(waiting));
   };
-  if (reader == nullptr) return done();
-  reader->Add(read, std::move(done));
+  loop.Read(read, std::move(done));
 }
 
 }  // namespace

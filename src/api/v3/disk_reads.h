@@ -4,7 +4,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "api/v3/core.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 #include "member/range_reader.h"
 
 namespace kvorum::api_v3 {

@@ -18,7 +18,7 @@
 #include "config/go_text.h"
 #include "config/url.h"
 #include "fmt/format.h"
-#include "http/host_lookup.h"
+#include "http/io/host_lookup.h"
 #include "proxy/tcp/gateway.h"
 
 namespace kvorum::cmd {

@@ -8,8 +8,8 @@
 #include "discovery/v3.h"
 #include "dns/resolver.h"
 #include "fmt/format.h"
-#include "http/client.h"
-#include "http/tls.h"
+#include "http/client/client.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::cmd {
 namespace {

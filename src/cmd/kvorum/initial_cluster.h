@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "bootstrap/bootstrap.h"
 #include "config/config.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 
 namespace kvorum::cmd {
 

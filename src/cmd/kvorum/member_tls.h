@@ -6,7 +6,7 @@
 #include "absl/status/statusor.h"
 #include "base/log.h"
 #include "config/config.h"
-#include "http/tls.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::cmd {
 

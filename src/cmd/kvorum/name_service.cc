@@ -9,9 +9,9 @@
 #include "base/status.h"
 #include "config/url.h"
 #include "fmt/format.h"
-#include "http/dialer.h"
-#include "http/host_lookup.h"
-#include "http/tls.h"
+#include "http/io/dialer.h"
+#include "http/io/host_lookup.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::cmd {
 namespace {

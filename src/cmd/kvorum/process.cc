@@ -19,7 +19,7 @@
 #include "base/cpu_limit.h"
 #include "base/status.h"
 #include "fmt/format.h"
-#include "http/host_lookup.h"
+#include "http/io/host_lookup.h"
 
 extern char** environ;
 

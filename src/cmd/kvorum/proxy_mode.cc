@@ -14,7 +14,7 @@
 #include "discovery/srv.h"
 #include "discovery/v2.h"
 #include "dns/resolver.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "http/server.h"
 #include "proxy/http/reverse_proxy.h"
 

@@ -34,7 +34,7 @@
 #include "console/reporter.h"
 #include "fmt/ranges.h"
 #include "grpc/server.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "member/member.h"
 #include "peer/calls.h"
 #include "peer/peer_handler.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/notification.h"
 #include "fmt/format.h"
-#include "http/client.h"
+#include "http/client/client.h"
 
 namespace kvorum::ctl {
 namespace {

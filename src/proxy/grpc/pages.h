@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "http/client.h"
+#include "http/client/client.h"
 #include "http/handler.h"
 #include "proxy/grpc/upstream.h"
 

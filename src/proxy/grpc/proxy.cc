@@ -11,7 +11,7 @@
 #include "fmt/format.h"
 #include "grpc/relay.h"
 #include "grpc/server.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "proto/rpc.pb.h"
 #include "proxy/grpc/cluster_proxy.h"
 #include "proxy/grpc/kv_proxy.h"

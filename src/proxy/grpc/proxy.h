@@ -11,7 +11,7 @@
 #include "base/metrics.h"
 #include "grpc/channel.h"
 #include "http/server.h"
-#include "http/tls.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::proxy_grpc {
 

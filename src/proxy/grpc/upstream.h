@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "grpc/channel.h"
-#include "http/loop.h"
+#include "http/io/loop.h"
 
 namespace kvorum::proxy_grpc {
 

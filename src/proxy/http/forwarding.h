@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "base/log.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "http/handler.h"
 #include "proxy/http/director.h"
 #include "proxy/http/proxy_metrics.h"

@@ -9,8 +9,8 @@
 #include "base/log.h"
 #include "grpc/channel.h"
 #include "http/handler.h"
-#include "http/loop.h"
-#include "http/tls.h"
+#include "http/io/loop.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::proxy_http {
 

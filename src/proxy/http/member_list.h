@@ -10,7 +10,7 @@
 #include "base/env.h"
 #include "base/executor.h"
 #include "base/log.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "proxy/http/director.h"
 #include "proxy/http/members.h"
 

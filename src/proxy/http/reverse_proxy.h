@@ -11,10 +11,10 @@
 #include "base/env.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "http/handler.h"
-#include "http/loop.h"
-#include "http/tls.h"
+#include "http/io/loop.h"
+#include "http/tls/tls.h"
 
 namespace kvorum::proxy_http {
 

@@ -8,9 +8,9 @@
 
 #include "absl/synchronization/blocking_counter.h"
 #include "base/testing/temp_directory.h"
-#include "http/client.h"
+#include "http/client/client.h"
 #include "http/server.h"
-#include "http/session_driver.h"
+#include "http/testing/session_driver.h"
 
 namespace kvorum::proxy_http {
 namespace {

@@ -16,8 +16,8 @@
 #include "base/check.h"
 #include "base/status.h"
 #include "fmt/format.h"
-#include "http/dialer.h"
-#include "http/listener.h"
+#include "http/io/dialer.h"
+#include "http/io/listener.h"
 #include "proxy/tcp/balancer.h"
 #include "proxy/tcp/link_set.h"
 

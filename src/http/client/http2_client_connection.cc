@@ -1,0 +1,253 @@
+#include "http/client/http2_client_connection.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/container/inlined_vector.h"
+#include "base/check.h"
+#include "fmt/format.h"
+#include "http/client/nghttp2_text.h"
+#include "http/http2/rules.h"
+#include "http/text.h"
+
+namespace kvorum::http {
+
+namespace {
+
+/// At a time, where the server allows so many.
+constexpr size_t kMaxStreams = 1024;
+/// Of an answer that nobody takes: this times kMaxStreams is what a server may have us hold.
+constexpr int32_t kStreamWindow = 64 << 10;
+constexpr int32_t kConnectionWindow = 4 << 20;
+/// Of one answer, with its interim ones and trailers.
+constexpr size_t kHeaderLimit = 64 << 10;
+constexpr size_t kUsualHeaders = 12;
+constexpr int kMaxInterimResponses = 16;
+
+}  // namespace
+
+struct Http2ClientConnection::Request final : Stream {
+  Request(Http2ClientConnection* its_connection, std::shared_ptr<ClientExchange> its_exchange)
+      : connection(*its_connection), exchange(std::move(its_exchange)) {}
+
+  size_t Unsent(bool* last) const override {
+    *last = true;
+    return exchange->request().body.size() - body_sent;
+  }
+  void Take(OutputQueue* out, size_t size) override {
+    out->Append(std::string_view(exchange->request().body).substr(body_sent, size));
+    body_sent += size;
+  }
+  bool OnHeader(std::string_view name, std::string_view value) override;
+  void OnHeadersEnd(bool last) override;
+  void OnData(std::string_view data) override;
+  void OnResponseEnd() override;
+  bool paused() const override { return !over && exchange->paused(); }
+  void OnNotSent(int) override { refused = true; }
+  void OnClose(uint32_t http2_error) override { connection.OnRequestEnd(this, http2_error); }
+
+  /// What comes is no answer.
+  void Refuse(std::string_view why);
+
+  Http2ClientConnection& connection;
+  const std::shared_ptr<ClientExchange> exchange;
+  size_t index = 0;      // in requests_
+  size_t body_sent = 0;  // of the request
+  size_t header_bytes = 0;
+  int interim_responses = 0;
+  bool refused = false;  // the request did not leave
+  bool unsent = true;    // in unsent_
+  bool head_told = false;
+  bool over = false;  // the exchange has left, or has its answer, and is told nothing more
+  ClientResponse head;
+};
+
+bool Http2ClientConnection::Request::OnHeader(std::string_view name, std::string_view value) {
+  header_bytes += name.size() + value.size() + 32;  // as RFC 9113 §6.5.2 counts
+  if (header_bytes > kHeaderLimit) return false;
+  if (head_told || over) return true;  // nobody wants trailers
+  if (name[0] != ':') {
+    if (head.headers.empty()) head.headers.reserve(kUsualHeaders);
+    head.headers.emplace_back(name, value);
+  } else if (uint64_t status; ParseDecimal(value, &status)) {
+    head.status = static_cast<int>(status);  // nghttp2 saw to it that it is one
+  }
+  return true;
+}
+
+void Http2ClientConnection::Request::OnHeadersEnd(bool) {
+  if (over || head_told) return;
+  if (head.status < 100) return Refuse("malformed HTTP status code");
+  if (head.status < 200) {
+    if (++interim_responses > kMaxInterimResponses) return Refuse("too many 1xx informational responses");
+    head = ClientResponse();
+    return;
+  }
+  head_told = true;
+  exchange->OnHead(std::move(head));
+}
+
+void Http2ClientConnection::Request::Refuse(std::string_view why) {
+  over = true;
+  connection.Reset(this, NGHTTP2_PROTOCOL_ERROR);
+  exchange->OnBroken(absl::UnavailableError(absl::string_view(why.data(), why.size())), connection.answered_,
+                     /*untouched=*/false);
+  connection.CloseIfDone();
+}
+
+void Http2ClientConnection::Request::OnData(std::string_view data) {
+  if (over) return;
+  exchange->OnRead();
+  exchange->OnData(data);
+}
+
+void Http2ClientConnection::Request::OnResponseEnd() {
+  if (std::exchange(over, true)) return;
+  connection.answered_ = true;
+  // The answer is complete: the rest of the request, if there is one, is not wanted.
+  if (nghttp2_session_get_stream_local_close(connection.session(), id()) == 0) {
+    connection.Reset(this, NGHTTP2_NO_ERROR);
+  }
+  exchange->OnComplete();
+}
+
+Http2ClientConnection::Http2ClientConnection(ClientPool* pool, std::unique_ptr<ByteStream> stream,
+                                             absl::AnyInvocable<void()> on_unusable)
+    : Http2Client(pool->loop(), std::move(stream),
+                  {.stream_window = kStreamWindow,
+                   .connection_window = kConnectionWindow,
+                   .header_limit = kHeaderLimit,
+                   .ping_after = pool->options().http2_silence,
+                   .ping_timeout = pool->options().http2_silence,
+                   .idle_timeout = pool->options().idle_timeout,
+                   .silence_error = "the server does not answer"}),
+      on_unusable_(std::move(on_unusable)) {}
+
+Http2ClientConnection::~Http2ClientConnection() = default;
+
+bool Http2ClientConnection::HasRoom() const {
+  const size_t allowed =
+      nghttp2_session_get_remote_settings(session(), NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+  return !closed() && !retired_ && requests_.size() < std::min(kMaxStreams, allowed);
+}
+
+void Http2ClientConnection::OnClosed(const absl::Status& reason) {
+  Retire();
+  for (const std::unique_ptr<Request>& request : requests_) {
+    if (std::exchange(request->over, true)) continue;
+    if (nghttp2_session_get_stream_local_close(session(), request->id()) <
+        0) {  // nghttp2 did not open it yet
+      request->exchange->OnDisplaced(/*dial=*/true);
+    } else {
+      request->exchange->OnBroken(reason, answered_, !request->head_told);
+    }
+  }
+}
+
+absl::Status Http2ClientConnection::ReadError(std::string_view why, bool broken) const {
+  if (why.empty()) why = broken ? "connection reset by peer" : "EOF";
+  return absl::UnavailableError(absl::string_view(why.data(), why.size()));
+}
+
+void Http2ClientConnection::Retire() {
+  retired_ = true;
+  if (auto told = std::exchange(on_unusable_, nullptr)) told();
+}
+
+void Http2ClientConnection::OnGoAway() {
+  Retire();
+  CloseIfDone();
+}
+
+void Http2ClientConnection::CloseIfDone() {
+  if (closed() || !retired_) return;
+  const bool done =
+      std::all_of(requests_.begin(), requests_.end(), [](const auto& one) { return one->over; });
+  if (done) Close(absl::UnavailableError("the server is going away"));
+}
+
+Http2ClientConnection::Request* Http2ClientConnection::FindOf(const ClientExchange* exchange) const {
+  if (closed()) return nullptr;
+  for (const std::unique_ptr<Request>& request : requests_) {
+    if (request->exchange.get() == exchange && !request->over) return request.get();
+  }
+  return nullptr;
+}
+
+void Http2ClientConnection::Begin(std::shared_ptr<ClientExchange> exchange) {
+  KVORUM_CHECK(!closed(), "a connection that is closed");
+  auto opened = std::make_unique<Request>(this, std::move(exchange));
+  const ClientRequest& request = opened->exchange->request();
+  const HttpUrl& url = opened->exchange->url();
+  const fmt::format_int length(request.body.size());
+  absl::InlinedVector<nghttp2_nv, 16> headers;
+  headers.push_back(HeaderOf(":method", request.method));
+  headers.push_back(HeaderOf(":scheme", url.secure ? "https" : "http"));
+  headers.push_back(HeaderOf(":authority", request.host.empty() ? url.authority : request.host));
+  headers.push_back(HeaderOf(":path", url.target));
+  for (const auto& [name, value] : request.headers) {
+    if (!IsConnectionSpecific(name, value)) headers.push_back(HeaderOf(name, value));
+  }
+  const bool get = request.method == "GET" || request.method == "HEAD";
+  if (!request.body.empty() || !get) {
+    headers.push_back(HeaderOf("content-length", {length.data(), length.size()}));
+  }
+  if (!Open(opened.get(), headers.data(), headers.size(),
+            !request.body.empty())) {  // there are no more streams
+    Retire();
+    CloseIfDone();
+    return opened->exchange->OnDisplaced(/*dial=*/false);
+  }
+  opened->index = requests_.size();
+  unsent_.push_back(opened.get());
+  requests_.push_back(std::move(opened));
+}
+
+void Http2ClientConnection::Leave(const ClientExchange* exchange) {
+  Request* const request = FindOf(exchange);
+  if (request == nullptr) return;
+  request->over = true;
+  Reset(request, NGHTTP2_CANCEL);
+  CloseIfDone();
+}
+
+void Http2ClientConnection::Resume(const ClientExchange* exchange) {
+  if (Request* const request = FindOf(exchange)) TakeAgain(request);
+}
+
+void Http2ClientConnection::OnRequestEnd(Request* request, uint32_t http2_error) {
+  const size_t index = request->index;
+  std::swap(requests_[index], requests_.back());
+  requests_[index]->index = index;
+  const std::unique_ptr<Request> ended = std::move(requests_.back());
+  requests_.pop_back();
+  if (ended->unsent) std::erase(unsent_, ended.get());
+  if (!std::exchange(ended->over, true)) {
+    if (ended->refused || http2_error == NGHTTP2_REFUSED_STREAM) {
+      ended->exchange->OnDisplaced(/*dial=*/retired_);
+    } else {
+      const std::string why = ended->header_bytes > kHeaderLimit
+                                  ? "net/http: header too long"
+                                  : fmt::format("stream error: {}", nghttp2_http2_strerror(http2_error));
+      ended->exchange->OnBroken(absl::UnavailableError(why), answered_, !ended->head_told);
+    }
+  }
+  CloseIfDone();
+}
+
+void Http2ClientConnection::OnFlushed(bool blocked) {
+  std::erase_if(unsent_, [&](Request* request) {
+    const bool sent = !blocked && nghttp2_session_get_stream_local_close(session(), request->id()) == 1;
+    if (request->over) {
+      request->unsent = false;
+    } else if (sent) {
+      request->unsent = false;
+      request->exchange->OnWritten(/*all=*/true);
+    } else {
+      request->exchange->OnWriteBlocked();
+    }
+    return !request->unsent;
+  });
+}
+
+}  // namespace kvorum::http

@@ -1,0 +1,122 @@
+#pragma once
+
+#include <algorithm>
+#include <boost/intrusive/list.hpp>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "http/handler.h"
+#include "http/http2/frame_format.h"
+#include "http/http2/hpack_encoder.h"
+#include "http/io/bytes_queue.h"
+#include "http/io/output_queue.h"
+
+namespace kvorum::http {
+
+/// Makes the frames that an HTTP/2 server sends. Bodies wait for the client's windows and take turns, a frame
+/// each; everything else is in the output at once.
+class Http2Sender {
+  using Hook = boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>>;
+
+ public:
+  /// The response on one stream.
+  class Response : public Hook {
+   public:
+    explicit Response(uint32_t id) : id_(id) {}
+
+    uint32_t id() const { return id_; }
+    size_t queued_bytes() const { return body_.size(); }
+    /// Its last frame is in the output.
+    bool complete() const { return state_ == State::kComplete || was_reset(); }
+    bool was_reset() const { return state_ == State::kReset; }
+
+   private:
+    friend class Http2Sender;
+    enum class State : uint8_t { kOpen, kEnding, kComplete, kReset };
+
+    const uint32_t id_;
+    State state_ = State::kOpen;
+    int64_t credit_ = 0;  // its window, less the initial one
+    BytesQueue body_;
+    Headers trailers_;  // while they wait for the body
+  };
+
+  /// `output` outlives it.
+  explicit Http2Sender(OutputQueue* output) : output_(*output) {}
+
+  // Frames of the connection.
+
+  void SendSettings(std::span<const std::pair<http2::Setting, uint32_t>> settings);
+  void AcknowledgeSettings() { SendFrame(http2::FrameType::kSettings, http2::kAck, 0, {}); }
+  void SendPing(std::string_view payload, bool ack);
+  void SendGoAway(uint32_t last_id, http2::Error error, std::string_view reason = {});
+  void SendWindowUpdate(uint32_t id, size_t increment);
+  /// For a stream that has no response, or a complete one.
+  void SendReset(uint32_t id, http2::Error error);
+  /// No stream with a higher id was reset from this side.
+  uint32_t highest_reset_id() const { return highest_reset_id_; }
+
+  // A response: its head, pieces of its body and its end, or a reset at any time.
+
+  void SendHead(Response& response, int status, const Headers& headers, std::span<const HeaderView> more,
+                bool end);
+  void Queue(Response& response, Bytes data);
+  void End(Response& response, const Headers& trailers);
+  void Reset(Response& response, http2::Error error);
+  /// Drops what is not sent. Before a response is destroyed.
+  void Forget(Response& response);
+
+  /// Goes on with one response, and returns it; each is returned once when it is complete. Null: there is
+  /// nothing to send, or only data while the output has `limit` bytes.
+  Response* SendNext(size_t limit);
+  bool HasMore() const { return !ending_.empty() || (!sending_.empty() && window_ > 0); }
+  /// Of all responses.
+  size_t queued_bytes() const { return queued_bytes_; }
+
+  // What the client allows. False: a window has become too large.
+
+  void LimitHeaderTable(uint32_t bytes) { encoder_.LimitTable(bytes); }
+  void LimitFrames(uint32_t bytes);
+  /// Responses that wait for their window go on after `Widen(response, 0)`.
+  void SetInitialWindow(uint32_t bytes) { initial_window_ = bytes; }
+  bool Widen(uint32_t increment);
+  bool Widen(Response& response, uint32_t increment);
+
+  /// HEADERS or DATA were sent since the last call.
+  bool TakeActivity() { return std::exchange(active_, false); }
+
+ private:
+  using List = boost::intrusive::list<Response, boost::intrusive::constant_time_size<false>>;
+
+  int64_t WindowOf(const Response& response) const { return initial_window_ + response.credit_; }
+  /// The same, as far as the connection's window reaches.
+  int64_t WindowFor(const Response& response) const { return std::min(window_, WindowOf(response)); }
+  /// Puts it into the list where it belongs, unless it is in one.
+  void Schedule(Response& response);
+  /// What is left of it is short, may be sent, and overtakes nobody.
+  bool NeedsNoTurn(const Response& response) const;
+  void SendData(Response& response, bool has_trailers);
+  /// Unless its last data said so. REQUIRES: its body is sent
+  void SendEnd(Response& response, const Headers& trailers);
+  /// Sends `block_`.
+  void SendBlock(uint32_t id, bool end);
+  void SendFrameHead(http2::FrameType type, uint8_t flags, uint32_t id, size_t length);
+  void SendFrame(http2::FrameType type, uint8_t flags, uint32_t id, std::string_view payload);
+  void SendNumber(http2::FrameType type, uint32_t id, uint32_t number);
+
+  OutputQueue& output_;
+  HpackEncoder encoder_;
+  std::string block_;  // empty between calls
+  List sending_;       // have data, and had a window for it
+  List ending_;        // have no data left, and were not returned as complete
+  size_t queued_bytes_ = 0;
+  int64_t window_ = http2::kDefaultWindow;
+  int64_t initial_window_ = http2::kDefaultWindow;
+  size_t frame_bytes_ = http2::kDefaultFrameBytes;
+  bool active_ = false;
+  uint32_t highest_reset_id_ = 0;
+};
+
+}  // namespace kvorum::http

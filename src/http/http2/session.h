@@ -1,0 +1,122 @@
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "http/http2/frame_reader.h"
+#include "http/http2/hpack_decoder.h"
+#include "http/http2/known_heads.h"
+#include "http/http2/sender.h"
+#include "http/http2/stream.h"
+#include "http/session.h"
+
+namespace kvorum::http {
+
+/// The server's side of an HTTP/2 connection (RFC 9113): its streams, and its limits. Priorities are ignored.
+class Http2Session final : public Session, private Http2FrameReader::Visitor {
+ public:
+  Http2Session(SessionHost* host, const ServerOptions& options, MonotonicTime now);
+  ~Http2Session() override;
+
+  void Receive(std::string_view data, MonotonicTime now) override;
+  void ReceiveEnd() override;
+  bool Produce(size_t limit) override;
+  void Written() override {}
+  bool WantsInput() const override;
+  bool Finished() const override;
+  void Drain() override;
+  std::optional<MonotonicTime> Tick(MonotonicTime now) override;
+  void Abort() override;
+
+ private:
+  friend class Http2Stream;
+  using Window = ReceiveWindow<4 << 20>;
+
+  void OnDataBegin(uint32_t id, size_t length, size_t content) override;
+  void OnData(uint32_t id, std::string_view piece) override;
+  void OnDataEnd(uint32_t id) override;
+  void OnBlockBegin(uint32_t id) override;
+  void OnBlockPiece(std::string_view piece) override;
+  void OnBlockEnd(bool end_stream) override;
+  void OnSetting(http2::Setting setting, uint32_t value) override;
+  void OnSettingsEnd() override;
+  void OnPing(std::string_view payload, bool ack) override;
+  void OnReset(uint32_t id) override;
+  void OnWindowUpdate(uint32_t id, uint32_t increment) override;
+  void OnGoAway() override { client_goaway_ = true; }
+  void OnIdleFrame() override;
+  void OnBadFrame(http2::Error error, std::string_view reason) override { Terminate(error, reason); }
+
+  void Open(uint32_t id);
+  /// Null where it is not open.
+  Http2Stream* Find(uint32_t id);
+  /// False, and the connection ends, where the client has not opened that stream yet.
+  bool CheckOpened(uint32_t id);
+  /// Whether the client may not know yet that this side has closed the stream. Its frames are then dropped
+  /// without an error (RFC 9113 §5.1). In doubt true, because nothing is remembered of each closed stream.
+  bool MayBeUnaware(uint32_t id) const { return final_goaway_ || id <= sender_.highest_reset_id(); }
+  /// Gives the fields to `stream`, if any. False, and the connection ends, where they are malformed.
+  bool Decode(std::string_view piece, Http2Stream* stream);
+  void OnField(Http2Stream& stream, std::string_view name, std::string_view value);
+  void OnRequestHead(Http2Stream& stream, bool end);
+  void StartRequest(Http2Stream& stream);
+  void StartParked();
+  static void OnRequestEnd(Http2Stream& stream);
+  /// Gives back what `size` bytes took of the connection's window.
+  void Consume(size_t size);
+  void ApplyInitialWindow();
+  void OnSent(Http2Stream& stream);
+  /// A stream error. Destroys it.
+  void Refuse(Http2Stream& stream, http2::Error error = http2::Error::kProtocol);
+  /// Destroys it.
+  void Close(Http2Stream& stream);
+
+  /// GOAWAY with that reason; the connection closes once it is sent.
+  void Terminate(http2::Error error, std::string_view reason);
+  void Break();
+  void SendFinalGoAway();
+
+  SessionHost* const host_;
+  const bool secure_;
+  const std::string common_name_;  // of the client's certificate
+  const ServerOptions& options_;
+
+  Http2FrameReader reader_{this};
+  HpackDecoder decoder_;
+  Http2KnownHeads known_heads_;
+  Http2Sender sender_{&output_};
+  Window window_;
+  bool initial_window_changed_ = false;  // and the streams were not looked at since
+
+  absl::flat_hash_map<uint32_t, std::unique_ptr<Http2Stream>> streams_;
+  Http2Stream* last_found_ = nullptr;
+  uint32_t last_id_ = 0;           // that the client has opened
+  uint32_t last_accepted_id_ = 0;  // for GOAWAY
+  size_t kept_bytes_ = 0;          // what sinks keep of requests
+  size_t held_header_bytes_ = 0;
+  std::vector<Http2Stream*> parked_;
+
+  bool broken_ = false;  // no more input, and nothing is sent but what is in output_
+  bool aborted_ = false;
+  bool draining_ = false;
+  bool final_goaway_ = false;
+  bool client_goaway_ = false;
+  uint32_t header_stream_ = 0;  // whose header block is being received, or 0
+  MonotonicTime header_since_;
+
+  // Keep-alive and its enforcement (docs/reference/v3-api.md, "Limits and keep-alive").
+  MonotonicTime now_;  // of the input being processed
+  MonotonicTime last_input_;
+  MonotonicTime last_ping_received_{};
+  int ping_strikes_ = 0;
+  bool ping_outstanding_ = false;
+  MonotonicTime ping_sent_;
+  MonotonicTime drain_started_;
+
+  RateLimit idle_frames_;  // that ask for nothing: settings, priorities, empty data, resets of nothing
+  /// Requests whose streams are closed, by the client or their deadline, and whose work goes on.
+  const std::shared_ptr<StoredRequest::Count> abandoned_ = std::make_shared<StoredRequest::Count>(0);
+};
+
+}  // namespace kvorum::http

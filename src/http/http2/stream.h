@@ -1,0 +1,93 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "http/http2/rules.h"
+#include "http/http2/sender.h"
+#include "http/request_storage.h"
+
+namespace kvorum::http {
+
+class Http2Session;
+
+/// What a client may still send, on a stream or on its connection. Credit is given back when a sink has taken
+/// the data, not when it arrives, and half a window at a time.
+template <size_t kBytes>
+class ReceiveWindow {
+ public:
+  static constexpr size_t kSize = kBytes;
+
+  /// False: it had no right to send so much.
+  bool Receive(size_t size) {
+    received_ += size;
+    return received_ <= kSize;
+  }
+  /// Returns the increment to send, or 0.
+  size_t Consume(size_t size) {
+    consumed_ += size;
+    if (consumed_ < kSize / 2) return 0;
+    received_ -= consumed_;
+    return std::exchange(consumed_, 0);
+  }
+
+ private:
+  // Not given back yet.
+  size_t received_ = 0;
+  size_t consumed_ = 0;
+};
+
+/// One exchange of an HTTP/2 connection. Owned by its session, which destroys it when the response is
+/// complete or the stream is reset, and never inside a call of the handler's.
+class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
+ public:
+  Http2Stream(Http2Session* session, uint32_t id);
+  ~Http2Stream() override;
+
+  Loop& loop() override;
+  void SendHead(int status, const Headers& headers) override;
+  void SendOnlyHead(int status, const Headers& headers) override;
+  void Send(Bytes data) override;
+  void End(const Headers& trailers = {}) override;
+  void Abort(uint32_t http2_error_code) override;
+  size_t buffered() const override { return queued_bytes(); }
+  void PauseInput() override { input_paused_ = true; }
+  void ResumeInput() override;
+  bool Keep(ptrdiff_t bytes) override;
+
+ private:
+  friend class Http2Session;
+  using Window = ReceiveWindow<1 << 20>;
+
+  /// A field of the request's head or trailers.
+  void OnField(std::string_view name, std::string_view value);
+  /// Gives back what `size` bytes took of the stream's window; later, while it holds back its input.
+  void Consume(size_t size);
+  /// The handler has it, and has not ended it.
+  bool listens() const { return sink_ != nullptr && !ended_; }
+  /// False where the handler's calls do nothing any more.
+  bool MaySend() const;
+
+  Http2Session* const session_;
+
+  std::shared_ptr<StoredRequest> request_;
+  size_t header_bytes_ = 0;
+  Http2Rules rules_;
+  std::unique_ptr<RequestSink> sink_;
+
+  Window window_;
+  size_t kept_ = 0;      // see Keep
+  size_t withheld_ = 0;  // taken while paused: of the stream's window, not yet given back
+  bool input_paused_ = false;
+  bool malformed_ = false;
+  bool received_head_ = false;
+  bool parked_ = false;        // waits for the connection to drain before it starts
+  bool received_end_ = false;  // the client's side is complete
+  bool head_sent_ = false;
+  bool no_body_ = false;  // what the handler sends after the head is dropped
+  bool ended_ = false;    // nothing may follow from the handler
+  bool over_high_water_ = false;
+  std::string parked_body_;
+};
+
+}  // namespace kvorum::http
