@@ -29,13 +29,14 @@ set(KVORUM_USES_discovery "base;config;http;grpc;dns")
 # floor 2
 set(KVORUM_USES_replication "base;raft;wal")
 set(KVORUM_USES_apply "base;raft;backend;mvcc;v2store;lease;auth;cluster")
-set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;apply")
+set(KVORUM_USES_reads "base;backend;mvcc;auth;apply")
+set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;apply;reads")
 set(KVORUM_USES_peer "base;raft;backend;bbolt;snap;http;cluster;lease;mvcc;apply;member")
 set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;apply;member")
 set(KVORUM_USES_archive "base;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
 
 # floor 3
-set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;apply;member")
+set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;apply;reads;member")
 set(KVORUM_USES_api_admin "base;raft;backend;mvcc;cluster;http;grpc;apply;member")
 set(KVORUM_USES_api_gateway "base;http;grpc")
 set(KVORUM_USES_console "base;backend;cluster;http;member")
@@ -56,6 +57,6 @@ set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.
 set(KVORUM_USES_sim_check "base;raft;mvcc;v2store;lease;cluster")
-set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;apply;member;archive;bootstrap")
+set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;apply;reads;member;archive;bootstrap")
 set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member")
 set(KVORUM_USES_cmd_kvorum_sim "base;sim;sim_check")

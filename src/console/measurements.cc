@@ -87,7 +87,7 @@ MeasurementRing::Sample Sampler::Take(std::chrono::duration<double> since_last) 
       .request_milliseconds = Percentile(last_requests_, requests),
       .sync_milliseconds = Percentile(last_syncs_, syncs),
       .entries_behind = static_cast<float>(behind),
-      .database_megabytes = Rounded(static_cast<double>(member_.backend().sizes().total_bytes) / (1 << 20)),
+      .database_megabytes = Rounded(static_cast<double>(member_.database().sizes().total_bytes) / (1 << 20)),
   };
   last_handled_ = handled;
   last_requests_ = std::move(requests);

@@ -112,7 +112,7 @@ void Reporter::Measure() {
 kvorumpb::MemberReport Reporter::Own(int64_t since_unix_seconds) const {
   member::Member& member = *options_.member;
   const member::MemberStatus status = member.status();
-  const backend::Sizes sizes = member.backend().sizes();
+  const backend::Sizes sizes = member.database().sizes();
   kvorumpb::MemberReport report;
   report.set_id(member.id().value());
   report.set_version(std::string(kKvorumVersion));

@@ -1,10 +1,28 @@
 kvorum_library(member
   SRCS
-    ability_keeper.cc apply_loop.cc compactor.cc corruption_checker.cc downgrades.cc errors.cc key_tree.cc lease_keeper.cc lease_requests.cc
-    member_changes.cc member_impl.cc member_versions.cc metrics.cc pending_requests.cc proposer.cc
-    publisher.cc range_reader.cc read_view.cc
-    snapshot_installer.cc v2_expirer.cc v2_gate.cc version_keeper.cc watch_stream.cc
-  USES base raft replication wal snap backend mvcc v2store lease auth cluster apply
+    ability_keeper.cc
+    apply_loop.cc
+    compactor.cc
+    corruption_checker.cc
+    downgrades.cc
+    errors.cc
+    lease_keeper.cc
+    lease_requests.cc
+    local_database.cc
+    member_changes.cc
+    member_impl.cc
+    member_versions.cc
+    metrics.cc
+    peer_gate.cc
+    pending_requests.cc
+    proposer.cc
+    publisher.cc
+    snapshot_installer.cc
+    v2_expirer.cc
+    v2_gate.cc
+    version_keeper.cc
+    writes.cc
+  USES base raft replication wal snap backend mvcc v2store lease auth cluster apply reads
   LIBS kvorum_proto
   TESTS
     corruption_test.cc

@@ -19,14 +19,12 @@ void AbilityKeeper::Check(const MemberVersions& versions, uint64_t asked_at) {
   if (std::ranges::includes(cluster_->abilities_in_use(), common)) return;
   proposing_in_ = term;
   const std::string request = apply::EncodeAbilitySwitch({.abilities = common, .found_at = asked_at});
-  proposer_->ProposeOwn(
-      {apply::RequestKind::kLeaseCheckpoint, request},
-      [this](const apply::Result& result) {
-        proposing_in_ = 0;
-        // It had no effect if a member published meanwhile.
-        if (result.status.ok()) Check();
-      },
-      Proposer::Only::kAsLeader);
+  proposer_->ProposeOwn({apply::RequestKind::kLeaseCheckpoint, request}, Leader::kThisMember,
+                        [this](const apply::Result& result) {
+                          proposing_in_ = 0;
+                          // It had no effect if a member published meanwhile.
+                          if (result.status.ok()) Check();
+                        });
 }
 
 }  // namespace kvorum::member

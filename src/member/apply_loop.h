@@ -46,7 +46,7 @@ class ApplyLoop final : public replication::StateMachine {
   void OnLeadershipLost() override;
   void SendSnapshot(raft::Message message) override;
   void Install(raft::Snapshot snapshot, absl::AnyInvocable<void()> installed) override;
-  /// Member::CopyState.
+  /// Database::CopyState.
   void Copy(absl::AnyInvocable<void(StateCopy)> done);
 
  private:

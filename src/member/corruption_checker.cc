@@ -48,7 +48,7 @@ void CorruptionChecker::ArmCompaction() {
 }
 
 void CorruptionChecker::HashHere(HashDone done) {
-  member_.HashKv(0, [this, done = std::move(done)](absl::StatusOr<Hash> hash) mutable {
+  member_.database().HashKv(0, [this, done = std::move(done)](absl::StatusOr<Hash> hash) mutable {
     ports_.apply_executor->Post(
         [done = std::move(done), hash = std::move(hash)]() mutable { done(std::move(hash)); });
   });
@@ -150,7 +150,7 @@ void CorruptionChecker::ConfirmPeriodic(Periodic check) {
       confirmed();
     });
   };
-  if (member_.ConfirmRead(Deadline(), &done)) confirmed();
+  member_.reads().Confirm(Deadline(), std::move(done));
 }
 
 void CorruptionChecker::FailPeriodic(const absl::Status& status) {
@@ -301,11 +301,13 @@ void CorruptionChecker::RaiseAlarm(MemberId member) {
   wire::AppendUint(request, 1, 1);  // ACTIVATE
   if (member != MemberId(0)) wire::AppendUint(request, 2, member.value());
   wire::AppendUint(request, 3, static_cast<uint64_t>(apply::AlarmType::kCorrupt));
-  proposer_->ProposeOwn({apply::RequestKind::kAlarm, request}, [this, member](const apply::Result& result) {
-    if (result.status.ok() || stopped_) return;
-    KVORUM_LOG(*ports_.logger, kError, "failed to raise the CORRUPT alarm",
-               LogField::Id("member-id", member.value()), {"error", std::string(result.status.message())});
-  });
+  proposer_->ProposeOwn({apply::RequestKind::kAlarm, request}, Leader::kAny,
+                        [this, member](const apply::Result& result) {
+                          if (result.status.ok() || stopped_) return;
+                          KVORUM_LOG(*ports_.logger, kError, "failed to raise the CORRUPT alarm",
+                                     LogField::Id("member-id", member.value()),
+                                     {"error", std::string(result.status.message())});
+                        });
 }
 
 }  // namespace kvorum::member

@@ -138,8 +138,9 @@ class InitialCheckTest : public ::testing::Test {
     world_.Join(World::kId, {{.id = World::kId, .peer_urls = {"http://self"}}}, false, nullptr, &calls_);
     EXPECT_TRUE(world_.Start().ok());
     std::optional<absl::StatusOr<std::vector<cluster::Member>>> added;
-    world_.member().AddMember({.peer_urls = {"http://other"}, .is_learner = true}, MonotonicTime::max(),
-                              [&added](auto members) { added = std::move(members); });
+    world_.member().membership().Add({.peer_urls = {"http://other"}, .is_learner = true},
+                                     MonotonicTime::max(),
+                                     [&added](auto members) { added = std::move(members); });
     world_.Advance(milliseconds(100));
     EXPECT_TRUE(added && added->ok());
     world_.Put("a", "b");

@@ -88,7 +88,7 @@ class CrashRun {
                      &v2_asked_.back());
   }
   void CheckV2() {
-    for (const std::optional<Member::V2Outcome>& asked : v2_asked_) {
+    for (const std::optional<V2Outcome>& asked : v2_asked_) {
       if (!asked || !asked->status.ok()) continue;
       const auto& made = std::get<v2store::EventPtr>(asked->result);
       if (made->action != v2store::Action::kCreate) continue;
@@ -140,7 +140,7 @@ class CrashRun {
 
   uint32_t Hash() {
     std::optional<uint32_t> hash;
-    world_.member().HashKv(0, [&hash](absl::StatusOr<mvcc::HashResult> got) { hash = got->hash; });
+    world_.member().database().HashKv(0, [&hash](absl::StatusOr<mvcc::HashResult> got) { hash = got->hash; });
     world_.Settle();
     return hash.value();
   }
@@ -148,7 +148,7 @@ class CrashRun {
   Random random_;
   std::deque<Asked> asked_;  // results are written into it by the member
   std::deque<std::optional<apply::Result>> compactions_;
-  std::deque<std::optional<Member::V2Outcome>> v2_asked_;
+  std::deque<std::optional<V2Outcome>> v2_asked_;
   World world_;  // last: goes before what it writes into
 };
 

@@ -54,14 +54,9 @@ void Downgrades::Refuse(absl::Status status, Done done) {
       [status = std::move(status), done = std::move(done)]() mutable { done(std::move(status)); });
 }
 
-void Downgrades::AfterRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> then) {
-  if (!member_.ConfirmRead(deadline, &then)) return;
-  ports_.apply_executor->Post([then = std::move(then)]() mutable { then(absl::OkStatus()); });
-}
-
 void Downgrades::Validate(const cluster::Version& target, MonotonicTime deadline,
                           absl::AnyInvocable<void(absl::Status)> done) {
-  AfterRead(deadline, [this, target, done = std::move(done)](absl::Status status) mutable {
+  member_.reads().Confirm(deadline, [this, target, done = std::move(done)](absl::Status status) mutable {
     if (status.ok()) status = Check(target);
     done(std::move(status));
   });
@@ -101,18 +96,19 @@ void Downgrades::Cancel(MonotonicTime deadline, Done done) {
     }
     done(member_.cluster().version());
   };
-  AfterRead(deadline, [this, deadline, finish = Done(std::move(finish))](absl::Status status) mutable {
-    if (!status.ok()) return finish(std::move(status));
-    if (!member_.cluster().downgrade().enabled) return finish(NoneInProgressError());
-    Propose("", deadline, [finish = std::move(finish)](apply::Result result) mutable {
-      if (result.status.ok()) return finish("");
-      finish(std::move(result.status));
-    });
-  });
+  member_.reads().Confirm(deadline,
+                          [this, deadline, finish = Done(std::move(finish))](absl::Status status) mutable {
+                            if (!status.ok()) return finish(std::move(status));
+                            if (!member_.cluster().downgrade().enabled) return finish(NoneInProgressError());
+                            Propose("", deadline, [finish = std::move(finish)](apply::Result result) mutable {
+                              if (result.status.ok()) return finish("");
+                              finish(std::move(result.status));
+                            });
+                          });
 }
 
 void Downgrades::Propose(std::string_view request, MonotonicTime deadline, apply::Done done) {
-  member_.Propose({apply::RequestKind::kDowngradeInfoSet, request}, {}, deadline, std::move(done));
+  member_.writes().Propose({apply::RequestKind::kDowngradeInfoSet, request}, {}, deadline, std::move(done));
 }
 
 }  // namespace kvorum::member

@@ -10,11 +10,11 @@ namespace kvorum::member {
 /// Downgrades of the cluster that clients ask for (docs/reference/v3-api.md, "Maintenance"). Thread-safe.
 class Downgrades {
  public:
-  using Action = Member::DowngradeAction;
+  using Action = DowngradeAction;
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
   Downgrades(Member* member, const Ports& ports) : member_(*member), ports_(ports) {}
 
-  /// See Member::ChangeDowngrade.
+  /// See Membership::ChangeDowngrade.
   void Change(Action action, std::string target_version, MonotonicTime deadline, Done done);
 
  private:
@@ -25,8 +25,6 @@ class Downgrades {
   void Enable(const cluster::Version& target, MonotonicTime deadline, Done done);
   void Cancel(MonotonicTime deadline, Done done);
   void Propose(std::string_view request, MonotonicTime deadline, apply::Done done);
-  /// `then` after a linearizable read.
-  void AfterRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> then);
 
   Member& member_;
   const Ports ports_;

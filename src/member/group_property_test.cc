@@ -38,7 +38,7 @@ class GroupRun {
   /// A request of the v2 API; of those that made a key in order, nothing takes it away again.
   struct V2Write {
     bool in_order = false;
-    std::optional<Member::V2Outcome> outcome;
+    std::optional<V2Outcome> outcome;
   };
   struct Read {
     World* world;
@@ -192,7 +192,7 @@ class GroupRun {
       if (status.ok() && read.world->member().current_revision() < read.revision) ++stale_reads_;
       read.result = std::move(status);
     };
-    if (world->member().ConfirmRead(MonotonicTime::max(), &done)) done(absl::OkStatus());
+    world->member().reads().Confirm(MonotonicTime::max(), std::move(done));
   }
   void CheckReads() { Check(stale_reads_ == 0, "a read was behind what was acknowledged before it"); }
 
@@ -206,14 +206,14 @@ class GroupRun {
     const cluster::Member& one = members[random_.Below(members.size())];
     switch (random_.Below(4)) {
       case 0:
-        if (members.size() > 3) world->member().RemoveMember(one.id, MonotonicTime::max(), done);
+        if (members.size() > 3) world->member().membership().Remove(one.id, MonotonicTime::max(), done);
         return;
       case 1:
-        world->member().UpdateMember(one.id, {"http://u" + std::to_string(changes_.size())},
-                                     MonotonicTime::max(), done);
+        world->member().membership().Update(one.id, {"http://u" + std::to_string(changes_.size())},
+                                            MonotonicTime::max(), done);
         return;
       case 2:
-        world->member().MoveLeader(one.id, MonotonicTime::max(), [](absl::Status) {});
+        world->member().membership().MoveLeader(one.id, MonotonicTime::max(), [](absl::Status) {});
         return;
       default:
         if (members.size() < 5) Join(*world);

@@ -101,7 +101,7 @@ TEST_F(GroupTest, ALeaderWhoseProcessEndedIsReplacedAtOnce) {
   const raft::NodeId gone(Group::IdOf(leader()));
   group_.CutOff(leader());
   for (World* world : group_.worlds()) {
-    if (Group::IdOf(*world) != gone.value()) world->member().ReportGone(gone);
+    if (Group::IdOf(*world) != gone.value()) world->member().peers().ReportGone(gone);
   }
   group_.Pass(milliseconds(100));
   EXPECT_NE(group_.Leader(), nullptr);
@@ -110,7 +110,7 @@ TEST_F(GroupTest, ALeaderWhoseProcessEndedIsReplacedAtOnce) {
 TEST_F(GroupTest, NobodyTakesThePlaceOfALeaderThatIsThere) {
   World& old = leader();
   const uint64_t term = old.member().status().term;
-  group_.Follower().member().ReportGone(raft::NodeId(Group::IdOf(old)));
+  group_.Follower().member().peers().ReportGone(raft::NodeId(Group::IdOf(old)));
   group_.Pass(seconds(3));
   EXPECT_EQ(&leader(), &old);
   EXPECT_EQ(old.member().status().term, term);

@@ -8,7 +8,7 @@ namespace kvorum::member {
 /// members have. Nothing that answers a client includes this (tests/house).
 class Inspect {
  public:
-  static mvcc::Store& Store(Member& member) { return member.store(); }
+  static mvcc::Store& Store(Member& member) { return *member.reads().store_; }
   /// Stops the process if an invariant does not hold. REQUIRES: no task of the Raft thread is running
   static void CheckReplication(Member& member) { member.CheckReplication(); }
 };

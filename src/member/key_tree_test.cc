@@ -1,4 +1,4 @@
-#include "member/key_tree.h"
+#include "reads/key_tree.h"
 
 #include <gtest/gtest.h>
 
@@ -7,6 +7,7 @@
 namespace kvorum::member {
 namespace {
 
+using reads::KeyTree;
 using testing::FakeMember;
 
 std::string Describe(const KeyTree::Page& page) {
@@ -19,7 +20,7 @@ std::string Describe(const KeyTree::Page& page) {
 
 class KeyTreeTest : public ::testing::Test {
  protected:
-  KeyTree Tree() { return *member_.OpenRead({}).Tree(); }
+  KeyTree Tree() { return *member_.reads().Open({}).Tree(); }
   std::string Level(std::string_view prefix) { return Describe(*Tree().Level(prefix, "/", "", 100)); }
 
   FakeMember member_;

@@ -96,7 +96,7 @@ void LeaseKeeper::RevokeExpired() {
     std::string request;
     wire::AppendUint(request, 1, static_cast<uint64_t>(id.value()));
     // One that was deposed without knowing may count a lease out that its successor has renewed.
-    proposer_->ProposeOwn({apply::RequestKind::kLeaseRevoke, request}, revoked, Proposer::Only::kAsLeader);
+    proposer_->ProposeOwn({apply::RequestKind::kLeaseRevoke, request}, Leader::kThisMember, revoked);
   }
 }
 
@@ -113,7 +113,7 @@ void LeaseKeeper::WriteCheckpoints() {
   if (checkpoints.empty()) return;
   writing_ = true;
   proposer_->ProposeOwn(
-      {apply::RequestKind::kLeaseCheckpoint, lease::EncodeCheckpoints(checkpoints)},
+      {apply::RequestKind::kLeaseCheckpoint, lease::EncodeCheckpoints(checkpoints)}, Leader::kThisMember,
       [this, promotions = promotions_, resets = std::move(resets)](const apply::Result& result) {
         if (promotions != promotions_) return;
         writing_ = false;
@@ -121,8 +121,7 @@ void LeaseKeeper::WriteCheckpoints() {
         if (!result.status.ok()) return EndHandOver();
         lessor_->OnReset(resets);
         WriteCheckpoints();
-      },
-      Proposer::Only::kAsLeader);
+      });
 }
 
 }  // namespace kvorum::member

@@ -55,9 +55,8 @@ void LeaseRequests::List(MonotonicTime deadline, Done<std::vector<LeaseId>> done
           [leases = lessor_.List(), done = std::move(done)]() mutable { done(std::move(leases)); });
     });
   };
-  if (IsPlanted(PlantedBug::kLeaseListUnconfirmed) || member_.ConfirmRead(deadline, &confirmed)) {
-    confirmed(absl::OkStatus());
-  }
+  if (IsPlanted(PlantedBug::kLeaseListUnconfirmed)) return confirmed(absl::OkStatus());
+  member_.reads().Confirm(deadline, std::move(confirmed));
 }
 
 template <typename T>
@@ -80,9 +79,8 @@ void LeaseRequests::AskHere(RequestPtr<T> request) {
     if (answer.status() == lease::NotLoggedError()) write_resets_();
     TryAgain(std::move(request), absl::IsUnavailable(answer.status()) ? TimeoutError() : answer.status());
   };
-  // `confirmed` is taken only where it is to be called later.
-  const bool sure = IsPlanted(PlantedBug::kRenewalUnconfirmed) || member_.ConfirmRead(deadline, &confirmed);
-  if (sure) confirmed(absl::OkStatus());
+  if (IsPlanted(PlantedBug::kRenewalUnconfirmed)) return confirmed(absl::OkStatus());
+  member_.reads().Confirm(deadline, std::move(confirmed));
 }
 
 template <typename T>
@@ -109,7 +107,7 @@ void LeaseRequests::OnAnswer(RequestPtr<T> request, absl::StatusOr<T> answer) {
         if (status.ok() && !Contradicts(request->id, answer)) return request->done(std::move(answer));
         TryAgain(std::move(request), TimeoutError());
       };
-  if (member_.ConfirmRead(deadline, &confirmed)) confirmed(absl::OkStatus());
+  member_.reads().Confirm(deadline, std::move(confirmed));
 }
 
 /// Whoever has the leader's address may not know the lease because it is of another cluster, or has stopped

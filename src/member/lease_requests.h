@@ -12,10 +12,8 @@ namespace kvorum::member {
 /// Renewals and queries of leases, which only the leader can answer: here where this member leads, else on
 /// the leader through its peer URLs, again each 50 ms until the request time-out
 /// (docs/reference/peer-protocol.md, "/leases"). Thread-safe.
-class LeaseRequests {
+class LeaseRequests final : public Leases {
  public:
-  template <typename T>
-  using Done = absl::AnyInvocable<void(absl::StatusOr<T>)>;
   /// `write_resets`: has the log take what renewals wait for (lease::Lessor::TakeResets).
   LeaseRequests(Member* member, lease::Lessor* lessor, std::function<void()> write_resets, const Ports& ports)
       : member_(*member), lessor_(*lessor), write_resets_(std::move(write_resets)), ports_(ports) {}
@@ -23,10 +21,9 @@ class LeaseRequests {
   /// What waits for its next try fails, and what comes after.
   void Stop();
 
-  /// See Member.
-  void Renew(LeaseId id, Done<int64_t> done);
-  void TimeToLive(LeaseId id, bool with_keys, Done<lease::LeaseView> done);
-  void List(MonotonicTime deadline, Done<std::vector<LeaseId>> done);
+  void Renew(LeaseId id, Done<int64_t> done) override;
+  void TimeToLive(LeaseId id, bool with_keys, Done<lease::LeaseView> done) override;
+  void List(MonotonicTime deadline, Done<std::vector<LeaseId>> done) override;
 
  private:
   template <typename T>

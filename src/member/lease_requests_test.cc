@@ -16,14 +16,14 @@ class LeaseRequestsTest : public ::testing::Test {
   LeaseRequestsTest() {
     member_.mutable_cluster().AddMember({.id = MemberId(2), .peer_urls = {"http://leader"}},
                                         cluster::Cluster::Persist::kNo);
-    EXPECT_TRUE(member_.leases().Grant(kLease, 60).ok());
+    EXPECT_TRUE(member_.mutable_lessor().Grant(kLease, 60).ok());
   }
   void Follow(MemberId leader) {
     MemberStatus status = member_.status();
     status.is_leader = false;
     status.leader = leader;
     member_.SetStatus(status);
-    member_.leases().Demote();
+    member_.mutable_lessor().Demote();
   }
   void Renew() {
     requests_.Renew(kLease, [this](absl::StatusOr<int64_t> ttl) {
@@ -42,7 +42,7 @@ class LeaseRequestsTest : public ::testing::Test {
   ManualExecutor executor_{&clock_};
   FakeCalls calls_;
   Ports ports_{.clock = &clock_, .apply_executor = &executor_, .calls = &calls_, .logger = &NullLogger()};
-  LeaseRequests requests_{&member_, &member_.leases(), [] {}, ports_};
+  LeaseRequests requests_{&member_, &member_.mutable_lessor(), [] {}, ports_};
   std::optional<absl::StatusOr<int64_t>> ttl_;
 };
 
@@ -73,19 +73,19 @@ TEST_F(LeaseRequestsTest, AFollowerTriesUntilTheLeaderAnswers) {
   calls_.on_renew = [](const std::string&, LeaseId) { return lease::NotFoundError(); };
   Pass(std::chrono::milliseconds(50));
   EXPECT_FALSE(ttl_) << "whoever says that does not know our leases";
-  ASSERT_TRUE(member_.leases().Remove(kLease).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Remove(kLease).ok());
   Pass(std::chrono::milliseconds(50));
   EXPECT_EQ(ttl_->status(), lease::NotFoundError());
 }
 
 TEST_F(LeaseRequestsTest, ARenewalThatLeftTheCountdownInTheLogDoesNotCount) {
   Follow(MemberId(2));
-  member_.leases().UseCountdowns(true);
-  member_.leases().Apply({.id = kLease, .countdown_seconds = 3});
+  member_.mutable_lessor().UseCountdowns(true);
+  member_.mutable_lessor().Apply({.id = kLease, .countdown_seconds = 3});
   calls_.on_renew = [](const std::string&, LeaseId) { return 60; };
   Renew();
   EXPECT_FALSE(ttl_);
-  member_.leases().UseCountdowns(false);
+  member_.mutable_lessor().UseCountdowns(false);
   Pass(std::chrono::milliseconds(50));
   EXPECT_EQ(ttl_->value(), 60);
 }
@@ -118,16 +118,16 @@ TEST_F(LeaseRequestsTest, WhatIsEndingIsNotToldToBeOverBeforeItIs) {
   clock_.Set(clock_.Now() + std::chrono::seconds(61));
   Renew();
   EXPECT_FALSE(ttl_);
-  ASSERT_TRUE(member_.leases().Remove(kLease).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Remove(kLease).ok());
   Pass(std::chrono::milliseconds(50));
   EXPECT_EQ(ttl_->status(), lease::NotFoundError());
 }
 
 TEST_F(LeaseRequestsTest, ALeaderThatIsNotPrimaryYetWaits) {
-  member_.leases().Demote();
+  member_.mutable_lessor().Demote();
   Renew();
   EXPECT_FALSE(ttl_);
-  member_.leases().Promote(std::chrono::nanoseconds(0));
+  member_.mutable_lessor().Promote(std::chrono::nanoseconds(0));
   Pass(std::chrono::milliseconds(50));
   EXPECT_EQ(ttl_->value(), 60);
 }

@@ -247,6 +247,14 @@ void MemberChanges::PromoteThroughLeader(MemberId id, MonotonicTime deadline, Do
 
 void MemberChanges::MoveLeader(MemberId to, MonotonicTime deadline,
                                absl::AnyInvocable<void(absl::Status)> done) {
+  lease_keeper_->HandOver(options_.election_timeout / 2,
+                          [this, to, deadline, done = std::move(done)]() mutable {
+                            TransferLeadership(to, deadline, std::move(done));
+                          });
+}
+
+void MemberChanges::TransferLeadership(MemberId to, MonotonicTime deadline,
+                                       absl::AnyInvocable<void(absl::Status)> done) {
   const std::optional<cluster::Member> member = cluster_->Find(to);
   absl::Status status;
   if (!state_->is_leader()) {

@@ -4,7 +4,9 @@
 #include <vector>
 
 #include "cluster/cluster.h"
-#include "member/member.h"
+#include "member/downgrades.h"
+#include "member/lease_keeper.h"
+#include "member/membership.h"
 #include "member/metrics.h"
 #include "member/proposer.h"
 #include "member/shared_state.h"
@@ -15,31 +17,37 @@ namespace kvorum::member {
 /// Changes of the membership that clients ask for: checked against what would risk the quorum, proposed as
 /// conf changes, answered when applied (docs/reference/apply.md, "Membership changes";
 /// docs/reference/v3-api.md, "Members"). Thread-safe.
-class MemberChanges {
+class MemberChanges final : public Membership {
  public:
-  using Done = Member::MembersDone;
-  MemberChanges(const cluster::Cluster* cluster, Proposer* proposer, const SharedState* state,
-                Metrics* metrics, const MemberOptions& options, const Ports& ports)
+  using Done = MembersDone;
+  MemberChanges(const cluster::Cluster* cluster, Proposer* proposer, Downgrades* downgrades,
+                const SharedState* state, Metrics* metrics, const MemberOptions& options, const Ports& ports)
       : cluster_(cluster),
         proposer_(proposer),
+        downgrades_(downgrades),
         state_(state),
         metrics_(metrics),
         options_(options),
         ports_(ports) {}
-  void Connect(replication::RaftLoop* loop) { loop_ = loop; }
+  void Connect(replication::RaftLoop* loop, LeaseKeeper* lease_keeper) {
+    loop_ = loop;
+    lease_keeper_ = lease_keeper;
+  }
   /// Fails those who wait for a leader. On the apply executor.
   void Stop();
 
-  // See Member. `deadline`, of all: at most options().request_timeout() from now counts.
-
-  void Add(cluster::Member member, MonotonicTime deadline, Done done);
-  void Remove(MemberId id, MonotonicTime deadline, Done done);
-  void Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime deadline, Done done);
-  void Promote(MemberId id, MonotonicTime deadline, Done done);
-  absl::Status CheckAdd(const cluster::Member& member) const;
-  absl::Status CheckRemove(MemberId id) const;
-  void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done);
-  void MoveLeader(MemberId to, MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done);
+  void Add(cluster::Member member, MonotonicTime deadline, Done done) override;
+  void Remove(MemberId id, MonotonicTime deadline, Done done) override;
+  void Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime deadline, Done done) override;
+  void Promote(MemberId id, MonotonicTime deadline, Done done) override;
+  absl::Status CheckAdd(const cluster::Member& member) const override;
+  absl::Status CheckRemove(MemberId id) const override;
+  void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) override;
+  void MoveLeader(MemberId to, MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) override;
+  void ChangeDowngrade(DowngradeAction action, std::string target_version, MonotonicTime deadline,
+                       Downgrades::Done done) override {
+    downgrades_->Change(action, std::move(target_version), deadline, std::move(done));
+  }
 
  private:
   MonotonicTime Bound(MonotonicTime deadline) const;
@@ -54,6 +62,7 @@ class MemberChanges {
   void PromoteAsLeader(MemberId id, MonotonicTime deadline, Done done);
   Done Counted(Done done);
   void PromoteThroughLeader(MemberId id, MonotonicTime deadline, Done done);
+  void TransferLeadership(MemberId to, MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done);
   void AwaitLeader(MemberId to, MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done);
   /// Calls `again` after a little while, or at a stop. On the apply executor.
   void Later(absl::AnyInvocable<void()> again);
@@ -61,11 +70,13 @@ class MemberChanges {
 
   const cluster::Cluster* const cluster_;
   Proposer* const proposer_;
+  Downgrades* const downgrades_;
   const SharedState* const state_;
   Metrics* const metrics_;
   const MemberOptions options_;
   const Ports ports_;
   replication::RaftLoop* loop_ = nullptr;
+  LeaseKeeper* lease_keeper_ = nullptr;
 
   // Owned by the apply executor.
   bool stopped_ = false;

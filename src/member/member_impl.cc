@@ -2,20 +2,13 @@
 
 #include <utility>
 
-#include "apply/errors.h"
-#include "base/check.h"
-#include "base/crc32c.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "base/version.h"
 #include "base/wire.h"
-#include "fmt/format.h"
-#include "member/errors.h"
 
 namespace kvorum::member {
 namespace {
-
-using backend::Bucket;
 
 constexpr std::chrono::seconds kRemovedDelay(1);
 constexpr size_t kCatchUpRecords = 16'000;
@@ -24,24 +17,6 @@ int64_t MinTtlSeconds(const MemberOptions& options) {
   const int64_t ticks = options.election_timeout / options.heartbeat_interval;
   const std::chrono::nanoseconds min = 3 * ticks / 2 * options.heartbeat_interval;
   return std::chrono::ceil<std::chrono::seconds>(min).count();
-}
-
-bool IsSkipped(Bucket bucket, std::string_view key) {
-  return bucket == Bucket::kMeta && (key == "term" || key == "consistent_index" || key == "storageVersion");
-}
-
-absl::StatusOr<uint32_t> HashBackend(backend::Backend& backend) {
-  uint32_t crc = 0;
-  const std::unique_ptr<backend::ReadView> view = backend.NewReadView();
-  for (size_t i = 0; i < backend::kBucketCount; ++i) {
-    const auto bucket = static_cast<Bucket>(i);
-    crc = Crc32c(crc, BucketName(bucket));
-    KVORUM_RETURN_IF_ERROR(view->Scan(bucket, {}, {}, [&](std::string_view key, std::string_view value) {
-      if (!IsSkipped(bucket, key)) crc = Crc32c(Crc32c(crc, key), value);
-      return true;
-    }));
-  }
-  return crc;
 }
 
 }  // namespace
@@ -83,19 +58,21 @@ apply::StateOptions MemberImpl::OptionsOfState(MemberId id, ClusterId cluster_id
 }
 
 StateObserver::Hooks MemberImpl::HooksOfState() {
-  return {.on_removed = [this] { ports_.apply_executor->PostAfter(kRemovedDelay, [this] { OnRemoved(); }); },
-          .on_abilities =
-              [this] {
-                ports_.apply_executor->Post([this] {
-                  if (!stopped_.load()) ability_keeper_.Check();
-                });
-              },
-          .on_compaction = [this] { compactor_->Run(); },
-          .on_v2_time =
-              [this](raft::Index index, WallTime time) {
-                if (!shared_->is_leader()) v2_clock_.Follow(index, time);
-              },
-          .on_quota_exceeded = [this] { RaiseNoSpace(); }};
+  return {
+      .on_removed =
+          [this] { ports_.apply_executor->PostAfter(kRemovedDelay, [this] { peer_gate_->OnRemoved(); }); },
+      .on_abilities =
+          [this] {
+            ports_.apply_executor->Post([this] {
+              if (!stopped_.load()) ability_keeper_.Check();
+            });
+          },
+      .on_compaction = [this] { compactor_->Run(); },
+      .on_v2_time =
+          [this](raft::Index index, WallTime time) {
+            if (!shared_->is_leader()) v2_clock_.Follow(index, time);
+          },
+      .on_quota_exceeded = [this] { RaiseNoSpace(); }};
 }
 
 absl::Status MemberImpl::Open(StartState start) {
@@ -149,9 +126,13 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                                 .on_fatal = ports_.on_fatal}));
   apply_loop_->Connect(loop_.get());
   proposer_.Connect(loop_.get());
-  changes_.Connect(loop_.get());
+  reads_ = std::make_unique<ConfirmedReads>(&state_, loop_.get(), shared_.get(), &options_, ports_.clock);
+  database_ = std::make_unique<LocalDatabase>(&state_.store(), apply_loop_.get(), compactor_.get(), &metrics_,
+                                              ports_);
+  peer_gate_ = std::make_unique<PeerGate>(&state_, loop_.get(), options_.election_timeout, &ports_);
   lease_keeper_ = std::make_unique<LeaseKeeper>(&state_.lessor(), &proposer_, &metrics_, ports_,
                                                 options_.election_timeout);
+  changes_.Connect(loop_.get(), lease_keeper_.get());
   lease_requests_ = std::make_unique<LeaseRequests>(
       this, &state_.lessor(), [this] { lease_keeper_->Wake(); }, ports_);
   return absl::OkStatus();
@@ -203,16 +184,10 @@ void MemberImpl::OnLeading() {
   lease_keeper_->OnLeading();
 }
 
-void MemberImpl::MoveLeader(MemberId to, MonotonicTime deadline,
-                            absl::AnyInvocable<void(absl::Status)> done) {
-  lease_keeper_->HandOver(options_.election_timeout / 2,
-                          [this, to, deadline, done = std::move(done)]() mutable {
-                            changes_.MoveLeader(to, deadline, std::move(done));
-                          });
-}
-
 void MemberImpl::Stop(absl::AnyInvocable<void()> done) {
   stopped_.store(true);
+  peer_gate_->Stop();
+  database_->Stop();
   lease_requests_->Stop();
   lease_keeper_->HandOver(options_.election_timeout / 2,
                           [this, done = std::move(done)]() mutable { StopParts(std::move(done)); });
@@ -255,65 +230,6 @@ MemberStatus MemberImpl::status() const {
   return status;
 }
 
-// ---- Requests.
-
-Member::Proposal Member::NewProposal(const apply::Request& request, const auth::Caller& identity,
-                                     MonotonicTime deadline, apply::Done done) {
-  const apply::RequestId id = NextRequestId();
-  return {.id = id,
-          .entry = apply::BuildEntry(request.kind, request.body, id, identity),
-          .deadline = deadline,
-          .done = std::move(done)};
-}
-
-void Member::Propose(const apply::Request& request, const auth::Caller& identity, MonotonicTime deadline,
-                     apply::Done done) {
-  Proposal proposal = NewProposal(request, identity, deadline, std::move(done));
-  ProposeAll(std::span(&proposal, 1));
-}
-
-Member::V2Outcome Member::OutcomeOf(apply::Result result) {
-  if (!result.status.ok()) return {.status = std::move(result.status), .result = {}};
-  KVORUM_CHECK(result.v2 != nullptr);
-  return {.status = absl::OkStatus(),
-          .result = std::move(result.v2->result),
-          .raft_index = result.v2->raft_index,
-          .raft_term = result.v2->raft_term};
-}
-
-void Member::ProposeV2(v2store::RequestView request, MonotonicTime deadline,
-                       absl::AnyInvocable<void(V2Outcome)> done) {
-  const apply::RequestId id = NextRequestId();
-  request.id = id.value();
-  Proposal proposal{
-      .id = id,
-      .entry = v2store::Encode(request),
-      .deadline = deadline,
-      .done = [done = std::move(done)](apply::Result result) mutable { done(OutcomeOf(std::move(result))); },
-      .is_v2 = true};
-  ProposeAll(std::span(&proposal, 1));
-}
-
-absl::Status Member::CheckStore() {
-  return store().Range({.range = {.key = "", .end = ""}, .limit = 1}).status();
-}
-
-void MemberImpl::AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) {
-  const MonotonicTime now = ports_.clock->Now();
-  requests_.Add({.id = id, .start = now, .deadline = now + patience, .done = std::move(done)});
-}
-
-bool MemberImpl::ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)>* done) {
-  if (shared_->ReadsAreConfirmed()) return true;
-  deadline = std::min(deadline, ports_.clock->Now() + options_.request_timeout());
-  loop_->ConfirmRead(deadline, std::move(*done));
-  return false;
-}
-
-absl::Status MemberImpl::CheckQuota(int64_t cost_bytes) {
-  return state_.quota().Fits(cost_bytes) ? absl::OkStatus() : apply::NoSpaceError();
-}
-
 void MemberImpl::RaiseNoSpace() {
   KVORUM_LOG(*ports_.logger, kWarn, "database space exceeded", {"quota-bytes", state_.quota().limit_bytes()},
              {"database-bytes", ports_.backend->sizes().total_bytes});
@@ -321,102 +237,14 @@ void MemberImpl::RaiseNoSpace() {
   wire::AppendUint(request, 1, 1);  // ACTIVATE
   wire::AppendUint(request, 2, id().value());
   wire::AppendUint(request, 3, static_cast<uint64_t>(apply::AlarmType::kNoSpace));
-  proposer_.ProposeOwn({apply::RequestKind::kAlarm, request},
+  proposer_.ProposeOwn({apply::RequestKind::kAlarm, request}, Leader::kAny,
                        [this](apply::Result) { state_.quota().RaiseEnded(); });
-}
-
-void MemberImpl::WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) {
-  ports_.apply_executor->Post(
-      [this, revision, done = std::move(done)]() mutable { compactor_->Wait(revision, std::move(done)); });
-}
-
-void MemberImpl::Defragment(absl::AnyInvocable<void(absl::Status)> done) {
-  ports_.backend->Defragment(std::move(done));
-}
-
-void MemberImpl::HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) {
-  ports_.background_executor->Post(
-      [this, revision, done = std::move(done)]() mutable { done(state_.store().Hash(revision)); });
-}
-
-void MemberImpl::HashDatabase(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) {
-  ports_.background_executor->Post([this, done = std::move(done)]() mutable {
-    const MonotonicTime start = ports_.clock->Now();
-    absl::StatusOr<uint32_t> hash = HashBackend(*ports_.backend);
-    metrics_.hash_duration.Observe(ports_.clock->Now() - start);
-    done(std::move(hash));
-  });
-}
-
-void MemberImpl::ReadDatabase(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) {
-  if (stopped_.load()) return done(StoppedError());
-  ports_.backend->Commit([this, done = std::move(done)](absl::Status status) mutable {
-    if (!status.ok()) return done(std::move(status));
-    // Where entries are applied none is half applied, so view and position belong together.
-    ports_.apply_executor->Post([this, done = std::move(done)]() mutable {
-      if (stopped_.load()) return done(StoppedError());
-      done(DatabaseView{.view = ports_.backend->NewReadView(), .position = ports_.backend->applied()});
-    });
-  });
 }
 
 void MemberImpl::CatchUpWatchers() {
   if (stopped_.load()) return;
   if (!state_.store().watch_hub().CatchUpStep(kCatchUpRecords)) return;
   ports_.background_executor->Post([this] { CatchUpWatchers(); });
-}
-
-// ---- Peers.
-
-void MemberImpl::Receive(raft::Message message) {
-  // The database comes with a snapshot, so it is taken over by another way than a message alone.
-  if (message.type == raft::MessageType::kSnap) return;
-  if (IsFromRemoved(message)) return;
-  if (message.type == raft::MessageType::kHeartbeat)
-    state_.lessor().OnLeaderHeard(options_.election_timeout / 2);
-  loop_->Receive(std::move(message));
-}
-
-bool MemberImpl::IsFromRemoved(const raft::Message& message) const {
-  if (!state_.cluster().IsRemoved(MemberId(message.from.value()))) return false;
-  KVORUM_LOG(*ports_.logger, kWarn, "rejected Raft message from removed member",
-             LogField::Id("local-member-id", id().value()),
-             LogField::Id("removed-member-id", message.from.value()));
-  return true;
-}
-
-void MemberImpl::ReceiveSnapshot(raft::Message message, absl::AnyInvocable<void(absl::Status)> done) {
-  if (message.type != raft::MessageType::kSnap || !message.snapshot || message.snapshot->empty()) {
-    return done(absl::InvalidArgumentError("wrong raft message type"));
-  }
-  if (IsFromRemoved(message)) {
-    return done(absl::PermissionDeniedError("cannot process message from removed member"));
-  }
-  // Its file comes first: what the core gets to know of it may be noted in the log at once.
-  raft::Snapshot snapshot = *message.snapshot;
-  ports_.snapshots->Save(std::move(snapshot), [this, message = std::move(message),
-                                               done = std::move(done)](absl::Status status) mutable {
-    if (status.ok()) loop_->Receive(std::move(message));
-    done(std::move(status));
-  });
-}
-
-void MemberImpl::OnRefused(const Refusal& refusal) {
-  const bool removed = refusal.reason == Refusal::Reason::kSenderRemoved && refusal.cluster == cluster_id() &&
-                       refusal.sender.value() == id().value();
-  if (removed || IsPlanted(PlantedBug::kAnyRefusalRemoves)) OnRemoved();
-}
-
-void MemberImpl::OnRemoved() {
-  if (removed_.exchange(true) || stopped_.load()) return;
-  const absl::Status status = apply::RemovedError();
-  KVORUM_LOG(*ports_.logger, kWarn, "server error", {"error", std::string(status.message())});
-  KVORUM_LOG(*ports_.logger, kWarn, "data-dir used by this member must be removed");
-  if (ports_.on_removed) {
-    ports_.on_removed();
-  } else {
-    loop_->Fail(status);
-  }
 }
 
 }  // namespace kvorum::member

@@ -102,9 +102,8 @@ TEST_F(MemberTest, HeartbeatsDoNotWaitForTheDisk) {
 }
 
 TEST_F(MemberTest, ReadsOfALoneLeaderNeedNoRound) {
-  absl::AnyInvocable<void(absl::Status)> done = [](const absl::Status&) { FAIL(); };
   world_.HoldDisk(true);
-  EXPECT_TRUE(world_.member().ConfirmRead(MonotonicTime::max(), &done));
+  EXPECT_TRUE(world_.member().reads().AreConfirmed());
 }
 
 TEST_F(MemberTest, GoesOnAfterACrashWithEverythingAcknowledged) {
@@ -256,8 +255,8 @@ TEST_F(MemberTest, TheWriteThatCrossesTheQuotaIsAppliedAndRaisesTheAlarm) {
   EXPECT_TRUE(result.status.ok()) << result.status;
   EXPECT_TRUE(world_.Get("k" + std::to_string(puts - 1)));
   EXPECT_EQ(Error(world_.Put("more", "x")), "etcdserver: no space");
-  EXPECT_EQ(std::string(world_.member().CheckQuota(1000).message()), "etcdserver: no space");
-  EXPECT_TRUE(world_.member().CheckQuota(0).ok());
+  EXPECT_EQ(std::string(world_.member().writes().CheckQuota(1000).message()), "etcdserver: no space");
+  EXPECT_TRUE(world_.member().writes().CheckQuota(0).ok());
 }
 
 // ---- Leases.
@@ -285,7 +284,7 @@ TEST_F(MemberTest, RenewingKeepsALeaseWithoutALogEntry) {
   for (int i = 0; i < 10; ++i) {
     world_.Advance(seconds(2));
     std::optional<int64_t> ttl;
-    world_.member().RenewLease(LeaseId(7), [&ttl](absl::StatusOr<int64_t> got) { ttl = got.value(); });
+    world_.member().leases().Renew(LeaseId(7), [&ttl](absl::StatusOr<int64_t> got) { ttl = got.value(); });
     world_.Settle();
     EXPECT_EQ(ttl, 5);
   }
@@ -309,7 +308,7 @@ TEST_F(MemberTest, SaysWhatIsWrongWithALease) {
   EXPECT_EQ(Error(world_.Do(apply::RequestKind::kLeaseRevoke, revoke)), "lease not found");
   EXPECT_EQ(Error(world_.Put("a", "v", 9)), "lease not found");
   absl::Status renewed;
-  world_.member().RenewLease(LeaseId(9), [&](absl::StatusOr<int64_t> ttl) { renewed = ttl.status(); });
+  world_.member().leases().Renew(LeaseId(9), [&](absl::StatusOr<int64_t> ttl) { renewed = ttl.status(); });
   world_.Settle();
   EXPECT_EQ(renewed, lease::NotFoundError());
 }
@@ -324,7 +323,7 @@ TEST_F(MemberTest, CompactsBetweenOtherWork) {
   const int64_t revision = world_.member().current_revision();
   EXPECT_TRUE(Compact(revision).status.ok());
   std::optional<absl::Status> finished;
-  world_.member().WaitCompacted(revision, [&finished](absl::Status status) { finished = status; });
+  world_.member().database().WaitCompacted(revision, [&finished](absl::Status status) { finished = status; });
   world_.Settle();
   EXPECT_TRUE(Inspect::Store(world_.member()).compacting());
   EXPECT_EQ(world_.Put("k", "between").revision, revision + 1);
@@ -340,7 +339,8 @@ TEST_F(MemberTest, CompactsBetweenOtherWork) {
 TEST_F(MemberTest, HashesAsEtcdDoes) {
   const auto hash = [this] {
     std::optional<mvcc::HashResult> result;
-    world_.member().HashKv(0, [&result](absl::StatusOr<mvcc::HashResult> got) { result = got.value(); });
+    world_.member().database().HashKv(
+        0, [&result](absl::StatusOr<mvcc::HashResult> got) { result = got.value(); });
     world_.Settle();
     return result.value().hash;
   };

@@ -26,15 +26,17 @@ class MembershipTest : public ::testing::Test {
     return MemberId(0);
   }
   Group::Members Promote(World& world, MemberId id) {
-    return group_.DoChange([&](auto done) { world.member().PromoteMember(id, MonotonicTime::max(), done); });
+    return group_.DoChange(
+        [&](auto done) { world.member().membership().Promote(id, MonotonicTime::max(), done); });
   }
   Group::Members Update(World& world, MemberId id, const std::string& url) {
     return group_.DoChange(
-        [&](auto done) { world.member().UpdateMember(id, {url}, MonotonicTime::max(), done); });
+        [&](auto done) { world.member().membership().Update(id, {url}, MonotonicTime::max(), done); });
   }
   std::string Move(World& world, MemberId to) {
     std::optional<absl::Status> result;
-    world.member().MoveLeader(to, MonotonicTime::max(), [&result](absl::Status status) { result = status; });
+    world.member().membership().MoveLeader(to, MonotonicTime::max(),
+                                           [&result](absl::Status status) { result = status; });
     group_.PassUntil([&] { return result.has_value(); });
     return result ? std::string(result->message()) : "no answer";
   }
@@ -133,11 +135,13 @@ TEST_F(MembershipTest, OnlyItsOwnClusterCanTellAMemberThatItWasRemoved) {
   const Refusal removed{.reason = Refusal::Reason::kSenderRemoved,
                         .cluster = member.cluster_id(),
                         .sender = raft::NodeId(member.id().value())};
-  member.OnRefused({.reason = Refusal::Reason::kOther, .cluster = removed.cluster, .sender = removed.sender});
-  member.OnRefused({.reason = removed.reason, .cluster = ClusterId(1), .sender = removed.sender});
-  member.OnRefused({.reason = removed.reason, .cluster = removed.cluster, .sender = raft::NodeId(999)});
+  member.peers().OnRefused(
+      {.reason = Refusal::Reason::kOther, .cluster = removed.cluster, .sender = removed.sender});
+  member.peers().OnRefused({.reason = removed.reason, .cluster = ClusterId(1), .sender = removed.sender});
+  member.peers().OnRefused(
+      {.reason = removed.reason, .cluster = removed.cluster, .sender = raft::NodeId(999)});
   EXPECT_FALSE(group_.Follower().removed());
-  member.OnRefused(removed);
+  member.peers().OnRefused(removed);
   EXPECT_TRUE(group_.Follower().removed());
 }
 
@@ -146,10 +150,10 @@ TEST_F(MembershipTest, MessagesOfARemovedMemberAreDropped) {
   const MemberId id = gone.member().id();
   ASSERT_TRUE(group_.Remove(leader(), id).ok());
   const uint64_t term = leader().member().status().term;
-  leader().member().Receive({.type = raft::MessageType::kHeartbeat,
-                             .to = raft::NodeId(leader().member().id().value()),
-                             .from = raft::NodeId(id.value()),
-                             .term = raft::Term(term + 5)});
+  leader().member().peers().Receive({.type = raft::MessageType::kHeartbeat,
+                                     .to = raft::NodeId(leader().member().id().value()),
+                                     .from = raft::NodeId(id.value()),
+                                     .term = raft::Term(term + 5)});
   group_.Pass(milliseconds(100));
   EXPECT_EQ(leader().member().status().term, term);
 }
@@ -200,8 +204,9 @@ TEST_F(MembershipTest, ChangesFollowOneAnother) {
   std::vector<std::optional<Group::Members>> results(3);
   World& from = leader();
   for (size_t i = 0; i < 3; ++i) {
-    from.member().UpdateMember(MemberId(i + 1), {"http://n" + std::to_string(i)}, MonotonicTime::max(),
-                               [&results, i](Group::Members members) { results[i] = std::move(members); });
+    from.member().membership().Update(
+        MemberId(i + 1), {"http://n" + std::to_string(i)}, MonotonicTime::max(),
+        [&results, i](Group::Members members) { results[i] = std::move(members); });
   }
   group_.Pass(seconds(1));
   for (const auto& result : results) {
@@ -238,7 +243,7 @@ TEST_F(MembershipTest, AJointChangeOfALogIsApplied) {
                         .from = raft::NodeId(group_.Follower().member().id().value())};
   message.entries.push_back(
       {.type = raft::EntryType::kConfChangeV2, .data = Bytes::Copy(raft::Encode(change))});
-  one.member().Receive(std::move(message));
+  one.member().peers().Receive(std::move(message));
   ASSERT_TRUE(group_.PassUntil([&] { return group_.at(3).removed(); }));
   group_.at(3).Crash();
   ASSERT_TRUE(group_.PassUntil([&] { return group_.Leader() != nullptr; }));

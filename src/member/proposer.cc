@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
+#include "apply/errors.h"
 #include "base/status.h"
 #include "base/wire.h"
 #include "member/errors.h"
@@ -24,12 +25,12 @@ bool IsLeaseRevocation(const Bytes& entry) {
 
 }  // namespace
 
-Proposer::Proposer(const MemberOptions& options, const Ports& ports, const apply::State* state,
+Proposer::Proposer(const MemberOptions& options, const Ports& ports, apply::State* state,
                    const SharedState* shared, PendingRequests* requests, Metrics* metrics,
                    std::function<absl::Status()> check_v2)
     : options_(options),
       ports_(ports),
-      auth_(state->auth()),
+      state_(*state),
       shared_(*shared),
       requests_(*requests),
       metrics_(*metrics),
@@ -47,7 +48,7 @@ absl::Status Proposer::CheckBacklog(uint64_t max_lag) const {
   return absl::OkStatus();
 }
 
-absl::Status Proposer::CheckLimits(const Member::Proposal& proposal) const {
+absl::Status Proposer::CheckLimits(const Proposal& proposal) const {
   if (proposal.is_v2) {
     KVORUM_RETURN_IF_ERROR(check_v2_());
     return CheckBacklog(kMaxApplyLag);
@@ -57,11 +58,11 @@ absl::Status Proposer::CheckLimits(const Member::Proposal& proposal) const {
   return CheckBacklog(priority ? kMaxPriorityApplyLag : kMaxApplyLag);
 }
 
-void Proposer::Propose(std::span<Member::Proposal> proposals) {
+void Proposer::ProposeAll(std::span<Proposal> proposals) {
   const MonotonicTime now = ports_.clock->Now();
   const MonotonicTime latest = now + options_.request_timeout();
   absl::InlinedVector<replication::Proposal, kUsualBatch> entries;
-  for (Member::Proposal& proposal : proposals) {
+  for (Proposal& proposal : proposals) {
     if (absl::Status limits = CheckLimits(proposal); !limits.ok()) {
       Refuse(std::move(limits), std::move(proposal.done));
       continue;
@@ -80,47 +81,56 @@ void Proposer::Propose(std::span<Member::Proposal> proposals) {
   if (!entries.empty()) loop_->Propose(std::span(entries.data(), entries.size()));
 }
 
+void Proposer::AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) {
+  const MonotonicTime now = ports_.clock->Now();
+  requests_.Add({.id = id, .start = now, .deadline = now + patience, .done = std::move(done)});
+}
+
+absl::Status Proposer::CheckQuota(int64_t cost_bytes) {
+  return state_.quota().Fits(cost_bytes) ? absl::OkStatus() : apply::NoSpaceError();
+}
+
 void Proposer::Refuse(absl::Status why, apply::Done done) {
   metrics_.proposals_failed.Add();
   ports_.apply_executor->Post(
       [why = std::move(why), done = std::move(done)]() mutable { done({.status = std::move(why)}); });
 }
 
-void Proposer::ProposeOwn(const apply::Request& request, apply::Done done, Only only) {
-  const apply::RequestId id = NextId();
+void Proposer::ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) {
+  const apply::RequestId id = NextRequestId();
   auth::Caller caller;
-  if (auth_.enabled()) caller = {.user = auth::kRoot, .revision = auth_.revision()};
-  ProposeEntry(id, apply::BuildEntry(request.kind, request.body, id, caller), std::move(done), only);
+  if (state_.auth().enabled()) caller = {.user = auth::kRoot, .revision = state_.auth().revision()};
+  ProposeEntry(id, apply::BuildEntry(request.kind, request.body, id, caller), std::move(done), leader);
 }
 
 void Proposer::ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) {
-  const apply::RequestId id = NextId();
+  const apply::RequestId id = NextRequestId();
   ProposeEntry(id, apply::BuildLegacyPut(path, value, id), std::move(done));
 }
 
 void Proposer::ProposeOwnV2(v2store::Request request) {
-  const apply::RequestId id = NextId();
+  const apply::RequestId id = NextRequestId();
   request.id = id.value();
   ProposeEntry(id, v2store::Encode(request), [](const apply::Result&) {});
 }
 
-void Proposer::ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, Only only) {
+void Proposer::ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, Leader leader) {
   const MonotonicTime now = ports_.clock->Now();
   const MonotonicTime deadline = now + options_.request_timeout();
   requests_.Add({.id = id,
                  .start = now,
                  .deadline = deadline,
-                 .entry = only == Only::kAsLeader ? Bytes() : entry,
+                 .entry = leader == Leader::kThisMember ? Bytes() : entry,
                  .done = std::move(done)});
   replication::Proposal proposal{
       .id = replication::ProposalId(id.value()), .entry = std::move(entry), .deadline = deadline};
   // Not the core's term: the applier, which has decided this, may be elections behind it.
-  if (only == Only::kAsLeader) proposal.as_leader_of = raft::Term(shared_.applied_leader_term.load());
+  if (leader == Leader::kThisMember) proposal.as_leader_of = raft::Term(shared_.applied_leader_term.load());
   loop_->Propose(std::span(&proposal, 1));
 }
 
 void Proposer::ProposeConfChange(raft::ConfChange change, MonotonicTime deadline, apply::Done done) {
-  const apply::RequestId id = NextId();
+  const apply::RequestId id = NextRequestId();
   change.id = id.value();
   requests_.Add({.id = id, .start = ports_.clock->Now(), .deadline = deadline, .done = std::move(done)});
   loop_->ProposeConfChange(change, deadline);

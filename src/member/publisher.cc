@@ -64,7 +64,7 @@ void Publisher::Propose(MembershipForm form) {
   wire::AppendBytes(request, 2, attributes);
   wire::AppendUint(request, apply::kSaysKvorumField, 1);
   apply::AppendAbilities(request, options_.abilities);
-  proposer_->ProposeOwn({apply::RequestKind::kClusterMemberAttrSet, request}, std::move(done));
+  proposer_->ProposeOwn({apply::RequestKind::kClusterMemberAttrSet, request}, Leader::kAny, std::move(done));
 }
 
 void Publisher::OnProposed(const absl::Status& status) {

@@ -42,7 +42,7 @@ TEST(ReadWitnessInAGroup, AQuestionOfALaterTermGetsNoAnswerOfTheOldLeader) {
       .type = MessageType::kReadIndex, .to = NodeId(Group::IdOf(old)), .from = NodeId(Group::IdOf(follower))};
   question.entries.push_back({.data = Bytes::Copy("round 7")});
   replication::ReadWitness::Stamp(question, raft::Term(follower.member().status().term));
-  old.member().Receive(std::move(question));
+  old.member().peers().Receive(std::move(question));
   group.Heal();
   group.Exchange();
   EXPECT_EQ(answers, 0u);

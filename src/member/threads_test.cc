@@ -7,6 +7,7 @@
 #include "base/thread_executor.h"
 #include "gtest/gtest.h"
 #include "member/member.h"
+#include "member/testing/read_now.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::member {
@@ -90,7 +91,7 @@ class ThreadsTest : public ::testing::Test {
                    MonotonicTime deadline = MonotonicTime::max()) {
     absl::Notification told;
     apply::Result result;
-    member_->Propose({kind, request}, {}, deadline, [&](apply::Result got) {
+    member_->writes().Propose({kind, request}, {}, deadline, [&](apply::Result got) {
       result = std::move(got);
       told.Notify();
     });
@@ -106,12 +107,9 @@ class ThreadsTest : public ::testing::Test {
   }
   std::string Get(const std::string& key) {
     absl::Notification confirmed;
-    absl::AnyInvocable<void(absl::Status)> done = [&confirmed](const absl::Status&) { confirmed.Notify(); };
-    if (!member_->ConfirmRead(MonotonicTime::max(), &done)) {
-      EXPECT_TRUE(confirmed.WaitForNotificationWithTimeout(kPatience));
-    }
-    etcdserverpb::RangeResponse response;
-    EXPECT_TRUE(response.ParseFromString(member_->OpenRead({}).ShortRange({.key = key})->body));
+    member_->reads().Confirm(MonotonicTime::max(), [&confirmed](const absl::Status&) { confirmed.Notify(); });
+    EXPECT_TRUE(confirmed.WaitForNotificationWithTimeout(kPatience));
+    const etcdserverpb::RangeResponse response = ReadNow(*member_, {.key = key});
     return response.kvs_size() == 0 ? "" : response.kvs(0).value();
   }
 
@@ -135,8 +133,8 @@ TEST_F(ThreadsTest, EveryClientReadsWhatItWrote) {
       for (int i = 0; i < kRounds; ++i) {
         EXPECT_TRUE(Put(key, std::to_string(i)).status.ok());
         EXPECT_EQ(Get(key), std::to_string(i));
-        EXPECT_TRUE(member_->CheckQuota(100).ok());
-        member_->RenewLease(LeaseId(5), [](absl::StatusOr<int64_t> ttl) { EXPECT_FALSE(ttl.ok()); });
+        EXPECT_TRUE(member_->writes().CheckQuota(100).ok());
+        member_->leases().Renew(LeaseId(5), [](absl::StatusOr<int64_t> ttl) { EXPECT_FALSE(ttl.ok()); });
         EXPECT_TRUE(member_->status().is_leader);
       }
     });
@@ -175,7 +173,7 @@ TEST_F(ThreadsTest, EverybodyIsToldWhenTheMemberStopsUnderLoad) {
     });
   }
   absl::Notification hashed;
-  member_->HashKv(0, [&hashed](const absl::StatusOr<mvcc::HashResult>&) { hashed.Notify(); });
+  member_->database().HashKv(0, [&hashed](const absl::StatusOr<mvcc::HashResult>&) { hashed.Notify(); });
   EXPECT_TRUE(hashed.WaitForNotificationWithTimeout(kPatience));
   StopMember();
   EXPECT_EQ(Put("k", "v").status.message(), "etcdserver: server stopped");

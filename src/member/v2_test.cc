@@ -23,14 +23,14 @@ Request Put(const std::string& path, const std::string& value) {
 }
 
 /// The event of an outcome that is to be good.
-EventPtr EventOf(const std::optional<Member::V2Outcome>& outcome) {
+EventPtr EventOf(const std::optional<V2Outcome>& outcome) {
   if (!outcome || !outcome->status.ok() || !std::holds_alternative<EventPtr>(outcome->result)) {
     ADD_FAILURE() << (outcome ? outcome->status.ToString() : "no outcome");
     return std::make_shared<v2store::Event>();
   }
   return std::get<EventPtr>(outcome->result);
 }
-ErrorCode CodeOf(const Member::V2Outcome& outcome) {
+ErrorCode CodeOf(const V2Outcome& outcome) {
   const auto* error = std::get_if<v2store::Error>(&outcome.result);
   EXPECT_NE(error, nullptr);
   return error == nullptr ? ErrorCode::kUnauthorized : error->code;
@@ -61,7 +61,7 @@ class V2Test : public ::testing::Test {
 
 TEST_F(V2Test, AWriteTellsWhatItDid) {
   // Added, published and told the version: one index each, as on a member of etcd 3.4.
-  const Member::V2Outcome first = world_.DoV2(Put("/1/a", "1"));
+  const V2Outcome first = world_.DoV2(Put("/1/a", "1"));
   EXPECT_EQ(EventOf(first)->action, v2store::Action::kSet);
   EXPECT_EQ(EventOf(first)->index(), 4u);
   EXPECT_TRUE(EventOf(first)->IsCreated());
@@ -139,7 +139,7 @@ TEST_F(V2Test, KeysLikeThoseOfMembersAreKeys) {
 
 TEST_F(V2Test, WhoWaitsAtAStopIsTold) {
   world_.HoldDisk(true);
-  std::optional<Member::V2Outcome> outcome;
+  std::optional<V2Outcome> outcome;
   world_.ProposeV2(Put("/1/a", "1"), &outcome);
   world_.Settle();
   EXPECT_FALSE(outcome);
@@ -151,7 +151,7 @@ TEST_F(V2Test, WhoWaitsAtAStopIsTold) {
 
 TEST_F(V2Test, WhatIsNotAgreedOnInTimeFails) {
   world_.HoldDisk(true);
-  std::optional<Member::V2Outcome> outcome;
+  std::optional<V2Outcome> outcome;
   world_.ProposeV2(Put("/1/a", "1"), &outcome);
   world_.Advance(world_.options().request_timeout() + milliseconds(100));
   ASSERT_TRUE(outcome);

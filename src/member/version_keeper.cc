@@ -130,7 +130,7 @@ void VersionKeeper::Propose(const cluster::Version& version, MembershipForm form
   }
   std::string request;
   wire::AppendBytes(request, 1, version.Text());
-  proposer_->ProposeOwn({apply::RequestKind::kClusterVersionSet, request}, std::move(done));
+  proposer_->ProposeOwn({apply::RequestKind::kClusterVersionSet, request}, Leader::kAny, std::move(done));
 }
 
 void VersionKeeper::ArmDowngrade() {
@@ -163,11 +163,12 @@ void VersionKeeper::EndDowngrade(const MemberVersions& versions) {
     return;
   }
   KVORUM_LOG(*ports_.logger, kInfo, "the cluster has been downgraded", {"cluster-version", target->Text()});
-  proposer_->ProposeOwn({apply::RequestKind::kDowngradeInfoSet, ""}, [this](const apply::Result& result) {
-    if (stopped_ || result.status.ok()) return;
-    KVORUM_LOG(*ports_.logger, kError, "failed to cancel downgrade",
-               {"error", std::string(result.status.message())});
-  });
+  proposer_->ProposeOwn({apply::RequestKind::kDowngradeInfoSet, ""}, Leader::kAny,
+                        [this](const apply::Result& result) {
+                          if (stopped_ || result.status.ok()) return;
+                          KVORUM_LOG(*ports_.logger, kError, "failed to cancel downgrade",
+                                     {"error", std::string(result.status.message())});
+                        });
 }
 
 }  // namespace kvorum::member

@@ -38,9 +38,9 @@ class VersionTest : public ::testing::Test {
     }
     return forms;
   }
-  absl::StatusOr<std::string> Downgrade(Member::DowngradeAction action, const std::string& target) {
+  absl::StatusOr<std::string> Downgrade(DowngradeAction action, const std::string& target) {
     std::optional<absl::StatusOr<std::string>> result;
-    Leader()->member().ChangeDowngrade(
+    Leader()->member().membership().ChangeDowngrade(
         action, target, MonotonicTime::max(),
         [&result](absl::StatusOr<std::string> got) { result = std::move(got); });
     for (int i = 0; i < 100 && !result; ++i) Pass(milliseconds(10));
@@ -61,7 +61,7 @@ TEST_F(VersionTest, AMemberOf34IsNeverShownAnEntryThatItDoesNotKnow) {
     EXPECT_FALSE(member.name.empty());
   EXPECT_EQ(CountForms().legacy, 3);
   EXPECT_EQ(CountForms().current, 0);
-  EXPECT_EQ(Downgrade(Member::DowngradeAction::kEnable, "3.3").status().message(),
+  EXPECT_EQ(Downgrade(DowngradeAction::kEnable, "3.3").status().message(),
             "etcdserver: invalid downgrade target version");
   EXPECT_EQ(CountForms().current, 0);
 }
@@ -119,7 +119,7 @@ TEST_F(VersionTest, RisesWithTheOldestMemberAndNeverFalls) {
 }
 
 TEST_F(VersionTest, GoesDownWhereThatIsAskedFor) {
-  using Action = Member::DowngradeAction;
+  using Action = DowngradeAction;
   Begin();
   OtherSays("3.7.3");
   EXPECT_EQ(Downgrade(Action::kValidate, "3.6").status().message(),

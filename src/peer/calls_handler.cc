@@ -143,7 +143,7 @@ class CallsHandler final : public http::Handler {
     http::CheckRoot(check_root_, request, back.loop(), [this, id, back](http::RootVerdict verdict) {
       if (verdict == http::RootVerdict::kUnknown) return back.Send(Error(408, Text(member::TimeoutError())));
       if (verdict != http::RootVerdict::kDenied || HasMemberThatForwards()) return PromoteNow(id, back);
-      member_.CheckPromotion(MemberId(id), [this, back](const absl::Status& status) {
+      member_.membership().CheckPromotion(MemberId(id), [this, back](const absl::Status& status) {
         back.Send(WithClusterId(status.ok() ? Error(401, kPromotionNeedsRoot) : PromoteError(status)));
       });
     });
@@ -157,14 +157,14 @@ class CallsHandler final : public http::Handler {
   }
 
   void PromoteNow(uint64_t id, const WayBack& back) {
-    member_.PromoteMember(MemberId(id), Deadline(),
-                          [this, id, back](const absl::StatusOr<std::vector<cluster::Member>>& members) {
-                            if (members.ok()) return back.Send(Json(cluster::MembersToJson(*members)));
-                            KVORUM_LOG(logger_, kWarn, "failed to promote a member",
-                                       LogField::Id("member-id", id),
-                                       {"error", std::string(members.status().message())});
-                            back.Send(WithClusterId(PromoteError(members.status())));
-                          });
+    member_.membership().Promote(
+        MemberId(id), Deadline(),
+        [this, id, back](const absl::StatusOr<std::vector<cluster::Member>>& members) {
+          if (members.ok()) return back.Send(Json(cluster::MembersToJson(*members)));
+          KVORUM_LOG(logger_, kWarn, "failed to promote a member", LogField::Id("member-id", id),
+                     {"error", std::string(members.status().message())});
+          back.Send(WithClusterId(PromoteError(members.status())));
+        });
   }
 
   static Response PromoteError(const absl::Status& status) {
@@ -182,7 +182,7 @@ class CallsHandler final : public http::Handler {
   void HashKv(const http::Request&, const std::string& body, const WayBack& back) {
     const absl::StatusOr<int64_t> revision = HashRequestFromJson(body);
     if (!revision.ok()) return back.Send(Error(400, "error unmarshalling request"));
-    member_.HashKv(*revision, [this, back](const absl::StatusOr<mvcc::HashResult>& hash) {
+    member_.database().HashKv(*revision, [this, back](const absl::StatusOr<mvcc::HashResult>& hash) {
       back.Send(hash.ok() ? Json(HashResultToJson(*hash)) : Error(400, Text(hash.status())));
     });
   }
@@ -192,7 +192,7 @@ class CallsHandler final : public http::Handler {
     const absl::StatusOr<LeaseId> id = ParseRenewal(body);
     if (!id.ok()) return back.Send(Error(400, "error unmarshalling request"));
     if (!member_.status().is_leader) return back.Send(LeaseError(lease::NotPrimaryError(), 400));
-    member_.RenewLease(*id, [id = *id, back](const absl::StatusOr<int64_t>& ttl) {
+    member_.leases().Renew(*id, [id = *id, back](const absl::StatusOr<int64_t>& ttl) {
       if (!ttl.ok()) return back.Send(LeaseError(ttl.status(), 400));
       back.Send(Protobuf(EncodeRenewed({.id = id, .ttl_seconds = *ttl})));
     });
@@ -203,11 +203,11 @@ class CallsHandler final : public http::Handler {
     if (!question.ok()) return back.Send(Error(400, "error unmarshalling request"));
     // Not even that a lease is unknown: its grant may not be applied here yet.
     if (!member_.status().is_leader) return back.Send(LeaseError(lease::NotPrimaryError(), 500));
-    member_.LeaseTimeToLive(question->id, question->with_keys,
-                            [back](const absl::StatusOr<lease::LeaseView>& view) {
-                              if (!view.ok()) return back.Send(LeaseError(view.status(), 500));
-                              back.Send(Protobuf(EncodeLeaseView(*view)));
-                            });
+    member_.leases().TimeToLive(question->id, question->with_keys,
+                                [back](const absl::StatusOr<lease::LeaseView>& view) {
+                                  if (!view.ok()) return back.Send(LeaseError(view.status(), 500));
+                                  back.Send(Protobuf(EncodeLeaseView(*view)));
+                                });
   }
 
   static Response LeaseError(const absl::Status& status, int otherwise) {
@@ -219,16 +219,14 @@ class CallsHandler final : public http::Handler {
   }
 
   void DowngradeEnabled(const http::Request&, const std::string&, const WayBack& back) {
-    auto answer = [this, back] {
+    member_.reads().Confirm(Deadline(), [this, back](const absl::Status& status) {
+      if (!status.ok()) {
+        return back.Send(WithClusterId(Error(500, fmt::format("failed linearized read: {}", Text(status)))));
+      }
       const bool enabled = member_.cluster().downgrade().enabled;
       back.Send(
           WithClusterId({.headers = {{"content-type", "text/plain"}}, .body = enabled ? "true" : "false"}));
-    };
-    absl::AnyInvocable<void(absl::Status)> confirmed = [this, answer, back](const absl::Status& status) {
-      if (status.ok()) return answer();
-      back.Send(WithClusterId(Error(500, fmt::format("failed linearized read: {}", Text(status)))));
-    };
-    if (member_.ConfirmRead(Deadline(), &confirmed)) answer();
+    });
   }
 
   static std::string Text(const absl::Status& status) { return std::string(status.message()); }

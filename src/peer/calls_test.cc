@@ -101,7 +101,7 @@ class PeerCallsTest : public ::testing::Test {
     member::MemberStatus status = member_.status();
     status.is_leader = false;
     member_.SetStatus(status);
-    member_.leases().Demote();
+    member_.mutable_lessor().Demote();
   }
 
   FakeMember member_;
@@ -157,7 +157,7 @@ TEST_F(PeerCallsTest, HandsEachPathToWhomItBelongs) {
 }
 
 TEST_F(PeerCallsTest, RenewsALease) {
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(7), 60).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(7), 60).ok());
   EXPECT_EQ(*Renew({listener_.Url()}, 7), 60);
   EXPECT_EQ(Renew({listener_.Url()}, 8).status(), lease::NotFoundError());
   EXPECT_EQ(Raw("POST", "/leases", EncodeRenewal(LeaseId(8))).body, "lease not found\n");
@@ -168,7 +168,7 @@ TEST_F(PeerCallsTest, RenewsALease) {
 }
 
 TEST_F(PeerCallsTest, AFollowerRenewsNothingAndAsksNobody) {
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(7), 60).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(7), 60).ok());
   Demote();
   member_.on_renew = [](LeaseId) -> absl::StatusOr<int64_t> { return absl::InternalError("forwarded"); };
   const http::ClientResponse renewal = Raw("POST", "/leases", EncodeRenewal(LeaseId(7)));
@@ -181,8 +181,8 @@ TEST_F(PeerCallsTest, AFollowerRenewsNothingAndAsksNobody) {
 }
 
 TEST_F(PeerCallsTest, TellsHowLongALeaseLives) {
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(7), 60).ok());
-  member_.leases().Attach(LeaseId(7), "k");
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(7), 60).ok());
+  member_.mutable_lessor().Attach(LeaseId(7), "k");
   auto ask = [&](int64_t id, bool with_keys) {
     return Wait<lease::LeaseView>([&](auto done) {
       calls_->LeaseTimeToLive({listener_.Url()}, LeaseId(id), with_keys, Deadline(), std::move(done));
@@ -280,7 +280,7 @@ TEST_F(PeerCallsTest, AsksForVersions) {
 }
 
 TEST_F(PeerCallsTest, GoesOnToTheNextUrl) {
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(7), 60).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(7), 60).ok());
   canned_.status = 503;
   canned_.body = "no";
   EXPECT_EQ(*Renew({"http://127.0.0.1:1", other_.Url(), listener_.Url()}, 7), 60);

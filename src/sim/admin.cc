@@ -199,7 +199,7 @@ Node* Admin::AskedFor(const Order& order) {
   if (leader == nullptr || leader->id() != order.id) return leader;
   for (const cluster::Member& other : members_) {
     if (other.id != order.id && !other.is_learner)
-      leader->member()->MoveLeader(other.id, MonotonicTime::max(), [](const absl::Status&) {});
+      leader->member()->membership().MoveLeader(other.id, MonotonicTime::max(), [](const absl::Status&) {});
   }
   return nullptr;
 }
@@ -227,17 +227,18 @@ void Admin::Send(const Order& order) {
     case Kind::kAddLearner: {
       const bool learner = order.kind == Kind::kAddLearner;
       stage_.Say("{} is asked to add {} {}", node.name(), learner ? "learner" : "voter", order.url);
-      return member.AddMember({.peer_urls = {order.url}, .is_learner = learner}, ever, std::move(done));
+      return member.membership().Add({.peer_urls = {order.url}, .is_learner = learner}, ever,
+                                     std::move(done));
     }
     case Kind::kPromote:
       stage_.Say("{} is asked to promote {:x}", node.name(), order.id.value());
-      return member.PromoteMember(order.id, ever, std::move(done));
+      return member.membership().Promote(order.id, ever, std::move(done));
     case Kind::kRemove:
       stage_.Say("{} is asked to remove {:x}", node.name(), order.id.value());
-      return member.RemoveMember(order.id, ever, std::move(done));
+      return member.membership().Remove(order.id, ever, std::move(done));
     case Kind::kUpdate:
       stage_.Say("{} is asked to move {:x} to {}", node.name(), order.id.value(), order.url);
-      return member.UpdateMember(order.id, {order.url}, ever, std::move(done));
+      return member.membership().Update(order.id, {order.url}, ever, std::move(done));
   }
 }
 
@@ -284,7 +285,7 @@ void Admin::MoveLeader() {
   Node* const leader = Leader();
   if (leader == nullptr) return;
   stage_.Say("{} is asked to let {} lead", leader->name(), to.name());
-  leader->member()->MoveLeader(to.id(), MonotonicTime::max(), [](const absl::Status&) {});
+  leader->member()->membership().MoveLeader(to.id(), MonotonicTime::max(), [](const absl::Status&) {});
 }
 
 /// One that does not know of the last change may be the one that is needed to tell the others, and cannot: a

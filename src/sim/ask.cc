@@ -2,6 +2,8 @@
 
 #include "apply/kv.h"
 #include "apply/request_view.h"
+#include "base/status.h"
+#include "base/wire.h"
 #include "sim/client.h"
 #include "sim/users.h"
 
@@ -22,33 +24,108 @@ absl::StatusOr<Operation::Response> Decode(const std::string& body, int64_t revi
 template <typename Response>
 void Propose(member::Member& member, apply::RequestKind kind, const google::protobuf::MessageLite& request,
              const std::string& user, Done done) {
-  member.Propose({kind, request.SerializeAsString()}, IdentityAt(member, user), MonotonicTime::max(),
-                 [done = std::move(done)](const apply::Result& result) mutable {
-                   if (!result.status.ok()) return done(result.status);
-                   done(Decode<Response>(result.body, result.revision));
-                 });
+  member.writes().Propose({kind, request.SerializeAsString()}, IdentityAt(member, user), MonotonicTime::max(),
+                          [done = std::move(done)](const apply::Result& result) mutable {
+                            if (!result.status.ok()) return done(result.status);
+                            done(Decode<Response>(result.body, result.revision));
+                          });
 }
 
 /// Confirms that a read is linearizable, then does it.
-void Read(member::Member& member, bool serializable, absl::AnyInvocable<void(absl::Status)> read) {
-  if (serializable || member.ConfirmRead(MonotonicTime::max(), &read)) read(absl::OkStatus());
+void Read(Node& node, bool serializable, absl::AnyInvocable<void(absl::Status)> read) {
+  if (serializable) return read(absl::OkStatus());
+  node.running()->reads().ConfirmOn(*node.read_threads().home, MonotonicTime::max(), std::move(read));
 }
 
+/// A range, read as a whole or in chunks, as the v3 API does for Range and RangeStream. Shared with its
+/// callback that is under way.
+class RangeCall : public std::enable_shared_from_this<RangeCall> {
+ public:
+  RangeCall(Node* node, const etcdserverpb::RangeRequest& request, Done done)
+      : node_(*node),
+        encoded_(std::make_shared<const std::string>(request.SerializeAsString())),
+        done_(std::move(done)) {}
+
+  void Begin(const std::string& user) {
+    member::Member& member = *node_.running();
+    const auth::Identity caller = IdentityAt(member, user);
+    const reads::ReadView view = member.reads().Open(caller);
+    const apply::RangeRequestView request = *apply::ParseRangeRequest(*encoded_);
+    if (member.applied_index() % kChunkedOneIn == 0) {
+      auto chunks = view.Chunks(request, encoded_);
+      if (!chunks.ok()) return done_(chunks.status());
+      chunks_ = *std::move(chunks);
+      return NextChunk();
+    }
+    absl::StatusOr<reads::RangeRead> read = view.Range(request);
+    if (!read.ok()) return done_(read.status());
+    if (auto answer = read->TryNow()) return void(Take(*std::move(answer)));
+    std::move(*read).Finish(node_.read_threads(), std::make_shared<std::atomic<bool>>(false),
+                            [self = shared_from_this()](absl::StatusOr<reads::RangeAnswer> answer) {
+                              self->Take(std::move(answer));
+                            });
+  }
+  void Fail(const absl::Status& status) { done_(status); }
+
+ private:
+  static constexpr uint64_t kChunkedOneIn = 4;
+  static constexpr int64_t kChunkRecords = 3;
+  static constexpr size_t kCopyBytes = 37;
+
+  void NextChunk() {
+    auto again = [self = shared_from_this()] { self->NextChunk(); };
+    auto chunk = chunks_->Next(kChunkRecords);
+    if (!chunk) return chunks_->Wait(node_.read_threads(), std::move(again));
+    if (Take(*std::move(chunk))) node_.read_threads().home->Post(std::move(again));
+  }
+
+  /// Returns whether more follows.
+  bool Take(absl::StatusOr<reads::RangeAnswer> answer) {
+    const absl::Status status = answer.ok() ? Copy(answer->records) : answer.status();
+    if (!status.ok()) {
+      // A read of the newest revision that a compaction has overtaken says nothing about the store.
+      const bool overtaken = mvcc::IsCompacted(status) && apply::ParseRangeRequest(*encoded_)->revision <= 0;
+      done_(overtaken ? absl::UnavailableError("overtaken by a compaction") : status);
+      return false;
+    }
+    if (!answer->last) return true;
+    if (answer->more) wire::AppendUint(body_, etcdserverpb::RangeResponse::kMoreFieldNumber, 1);
+    wire::AppendUint(body_, etcdserverpb::RangeResponse::kCountFieldNumber, answer->count);
+    done_(Decode<etcdserverpb::RangeResponse>(body_, answer->revision));
+    return false;
+  }
+
+  absl::Status Copy(reads::Records& records) {
+    size_t at = body_.size();
+    body_.resize(at + records.size());
+    if (records.checked() && records.size() <= node_.running()->options().read_limits.checked_bytes) {
+      records.CopyTo(body_.data() + at);
+      return absl::OkStatus();
+    }
+    for (; at < body_.size(); at += kCopyBytes) {
+      KVORUM_RETURN_IF_ERROR(records.Read(body_.data() + at, std::min(kCopyBytes, body_.size() - at)));
+    }
+    return absl::OkStatus();
+  }
+
+  Node& node_;
+  const std::shared_ptr<const std::string> encoded_;  // shared with chunks_
+  Done done_;
+  std::unique_ptr<reads::RangeChunks> chunks_;
+  std::string body_;
+};
+
 struct Asker {
+  Node& node;
   member::Member& member;
   const std::string& user;
   Done done;
 
   void operator()(const etcdserverpb::RangeRequest& request) {
-    Read(member, request.serializable(),
-         [&member = member, user = user, encoded = request.SerializeAsString(),
-          done = std::move(done)](const absl::Status& status) mutable {
-           if (!status.ok()) return done(status);
-           absl::StatusOr<apply::KvReply> reply =
-               member.OpenRead(IdentityAt(member, user)).ShortRange(*apply::ParseRangeRequest(encoded));
-           if (!reply.ok()) return done(reply.status());
-           done(Decode<etcdserverpb::RangeResponse>(reply->body, reply->revision));
-         });
+    auto call = std::make_shared<RangeCall>(&node, request, std::move(done));
+    Read(node, request.serializable(), [call, user = user](const absl::Status& status) {
+      status.ok() ? call->Begin(user) : call->Fail(status);
+    });
   }
   void operator()(const etcdserverpb::TxnRequest& request) {
     std::string encoded = request.SerializeAsString();
@@ -57,12 +134,12 @@ struct Asker {
                                                 std::move(done));
     }
     const bool serializable = apply::IsSerializable(*apply::ParseTxnRequest(encoded));
-    Read(member, serializable,
+    Read(node, serializable,
          [&member = member, user = user, encoded = std::move(encoded),
           done = std::move(done)](const absl::Status& status) mutable {
            if (!status.ok()) return done(status);
            absl::StatusOr<apply::KvReply> reply =
-               member.OpenRead(IdentityAt(member, user)).Txn(*apply::ParseTxnRequest(encoded));
+               member.reads().Open(IdentityAt(member, user)).Txn(*apply::ParseTxnRequest(encoded));
            if (!reply.ok()) return done(reply.status());
            done(Decode<etcdserverpb::TxnResponse>(reply->body, reply->revision));
          });
@@ -84,7 +161,7 @@ struct Asker {
         [&member = member, revision = request.revision(),
          done = std::move(done)](absl::StatusOr<Operation::Response> answer) mutable {
           if (!answer.ok()) return done(std::move(answer));
-          member.WaitCompacted(
+          member.database().WaitCompacted(
               revision, [answer = *std::move(answer), done = std::move(done)](absl::Status status) mutable {
                 if (!status.ok()) return done(std::move(status));
                 done(std::move(answer));
@@ -95,8 +172,8 @@ struct Asker {
 
 }  // namespace
 
-void Ask(member::Member& member, const Operation::Request& request, Done done, const std::string& user) {
-  std::visit(Asker{.member = member, .user = user, .done = std::move(done)}, request);
+void Ask(Node& node, const Operation::Request& request, Done done, const std::string& user) {
+  std::visit(Asker{.node = node, .member = *node.running(), .user = user, .done = std::move(done)}, request);
 }
 
 }  // namespace kvorum::sim

@@ -57,7 +57,7 @@ void Client::Arrive(size_t at, const Errand::Trip& trip) {
   const bool served = node->ready() || (node->published() && range != nullptr && range->serializable());
   if (!served || trip.IsCutShort()) return Return(at, trip, absl::UnavailableError("connection refused"));
   Ask(
-      *trip.node->member(), history_->operations[at].request,
+      *trip.node, history_->operations[at].request,
       [this, at, trip](Answer answer) mutable {
         errand_.Return(
             [this, at, trip, answer = std::move(answer)]() mutable { Return(at, trip, std::move(answer)); });

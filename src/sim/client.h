@@ -54,7 +54,7 @@ class Client {
 
 /// Sends `request` of `user` to the member, as the v3 API does behind its checks; `done` runs once, at any
 /// time, while the process lives.
-void Ask(member::Member& member, const Operation::Request& request,
+void Ask(Node& node, const Operation::Request& request,
          absl::AnyInvocable<void(absl::StatusOr<Operation::Response>)> done,
          const std::string& user = std::string(auth::kRoot));
 

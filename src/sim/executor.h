@@ -5,7 +5,7 @@
 #include <functional>
 #include <unordered_map>
 
-#include "base/executor.h"
+#include "base/io_executor.h"
 #include "sim/node_clock.h"
 #include "sim/scheduler.h"
 
@@ -13,7 +13,7 @@ namespace kvorum::sim {
 
 /// One thread of one process: what is posted runs a little later, together with what else waits by then. It
 /// can be stopped in its tracks, as by SIGSTOP, and is destroyed in them, as by SIGKILL.
-class SimExecutor final : public Executor {
+class SimExecutor final : public IoExecutor {
  public:
   SimExecutor(Scheduler* scheduler, const NodeClock* clock) : scheduler_(scheduler), clock_(clock) {}
   ~SimExecutor() override;
@@ -23,6 +23,8 @@ class SimExecutor final : public Executor {
   TimerId PostAt(MonotonicTime deadline, Task task) override;
   void CancelTimer(TimerId timer) override;
   const Clock& clock() const override { return *clock_; }
+  /// Simulated databases have no files, so the read fails.
+  void Read(DirectRead*, Task done) override { Post(std::move(done)); }
 
   void Pause();
   /// From now on it takes up to so much longer before it gets going.

@@ -174,11 +174,11 @@ void Faults::ProposeOddEntry() {
   const std::string data = odd_entries_.Harmless();
   stage_.Say("{} proposes an odd entry of {} bytes", node.name(), data.size());
   member::Member& member = *node.member();
-  member::Member::Proposal proposal{.id = member.NextRequestId(),
-                                    .entry = Bytes::Copy(data),
-                                    .deadline = MonotonicTime::max(),
-                                    .done = [](const apply::Result&) {}};
-  member.ProposeAll(std::span(&proposal, 1));
+  member::Proposal proposal{.id = member.writes().NextRequestId(),
+                            .entry = Bytes::Copy(data),
+                            .deadline = MonotonicTime::max(),
+                            .done = [](const apply::Result&) {}};
+  member.writes().ProposeAll(std::span(&proposal, 1));
 }
 
 void Faults::End() {

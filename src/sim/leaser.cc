@@ -19,8 +19,8 @@ constexpr Instant kMaxWay = 500'000;
 
 template <typename Request>
 void Propose(member::Member& member, apply::RequestKind kind, const Request& request, apply::Done done) {
-  member.Propose({kind, request.SerializeAsString()}, IdentityAt(member, "root"), MonotonicTime::max(),
-                 std::move(done));
+  member.writes().Propose({kind, request.SerializeAsString()}, IdentityAt(member, "root"),
+                          MonotonicTime::max(), std::move(done));
 }
 
 }  // namespace
@@ -34,9 +34,10 @@ void Leaser::Start() {
 
 void Leaser::Again() {
   Call(
-      [this, invoked = scheduler_->now()](member::Member& member, auto answer) {
-        member.ListLeases(MonotonicTime::max(), [this, invoked, answer = std::move(answer)](
-                                                    absl::StatusOr<std::vector<LeaseId>> leases) mutable {
+      [this, invoked = scheduler_->now()](Node& node, auto answer) {
+        member::Member& member = *node.member();
+        member.leases().List(MonotonicTime::max(), [this, invoked, answer = std::move(answer)](
+                                                       absl::StatusOr<std::vector<LeaseId>> leases) mutable {
           if (!leases.ok()) return;
           answer([this, invoked, leases = *std::move(leases)] {
             LeaseListing listing{.invoked = invoked, .returned = scheduler_->now()};
@@ -48,9 +49,8 @@ void Leaser::Again() {
       [this](bool) { scheduler_->After(scheduler_->Between(0, 4'000 * kMillisecond), [this] { Grant(); }); });
 }
 
-void Leaser::Call(
-    absl::AnyInvocable<void(member::Member&, absl::AnyInvocable<void(absl::AnyInvocable<void()>)>)> ask,
-    Then then) {
+void Leaser::Call(absl::AnyInvocable<void(Node&, absl::AnyInvocable<void(absl::AnyInvocable<void()>)>)> ask,
+                  Then then) {
   const std::vector<Node*>& nodes = nodes_();
   Node* node = nodes[scheduler_->chance().Below(nodes.size())];
   const uint64_t call = ++call_;
@@ -65,7 +65,7 @@ void Leaser::Call(
       scheduler_->Between(kMinWay, kMaxWay),
       [this, node, call, waiting, finish, start = node->starts(), ask = std::move(ask)]() mutable {
         if (!node->ready() || node->starts() != start) return;
-        ask(*node->member(), [this, node, start, call, waiting, finish](absl::AnyInvocable<void()> take) {
+        ask(*node, [this, node, start, call, waiting, finish](absl::AnyInvocable<void()> take) {
           scheduler_->After(scheduler_->Between(kMinWay, kMaxWay),
                             [this, node, start, call, waiting, finish, take = std::move(take)]() mutable {
                               if (call != call_ || !*waiting || !node->up() || node->starts() != start)
@@ -90,7 +90,8 @@ void Leaser::Grant() {
   request.set_id(lease().id);
   request.set_ttl(lease().ttl_seconds);
   Call(
-      [this, request](member::Member& member, auto answer) mutable {
+      [this, request](Node& node, auto answer) mutable {
+        member::Member& member = *node.member();
         Propose(member, apply::RequestKind::kLeaseGrant, request,
                 [this, answer = std::move(answer)](apply::Result result) mutable {
                   if (!result.status.ok()) return;
@@ -119,9 +120,10 @@ void Leaser::Put(uint64_t left) {
   operation.invoked = scheduler_->now();
   operation.request = request;
   Call(
-      [this, at, request](member::Member& member, auto answer) mutable {
+      [this, at, request](Node& node, auto answer) mutable {
+        member::Member& member = *node.member();
         history_->operations[at].member = member.id();
-        Ask(member, request,
+        Ask(node, request,
             [this, at, answer = std::move(answer)](absl::StatusOr<Operation::Response> got) mutable {
               if (!got.ok() && got.status().message() != "lease not found") return;
               answer([this, at, got = std::move(got)] {
@@ -151,14 +153,16 @@ void Leaser::Renew(uint64_t left) {
     const size_t at = lease().renewals.size();
     lease().renewals.push_back({.invoked = scheduler_->now()});
     Call(
-        [this, at, id = LeaseId(lease().id)](member::Member& member, auto answer) {
-          member.RenewLease(id, [this, at, answer = std::move(answer)](absl::StatusOr<int64_t> ttl) mutable {
-            if (!ttl.ok() && ttl.status().message() != "lease not found") return;
-            answer([this, at, ttl = ttl.value_or(0)] {
-              lease().renewals[at].returned = scheduler_->now();
-              lease().renewals[at].ttl_seconds = ttl;
-            });
-          });
+        [this, at, id = LeaseId(lease().id)](Node& node, auto answer) {
+          member::Member& member = *node.member();
+          member.leases().Renew(id,
+                                [this, at, answer = std::move(answer)](absl::StatusOr<int64_t> ttl) mutable {
+                                  if (!ttl.ok() && ttl.status().message() != "lease not found") return;
+                                  answer([this, at, ttl = ttl.value_or(0)] {
+                                    lease().renewals[at].returned = scheduler_->now();
+                                    lease().renewals[at].ttl_seconds = ttl;
+                                  });
+                                });
         },
         [this, left](bool) { Renew(left - 1); });
   });
@@ -169,7 +173,8 @@ void Leaser::Revoke() {
   request.set_id(lease().id);
   lease().revoke_invoked = scheduler_->now();
   Call(
-      [this, request](member::Member& member, auto answer) mutable {
+      [this, request](Node& node, auto answer) mutable {
+        member::Member& member = *node.member();
         Propose(member, apply::RequestKind::kLeaseRevoke, request,
                 [this, answer = std::move(answer)](apply::Result result) mutable {
                   if (!result.status.ok()) return;

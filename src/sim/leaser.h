@@ -30,9 +30,8 @@ class Leaser {
   void Again();
   /// Does `ask` with some member that is up, over the wire; `then` runs once, when it was answered or nobody
   /// waits any more. `answer`, made by the member, runs before it, where it comes in time.
-  void Call(
-      absl::AnyInvocable<void(member::Member&, absl::AnyInvocable<void(absl::AnyInvocable<void()>)>)> ask,
-      Then then);
+  void Call(absl::AnyInvocable<void(Node&, absl::AnyInvocable<void(absl::AnyInvocable<void()>)>)> ask,
+            Then then);
   LeaseHistory& lease() { return history_->leases[at_]; }
 
   const uint64_t id_;

@@ -45,16 +45,16 @@ class Locker::Calls final : public lock::KeyCalls {
     Send<etcdserverpb::LeaseGrantResponse>(
         std::move(done), [at, request, history = &history_, scheduler = &scheduler_](member::Member& member,
                                                                                      auto answer) mutable {
-          member.Propose({apply::RequestKind::kLeaseGrant, request.SerializeAsString()},
-                         IdentityAt(member, "root"), MonotonicTime::max(),
-                         [=](const apply::Result& result) mutable {
-                           if (!result.status.ok()) return answer(result.status);
-                           etcdserverpb::LeaseGrantResponse response;
-                           if (!response.ParseFromString(result.body)) std::abort();
-                           history->leases[at].ttl_seconds = response.ttl();
-                           history->leases[at].granted = scheduler->now();
-                           answer(std::move(response));
-                         });
+          member.writes().Propose({apply::RequestKind::kLeaseGrant, request.SerializeAsString()},
+                                  IdentityAt(member, "root"), MonotonicTime::max(),
+                                  [=](const apply::Result& result) mutable {
+                                    if (!result.status.ok()) return answer(result.status);
+                                    etcdserverpb::LeaseGrantResponse response;
+                                    if (!response.ParseFromString(result.body)) std::abort();
+                                    history->leases[at].ttl_seconds = response.ttl();
+                                    history->leases[at].granted = scheduler->now();
+                                    answer(std::move(response));
+                                  });
         });
   }
   void Range(const etcdserverpb::RangeRequest& request, Done<etcdserverpb::RangeResponse> done) override {
@@ -78,12 +78,12 @@ class Locker::Calls final : public lock::KeyCalls {
       if (!IsThere()) return told(absl::UnavailableError("connection refused"));
       told_ = std::move(told);
       member::Member& member = *node_.member();
-      stream_ = member.NewWatchStream([&member] { return IdentityAt(member, "root"); },
-                                      [this, alive, call] {
-                                        scheduler_.After(Way(), [this, alive, call] {
-                                          if (alive && call == call_) Take();
-                                        });
-                                      });
+      stream_ = member.reads().NewWatchStream([&member] { return IdentityAt(member, "root"); },
+                                              [this, alive, call] {
+                                                scheduler_.After(Way(), [this, alive, call] {
+                                                  if (alive && call == call_) Take();
+                                                });
+                                              });
       stream_
           ->Watch(
               1,
@@ -153,8 +153,8 @@ class Locker::Calls final : public lock::KeyCalls {
       }
       done(std::move(response));
     };
-    Send<Response>(std::move(noted), [request](member::Member& member, auto answer) {
-      Ask(member, request, [answer](absl::StatusOr<Operation::Response> response) {
+    Send<Response>(std::move(noted), [node = &node_, request](member::Member&, auto answer) {
+      Ask(*node, request, [answer](absl::StatusOr<Operation::Response> response) {
         if (!response.ok()) return answer(response.status());
         answer(std::get<Response>(*std::move(response)));
       });
@@ -184,7 +184,7 @@ class Locker::Calls final : public lock::KeyCalls {
   Scheduler& scheduler_;
   History& history_;
   uint64_t call_ = 0;
-  std::unique_ptr<member::WatchStream> stream_;
+  std::unique_ptr<reads::WatchStream> stream_;
   Done<etcdserverpb::WatchResponse> told_;
   Alive alive_;
 };

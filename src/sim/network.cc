@@ -41,7 +41,7 @@ class Network::Report {
   void Tell(bool finished) {
     if (std::exchange(told_, true)) return;
     network_->WhenAwake(from_, process_, [to = to_, finished](member::Member& member) {
-      member.ReportSnapshot(raft::NodeId(to), finished);
+      member.peers().ReportSnapshot(raft::NodeId(to), finished);
     });
   }
 
@@ -117,8 +117,8 @@ class Network::Transport final : public member::PeerTransport {
           own->CommitNow();
           if (!network.machines_.at(to)->TakeDatabase(message.snapshot->metadata.index, std::move(own)))
             return report->Tell(false);
-          receiver->ReceiveSnapshot(std::move(message),
-                                    [report](const absl::Status& status) { report->Tell(status.ok()); });
+          receiver->peers().ReceiveSnapshot(
+              std::move(message), [report](const absl::Status& status) { report->Tell(status.ok()); });
         });
   }
 
@@ -142,8 +142,9 @@ class Network::Transport final : public member::PeerTransport {
       if (transport == network->transports_.end() || transport->second != self) return;
       member::Member* member = network->MemberAt(local);
       if (member == nullptr) return;
-      member->ReportUnreachable(raft::NodeId(to));
-      if (network->scheduler_->chance().OneIn(1, kLooksGoneOneIn)) member->ReportGone(raft::NodeId(to));
+      member->peers().ReportUnreachable(raft::NodeId(to));
+      if (network->scheduler_->chance().OneIn(1, kLooksGoneOneIn))
+        member->peers().ReportGone(raft::NodeId(to));
     });
   }
 
@@ -174,14 +175,14 @@ class Network::Calls final : public member::PeerCalls {
 
   void RenewLease(Urls urls, LeaseId id, MonotonicTime deadline, Done<int64_t> done) override {
     Ask<int64_t>(urls, deadline, std::move(done), [id](member::Member& member, Done<int64_t> answer) {
-      member.RenewLease(id, std::move(answer));
+      member.leases().Renew(id, std::move(answer));
     });
   }
   void LeaseTimeToLive(Urls urls, LeaseId id, bool with_keys, MonotonicTime deadline,
                        Done<lease::LeaseView> done) override {
     Ask<lease::LeaseView>(urls, deadline, std::move(done),
                           [id, with_keys](member::Member& member, Done<lease::LeaseView> answer) {
-                            member.LeaseTimeToLive(id, with_keys, std::move(answer));
+                            member.leases().TimeToLive(id, with_keys, std::move(answer));
                           });
   }
   void PromoteMember(Urls urls, MemberId id, MonotonicTime deadline,
@@ -189,7 +190,7 @@ class Network::Calls final : public member::PeerCalls {
     Ask<std::vector<cluster::Member>>(
         urls, deadline, std::move(done),
         [id](member::Member& member, Done<std::vector<cluster::Member>> answer) {
-          member.PromoteMember(id, MonotonicTime::max(), std::move(answer));
+          member.membership().Promote(id, MonotonicTime::max(), std::move(answer));
         });
   }
   void HashKv(Urls urls, ClusterId cluster, int64_t revision, MonotonicTime deadline,
@@ -199,7 +200,7 @@ class Network::Calls final : public member::PeerCalls {
                             if (member.cluster_id() != cluster) {
                               return answer(absl::FailedPreconditionError("cluster ID mismatch"));
                             }
-                            member.HashKv(revision, std::move(answer));
+                            member.database().HashKv(revision, std::move(answer));
                           });
   }
   void Members(Urls urls, MonotonicTime deadline, Done<member::PeerMembers> done) override {
@@ -340,9 +341,9 @@ bool Network::Meet(uint64_t a, uint64_t b) {
 void Network::TellRemoved(uint64_t id, uint64_t by) {
   if (cut_.contains({by, id})) return;
   WhenAwake(id, ProcessAt(id), [id](member::Member& member) {
-    member.OnRefused({.reason = member::Refusal::Reason::kSenderRemoved,
-                      .cluster = member.cluster_id(),
-                      .sender = raft::NodeId(id)});
+    member.peers().OnRefused({.reason = member::Refusal::Reason::kSenderRemoved,
+                              .cluster = member.cluster_id(),
+                              .sender = raft::NodeId(id)});
   });
 }
 
@@ -350,9 +351,9 @@ void Network::RefuseAsStranger(uint64_t sender) {
   const bool foreign = scheduler_->chance().OneIn(1, 2);
   WhenAwake(sender, ProcessAt(sender), [sender, foreign](member::Member& member) {
     using enum member::Refusal::Reason;
-    member.OnRefused({.reason = foreign ? kSenderRemoved : kOther,
-                      .cluster = ClusterId(member.cluster_id().value() + (foreign ? 1 : 0)),
-                      .sender = raft::NodeId(sender)});
+    member.peers().OnRefused({.reason = foreign ? kSenderRemoved : kOther,
+                              .cluster = ClusterId(member.cluster_id().value() + (foreign ? 1 : 0)),
+                              .sender = raft::NodeId(sender)});
   });
 }
 
@@ -364,7 +365,7 @@ void Network::ProcessEnded(MemberId id) {
         manner_.min_delay + scheduler_->chance().Below(manner_.max_delay - manner_.min_delay + 1);
     scheduler_->After(noticed, [this, other, id, process = ProcessAt(other)] {
       WhenAwake(other, process,
-                [id](member::Member& member) { member.ReportGone(raft::NodeId(id.value())); });
+                [id](member::Member& member) { member.peers().ReportGone(raft::NodeId(id.value())); });
     });
   }
 }
@@ -433,13 +434,13 @@ void Network::Deliver(raft::Message&& message) {
   }
   if (changes_ && receiver->cluster().IsRemoved(MemberId(from))) TellRemoved(from, to);
   scheduler_->Note(from << 32 ^ to << 16 ^ static_cast<uint64_t>(message.type) ^ message.index.value() << 20);
-  receiver->Receive(std::move(message));
+  receiver->peers().Receive(std::move(message));
 }
 
 void Network::Inject(raft::Message message) {
   member::Member* receiver = MemberAt(message.to.value());
   KVORUM_CHECK(receiver != nullptr);
-  receiver->Receive(std::move(message));
+  receiver->peers().Receive(std::move(message));
 }
 
 }  // namespace kvorum::sim

@@ -91,6 +91,8 @@ absl::Status Node::Bring() {
   disk_.Attach(std::move(wal), layout.wal_dir, layout.snap_dir, raft_.get());
   apply_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
   background_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
+  io_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
+  bulk_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
   random_ = std::make_unique<Random>(scheduler_->chance().Next());
   metrics_ = std::make_unique<metrics::Registry>();
   transport_ = network_->NewTransport(id_);
@@ -151,7 +153,7 @@ void Node::KeepArchive(ClusterId cluster, const bootstrap::Layout& layout) {
   options.metrics = metrics_.get();
   options.moments = &history_->moments();
   options.is_leader = [this] { return member_->status().is_leader; };
-  options.copy_state = [this](auto done) { member_->CopyState(std::move(done)); };
+  options.copy_state = [this](auto done) { member_->database().CopyState(std::move(done)); };
   history_->SetArchiver(std::make_unique<archive::Archiver>(std::move(options), options_.vault->NewTarget()));
 }
 
@@ -174,6 +176,8 @@ void Node::Kill(bool power_cut) {
   raft_.reset();
   apply_.reset();
   background_.reset();
+  io_.reset();
+  bulk_.reset();
   archive_.reset();
   disk_.Detach(true, power_cut);
   member_.reset();
@@ -193,6 +197,8 @@ void Node::Pause() {
   raft_->Pause();
   apply_->Pause();
   background_->Pause();
+  io_->Pause();
+  bulk_->Pause();
   if (archive_ != nullptr) archive_->Pause();
 }
 
@@ -202,12 +208,15 @@ void Node::Resume() {
   raft_->Resume();
   apply_->Resume();
   background_->Resume();
+  io_->Resume();
+  bulk_->Resume();
   if (archive_ != nullptr) archive_->Resume();
 }
 
 void Node::Slow(size_t thread, Instant lag) {
   if (!up()) return;
-  SimExecutor* const threads[kThreads] = {raft_.get(), apply_.get(), background_.get()};
+  SimExecutor* const threads[kThreads] = {raft_.get(), apply_.get(), background_.get(), io_.get(),
+                                          bulk_.get()};
   threads[thread]->SetLag(lag);
 }
 

@@ -54,7 +54,7 @@ class Node final : public Machine {
   void Wipe();
   /// The database is this one from the next start on. REQUIRES: !up()
   void PutDatabase(std::unique_ptr<backend::MemoryBackend> database);
-  static constexpr size_t kThreads = 3;
+  static constexpr size_t kThreads = 5;
   /// One of the process's threads takes up to `lag` longer each time before it gets going.
   void Slow(size_t thread, Instant lag);
   /// The release that the process says it is of, from the next start on.
@@ -96,6 +96,7 @@ class Node final : public Machine {
   /// What is committed of it.
   std::unique_ptr<backend::MemoryBackend> CopyDatabase() { return backend_->Crash(); }
   SimExecutor& raft_executor() { return *raft_; }
+  reads::Threads read_threads() { return {.home = io_.get(), .bulk = bulk_.get()}; }
   Executor& apply_executor() { return *apply_; }
 
   /// The member, also while the process is stopped; null where none is up.
@@ -133,6 +134,8 @@ class Node final : public Machine {
   std::unique_ptr<SimExecutor> raft_;
   std::unique_ptr<SimExecutor> apply_;
   std::unique_ptr<SimExecutor> background_;
+  std::unique_ptr<SimExecutor> io_;
+  std::unique_ptr<SimExecutor> bulk_;
   std::unique_ptr<SimExecutor> archive_;
   std::unique_ptr<Random> random_;
   std::unique_ptr<metrics::Registry> metrics_;

@@ -36,8 +36,7 @@ struct Group {
     etcdserverpb::PutRequest put;
     put.set_key(key);
     auto good = std::make_shared<bool>(false);
-    Ask(*node.member(), put,
-        [good](const absl::StatusOr<Operation::Response>& answer) { *good = answer.ok(); });
+    Ask(node, put, [good](const absl::StatusOr<Operation::Response>& answer) { *good = answer.ok(); });
     scheduler.RunUntil(scheduler.now() + 5 * kSecond);
     return *good;
   }
@@ -64,8 +63,8 @@ TEST(SimNode, ARemovedMemberEndsAndStaysEnded) {
   Group group(3);
   Node& gone = *group.nodes[0];
   absl::Status status = absl::UnknownError("no answer");
-  group.nodes[1]->member()->RemoveMember(gone.id(), MonotonicTime::max(),
-                                         [&](const auto& members) { status = members.status(); });
+  group.nodes[1]->member()->membership().Remove(gone.id(), MonotonicTime::max(),
+                                                [&](const auto& members) { status = members.status(); });
   group.scheduler.RunUntil(15 * kSecond);
   EXPECT_TRUE(status.ok()) << status;
   ASSERT_TRUE(gone.up() && gone.ended() && gone.removed());
@@ -81,8 +80,8 @@ TEST(SimNode, OneThatWasDownHearsOfItsRemovalFromTheOthers) {
   gone.Kill(false);
   group.scheduler.RunUntil(15 * kSecond);  // there is a leader again, if it was that one
   absl::Status status = absl::UnknownError("no answer");
-  group.nodes[1]->member()->RemoveMember(gone.id(), MonotonicTime::max(),
-                                         [&](const auto& members) { status = members.status(); });
+  group.nodes[1]->member()->membership().Remove(gone.id(), MonotonicTime::max(),
+                                                [&](const auto& members) { status = members.status(); });
   group.scheduler.RunUntil(20 * kSecond);
   ASSERT_TRUE(status.ok()) << status;
   ASSERT_TRUE(gone.Start().ok());  // it does not know yet
@@ -166,7 +165,7 @@ TEST(SimNode, AFullDiskAcknowledgesNothingAndComesBack) {
   put.set_value(std::string(100'000, 'v'));  // more than the rest of the segment
   size_t acknowledged = 0;
   for (int i = 0; i < 3; ++i) {
-    Ask(*node.member(), put,
+    Ask(node, put,
         [&](const absl::StatusOr<Operation::Response>& answer) { acknowledged += answer.ok() ? 1 : 0; });
   }
   group.scheduler.RunUntil(group.scheduler.now() + 5 * kSecond);
@@ -187,7 +186,7 @@ TEST(SimNode, RequestsHaveNewIdsThoughTheWallClockShowsTheSameTimeAtEachStart) {
     node.Kill(false);
     node.clock().SetWallOffset(-group.scheduler.now());
     ASSERT_TRUE(node.Start().ok());
-    for (int i = 0; i < 1000; ++i) EXPECT_TRUE(ids.insert(node.member()->NextRequestId()).second);
+    for (int i = 0; i < 1000; ++i) EXPECT_TRUE(ids.insert(node.member()->writes().NextRequestId()).second);
     group.scheduler.RunUntil(group.scheduler.now() + 5 * kSecond);
   }
 }
@@ -201,8 +200,8 @@ TEST(SimNode, AWallClockThatJumpsEndsNoLease) {
     request.set_ttl(100);
     return request.SerializeAsString();
   }();
-  node.member()->Propose({apply::RequestKind::kLeaseGrant, grant}, {}, MonotonicTime::max(),
-                         [](const apply::Result&) {});
+  node.member()->writes().Propose({apply::RequestKind::kLeaseGrant, grant}, {}, MonotonicTime::max(),
+                                  [](const apply::Result&) {});
   group.scheduler.RunUntil(group.scheduler.now() + kSecond);
   ASSERT_EQ(node.member()->lessor().List().size(), 1u);
   for (const Instant offset : {1'000'000 * kSecond, -1'000'000 * kSecond}) {

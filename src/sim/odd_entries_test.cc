@@ -47,11 +47,11 @@ RC_GTEST_PROP(SimOddEntries, StopNoMember, ()) {
     const bool has_id = view && view->id != apply::RequestId(0);
     std::optional<apply::Result> result;
     const apply::RequestId id = has_id ? view->id : apply::RequestId(1);
-    member::Member::Proposal proposal{.id = id,
-                                      .entry = Bytes::Copy(data),
-                                      .deadline = MonotonicTime::max(),
-                                      .done = [&result](apply::Result got) { result = std::move(got); }};
-    world.member().ProposeAll(std::span(&proposal, 1));
+    member::Proposal proposal{.id = id,
+                              .entry = Bytes::Copy(data),
+                              .deadline = MonotonicTime::max(),
+                              .done = [&result](apply::Result got) { result = std::move(got); }};
+    world.member().writes().ProposeAll(std::span(&proposal, 1));
     world.Settle();
     RC_ASSERT(world.fatal().ok());
     RC_ASSERT(result.has_value() || !has_id || view->kind == apply::kV2Kind);

@@ -83,6 +83,12 @@ Plan Plan::Draw(uint64_t seed) {
   // So quick that followers write their log on the Raft thread, always or at times.
   if (chance(2)) plan.disk.max_sync = between(plan.disk.min_sync, kMillisecond);
   plan.hash_check_every = chance(3) ? between(kSecond / 2, 5 * kSecond) : 0;
+  if (!chance(3)) {
+    plan.read_limits = {.inline_records = between(1, 8),
+                        .inline_bytes = between(1, 400),
+                        .piece_records = between(1, 8),
+                        .checked_bytes = random.Below(400)};
+  }
   return plan;
 }
 
@@ -95,7 +101,7 @@ std::string Plan::Text() const {
       "write_error={}ms all_down={}ms commit={}ms transfer={}ms change={}ms disk_loss={}ms "
       "full={}ms flip={}ms set_back={}ms log_loss={}ms clock_jump={}ms slow={}ms "
       "snapshot={}ms defragment={}ms upgrade={}ms from {} odd_entry={}ms kill_at=1/{} users={} lockers={} "
-      "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms",
+      "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms pieces={}+{}",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
       clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), network.lost_one_in,
@@ -105,7 +111,7 @@ std::string Plan::Text() const {
       ms(log_loss_every), ms(clock_jump_every), ms(slow_every), ms(snapshot_every), ms(defragment_every),
       ms(upgrade_every), first_release, ms(odd_entry_every), kill_at_one_in, users, lockers, archive,
       ms(archive_away_every), ms(reuse_every), ms(damage_every), ms(ability_every), lease_checkpoint_seconds,
-      ms(hash_check_every));
+      ms(hash_check_every), read_limits.inline_records, read_limits.piece_records);
 }
 
 }  // namespace kvorum::sim

@@ -96,6 +96,7 @@ struct Plan {
   uint64_t snapshot_catchup_entries = 20;
   uint64_t max_request_bytes = 1'572'864;
   uint64_t compaction_batch = 1000;  ///< records
+  reads::Limits read_limits;
   bool pre_vote = true;
   double clock_drift = 0.01;
   Instant faulty = 30'000'000'000;    ///< how long faults go on

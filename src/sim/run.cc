@@ -80,7 +80,7 @@ bool Run::AwaitHealth() {
       if (!node->published()) continue;
       etcdserverpb::RangeRequest read;
       read.set_key("k0");
-      Ask(*node->member(), read, [answers](const absl::StatusOr<Operation::Response>& answer) {
+      Ask(*node, read, [answers](const absl::StatusOr<Operation::Response>& answer) {
         if (answer.ok()) ++*answers;
       });
     }
@@ -195,7 +195,7 @@ void Run::CompareUsers() {
 
 void Run::Hash() {
   for (Node* node : stage_.present()) {
-    node->member()->HashKv(0, [this, id = node->id()](absl::StatusOr<mvcc::HashResult> hash) {
+    node->member()->database().HashKv(0, [this, id = node->id()](absl::StatusOr<mvcc::HashResult> hash) {
       if (!hash.ok()) return;
       ++hashes_;
       stage_.history().hashes.push_back({.member = id,

@@ -43,6 +43,7 @@ Node& Stage::AddMachine(Node::Options options) {
   if (plan_.archive) options.vault = &vault_;
   options.member.snapshot_count = plan_.snapshot_count;
   options.member.snapshot_catchup_entries = plan_.snapshot_catchup_entries;
+  options.member.read_limits = plan_.read_limits;
   options.member.pre_vote = plan_.pre_vote;
   options.member.compaction_batch_limit = plan_.compaction_batch;
   options.member.lease_checkpoint_interval = std::chrono::seconds(plan_.lease_checkpoint_seconds);

@@ -76,8 +76,8 @@ void Upgrades::AskForDowngrade() {
   const size_t to = target_ - 1;
   unclear_until_ = scheduler_.now() + kPatience;
   stage_.Say("{} is asked to downgrade to {}", node.name(), kKnown[to].cluster);
-  node.member()->ChangeDowngrade(
-      member::Member::DowngradeAction::kEnable, std::string(kKnown[to].cluster), MonotonicTime::max(),
+  node.member()->membership().ChangeDowngrade(
+      member::DowngradeAction::kEnable, std::string(kKnown[to].cluster), MonotonicTime::max(),
       [this, to](const absl::StatusOr<std::string>& version) {
         stage_.Say("  it is told: {}", version.ok() ? *version : std::string(version.status().message()));
         if (version.ok() && target_ == to + 1) target_ = to;
@@ -90,8 +90,8 @@ void Upgrades::Cancel() {
   Node& node = stage_.Any();
   if (!node.ready() || !node.member()->cluster().downgrade().enabled) return;
   stage_.Say("{} is asked to downgrade no more", node.name());
-  node.member()->ChangeDowngrade(member::Member::DowngradeAction::kCancel, "", MonotonicTime::max(),
-                                 [](const absl::StatusOr<std::string>&) {});
+  node.member()->membership().ChangeDowngrade(member::DowngradeAction::kCancel, "", MonotonicTime::max(),
+                                              [](const absl::StatusOr<std::string>&) {});
   // From now on nobody goes down any more: the cluster may be up again at any moment.
   if (target_ + 1 < kReleases) ++target_;
 }

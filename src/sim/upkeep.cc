@@ -17,15 +17,15 @@ void Upkeep::TakeSnapshot() {
   Node& node = stage_.Any();
   if (!node.published()) return;
   stage_.Say("a snapshot is taken of {}", node.name());
-  node.member()->ReadDatabase([this, id = node.id()](absl::StatusOr<member::Member::DatabaseView> view) {
+  node.member()->database().Read([this, id = node.id()](absl::StatusOr<member::DatabaseView> view) {
     if (!view.ok()) return;
     // It is on its way for as long as a slow client takes.
-    auto held = std::make_shared<member::Member::DatabaseView>(*std::move(view));
+    auto held = std::make_shared<member::DatabaseView>(*std::move(view));
     scheduler_.After(scheduler_.Between(0, 2 * kSecond), [this, id, held] { Restore(id, std::move(*held)); });
   });
 }
 
-void Upkeep::Restore(MemberId of, member::Member::DatabaseView view) {
+void Upkeep::Restore(MemberId of, member::DatabaseView view) {
   const std::unique_ptr<backend::MemoryBackend> database = backend::MemoryBackend::Create();
   database->Replace(std::move(view.view), view.position,
                     [](const absl::Status& status) { KVORUM_CHECK(status.ok()); });
@@ -39,9 +39,9 @@ void Upkeep::Restore(MemberId of, member::Member::DatabaseView view) {
   NoteHash(of, (*store)->Hash(revision));
   for (Node* node : stage_.present()) {
     if (!node->published()) continue;
-    node->member()->HashKv(revision, [this, id = node->id()](const absl::StatusOr<mvcc::HashResult>& hash) {
-      NoteHash(id, hash);
-    });
+    node->member()->database().HashKv(
+        revision,
+        [this, id = node->id()](const absl::StatusOr<mvcc::HashResult>& hash) { NoteHash(id, hash); });
   }
 }
 
@@ -57,7 +57,7 @@ void Upkeep::Defragment() {
   Node& node = stage_.Any();
   if (!node.published()) return;
   stage_.Say("{} is defragmented", node.name());
-  node.member()->Defragment([](const absl::Status&) {});
+  node.member()->database().Defragment([](const absl::Status&) {});
 }
 
 }  // namespace kvorum::sim

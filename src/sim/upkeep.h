@@ -15,7 +15,7 @@ class Upkeep {
   void Defragment();
 
  private:
-  void Restore(MemberId of, member::Member::DatabaseView view);
+  void Restore(MemberId of, member::DatabaseView view);
   void NoteHash(MemberId of, const absl::StatusOr<mvcc::HashResult>& hash);
 
   Stage& stage_;

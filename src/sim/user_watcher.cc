@@ -21,11 +21,11 @@ void UserWatcher::Open() {
   if (stopped_ || !node_->ready()) return Again();
   const uint64_t attempt = ++attempt_;
   member::Member& member = *node_->member();
-  stream_ = member.NewWatchStream([this, &member] { return IdentityAt(member, user_); },
-                                  [this, attempt] {
-                                    const Instant delay = scheduler_.Between(0, 50 * kMillisecond);
-                                    scheduler_.After(delay, [this, attempt] { Take(attempt); });
-                                  });
+  stream_ = member.reads().NewWatchStream([this, &member] { return IdentityAt(member, user_); },
+                                          [this, attempt] {
+                                            const Instant delay = scheduler_.Between(0, 50 * kMillisecond);
+                                            scheduler_.After(delay, [this, attempt] { Take(attempt); });
+                                          });
   const bool may = stream_->Watch(1, {.key = "k", .end = "l"}).ok();
   scheduler_.After(scheduler_.Between(0, (may ? 10'000 : 300) * kMillisecond), [this, attempt] {
     if (attempt != attempt_) return;

@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "member/watch_stream.h"
+#include "reads/watch_stream.h"
 #include "sim/client.h"
 #include "sim/history.h"
 #include "sim/node.h"
@@ -36,7 +36,7 @@ class UserWatcher {
   bool stopped_ = false;
   uint64_t attempt_ = 0;
   Node* node_ = nullptr;
-  std::unique_ptr<member::WatchStream> stream_;
+  std::unique_ptr<reads::WatchStream> stream_;
 };
 
 }  // namespace kvorum::sim

@@ -96,8 +96,8 @@ void UserAdmin::Work() {
 }
 
 void UserAdmin::Ask(member::Member& member, RequestKind kind, const google::protobuf::MessageLite& request) {
-  member.Propose({kind, request.SerializeAsString()}, IdentityAt(member, std::string(auth::kRoot)),
-                 MonotonicTime::max(), [](const apply::Result&) {});
+  member.writes().Propose({kind, request.SerializeAsString()}, IdentityAt(member, std::string(auth::kRoot)),
+                          MonotonicTime::max(), [](const apply::Result&) {});
 }
 
 void UserAdmin::AddUser(member::Member& member, const std::string& name) {

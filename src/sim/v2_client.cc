@@ -48,16 +48,18 @@ v2store::Result Read(v2store::Store& store, const v2store::Request& request) {
 }  // namespace
 
 void AskV2(member::Member& member, const v2store::Request& request, bool quorum,
-           absl::AnyInvocable<void(member::Member::V2Outcome)> done) {
-  if (request.method != "GET") return member.ProposeV2(request, MonotonicTime::max(), std::move(done));
+           absl::AnyInvocable<void(member::V2Outcome)> done) {
+  if (request.method != "GET")
+    return member.writes().ProposeV2(request, MonotonicTime::max(), std::move(done));
   absl::AnyInvocable<void(absl::Status)> read = [&member, request,
                                                  done = std::move(done)](absl::Status status) mutable {
-    member::Member::V2Outcome outcome;
+    member::V2Outcome outcome;
     outcome.status = std::move(status);
     if (outcome.status.ok()) outcome.result = Read(member.v2_store(), request);
     done(std::move(outcome));
   };
-  if (!quorum || member.ConfirmRead(MonotonicTime::max(), &read)) read(absl::OkStatus());
+  if (!quorum) return read(absl::OkStatus());
+  member.reads().Confirm(MonotonicTime::max(), std::move(read));
 }
 
 void ReadWholeV2Store(Node& node, Instant now, History* history) {
@@ -266,7 +268,7 @@ void V2Client::Begin(Question question) {
 void V2Client::Arrive(size_t at, const Errand::Trip& trip, std::optional<uint64_t> ttl) {
   if (trip.IsStuck()) return;
   if (!trip.node->ready() || trip.IsCutShort()) {
-    member::Member::V2Outcome refused;
+    member::V2Outcome refused;
     refused.status = absl::UnavailableError("connection refused");
     return Return(at, trip, std::move(refused));
   }
@@ -277,14 +279,14 @@ void V2Client::Arrive(size_t at, const Errand::Trip& trip, std::optional<uint64_
     operation.request.expiration = end.time_since_epoch().count();
   }
   AskV2(*trip.node->member(), operation.request, operation.quorum,
-        [this, at, trip](member::Member::V2Outcome outcome) {
+        [this, at, trip](member::V2Outcome outcome) {
           errand_.Return([this, at, trip, outcome = std::move(outcome)]() mutable {
             Return(at, trip, std::move(outcome));
           });
         });
 }
 
-void V2Client::Return(size_t at, const Errand::Trip& trip, member::Member::V2Outcome outcome) {
+void V2Client::Return(size_t at, const Errand::Trip& trip, member::V2Outcome outcome) {
   if (!errand_.IsAwaited(trip)) return;
   V2Operation& operation = history_->v2_operations[at];
   if (outcome.status.ok()) {

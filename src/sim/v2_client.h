@@ -61,7 +61,7 @@ class V2Client {
   void Next();
   void Begin(Question question);
   void Arrive(size_t at, const Errand::Trip& trip, std::optional<uint64_t> ttl);
-  void Return(size_t at, const Errand::Trip& trip, member::Member::V2Outcome outcome);
+  void Return(size_t at, const Errand::Trip& trip, member::V2Outcome outcome);
   void Finish();
 
   Question Pick();
@@ -88,7 +88,7 @@ class V2Client {
 /// Sends `request` to the member, as the v2 API does behind its checks; `done` runs once, at any time, while
 /// the process lives. A GET with `quorum` sees everything that was acknowledged.
 void AskV2(member::Member& member, const v2store::Request& request, bool quorum,
-           absl::AnyInvocable<void(member::Member::V2Outcome)> done);
+           absl::AnyInvocable<void(member::V2Outcome)> done);
 
 /// Reads everything at that member now, into the history.
 void ReadWholeV2Store(Node& node, Instant now, History* history);

@@ -18,7 +18,7 @@ MAX_README_LINES = 40
 MAX_COLUMNS = 110
 
 # Know no thread, clock, file or socket: everything of that kind is given to them.
-PURE_FOLDERS = ("raft", "mvcc", "lease", "auth", "cluster", "apply", "lock", "replication", "member", "v2store")
+PURE_FOLDERS = ("raft", "mvcc", "lease", "auth", "cluster", "apply", "lock", "replication", "reads", "member", "v2store")
 
 # The edges to libraries that throw.
 MAY_CATCH = ("src/config/config_file.cc", "src/http/")
@@ -114,7 +114,7 @@ STYLE_RULES = [
     banned(r'"/tmp/', "a fixed path under /tmp is banned, use a temporary directory", is_test, keep_literals=True),
     banned(r'#include\s+"[^"]*(_test\.|/testing/)', "test code in production is banned, use a seam",
            lambda path: production(path) and not path.startswith("src/sim/"), keep_literals=True),
-    banned(r'#include\s+"member/inspect\.h"', "the store past its gate is banned, use Member::OpenRead",
+    banned(r'#include\s+"member/inspect\.h"', "the store past its gate is banned, use Reads::Open",
            lambda path: production(path) and not path.startswith("src/sim/"), keep_literals=True),
     banned(r"\bstrcpy\s*\(|\bstrcat\s*\(|\bsprintf\s*\(|\bgets\s*\(", "an unbounded copy is banned, use std::string",
            production),

@@ -92,14 +92,12 @@ void Health::AddPages(Pages* pages) {
 }
 
 void Health::Read(http::Loop& loop, bool linearizable, absl::AnyInvocable<void(absl::Status)> done) {
-  auto range = [this] { return member_.CheckStore(); };
-  if (!linearizable) return done(range());
-  auto shared = std::make_shared<absl::AnyInvocable<void(absl::Status)>>(std::move(done));
-  absl::AnyInvocable<void(absl::Status)> confirmed = [&loop, range, shared](absl::Status status) {
-    loop.Post([range, shared, status = std::move(status)] { (*shared)(status.ok() ? range() : status); });
-  };
-  const MonotonicTime deadline = SystemClock().Now() + member_.options().request_timeout();
-  if (member_.ConfirmRead(deadline, &confirmed)) (*shared)(range());
+  member::Reads& reads = member_.reads();
+  if (!linearizable) return done(reads.CheckStore());
+  reads.ConfirmOn(loop, MonotonicTime::max(),
+                  [&reads, done = std::move(done)](const absl::Status& status) mutable {
+                    done(status.ok() ? reads.CheckStore() : status);
+                  });
 }
 
 std::unique_ptr<http::RequestSink> Health::StartLegacy(const http::Request& request,

@@ -40,29 +40,26 @@ AuthError AuthStore::Unexpected(std::string_view error) const {
 }
 
 void AuthStore::Confirm(http::Loop& loop, absl::AnyInvocable<void(std::optional<AuthError>)> then) {
-  auto shared = std::make_shared<decltype(then)>(std::move(then));  // with the member, where it waits
-  absl::AnyInvocable<void(absl::Status)> done = [this, &loop, shared](absl::Status status) {
-    loop.Post([this, shared, status = std::move(status)] {
-      if (status.ok()) return (*shared)(std::nullopt);
-      const absl::string_view text = status.message();
-      (*shared)(Unexpected({text.data(), text.size()}));
-    });
-  };
-  if (member_.ConfirmRead(Deadline(loop), &done)) (*shared)(std::nullopt);
+  member_.reads().ConfirmOn(loop, Deadline(loop),
+                            [this, then = std::move(then)](const absl::Status& status) mutable {
+                              if (status.ok()) return then(std::nullopt);
+                              then(Unexpected(std::string(status.message())));
+                            });
 }
 
 void AuthStore::Propose(http::Loop& loop, v2store::Request request, Applied then) {
-  member_.ProposeV2(std::move(request), Deadline(loop),
-                    [this, &loop, then = std::move(then)](member::Member::V2Outcome outcome) mutable {
-                      loop.Post([this, then = std::move(then), outcome = std::move(outcome)]() mutable {
-                        if (outcome.status.ok()) return then(std::move(outcome.result));
-                        const std::string text(outcome.status.message());
-                        // What a client can do something about: a member of the cluster that takes no v2
-                        // entries.
-                        const bool told = outcome.status.code() == absl::StatusCode::kFailedPrecondition;
-                        then(told ? AuthError{kInternalError, text} : Unexpected(text));
-                      });
-                    });
+  member_.writes().ProposeV2(
+      std::move(request), Deadline(loop),
+      [this, &loop, then = std::move(then)](member::V2Outcome outcome) mutable {
+        loop.Post([this, then = std::move(then), outcome = std::move(outcome)]() mutable {
+          if (outcome.status.ok()) return then(std::move(outcome.result));
+          const std::string text(outcome.status.message());
+          // What a client can do something about: a member of the cluster that takes no v2
+          // entries.
+          const bool told = outcome.status.code() == absl::StatusCode::kFailedPrecondition;
+          then(told ? AuthError{kInternalError, text} : Unexpected(text));
+        });
+      });
 }
 
 void AuthStore::MakeDirectories(http::Loop& loop, size_t next,

@@ -155,7 +155,7 @@ class Execution {
     return std::make_unique<KeyListing>(std::move(listing), &writer);
   }
 
-  void Written(const member::Member::V2Outcome& outcome, bool with_value, MonotonicTime now,
+  void Written(const member::V2Outcome& outcome, bool with_value, MonotonicTime now,
                http::ResponseWriter& writer) {
     if (!outcome.status.ok()) return Fail(outcome.status, writer);
     if (const auto* error = std::get_if<Error>(&outcome.result)) return Fail(*error, writer);
@@ -285,14 +285,11 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
   }
 
   void ReadConfirmed(const KeyRequest& key) {
-    auto shared = std::make_shared<KeyRequest>(key);
-    absl::AnyInvocable<void(absl::Status)> done =
-        [this, &loop = writer_.loop(), alive = alive_.emplace().handle(), shared](absl::Status status) {
-          loop.Post([this, alive, shared, status = std::move(status)] {
-            if (alive) Confirmed(status, *shared);
-          });
-        };
-    if (service_.member.ConfirmRead(Deadline(), &done)) rest_ = execution_->Read(*shared, writer_);
+    service_.member.reads().ConfirmOn(
+        writer_.loop(), Deadline(),
+        [this, alive = alive_.emplace().handle(), key](const absl::Status& status) {
+          if (alive) Confirmed(status, key);
+        });
   }
 
   void Confirmed(const absl::Status& status, const KeyRequest& key) {

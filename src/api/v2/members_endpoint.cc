@@ -138,8 +138,8 @@ class MembersEndpoint final : public Endpoint {
                                     std::string_view body);
   /// Runs `then` on the request's loop with the members after a change, or answers why there was none; `id`
   /// is the member that it was about.
-  member::Member::MembersDone OnLoop(ExchangePtr exchange, std::string id,
-                                     absl::AnyInvocable<void(const ExchangePtr&, const Members&)> then) const;
+  member::MembersDone OnLoop(ExchangePtr exchange, std::string id,
+                             absl::AnyInvocable<void(const ExchangePtr&, const Members&)> then) const;
   void ReplyRefusal(const ExchangePtr& exchange, const std::string& id, const absl::Status& refusal) const;
   MonotonicTime Deadline(const ExchangePtr& exchange) const {
     return exchange->loop().clock().Now() + member_.options().request_timeout();
@@ -228,7 +228,7 @@ void MembersEndpoint::ReplyRefusal(const ExchangePtr& exchange, const std::strin
   exchange->ReplyMessage(kInternalError, "Internal Server Error");
 }
 
-member::Member::MembersDone MembersEndpoint::OnLoop(
+member::MembersDone MembersEndpoint::OnLoop(
     ExchangePtr exchange, std::string id,
     absl::AnyInvocable<void(const ExchangePtr&, const Members&)> then) const {
   return [this, exchange = std::move(exchange), id = std::move(id),
@@ -247,7 +247,7 @@ void MembersEndpoint::Add(const ExchangePtr& exchange, const std::string& conten
   std::optional<Urls> urls = UrlsOf(exchange, content_type, body);
   if (!urls) return;
   cluster::Member added{.peer_urls = *urls};
-  member_.AddMember(
+  member_.membership().Add(
       std::move(added), Deadline(exchange),
       OnLoop(exchange, "", [urls = *std::move(urls)](const ExchangePtr& done, const Members& members) {
         const auto found = std::find_if(members.begin(), members.end(), [&](const cluster::Member& member) {
@@ -266,9 +266,10 @@ void MembersEndpoint::Update(const ExchangePtr& exchange, const std::string& res
   std::optional<Urls> urls = UrlsOf(exchange, content_type, body);
   if (!urls) return;
   if (*id == kNoMember) return exchange->ReplyMessage(kNotFound, "No such member: 0");
-  member_.UpdateMember(*id, *std::move(urls), Deadline(exchange),
-                       OnLoop(exchange, cluster::IdText(id->value()),
-                              [](const ExchangePtr& done, const Members&) { done->ReplyNoContent(); }));
+  member_.membership().Update(
+      *id, *std::move(urls), Deadline(exchange),
+      OnLoop(exchange, cluster::IdText(id->value()),
+             [](const ExchangePtr& done, const Members&) { done->ReplyNoContent(); }));
 }
 
 void MembersEndpoint::Remove(const ExchangePtr& exchange, const std::string& rest) {
@@ -278,15 +279,16 @@ void MembersEndpoint::Remove(const ExchangePtr& exchange, const std::string& res
   const std::string text = cluster::IdText(id->value());
   auto done =
       OnLoop(exchange, text, [](const ExchangePtr& removed, const Members&) { removed->ReplyNoContent(); });
-  member_.RemoveMember(*id, Deadline(exchange),
-                       [exchange, text, done = std::move(done)](absl::StatusOr<Members> members) mutable {
-                         if (members.ok() || members.status().message() != "membership: ID removed") {
-                           return done(std::move(members));
-                         }
-                         exchange->loop().Post([exchange, text] {
-                           exchange->ReplyMessage(kGone, fmt::format("Member permanently removed: {}", text));
-                         });
-                       });
+  member_.membership().Remove(
+      *id, Deadline(exchange),
+      [exchange, text, done = std::move(done)](absl::StatusOr<Members> members) mutable {
+        if (members.ok() || members.status().message() != "membership: ID removed") {
+          return done(std::move(members));
+        }
+        exchange->loop().Post([exchange, text] {
+          exchange->ReplyMessage(kGone, fmt::format("Member permanently removed: {}", text));
+        });
+      });
 }
 
 /// /v2/machines: where clients can be (docs/reference/v2-keys.md, "/v2/machines").

@@ -17,14 +17,14 @@ constexpr size_t kKeptCapacity = 256;
 std::shared_ptr<ProposalBatcher::Write> ProposalBatcher::Propose(v2store::RequestView request,
                                                                  MonotonicTime deadline, Writer* writer) {
   auto write = std::make_shared<Write>(shared_from_this(), writer);
-  const apply::RequestId id = member_.NextRequestId();
+  const apply::RequestId id = member_.writes().NextRequestId();
   request.id = id.value();
   proposed_.push_back({.id = id,
                        .entry = v2store::Encode(request),
                        .deadline = deadline,
                        .done =
                            [write](apply::Result result) mutable {
-                             write->outcome_ = member::Member::OutcomeOf(std::move(result));
+                             write->outcome_ = member::V2OutcomeOf(std::move(result));
                              ProposalBatcher& batcher = *write->batcher_;
                              batcher.Finish(std::move(write));
                            },
@@ -36,7 +36,7 @@ std::shared_ptr<ProposalBatcher::Write> ProposalBatcher::Propose(v2store::Reques
 }
 
 void ProposalBatcher::ProposeAll() {
-  member_.ProposeAll(proposed_);
+  member_.writes().ProposeAll(proposed_);
   proposed_.clear();
   if (proposed_.capacity() > kKeptCapacity) proposed_.shrink_to_fit();
 }

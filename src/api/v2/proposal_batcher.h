@@ -16,7 +16,7 @@ namespace kvorum::api_v2 {
 /// request at a time spend more on waking each other than on the requests. Shared with what is under way.
 class ProposalBatcher final : public std::enable_shared_from_this<ProposalBatcher> {
  public:
-  using Outcome = member::Member::V2Outcome;
+  using Outcome = member::V2Outcome;
 
   /// Who waits for an outcome; on the loop.
   class Writer {
@@ -57,7 +57,7 @@ class ProposalBatcher final : public std::enable_shared_from_this<ProposalBatche
 
   member::Member& member_;
   http::Loop& loop_;
-  std::vector<member::Member::Proposal> proposed_;  // the loop's
+  std::vector<member::Proposal> proposed_;  // the loop's
   absl::Mutex mutex_;
   Writes finished_ ABSL_GUARDED_BY(mutex_);
   // The loop's: outcomes under way.

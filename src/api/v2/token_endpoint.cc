@@ -89,9 +89,9 @@ class Making : public std::enable_shared_from_this<Making> {
 
   /// Goes on with `next`, on the request's loop, when the log has it.
   void Propose(v2store::Request request, void (Making::*next)()) {
-    service_.member.ProposeV2(
+    service_.member.writes().ProposeV2(
         std::move(request), service_.Deadline(),
-        [self = shared_from_this(), next](const member::Member::V2Outcome& outcome) {
+        [self = shared_from_this(), next](const member::V2Outcome& outcome) {
           std::string error(outcome.status.message());
           if (outcome.status.ok() && std::holds_alternative<v2store::Error>(outcome.result)) {
             error = v2store::Message(std::get<v2store::Error>(outcome.result).code);

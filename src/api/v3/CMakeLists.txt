@@ -6,7 +6,6 @@ kvorum_library(api_v3
     cluster_service.cc
     console_service.cc
     core.cc
-    disk_reads.cc
     election_service.cc
     errors.cc
     gate.cc
@@ -21,7 +20,6 @@ kvorum_library(api_v3
     maintenance_service.cc
     range.cc
     range_stream.cc
-    record_source.cc
     request_stats.cc
     requests.cc
     root_check.cc
@@ -31,7 +29,7 @@ kvorum_library(api_v3
     user_limits.cc
     watch_response.cc
     watch_service.cc
-  USES base config auth backend bbolt lock mvcc lease cluster http grpc apply member
+  USES base config auth backend bbolt lock mvcc lease cluster http grpc apply reads member
   LIBS kvorum_proto OpenSSL::Crypto
   TESTS
     audit_test.cc
@@ -45,7 +43,6 @@ kvorum_library(api_v3
     kv_service_test.cc
     lease_service_test.cc
     maintenance_service_test.cc
-    record_source_test.cc
     requests_test.cc
     snapshot_service_test.cc
     user_limits_test.cc

@@ -17,7 +17,7 @@ class TurnProposals final : public http::TurnEnd {
   explicit TurnProposals(member::Member& member) : member_(member) {}
 
   /// On `loop`.
-  static void Add(http::Loop& loop, member::Member& member, member::Member::Proposal proposal) {
+  static void Add(http::Loop& loop, member::Member& member, member::Proposal proposal) {
     thread_local std::weak_ptr<TurnProposals> newest;  // the loop holds it until the turn ends
     std::shared_ptr<TurnProposals> batch = newest.lock();
     if (batch == nullptr || &batch->member_ != &member) {
@@ -29,7 +29,7 @@ class TurnProposals final : public http::TurnEnd {
   }
 
   void OnTurnEnd() override {
-    member_.ProposeAll({proposals_.data(), proposals_.size()});
+    member_.writes().ProposeAll({proposals_.data(), proposals_.size()});
     proposals_.clear();
   }
 
@@ -38,7 +38,7 @@ class TurnProposals final : public http::TurnEnd {
   static constexpr size_t kMost = 32;
 
   member::Member& member_;
-  absl::InlinedVector<member::Member::Proposal, kMost> proposals_;
+  absl::InlinedVector<member::Proposal, kMost> proposals_;
 };
 
 bool IsSet(std::string_view request, uint32_t flag) {
@@ -54,12 +54,12 @@ bool IsSet(std::string_view request, uint32_t flag) {
 void AwaitLateResult(const Call& call, apply::RequestId id) {
   const LateResult* const wanted = LateResultOf(call.info());
   if (wanted == nullptr) return;
-  call.member().AwaitOverdue(id, kCleanupTime,
-                             [&loop = call.loop(), late = *wanted](apply::Result result) mutable {
-                               loop.Post([late = std::move(late), result = std::move(result)] {
-                                 if (result.status.ok()) late(result);
-                               });
-                             });
+  call.member().writes().AwaitOverdue(id, kCleanupTime,
+                                      [&loop = call.loop(), late = *wanted](apply::Result result) mutable {
+                                        loop.Post([late = std::move(late), result = std::move(result)] {
+                                          if (result.status.ok()) late(result);
+                                        });
+                                      });
 }
 
 }  // namespace
@@ -152,7 +152,7 @@ void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, s
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
   http::Loop& home = call.loop();
-  member::Member::Proposal proposal = member.NewProposal(
+  member::Proposal proposal = member.writes().NewProposal(
       {kind, encoded}, caller, deadline,
       [call = std::move(call), then = std::move(then)](apply::Result result) mutable {
         if (result.overdue) AwaitLateResult(call, *result.overdue);

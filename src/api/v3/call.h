@@ -122,28 +122,16 @@ absl::AnyInvocable<void(Result)> AnswerOnLoop(Call call, Answer answer) {
 /// the error where that cannot be had.
 template <typename Read>
 void WhenReadConfirmed(Call call, Read read) {
-  struct Waiting {
-    Call call;
-    Read read;
-  };
-  member::Member& member = call.member();
+  member::Reads& reads = call.member().reads();
+  if (reads.AreConfirmed()) return read(std::move(call));
   http::Loop& loop = call.loop();
   const MonotonicTime deadline = call.Deadline();
-  auto waiting = std::make_unique<Waiting>(Waiting{std::move(call), std::move(read)});
-  // What waits belongs to `done` from the moment on that it may be called, on any thread: the task that it
-  // posts runs in a later turn of this loop.
-  absl::AnyInvocable<void(absl::Status)> done = [raw = waiting.get(), &loop](absl::Status status) {
-    loop.Post([owned = std::unique_ptr<Waiting>(raw), status = std::move(status)]() mutable {
-      if (!status.ok()) return owned->call.Fail(status);
-      owned->call.SetReady(SystemClock().Now());
-      owned->read(std::move(owned->call));
-    });
-  };
-  if (member.ConfirmRead(deadline, &done)) {
-    waiting->read(std::move(waiting->call));
-  } else {
-    waiting.release();
-  }
+  reads.ConfirmOn(loop, deadline,
+                  [call = std::move(call), read = std::move(read)](const absl::Status& status) mutable {
+                    if (!status.ok()) return call.Fail(status);
+                    call.SetReady(SystemClock().Now());
+                    read(std::move(call));
+                  });
 }
 
 }  // namespace kvorum::api_v3

@@ -56,7 +56,7 @@ void MemberList(Call call) {
 
 /// Answers with the members after a change.
 template <typename Response>
-member::Member::MembersDone AnswerChange(Call call) {
+member::MembersDone AnswerChange(Call call) {
   return AnswerOnLoop<absl::StatusOr<Members>>(std::move(call),
                                                [](Call answered, const absl::StatusOr<Members>& members) {
                                                  AnswerWith(std::move(answered), *members, Response());
@@ -85,7 +85,7 @@ void AddAllowed(Call call, cluster::Member added) {
         }
         AnswerWith(std::move(answered), *members, std::move(response));
       });
-  member.AddMember(std::move(added), deadline, std::move(done));
+  member.membership().Add(std::move(added), deadline, std::move(done));
 }
 
 void MemberAdd(Call call) {
@@ -95,7 +95,7 @@ void MemberAdd(Call call) {
   if (!urls.ok()) return call.FailWith(urls.status());
   std::sort(urls->begin(), urls->end());
   const cluster::Member added{.peer_urls = *std::move(urls), .is_learner = request.islearner()};
-  const absl::Status risk = call.member().CheckAdd(added);
+  const absl::Status risk = call.member().membership().CheckAdd(added);
   WhenAllowed(std::move(call), risk, [added](Call allowed) { AddAllowed(std::move(allowed), added); });
 }
 
@@ -103,11 +103,12 @@ void MemberRemove(Call call) {
   etcdserverpb::MemberRemoveRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   const MemberId id(request.id());
-  const absl::Status risk = call.member().CheckRemove(id);
+  const absl::Status risk = call.member().membership().CheckRemove(id);
   WhenAllowed(std::move(call), risk, [id](Call allowed) {
     member::Member& member = allowed.member();
     const MonotonicTime deadline = allowed.Deadline();
-    member.RemoveMember(id, deadline, AnswerChange<etcdserverpb::MemberRemoveResponse>(std::move(allowed)));
+    member.membership().Remove(id, deadline,
+                               AnswerChange<etcdserverpb::MemberRemoveResponse>(std::move(allowed)));
   });
 }
 
@@ -118,8 +119,8 @@ void MemberUpdate(Call call) {
   if (!urls.ok()) return call.FailWith(urls.status());
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
-  member.UpdateMember(MemberId(request.id()), *std::move(urls), deadline,
-                      AnswerChange<etcdserverpb::MemberUpdateResponse>(std::move(call)));
+  member.membership().Update(MemberId(request.id()), *std::move(urls), deadline,
+                             AnswerChange<etcdserverpb::MemberUpdateResponse>(std::move(call)));
 }
 
 void MemberPromote(Call call) {
@@ -127,8 +128,8 @@ void MemberPromote(Call call) {
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
-  member.PromoteMember(MemberId(request.id()), deadline,
-                       AnswerChange<etcdserverpb::MemberPromoteResponse>(std::move(call)));
+  member.membership().Promote(MemberId(request.id()), deadline,
+                              AnswerChange<etcdserverpb::MemberPromoteResponse>(std::move(call)));
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 namespace kvorum::api_v3 {
 namespace {
 
-using member::KeyTree;
+using reads::KeyTree;
 
 constexpr int64_t kMostEntries = 1000;
 constexpr size_t kMaxSeparatorBytes = 64;
@@ -73,7 +73,7 @@ template <typename Read, typename Respond>
 void ReadTree(Call call, Read read, Respond respond) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
-  absl::StatusOr<KeyTree> tree = call.member().OpenRead(*caller).Tree();
+  absl::StatusOr<KeyTree> tree = call.member().reads().Open(*caller).Tree();
   if (!tree.ok()) return call.Fail(tree.status());
   ReadOffLoop(
       std::move(call),

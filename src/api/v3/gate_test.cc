@@ -42,7 +42,7 @@ class ApiV3Gate : public ::testing::Test {
     EXPECT_TRUE(users.GrantPermission("alice", {.type = Permission::kWrite, .key = "w"}).ok());
     EXPECT_TRUE(users.Enable().ok());
     member_.on_propose = [this](const apply::EntryView& entry) {
-      const apply::WritePermissions permissions(member_.auth(), member_.leases());
+      const apply::WritePermissions permissions(member_.auth(), member_.mutable_lessor());
       apply::Result result{.revision = 1, .term = 2};
       result.status = permissions.CheckKind(entry);
       if (entry.auth_revision == 0) result.status = auth::UserEmptyError();
@@ -156,7 +156,7 @@ TEST_F(ApiV3Gate, AWatchEndsWithItsPermission) {
 }
 
 TEST_F(ApiV3Gate, LeasesTellOfKeysAndAreKeptOnlyByTheirWriters) {
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(5), 100).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(5), 100).ok());
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(5);
   request.set_keys(true);
@@ -166,7 +166,7 @@ TEST_F(ApiV3Gate, LeasesTellOfKeysAndAreKeptOnlyByTheirWriters) {
         .status();
   };
   EXPECT_TRUE(ask().ok());
-  member_.leases().Attach(LeaseId(5), "x");
+  member_.mutable_lessor().Attach(LeaseId(5), "x");
   EXPECT_EQ(ask(), absl::PermissionDeniedError("etcdserver: permission denied"));
   request.set_keys(false);
   EXPECT_TRUE(ask().ok());

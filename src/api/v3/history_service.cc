@@ -19,7 +19,8 @@ void AnswerChanges(Call call, const kvorumpb::ChangesRequest& request) {
   const int64_t wanted = request.limit() <= 0 ? kMostChanges : std::min(request.limit(), kMostChanges);
   const int64_t before = request.before() <= 0 ? INT64_MAX : request.before();
   member::Member& member = call.member();
-  const auto found = member.OpenRead(*caller).Changes(request.key(), before, static_cast<size_t>(wanted) + 1);
+  const auto found =
+      member.reads().Open(*caller).Changes(request.key(), before, static_cast<size_t>(wanted) + 1);
   if (!found.ok()) return call.Fail(found.status());
 
   const bool tells_users = call.core().gate().Admit(call.info(), Audience::kAdministrators).ok();

@@ -22,12 +22,11 @@ void ProposeUntil(MonotonicTime end, member::Member& member, http::Loop& loop, c
     if (status.ok() || status == member::StoppedError() || loop.clock().Now() >= end) return;
     loop.PostAfter(kRetryPause, [end, &member, &loop, txn] { ProposeUntil(end, member, loop, txn, [] {}); });
   };
-  member.Propose({apply::RequestKind::kTxn, txn}, root, MonotonicTime::max(),
-                 [&loop, on_result = std::move(on_result)](apply::Result result) mutable {
-                   loop.Post([on_result = std::move(on_result), status = std::move(result.status)]() mutable {
-                     on_result(status);
-                   });
-                 });
+  member.writes().Propose({apply::RequestKind::kTxn, txn}, root, MonotonicTime::max(),
+                          [&loop, on_result = std::move(on_result)](apply::Result result) mutable {
+                            loop.Post([on_result = std::move(on_result),
+                                       status = std::move(result.status)]() mutable { on_result(status); });
+                          });
 }
 
 }  // namespace

@@ -14,15 +14,7 @@
 namespace kvorum::api_v3 {
 namespace {
 
-/// What an I/O thread reads or measures itself.
-constexpr apply::ReadCost kInlineCost = {.keys = kInlineRecords, .bytes = kInlineBytes};
-
 using SharedTxn = std::shared_ptr<const ParsedTxn>;  // by the call's loop and a thread for long reads
-
-/// Whether it is known to read little. If that cannot be found out, the long way finds the error again.
-bool ReadsLittle(const member::ReadView& view, const apply::TxnRequestView& txn) {
-  return apply::ReadsFewKeys(txn) || view.ReadsAtMost(txn, kInlineCost).value_or(false);
-}
 
 /// Proposes `request->encoded`, unless `request->view` reads too much.
 void ProposeMeasured(Call call, apply::RequestKind kind, std::unique_ptr<ParsedTxn> request) {
@@ -30,14 +22,14 @@ void ProposeMeasured(Call call, apply::RequestKind kind, std::unique_ptr<ParsedT
   absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
   member::Member& member = call.member();
-  if (ReadsLittle(member.OpenRead(*caller), request->view)) {
+  if (member.reads().Open(*caller).ReadsLittle(request->view)) {
     return Propose(std::move(call), kind, request->encoded);
   }
   const SharedTxn shared = std::move(request);
   ReadOffLoop(
       std::move(call),
       [&member, caller = *std::move(caller), shared](const std::atomic<bool>& cancelled) {
-        return member.OpenRead(caller).ReadsAtMost(shared->view, apply::kMaxReadCost, &cancelled);
+        return member.reads().Open(caller).ReadsAtMost(shared->view, apply::kMaxReadCost, &cancelled);
       },
       [kind, shared](Call measured, bool fits) {
         if (!fits) return measured.Fail(apply::ReadsTooMuchError());
@@ -48,7 +40,7 @@ void ProposeMeasured(Call call, apply::RequestKind kind, std::unique_ptr<ParsedT
 void Put(Call call) {
   const auto put = ParsePut(call.request());
   if (!put.ok()) return call.FailWith(put.status());
-  if (absl::Status quota = call.member().CheckQuota(apply::QuotaCost(put->view)); !quota.ok()) {
+  if (absl::Status quota = call.member().writes().CheckQuota(apply::QuotaCost(put->view)); !quota.ok()) {
     return call.Fail(quota);
   }
   const std::string_view encoded = put->encoded(call.request());
@@ -81,7 +73,7 @@ void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn) {
       std::move(call),
       [&member, caller = std::move(caller),
        txn = std::move(txn)](const std::atomic<bool>& cancelled) -> absl::StatusOr<Answer> {
-        const member::ReadView view = member.OpenRead(caller);
+        const reads::ReadView view = member.reads().Open(caller);
         KVORUM_ASSIGN_OR_RETURN(const bool fits,
                                 view.ReadsAtMost(txn->view, apply::kMaxReadCost, &cancelled));
         if (!fits) return apply::ReadsTooMuchError();
@@ -100,8 +92,8 @@ void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn) {
 void AnswerReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
-  const member::ReadView view = call.member().OpenRead(*caller);
-  if (!ReadsLittle(view, txn->view)) return AnswerLongReadTxn(std::move(call), *caller, std::move(txn));
+  const reads::ReadView view = call.member().reads().Open(*caller);
+  if (!view.ReadsLittle(txn->view)) return AnswerLongReadTxn(std::move(call), *caller, std::move(txn));
   const absl::StatusOr<apply::KvReply> reply = view.Txn(txn->view);
   if (!reply.ok()) return call.Fail(reply.status());
   call.Reply(reply->revision, call.member().status().term, reply->body);
@@ -118,7 +110,7 @@ void Txn(Call call) {
       AnswerReadTxn(std::move(confirmed), std::move(txn));
     });
   }
-  if (absl::Status quota = call.member().CheckQuota(apply::QuotaCost(txn.view)); !quota.ok()) {
+  if (absl::Status quota = call.member().writes().CheckQuota(apply::QuotaCost(txn.view)); !quota.ok()) {
     return call.Fail(quota);
   }
   ProposeMeasured(std::move(call), apply::RequestKind::kTxn, *std::move(parsed));
@@ -127,7 +119,7 @@ void Txn(Call call) {
 /// Answers when the removal is finished and on disk here.
 void AnswerWhenRemoved(Call call, int64_t revision, apply::Result result) {
   member::Member& member = call.member();
-  member.WaitCompacted(
+  member.database().WaitCompacted(
       revision, [call = std::move(call), result = std::move(result)](absl::Status status) mutable {
         http::Loop& loop = call.loop();
         loop.Post([call = std::move(call), result = std::move(result), status = std::move(status)]() mutable {

@@ -25,12 +25,12 @@ void Grant(Call call) {
   etcdserverpb::LeaseGrantRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   request.DiscardUnknownFields();
-  if (absl::Status quota = call.member().CheckQuota(apply::kLeaseGrantQuotaCost); !quota.ok()) {
+  if (absl::Status quota = call.member().writes().CheckQuota(apply::kLeaseGrantQuotaCost); !quota.ok()) {
     return call.Fail(quota);
   }
   // Ids that the server picks are positive.
   while (request.id() == 0) {
-    request.set_id(static_cast<int64_t>(call.member().NextRequestId().value() & INT64_MAX));
+    request.set_id(static_cast<int64_t>(call.member().writes().NextRequestId().value() & INT64_MAX));
   }
   const std::string encoded = request.SerializeAsString();
   Propose(std::move(call), apply::RequestKind::kLeaseGrant, encoded);
@@ -66,18 +66,17 @@ void TimeToLive(Call call) {
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   const LeaseId id(request.id());
   member::Member& member = call.member();
-  member.LeaseTimeToLive(id, request.keys(),
-                         [call = std::move(call), id](absl::StatusOr<lease::LeaseView> view) mutable {
-                           http::Loop& loop = call.loop();
-                           loop.Post([call = std::move(call), id, view = std::move(view)]() mutable {
-                             if (!view.ok() || view->keys.empty())
-                               return AnswerTimeToLive(std::move(call), id, view);
-                             // The keys are the leader's: so must be the permissions that they are judged by.
-                             WhenReadConfirmed(std::move(call), [id, view = std::move(view)](Call confirmed) {
-                               AnswerTimeToLive(std::move(confirmed), id, view);
-                             });
-                           });
-                         });
+  member.leases().TimeToLive(
+      id, request.keys(), [call = std::move(call), id](absl::StatusOr<lease::LeaseView> view) mutable {
+        http::Loop& loop = call.loop();
+        loop.Post([call = std::move(call), id, view = std::move(view)]() mutable {
+          if (!view.ok() || view->keys.empty()) return AnswerTimeToLive(std::move(call), id, view);
+          // The keys are the leader's: so must be the permissions that they are judged by.
+          WhenReadConfirmed(std::move(call), [id, view = std::move(view)](Call confirmed) {
+            AnswerTimeToLive(std::move(confirmed), id, view);
+          });
+        });
+      });
 }
 
 void AnswerLeases(Call call, const absl::StatusOr<std::vector<LeaseId>>& leases) {
@@ -96,8 +95,8 @@ void AnswerLeases(Call call, const absl::StatusOr<std::vector<LeaseId>>& leases)
 void Leases(Call call) {
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
-  member.ListLeases(deadline,
-                    AnswerOnLoop<absl::StatusOr<std::vector<LeaseId>>>(std::move(call), &AnswerLeases));
+  member.leases().List(deadline,
+                       AnswerOnLoop<absl::StatusOr<std::vector<LeaseId>>>(std::move(call), &AnswerLeases));
 }
 
 /// One LeaseKeepAlive stream: renewals run side by side, their answers leave in the order of the requests.
@@ -124,14 +123,11 @@ class KeepAliveHandler final : public grpc::StreamHandler {
         {.id = LeaseId(static_cast<int64_t>(id.number)), .revision = core_->member().current_revision()});
     if (!core_->gate().closed()) return Renew(number);
     // The caller is judged by the keys and permissions that the leader has.
-    http::Loop& loop = writer_.loop();
-    absl::AnyInvocable<void(absl::Status)> confirmed = [this, &loop, alive = alive_.handle(),
-                                                        number](absl::Status status) {
-      loop.Post([this, alive, number, status = std::move(status)] {
-        if (alive && !ended_) status.ok() ? Renew(number) : Renewed(number, status);
-      });
-    };
-    if (core_->member().ConfirmRead(MonotonicTime::max(), &confirmed)) Renew(number);
+    core_->member().reads().ConfirmOn(writer_.loop(), MonotonicTime::max(),
+                                      [this, alive = alive_.handle(), number](const absl::Status& status) {
+                                        if (!alive || ended_) return;
+                                        status.ok() ? Renew(number) : Renewed(number, status);
+                                      });
   }
 
   void OnHalfClose() override {
@@ -156,18 +152,18 @@ class KeepAliveHandler final : public grpc::StreamHandler {
     const absl::Status allowed = core_->gate().CheckLease(writer_.info(), auth::Access::kWrite, lease);
     if (!allowed.ok()) return End(ToClientError(allowed));
     http::Loop& loop = writer_.loop();
-    core_->member().RenewLease(lease,
-                               [this, &loop, alive = alive_.handle(), number](absl::StatusOr<int64_t> ttl) {
-                                 // Inside the call, where nothing had to be waited for; elsewhere this may be
-                                 // gone.
-                                 if (loop.InThread()) {
-                                   if (alive) Renewed(number, ttl);
-                                   return;
-                                 }
-                                 loop.Post([this, alive, number, ttl = std::move(ttl)] {
-                                   if (alive) Renewed(number, ttl);
-                                 });
-                               });
+    core_->member().leases().Renew(
+        lease, [this, &loop, alive = alive_.handle(), number](absl::StatusOr<int64_t> ttl) {
+          // Inside the call, where nothing had to be waited for; elsewhere this may be
+          // gone.
+          if (loop.InThread()) {
+            if (alive) Renewed(number, ttl);
+            return;
+          }
+          loop.Post([this, alive, number, ttl = std::move(ttl)] {
+            if (alive) Renewed(number, ttl);
+          });
+        });
   }
 
   void Renewed(uint64_t number, const absl::StatusOr<int64_t>& ttl) {

@@ -73,7 +73,7 @@ TEST_F(ApiV3Lease, MapsTheErrorsOfLeases) {
 }
 
 TEST_F(ApiV3Lease, AnswersKeepAlivesInOrder) {
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(5), 60).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(5), 60).ok());
   KeepAlive stream(&server_, "/etcdserverpb.Lease/LeaseKeepAlive");
   for (const int64_t id : {5, 6, 5}) stream.Send(Renew(id));
   for (const auto& [id, ttl] : {std::pair<int64_t, int64_t>(5, 60), {6, 0}, {5, 60}}) {
@@ -114,8 +114,8 @@ TEST_F(ApiV3Lease, EndsTheStreamAtOtherErrors) {
 }
 
 TEST_F(ApiV3Lease, TellsTheTimeToLive) {
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(5), 60).ok());
-  member_.leases().Attach(LeaseId(5), "k");
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(5), 60).ok());
+  member_.mutable_lessor().Attach(LeaseId(5), "k");
   const auto response = TimeToLive(5, true);
   ASSERT_TRUE(response.ok()) << response.status();
   EXPECT_EQ(response->id(), 5);
@@ -132,8 +132,8 @@ TEST_F(ApiV3Lease, TellsTheTimeToLive) {
 }
 
 TEST_F(ApiV3Lease, ListsLeasesByRemainingTime) {
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(5), 600).ok());
-  ASSERT_TRUE(member_.leases().Grant(LeaseId(6), 60).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(5), 600).ok());
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(6), 60).ok());
   const auto response = server_.Call<etcdserverpb::LeaseLeasesResponse>("/etcdserverpb.Lease/LeaseLeases",
                                                                         etcdserverpb::LeaseLeasesRequest());
   ASSERT_TRUE(response.ok()) << response.status();

@@ -28,7 +28,7 @@ std::string AlarmText(const apply::Alarm& alarm) {
 void Status(Call call) {
   member::Member& member = call.member();
   const member::MemberStatus status = member.status();
-  const backend::Sizes sizes = member.backend().sizes();
+  const backend::Sizes sizes = member.database().sizes();
   const int64_t quota = member.options().quota_bytes;
   etcdserverpb::StatusResponse response;
   response.set_version(std::string(kApiVersion));
@@ -68,7 +68,7 @@ void Defragment(Call call) {
   auto answer = AnswerOnLoop<absl::Status>(std::move(call), [](Call answered, const absl::Status&) {
     answered.Reply(grpc::Payload(), 0);  // without a header
   });
-  member.Defragment([&tell, answer = std::move(answer)](absl::Status status) mutable {
+  member.database().Defragment([&tell, answer = std::move(answer)](absl::Status status) mutable {
     if (tell) tell(false);
     answer(std::move(status));
   });
@@ -76,7 +76,7 @@ void Defragment(Call call) {
 
 void Hash(Call call) {
   member::Member& member = call.member();
-  member.HashDatabase(AnswerOnLoop<absl::StatusOr<uint32_t>>(
+  member.database().Hash(AnswerOnLoop<absl::StatusOr<uint32_t>>(
       std::move(call), [](Call answered, const absl::StatusOr<uint32_t>& hash) {
         etcdserverpb::HashResponse response;
         response.set_hash(*hash);
@@ -89,16 +89,17 @@ void HashKv(Call call) {
   etcdserverpb::HashKVRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   member::Member& member = call.member();
-  member.HashKv(request.revision(),
-                AnswerOnLoop<absl::StatusOr<mvcc::HashResult>>(
-                    std::move(call), [](Call answered, const absl::StatusOr<mvcc::HashResult>& hash) {
-                      etcdserverpb::HashKVResponse response;
-                      response.set_hash(hash->hash);
-                      response.set_compact_revision(hash->compact_revision);
-                      response.set_hash_revision(hash->revision);
-                      const uint64_t term = answered.member().status().term;
-                      answered.Reply(hash->current_revision, term, response.SerializeAsString());
-                    }));
+  member.database().HashKv(
+      request.revision(),
+      AnswerOnLoop<absl::StatusOr<mvcc::HashResult>>(
+          std::move(call), [](Call answered, const absl::StatusOr<mvcc::HashResult>& hash) {
+            etcdserverpb::HashKVResponse response;
+            response.set_hash(hash->hash);
+            response.set_compact_revision(hash->compact_revision);
+            response.set_hash_revision(hash->revision);
+            const uint64_t term = answered.member().status().term;
+            answered.Reply(hash->current_revision, term, response.SerializeAsString());
+          }));
 }
 
 void MoveLeader(Call call) {
@@ -106,10 +107,11 @@ void MoveLeader(Call call) {
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
-  member.MoveLeader(MemberId(request.targetid()), deadline,
-                    AnswerOnLoop<absl::Status>(std::move(call), [](Call answered, const absl::Status&) {
-                      answered.Reply(grpc::Payload(), 0);  // without a header
-                    }));
+  member.membership().MoveLeader(
+      MemberId(request.targetid()), deadline,
+      AnswerOnLoop<absl::Status>(std::move(call), [](Call answered, const absl::Status&) {
+        answered.Reply(grpc::Payload(), 0);  // without a header
+      }));
 }
 
 /// "3.7.0" to "3.7".
@@ -117,7 +119,7 @@ std::string MajorMinor(const std::string& version) { return version.substr(0, ve
 
 void Downgrade(Call call) {
   using etcdserverpb::DowngradeRequest;
-  using Action = member::Member::DowngradeAction;
+  using Action = member::DowngradeAction;
   DowngradeRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   Action action = Action::kValidate;
@@ -135,14 +137,15 @@ void Downgrade(Call call) {
   }
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
-  member.ChangeDowngrade(action, request.version(), deadline,
-                         AnswerOnLoop<absl::StatusOr<std::string>>(
-                             std::move(call), [](Call answered, const absl::StatusOr<std::string>& version) {
-                               etcdserverpb::DowngradeResponse response;
-                               response.set_version(MajorMinor(*version));
-                               const uint64_t term = answered.member().status().term;
-                               ReplyNow(std::move(answered), term, response);
-                             }));
+  member.membership().ChangeDowngrade(
+      action, request.version(), deadline,
+      AnswerOnLoop<absl::StatusOr<std::string>>(
+          std::move(call), [](Call answered, const absl::StatusOr<std::string>& version) {
+            etcdserverpb::DowngradeResponse response;
+            response.set_version(MajorMinor(*version));
+            const uint64_t term = answered.member().status().term;
+            ReplyNow(std::move(answered), term, response);
+          }));
 }
 
 }  // namespace

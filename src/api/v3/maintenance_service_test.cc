@@ -79,7 +79,7 @@ TEST_F(ApiV3Maintenance, MovesTheLeader) {
 }
 
 TEST_F(ApiV3Maintenance, ChangesTheDowngrade) {
-  using Action = member::Member::DowngradeAction;
+  using Action = member::DowngradeAction;
   std::vector<std::pair<Action, std::string>> asked;
   member_.on_downgrade = [&](Action action, const std::string& target) {
     asked.emplace_back(action, target);

@@ -61,14 +61,10 @@ http::RootCheck Services::NewRootCheck(Confirmation confirmation) {
                                                     .loop = loop,
                                                     .done = std::move(done)});
     if (!core.gate().Confirms(check->info, confirmation)) return Decide(check);
-    // The request is let go on its own loop.
-    absl::AnyInvocable<void(absl::Status)> confirmed = [check = check,
-                                                        &loop](const absl::Status& status) mutable {
-      loop.Post([check = std::move(check), ok = status.ok()] {
-        ok ? Decide(check) : check->done(RootVerdict::kUnknown);
-      });
-    };
-    if (core.member().ConfirmRead(core.Deadline(check->info, loop.clock().Now()), &confirmed)) Decide(check);
+    core.member().reads().ConfirmOn(loop, core.Deadline(check->info, loop.clock().Now()),
+                                    [check](const absl::Status& status) {
+                                      status.ok() ? Decide(check) : check->done(RootVerdict::kUnknown);
+                                    });
   };
 }
 

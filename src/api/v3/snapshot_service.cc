@@ -58,7 +58,7 @@ class Source {
 
   Executor& executor() const { return *executor_; }
 
-  absl::Status Open(member::Member::DatabaseView database) {
+  absl::Status Open(member::DatabaseView database) {
     KVORUM_ASSIGN_OR_RETURN(const auto version, database.view->Get(backend::Bucket::kMeta, "storageVersion"));
     if (version) {
       std::string field;
@@ -131,8 +131,8 @@ class SnapshotHandler final : public grpc::StreamHandler {
     reading_ = true;
     KVORUM_LOG(core_->logger(), kInfo, "sending database snapshot to client",
                {"remote", std::string(writer_.info().remote)});
-    core_->member().ReadDatabase([this, source = source_, &loop = writer_.loop(), alive = alive_.handle()](
-                                     absl::StatusOr<member::Member::DatabaseView> database) mutable {
+    core_->member().database().Read([this, source = source_, &loop = writer_.loop(), alive = alive_.handle()](
+                                        absl::StatusOr<member::DatabaseView> database) mutable {
       Executor& executor = source->executor();
       executor.Post([this, source = std::move(source), &loop, alive = std::move(alive),
                      database = std::move(database)]() mutable {

@@ -58,15 +58,11 @@ void GuardedStream::OnCancel() {
 void GuardedStream::Begin() {
   if (std::exchange(begun_, true)) return;
   if (!core_->gate().IsAhead(writer_.info())) return Admit();
-  http::Loop& loop = writer_.loop();
-  absl::AnyInvocable<void(absl::Status)> done = [this, &loop, alive = alive_.handle()](absl::Status status) {
-    loop.Post([this, alive, status = std::move(status)] {
-      if (!alive || ended_) return;
-      if (!status.ok()) return Finish(ToClientError(status));
-      Admit();
-    });
-  };
-  if (core_->member().ConfirmRead(core_->Deadline(writer_.info(), SystemClock().Now()), &done)) Admit();
+  core_->member().reads().ConfirmOn(writer_.loop(), core_->Deadline(writer_.info(), SystemClock().Now()),
+                                    [this, alive = alive_.handle()](const absl::Status& status) {
+                                      if (!alive || ended_) return;
+                                      status.ok() ? Admit() : Finish(ToClientError(status));
+                                    });
 }
 
 void GuardedStream::Admit() {

@@ -86,12 +86,13 @@ class WatchHandler final : public grpc::StreamHandler {
         fragment_bytes_(core->member().options().max_request_bytes + kOverheadBytes),
         guard_(core, &writer, [this] { End(NoLeaderError()); }) {
     http::Loop& loop = writer.loop();
-    stream_ = core->member().NewWatchStream([core, &writer] { return core->gate().Identify(writer.info()); },
-                                            [this, &loop, alive = alive_.handle()] {
-                                              loop.Post([this, alive] {
-                                                if (alive) Pump();
-                                              });
-                                            });
+    stream_ = core->member().reads().NewWatchStream(
+        [core, &writer] { return core->gate().Identify(writer.info()); },
+        [this, &loop, alive = alive_.handle()] {
+          loop.Post([this, alive] {
+            if (alive) Pump();
+          });
+        });
     directory_->Add(loop, this);
   }
 
@@ -256,7 +257,7 @@ class WatchHandler final : public grpc::StreamHandler {
     size_t events = 0;
     MonotonicTime begin;
     while (writer_.buffered() < http::ResponseWriter::kHighWater) {
-      member::WatchStream::Taken taken = stream_->Take(http::ResponseWriter::kHighWater - writer_.buffered());
+      reads::WatchStream::Taken taken = stream_->Take(http::ResponseWriter::kHighWater - writer_.buffered());
       for (const int64_t id : taken.forbidden) {
         options_.erase(id);
         Send({.revision = core_->member().current_revision(),
@@ -340,7 +341,7 @@ class WatchHandler final : public grpc::StreamHandler {
   std::chrono::nanoseconds tick_interval_{0};
 
   Alive alive_;
-  std::unique_ptr<member::WatchStream> stream_;
+  std::unique_ptr<reads::WatchStream> stream_;
   LeaderGuard guard_;
 };
 

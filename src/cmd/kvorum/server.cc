@@ -367,7 +367,7 @@ absl::Status ServerImpl::OpenArchive() {
   options.metrics = &metrics_;
   options.moments = &recorder_->moments();
   options.is_leader = [this] { return member_->status().is_leader; };
-  options.copy_state = [this](auto done) { member_->CopyState(std::move(done)); };
+  options.copy_state = [this](auto done) { member_->database().CopyState(std::move(done)); };
   recorder_->SetArchiver(std::make_unique<archive::Archiver>(std::move(options), std::move(target)));
   return absl::OkStatus();
 }
@@ -535,7 +535,7 @@ void ServerImpl::Serve() {
              {"advertise-client-urls", config::Texts(config_.advertise_client_urls)},
              {"listen-client-urls", config::Texts(config_.listen_client_urls)},
              {"listen-metrics-urls", config::Texts(config_.listen_metrics_urls)});
-  transport_->Start(member_.get(), &member_->cluster());
+  transport_->Start(&member_->peers(), &member_->cluster());
   // On another thread than the member's: listening is a system call, and the line may wait for nothing.
   member_->Start([this] {
     background_executor_.Post([this] {
@@ -569,7 +569,7 @@ void ServerImpl::StartAutoCompactor() {
 void ServerImpl::ProposeCompaction(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) {
   std::string request;  // etcdserverpb.CompactionRequest
   wire::AppendUint(request, 1, static_cast<uint64_t>(revision));
-  member_->Propose(
+  member_->writes().Propose(
       {apply::RequestKind::kCompaction, request}, {},
       SystemClock().Now() + member_->options().request_timeout(),
       [done = std::move(done)](apply::Result result) mutable { done(std::move(result.status)); });
@@ -615,7 +615,7 @@ void ServerImpl::GiveLeadershipAway() {
   absl::Notification moved;
   const MonotonicTime deadline =
       SystemClock().Now() + 2 * std::chrono::milliseconds(config_.election_timeout_ms);
-  member_->MoveLeader(best->second, deadline, [&](absl::Status status) {
+  member_->membership().MoveLeader(best->second, deadline, [&](absl::Status status) {
     if (!status.ok()) {
       KVORUM_LOG(logger_, kWarn, "leadership transfer failed",
                  LogField::Id("local-member-id", member_->id().value()),

@@ -19,7 +19,7 @@ namespace kvorum::member::testing {
 /// A member without consensus, for tests of what stands in front of it: a real store and real leases over a
 /// backend in memory, and answers that the test decides. Callbacks run on a thread of its own. Fields are set
 /// before the server starts or between calls.
-class FakeMember final : public member::Member {
+class FakeMember final : public Member, Writes, Leases, Membership, Database {
  public:
   /// `clock`: of the leases.
   explicit FakeMember(const Clock* clock = &SystemClock()) {
@@ -36,6 +36,7 @@ class FakeMember final : public member::Member {
         }
       });
     });
+    reads_ = std::make_unique<FakeReads>(this);
     state_ = {.leader = id_,
               .term = 2,
               .committed_index = 9,
@@ -96,7 +97,8 @@ class FakeMember final : public member::Member {
     absl::MutexLock lock(&mutex_);
     return last_proposal_;
   }
-  lease::Lessor& leases() { return *lessor_; }
+  lease::Lessor& mutable_lessor() { return *lessor_; }
+  backend::Backend& backend() { return *backend_; }
   cluster::Cluster& mutable_cluster() { return *cluster_; }
   auth::Store& mutable_auth() { return auth_; }
 
@@ -105,8 +107,12 @@ class FakeMember final : public member::Member {
   void Start(absl::AnyInvocable<void()> ready) override { ready(); }
   void Stop(absl::AnyInvocable<void()> done) override { done(); }
   const member::MemberOptions& options() const override { return options_value; }
-  MemberId id() const override { return id_; }
-  ClusterId cluster_id() const override { return cluster_id_; }
+  Writes& writes() override { return *this; }
+  Reads& reads() override { return *reads_; }
+  Leases& leases() override { return *this; }
+  Membership& membership() override { return *this; }
+  Database& database() override { return *this; }
+  PeerReceiver& peers() override { std::abort(); }
   member::MemberStatus status() const override {
     absl::MutexLock lock(&mutex_);
     return state_;
@@ -116,11 +122,12 @@ class FakeMember final : public member::Member {
   void ProposeAll(std::span<Proposal> proposals) override {
     for (Proposal& proposal : proposals) proposal.is_v2 ? ApplyV2(proposal) : Answer(proposal);
   }
-  bool ConfirmRead(MonotonicTime, absl::AnyInvocable<void(absl::Status)>* done) override {
-    if (confirm_at_once) return true;
-    executor_.Post([done = std::move(*done), status = read_status]() mutable { done(status); });
-    return false;
+  void ProposeOwn(const apply::Request& request, Leader, apply::Done done) override {
+    Propose(request, {}, MonotonicTime::max(), std::move(done));
   }
+  void ProposeLegacyPut(std::string_view, std::string_view, apply::Done) override { std::abort(); }
+  backend::Sizes sizes() const override { return backend_->sizes(); }
+  std::vector<mvcc::HashResult> compaction_hashes() const override { return store_->compaction_hashes(); }
   absl::Status CheckQuota(int64_t) override { return quota_status; }
   void WaitCompacted(int64_t, absl::AnyInvocable<void(absl::Status)> done) override {
     executor_.Post([done = std::move(done), status = compacted_status]() mutable { done(status); });
@@ -132,51 +139,41 @@ class FakeMember final : public member::Member {
   void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) override {
     executor_.Post([this, revision, done = std::move(done)]() mutable { done(store_->Hash(revision)); });
   }
-  void HashDatabase(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) override {
+  void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) override {
     executor_.Post([done = std::move(done)]() mutable { done(77); });
   }
-  void ReadDatabase(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) override {
+  void Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) override {
     executor_.Post([this, done = std::move(done)]() mutable {
       if (!database_status.ok()) return done(database_status);
       done(DatabaseView{.view = backend().NewReadView(), .position = backend().applied()});
     });
   }
-  void RenewLease(LeaseId id, absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override {
+  void Renew(LeaseId id, absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override {
     if (!on_renew) return done(lessor_->Renew(id));
     executor_.Post([this, id, done = std::move(done)]() mutable { done(on_renew(id)); });
   }
-  void LeaseTimeToLive(LeaseId id, bool with_keys,
-                       absl::AnyInvocable<void(absl::StatusOr<lease::LeaseView>)> done) override {
+  void TimeToLive(LeaseId id, bool with_keys,
+                  absl::AnyInvocable<void(absl::StatusOr<lease::LeaseView>)> done) override {
     done(lessor_->Get(id, with_keys));
   }
-  void ListLeases(MonotonicTime,
-                  absl::AnyInvocable<void(absl::StatusOr<std::vector<LeaseId>>)> done) override {
+  void List(MonotonicTime, absl::AnyInvocable<void(absl::StatusOr<std::vector<LeaseId>>)> done) override {
     done(lessor_->List());
   }
-  void Receive(raft::Message) override {}
-  void ReceiveSnapshot(raft::Message, absl::AnyInvocable<void(absl::Status)> done) override {
-    done(absl::OkStatus());
-  }
-  void ReportUnreachable(raft::NodeId) override {}
-  void ReportGone(raft::NodeId) override {}
-  void ReportSnapshot(raft::NodeId, bool) override {}
-  void OnRefused(const Refusal&) override {}
   absl::Status CheckAdd(const cluster::Member&) const override { return absl::OkStatus(); }
   absl::Status CheckRemove(MemberId) const override { return absl::OkStatus(); }
   void CheckPromotion(MemberId, absl::AnyInvocable<void(absl::Status)> done) override { done(change_status); }
-  void AddMember(cluster::Member added, MonotonicTime, MembersDone done) override {
+  void Add(cluster::Member added, MonotonicTime, MembersDone done) override {
     added.id = cluster::MemberIdOf(added.peer_urls, "", 1);
     Change(std::move(done), [&] { cluster_->AddMember(added, cluster::Cluster::Persist::kNo); });
   }
-  void RemoveMember(MemberId id, MonotonicTime, MembersDone done) override {
+  void Remove(MemberId id, MonotonicTime, MembersDone done) override {
     Change(std::move(done), [&] { cluster_->RemoveMember(id, cluster::Cluster::Persist::kNo); });
   }
-  void UpdateMember(MemberId id, std::vector<std::string> peer_urls, MonotonicTime,
-                    MembersDone done) override {
+  void Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime, MembersDone done) override {
     Change(std::move(done),
            [&] { cluster_->UpdatePeerUrls(id, std::move(peer_urls), cluster::Cluster::Persist::kNo); });
   }
-  void PromoteMember(MemberId id, MonotonicTime, MembersDone done) override {
+  void Promote(MemberId id, MonotonicTime, MembersDone done) override {
     Change(std::move(done), [&] { cluster_->Promote(id, cluster::Cluster::Persist::kNo); });
   }
   void MoveLeader(MemberId to, MonotonicTime, absl::AnyInvocable<void(absl::Status)> done) override {
@@ -195,11 +192,23 @@ class FakeMember final : public member::Member {
   const cluster::Cluster& cluster() const override { return *cluster_; }
   const auth::Store& auth() const override { return auth_; }
   auth::SimpleTokens& tokens() override { return tokens_; }
-  backend::Backend& backend() override { return *backend_; }
   std::vector<apply::Alarm> alarms() const override { return alarm_list; }
 
  private:
-  mvcc::Store& store() override { return *store_; }
+  class FakeReads final : public Reads {
+   public:
+    explicit FakeReads(FakeMember* member)
+        : Reads(member->store_.get(), &member->auth_, &member->options_value.read_limits), member_(*member) {}
+    bool AreConfirmed() const override { return member_.confirm_at_once; }
+    void Confirm(MonotonicTime, absl::AnyInvocable<void(absl::Status)> done) override {
+      if (AreConfirmed()) return done(absl::OkStatus());
+      member_.executor_.Post(
+          [done = std::move(done), status = member_.read_status]() mutable { done(status); });
+    }
+
+   private:
+    FakeMember& member_;
+  };
 
   void Answer(Proposal& proposal) {
     const std::optional<apply::EntryView> view = apply::ParseEntry(proposal.entry.view());
@@ -241,6 +250,7 @@ class FakeMember final : public member::Member {
   auth::SimpleTokens tokens_{&SystemClock(), auth::SimpleTokens::kDefaultTtl};
   std::unique_ptr<lease::Lessor> lessor_;
   std::unique_ptr<mvcc::Store> store_;
+  std::unique_ptr<FakeReads> reads_;
   v2store::Store v2_store_{&SystemClock()};
   absl::Mutex writer_mutex_;  // the store has one writer
   mutable absl::Mutex mutex_;

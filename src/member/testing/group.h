@@ -133,8 +133,8 @@ class Group {
     request.set_lease(lease);
     return Do(world, apply::RequestKind::kPut, request, patience);
   }
-  std::optional<Member::V2Outcome> DoV2(World& world, v2store::Request request,
-                                        std::chrono::milliseconds patience = std::chrono::seconds(1)) {
+  std::optional<V2Outcome> DoV2(World& world, v2store::Request request,
+                                std::chrono::milliseconds patience = std::chrono::seconds(1)) {
     auto& outcome = outcomes_.emplace_back();
     world.ProposeV2(std::move(request), &outcome);
     Wait(patience, [&outcome] { return outcome.has_value(); });
@@ -142,8 +142,7 @@ class Group {
   }
   std::optional<absl::Status> Read(World& world, std::chrono::milliseconds patience) {
     auto& result = statuses_.emplace_back();
-    absl::AnyInvocable<void(absl::Status)> done = [&result](absl::Status status) { result = status; };
-    if (world.member().ConfirmRead(MonotonicTime::max(), &done)) return absl::OkStatus();
+    world.member().reads().Confirm(MonotonicTime::max(), [&result](absl::Status status) { result = status; });
     Wait(patience, [&result] { return result.has_value(); });
     return result;
   }
@@ -160,15 +159,15 @@ class Group {
     return result.value_or(absl::DeadlineExceededError("no answer"));
   }
   Members Add(World& world, cluster::Member member) {
-    return DoChange([&](auto done) { world.member().AddMember(member, MonotonicTime::max(), done); });
+    return DoChange([&](auto done) { world.member().membership().Add(member, MonotonicTime::max(), done); });
   }
   Members Remove(World& world, MemberId id) {
-    return DoChange([&](auto done) { world.member().RemoveMember(id, MonotonicTime::max(), done); });
+    return DoChange([&](auto done) { world.member().membership().Remove(id, MonotonicTime::max(), done); });
   }
 
   uint32_t Hash(World& world) {
     std::optional<uint32_t> hash;
-    world.member().HashKv(0, [&hash](absl::StatusOr<mvcc::HashResult> got) {
+    world.member().database().HashKv(0, [&hash](absl::StatusOr<mvcc::HashResult> got) {
       EXPECT_TRUE(got.ok()) << got.status();
       if (got.ok()) hash = got->hash;
     });
@@ -233,7 +232,7 @@ class Group {
         if (!node.world->up() || group_->cut_off_.contains(other)) continue;
         const auto self = node.world->member().cluster().Find(MemberId(other));
         if (!self || self->peer_urls != urls) continue;
-        return node.world->member().PromoteMember(id, deadline, std::move(done));
+        return node.world->member().membership().Promote(id, deadline, std::move(done));
       }
       done(absl::UnavailableError("nobody there"));
     }
@@ -249,7 +248,7 @@ class Group {
     ~SnapshotReport() { Tell(false); }
     void Tell(bool finished) {
       if (std::exchange(told_, true) || group_->ending_ || !group_->at(from_).up()) return;
-      group_->at(from_).member().ReportSnapshot(raft::NodeId(to_), finished);
+      group_->at(from_).member().peers().ReportSnapshot(raft::NodeId(to_), finished);
     }
 
    private:
@@ -290,20 +289,20 @@ class Group {
     World* sender = nodes_.contains(from) && nodes_.at(from).world->up() ? &at(from) : nullptr;
     if (lost) {
       if (sender == nullptr) return nodes_.begin()->first;
-      sender->member().ReportUnreachable(raft::NodeId(to));
-      if (item.database != nullptr) sender->member().ReportSnapshot(raft::NodeId(to), false);
+      sender->member().peers().ReportUnreachable(raft::NodeId(to));
+      if (item.database != nullptr) sender->member().peers().ReportSnapshot(raft::NodeId(to), false);
       return from;
     }
     World& receiver = at(to);
     port(to)->heard_from_.insert(from);
     if (watch_) watch_(item.message);
     if (item.database == nullptr) {
-      receiver.member().Receive(std::move(item.message));
+      receiver.member().peers().Receive(std::move(item.message));
     } else {
       receiver.disk().TakeDatabase(item.message.snapshot->metadata.index, std::move(item.database));
       auto report = std::make_shared<SnapshotReport>(this, from, to);
-      receiver.member().ReceiveSnapshot(std::move(item.message),
-                                        [report](absl::Status status) { report->Tell(status.ok()); });
+      receiver.member().peers().ReceiveSnapshot(std::move(item.message),
+                                                [report](absl::Status status) { report->Tell(status.ok()); });
     }
     return to;
   }
@@ -328,7 +327,7 @@ class Group {
   bool ending_ = false;
   // Members write into these as long as they live.
   std::deque<std::optional<apply::Result>> results_;
-  std::deque<std::optional<Member::V2Outcome>> outcomes_;
+  std::deque<std::optional<V2Outcome>> outcomes_;
   std::deque<std::optional<absl::Status>> statuses_;
   std::deque<std::optional<Members>> members_;
   std::map<uint64_t, Node> nodes_;

@@ -11,6 +11,7 @@
 #include "gtest/gtest.h"
 #include "member/member.h"
 #include "member/testing/fakes.h"
+#include "member/testing/read_now.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::member {
@@ -24,6 +25,7 @@ class World {
 
   explicit World(uint64_t seed = 0) : order_(seed), random_order_(seed != 0) {
     options_.name = "m1";
+    options_.read_limits.inline_records = options_.read_limits.inline_bytes = INT32_MAX;
     options_.advertise_client_urls = {"http://127.0.0.1:2379"};
   }
   ~World() { Crash(); }
@@ -136,11 +138,11 @@ class World {
   /// Proposes; the result comes into `*result` when there is one.
   template <typename Request>
   void Propose(apply::RequestKind kind, const Request& request, std::optional<apply::Result>* result) {
-    member_->Propose({kind, request.SerializeAsString()}, {}, MonotonicTime::max(),
-                     [result](apply::Result got) {
-                       EXPECT_FALSE(result->has_value());
-                       *result = std::move(got);
-                     });
+    member_->writes().Propose({kind, request.SerializeAsString()}, {}, MonotonicTime::max(),
+                              [result](apply::Result got) {
+                                EXPECT_FALSE(result->has_value());
+                                *result = std::move(got);
+                              });
   }
   /// Proposes and waits.
   template <typename Request>
@@ -163,21 +165,21 @@ class World {
     return Do(apply::RequestKind::kPut, request);
   }
   /// The same for the v2 API.
-  void ProposeV2(v2store::Request request, std::optional<Member::V2Outcome>* outcome) {
-    member_->ProposeV2(std::move(request), MonotonicTime::max(), [outcome](Member::V2Outcome got) {
+  void ProposeV2(v2store::Request request, std::optional<V2Outcome>* outcome) {
+    member_->writes().ProposeV2(std::move(request), MonotonicTime::max(), [outcome](V2Outcome got) {
       EXPECT_FALSE(outcome->has_value());
       *outcome = std::move(got);
     });
   }
-  Member::V2Outcome DoV2(v2store::Request request) {
-    std::optional<Member::V2Outcome> outcome;
+  V2Outcome DoV2(v2store::Request request) {
+    std::optional<V2Outcome> outcome;
     ProposeV2(std::move(request), &outcome);
     for (int i = 0; i < 1000 && !outcome; ++i) {
       Settle();
       if (!outcome) Advance(std::chrono::milliseconds(50));
     }
     EXPECT_TRUE(outcome);
-    return outcome ? *std::move(outcome) : Member::V2Outcome{.status = absl::UnknownError("no outcome")};
+    return outcome ? *std::move(outcome) : V2Outcome{.status = absl::UnknownError("no outcome")};
   }
   /// The v2 store as a snapshot has it, but for what is this member's own: the counters of what it was asked,
   /// and how long keys had to live when it applied an event.
@@ -201,14 +203,7 @@ class World {
     return reply.kvs(0).value();
   }
   etcdserverpb::RangeResponse ReadRangeOf(const std::string& key, const std::string& end) {
-    etcdserverpb::RangeResponse response;
-    const absl::StatusOr<apply::KvReply> reply =
-        member_->OpenRead({}).ShortRange({.key = key, .range_end = end});
-    EXPECT_TRUE(reply.ok()) << reply.status();
-    if (reply.ok()) {
-      EXPECT_TRUE(response.ParseFromString(reply->body));
-    }
-    return response;
+    return ReadNow(*member_, {.key = key, .range_end = end});
   }
 
  private:

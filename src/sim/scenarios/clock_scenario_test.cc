@@ -28,7 +28,7 @@ void PutV2(Scene& scene, Node& node, const std::string& path, int64_t ttl_second
   v2store::Request request{.method = "PUT", .path = path, .value = "v"};
   request.expiration = end.time_since_epoch().count();
   const auto done = std::make_shared<bool>(false);
-  AskV2(*node.member(), request, false, [done](const member::Member::V2Outcome& outcome) {
+  AskV2(*node.member(), request, false, [done](const member::V2Outcome& outcome) {
     EXPECT_TRUE(outcome.status.ok());
     *done = true;
   });

@@ -18,7 +18,7 @@ TEST(DurabilityScenario, AMemberAloneLosesNoWriteThatItAcknowledged) {
     put.set_key("k");
     put.set_value(value);
     // The power goes in the instant in which the client is told.
-    Ask(*node.member(), put, [&](const Scene::Answer& answer) {
+    Ask(node, put, [&](const Scene::Answer& answer) {
       if (answer.ok()) scene.scheduler().After(0, [&node] { node.Kill(true); });
     });
     ASSERT_TRUE(scene.Until([&node] { return !node.up(); }));
@@ -37,7 +37,7 @@ TEST(DurabilityScenario, ALeaderAcknowledgesNothingThatAMajorityCanForget) {
     put.set_key("k");
     put.set_value(value);
     bool told = false;
-    Ask(*scene.Leader().member(), put, [&](const Scene::Answer& answer) {
+    Ask(scene.Leader(), put, [&](const Scene::Answer& answer) {
       if (answer.ok()) told = true;
       scene.scheduler().After(0, [&] {
         for (Node* node : scene.nodes()) node->Kill(true);
@@ -52,7 +52,8 @@ TEST(DurabilityScenario, ALeaderAcknowledgesNothingThatAMajorityCanForget) {
 
 uint32_t HashOf(Scene& scene, Node& node) {
   std::optional<uint32_t> hash;
-  node.member()->HashKv(0, [&hash](absl::StatusOr<mvcc::HashResult> result) { hash = result->hash; });
+  node.member()->database().HashKv(0,
+                                   [&hash](absl::StatusOr<mvcc::HashResult> result) { hash = result->hash; });
   EXPECT_TRUE(scene.Until([&] { return hash.has_value(); }));
   return hash.value_or(0);
 }

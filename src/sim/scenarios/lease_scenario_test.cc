@@ -85,8 +85,8 @@ bool ARenewalByADeposedLeaderIsKept() {
   old.Resume();
   EXPECT_TRUE(old.member()->status().is_leader) << "as far as it knows";
   std::optional<absl::Status> told;
-  old.member()->RenewLease(LeaseId(kLease),
-                           [&told](const absl::StatusOr<int64_t>& ttl) { told = ttl.status(); });
+  old.member()->leases().Renew(LeaseId(kLease),
+                               [&told](const absl::StatusOr<int64_t>& ttl) { told = ttl.status(); });
   const Instant asked = scene.scheduler().now();
   scene.Let(50 * kMillisecond);
   scene.network().SetFilter(nullptr);
@@ -113,7 +113,8 @@ TEST(LeaseScenario, ALeaseThatNobodyRenewsEndsHoweverOftenTheLeaderMoves) {
     const Instant latest = scene.scheduler().now() + 9 * kSecond;
     while (scene.scheduler().now() < latest) {
       Node& leader = scene.Leader();
-      leader.member()->MoveLeader(scene.Other(leader).id(), MonotonicTime::max(), [](const absl::Status&) {});
+      leader.member()->membership().MoveLeader(scene.Other(leader).id(), MonotonicTime::max(),
+                                               [](const absl::Status&) {});
       scene.Let(tenure);
     }
     EXPECT_EQ(scene.Get(scene.Leader(), "k"), "(none)") << tenure;

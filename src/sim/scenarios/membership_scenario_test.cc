@@ -19,7 +19,7 @@ void PutMany(Scene& scene, Node& node, int count) {
 }
 
 /// Waits for what a change of the membership came to.
-absl::Status Change(Scene& scene, absl::FunctionRef<void(member::Member::MembersDone)> change) {
+absl::Status Change(Scene& scene, absl::FunctionRef<void(member::MembersDone)> change) {
   auto status = std::make_shared<std::optional<absl::Status>>();
   change(
       [status](const absl::StatusOr<std::vector<cluster::Member>>& members) { *status = members.status(); });
@@ -71,8 +71,9 @@ TEST(MembershipScenario, AMemberThatWasRemovedDoesNotComeBackWithARestart) {
   const std::vector<MemberId> first = IdsOf(scene.nodes());
   Node& extra = scene.Join();
   PutMany(scene, scene.Leader(), 30);
-  ASSERT_TRUE(Change(scene, [&](member::Member::MembersDone done) {
-                scene.node(0).member()->RemoveMember(extra.id(), MonotonicTime::max(), std::move(done));
+  ASSERT_TRUE(Change(scene, [&](member::MembersDone done) {
+                scene.node(0).member()->membership().Remove(extra.id(), MonotonicTime::max(),
+                                                            std::move(done));
               }).ok());
   scene.Leave(extra);
   ExpectMembers(scene, first);
@@ -90,9 +91,9 @@ TEST(MembershipScenario, AVoterThatWasALearnerStaysAVoter) {
   Node& learner = scene.Join(true);
   ASSERT_TRUE(scene.Until([&] {
     return Change(scene,
-                  [&](member::Member::MembersDone done) {
-                    scene.Leader().member()->PromoteMember(learner.id(), MonotonicTime::max(),
-                                                           std::move(done));
+                  [&](member::MembersDone done) {
+                    scene.Leader().member()->membership().Promote(learner.id(), MonotonicTime::max(),
+                                                                  std::move(done));
                   })
         .ok();
   }));
@@ -217,7 +218,7 @@ TEST(MembershipScenario, TheOnlyVoterReadsWhatAPromotedLearnerAcknowledged) {
   Node& learner = scene.Join(true);
   scene.Let(kSecond);
   leader.Slow(1, kSecond);  // applies late
-  leader.member()->PromoteMember(learner.id(), MonotonicTime::max(), [](const auto&) {});
+  leader.member()->membership().Promote(learner.id(), MonotonicTime::max(), [](const auto&) {});
   ASSERT_TRUE(scene.Until([&] { return !learner.member()->cluster().IsLocalLearner(); }));
   for (int i = 0; i < 10; ++i) {
     const std::string value = fmt::format("{}", i);

@@ -17,7 +17,7 @@ etcdserverpb::RangeRequest ReadOf(const std::string& key) {
 struct Told {
   std::string text;
   void Ask(Node& node, const std::string& key) {
-    sim::Ask(*node.member(), ReadOf(key), [this](Scene::Answer answer) {
+    sim::Ask(node, ReadOf(key), [this](Scene::Answer answer) {
       text = answer.ok() ? std::get<etcdserverpb::RangeResponse>(*answer).kvs(0).value()
                          : std::string(answer.status().message());
     });

@@ -98,7 +98,7 @@ void Scene::Settle() {
 Scene::Answer Scene::Ask(Node& node, const Operation::Request& request, Instant bound) {
   auto answer = std::make_shared<std::optional<Answer>>();
   if (node.member() == nullptr) return absl::UnavailableError("connection refused");
-  sim::Ask(*node.member(), request, [answer](Answer given) { *answer = std::move(given); });
+  sim::Ask(node, request, [answer](Answer given) { *answer = std::move(given); });
   if (!Until([&] { return answer->has_value(); }, bound)) return absl::DeadlineExceededError("no answer");
   return **answer;
 }
@@ -141,8 +141,8 @@ absl::Status Scene::Propose(Node& node, apply::RequestKind kind,
                             const google::protobuf::MessageLite& request) {
   member::Member& member = *node.member();
   auto status = std::make_shared<std::optional<absl::Status>>();
-  member.Propose({kind, request.SerializeAsString()}, {}, MonotonicTime::max(),
-                 [status](const apply::Result& result) { *status = result.status; });
+  member.writes().Propose({kind, request.SerializeAsString()}, {}, MonotonicTime::max(),
+                          [status](const apply::Result& result) { *status = result.status; });
   if (!Until([&] { return status->has_value(); })) return absl::DeadlineExceededError("no answer");
   return **status;
 }
@@ -157,8 +157,8 @@ void Scene::Grant(Node& node, int64_t lease, int64_t ttl_seconds) {
 
 absl::Status Scene::Renew(Node& node, int64_t lease) {
   auto status = std::make_shared<std::optional<absl::Status>>();
-  node.member()->RenewLease(LeaseId(lease),
-                            [status](const absl::StatusOr<int64_t>& ttl) { *status = ttl.status(); });
+  node.member()->leases().Renew(LeaseId(lease),
+                                [status](const absl::StatusOr<int64_t>& ttl) { *status = ttl.status(); });
   if (!Until([&] { return status->has_value(); })) return absl::DeadlineExceededError("no answer");
   return **status;
 }
@@ -189,7 +189,7 @@ Node& Scene::Join(bool learner) {
   cluster::Member added;
   added.peer_urls = {UrlOf(number)};
   added.is_learner = learner;
-  leader.member()->AddMember(
+  leader.member()->membership().Add(
       added, MonotonicTime::max(),
       [members](absl::StatusOr<std::vector<cluster::Member>> now) { *members = std::move(now); });
   KVORUM_CHECK(Until([&] { return members->has_value(); }) && (*members)->ok(), "no member was added");

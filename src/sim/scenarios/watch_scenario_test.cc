@@ -158,7 +158,7 @@ TEST(WatchScenario, WatchersMadeInAHurryLoseNothing) {
     etcdserverpb::PutRequest put;
     put.set_key("a");
     put.set_value(std::to_string(i + 2));
-    Ask(*leader.member(), put, [](const Scene::Answer&) {});
+    Ask(leader, put, [](const Scene::Answer&) {});
     const int64_t revision = follower.member()->current_revision();
     const int64_t start = std::max<int64_t>(2, revision + 1 - i % 7);
     watches.emplace_back(

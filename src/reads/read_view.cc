@@ -1,16 +1,23 @@
-#include "member/read_view.h"
+#include "reads/read_view.h"
 
 #include <optional>
 
 #include "base/status.h"
 
-namespace kvorum::member {
+namespace kvorum::reads {
 
-absl::StatusOr<RangeReader> ReadView::Range(const apply::RangeRequestView& request,
-                                            RangeReader::Checks checks) const {
+absl::StatusOr<RangeRead> ReadView::Range(const apply::RangeRequestView& request) const {
   KVORUM_ASSIGN_OR_RETURN(const auth::ReadPermit permit,
                           users_.PermitRead(caller_, request.key, request.range_end));
-  return RangeReader(store_, request, checks, permit);
+  return absl::StatusOr<RangeRead>(absl::in_place, RangeReader(store_, request, permit), limits_);
+}
+
+absl::StatusOr<std::unique_ptr<RangeChunks>> ReadView::Chunks(
+    const apply::RangeRequestView& request, std::shared_ptr<const void> request_bytes) const {
+  KVORUM_ASSIGN_OR_RETURN(const auth::ReadPermit permit,
+                          users_.PermitRead(caller_, request.key, request.range_end));
+  return std::make_unique<RangeChunks>(RangeReader(store_, request, permit), std::move(request_bytes),
+                                       limits_);
 }
 
 absl::StatusOr<mvcc::KeyChanges> ReadView::Changes(std::string_view key, int64_t before, size_t most) const {
@@ -23,14 +30,6 @@ absl::StatusOr<mvcc::KeyChanges> ReadView::Changes(std::string_view key, int64_t
 absl::StatusOr<KeyTree> ReadView::Tree() const {
   KVORUM_ASSIGN_OR_RETURN(auth::Store::Reach reach, users_.ReachOf(caller_, auth::Access::kRead));
   return KeyTree(store_, std::move(reach));
-}
-
-absl::StatusOr<apply::KvReply> ReadView::ShortRange(const apply::RangeRequestView& request) const {
-  KVORUM_ASSIGN_OR_RETURN(const auth::ReadPermit permit,
-                          users_.PermitRead(caller_, request.key, request.range_end));
-  KVORUM_ASSIGN_OR_RETURN(apply::KvReply reply, apply::ReadRange(*store_, request));
-  KVORUM_RETURN_IF_ERROR(permit.Check());
-  return reply;
 }
 
 absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn,
@@ -59,4 +58,10 @@ absl::StatusOr<bool> ReadView::ReadsAtMost(const apply::TxnRequestView& txn, app
   return fits;
 }
 
-}  // namespace kvorum::member
+bool ReadView::ReadsLittle(const apply::TxnRequestView& txn) const {
+  // If it cannot be measured, the long way will find the error again.
+  return apply::ReadsFewKeys(txn) ||
+         ReadsAtMost(txn, {.keys = limits_.inline_records, .bytes = limits_.inline_bytes}).value_or(false);
+}
+
+}  // namespace kvorum::reads

@@ -1,4 +1,4 @@
-#include "member/watch_stream.h"
+#include "reads/watch_stream.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "base/planted_bug.h"
 #include "base/status.h"
 
-namespace kvorum::member {
+namespace kvorum::reads {
 
 absl::StatusOr<int64_t> WatchStream::Watch(int64_t watch_id, mvcc::WatchSpec spec) {
   // A negative start makes no watcher.
@@ -45,4 +45,4 @@ void WatchStream::CancelForbidden(Taken* taken) {
   });
 }
 
-}  // namespace kvorum::member
+}  // namespace kvorum::reads

@@ -13,14 +13,21 @@
 #include "auth/store.h"
 #include "mvcc/store.h"
 
-namespace kvorum::member {
+namespace kvorum::reads {
 
 /// The watchers of one client, each held to what he may read: when it is made, and again whenever users or
-/// permissions changed. Made by Member::NewWatchStream; owned and called by one thread.
+/// permissions changed. Owned and called by one thread.
 class WatchStream {
  public:
   /// Who watches, as of now. Errors: those of auth/errors.h.
   using Identify = std::function<absl::StatusOr<auth::Identity>()>;
+
+  /// Borrows the store and the users. `ready`: see mvcc::WatchHub::NewStream.
+  WatchStream(mvcc::Store* store, const auth::Store* users, Identify identify,
+              absl::AnyInvocable<void()> ready)
+      : users_(*users),
+        identify_(std::move(identify)),
+        stream_(store->watch_hub().NewStream(std::move(ready))) {}
 
   /// As mvcc::WatchStream::Watch. Errors besides its own: those of auth/errors.h.
   absl::StatusOr<int64_t> Watch(int64_t watch_id, mvcc::WatchSpec spec);
@@ -50,13 +57,6 @@ class WatchStream {
   int64_t SyncedRevision(int64_t watch_id) { return stream_->SyncedRevision(watch_id); }
 
  private:
-  friend class Member;
-  WatchStream(mvcc::Store* store, const auth::Store* users, Identify identify,
-              absl::AnyInvocable<void()> ready)
-      : users_(*users),
-        identify_(std::move(identify)),
-        stream_(store->watch_hub().NewStream(std::move(ready))) {}
-
   void CancelForbidden(Taken* taken);
 
   const auth::Store& users_;
@@ -66,4 +66,4 @@ class WatchStream {
   uint64_t checked_at_ = 0;  // the permissions' state when the watchers were looked at last
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::reads

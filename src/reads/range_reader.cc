@@ -1,32 +1,19 @@
-#include "member/range_reader.h"
+#include "reads/range_reader.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "apply/range_view.h"
 #include "base/status.h"
 
-namespace kvorum::member {
+namespace kvorum::reads {
 
-absl::Status RecordPiece::Check() const {
-  for (size_t i = 0; i < count; ++i) KVORUM_RETURN_IF_ERROR(found.Check(i));
-  return absl::OkStatus();
-}
-
-size_t RecordPiece::EncodedSize() const {
-  size_t size = 0;
-  for (size_t i = 0; i < count; ++i) size += apply::KvFieldSize(found.records[i], false);
-  return size;
-}
-
-RangeReader::RangeReader(mvcc::Store* store, const apply::RangeRequestView& request, Checks checks,
+RangeReader::RangeReader(mvcc::Store* store, const apply::RangeRequestView& request,
                          const auth::ReadPermit& permit)
     : store_(store),
       request_(request),
       permit_(permit),
       fetch_(apply::FetchLimit(request_)),
-      plain_(apply::IsInStoreOrder(request_)),
-      checks_later_(checks == Checks::kLater && plain_ && !request_.keys_only) {}
+      plain_(apply::IsInStoreOrder(request_)) {}
 
 absl::Status RangeReader::Next(int64_t records, size_t max_bytes) {
   const bool first = next_key_.empty();
@@ -42,7 +29,7 @@ absl::Status RangeReader::Next(int64_t records, size_t max_bytes) {
   absl::StatusOr<mvcc::RangeResult> result = store_->Range(options);
   if (!result.ok()) return result.status();
   result_ = *std::move(result);
-  if (!checks_later_) KVORUM_RETURN_IF_ERROR(CheckUpTo(max_bytes));
+  if (!checks_later()) KVORUM_RETURN_IF_ERROR(CheckUpTo(max_bytes));
   if (first) {
     revision_ = result_.revision;
     count_ = result_.count;
@@ -67,18 +54,30 @@ absl::Status RangeReader::CheckUpTo(size_t max_bytes) {
   return absl::OkStatus();
 }
 
-void RangeReader::Restart() {
-  *this = RangeReader(store_, request_, checks_later_ ? Checks::kLater : Checks::kAtOnce, permit_);
-}
-
-std::span<const std::string_view> RangeReader::LimitedPiece() const {
-  const std::span<const std::string_view> records(result_.records);
-  return more() ? records.first(records.size() - 1) : records;
-}
-
 RecordPiece RangeReader::TakePiece() {
-  const size_t count = LimitedPiece().size();
+  const size_t count = result_.records.size() - (plain_ && more() ? 1 : 0);
   return {.found = std::exchange(result_, {}), .count = count, .cold = {}};
 }
 
-}  // namespace kvorum::member
+absl::Status RangeReader::ForEachPiece(int64_t piece_records, const std::atomic<bool>& cancelled,
+                                       absl::FunctionRef<void(RecordPiece)> visit) {
+  for (visit(TakePiece()); !complete_; visit(TakePiece())) {
+    if (cancelled.load(std::memory_order_relaxed)) return absl::CancelledError("context canceled");
+    KVORUM_RETURN_IF_ERROR(Next(piece_records));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RangeReader::Selected> RangeReader::Select(int64_t piece_records,
+                                                          const std::atomic<bool>& cancelled) {
+  Selected selected;
+  std::vector<std::string_view> records;
+  KVORUM_RETURN_IF_ERROR(ForEachPiece(piece_records, cancelled, [&](RecordPiece piece) {
+    records.insert(records.end(), piece.records().begin(), piece.records().end());
+    selected.pins.push_back(std::move(piece.found.pin));
+  }));
+  selected.selection = apply::SelectRecords(request_, std::move(records), count_);
+  return selected;
+}
+
+}  // namespace kvorum::reads

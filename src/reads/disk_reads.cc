@@ -1,4 +1,4 @@
-#include "api/v3/disk_reads.h"
+#include "reads/disk_reads.h"
 
 #include <algorithm>
 #include <chrono>
@@ -9,11 +9,10 @@
 #include "base/direct_reader.h"
 #include "base/resident.h"
 
-namespace kvorum::api_v3 {
+namespace kvorum::reads {
 namespace {
 
 using backend::ColdValues;
-using member::RecordPiece;
 
 /// How long a read into the page cache is waited for before the next look, at first and at most. Where memory
 /// is short, the system may not begin to read at all, so that the use itself has to.
@@ -34,10 +33,9 @@ void Load(RecordPiece* piece) {
   for (const std::string_view record : rest.awaited()) WaitUntilInMemory(record);
 }
 
-/// A piece that a loop waits for.
+/// A piece that the caller's thread waits for.
 struct Waiting {
-  Core& core;
-  http::Loop& loop;
+  Threads threads;
   RecordPiece piece;
   absl::AnyInvocable<void(RecordPiece)> then;
 
@@ -45,26 +43,26 @@ struct Waiting {
 };
 
 void LoadElsewhere(Waiting waiting) {
-  Executor& bulk = waiting.core.bulk_executor();
+  Executor& bulk = *waiting.threads.bulk;
   bulk.Post([waiting = std::move(waiting)]() mutable {
     Load(&waiting.piece);
-    http::Loop& loop = waiting.loop;
-    loop.Post([waiting = std::move(waiting)]() mutable { waiting.Finish(); });
+    IoExecutor& home = *waiting.threads.home;
+    home.Post([waiting = std::move(waiting)]() mutable { waiting.Finish(); });
   });
 }
 
 /// Looks again and again, because the system does not tell when a page has come into its cache.
 void AwaitCache(Waiting waiting, std::chrono::microseconds wait = kFirstDiskWait) {
   if (wait > kLongestDiskWait) return LoadElsewhere(std::move(waiting));
-  http::Loop& loop = waiting.loop;
-  loop.PostAfter(wait, [waiting = std::move(waiting), wait]() mutable {
+  IoExecutor& home = *waiting.threads.home;
+  home.PostAfter(wait, [waiting = std::move(waiting), wait]() mutable {
     if (std::ranges::all_of(waiting.piece.cold.awaited(), BringIntoMemory)) return waiting.Finish();
     AwaitCache(std::move(waiting), 2 * wait);
   });
 }
 
-void ReadOnLoop(Waiting waiting) {
-  http::Loop& loop = waiting.loop;
+void ReadAtHome(Waiting waiting) {
+  IoExecutor& home = *waiting.threads.home;
   DirectRead* const read = waiting.piece.cold.reads().data();
   absl::AnyInvocable<void()> done = [waiting = std::move(waiting)]() mutable {
     RecordPiece& piece = waiting.piece;
@@ -72,7 +70,7 @@ void ReadOnLoop(Waiting waiting) {
     piece.cold = ColdValues(piece.records());
     AwaitCache(std::move(waiting));
   };
-  loop.Read(read, std::move(done));
+  home.Read(read, std::move(done));
 }
 
 }  // namespace
@@ -84,14 +82,13 @@ bool FindCold(RecordPiece* piece) {
   return !piece->cold.awaited().empty() || !piece->cold.reads().empty();
 }
 
-void WhenInMemory(Core& core, http::Loop& loop, RecordPiece piece,
-                  absl::AnyInvocable<void(RecordPiece)> then) {
+void WhenInMemory(const Threads& threads, RecordPiece piece, absl::AnyInvocable<void(RecordPiece)> then) {
   const size_t awaited = piece.cold.awaited().size();
   const size_t reads = piece.cold.reads().size();
-  Waiting waiting{.core = core, .loop = loop, .piece = std::move(piece), .then = std::move(then)};
+  Waiting waiting{.threads = threads, .piece = std::move(piece), .then = std::move(then)};
   if (awaited + reads > 1) return LoadElsewhere(std::move(waiting));
   // A get does not queue up behind long reads.
-  if (reads == 1) return ReadOnLoop(std::move(waiting));
+  if (reads == 1) return ReadAtHome(std::move(waiting));
   AwaitCache(std::move(waiting));
 }
 
@@ -104,4 +101,4 @@ size_t LoadIntoMemory(RecordPiece* piece) {
   return bytes;
 }
 
-}  // namespace kvorum::api_v3
+}  // namespace kvorum::reads

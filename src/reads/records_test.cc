@@ -1,14 +1,13 @@
-#include "api/v3/record_source.h"
+#include "reads/records.h"
 
 #include <gtest/gtest.h>
 
 #include <set>
 
-#include "api/v3/errors.h"
 #include "mvcc/record_format.h"
 #include "proto/rpc.pb.h"
 
-namespace kvorum::api_v3 {
+namespace kvorum::reads {
 namespace {
 
 /// Says which records were checked, and finds one of them damaged.
@@ -35,7 +34,7 @@ class CheckingView final : public backend::ReadView {
   int* const open_;
 };
 
-class ApiV3RecordSource : public ::testing::Test {
+class RecordsTest : public ::testing::Test {
  protected:
   /// The records as they are stored; what begins with "safe" needs no check.
   RecordPiece Piece(const std::vector<std::string>& records, size_t count) {
@@ -49,11 +48,11 @@ class ApiV3RecordSource : public ::testing::Test {
     return piece;
   }
 
-  static absl::StatusOr<std::string> Drain(RecordSource& source, size_t step) {
+  static absl::StatusOr<std::string> Drain(Records& source, size_t step) {
     std::string all;
     while (all.size() < source.size()) {
       std::string some(std::min(step, source.size() - all.size()), '?');
-      if (absl::Status status = source.Fill(some.data(), some.size()); !status.ok()) return status;
+      if (absl::Status status = source.Read(some.data(), some.size()); !status.ok()) return status;
       all += some;
     }
     return all;
@@ -64,7 +63,7 @@ class ApiV3RecordSource : public ::testing::Test {
   int open_ = 0;
 };
 
-TEST_F(ApiV3RecordSource, GivesTheSameBytesInWhateverSteps) {
+TEST_F(RecordsTest, GivesTheSameBytesInWhateverSteps) {
   etcdserverpb::RangeResponse expected;
   std::vector<std::string> records;
   for (int i = 0; i < 5; ++i) {
@@ -73,13 +72,11 @@ TEST_F(ApiV3RecordSource, GivesTheSameBytesInWhateverSteps) {
     kv->set_value(std::string(static_cast<size_t>(i) * 100, 'v'));
     records.push_back(kv->SerializeAsString());
   }
-  expected.set_count(9);
   for (const size_t step : {size_t{1}, size_t{7}, size_t{100}, size_t{100'000}}) {
-    std::vector<RecordPiece> pieces;
-    pieces.push_back(Piece({records[0], records[1]}, 2));
-    pieces.push_back(Piece({}, 0));
-    pieces.push_back(Piece({records[2], records[3], records[4], "one more than the limit"}, 3));
-    RecordSource source("", std::move(pieces), "\x20\x09");
+    Records source;
+    source.Add(Piece({records[0], records[1]}, 2));
+    source.Add(Piece({}, 0));
+    source.Add(Piece({records[2], records[3], records[4], "one more than the limit"}, 3));
     const absl::StatusOr<std::string> all = Drain(source, step);
     ASSERT_TRUE(all.ok()) << all.status();
     etcdserverpb::RangeResponse response;
@@ -88,33 +85,36 @@ TEST_F(ApiV3RecordSource, GivesTheSameBytesInWhateverSteps) {
   }
 }
 
-TEST_F(ApiV3RecordSource, ChecksARecordWhenItIsDueAndLetsGoOfWhatIsSent) {
-  std::vector<RecordPiece> pieces;
-  pieces.push_back(Piece({"a", "safe"}, 2));
-  pieces.push_back(Piece({"b"}, 1));
-  RecordSource source("head", std::move(pieces), "tail");
-  ASSERT_EQ(source.size(), 4u + 3 + 6 + 3 + 4);
+TEST_F(RecordsTest, ChecksARecordWhenItIsDueAndLetsGoOfWhatIsSent) {
+  Records source;
+  source.Add(Piece({"a", "safe"}, 2));
+  source.Add(Piece({"b"}, 1));
+  ASSERT_EQ(source.size(), 3u + 6 + 3);
   char out[32];
-  ASSERT_TRUE(source.Fill(out, 4).ok());
   EXPECT_TRUE(checked_.empty());
-  ASSERT_TRUE(source.Fill(out, 9).ok());
+  ASSERT_TRUE(source.Read(out, 9).ok());
   EXPECT_EQ(checked_, std::vector<std::string>{"a"});
   EXPECT_EQ(open_, 2);
-  ASSERT_TRUE(source.Fill(out, 3).ok());
+  ASSERT_TRUE(source.Read(out, 3).ok());
   EXPECT_EQ(checked_, (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(open_, 1);
-  ASSERT_TRUE(source.Fill(out, 4).ok());
-  EXPECT_EQ(std::string_view(out, 4), "tail");
 }
 
-TEST_F(ApiV3RecordSource, StopsBeforeADamagedRecord) {
-  std::vector<RecordPiece> pieces;
-  pieces.push_back(Piece({"a", "damaged", "b"}, 3));
-  RecordSource source("", std::move(pieces), "tail");
+TEST_F(RecordsTest, StopsBeforeADamagedRecord) {
+  Records source;
+  source.Add(Piece({"a", "damaged", "b"}, 3));
   char out[32];
-  ASSERT_TRUE(source.Fill(out, 3).ok());
-  EXPECT_EQ(source.Fill(out, 1), ToClientError(absl::DataLossError("checksum mismatch")));
+  ASSERT_TRUE(source.Read(out, 3).ok());
+  EXPECT_EQ(source.Read(out, 1), absl::DataLossError("checksum mismatch"));
+}
+
+TEST_F(RecordsTest, NothingIsCopiedWholeBeforeItIsChecked) {
+  Records records;
+  records.Add(Piece({"a", "damaged"}, 2));
+  EXPECT_TRUE(absl::IsDataLoss(records.Check()));
+  char out[32];
+  EXPECT_DEATH(records.CopyTo(out), "checked_");
 }
 
 }  // namespace
-}  // namespace kvorum::api_v3
+}  // namespace kvorum::reads

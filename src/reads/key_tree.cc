@@ -1,4 +1,4 @@
-#include "member/key_tree.h"
+#include "reads/key_tree.h"
 
 #include <algorithm>
 #include <cstring>
@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::member {
+namespace kvorum::reads {
 namespace {
 
 /// Keys that a search looks at under one hold of the index' lock, and for one page.
@@ -199,4 +199,4 @@ absl::StatusOr<KeyTree::Page> KeyTree::Search(std::string_view text, std::string
   return page;
 }
 
-}  // namespace kvorum::member
+}  // namespace kvorum::reads

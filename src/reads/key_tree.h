@@ -11,7 +11,7 @@
 #include "auth/store.h"
 #include "mvcc/store.h"
 
-namespace kvorum::member {
+namespace kvorum::reads {
 
 /// The names of the keys that one caller may read, as a tree and to be searched. It reads the index alone, a
 /// bounded piece at a time, so that a million keys take no longer to show than a hundred. Made by a ReadView.
@@ -68,4 +68,4 @@ class KeyTree {
   const auth::Store::Reach reach_;
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::reads

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <algorithm>
+#include <utility>
+
+#include "apply/state.h"
+#include "member/options.h"
+#include "member/reads.h"
+#include "replication/raft_loop.h"
+
+namespace kvorum::member {
+
+/// Implements Reads with the replicated log.
+class ConfirmedReads final : public Reads {
+ public:
+  /// Borrows everything.
+  ConfirmedReads(apply::State* state, replication::RaftLoop* loop, const replication::SharedState* shared,
+                 const MemberOptions* options, const Clock* clock)
+      : Reads(&state->store(), &state->auth(), &options->read_limits),
+        loop_(*loop),
+        shared_(*shared),
+        timeout_(options->request_timeout()),
+        clock_(*clock) {}
+
+  bool AreConfirmed() const override { return shared_.ReadsAreConfirmed(); }
+  void Confirm(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) override {
+    if (AreConfirmed()) return done(absl::OkStatus());
+    loop_.ConfirmRead(std::min(deadline, clock_.Now() + timeout_), std::move(done));
+  }
+
+ private:
+  replication::RaftLoop& loop_;
+  const replication::SharedState& shared_;
+  const std::chrono::nanoseconds timeout_;
+  const Clock& clock_;
+};
+
+}  // namespace kvorum::member

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "backend/backend.h"
+#include "member/ports.h"
+#include "mvcc/store.h"
+
+namespace kvorum::member {
+
+/// The whole database as of one position of the log. Everything up to there was on disk when the view was
+/// made, so it has nothing that a finished compaction removed.
+struct DatabaseView {
+  std::unique_ptr<backend::ReadView> view;
+  backend::AppliedPosition position;
+};
+
+/// This member's database as a whole, for operators, backups and checks. See Member for threads.
+class Database {
+ public:
+  virtual ~Database() = default;
+
+  virtual backend::Sizes sizes() const = 0;
+  virtual void Defragment(absl::AnyInvocable<void(absl::Status)> done) = 0;
+  /// Calls `done` when a scheduled compaction has removed everything up to `revision`, durably.
+  virtual void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) = 0;
+
+  /// See mvcc::Store::Hash.
+  virtual void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) = 0;
+  /// See mvcc::Store::compaction_hashes.
+  virtual std::vector<mvcc::HashResult> compaction_hashes() const = 0;
+  /// Of all buckets (docs/reference/v3-api.md, "Hash").
+  virtual void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) = 0;
+
+  virtual void Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) = 0;
+  /// The state as of some moment from now on. `done` is not called if the member stops.
+  virtual void CopyState(absl::AnyInvocable<void(StateCopy)> done) = 0;
+};
+
+}  // namespace kvorum::member

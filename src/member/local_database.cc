@@ -1,0 +1,64 @@
+#include "member/local_database.h"
+
+#include "base/crc32c.h"
+#include "base/status.h"
+#include "member/errors.h"
+
+namespace kvorum::member {
+namespace {
+
+using backend::Bucket;
+
+bool IsSkipped(Bucket bucket, std::string_view key) {
+  return bucket == Bucket::kMeta && (key == "term" || key == "consistent_index" || key == "storageVersion");
+}
+
+absl::StatusOr<uint32_t> HashBackend(backend::Backend& backend) {
+  uint32_t crc = 0;
+  const std::unique_ptr<backend::ReadView> view = backend.NewReadView();
+  for (size_t i = 0; i < backend::kBucketCount; ++i) {
+    const auto bucket = static_cast<Bucket>(i);
+    crc = Crc32c(crc, BucketName(bucket));
+    KVORUM_RETURN_IF_ERROR(view->Scan(bucket, {}, {}, [&](std::string_view key, std::string_view value) {
+      if (!IsSkipped(bucket, key)) crc = Crc32c(Crc32c(crc, key), value);
+      return true;
+    }));
+  }
+  return crc;
+}
+
+}  // namespace
+
+void LocalDatabase::WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) {
+  apply_executor_.Post(
+      [this, revision, done = std::move(done)]() mutable { compactor_.Wait(revision, std::move(done)); });
+}
+
+void LocalDatabase::HashKv(int64_t revision,
+                           absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) {
+  background_executor_.Post(
+      [this, revision, done = std::move(done)]() mutable { done(store_.Hash(revision)); });
+}
+
+void LocalDatabase::Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) {
+  background_executor_.Post([this, done = std::move(done)]() mutable {
+    const MonotonicTime start = background_executor_.clock().Now();
+    absl::StatusOr<uint32_t> hash = HashBackend(backend_);
+    metrics_.hash_duration.Observe(background_executor_.clock().Now() - start);
+    done(std::move(hash));
+  });
+}
+
+void LocalDatabase::Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) {
+  if (stopped_.load()) return done(StoppedError());
+  backend_.Commit([this, done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return done(std::move(status));
+    // On the apply thread no entry is half applied, so the view and the position belong together.
+    apply_executor_.Post([this, done = std::move(done)]() mutable {
+      if (stopped_.load()) return done(StoppedError());
+      done(DatabaseView{.view = backend_.NewReadView(), .position = backend_.applied()});
+    });
+  });
+}
+
+}  // namespace kvorum::member

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <atomic>
+#include <utility>
+
+#include "member/apply_loop.h"
+#include "member/compactor.h"
+#include "member/database.h"
+#include "member/metrics.h"
+
+namespace kvorum::member {
+
+/// Implements Database: takes each request to the thread that may serve it.
+class LocalDatabase final : public Database {
+ public:
+  /// Borrows everything.
+  LocalDatabase(mvcc::Store* store, ApplyLoop* apply_loop, Compactor* compactor, Metrics* metrics,
+                const Ports& ports)
+      : store_(*store),
+        apply_loop_(*apply_loop),
+        compactor_(*compactor),
+        metrics_(*metrics),
+        backend_(*ports.backend),
+        apply_executor_(*ports.apply_executor),
+        background_executor_(*ports.background_executor) {}
+
+  /// Read fails from now on.
+  void Stop() { stopped_.store(true); }
+
+  backend::Sizes sizes() const override { return backend_.sizes(); }
+  void Defragment(absl::AnyInvocable<void(absl::Status)> done) override {
+    backend_.Defragment(std::move(done));
+  }
+  void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) override;
+  void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) override;
+  std::vector<mvcc::HashResult> compaction_hashes() const override { return store_.compaction_hashes(); }
+  void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) override;
+  void Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> done) override;
+  void CopyState(absl::AnyInvocable<void(StateCopy)> done) override { apply_loop_.Copy(std::move(done)); }
+
+ private:
+  mvcc::Store& store_;
+  ApplyLoop& apply_loop_;
+  Compactor& compactor_;
+  Metrics& metrics_;
+  backend::Backend& backend_;
+  Executor& apply_executor_;
+  Executor& background_executor_;
+  std::atomic<bool> stopped_{false};
+};
+
+}  // namespace kvorum::member

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "base/clock.h"
+#include "cluster/cluster.h"
+
+namespace kvorum::member {
+
+/// Gets the members as of the change.
+using MembersDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<cluster::Member>>)>;
+enum class DowngradeAction : uint8_t { kValidate, kEnable, kCancel };
+
+/// Changes of the cluster (docs/reference/v3-api.md, "Members"). See Member for threads. A deadline counts up
+/// to MemberOptions::request_timeout() from now. Errors: those of docs/reference/v3-errors.md, "Internal
+/// texts", and those of Writes.
+class Membership {
+ public:
+  virtual ~Membership() = default;
+
+  // What Add and Remove refuse at once, because it would risk the quorum.
+  virtual absl::Status CheckAdd(const cluster::Member& member) const = 0;
+  virtual absl::Status CheckRemove(MemberId id) const = 0;
+  /// `member` has peer URLs and a role. Its id is made from the URLs and the time, so the caller finds it in
+  /// the result by its URLs.
+  virtual void Add(cluster::Member member, MonotonicTime deadline, MembersDone done) = 0;
+  virtual void Remove(MemberId id, MonotonicTime deadline, MembersDone done) = 0;
+  virtual void Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime deadline,
+                      MembersDone done) = 0;
+  /// The leader decides whether the learner has caught up. Other members ask it.
+  virtual void Promote(MemberId id, MonotonicTime deadline, MembersDone done) = 0;
+  /// On the leader: whether it would promote the learner now.
+  virtual void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) = 0;
+  /// Calls `done` when `to` leads. Errors: "etcdserver: not leader", "etcdserver: bad leader transferee" and
+  /// timeouts.
+  virtual void MoveLeader(MemberId to, MonotonicTime deadline,
+                          absl::AnyInvocable<void(absl::Status)> done) = 0;
+  /// `done` gets the cluster's version.
+  virtual void ChangeDowngrade(DowngradeAction action, std::string target_version, MonotonicTime deadline,
+                               absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) = 0;
+};
+
+}  // namespace kvorum::member

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "auth/simple_tokens.h"
+#include "base/version.h"
+#include "cluster/cluster.h"
+#include "reads/limits.h"
+#include "replication/options.h"
+
+namespace kvorum::member {
+
+struct MemberOptions : replication::Options {
+  std::string name = "default";
+  std::vector<std::string> advertise_client_urls;
+  uint64_t snapshot_count = 10'000;
+  uint64_t max_request_bytes = 1'572'864;
+  /// Revocations of leases go on until the applier is twice as far behind as where others are refused.
+  bool priority_requests = false;
+  /// Proposals that wait for their result are refused beyond this.
+  uint64_t max_pending_bytes = uint64_t{512} << 20;
+  int64_t quota_bytes = int64_t{2} << 30;  ///< negative: none
+  reads::Limits read_limits;
+  size_t compaction_batch_limit = 1'000;
+  /// Between the steps; 0: as long as leaves others most of the applier's time.
+  std::chrono::nanoseconds compaction_sleep_interval{0};
+  std::chrono::nanoseconds warning_apply_duration = std::chrono::milliseconds(100);
+  /// Refuses changes of the membership after which too few members could be running.
+  bool strict_reconfig_check = true;
+  size_t max_learners = cluster::kMaxLearners;
+  std::chrono::nanoseconds auth_token_ttl = auth::SimpleTokens::kDefaultTtl;
+  /// A lease that is not renewed for so long gets a countdown.
+  std::chrono::seconds lease_checkpoint_interval{300};
+  /// The release that other members are told: the cluster's version is the oldest one's. At most kApiVersion;
+  /// an older one keeps a way into the cluster open for members of that release.
+  std::string release = std::string(kApiVersion);
+  /// What this member tells the others that it can do.
+  cluster::Abilities abilities = cluster::KnownAbilities();
+  /// How often the leader looks whether a downgrade has come to its end; 0: never.
+  std::chrono::nanoseconds downgrade_check_time = std::chrono::seconds(5);
+
+  // Comparing hashes of the store with other members.
+  bool initial_corrupt_check = false;              ///< before a member with data begins
+  std::chrono::nanoseconds corrupt_check_time{0};  ///< on the leader, so often; 0: never
+  bool compact_hash_check = false;                 ///< of compactions, on the leader
+  std::chrono::nanoseconds compact_hash_check_time = std::chrono::minutes(1);
+};
+
+}  // namespace kvorum::member

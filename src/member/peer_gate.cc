@@ -1,0 +1,61 @@
+#include "member/peer_gate.h"
+
+#include <utility>
+
+#include "apply/errors.h"
+#include "base/planted_bug.h"
+
+namespace kvorum::member {
+
+void PeerGate::Receive(raft::Message message) {
+  // A snapshot comes with its database, through ReceiveSnapshot.
+  if (message.type == raft::MessageType::kSnap) return;
+  if (IsFromRemoved(message)) return;
+  if (message.type == raft::MessageType::kHeartbeat) state_.lessor().OnLeaderHeard(election_timeout_ / 2);
+  loop_.Receive(std::move(message));
+}
+
+bool PeerGate::IsFromRemoved(const raft::Message& message) const {
+  if (!state_.cluster().IsRemoved(MemberId(message.from.value()))) return false;
+  KVORUM_LOG(*ports_.logger, kWarn, "rejected Raft message from removed member",
+             LogField::Id("local-member-id", state_.cluster().local().value()),
+             LogField::Id("removed-member-id", message.from.value()));
+  return true;
+}
+
+void PeerGate::ReceiveSnapshot(raft::Message message, absl::AnyInvocable<void(absl::Status)> done) {
+  if (message.type != raft::MessageType::kSnap || !message.snapshot || message.snapshot->empty()) {
+    return done(absl::InvalidArgumentError("wrong raft message type"));
+  }
+  if (IsFromRemoved(message)) {
+    return done(absl::PermissionDeniedError("cannot process message from removed member"));
+  }
+  // Its file comes first, because the core may record the snapshot in the log at once.
+  raft::Snapshot snapshot = *message.snapshot;
+  ports_.snapshots->Save(std::move(snapshot), [this, message = std::move(message),
+                                               done = std::move(done)](absl::Status status) mutable {
+    if (status.ok()) loop_.Receive(std::move(message));
+    done(std::move(status));
+  });
+}
+
+void PeerGate::OnRefused(const Refusal& refusal) {
+  const bool removed = refusal.reason == Refusal::Reason::kSenderRemoved &&
+                       refusal.cluster == state_.cluster().id() &&
+                       refusal.sender.value() == state_.cluster().local().value();
+  if (removed || IsPlanted(PlantedBug::kAnyRefusalRemoves)) OnRemoved();
+}
+
+void PeerGate::OnRemoved() {
+  if (ending_.exchange(true)) return;
+  const absl::Status status = apply::RemovedError();
+  KVORUM_LOG(*ports_.logger, kWarn, "server error", {"error", std::string(status.message())});
+  KVORUM_LOG(*ports_.logger, kWarn, "data-dir used by this member must be removed");
+  if (ports_.on_removed) {
+    ports_.on_removed();
+  } else {
+    loop_.Fail(status);
+  }
+}
+
+}  // namespace kvorum::member

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "base/executor.h"
+#include "reads/read_view.h"
+#include "reads/watch_stream.h"
+
+namespace kvorum::member {
+
+/// Confirms reads, and opens views of the keys. Nobody gets the store itself. See Member for threads.
+class Reads {
+ public:
+  virtual ~Reads() = default;
+
+  /// Whether a read on this member is linearizable right now, without asking anybody.
+  virtual bool AreConfirmed() const = 0;
+  /// Calls `done` when a read on this member sees everything that was acknowledged before this call. It runs
+  /// on any thread, or inside the call. Reads that wait together share one round.
+  virtual void Confirm(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) = 0;
+  /// The same for a caller on `home`: `then(absl::Status)` runs there, or inside the call.
+  template <typename Then>
+  void ConfirmOn(Executor& home, MonotonicTime deadline, Then then) {
+    if (AreConfirmed()) return then(absl::OkStatus());
+    // Boxed once, so that both callbacks are small enough to need no memory of their own.
+    Confirm(deadline, [&home, boxed = std::make_unique<Then>(std::move(then))](absl::Status status) mutable {
+      home.Post(
+          [boxed = std::move(boxed), status = std::move(status)]() mutable { (*boxed)(std::move(status)); });
+    });
+  }
+
+  /// `caller` is nobody while authentication is off, and must outlive the view.
+  reads::ReadView Open(const auth::Caller& caller) const { return {store_, users_, limits_, caller}; }
+  /// `ready`: see mvcc::WatchHub::NewStream.
+  std::unique_ptr<reads::WatchStream> NewWatchStream(reads::WatchStream::Identify identify,
+                                                     absl::AnyInvocable<void()> ready) const {
+    return std::make_unique<reads::WatchStream>(store_, users_, std::move(identify), std::move(ready));
+  }
+  int64_t current_revision() const { return store_->current_revision(); }
+  /// Whether the store can be read at all. Errors: those of mvcc::Store::Range.
+  absl::Status CheckStore() const {
+    return store_->Range({.range = {.key = "", .end = ""}, .limit = 1}).status();
+  }
+
+ protected:
+  /// Borrows everything.
+  Reads(mvcc::Store* store, const auth::Store* users, const reads::Limits* limits)
+      : store_(store), users_(users), limits_(limits) {}
+
+ private:
+  friend class Inspect;
+
+  mvcc::Store* const store_;
+  const auth::Store* const users_;
+  const reads::Limits* const limits_;
+};
+
+}  // namespace kvorum::member

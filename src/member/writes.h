@@ -1,0 +1,78 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "apply/request.h"
+#include "auth/store.h"
+#include "base/clock.h"
+#include "v2store/store.h"
+
+namespace kvorum::member {
+
+/// A request on its way into the log.
+struct Proposal {
+  apply::RequestId id;
+  Bytes entry;             ///< has the same id
+  MonotonicTime deadline;  ///< counts up to MemberOptions::request_timeout() from now
+  apply::Done done;
+  /// A request of the v2 API. It is refused while a member could not apply it, and its size is limited by
+  /// api/.
+  bool is_v2 = false;
+};
+
+/// The result of a request of the v2 API (docs/reference/v2-replication.md).
+struct V2Outcome {
+  /// Why it was not applied, in etcd's internal texts. FailedPrecondition names a member that could not apply
+  /// it.
+  absl::Status status;
+  v2store::Result result;   ///< if the status is OK
+  uint64_t raft_index = 0;  ///< the commit index when it was applied
+  uint64_t raft_term = 0;   ///< of the last entry applied
+};
+V2Outcome V2OutcomeOf(apply::Result result);
+
+/// Who has to lead when one of the member's own requests enters the log.
+enum class Leader : uint8_t {
+  kAny,
+  kThisMember,  ///< a leader's decision: it fails, and is not forwarded, if this member no longer leads
+};
+
+/// The way into the log. See Member for threads and callbacks.
+class Writes {
+ public:
+  virtual ~Writes() = default;
+
+  /// Unique among all members and runs (docs/reference/apply.md, "Request ids and limits").
+  virtual apply::RequestId NextRequestId() = 0;
+  /// Agrees on the requests, in this order, and gives each its result. Many in one call wake the member's
+  /// threads once. Moves from them. Errors besides the requests' own: "etcdserver: request is too large",
+  /// "etcdserver: too many requests", "etcdserver: request timed out" and its variants
+  /// (docs/reference/v3-errors.md, "Time-outs"), "etcdserver: server stopped".
+  virtual void ProposeAll(std::span<Proposal> proposals) = 0;
+  /// Goes on waiting, for `patience`, for a request that timed out. It is not proposed again. To be called
+  /// inside its `done`, so that nothing is applied in between.
+  virtual void AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patience, apply::Done done) = 0;
+  /// Returns "etcdserver: no space", and raises the alarm, if a write of `cost_bytes` would cross the quota.
+  virtual absl::Status CheckQuota(int64_t cost_bytes) = 0;
+
+  /// A request of the member itself. It is made as root, and no limit holds it back.
+  virtual void ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) = 0;
+  /// The same in the form of releases before 3.6 (apply::BuildLegacyPut).
+  virtual void ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) = 0;
+
+  /// `caller` is nobody while authentication is off.
+  Proposal NewProposal(const apply::Request& request, const auth::Caller& caller, MonotonicTime deadline,
+                       apply::Done done);
+  void Propose(const apply::Request& request, const auth::Caller& caller, MonotonicTime deadline,
+               apply::Done done);
+  /// Gives the request an id, and proposes it.
+  void ProposeV2(v2store::RequestView request, MonotonicTime deadline,
+                 absl::AnyInvocable<void(V2Outcome)> done);
+};
+
+}  // namespace kvorum::member

@@ -1,0 +1,14 @@
+kvorum_library(reads
+  SRCS
+    disk_reads.cc
+    key_tree.cc
+    range_chunks.cc
+    range_read.cc
+    range_reader.cc
+    read_view.cc
+    records.cc
+    watch_stream.cc
+  USES base backend mvcc auth apply
+  TESTS
+    records_test.cc
+  TEST_LIBS kvorum_proto)

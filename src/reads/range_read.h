@@ -1,0 +1,46 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "reads/limits.h"
+#include "reads/range_reader.h"
+#include "reads/records.h"
+#include "reads/threads.h"
+
+namespace kvorum::reads {
+
+/// One range, answered as a whole. Made by ReadView::Range.
+///
+///     if (auto answer = read.TryNow()) return Reply(*answer);
+///     std::move(read).Finish(threads, cancelled, Reply);
+///
+/// Errors, of both: those of mvcc::Store::Range and auth::ReadPermit::Check.
+class RangeRead {
+ public:
+  using Done = absl::AnyInvocable<void(absl::StatusOr<RangeAnswer>)>;
+
+  RangeRead(RangeReader reader, const Limits& limits) : reader_(std::move(reader)), limits_(limits) {}
+
+  /// Returns nothing if the range is long, or has to come from the disk. To be called once.
+  std::optional<absl::StatusOr<RangeAnswer>> TryNow();
+  /// Reads the rest without blocking `threads.home`, where `done` runs. Ends with Cancelled soon after
+  /// `cancelled` is set. REQUIRES: TryNow returned nothing
+  void Finish(const Threads& threads, std::shared_ptr<const std::atomic<bool>> cancelled, Done done) &&;
+
+ private:
+  /// Reads the pieces that are left, and starts again if a compaction overtakes it.
+  absl::StatusOr<RangeAnswer> ReadLong(const std::atomic<bool>& cancelled);
+  absl::StatusOr<RangeAnswer> ReadRest(const std::atomic<bool>& cancelled);
+  absl::StatusOr<RangeAnswer> AnswerWith(RecordPiece piece);
+  absl::Status Conclude(RangeAnswer& answer) const;
+
+  RangeReader reader_;
+  Limits limits_;
+  std::unique_ptr<RecordPiece> cold_;  // the whole range, if it is short but not in memory
+};
+
+}  // namespace kvorum::reads

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "apply/kv.h"
+#include "apply/read_cost.h"
+#include "apply/request_view.h"
+#include "auth/store.h"
+#include "reads/key_tree.h"
+#include "reads/limits.h"
+#include "reads/range_chunks.h"
+#include "reads/range_read.h"
+
+namespace kvorum::reads {
+
+/// What one caller may read. Every read of keys by a client passes through this or a WatchStream. It is
+/// opened for each read, after the read was confirmed if it is to be linearizable. Thread-safe.
+///
+/// A result is only given out if users and permissions have not changed since they were checked: otherwise it
+/// may have been written for other eyes.
+///
+/// Errors, of all methods: those of auth/errors.h, and of the store.
+class ReadView {
+ public:
+  /// Borrows everything, also the caller's name.
+  ReadView(mvcc::Store* store, const auth::Store* users, const Limits* limits, const auth::Caller& caller)
+      : store_(store), users_(*users), limits_(*limits), caller_(caller) {}
+
+  /// What `request` points into must outlive the result.
+  absl::StatusOr<RangeRead> Range(const apply::RangeRequestView& request) const;
+  /// `request` points into `request_bytes`.
+  absl::StatusOr<std::unique_ptr<RangeChunks>> Chunks(const apply::RangeRequestView& request,
+                                                      std::shared_ptr<const void> request_bytes) const;
+  /// As mvcc::Store::Changes.
+  absl::StatusOr<mvcc::KeyChanges> Changes(std::string_view key, int64_t before, size_t most) const;
+  /// The keys that the caller may read. Errors: those of auth::Store::ReachOf.
+  absl::StatusOr<KeyTree> Tree() const;
+  /// As apply::ReadTxn. REQUIRES: IsReadOnly(txn)
+  absl::StatusOr<apply::KvReply> Txn(const apply::TxnRequestView& txn,
+                                     const std::atomic<bool>* cancelled = nullptr) const;
+  /// As apply::ReadsAtMost. What the caller may not read does not count, so that the result says nothing
+  /// about it. Ends with Cancelled soon after `cancelled` is set.
+  absl::StatusOr<bool> ReadsAtMost(const apply::TxnRequestView& txn, apply::ReadCost limit,
+                                   const std::atomic<bool>* cancelled = nullptr) const;
+  /// Whether `txn` is known to read so little that the caller's thread can run it.
+  bool ReadsLittle(const apply::TxnRequestView& txn) const;
+
+ private:
+  mvcc::Store* const store_;
+  const auth::Store& users_;
+  const Limits& limits_;
+  const auth::Caller caller_;
+};
+
+}  // namespace kvorum::reads
