@@ -28,18 +28,20 @@ set(KVORUM_USES_discovery "base;config;http;grpc;dns")
 
 # floor 2
 set(KVORUM_USES_replication "base;raft;wal")
+set(KVORUM_USES_health "base;cluster")
 set(KVORUM_USES_apply "base;raft;backend;mvcc;v2store;lease;auth;cluster")
 set(KVORUM_USES_reads "base;backend;mvcc;auth;apply")
-set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;apply;reads")
-set(KVORUM_USES_peer "base;raft;backend;bbolt;snap;http;cluster;lease;mvcc;apply;member")
+set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads")
+set(KVORUM_USES_maintenance "base;mvcc;cluster;health;apply;member")
+set(KVORUM_USES_peer "base;raft;backend;bbolt;snap;http;cluster;health;lease;mvcc;apply;member")
 set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;apply;member")
 set(KVORUM_USES_archive "base;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
 
 # floor 3
 set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;apply;reads;member")
-set(KVORUM_USES_api_admin "base;raft;backend;mvcc;cluster;http;grpc;apply;member")
+set(KVORUM_USES_api_admin "base;raft;backend;mvcc;cluster;health;http;grpc;apply;member")
 set(KVORUM_USES_api_gateway "base;http;grpc")
-set(KVORUM_USES_console "base;backend;cluster;http;member")
+set(KVORUM_USES_console "base;backend;cluster;health;http;member")
 set(KVORUM_USES_api_v2 "base;config;auth;raft;cluster;v2store;http;apply;member")
 set(KVORUM_USES_client "base;http;grpc;lock")
 set(KVORUM_USES_proxy_tcp "base;http;dns")
@@ -49,14 +51,14 @@ set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 # floor 4
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
 set(KVORUM_USES_cmd_kvorum
-    "base;config;raft;wal;snap;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;apply;member;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;v2store;dns;discovery;proxy_tcp;proxy_http;proxy_grpc")
-set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;client;cmd_cli")
+    "base;config;raft;wal;snap;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;v2store;dns;discovery;proxy_tcp;proxy_http;proxy_grpc")
+set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;health;client;cmd_cli")
 set(KVORUM_USES_cmd_kvorumutl
     "base;cmd_cli;raft;wal;snap;backend;bbolt;mvcc;v2store;lease;cluster;apply;member;archive;bootstrap")
 set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.
 set(KVORUM_USES_sim_check "base;raft;mvcc;v2store;lease;cluster")
-set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;apply;reads;member;archive;bootstrap")
+set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap")
 set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member")
 set(KVORUM_USES_cmd_kvorum_sim "base;sim;sim_check")

@@ -3,7 +3,7 @@ foreach(folder
         base
         raft backend v2store http dns lock
         bbolt wal snap mvcc lease auth cluster grpc
-        config discovery replication apply reads member archive bootstrap peer
+        config discovery replication health apply reads member maintenance archive bootstrap peer
         api/v2 api/v3 api/admin api/gateway console client
         proxy/tcp proxy/http proxy/grpc
         sim/check sim sim/scenarios

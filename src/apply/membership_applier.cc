@@ -74,7 +74,8 @@ void MembershipApplier::Change(const raft::ConfChange& change) {
     cluster.Promote(id, Cluster::Persist::kYes);
   } else {
     context->member.id = id;
-    context->member.is_learner = change.type == ConfChangeType::kAddLearnerNode;
+    context->member.role =
+        change.type == ConfChangeType::kAddLearnerNode ? cluster::Role::kLearner : cluster::Role::kVoter;
     Add(context->member);
   }
   state_.observer().OnCluster();
@@ -92,7 +93,7 @@ void MembershipApplier::ChangeOne(const raft::ConfChangeSingle& change, const cl
   }
   cluster::Member member = known.value_or(context.id == id ? context : cluster::Member{});
   member.id = id;
-  member.is_learner = learner;
+  member.role = learner ? cluster::Role::kLearner : cluster::Role::kVoter;
   if (known) {
     state_.cluster().AddMember(member, Cluster::Persist::kYes);
   } else {

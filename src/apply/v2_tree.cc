@@ -219,7 +219,8 @@ void V2Tree::Change(const raft::ConfChange& change) {
     Update(id);
   } else {
     context->member.id = id;
-    context->member.is_learner = change.type == ConfChangeType::kAddLearnerNode;
+    context->member.role =
+        change.type == ConfChangeType::kAddLearnerNode ? cluster::Role::kLearner : cluster::Role::kVoter;
     Add(context->member);
   }
 }
@@ -241,7 +242,8 @@ void V2Tree::ChangeSeveral(const raft::ConfChangeV2& change) {
     }
     cluster::Member member = known.value_or(context.id == id ? context : cluster::Member{});
     member.id = id;
-    member.is_learner = one.type == ConfChangeType::kAddLearnerNode;
+    member.role =
+        one.type == ConfChangeType::kAddLearnerNode ? cluster::Role::kLearner : cluster::Role::kVoter;
     if (!known) {
       Add(member);
       continue;

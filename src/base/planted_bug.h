@@ -66,6 +66,7 @@
   X(kProposesLate, "proposes-late", "a leader takes proposals that were meant for the one before it")        \
   X(kArchiveSkips, "archive-skips", "the archive goes on behind entries that could not be written")          \
   X(kArchivePurgesLog, "archive-purges-log", "the log is removed before the archive has it")                 \
+  X(kRetentionIgnored, "retention-ignored", "automatic compaction keeps no history")                         \
   X(kAppliesOutOfTurn, "applies-out-of-turn", "an entry that is quick to apply overtakes those before it")
 // clang-format on
 

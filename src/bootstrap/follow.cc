@@ -29,7 +29,8 @@ absl::Status FollowConfChange(const raft::Entry& entry, Cluster* cluster) {
     cluster->Promote(id, Cluster::Persist::kNo);
   } else {
     context.member.id = id;
-    context.member.is_learner = change.type == ConfChangeType::kAddLearnerNode;
+    context.member.role =
+        change.type == ConfChangeType::kAddLearnerNode ? cluster::Role::kLearner : cluster::Role::kVoter;
     cluster->AddMember(context.member, Cluster::Persist::kNo);
   }
   return absl::OkStatus();

@@ -20,7 +20,7 @@ using raft::Index;
 
 bool IsAlone(const Cluster& cluster) {
   const std::vector<cluster::Member> members = cluster.members();
-  return members.size() == 1 && members[0].id == cluster.local() && !members[0].is_learner;
+  return members.size() == 1 && members[0].id == cluster.local() && members[0].votes();
 }
 
 raft::Entry EntryOf(ConfChangeType type, MemberId id, std::string_view context) {
@@ -35,7 +35,7 @@ std::vector<raft::Entry> TakingOthersOut(const Cluster& cluster, const cluster::
   const std::optional<cluster::Member> known = cluster.Find(self.id);
   if (!known) {
     entries.push_back(EntryOf(ConfChangeType::kAddNode, self.id, cluster::ToJson(self)));
-  } else if (known->is_learner) {
+  } else if (known->role == cluster::Role::kLearner) {
     entries.push_back(EntryOf(ConfChangeType::kAddNode, self.id,
                               cluster::ToJson(cluster::ChangeContext{.member = self, .is_promote = true})));
   }
@@ -108,7 +108,7 @@ absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, 
   if (!IsAlone(cluster)) {
     cluster::Member self = cluster.Find(start.id).value_or(
         cluster::Member{.id = start.id, .peer_urls = options.advertise_peer_urls});
-    self.is_learner = false;
+    self.role = cluster::Role::kVoter;
     std::vector<raft::Entry> entries = TakingOthersOut(cluster, self);
     Index index = commit;
     for (raft::Entry& entry : entries) {

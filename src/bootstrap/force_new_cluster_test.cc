@@ -133,14 +133,14 @@ TEST_F(ForceNewClusterTest, ALearnerBecomesTheVoter) {
   for (const cluster::Member& member : Members()) {
     if (member.id == self_) self = member;
   }
-  self.is_learner = true;
+  self.role = cluster::Role::kLearner;
   Cluster(self_, ClusterId(1), backend_.get()).AddMember(self, Cluster::Persist::kYes);
   options_.force_new_cluster = true;
   const absl::StatusOr<Prepared> forced = Start();
   ASSERT_TRUE(forced.ok()) << forced.status();
   EXPECT_EQ(forced->start.log->LastIndex(), Index(10));  // promoted, and two taken out
   ASSERT_EQ(Members().size(), 1u);
-  EXPECT_FALSE(Members()[0].is_learner);
+  EXPECT_EQ(Members()[0].role, cluster::Role::kVoter);
 }
 
 TEST_F(ForceNewClusterTest, WithoutALogItIsANewClusterAsConfigured) {

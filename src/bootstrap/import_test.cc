@@ -153,7 +153,7 @@ TEST_F(ImportTest, MembersOfAnOldDatabaseComeFromTheLog) {
   Cluster copy(MemberId(1), ClusterId(1), theirs_.get());
   cluster::Member published = members_[0];
   published.name = "published";
-  published.is_learner = true;
+  published.role = cluster::Role::kLearner;
   copy.AddMember(published, Cluster::Persist::kYes);
   copy.AddMember({.id = MemberId(77), .peer_urls = {"http://zombie"}}, Cluster::Persist::kYes);
   ASSERT_NO_FATAL_FAILURE(WriteFile("db", {.index = 7, .term = 0}));
@@ -162,7 +162,7 @@ TEST_F(ImportTest, MembersOfAnOldDatabaseComeFromTheLog) {
   const std::vector<cluster::Member> members = Members();
   ASSERT_EQ(members.size(), 3u);
   EXPECT_EQ(members[0].name, "published");
-  EXPECT_FALSE(members[0].is_learner);
+  EXPECT_EQ(members[0].role, cluster::Role::kVoter);
   EXPECT_EQ(members[1], members_[1]);
   EXPECT_EQ(backend_->applied().term, 2u);  // by the log
 }

@@ -109,8 +109,8 @@ std::string ClusterText(const member::PeerMembers& cluster) {
   for (const cluster::Member& member : cluster.members) {
     members.push_back(fmt::format(
         "&{{ID:{:x} RaftAttributes:{{PeerURLs:[{}] IsLearner:{}}} Attributes:{{Name:{} ClientURLs:[{}]}}}}",
-        member.id.value(), fmt::join(member.peer_urls, " "), member.is_learner, member.name,
-        fmt::join(member.client_urls, " ")));
+        member.id.value(), fmt::join(member.peer_urls, " "), member.role == cluster::Role::kLearner,
+        member.name, fmt::join(member.client_urls, " ")));
   }
   return fmt::format("{{ClusterID:{:x} Members:[{}] RemovedMemberIDs:[]}}", cluster.cluster_id.value(),
                      fmt::join(members, " "));
@@ -213,8 +213,9 @@ absl::StatusOr<Joined> Join(const Options& options) {
   std::vector<cluster::Member> others = joined.members;
   std::erase_if(others, [&](const cluster::Member& member) { return member.id == joined.id; });
   KVORUM_RETURN_IF_ERROR(CheckVersions(options, others));
-  const auto learners = std::count_if(joined.members.begin(), joined.members.end(),
-                                      [](const cluster::Member& member) { return member.is_learner; });
+  const auto learners =
+      std::count_if(joined.members.begin(), joined.members.end(),
+                    [](const cluster::Member& member) { return member.role == cluster::Role::kLearner; });
   if (static_cast<size_t>(learners) > options.max_learners) {
     return Refused("membership: too many learner members in cluster");
   }

@@ -21,6 +21,7 @@ class FakeCalls final : public member::PeerCalls {
   void LeaseTimeToLive(Urls, LeaseId, bool, MonotonicTime, Done<lease::LeaseView>) override {}
   void PromoteMember(Urls, MemberId, MonotonicTime, Done<std::vector<cluster::Member>>) override {}
   void HashKv(Urls, ClusterId, int64_t, MonotonicTime, Done<mvcc::HashResult>) override {}
+  void Report(Urls, MonotonicTime, Done<health::Report>) override {}
   void Members(Urls urls, MonotonicTime, Done<member::PeerMembers> done) override {
     Ask(urls, &Other::members, std::move(done));
   }
@@ -142,8 +143,8 @@ TEST_F(JoinTest, RefusesAClusterOfAnotherVersion) {
 }
 
 TEST_F(JoinTest, RefusesMoreLearnersThanAllowed) {
-  running_.members[0].is_learner = true;
-  running_.members[1].is_learner = true;
+  running_.members[0].role = cluster::Role::kLearner;
+  running_.members[1].role = cluster::Role::kLearner;
   EXPECT_EQ(Refusal(), "membership: too many learner members in cluster");
   options_.max_learners = 2;
   EXPECT_TRUE(Start().ok());

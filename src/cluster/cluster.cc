@@ -125,7 +125,7 @@ void Cluster::AddMember(const Member& member, Persist persist) {
 
 void Cluster::RefreshLocal() {
   const auto local = members_.find(local_);
-  local_is_learner_.store(local != members_.end() && local->second.is_learner, std::memory_order_release);
+  local_role_.store(local != members_.end() ? local->second.role : Role::kVoter, std::memory_order_release);
   changes_.fetch_add(1, std::memory_order_release);
 }
 
@@ -156,7 +156,7 @@ void Cluster::UpdatePeerUrls(MemberId id, std::vector<std::string> peer_urls, Pe
 void Cluster::Promote(MemberId id, Persist persist) {
   std::optional<Member> member = Find(id);
   KVORUM_CHECK(member, "member {:x} is unknown", id.value());
-  member->is_learner = false;
+  member->role = Role::kVoter;
   AddMember(*member, persist);
 }
 
@@ -225,7 +225,7 @@ void Cluster::Restore(const Roster& roster) {
     // promotion is not taken back.
     if (IsRemoved(member.id)) continue;
     const std::optional<Member> known = Find(member.id);
-    if (known && !known->is_learner) member.is_learner = false;
+    if (known && known->votes()) member.role = Role::kVoter;
     // The v2 store does not say what kind a member is of.
     if (known && known->name == member.name) {
       member.is_kvorum = known->is_kvorum;
@@ -291,7 +291,7 @@ absl::Status Cluster::ValidateContext(const raft::ConfChange& change) const {
   if (context.is_promote) {
     if (change.type != ConfChangeType::kAddNode) return MalformedChange();
     if (found == members_.end()) return NotFound();
-    return found->second.is_learner
+    return found->second.role == Role::kLearner
                ? absl::OkStatus()
                : absl::FailedPreconditionError("membership: can only promote a learner member");
   }
@@ -300,8 +300,8 @@ absl::Status Cluster::ValidateContext(const raft::ConfChange& change) const {
     return absl::FailedPreconditionError("membership: peerURL exists");
   }
   if (change.type != ConfChangeType::kAddLearnerNode) return absl::OkStatus();
-  const auto learners =
-      std::count_if(members_.begin(), members_.end(), [](const auto& m) { return m.second.is_learner; });
+  const auto learners = std::count_if(members_.begin(), members_.end(),
+                                      [](const auto& m) { return m.second.role == Role::kLearner; });
   return static_cast<size_t>(learners) < max_learners_
              ? absl::OkStatus()
              : absl::FailedPreconditionError("membership: too many learner members in cluster");
@@ -351,7 +351,7 @@ raft::ConfState Cluster::conf_state() const {
   absl::ReaderMutexLock lock(&mutex_);
   raft::ConfState state;
   for (const auto& [id, member] : members_) {
-    (member.is_learner ? state.learners : state.voters).push_back(raft::NodeId(id.value()));
+    (member.role == Role::kLearner ? state.learners : state.voters).push_back(raft::NodeId(id.value()));
   }
   return state;
 }

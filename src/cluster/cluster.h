@@ -19,11 +19,16 @@
 
 namespace kvorum::cluster {
 
+enum class Role : uint8_t {
+  kVoter,
+  kLearner,  ///< gets the log, but has no vote
+};
+
 /// One member as the cluster knows it.
 struct Member {
   MemberId id;
   std::vector<std::string> peer_urls;  ///< sorted
-  bool is_learner = false;
+  Role role = Role::kVoter;
   // Empty until the member has started and published itself.
   std::string name;
   std::vector<std::string> client_urls;
@@ -31,6 +36,7 @@ struct Member {
   /// As far as known: earlier releases do not keep what they are told of them.
   Abilities abilities;
 
+  bool votes() const { return role == Role::kVoter; }
   bool operator==(const Member&) const = default;
 };
 
@@ -129,7 +135,7 @@ class Cluster {
   std::optional<Member> Find(MemberId id) const;
   bool IsRemoved(MemberId id) const;
   /// Without a lock: asked for each request.
-  bool IsLocalLearner() const { return local_is_learner_.load(std::memory_order_acquire); }
+  Role local_role() const { return local_role_.load(std::memory_order_acquire); }
   /// "3.7.0"; empty until it is decided.
   std::string version() const;
   /// Rises when `version()` changed; without a lock.
@@ -157,7 +163,7 @@ class Cluster {
   backend::Backend* const backend_;
   const size_t max_learners_;
   // Copies of what the lock guards, for readers that come with every request; written under the lock.
-  std::atomic<bool> local_is_learner_{false};
+  std::atomic<Role> local_role_{Role::kVoter};
   std::atomic<uint64_t> version_changes_{0};
   std::atomic<uint64_t> changes_{0};
 

@@ -44,7 +44,7 @@ TEST(ClusterIds, DoNotDependOnTheOrderOfUrls) {
 TEST(MemberJson, IsGos) {
   EXPECT_EQ(
       ToJson(ChangeContext{
-          .member = {.id = MemberId(2748), .peer_urls = {"http://127.0.0.1:2380"}, .is_learner = true}}),
+          .member = {.id = MemberId(2748), .peer_urls = {"http://127.0.0.1:2380"}, .role = Role::kLearner}}),
       R"({"id":2748,"peerURLs":["http://127.0.0.1:2380"],"isLearner":true})");
   EXPECT_EQ(ToJson(ChangeContext{.member = {.id = MemberId(2748)}, .is_promote = true}),
             R"({"id":2748,"peerURLs":null,"isPromote":true})");
@@ -55,7 +55,7 @@ TEST(MemberJson, IsGos) {
 TEST(MemberJson, IsReadBack) {
   const Member member{.id = MemberId(~uint64_t{0}),
                       .peer_urls = {"http://a", "http://b"},
-                      .is_learner = true,
+                      .role = Role::kLearner,
                       .name = "日本 \"q\"",
                       .client_urls = {"unix:/x"}};
   EXPECT_EQ(*MemberFromJson(ToJson(member)), member);
@@ -94,7 +94,7 @@ TEST_F(ClusterTest, RefusesADamagedRecord) {
 TEST_F(ClusterTest, RefusesChangesThatBreakTheMembership) {
   const auto kNo = Cluster::Persist::kNo;
   cluster_.AddMember(Make(1, "http://a"), kNo);
-  cluster_.AddMember({.id = MemberId(2), .peer_urls = {"http://b"}, .is_learner = true}, kNo);
+  cluster_.AddMember({.id = MemberId(2), .peer_urls = {"http://b"}, .role = Role::kLearner}, kNo);
   cluster_.RemoveMember(MemberId(3), kNo);
 
   EXPECT_EQ(Refusal(Change(ConfChangeType::kAddNode, {Make(3, "http://c")})), "membership: ID removed");
@@ -116,7 +116,7 @@ TEST_F(ClusterTest, RefusesChangesThatBreakTheMembership) {
 }
 
 TEST_F(ClusterTest, VotersAndLearnersAreApart) {
-  cluster_.AddMember({.id = MemberId(2), .is_learner = true}, Cluster::Persist::kNo);
+  cluster_.AddMember({.id = MemberId(2), .role = Role::kLearner}, Cluster::Persist::kNo);
   cluster_.AddMember(Make(1, "http://a"), Cluster::Persist::kNo);
   EXPECT_EQ(cluster_.conf_state(), (raft::ConfState{.voters = {NodeId(1)}, .learners = {NodeId(2)}}));
   cluster_.Promote(MemberId(2), Cluster::Persist::kNo);

@@ -33,7 +33,7 @@ std::string Fields(const Member& member) {
   } else {
     AppendList(out, member.peer_urls);
   }
-  if (member.is_learner) out += ",\"isLearner\":true";
+  if (member.role == Role::kLearner) out += ",\"isLearner\":true";
   if (!member.name.empty()) {
     out += ",\"name\":";
     AppendJsonString(out, member.name);
@@ -87,7 +87,8 @@ absl::StatusOr<Member> MemberFrom(const json::object& object) {
   }
   KVORUM_ASSIGN_OR_RETURN(member.peer_urls, ListFrom(object, "peerURLs"));
   std::sort(member.peer_urls.begin(), member.peer_urls.end());
-  KVORUM_ASSIGN_OR_RETURN(member.is_learner, BoolFrom(object, "isLearner"));
+  KVORUM_ASSIGN_OR_RETURN(const bool learns, BoolFrom(object, "isLearner"));
+  member.role = learns ? Role::kLearner : Role::kVoter;
   if (const json::value* name = object.if_contains("name"); name != nullptr) {
     if (!name->is_string()) return Malformed("name");
     member.name.assign(name->get_string().data(), name->get_string().size());
@@ -183,7 +184,7 @@ absl::StatusOr<AbilityState> AbilityStateFromJson(std::string_view text) {
 
 std::string RaftAttributesToJson(const Member& member) {
   // A member's JSON without its id, the first field.
-  const std::string json = ToJson(Member{.peer_urls = member.peer_urls, .is_learner = member.is_learner});
+  const std::string json = ToJson(Member{.peer_urls = member.peer_urls, .role = member.role});
   return "{" + json.substr(json.find("\"peerURLs\""));
 }
 

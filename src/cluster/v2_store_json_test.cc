@@ -10,7 +10,7 @@ namespace {
 TEST(V2StoreJson, HasMembersRemovedOnesAndTheVersion) {
   const auto backend = backend::MemoryBackend::Create();
   Cluster cluster(MemberId(1), ClusterId(2), backend.get());
-  cluster.AddMember({.id = MemberId(0xab), .peer_urls = {"http://a"}, .is_learner = true, .name = "n"},
+  cluster.AddMember({.id = MemberId(0xab), .peer_urls = {"http://a"}, .role = Role::kLearner, .name = "n"},
                     Cluster::Persist::kNo);
   cluster.AddMember({.id = MemberId(0xcd), .peer_urls = {"http://b"}}, Cluster::Persist::kNo);
   cluster.RemoveMember(MemberId(0xef), Cluster::Persist::kNo);
@@ -37,7 +37,7 @@ TEST(V2StoreJson, IsReadBack) {
   Cluster cluster(MemberId(1), ClusterId(2), backend.get());
   cluster.AddMember({.id = MemberId(0xab),
                      .peer_urls = {"http://a"},
-                     .is_learner = true,
+                     .role = Role::kLearner,
                      .name = "n\"<",
                      .client_urls = {"http://c"}},
                     Cluster::Persist::kNo);
@@ -65,13 +65,13 @@ TEST(V2StoreJson, BringsNobodyBackWhoWasRemovedAndTakesNoPromotionBack) {
   Cluster cluster(MemberId(1), ClusterId(2), backend.get());
   cluster.AddMember({.id = MemberId(1), .peer_urls = {"http://a"}}, Cluster::Persist::kYes);
   cluster.RemoveMember(MemberId(3), Cluster::Persist::kYes);
-  cluster.Restore({.members = {{.id = MemberId(1), .peer_urls = {"http://a"}, .is_learner = true},
+  cluster.Restore({.members = {{.id = MemberId(1), .peer_urls = {"http://a"}, .role = Role::kLearner},
                                {.id = MemberId(3), .peer_urls = {"http://b"}}},
                    .removed = {},
                    .version = "3.7.0"});
   for (int i = 0; i < 2; ++i) {
     ASSERT_EQ(cluster.members().size(), 1u);
-    EXPECT_FALSE(cluster.members()[0].is_learner);
+    EXPECT_EQ(cluster.members()[0].role, Role::kVoter);
     EXPECT_TRUE(cluster.IsRemoved(MemberId(3)));
     ASSERT_TRUE(cluster.Load().ok());  // the same on disk
   }

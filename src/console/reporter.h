@@ -1,19 +1,17 @@
 #pragma once
 
-#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
-#include "base/executor.h"
+#include "base/periodic.h"
 #include "console/measurements.h"
 #include "http/client/client.h"
-#include "http/handler.h"
 #include "member/member.h"
 
 namespace kvorum::console {
 
-/// Tells how this member is and was, and asks the others, over their peer URLs: members of etcd do not know.
-/// Thread-safe.
+/// Keeps this member's measurements of the last hour, and puts those of all members together with the
+/// cluster's health. Thread-safe.
 class Reporter {
  public:
   struct Options {
@@ -27,26 +25,21 @@ class Reporter {
 
   /// From now on measures.
   void Start();
+  kvorumpb::Measurements Since(int64_t unix_seconds) const { return ring_.Since(unix_seconds); }
 
-  /// The members' reports as kvorumpb.MembersResponse without a header. `done` runs once, on any thread,
-  /// within two seconds.
+  /// Asks all members, and gives a kvorumpb.MembersResponse without a header. `done` runs once, on any
+  /// thread, within two seconds.
   void Report(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done);
 
-  /// What other members ask, on the peer listener: GET /kvorum/report?since=N. The rest is `next`'s,
-  /// borrowed.
-  std::unique_ptr<http::Handler> NewPeerHandler(http::Handler* next);
-
  private:
-  class PeerHandler;
-
   void Measure();
-  kvorumpb::MemberReport Own(int64_t since_unix_seconds) const;
 
   const Options options_;
-  const WallTime started_;
   MeasurementRing ring_;
-  Sampler sampler_;           // of the executor
-  MonotonicTime measured_{};  // likewise
+  // Owned by the executor.
+  Sampler sampler_;
+  Periodic timer_;
+  MonotonicTime measured_{};
 };
 
 }  // namespace kvorum::console

@@ -1,9 +1,7 @@
 kvorum_library(member
   SRCS
-    ability_keeper.cc
     apply_loop.cc
     compactor.cc
-    corruption_checker.cc
     downgrades.cc
     errors.cc
     lease_keeper.cc
@@ -13,6 +11,7 @@ kvorum_library(member
     member_impl.cc
     member_versions.cc
     metrics.cc
+    observation.cc
     peer_gate.cc
     pending_requests.cc
     proposer.cc
@@ -20,12 +19,10 @@ kvorum_library(member
     snapshot_installer.cc
     v2_expirer.cc
     v2_gate.cc
-    version_keeper.cc
     writes.cc
-  USES base raft replication wal snap backend mvcc v2store lease auth cluster apply reads
+  USES base raft replication wal snap backend mvcc v2store lease auth cluster health apply reads
   LIBS kvorum_proto
   TESTS
-    corruption_test.cc
     crash_test.cc
     found_entries_test.cc
     group_property_test.cc
@@ -38,5 +35,4 @@ kvorum_library(member
     snapshot_test.cc
     threads_test.cc
     v2_gate_test.cc
-    v2_test.cc
-    version_test.cc)
+    v2_test.cc)

@@ -207,9 +207,9 @@ void ApplyLoop::WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPo
 }
 
 void ApplyLoop::SendSnapshot(raft::Message message) {
-  ports_.apply_executor->Post([this, message = std::move(message)]() mutable {
-    const MemberId to(message.to.value());
-    parts_.v2_gate->MayHaveKeys(to, [this, message = std::move(message)](bool may) mutable {
+  const MemberId to(message.to.value());
+  parts_.v2_gate->MayHaveKeys(to, [this, message = std::move(message)](bool may) mutable {
+    ports_.apply_executor->Post([this, may, message = std::move(message)]() mutable {
       if (stopped_ || parts_.shared->failed.load() || ports_.transport == nullptr) return;
       CopyHere(may, [this, message = std::move(message)](StateCopy copy) mutable {
         message.snapshot = std::move(copy.snapshot);

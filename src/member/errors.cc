@@ -30,5 +30,9 @@ absl::Status LearnerNotReadyError() {
       "etcdserver: can only promote a learner member which is in sync with leader");
 }
 absl::Status MemberNotFoundError() { return absl::NotFoundError("membership: ID not found"); }
+absl::Status NoReportError() {
+  return absl::UnimplementedError(
+      "kvorum: a member of etcd or of an older release does not report its state");
+}
 
 }  // namespace kvorum::member

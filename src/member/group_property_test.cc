@@ -223,7 +223,8 @@ class GroupRun {
   void Join(World& through) {
     const bool learner = random_.OneIn(1, 2);
     const std::string url = "http://j" + std::to_string(changes_.size());
-    const Group::Members members = group_.Add(through, {.peer_urls = {url}, .is_learner = learner});
+    const Group::Members members = group_.Add(
+        through, {.peer_urls = {url}, .role = learner ? cluster::Role::kLearner : cluster::Role::kVoter});
     if (!members.ok()) return;
     for (const cluster::Member& member : *members) {
       if (member.peer_urls == std::vector<std::string>{url}) group_.StartJoining(member.id, *members);

@@ -9,6 +9,7 @@
 #include "apply/alarm_store.h"
 #include "auth/simple_tokens.h"
 #include "cluster/cluster.h"
+#include "health/health_poller.h"
 #include "member/database.h"
 #include "member/leases.h"
 #include "member/membership.h"
@@ -36,6 +37,8 @@ struct MemberStatus {
   MemberId leader;  ///< 0: none known
   /// When the leader that was known last became known.
   WallTime leader_since{};
+  WallTime started{};
+  MonotonicTime elected_at{};  ///< when this member was last elected
   uint64_t term = 0;
   uint64_t committed_index = 0;
   uint64_t applied_index = 0;
@@ -43,9 +46,9 @@ struct MemberStatus {
   /// None is known, but there was one an election timeout ago: others would still take it for alive.
   bool is_electing = false;
   bool is_leader = false;
-  bool is_learner = false;
+  cluster::Role role = cluster::Role::kVoter;
   bool ready = false;  ///< has published itself: clients may be served
-  raft::Role role = raft::Role::kFollower;
+  raft::Role raft_role = raft::Role::kFollower;
   uint64_t vote = 0;
   /// A write of the log has been under way for longer than two election timeouts.
   bool disk_stalled = false;
@@ -75,6 +78,7 @@ class Member {
   virtual Leases& leases() = 0;
   virtual Membership& membership() = 0;
   virtual Database& database() = 0;
+  virtual health::HealthPoller& health() = 0;
   /// For the transport.
   virtual PeerReceiver& peers() = 0;
 

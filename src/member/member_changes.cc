@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "health/risks.h"
 #include "member/errors.h"
 
 namespace kvorum::member {
@@ -11,16 +12,9 @@ namespace {
 
 using raft::ConfChangeType;
 
-/// A connection counts once it has stood so long.
-constexpr std::chrono::seconds kHealthTime(5);
 constexpr std::chrono::milliseconds kRetryInterval(50);
 
 raft::NodeId NodeOf(MemberId id) { return raft::NodeId(id.value()); }
-
-size_t Started(const std::vector<cluster::Member>& members) {
-  return static_cast<size_t>(
-      std::count_if(members.begin(), members.end(), [](const auto& member) { return !member.name.empty(); }));
-}
 
 /// A learner may vote when it has nine tenths of what the leader has.
 absl::Status CheckReady(const replication::RaftLoop::MatchIndexes& indexes, MemberId id, MemberId local) {
@@ -54,36 +48,19 @@ void MemberChanges::Propose(raft::ConfChange change, MonotonicTime deadline, Don
 
 // ---- What would risk the quorum (docs/reference/apply.md, "Checks before a change").
 
-std::vector<cluster::Member> MemberChanges::Voters() const {
-  std::vector<cluster::Member> voters = cluster_->members();
-  std::erase_if(voters, [](const cluster::Member& member) { return member.is_learner; });
-  return voters;
-}
-
-size_t MemberChanges::ConnectedVoters(const std::vector<cluster::Member>& voters) const {
-  const MonotonicTime since = ports_.clock->Now() - kHealthTime;
-  return static_cast<size_t>(std::count_if(voters.begin(), voters.end(), [&](const auto& member) {
-    if (member.id == cluster_->local()) return true;
-    if (ports_.transport == nullptr) return false;
-    const std::optional<MonotonicTime> active = ports_.transport->ActiveSince(NodeOf(member.id));
-    return active && *active < since;
-  }));
-}
-
 absl::Status MemberChanges::CheckAdd(const cluster::Member& member) const {
   if (!options_.strict_reconfig_check) return absl::OkStatus();
-  const std::vector<cluster::Member> voters = Voters();
-  const size_t started = Started(voters);
-  const size_t after = voters.size() + 1;
-  const bool first_growth = started == 1 && after == 2;
-  if (!member.is_learner && !first_growth && started < after / 2 + 1) {
+  const health::ClusterHealth health = health_->Current();
+  const health::Risk risk = health::RiskOfAdding(health, member.role);
+  if (risk == health::Risk::kTooFewStarted) {
     KVORUM_LOG(*ports_.logger, kWarn, "rejecting member add request; not enough healthy members",
                LogField::Id("local-member-id", cluster_->local().value()),
-               {"requested-member-add-peer-urls", member.peer_urls}, {"number-of-started-member", started},
-               {"quorum", after / 2 + 1});
+               {"requested-member-add-peer-urls", member.peer_urls},
+               {"number-of-started-member", health::StartedVoters(health)},
+               {"quorum", health::ClusterHealth::Majority(health.voters() + 1)});
     return TooFewStartedError();
   }
-  if (voters.size() > 1 && ConnectedVoters(voters) < (voters.size() + 1) / 2 + 1) {
+  if (risk == health::Risk::kTooFewConnected) {
     KVORUM_LOG(*ports_.logger, kWarn,
                "rejecting member add request; local member has not been connected to all peers, reconfigure "
                "breaks active quorum",
@@ -96,27 +73,21 @@ absl::Status MemberChanges::CheckAdd(const cluster::Member& member) const {
 
 absl::Status MemberChanges::CheckRemove(MemberId id) const {
   if (!options_.strict_reconfig_check) return absl::OkStatus();
-  const std::optional<cluster::Member> member = cluster_->Find(id);
-  if (member && member->is_learner) return absl::OkStatus();
-  const std::vector<cluster::Member> voters = Voters();
-  std::vector<cluster::Member> rest = voters;
-  std::erase_if(rest, [id](const cluster::Member& voter) { return voter.id == id; });
-  if (Started(rest) < rest.size() / 2 + 1) {
+  const health::ClusterHealth health = health_->Current();
+  const health::Risk risk = health::RiskOfRemoving(health, id);
+  if (risk == health::Risk::kTooFewStarted) {
     KVORUM_LOG(*ports_.logger, kWarn, "rejecting member remove request; not enough healthy members",
                LogField::Id("local-member-id", cluster_->local().value()),
                LogField::Id("requested-member-remove-id", id.value()));
     return TooFewStartedError();
   }
-  // One that cannot be reached is no part of the quorum that runs.
-  const bool reached = ports_.transport != nullptr && ports_.transport->ActiveSince(NodeOf(id)).has_value();
-  if (id != cluster_->local() && !reached) return absl::OkStatus();
-  const size_t active = ConnectedVoters(voters);
-  if (active < 2 + (voters.size() - 1) / 2) {
+  if (risk == health::Risk::kTooFewConnected) {
     KVORUM_LOG(*ports_.logger, kWarn,
                "rejecting member remove request; local member has not been connected to all peers, "
                "reconfigure breaks active quorum",
                LogField::Id("local-member-id", cluster_->local().value()),
-               LogField::Id("requested-member-remove", id.value()), {"active-peers", active});
+               LogField::Id("requested-member-remove", id.value()),
+               {"active-peers", health::ConnectedVoters(health)});
     return UnhealthyError();
   }
   return absl::OkStatus();
@@ -124,16 +95,7 @@ absl::Status MemberChanges::CheckRemove(MemberId id) const {
 
 absl::Status MemberChanges::CheckPromote(MemberId id) const {
   if (!options_.strict_reconfig_check) return absl::OkStatus();
-  const std::vector<cluster::Member> voters = Voters();
-  // The one to be promoted counts as started.
-  size_t members = 1;
-  size_t started = 1;
-  for (const cluster::Member& voter : voters) {
-    if (voter.id == id) continue;
-    ++members;
-    started += voter.name.empty() ? 0 : 1;
-  }
-  if (started >= members / 2 + 1) return absl::OkStatus();
+  if (health::RiskOfPromoting(health_->Current(), id) == health::Risk::kNone) return absl::OkStatus();
   KVORUM_LOG(*ports_.logger, kWarn, "rejecting member promote request; not enough healthy members",
              LogField::Id("local-member-id", cluster_->local().value()),
              LogField::Id("requested-member-remove-id", id.value()));
@@ -148,7 +110,7 @@ void MemberChanges::Add(cluster::Member member, MonotonicTime deadline, Done don
   const int64_t seconds = std::chrono::duration_cast<std::chrono::seconds>(now).count();
   std::sort(member.peer_urls.begin(), member.peer_urls.end());
   member.id = cluster::MemberIdOf(member.peer_urls, "", seconds);
-  const auto type = member.is_learner ? ConfChangeType::kAddLearnerNode : ConfChangeType::kAddNode;
+  const auto type = member.votes() ? ConfChangeType::kAddNode : ConfChangeType::kAddLearnerNode;
   Propose({.type = type, .node_id = NodeOf(member.id), .context = Bytes::Copy(cluster::ToJson(member))},
           deadline, std::move(done));
 }
@@ -259,7 +221,7 @@ void MemberChanges::TransferLeadership(MemberId to, MonotonicTime deadline,
   absl::Status status;
   if (!state_->is_leader()) {
     status = NotLeaderError();
-  } else if (!member || member->is_learner) {
+  } else if (!member || member->role == cluster::Role::kLearner) {
     status = BadTransfereeError();
   } else {
     KVORUM_LOG(*ports_.logger, kInfo, "leadership transfer starting",

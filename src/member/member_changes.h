@@ -20,9 +20,11 @@ namespace kvorum::member {
 class MemberChanges final : public Membership {
  public:
   using Done = MembersDone;
-  MemberChanges(const cluster::Cluster* cluster, Proposer* proposer, Downgrades* downgrades,
-                const SharedState* state, Metrics* metrics, const MemberOptions& options, const Ports& ports)
+  MemberChanges(const cluster::Cluster* cluster, const health::HealthPoller* health, Proposer* proposer,
+                Downgrades* downgrades, const SharedState* state, Metrics* metrics,
+                const MemberOptions& options, const Ports& ports)
       : cluster_(cluster),
+        health_(health),
         proposer_(proposer),
         downgrades_(downgrades),
         state_(state),
@@ -55,8 +57,6 @@ class MemberChanges final : public Membership {
   void Refuse(absl::Status status, Done done);
 
   absl::Status CheckPromote(MemberId id) const;
-  size_t ConnectedVoters(const std::vector<cluster::Member>& voters) const;
-  std::vector<cluster::Member> Voters() const;
 
   void ProposePromotion(MemberId id, MonotonicTime deadline, Done done);
   void PromoteAsLeader(MemberId id, MonotonicTime deadline, Done done);
@@ -69,6 +69,7 @@ class MemberChanges final : public Membership {
   void OnTimer();
 
   const cluster::Cluster* const cluster_;
+  const health::HealthPoller* const health_;
   Proposer* const proposer_;
   Downgrades* const downgrades_;
   const SharedState* const state_;

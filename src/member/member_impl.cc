@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "base/version.h"
 #include "base/wire.h"
+#include "member/observation.h"
 
 namespace kvorum::member {
 namespace {
@@ -35,6 +36,9 @@ MemberImpl::MemberImpl(MemberOptions options, const Ports& ports, MemberId id, C
       metrics_(ports.metrics, id, shared_, apply::Quota::Effective(options_.quota_bytes)),
       observer_(&metrics_, ports.transport, HooksOfState()),
       state_(OptionsOfState(id, cluster_id), &observer_),
+      health_({.executor = ports.maintenance_executor,
+               .observe = [this] { return Observe(*this, ports_.transport, *ports_.clock); },
+               .ask = std::bind_front(&AskPeer, ports.calls)}),
       proposer_(options_, ports_, &state_, shared_.get(), &requests_, &metrics_,
                 [this] { return v2_gate_.Check(); }) {
   observer_.Connect(&state_);
@@ -61,12 +65,7 @@ StateObserver::Hooks MemberImpl::HooksOfState() {
   return {
       .on_removed =
           [this] { ports_.apply_executor->PostAfter(kRemovedDelay, [this] { peer_gate_->OnRemoved(); }); },
-      .on_abilities =
-          [this] {
-            ports_.apply_executor->Post([this] {
-              if (!stopped_.load()) ability_keeper_.Check();
-            });
-          },
+      .on_cluster_change = [this] { health_.PollSoon(); },
       .on_compaction = [this] { compactor_->Run(); },
       .on_v2_time =
           [this](raft::Index index, WallTime time) {
@@ -156,22 +155,14 @@ void MemberImpl::Start(absl::AnyInvocable<void()> ready) {
              {"local-server-version", kApiVersion}, LogField::Id("cluster-id", cluster_id().value()),
              {"cluster-version", version.empty() ? "to_be_decided" : version.substr(0, version.rfind('.'))});
   apply_loop_->Start();
-  ports_.apply_executor->Post([this, ready = std::move(ready)]() mutable {
-    const bool has_data = ports_.backend->applied().index > 0;
-    if (!options_.initial_corrupt_check || !has_data) return Run(std::move(ready));
-    corruption_checker_.CheckInitially([this, ready = std::move(ready)](const absl::Status& status) mutable {
-      status.ok() ? Run(std::move(ready)) : loop_->Fail(status);
-    });
-  });
+  health_.Start();
+  ports_.apply_executor->Post([this, ready = std::move(ready)]() mutable { Run(std::move(ready)); });
 }
 
 void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
   if (stopped_.load()) return;
   lease_keeper_->Start();
-  v2_gate_.Start();
   v2_expirer_.Start();
-  version_keeper_.Start();
-  corruption_checker_.Start();
   publisher_.Start([this, ready = std::move(ready)]() mutable {
     ready_.store(true, std::memory_order_release);
     if (ready) ready();
@@ -180,12 +171,13 @@ void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
 }
 
 void MemberImpl::OnLeading() {
-  version_keeper_.OnLeading();
+  health_.PollSoon();
   lease_keeper_->OnLeading();
 }
 
 void MemberImpl::Stop(absl::AnyInvocable<void()> done) {
   stopped_.store(true);
+  health_.Stop();
   peer_gate_->Stop();
   database_->Stop();
   lease_requests_->Stop();
@@ -198,10 +190,7 @@ void MemberImpl::StopParts(absl::AnyInvocable<void()> done) {
     apply_loop_->Stop([this, done = std::move(done)]() mutable {
       lease_keeper_->Stop();
       v2_expirer_.Stop();
-      v2_gate_.Stop();
-      version_keeper_.Stop();
       changes_.Stop();
-      corruption_checker_.Stop();
       publisher_.Stop();
       state_.lessor().Demote();
       done();
@@ -220,9 +209,11 @@ MemberStatus MemberImpl::status() const {
   status.applied_index = shared_->applied.load(std::memory_order_acquire);
   status.applied_term = shared_->applied_term.load(std::memory_order_relaxed);
   status.committed_index = std::max(shared_->committed.load(std::memory_order_acquire), status.applied_index);
-  status.role = shared_->role.load(std::memory_order_acquire);
-  status.is_leader = status.role == raft::Role::kLeader;
-  status.is_learner = state_.cluster().IsLocalLearner();
+  status.raft_role = shared_->role.load(std::memory_order_acquire);
+  status.is_leader = status.raft_role == raft::Role::kLeader;
+  status.role = state_.cluster().local_role();
+  status.started = started_;
+  status.elected_at = shared_->elected_at.load(std::memory_order_acquire);
   status.ready = ready_.load(std::memory_order_acquire);
   status.vote = shared_->vote.load(std::memory_order_relaxed);
   const std::optional<MonotonicTime> write = loop_->OldestWrite();

@@ -5,11 +5,9 @@
 #include <vector>
 
 #include "apply/state.h"
-#include "member/ability_keeper.h"
 #include "member/apply_loop.h"
 #include "member/compactor.h"
 #include "member/confirmed_reads.h"
-#include "member/corruption_checker.h"
 #include "member/downgrades.h"
 #include "member/lease_keeper.h"
 #include "member/lease_requests.h"
@@ -27,7 +25,6 @@
 #include "member/v2_clock.h"
 #include "member/v2_expirer.h"
 #include "member/v2_gate.h"
-#include "member/version_keeper.h"
 #include "replication/raft_loop.h"
 
 namespace kvorum::member {
@@ -51,6 +48,7 @@ class MemberImpl final : public Member {
   Leases& leases() override { return *lease_requests_; }
   Membership& membership() override { return changes_; }
   Database& database() override { return *database_; }
+  health::HealthPoller& health() override { return health_; }
   PeerReceiver& peers() override { return *peer_gate_; }
 
   v2store::Store& v2_store() override { return state_.v2().store(); }
@@ -77,24 +75,22 @@ class MemberImpl final : public Member {
   // Constant after construction.
   const MemberOptions options_;
   const Ports ports_;
+  const WallTime started_ = ports_.clock->WallNow();
   const std::shared_ptr<SharedState> shared_;  // with the metrics registry
 
   Metrics metrics_;
   V2Clock v2_clock_{ports_.clock};
   StateObserver observer_;
   apply::State state_;
-  V2Gate v2_gate_{&state_.cluster(), ports_};
-  PendingRequests requests_{options_, ports_, shared_.get(), &state_.cluster(), &metrics_};
+  health::HealthPoller health_;
+  V2Gate v2_gate_{&state_.cluster(), &health_};
+  PendingRequests requests_{options_, ports_, shared_.get(), &health_, &metrics_};
   Proposer proposer_;
   V2Expirer v2_expirer_{&state_.v2().store(), &v2_clock_, &v2_gate_, &proposer_, shared_.get(), ports_};
   Downgrades downgrades_{this, ports_};
-  MemberChanges changes_{&state_.cluster(), &proposer_, &downgrades_, shared_.get(),
-                         &metrics_,         options_,   ports_};
-  Publisher publisher_{&state_.cluster(), &proposer_, options_, ports_};
-  CorruptionChecker corruption_checker_{this, &state_, &proposer_, options_, ports_};
-  AbilityKeeper ability_keeper_{&state_.cluster(), &proposer_, shared_.get()};
-  VersionKeeper version_keeper_{&state_.cluster(), &proposer_, &ability_keeper_,
-                                shared_.get(),     options_,   ports_};
+  MemberChanges changes_{&state_.cluster(), &health_,  &proposer_, &downgrades_,
+                         shared_.get(),     &metrics_, options_,   ports_};
+  Publisher publisher_{&state_.cluster(), &health_, &proposer_, options_, ports_};
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<SnapshotInstaller> installer_;
   std::unique_ptr<ApplyLoop> apply_loop_;

@@ -54,7 +54,6 @@ TEST_F(MemberTest, LeadsAloneAtOnceAndPublishesItself) {
   ASSERT_EQ(members.size(), 1u);
   EXPECT_EQ(members[0].name, "m1");
   EXPECT_EQ(members[0].client_urls, std::vector<std::string>{"http://127.0.0.1:2379"});
-  EXPECT_EQ(world_.member().cluster().version(), "3.7.0");
   EXPECT_LT(world_.clock().Now().time_since_epoch(), std::chrono::hours(1) + milliseconds(100));
 }
 
@@ -371,6 +370,7 @@ TEST_F(MemberTest, SnapshotsAndForgetsTheLogBehindIt) {
   world_.options().snapshot_count = 50;
   world_.options().snapshot_catchup_entries = 10;
   ASSERT_TRUE(world_.Start().ok());
+  world_.member().writes().ProposeLegacyPut(apply::kLegacyVersionPath, "3.7.0", [](const apply::Result&) {});
   for (int i = 0; i < 200; ++i) world_.Put("k" + std::to_string(i), "v");
   world_.Settle();
   ASSERT_GE(world_.disk().files().size(), 2u);

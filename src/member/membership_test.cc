@@ -61,7 +61,8 @@ TEST_F(MembershipTest, AMemberJoins) {
 }
 
 TEST_F(MembershipTest, TheEntryIsEtcds) {
-  ASSERT_TRUE(group_.Add(leader(), {.peer_urls = {"http://b", "http://a"}, .is_learner = true}).ok());
+  ASSERT_TRUE(
+      group_.Add(leader(), {.peer_urls = {"http://b", "http://a"}, .role = cluster::Role::kLearner}).ok());
   bool found = false;
   for (const auto& [index, entry] : leader().disk().entries()) {
     if (entry.type != raft::EntryType::kConfChange || entry.term == raft::Term(1)) continue;
@@ -77,24 +78,26 @@ TEST_F(MembershipTest, TheEntryIsEtcds) {
 }
 
 TEST_F(MembershipTest, ALearnerIsPromotedWhenItHasCaughtUp) {
-  const Group::Members members = group_.Add(leader(), {.peer_urls = {"http://m4"}, .is_learner = true});
+  const Group::Members members =
+      group_.Add(leader(), {.peer_urls = {"http://m4"}, .role = cluster::Role::kLearner});
   ASSERT_TRUE(members.ok()) << members.status();
   const MemberId id = IdByUrl(members, "http://m4");
   EXPECT_EQ(Text(Promote(leader(), id)),
             "etcdserver: can only promote a learner member which is in sync with leader");
   World& joined = group_.StartJoining(id, *members);
   ASSERT_TRUE(group_.PassUntil([&] { return joined.ready(); }));
-  EXPECT_TRUE(joined.member().status().is_learner);
+  EXPECT_EQ(joined.member().status().role, cluster::Role::kLearner);
   group_.Pass(seconds(1));
   EXPECT_TRUE(Promote(leader(), id).ok());
   group_.Pass(milliseconds(500));
-  EXPECT_FALSE(joined.member().status().is_learner);
+  EXPECT_EQ(joined.member().status().role, cluster::Role::kVoter);
   EXPECT_EQ(Text(Promote(leader(), id)), "membership: can only promote a learner member");
   EXPECT_EQ(Text(Promote(leader(), MemberId(99))), "membership: ID not found");
 }
 
 TEST_F(MembershipTest, AFollowerAsksTheLeaderToPromote) {
-  const Group::Members members = group_.Add(leader(), {.peer_urls = {"http://m4"}, .is_learner = true});
+  const Group::Members members =
+      group_.Add(leader(), {.peer_urls = {"http://m4"}, .role = cluster::Role::kLearner});
   ASSERT_TRUE(members.ok());
   const MemberId id = IdByUrl(members, "http://m4");
   EXPECT_EQ(Text(Promote(group_.Follower(), id)),
@@ -174,8 +177,8 @@ TEST_F(MembershipTest, UrlsAreReplaced) {
 
 TEST_F(MembershipTest, SaysWhatIsWrongWithAnAddition) {
   EXPECT_EQ(Text(group_.Add(leader(), {.peer_urls = {"http://m1"}})), "membership: peerURL exists");
-  ASSERT_TRUE(group_.Add(leader(), {.peer_urls = {"http://l1"}, .is_learner = true}).ok());
-  EXPECT_EQ(Text(group_.Add(leader(), {.peer_urls = {"http://l2"}, .is_learner = true})),
+  ASSERT_TRUE(group_.Add(leader(), {.peer_urls = {"http://l1"}, .role = cluster::Role::kLearner}).ok());
+  EXPECT_EQ(Text(group_.Add(leader(), {.peer_urls = {"http://l2"}, .role = cluster::Role::kLearner})),
             "membership: too many learner members in cluster");
 }
 

@@ -39,14 +39,6 @@ struct MemberOptions : replication::Options {
   std::string release = std::string(kApiVersion);
   /// What this member tells the others that it can do.
   cluster::Abilities abilities = cluster::KnownAbilities();
-  /// How often the leader looks whether a downgrade has come to its end; 0: never.
-  std::chrono::nanoseconds downgrade_check_time = std::chrono::seconds(5);
-
-  // Comparing hashes of the store with other members.
-  bool initial_corrupt_check = false;              ///< before a member with data begins
-  std::chrono::nanoseconds corrupt_check_time{0};  ///< on the leader, so often; 0: never
-  bool compact_hash_check = false;                 ///< of compactions, on the leader
-  std::chrono::nanoseconds compact_hash_check_time = std::chrono::minutes(1);
 };
 
 }  // namespace kvorum::member

@@ -16,8 +16,8 @@ constexpr uint64_t kNumberMask = (uint64_t{1} << 48) - 1;
 }  // namespace
 
 PendingRequests::PendingRequests(const MemberOptions& options, const Ports& ports, SharedState* state,
-                                 const cluster::Cluster* cluster, Metrics* metrics)
-    : options_(options), ports_(ports), state_(*state), cluster_(*cluster), metrics_(*metrics) {
+                                 const health::HealthPoller* health, Metrics* metrics)
+    : options_(options), ports_(ports), state_(*state), health_(*health), metrics_(*metrics) {
   // By chance, not by the wall clock: one that shows the same time at each boot would give the ids of the
   // last run once more, and whoever waits now would get the answer to what was asked then.
   for (Shard& shard : shards_) shard.next = ports.random->Next();
@@ -120,9 +120,11 @@ void PendingRequests::AnswerOverdue() {
   if (stopped_) return;
   bool left = false;
   std::vector<Answer> answers;
+  std::optional<health::ClusterHealth> health;
   for (PendingRequest& request : TakeOverdue(ports_.clock->Now(), &left)) {
+    if (!health) health = health_.Current();
     metrics_.proposals_failed.Add();
-    absl::Status why = WhyOverdue(request);
+    absl::Status why = WhyOverdue(request, *health);
     const apply::RequestId id = request.id;
     answers.push_back({std::move(request), {.status = std::move(why), .overdue = id}});
   }
@@ -149,23 +151,20 @@ void PendingRequests::Stop() {
   Deliver(answers);
 }
 
-absl::Status PendingRequests::WhyOverdue(const PendingRequest& request) const {
+absl::Status PendingRequests::WhyOverdue(const PendingRequest& request,
+                                         const health::ClusterHealth& health) const {
   const MonotonicTime elected = state_.elected_at.load();
   const MonotonicTime previous_lost = elected - 2 * options_.election_timeout;
   if (request.start > previous_lost && request.start < elected) return LeaderFailTimeoutError();
-  const raft::NodeId leader(state_.leader.load());
-  if (leader == raft::kNoNode || ports_.transport == nullptr) return TimeoutError();
-
-  const auto connected = [&](raft::NodeId id) {
-    const std::optional<MonotonicTime> since = ports_.transport->ActiveSince(id);
-    return since && *since < request.start;
+  const MemberId leader = health.local.report.leader;
+  if (leader == MemberId(0) || ports_.transport == nullptr) return TimeoutError();
+  const auto was_connected = [waited = ports_.clock->Now() - request.start](const health::MemberHealth& one) {
+    return one.connected_for > waited;
   };
-  const raft::NodeId local(cluster_.local().value());
-  if (leader != local) return connected(leader) ? TimeoutError() : ConnectionLostTimeoutError();
-  const std::vector<raft::NodeId> voters = cluster_.conf_state().voters;
-  const auto reachable = std::count_if(voters.begin(), voters.end(),
-                                       [&](raft::NodeId id) { return id == local || connected(id); });
-  return static_cast<size_t>(reachable) > voters.size() / 2 ? TimeoutError() : ConnectionLostTimeoutError();
+  const health::MemberHealth* const known = health.Find(leader);
+  const bool reachable =
+      leader == health.local.id ? health.IsQuorum(was_connected) : known != nullptr && was_connected(*known);
+  return reachable ? TimeoutError() : ConnectionLostTimeoutError();
 }
 
 }  // namespace kvorum::member

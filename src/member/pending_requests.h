@@ -10,7 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "apply/request.h"
 #include "base/clock.h"
-#include "cluster/cluster.h"
+#include "health/health_poller.h"
 #include "member/member.h"
 #include "member/metrics.h"
 #include "member/ports.h"
@@ -38,7 +38,7 @@ struct PendingRequest {
 class PendingRequests final : public replication::Waiters {
  public:
   PendingRequests(const MemberOptions& options, const Ports& ports, SharedState* state,
-                  const cluster::Cluster* cluster, Metrics* metrics);
+                  const health::HealthPoller* health, Metrics* metrics);
 
   /// Gives 48 bits that no other request of this run has.
   uint64_t NextNumber();
@@ -82,12 +82,12 @@ class PendingRequests final : public replication::Waiters {
   void Watch();
   void AnswerOverdue();
   /// What is said to one whose time is over.
-  absl::Status WhyOverdue(const PendingRequest& request) const;
+  absl::Status WhyOverdue(const PendingRequest& request, const health::ClusterHealth& health) const;
 
   const MemberOptions options_;
   const Ports ports_;
   SharedState& state_;
-  const cluster::Cluster& cluster_;
+  const health::HealthPoller& health_;
   Metrics& metrics_;
 
   /// A shard tells of its bytes when they changed by so many: at most a 64th of what is allowed is not known.

@@ -15,6 +15,7 @@
 #include "base/metrics.h"
 #include "base/random.h"
 #include "cluster/cluster.h"
+#include "health/cluster_health.h"
 #include "lease/lessor.h"
 #include "member/history.h"
 #include "mvcc/store.h"
@@ -77,13 +78,7 @@ class PeerReceiver {
 };
 
 /// What other members show of themselves on their peer URLs.
-struct PeerVersions {
-  std::string server;   ///< "3.7.1"
-  std::string cluster;  ///< "3.7.0", or "not_decided"
-  std::string kvorum;   ///< Kvorum's own version; empty: a member of etcd
-  MemberId member;      ///< who answered; 0: not said
-  cluster::Abilities abilities;
-};
+using PeerVersions = health::Versions;
 struct PeerMembers {
   ClusterId cluster_id;
   std::vector<cluster::Member> members;
@@ -111,6 +106,8 @@ class PeerCalls {
                       Done<mvcc::HashResult> done) = 0;
   virtual void Members(Urls urls, MonotonicTime deadline, Done<PeerMembers> done) = 0;
   virtual void Versions(Urls urls, MonotonicTime deadline, Done<PeerVersions> done) = 0;
+  /// Errors besides: NoReportError.
+  virtual void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) = 0;
   virtual void DowngradeEnabled(Urls urls, MonotonicTime deadline, Done<bool> done) = 0;
 };
 
@@ -130,9 +127,10 @@ class SnapshotStorage : public replication::SnapshotWriter {
 /// simulator its own. All borrowed, and living longer than the member.
 struct Ports {
   const Clock* clock = nullptr;
-  Executor* raft_executor = nullptr;        ///< owns the consensus core
-  Executor* apply_executor = nullptr;       ///< the one writer of store, leases and membership
-  Executor* background_executor = nullptr;  ///< long reads: watch catch-up, hashes
+  Executor* raft_executor = nullptr;         ///< owns the consensus core
+  Executor* apply_executor = nullptr;        ///< the one writer of store, leases and membership
+  Executor* background_executor = nullptr;   ///< long reads: watch catch-up, hashes
+  Executor* maintenance_executor = nullptr;  ///< polls the other members; never waits for a disk
   wal::LogStorage* log = nullptr;
   SnapshotStorage* snapshots = nullptr;
   backend::Backend* backend = nullptr;

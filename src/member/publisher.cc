@@ -30,13 +30,12 @@ void Publisher::Try() {
   // One that joins learns from the log who it is, and who the others are.
   if (!cluster_->Find(cluster_->local())) return TryAgainAfter(kMembershipWait);
   if (const std::optional<MembershipForm> form = FormFor(cluster_->version())) return Propose(*form);
-  AskVersions(*cluster_, ports_, options_.release, ports_.clock->Now() + kAskTime,
-              [this](const MemberVersions& versions) { ChooseForm(versions); });
+  health_->Poll(kAskTime, std::nullopt, [this] { ports_.apply_executor->Post([this] { ChooseForm(); }); });
 }
 
-void Publisher::ChooseForm(const MemberVersions& versions) {
+void Publisher::ChooseForm() {
   if (stopped_) return;
-  const std::optional<MembershipForm> form = FormFor(cluster_->version(), versions);
+  const std::optional<MembershipForm> form = FormFor(health_->Current());
   if (form) return Propose(*form);
   // A wrong guess stops members of other releases, so they get time to answer; but one that never started
   // must not keep a cluster from beginning.

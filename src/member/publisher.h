@@ -11,9 +11,9 @@ namespace kvorum::member {
 /// (docs/reference/apply.md, "Who writes what"). Lives on the apply executor; not thread-safe.
 class Publisher {
  public:
-  Publisher(const cluster::Cluster* cluster, Proposer* proposer, const MemberOptions& options,
-            const Ports& ports)
-      : cluster_(cluster), proposer_(proposer), options_(options), ports_(ports) {}
+  Publisher(const cluster::Cluster* cluster, health::HealthPoller* health, Proposer* proposer,
+            const MemberOptions& options, const Ports& ports)
+      : cluster_(cluster), health_(health), proposer_(proposer), options_(options), ports_(ports) {}
 
   /// `published` once the log has it.
   void Start(absl::AnyInvocable<void()> published);
@@ -22,11 +22,12 @@ class Publisher {
  private:
   void TryAgainAfter(std::chrono::nanoseconds delay);
   void Try();
-  void ChooseForm(const MemberVersions& versions);
+  void ChooseForm();
   void Propose(MembershipForm form);
   void OnProposed(const absl::Status& status);
 
   const cluster::Cluster* const cluster_;
+  health::HealthPoller* const health_;
   Proposer* const proposer_;
   const MemberOptions options_;
   const Ports ports_;

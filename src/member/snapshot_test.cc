@@ -138,7 +138,7 @@ TEST_F(SnapshotTest, WatchersOfWhatWasCompactedAreTold) {
 TEST_F(SnapshotTest, BringsTheMembership) {
   group_.CutOff(*behind_);
   const Group::Members added =
-      group_.Add(*group_.Leader(), {.peer_urls = {"http://new"}, .is_learner = true});
+      group_.Add(*group_.Leader(), {.peer_urls = {"http://new"}, .role = cluster::Role::kLearner});
   ASSERT_TRUE(added.ok()) << added.status();
   LeaveBehind();
   group_.Heal();

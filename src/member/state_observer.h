@@ -15,7 +15,7 @@ class StateObserver final : public apply::Observer {
  public:
   struct Hooks {
     std::function<void()> on_removed;
-    std::function<void()> on_abilities;
+    std::function<void()> on_cluster_change;  ///< of members, their abilities, or the version
     std::function<void()> on_compaction;
     std::function<void(raft::Index, WallTime)> on_v2_time;
     std::function<void()> on_quota_exceeded;  ///< on any thread
@@ -32,14 +32,15 @@ class StateObserver final : public apply::Observer {
   }
   void OnCluster() override {
     metrics_.SetAbilities(state_->cluster().abilities_in_use());
-    metrics_.SetLearner(state_->cluster().IsLocalLearner());
+    metrics_.SetLearner(state_->cluster().local_role() == cluster::Role::kLearner);
     if (const std::string version = state_->cluster().version(); !version.empty()) {
       metrics_.SetClusterVersion(version);
     }
+    hooks_.on_cluster_change();
   }
   void OnAbilities() override {
     metrics_.SetAbilities(state_->cluster().abilities_in_use());
-    hooks_.on_abilities();
+    hooks_.on_cluster_change();
   }
   void OnPeerAdded(const cluster::Member& peer) override {
     if (transport_ != nullptr) transport_->AddPeer(NodeOf(peer.id), peer.peer_urls);

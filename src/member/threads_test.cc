@@ -59,6 +59,7 @@ class ThreadsTest : public ::testing::Test {
     ports_.raft_executor = &raft_;
     ports_.apply_executor = &apply_;
     ports_.background_executor = &background_;
+    ports_.maintenance_executor = &background_;
     ports_.log = &disk_;
     ports_.snapshots = &disk_;
     ports_.backend = backend_.get();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "base/periodic.h"
 #include "member/proposer.h"
 #include "member/v2_clock.h"
 #include "member/v2_gate.h"
@@ -14,13 +15,19 @@ class V2Expirer {
  public:
   V2Expirer(const v2store::Store* store, V2Clock* clock, const V2Gate* gate, Proposer* proposer,
             const SharedState* state, const Ports& ports)
-      : store_(*store), clock_(*clock), gate_(*gate), proposer_(*proposer), state_(*state), ports_(ports) {}
+      : store_(*store),
+        clock_(*clock),
+        gate_(*gate),
+        proposer_(*proposer),
+        state_(*state),
+        timer_(ports.apply_executor, kInterval, [this] { ProposeSync(); }) {}
 
-  void Start() { Arm(); }
-  void Stop();
+  void Start() { timer_.Start(); }
+  void Stop() { timer_.Stop(); }
 
  private:
-  void Arm();
+  static constexpr std::chrono::milliseconds kInterval{500};
+
   void ProposeSync();
 
   const v2store::Store& store_;
@@ -28,9 +35,7 @@ class V2Expirer {
   const V2Gate& gate_;
   Proposer& proposer_;
   const SharedState& state_;
-  const Ports ports_;
-  bool stopped_ = false;
-  Executor::TimerId timer_ = 0;
+  Periodic timer_;
 };
 
 }  // namespace kvorum::member

@@ -1,58 +1,39 @@
 #pragma once
 
-#include <map>
 #include <optional>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "cluster/cluster.h"
-#include "member/ports.h"
+#include "health/health_poller.h"
 
 namespace kvorum::member {
 
-/// Keeps requests of the v2 API out of the log while a member of the cluster could not apply them: etcd from
-/// 3.6 on dies of one. Such a member is one that says so itself when it is asked, or one that has started and
-/// said in no way that it is of Kvorum, while the cluster's version says that everybody is of 3.6 or later.
-/// Who was added and has not started yet holds nothing up (docs/limits.md).
-///
-/// Check is thread-safe; the rest lives on the apply executor.
+/// Keeps requests of the v2 API out of the log while a member could not apply them: etcd 3.6 and later crash
+/// on one. That is a member that names such a release, or one that has started and cannot be asked while the
+/// cluster's version is 3.6 or later. A member that was added and has not started holds nothing up
+/// (docs/limits.md). Thread-safe.
 class V2Gate {
  public:
-  V2Gate(const cluster::Cluster* cluster, const Ports& ports) : cluster_(*cluster), ports_(ports) {}
+  /// Borrows both.
+  V2Gate(const cluster::Cluster* cluster, health::HealthPoller* health)
+      : cluster_(*cluster), health_(*health) {}
 
-  void Start() { Ask(); }
-  void Stop();
-  /// FailedPrecondition, which names the member, where a request may not be proposed.
+  /// FailedPrecondition, which names the member, if a request must not be proposed.
   absl::Status Check() const;
-  /// Whether the member may be shown keys of the v2 API; it is asked where its kind is not known, and may
-  /// where it does not answer. `done` runs on the apply executor, perhaps inside the call, or never after
-  /// Stop.
+  /// Whether the member may be sent keys of the v2 API. If its release is unknown, it is asked; if it does
+  /// not answer, it may. `done` runs inside the call, or on the poller's executor.
   void MayHaveKeys(MemberId id, absl::AnyInvocable<void(bool)> done);
 
  private:
-  /// What a member answered, and whether its attributes in the log said by then that it is of Kvorum: where
-  /// they say something else now, it was started anew.
-  struct Said {
-    PeerVersions versions;
-    bool published_kvorum = false;
-  };
-  enum class Kind : uint8_t { kUnknown, kApplies, kDiesOfIt };
-
-  void Ask();
-  void OnAnswers(std::map<MemberId, absl::StatusOr<PeerVersions>> answers);
-  Kind KindOf(const cluster::Member& member) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  absl::Status Judge() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-
   const cluster::Cluster& cluster_;
-  const Ports ports_;
-  bool stopped_ = false;
-  Executor::TimerId timer_ = 0;
+  health::HealthPoller& health_;
 
+  // The verdict holds until the membership changes or a member answers.
   mutable absl::Mutex mutex_;
-  std::map<MemberId, Said> said_ ABSL_GUARDED_BY(mutex_);
-  // The judgement holds until the membership or an answer changes.
-  mutable std::optional<uint64_t> judged_at_ ABSL_GUARDED_BY(mutex_);
-  mutable absl::Status judgement_ ABSL_GUARDED_BY(mutex_);
+  mutable std::optional<std::pair<uint64_t, uint64_t>> judged_at_ ABSL_GUARDED_BY(mutex_);
+  mutable absl::Status verdict_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::member

@@ -1,6 +1,7 @@
 #include "member/v2_gate.h"
 
 #include "gtest/gtest.h"
+#include "member/observation.h"
 #include "member/testing/group.h"
 
 namespace kvorum::member {
@@ -28,30 +29,29 @@ class V2GateTest : public ::testing::Test {
     calls_.versions["http://m" + std::to_string(id)] = version;
     calls_.kvorum = kvorum;
   }
-  void Pass(milliseconds time) {
-    const MonotonicTime end = clock_.Now() + time;
-    for (;;) {
-      while (executor_.RunOne()) {
-      }
-      const std::optional<MonotonicTime> next = executor_.NextTimer();
-      if (!next || *next > end) break;
-      clock_.Set(*next);
-    }
-    clock_.Set(end);
-  }
+  void Pass(milliseconds time) { executor_.RunFor(&clock_, time); }
   std::string Check() { return std::string(gate_.Check().message()); }
 
   FakeClock clock_;
   ManualExecutor executor_{&clock_};
   FakeCalls calls_;
   cluster::Cluster cluster_{MemberId(1), ClusterId(9), nullptr};
-  V2Gate gate_{
-      &cluster_,
-      Ports{.clock = &clock_, .apply_executor = &executor_, .calls = &calls_, .logger = &NullLogger()}};
+  health::HealthPoller health_{{.executor = &executor_,
+                                .observe =
+                                    [this] {
+                                      health::ClusterHealth health{.version = cluster_.version(),
+                                                                   .local = {.id = MemberId(1)}};
+                                      for (const cluster::Member& one : cluster_.members())
+                                        health.members.push_back({one});
+                                      health.members[0].is_kvorum = true;
+                                      return health;
+                                    },
+                                .ask = std::bind_front(&AskPeer, &calls_)}};
+  V2Gate gate_{&cluster_, &health_};
 };
 
 TEST_F(V2GateTest, LetsMembersOfKvorumAndOfOlderReleasesHaveThem) {
-  gate_.Start();
+  health_.Start();
   Says(2, "3.5.16");
   Add(Member(2, "two"));
   Add(Member(3, "three", true));
@@ -65,7 +65,7 @@ TEST_F(V2GateTest, LetsMembersOfKvorumAndOfOlderReleasesHaveThem) {
 TEST_F(V2GateTest, NamesAMemberThatWouldDie) {
   Add(Member(0x8211f1d0f64f3269, "etcd2"));
   calls_.version = "3.7.3";
-  gate_.Start();
+  health_.Start();
   Pass(milliseconds(10));
   EXPECT_EQ(Check(),
             "etcdserver: member etcd2 (8211f1d0f64f3269, etcd 3.7.3) does not understand v2 requests");
@@ -96,7 +96,7 @@ TEST_F(V2GateTest, NamesAMemberThatWouldDie) {
 }
 
 TEST_F(V2GateTest, WaitsForOneOfUnknownKindOnlyInANewEnoughCluster) {
-  gate_.Start();
+  health_.Start();
   Add(Member(2, "two"));
   Pass(seconds(5));
   EXPECT_EQ(Check(), "");
@@ -111,7 +111,7 @@ TEST_F(V2GateTest, WaitsForOneOfUnknownKindOnlyInANewEnoughCluster) {
 }
 
 TEST_F(V2GateTest, IsNotHeldUpByWhoHasNotStarted) {
-  gate_.Start();
+  health_.Start();
   cluster_.SetVersion("3.7.0", cluster::Cluster::Persist::kNo);
   Add(Member(2, ""));
   Pass(seconds(5));

@@ -60,21 +60,21 @@ class V2Test : public ::testing::Test {
 };
 
 TEST_F(V2Test, AWriteTellsWhatItDid) {
-  // Added, published and told the version: one index each, as on a member of etcd 3.4.
+  // Added and published: one index each, as on a member of etcd 3.4.
   const V2Outcome first = world_.DoV2(Put("/1/a", "1"));
   EXPECT_EQ(EventOf(first)->action, v2store::Action::kSet);
-  EXPECT_EQ(EventOf(first)->index(), 4u);
+  EXPECT_EQ(EventOf(first)->index(), 3u);
   EXPECT_TRUE(EventOf(first)->IsCreated());
   const MemberStatus status = world_.member().status();
   EXPECT_EQ(first.raft_index, status.applied_index);
   EXPECT_EQ(first.raft_term, status.term);
   EXPECT_EQ(status.applied_term, status.term);
   EXPECT_EQ(EventOf(world_.DoV2(Put("/1/a", "2")))->prev_node->value.view(), "1");
-  EXPECT_EQ(EventOf(world_.DoV2({.method = "POST", .path = "/1/q"}))->node.path, "/1/q/00000000000000000006");
+  EXPECT_EQ(EventOf(world_.DoV2({.method = "POST", .path = "/1/q"}))->node.path, "/1/q/00000000000000000005");
   EXPECT_EQ(EventOf(world_.DoV2({.method = "QGET", .path = "/1/a"}))->node.value.view(), "2");
   EXPECT_EQ(CodeOf(world_.DoV2({.method = "PUT", .path = "/1/a", .prev_value = "x"})),
             ErrorCode::kCompareFailed);
-  EXPECT_EQ(EventOf(world_.DoV2({.method = "DELETE", .path = "/1/a"}))->index(), 7u);
+  EXPECT_EQ(EventOf(world_.DoV2({.method = "DELETE", .path = "/1/a"}))->index(), 6u);
   EXPECT_EQ(CodeOf(world_.DoV2({.method = "QGET", .path = "/1/a"})), ErrorCode::kKeyNotFound);
   EXPECT_EQ(world_.Put("a", "v3").revision, 2) << "the other keys are not touched";
 }
@@ -87,7 +87,7 @@ TEST_F(V2Test, ComesBackFromTheLogAlone) {
   ASSERT_TRUE(world_.Start().ok());
   EXPECT_EQ(ValueOf(world_, "/1/k19"), "v");
   // It published itself anew.
-  EXPECT_EQ(EventOf(world_.DoV2(Put("/1/a", "1")))->index(), 25u);
+  EXPECT_EQ(EventOf(world_.DoV2(Put("/1/a", "1")))->index(), 24u);
 }
 
 TEST_F(V2Test, ComesBackFromASnapshotAndTheLog) {
@@ -121,7 +121,7 @@ TEST_F(V2Test, TakesARequestInTheOtherForm) {
 TEST_F(V2Test, AMethodThatIsNoneIsAnErrorAndNoFailure) {
   EXPECT_EQ(CodeOf(world_.DoV2({.method = "PATCH", .path = "/1/a"})), ErrorCode::kRaftInternal);
   EXPECT_TRUE(world_.fatal().ok());
-  EXPECT_EQ(EventOf(world_.DoV2(Put("/1/a", "1")))->index(), 4u);
+  EXPECT_EQ(EventOf(world_.DoV2(Put("/1/a", "1")))->index(), 3u);
 }
 
 TEST_F(V2Test, AnEntryThatHoldsNoRequestIsPassedOver) {
@@ -347,9 +347,9 @@ class V2GroupTest : public ::testing::Test {
 };
 
 TEST_F(V2GroupTest, AnyMemberWrites) {
-  // Three members, three times published, one version.
-  EXPECT_EQ(EventOf(group_.DoV2(group_.at(1), Put("/1/a", "1")))->index(), 8u);
-  EXPECT_EQ(EventOf(group_.DoV2(group_.at(2), Put("/1/a", "2")))->index(), 9u);
+  // Three members, three times published.
+  EXPECT_EQ(EventOf(group_.DoV2(group_.at(1), Put("/1/a", "1")))->index(), 7u);
+  EXPECT_EQ(EventOf(group_.DoV2(group_.at(2), Put("/1/a", "2")))->index(), 8u);
   EXPECT_EQ(EventOf(group_.DoV2(group_.at(3), Put("/1/a", "3")))->prev_node->value.view(), "2");
   ExpectAllEqual();
 }

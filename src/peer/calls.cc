@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "cluster/members_json.h"
 #include "fmt/format.h"
+#include "health/report_format.h"
 #include "member/errors.h"
 #include "mvcc/types.h"
 #include "peer/calls_format.h"
@@ -137,6 +138,20 @@ class Calls final : public member::PeerCalls {
                                   if (response.status != 200) return UnexpectedStatus(response);
                                   return Readable(VersionsFromJson(response.body));
                                 });
+  }
+
+  void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) override {
+    // Measurements since the end of time are none.
+    Start<health::Report>(
+        std::move(urls), {.below = fmt::format("{}?since={}", health::kReportPath, int64_t{1} << 60)},
+        deadline, std::move(done), [](const ClientResponse& response) -> absl::StatusOr<health::Report> {
+          if (response.status != 200) return member::NoReportError();
+          kvorumpb::MemberReport report;
+          if (!report.ParseFromString(response.body)) {
+            return NoAnswer("kvorum: the member's response cannot be read");
+          }
+          return health::DecodeReport(report);
+        });
   }
 
   void DowngradeEnabled(Urls urls, MonotonicTime deadline, Done<bool> done) override {

@@ -5,8 +5,10 @@
 #include "base/alive.h"
 #include "cluster/members_json.h"
 #include "fmt/format.h"
+#include "health/report_format.h"
 #include "http/route_table.h"
 #include "member/errors.h"
+#include "member/observation.h"
 #include "peer/calls.h"
 #include "peer/calls_format.h"
 
@@ -72,10 +74,12 @@ class Sink final : public http::RequestSink {
 
 class CallsHandler final : public http::Handler {
  public:
-  CallsHandler(member::Member* member, Logger* logger, http::RootCheck check_root)
+  CallsHandler(member::Member* member, Logger* logger, http::RootCheck check_root,
+               MeasurementsSince measurements)
       : member_(*member),
         logger_(*logger),
         check_root_(std::move(check_root)),
+        measurements_(std::move(measurements)),
         cluster_id_(cluster::IdText(member->cluster_id().value())) {
     routes_.Add("/members", {"GET", &CallsHandler::Members});
     routes_.Add(fmt::format("{}*", kPromotePrefix), {"POST", &CallsHandler::Promote});
@@ -83,6 +87,7 @@ class CallsHandler final : public http::Handler {
     routes_.Add("/leases", {"POST", &CallsHandler::Renew});
     routes_.Add("/leases/internal", {"POST", &CallsHandler::TimeToLive});
     routes_.Add("/downgrade/enabled", {"GET", &CallsHandler::DowngradeEnabled});
+    routes_.Add(std::string(health::kReportPath), {"GET", &CallsHandler::Report});
   }
 
   std::vector<std::string> Routes() const override { return routes_.Patterns(); }
@@ -152,7 +157,7 @@ class CallsHandler final : public http::Handler {
   /// Members of earlier releases hand promotions on without their caller's credentials.
   bool HasMemberThatForwards() const {
     return std::ranges::any_of(member_.cluster().members(), [](const cluster::Member& member) {
-      return member.is_kvorum && !member.is_learner && !member.abilities.contains(cluster::kOwnPromotion);
+      return member.is_kvorum && member.votes() && !member.abilities.contains(cluster::kOwnPromotion);
     });
   }
 
@@ -229,11 +234,28 @@ class CallsHandler final : public http::Handler {
     });
   }
 
+  void Report(const http::Request& request, const std::string&, const WayBack& back) {
+    constexpr std::string_view kSince = "since=";
+    int64_t since = 0;
+    if (request.query.starts_with(kSince)) {
+      std::from_chars(request.query.data() + kSince.size(), request.query.data() + request.query.size(),
+                      since);
+    }
+    health::MemberHealth self;
+    self.id = member_.id();
+    self.versions = member::VersionsOf(member_);
+    self.report = member_.health().Current().local.report;
+    kvorumpb::MemberReport report = health::EncodeReport(self);
+    if (measurements_) *report.mutable_measurements() = measurements_(since);
+    back.Send(Protobuf(report.SerializeAsString()));
+  }
+
   static std::string Text(const absl::Status& status) { return std::string(status.message()); }
 
   member::Member& member_;
   Logger& logger_;
   const http::RootCheck check_root_;
+  const MeasurementsSince measurements_;
   const std::string cluster_id_;
   http::RouteTable<Route> routes_;
 };
@@ -241,8 +263,8 @@ class CallsHandler final : public http::Handler {
 }  // namespace
 
 std::unique_ptr<http::Handler> NewCallsHandler(member::Member* member, Logger* logger,
-                                               http::RootCheck check_root) {
-  return std::make_unique<CallsHandler>(member, logger, std::move(check_root));
+                                               http::RootCheck check_root, MeasurementsSince measurements) {
+  return std::make_unique<CallsHandler>(member, logger, std::move(check_root), std::move(measurements));
 }
 
 }  // namespace kvorum::peer

@@ -199,12 +199,12 @@ TEST_F(PeerCallsTest, TellsHowLongALeaseLives) {
 
 TEST_F(PeerCallsTest, PromotesALearner) {
   member_.mutable_cluster().AddMember(
-      {.id = MemberId(18), .peer_urls = {"http://127.0.0.1:3380"}, .is_learner = true},
+      {.id = MemberId(18), .peer_urls = {"http://127.0.0.1:3380"}, .role = cluster::Role::kLearner},
       cluster::Cluster::Persist::kNo);
   const auto members = Promote(18);
   ASSERT_TRUE(members.ok()) << members.status();
   EXPECT_EQ(*members, member_.cluster().members());
-  EXPECT_FALSE(member_.cluster().Find(MemberId(18))->is_learner);
+  EXPECT_EQ(member_.cluster().Find(MemberId(18))->role, cluster::Role::kVoter);
 
   for (const absl::Status& status :
        {absl::NotFoundError("membership: ID not found"),

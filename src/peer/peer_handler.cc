@@ -26,7 +26,8 @@ class PeerHandler final : public http::Handler {
   http::Handler& For(std::string_view path) const {
     const std::string_view first = path.substr(0, path.find('/', 1));
     if (first == "/raft") return *handlers_.transport;
-    if (first == "/members" || first == "/leases" || first == "/downgrade") return *handlers_.calls;
+    if (first == "/members" || first == "/leases" || first == "/downgrade" || first == "/kvorum")
+      return *handlers_.calls;
     return *handlers_.pages;
   }
 

@@ -9,7 +9,7 @@ namespace kvorum::peer {
 /// Who answers what on a peer URL. All borrowed.
 struct PeerHandlers {
   http::Handler* transport = nullptr;  ///< /raft and all under it
-  http::Handler* calls = nullptr;      ///< /members, /leases, /downgrade and all under them
+  http::Handler* calls = nullptr;      ///< /members, /leases, /downgrade, /kvorum and all under them
   http::Handler* pages = nullptr;      ///< the rest
 };
 

@@ -30,6 +30,6 @@ kvorum_library(sim UNSANITIZED
     vault.cc
     watcher.cc
     workload.cc
-  USES sim_check base base_testing lock raft wal snap backend mvcc v2store lease auth cluster apply member archive bootstrap
+  USES sim_check base base_testing lock raft wal snap backend mvcc v2store lease auth cluster apply member maintenance archive bootstrap
   LIBS kvorum_proto
   TESTS admin_test.cc node_test.cc odd_entries_test.cc run_test.cc)

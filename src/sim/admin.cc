@@ -18,7 +18,7 @@ constexpr Instant kPatience = 3 * kSecond;
 bool SameVoters(const std::vector<cluster::Member>& left, const std::vector<cluster::Member>& right) {
   return std::equal(left.begin(), left.end(), right.begin(), right.end(),
                     [](const cluster::Member& one, const cluster::Member& other) {
-                      return one.id == other.id && one.is_learner == other.is_learner;
+                      return one.id == other.id && one.role == other.role;
                     });
 }
 
@@ -71,7 +71,7 @@ std::string Admin::NewUrl() { return fmt::format("http://n{}:2380", ++urls_); }
 
 size_t Admin::voters() const {
   return static_cast<size_t>(std::count_if(members_.begin(), members_.end(),
-                                           [](const cluster::Member& member) { return !member.is_learner; }));
+                                           [](const cluster::Member& member) { return member.votes(); }));
 }
 
 void Admin::Reconcile() {
@@ -101,7 +101,7 @@ void Admin::PromoteOthers() {
   if (!orders_.empty() && orders_.front().kind != Order::Kind::kAddLearner) return;
   for (const cluster::Member& member : members_) {
     const Node* const node = MachineOf(member.id);
-    if (!member.is_learner || node == nullptr || stage_.IsBroken(*node)) continue;
+    if (member.votes() || node == nullptr || stage_.IsBroken(*node)) continue;
     if (!orders_.empty() && orders_.front().url == member.peer_urls.front()) continue;
     std::erase_if(orders_, [&](const Order& order) { return order.id == member.id; });
     orders_.push_front({.kind = Order::Kind::kPromote, .id = member.id, .url = ""});
@@ -167,7 +167,7 @@ bool Admin::IsOver(Order& order) {
       order = {.kind = Kind::kPromote, .id = member->id, .url = ""};
       return false;
     case Kind::kPromote:
-      return member == nullptr || !member->is_learner;
+      return member == nullptr || member->votes();
     case Kind::kRemove:
       // Never given up: a removal that comes late, when nobody counts on it, could take a quorum away.
       if (member != nullptr) return false;
@@ -193,12 +193,12 @@ Node* Admin::Leader() {
 /// its removal is committed, nobody can ever tell it.
 Node* Admin::AskedFor(const Order& order) {
   const cluster::Member* const member = Find(order.id);
-  const bool one_of_two = order.kind == Order::Kind::kRemove && voters() == 2 && !member->is_learner;
+  const bool one_of_two = order.kind == Order::Kind::kRemove && voters() == 2 && member->votes();
   if (!one_of_two) return &stage_.Any();
   Node* const leader = Leader();
   if (leader == nullptr || leader->id() != order.id) return leader;
   for (const cluster::Member& other : members_) {
-    if (other.id != order.id && !other.is_learner)
+    if (other.id != order.id && other.votes())
       leader->member()->membership().MoveLeader(other.id, MonotonicTime::max(), [](const absl::Status&) {});
   }
   return nullptr;
@@ -227,8 +227,9 @@ void Admin::Send(const Order& order) {
     case Kind::kAddLearner: {
       const bool learner = order.kind == Kind::kAddLearner;
       stage_.Say("{} is asked to add {} {}", node.name(), learner ? "learner" : "voter", order.url);
-      return member.membership().Add({.peer_urls = {order.url}, .is_learner = learner}, ever,
-                                     std::move(done));
+      return member.membership().Add(
+          {.peer_urls = {order.url}, .role = learner ? cluster::Role::kLearner : cluster::Role::kVoter}, ever,
+          std::move(done));
     }
     case Kind::kPromote:
       stage_.Say("{} is asked to promote {:x}", node.name(), order.id.value());
@@ -250,7 +251,7 @@ void Admin::Wish() {
   const Instant latest = scheduler_.now() + kPersistence;
   const bool grows = members_.size() < kMostMembers;
   Node& node = stage_.Any();
-  const bool last = voters() == 1 && !Find(node.id())->is_learner;
+  const bool last = voters() == 1 && Find(node.id())->votes();
   switch (random.Below(6)) {
     case 0:
       if (grows) orders_.push_back({.kind = Kind::kAdd, .id = MemberId(0), .url = NewUrl()});
@@ -298,11 +299,11 @@ bool Admin::MayBreak(const Node& node) const {
   if (finishing_ || !settled_ || stage_.IsBroken(node) || stage_.IsSuspect(node)) return false;
   const cluster::Member* const member = Find(node.id());
   if (member == nullptr) return false;
-  if (member->is_learner) return true;
+  if (member->role == cluster::Role::kLearner) return true;
   size_t harmed = 0;
   for (Node* other : stage_.present()) {
     const cluster::Member* const found = Find(other->id());
-    const bool counts = found != nullptr && !found->is_learner;
+    const bool counts = found != nullptr && found->votes();
     const bool lacks = stage_.IsBroken(*other) || stage_.IsSuspect(*other) || !KnowsVoters(*other);
     harmed += counts && lacks ? 1 : 0;
   }

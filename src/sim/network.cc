@@ -4,8 +4,8 @@
 
 #include "base/alive.h"
 #include "base/check.h"
-#include "base/version.h"
 #include "cluster/cluster.h"
+#include "member/observation.h"
 
 namespace kvorum::sim {
 
@@ -20,15 +20,6 @@ constexpr Instant kNap = 100'000'000;
 /// A snapshot takes this long more for each record of about so many bytes.
 constexpr Instant kPerRecord = 200;
 constexpr int64_t kRecordBytes = 64;
-
-member::PeerVersions VersionsOf(const member::Member& member) {
-  const std::string version = member.cluster().version();
-  return {.server = member.options().release,
-          .cluster = version.empty() ? "not_decided" : version,
-          .kvorum = std::string(kKvorumVersion),
-          .member = member.id(),
-          .abilities = member.options().abilities};
-}
 
 }  // namespace
 
@@ -211,9 +202,16 @@ class Network::Calls final : public member::PeerCalls {
         });
   }
   void Versions(Urls urls, MonotonicTime deadline, Done<member::PeerVersions> done) override {
-    Ask<member::PeerVersions>(
-        urls, deadline, std::move(done),
-        [](member::Member& member, Done<member::PeerVersions> answer) { answer(VersionsOf(member)); });
+    Ask<member::PeerVersions>(urls, deadline, std::move(done),
+                              [](member::Member& member, Done<member::PeerVersions> answer) {
+                                answer(member::VersionsOf(member));
+                              });
+  }
+  void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) override {
+    Ask<health::Report>(urls, deadline, std::move(done),
+                        [](member::Member& member, Done<health::Report> answer) {
+                          answer(member.health().Current().local.report);
+                        });
   }
   void DowngradeEnabled(Urls urls, MonotonicTime deadline, Done<bool> done) override {
     Ask<bool>(urls, deadline, std::move(done), [](member::Member& member, Done<bool> answer) {
@@ -280,13 +278,14 @@ class Network::FirstCalls final : public member::PeerCalls {
     });
   }
   void Versions(Urls urls, MonotonicTime, Done<member::PeerVersions> done) override {
-    Answer<member::PeerVersions>(urls, std::move(done), VersionsOf);
+    Answer<member::PeerVersions>(urls, std::move(done), member::VersionsOf);
   }
   void DowngradeEnabled(Urls urls, MonotonicTime, Done<bool> done) override {
     Answer<bool>(urls, std::move(done),
                  [](const member::Member& member) { return member.cluster().downgrade().enabled; });
   }
   // Nobody asks these before a start.
+  void Report(Urls, MonotonicTime, Done<health::Report> done) override { done(Nobody()); }
   void RenewLease(Urls, LeaseId, MonotonicTime, Done<int64_t> done) override { done(Nobody()); }
   void LeaseTimeToLive(Urls, LeaseId, bool, MonotonicTime, Done<lease::LeaseView> done) override {
     done(Nobody());

@@ -91,6 +91,7 @@ absl::Status Node::Bring() {
   disk_.Attach(std::move(wal), layout.wal_dir, layout.snap_dir, raft_.get());
   apply_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
   background_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
+  health_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
   io_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
   bulk_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
   random_ = std::make_unique<Random>(scheduler_->chance().Next());
@@ -105,6 +106,7 @@ absl::Status Node::Bring() {
                                .raft_executor = raft_.get(),
                                .apply_executor = apply_.get(),
                                .background_executor = background_.get(),
+                               .maintenance_executor = health_.get(),
                                .log = &disk_,
                                .snapshots = &disk_,
                                .backend = database_.get(),
@@ -122,7 +124,13 @@ absl::Status Node::Bring() {
   KVORUM_ASSIGN_OR_RETURN(member_, member::Member::Create(member_options, ports, std::move(start)));
   raft_->AfterEachTask([this] { member::Inspect::CheckReplication(*member_); });
   apply_->AfterEachTask([this] { CheckState(); });
-  member_->Start([this] {
+  maintenance_ = std::make_unique<maintenance::Maintenance>(
+      options_.maintenance, maintenance::Maintenance::Ports{.member = member_.get(),
+                                                            .executor = health_.get(),
+                                                            .calls = calls_.get(),
+                                                            .logger = ports.logger,
+                                                            .on_fatal = ports.on_fatal});
+  maintenance_->Start([this] {
     ready_ = true;
     if (history_ != nullptr) history_->archiver()->Start();
   });
@@ -176,10 +184,12 @@ void Node::Kill(bool power_cut) {
   raft_.reset();
   apply_.reset();
   background_.reset();
+  health_.reset();
   io_.reset();
   bulk_.reset();
   archive_.reset();
   disk_.Detach(true, power_cut);
+  maintenance_.reset();
   member_.reset();
   history_.reset();
   database_.reset();
@@ -197,6 +207,7 @@ void Node::Pause() {
   raft_->Pause();
   apply_->Pause();
   background_->Pause();
+  health_->Pause();
   io_->Pause();
   bulk_->Pause();
   if (archive_ != nullptr) archive_->Pause();
@@ -208,6 +219,7 @@ void Node::Resume() {
   raft_->Resume();
   apply_->Resume();
   background_->Resume();
+  health_->Resume();
   io_->Resume();
   bulk_->Resume();
   if (archive_ != nullptr) archive_->Resume();

@@ -9,6 +9,7 @@
 #include "archive/recorder.h"
 #include "base/metrics.h"
 #include "bootstrap/bootstrap.h"
+#include "maintenance/maintenance.h"
 #include "member/member.h"
 #include "sim/disk.h"
 #include "sim/executor.h"
@@ -32,6 +33,7 @@ class Node final : public Machine {
     MemberId joins_as;
 
     member::MemberOptions member;
+    maintenance::Options maintenance;
     DiskManner disk;
     Vault* vault = nullptr;  ///< where it keeps an archive; null: nowhere
     /// Stands between the member and its database; null: nothing does. For scripts.
@@ -77,7 +79,7 @@ class Node final : public Machine {
   /// Has published itself.
   bool published() const { return ready_ && up() && !paused_; }
   /// Clients are served: published, and no learner, which gives nothing but serializable reads.
-  bool ready() const { return published() && !member_->cluster().IsLocalLearner(); }
+  bool ready() const { return published() && member_->cluster().local_role() == cluster::Role::kVoter; }
   /// The process wants to end: its log failed (`fatal`), or it was removed from the cluster.
   bool ended() const { return !fatal_.ok() || removed_; }
   const absl::Status& fatal() const { return fatal_; }
@@ -134,6 +136,7 @@ class Node final : public Machine {
   std::unique_ptr<SimExecutor> raft_;
   std::unique_ptr<SimExecutor> apply_;
   std::unique_ptr<SimExecutor> background_;
+  std::unique_ptr<SimExecutor> health_;
   std::unique_ptr<SimExecutor> io_;
   std::unique_ptr<SimExecutor> bulk_;
   std::unique_ptr<SimExecutor> archive_;
@@ -150,6 +153,7 @@ class Node final : public Machine {
   bool removed_ = false;
   absl::Status fatal_;
   std::unique_ptr<member::Member> member_;
+  std::unique_ptr<maintenance::Maintenance> maintenance_;
 };
 
 }  // namespace kvorum::sim

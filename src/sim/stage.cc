@@ -48,10 +48,9 @@ Node& Stage::AddMachine(Node::Options options) {
   options.member.compaction_batch_limit = plan_.compaction_batch;
   options.member.lease_checkpoint_interval = std::chrono::seconds(plan_.lease_checkpoint_seconds);
   if (plan_.hash_check_every != 0) {
-    options.member.initial_corrupt_check = true;
-    options.member.compact_hash_check = true;
-    options.member.corrupt_check_time = std::chrono::nanoseconds(plan_.hash_check_every);
-    options.member.compact_hash_check_time = options.member.corrupt_check_time;
+    options.maintenance.initial_corrupt_check = true;
+    options.maintenance.corrupt_check_time = std::chrono::nanoseconds(plan_.hash_check_every);
+    options.maintenance.compact_hash_check_time = options.maintenance.corrupt_check_time;
   }
   if (!release_.empty()) options.member.release = release_;
   nodes_.push_back(std::make_unique<Node>(&scheduler_, &network_, std::move(options)));

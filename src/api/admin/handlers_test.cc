@@ -191,7 +191,7 @@ TEST_F(ApiAdmin, ProbesSayWhatFailed) {
 
 TEST_F(ApiAdmin, ALearnerIsNotReady) {
   member::MemberStatus status = member_.status();
-  status.is_learner = true;
+  status.role = cluster::Role::kLearner;
   member_.SetStatus(status);
   EXPECT_EQ(Get("/readyz/non_learner").body, "[-]non_learner failed: not supported for learner\n\n");
 }

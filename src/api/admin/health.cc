@@ -6,23 +6,12 @@
 
 #include "api/admin/exchange.h"
 #include "fmt/format.h"
+#include "health/verdicts.h"
 
 namespace kvorum::api_admin {
 namespace {
 
 constexpr std::string_view kTextPlain = "text/plain; charset=utf-8";
-
-std::string_view ShownName(apply::AlarmType type) {
-  switch (type) {
-    case apply::AlarmType::kNoSpace:
-      return "NOSPACE";
-    case apply::AlarmType::kCorrupt:
-      return "CORRUPT";
-    case apply::AlarmType::kNone:
-      break;
-  }
-  return "UNKNOWN";
-}
 
 enum class Check : uint8_t { kDataCorruption, kSerializableRead, kLinearizableRead, kNonLearner };
 
@@ -36,6 +25,21 @@ std::string_view CheckName(Check check) {
       return "linearizable_read";
     case Check::kNonLearner:
       return "non_learner";
+  }
+  return "";
+}
+
+/// As far as that is known without a read.
+std::string_view WhyItFails(Check check, const health::ClusterHealth& health) {
+  switch (check) {
+    case Check::kDataCorruption:
+      return health::WhyCorrupt(health);
+    case Check::kLinearizableRead:
+      return health::WhyNoLinearizableRead(health);
+    case Check::kNonLearner:
+      return health::WhyNoVoter(health);
+    case Check::kSerializableRead:
+      break;
   }
   return "";
 }
@@ -113,14 +117,9 @@ std::unique_ptr<http::RequestSink> Health::StartLegacy(const http::Request& requ
     if (name == "exclude" && !value.empty()) excluded.insert(std::move(value));
     if (name == "serializable") serializable = value == "true";
   }
-  for (const apply::Alarm& alarm : member_.alarms()) {
-    const std::string_view name = ShownName(alarm.type);
-    if (excluded.contains(std::string(name))) continue;
-    AnswerLegacy(writer, fmt::format("ALARM {}", name));
-    return sink;
-  }
-  if (!serializable && member_.status().leader == MemberId(0)) {
-    AnswerLegacy(writer, "RAFT NO LEADER");
+  if (const std::string why = health::WhyUnhealthy(member_.health().Current(), excluded, serializable);
+      !why.empty()) {
+    AnswerLegacy(writer, why);
     return sink;
   }
   Read(writer.loop(), !serializable, [this, &writer, alive = sink->alive()](const absl::Status& status) {
@@ -174,28 +173,11 @@ std::unique_ptr<http::RequestSink> Health::StartProbe(const Probe& probe, std::s
   return sink;
 }
 
-/// Why clients should go elsewhere, known without waiting for it.
-absl::Status Health::Trouble() const {
-  const member::MemberStatus status = member_.status();
-  if (status.leader == MemberId(0)) return absl::UnavailableError("etcdserver: no leader");
-  if (status.disk_stalled) return absl::UnavailableError("a disk write is stuck");
-  return absl::OkStatus();
-}
-
 void Health::Advance(std::shared_ptr<Run> run) {
   while (run->next < run->checks.size()) {
     const Check check = run->checks[run->next];
-    absl::Status result;
-    if (check == Check::kDataCorruption) {
-      for (const apply::Alarm& alarm : member_.alarms()) {
-        if (alarm.type == apply::AlarmType::kCorrupt)
-          result = absl::DataLossError("alarm activated: CORRUPT");
-      }
-    } else if (check == Check::kNonLearner) {
-      if (member_.status().is_learner) result = absl::FailedPreconditionError("not supported for learner");
-    } else if (const absl::Status trouble = Trouble(); check == Check::kLinearizableRead && !trouble.ok()) {
-      result = trouble;
-    } else {
+    const std::string_view why = WhyItFails(check, member_.health().Current());
+    if (why.empty() && (check == Check::kSerializableRead || check == Check::kLinearizableRead)) {
       http::Loop& loop = run->writer->loop();
       return Read(loop, check == Check::kLinearizableRead, [this, run](const absl::Status& status) {
         if (!*run->alive) return;
@@ -203,7 +185,7 @@ void Health::Advance(std::shared_ptr<Run> run) {
         Advance(run);
       });
     }
-    Record(*run, result);
+    Record(*run, why.empty() ? absl::OkStatus() : absl::UnavailableError(std::string(why)));
   }
   AnswerProbe(*run);
 }

@@ -123,7 +123,7 @@ void ServeVars(const HandlerOptions& options, const http::Request& request, http
       R"({{"id":"{:x}","term":{},"vote":"{:x}","commit":{},"lead":"{:x}","raftState":"{}","applied":{},)"
       R"("progress":{{}},"leadtransferee":"0"}})",
       member.id(), status.term, status.vote, status.committed_index, status.leader,
-      raft::RoleName(status.role), status.applied_index);
+      raft::RoleName(status.raft_role), status.applied_index);
   writer.Reply(200, {{"content-type", "application/json; charset=utf-8"}},
                fmt::format("{{\n\"cmdline\": {},\n\"file_descriptor_limit\": {},\n\"raft.status\": {}\n}}\n",
                            JsonStrings(options.command_line), files.rlim_cur, raft));

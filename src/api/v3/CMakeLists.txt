@@ -10,7 +10,6 @@ kvorum_library(api_v3
     errors.cc
     gate.cc
     flat_message.cc
-    health_reporter.cc
     history_service.cc
     key_calls.cc
     kv_service.cc
@@ -39,7 +38,6 @@ kvorum_library(api_v3
     core_test.cc
     errors_test.cc
     flat_message_test.cc
-    health_reporter_test.cc
     kv_service_test.cc
     lease_service_test.cc
     maintenance_service_test.cc

@@ -32,7 +32,7 @@ void Fill(const cluster::Member& member, etcdserverpb::Member* out) {
   out->set_name(member.name);
   for (const std::string& url : member.peer_urls) out->add_peerurls(url);
   for (const std::string& url : member.client_urls) out->add_clienturls(url);
-  out->set_islearner(member.is_learner);
+  out->set_islearner(member.role == cluster::Role::kLearner);
 }
 
 /// Cluster.* answers have no revision (docs/reference/v3-api.md, "Response headers").
@@ -94,7 +94,8 @@ void MemberAdd(Call call) {
   absl::StatusOr<std::vector<std::string>> urls = PeerUrls(request.peerurls());
   if (!urls.ok()) return call.FailWith(urls.status());
   std::sort(urls->begin(), urls->end());
-  const cluster::Member added{.peer_urls = *std::move(urls), .is_learner = request.islearner()};
+  const cluster::Member added{.peer_urls = *std::move(urls),
+                              .role = request.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter};
   const absl::Status risk = call.member().membership().CheckAdd(added);
   WhenAllowed(std::move(call), risk, [added](Call allowed) { AddAllowed(std::move(allowed), added); });
 }

@@ -61,7 +61,7 @@ TEST_F(ApiV3Core, ChecksInEtcdsOrder) {
 
 TEST_F(ApiV3Core, ALearnerAnswersLittle) {
   member_.mutable_cluster().AddMember(
-      {.id = member_.id(), .peer_urls = {"http://127.0.0.1:2380"}, .is_learner = true},
+      {.id = member_.id(), .peer_urls = {"http://127.0.0.1:2380"}, .role = cluster::Role::kLearner},
       cluster::Cluster::Persist::kNo);
   EXPECT_TRUE(Status().ok());
   for (const char* method : {"KV/Put", "Lease/LeaseGrant", "Cluster/MemberAdd", "Cluster/MemberList",

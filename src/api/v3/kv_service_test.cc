@@ -352,10 +352,10 @@ TEST_F(ApiV3Kv, APhysicalCompactionWaitsForTheRemoval) {
 TEST_F(ApiV3Kv, ALearnerAnswersSerializableRangesOnly) {
   member_.Put({{"k", "v"}});
   member_.mutable_cluster().AddMember(
-      {.id = MemberId(0xabc), .peer_urls = {"http://127.0.0.1:2380"}, .is_learner = true},
+      {.id = MemberId(0xabc), .peer_urls = {"http://127.0.0.1:2380"}, .role = cluster::Role::kLearner},
       cluster::Cluster::Persist::kNo);
   member::MemberStatus status = member_.status();
-  status.is_learner = true;
+  status.role = cluster::Role::kLearner;
   member_.SetStatus(status);
   EXPECT_EQ(RangeError("key: 'k'"), NotSupportedForLearnerError());
   EXPECT_TRUE(RangeError("key: 'k' serializable: true").ok());

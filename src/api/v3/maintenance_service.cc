@@ -40,7 +40,7 @@ void Status(Call call) {
   if (status.leader == MemberId(0)) response.add_errors("etcdserver: no leader");
   for (const apply::Alarm& alarm : member.alarms()) response.add_errors(AlarmText(alarm));
   response.set_dbsizeinuse(sizes.in_use_bytes);
-  response.set_islearner(status.is_learner);
+  response.set_islearner(status.role == cluster::Role::kLearner);
   response.set_storageversion(cluster::StorageVersionOf(member.cluster().version()));
   response.set_dbsizequota(quota == 0 ? kDefaultQuotaBytes : quota);
   const cluster::Downgrade downgrade = member.cluster().downgrade();

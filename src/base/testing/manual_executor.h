@@ -53,6 +53,17 @@ class ManualExecutor final : public Executor {
     task();
     return true;
   }
+  /// Runs all that is due within `time`, and moves `clock`, which is the executor's, along.
+  void RunFor(ManualClock* clock, std::chrono::nanoseconds time) {
+    const MonotonicTime end = clock->Now() + time;
+    for (;;) {
+      while (RunOne()) {
+      }
+      if (NextTimer().value_or(MonotonicTime::max()) > end) break;
+      clock->Set(*NextTimer());
+    }
+    clock->Set(end);
+  }
   std::optional<MonotonicTime> NextTimer() const {
     if (timers_.empty()) return std::nullopt;
     return timers_.begin()->first.first;

@@ -10,7 +10,6 @@ kvorum_library(cmd_kvorum COLD
   SRCS
     adopt_command.cc
     adopt_service.cc
-    auto_compactor.cc
     bus_errors.cc
     command_errors.cc
     gateway_command.cc
@@ -29,11 +28,10 @@ kvorum_library(cmd_kvorum COLD
     snapshot_files.cc
     startup_log.cc
     watchdog.cc
-  USES base config raft wal snap backend bbolt mvcc lease auth cluster http grpc apply member archive bootstrap peer api_v2 api_v3 api_admin
+  USES base config raft wal snap backend bbolt mvcc lease auth cluster http grpc apply member maintenance archive bootstrap peer api_v2 api_v3 api_admin
        api_gateway console dns discovery proxy_tcp proxy_grpc proxy_http
   TESTS
     adopt_service_test.cc
-    auto_compactor_test.cc
     listeners_test.cc
     process_test.cc
     proxy_mode_test.cc

@@ -10,7 +10,6 @@
 #include "api/gateway/gateway.h"
 #include "api/v2/handler.h"
 #include "api/v2/open_keys_warning.h"
-#include "api/v3/health_reporter.h"
 #include "api/v3/services.h"
 #include "archive/recorder.h"
 #include "backend/lmdb_backend.h"
@@ -20,7 +19,6 @@
 #include "base/thread_executor.h"
 #include "base/wire.h"
 #include "bootstrap/bootstrap.h"
-#include "cmd/kvorum/auto_compactor.h"
 #include "cmd/kvorum/initial_cluster.h"
 #include "cmd/kvorum/listeners.h"
 #include "cmd/kvorum/login.h"
@@ -35,6 +33,7 @@
 #include "fmt/ranges.h"
 #include "grpc/server.h"
 #include "http/client/client.h"
+#include "maintenance/maintenance.h"
 #include "member/member.h"
 #include "peer/calls.h"
 #include "peer/peer_handler.h"
@@ -136,16 +135,22 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   }
   options.compaction_sleep_interval =
       OrDefault(config.compaction_sleep_interval, options.compaction_sleep_interval);
-  options.downgrade_check_time = config.downgrade_check_time;
-  options.initial_corrupt_check = config.Gate("InitialCorruptCheck");
-  options.corrupt_check_time = config.corrupt_check_time;
   options.priority_requests = config.Gate("PriorityRequest");
-  options.compact_hash_check = config.Gate("CompactHashCheck");
-  options.compact_hash_check_time = config.compact_hash_check_time;
   if (config.auth_token_ttl_seconds > 0) {
     options.auth_token_ttl = std::chrono::seconds(std::min(config.auth_token_ttl_seconds, kMaxTokenSeconds));
   }
   options.warning_apply_duration = OrDefault(config.warning_apply_duration, options.warning_apply_duration);
+  return options;
+}
+
+maintenance::Options MaintenanceOptions(const config::Config& config) {
+  const config::Retention retention = *config::AutoCompaction(config);
+  maintenance::Options options;
+  options.retention = {.period = retention.period, .revisions = retention.revisions};
+  options.downgrade_check_time = config.downgrade_check_time;
+  options.initial_corrupt_check = config.Gate("InitialCorruptCheck");
+  options.corrupt_check_time = config.corrupt_check_time;
+  if (config.Gate("CompactHashCheck")) options.compact_hash_check_time = config.compact_hash_check_time;
   return options;
 }
 
@@ -208,10 +213,7 @@ class ServerImpl final : public Server {
   bool HasOthers();
   void MakeServices();
   absl::Status OpenArchive();
-  void StartAutoCompactor();
-  void ProposeCompaction(int64_t revision, absl::AnyInvocable<void(absl::Status)> done);
   void Serve();
-  void GiveLeadershipAway();
   void StopExecutors();
   /// Those that never wait for a disk.
   std::vector<Executor*> QuickExecutors();
@@ -245,9 +247,7 @@ class ServerImpl final : public Server {
   std::unique_ptr<archive::Recorder> recorder_;
   std::unique_ptr<peer::Transport> transport_;
   std::unique_ptr<member::Member> member_;
-  // Used on background_executor_ only.
-  bool stopping_ = false;
-  std::unique_ptr<AutoCompactor> auto_compactor_;
+  std::unique_ptr<maintenance::Maintenance> maintenance_;
   std::unique_ptr<auth::JwtTokens> jwt_;             // null: tokens are of another type
   std::unique_ptr<api_v3::UserLimits> user_limits_;  // null: none
   std::unique_ptr<JsonLogger> audit_logger_;
@@ -256,7 +256,6 @@ class ServerImpl final : public Server {
   std::unique_ptr<api_v3::Services> services_;
   std::unique_ptr<grpc::Server> grpc_;
   std::unique_ptr<grpc::HealthService> health_;
-  std::unique_ptr<api_v3::HealthReporter> health_reporter_;
   std::unique_ptr<http::Handler> gateway_;
   std::unique_ptr<console::Reporter> reporter_;
   std::unique_ptr<http::Handler> console_pages_;
@@ -266,7 +265,6 @@ class ServerImpl final : public Server {
   std::unique_ptr<http::Handler> metrics_handler_;
   std::unique_ptr<http::Handler> admin_peer_handler_;
   std::unique_ptr<http::Handler> calls_handler_;
-  std::unique_ptr<http::Handler> report_handler_;
   std::unique_ptr<http::Handler> peer_handler_;
 
   std::atomic<bool> removed_{false};
@@ -408,6 +406,7 @@ absl::Status ServerImpl::MakeMember() {
   ports.raft_executor = options.core_may_wait ? static_cast<Executor*>(&raft_executor_) : &peer_loops_.at(0);
   ports.apply_executor = &apply_executor_;
   ports.background_executor = &background_executor_;
+  ports.maintenance_executor = &health_executor_;
   ports.log = log_.get();
   ports.snapshots = snapshots_.get();
   ports.backend = backend_.get();
@@ -423,6 +422,14 @@ absl::Status ServerImpl::MakeMember() {
     AskToStop();
   };
   KVORUM_ASSIGN_OR_RETURN(member_, member::Member::Create(options, ports, std::move(prepared_.start)));
+  maintenance_ = std::make_unique<maintenance::Maintenance>(
+      MaintenanceOptions(config_),
+      maintenance::Maintenance::Ports{.member = member_.get(),
+                                      .executor = &health_executor_,
+                                      .calls = calls_.get(),
+                                      .logger = &logger_,
+                                      .on_fatal = ports.on_fatal,
+                                      .on_serving = [this](bool serving) { health_->SetServing(serving); }});
   return absl::OkStatus();
 }
 
@@ -445,7 +452,7 @@ void ServerImpl::MakeServices() {
   options.user_limits = user_limits_.get();
   options.audit = audit_ ? &*audit_ : nullptr;
   if (config_.Gate("StopGRPCServiceOnDefrag")) {
-    options.on_defragmentation = [this](bool under_way) { health_reporter_->SetDefragmenting(under_way); };
+    options.on_defragmentation = [this](bool under_way) { maintenance_->SetDefragmenting(under_way); };
   }
   options.archive = config_.archive;
   if (config_.enable_v2) {
@@ -461,11 +468,6 @@ void ServerImpl::MakeServices() {
   grpc_ = std::make_unique<grpc::Server>(services_->ServerOptions());
   services_->Register(grpc_.get());
   health_ = std::make_unique<grpc::HealthService>(grpc_.get());
-  health_reporter_ = std::make_unique<api_v3::HealthReporter>(
-      api_v3::HealthReporter::Parts{.member = member_.get(),
-                                    .executor = &health_executor_,
-                                    .logger = &logger_,
-                                    .report = [this](bool serving) { health_->SetServing(serving); }});
   grpc::AddReflection(grpc_.get());
 
   api_admin::HandlerOptions admin;
@@ -503,10 +505,11 @@ void ServerImpl::MakeServices() {
   metrics_handler_ = api_admin::NewMetricsHandler(admin);
   admin_peer_handler_ = api_admin::NewPeerHandler(admin);
   calls_handler_ =
-      peer::NewCallsHandler(member_.get(), &logger_, services_->NewRootCheck(api_v3::Confirmation::kAlways));
-  report_handler_ = reporter_->NewPeerHandler(admin_peer_handler_.get());
-  peer_handler_ = peer::NewPeerHandler(
-      {.transport = &transport_->handler(), .calls = calls_handler_.get(), .pages = report_handler_.get()});
+      peer::NewCallsHandler(member_.get(), &logger_, services_->NewRootCheck(api_v3::Confirmation::kAlways),
+                            std::bind_front(&console::Reporter::Since, reporter_.get()));
+  peer_handler_ = peer::NewPeerHandler({.transport = &transport_->handler(),
+                                        .calls = calls_handler_.get(),
+                                        .pages = admin_peer_handler_.get()});
   api_admin::AddProcessMetrics(&metrics_);
   proxy_grpc::AddMetrics(&metrics_);
   AddFeatureMetrics(config_, &metrics_);
@@ -536,43 +539,13 @@ void ServerImpl::Serve() {
              {"listen-client-urls", config::Texts(config_.listen_client_urls)},
              {"listen-metrics-urls", config::Texts(config_.listen_metrics_urls)});
   transport_->Start(&member_->peers(), &member_->cluster());
-  // On another thread than the member's: listening is a system call, and the line may wait for nothing.
-  member_->Start([this] {
-    background_executor_.Post([this] {
-      if (stopping_) return;
-      health_executor_.Post([this] { health_reporter_->Start(); });
-      listeners_.StartClients();
-      StartAutoCompactor();
-      reporter_->Start();
-      if (recorder_->archiver() != nullptr) recorder_->archiver()->Start();
-      NotifyReady();
-      watchdog_->Start();
-    });
+  maintenance_->Start([this] {
+    listeners_.StartClients();
+    reporter_->Start();
+    if (recorder_->archiver() != nullptr) recorder_->archiver()->Start();
+    NotifyReady();
+    watchdog_->Start();
   });
-}
-
-void ServerImpl::StartAutoCompactor() {
-  const config::Retention retention = *config::AutoCompaction(config_);
-  if (retention.period == config::Duration(0) && retention.revisions == 0) return;
-  auto_compactor_ = std::make_unique<AutoCompactor>(
-      AutoCompactor::Options{.period = retention.period, .revisions = retention.revisions},
-      AutoCompactor::Store{.current_revision = [this] { return member_->current_revision(); },
-                           .is_leader = [this] { return member_->status().is_leader; },
-                           .compact =
-                               [this](int64_t revision, absl::AnyInvocable<void(absl::Status)> done) {
-                                 ProposeCompaction(revision, std::move(done));
-                               }},
-      &background_executor_, &logger_);
-  auto_compactor_->Start();
-}
-
-void ServerImpl::ProposeCompaction(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) {
-  std::string request;  // etcdserverpb.CompactionRequest
-  wire::AppendUint(request, 1, static_cast<uint64_t>(revision));
-  member_->writes().Propose(
-      {apply::RequestKind::kCompaction, request}, {},
-      SystemClock().Now() + member_->options().request_timeout(),
-      [done = std::move(done)](apply::Result result) mutable { done(std::move(result.status)); });
 }
 
 absl::Status ServerImpl::Bring() {
@@ -602,46 +575,17 @@ void ServerImpl::StopExecutors() {
   password_executor_.Stop();
 }
 
-void ServerImpl::GiveLeadershipAway() {
-  if (!member_->status().is_leader || removed_) return;
-  // To whom there has been a connection for longest.
-  std::optional<std::pair<MonotonicTime, MemberId>> best;
-  for (const cluster::Member& member : member_->cluster().members()) {
-    const auto since = transport_->ActiveSince(raft::NodeId(member.id.value()));
-    if (member.id == member_->id() || member.is_learner || !since) continue;
-    best = std::min(best.value_or(std::pair(*since, member.id)), std::pair(*since, member.id));
-  }
-  if (!best) return;
-  absl::Notification moved;
-  const MonotonicTime deadline =
-      SystemClock().Now() + 2 * std::chrono::milliseconds(config_.election_timeout_ms);
-  member_->membership().MoveLeader(best->second, deadline, [&](absl::Status status) {
-    if (!status.ok()) {
-      KVORUM_LOG(logger_, kWarn, "leadership transfer failed",
-                 LogField::Id("local-member-id", member_->id().value()),
-                 {"error", std::string(status.message())});
-    }
-    moved.Notify();
-  });
-  moved.WaitForNotification();
-}
-
 void ServerImpl::Stop() {
   KVORUM_LOG(logger_, kInfo, "closing etcd server", {"name", config_.name}, {"data-dir", config_.data_dir},
              {"advertise-peer-urls", config::Texts(config_.initial_advertise_peer_urls)},
              {"advertise-client-urls", config::Texts(config_.advertise_client_urls)});
   absl::Notification quiet;
-  background_executor_.Post([this, &quiet] {
-    stopping_ = true;
-    auto_compactor_.reset();
-    health_executor_.Post([this, &quiet] {
-      health_reporter_->Stop();
-      quiet.Notify();
-    });
-  });
+  maintenance_->Stop([&quiet] { quiet.Notify(); });
   quiet.WaitForNotification();
   listeners_.ShutdownClients(kShutdownGrace);
-  GiveLeadershipAway();
+  absl::Notification moved;
+  removed_ ? moved.Notify() : maintenance_->HandOver([&moved] { moved.Notify(); });
+  moved.WaitForNotification();
   absl::Notification stopped;
   member_->Stop([&stopped] { stopped.Notify(); });
   stopped.WaitForNotification();

@@ -36,7 +36,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     txn_text.cc
     user_commands.cc
     watch_command.cc
-  USES base config http grpc lock client cmd_cli
+  USES base config http grpc lock health client cmd_cli
   LIBS kvorum_proto OpenSSL::SSL OpenSSL::Crypto
   TESTS
     findings_test.cc

@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "cmd/cli/output.h"
 #include "fmt/format.h"
+#include "health/cluster_health.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -28,27 +29,42 @@ std::string NameOf(const Patient& patient) {
                                        : fmt::format("{} ({})", patient.member.name(), patient.endpoint);
 }
 
+/// The cluster as it looks from here, with the members in the same order.
+health::ClusterHealth HealthOf(const std::vector<Patient>& patients) {
+  health::ClusterHealth health;
+  for (const Patient& patient : patients) {
+    health::MemberHealth& member = health.members.emplace_back();
+    member.id = MemberId(patient.member.id());
+    member.role = patient.member.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
+    member.answers = patient.error.empty();
+    if (!member.answers) continue;
+    member.report = {.leader = MemberId(patient.status.leader()),
+                     .committed_index = patient.status.raftindex(),
+                     .applied_index = patient.status.raftappliedindex()};
+  }
+  return health;
+}
+
 class Examination {
  public:
-  explicit Examination(const std::vector<Patient>& patients) : patients_(patients) {}
+  Examination(const std::vector<Patient>& patients, const health::ClusterHealth& health)
+      : patients_(patients), health_(health) {}
 
   void Quorum() {
-    size_t voters = 0;
-    size_t up = 0;
+    const size_t voters = health_.voters();
     std::set<uint64_t> leaders;
     std::set<std::string> versions;
     for (const Patient& patient : patients_) {
-      if (!patient.member.islearner()) ++voters;
       if (!patient.error.empty()) {
         Add(Severity::kCritical, fmt::format("{} does not answer: {}", NameOf(patient), patient.error),
             "Check its log and restart it. If it is lost for good, remove it and add a new one.");
         continue;
       }
-      if (!patient.member.islearner()) ++up;
       leaders.insert(patient.status.leader());
       versions.insert(patient.status.version());
     }
-    if (voters > 0 && up < voters / 2 + 1) {
+    if (voters > 0 && health_.FailureTolerance() < 0) {
+      const size_t up = health_.CountVoters([](const health::MemberHealth& voter) { return voter.answers; });
       Add(Severity::kCritical, fmt::format("only {} of {} voting members answer, so writes fail", up, voters),
           "Start members until more than half of them are running.");
     } else if (leaders.contains(0)) {
@@ -66,7 +82,7 @@ class Examination {
     if (voters == 1) {
       Add(Severity::kNote, "there is only one voting member: if it fails, the cluster is down",
           "Run three members.");
-    } else if (voters > 0 && voters % 2 == 0) {
+    } else if (health_.HasUselessVoter()) {
       Add(Severity::kNote,
           fmt::format("{} voting members tolerate no more failures than {}", voters, voters - 1),
           "Add a member, or remove one.");
@@ -90,7 +106,7 @@ class Examination {
     }
   }
 
-  void Member(const Patient& patient, uint64_t newest_entry) {
+  void Member(const Patient& patient, uint64_t entries_behind) {
     const etcdserverpb::StatusResponse& status = patient.status;
     const auto size = [](int64_t bytes) { return cli::HumanBytes(static_cast<uint64_t>(bytes)); };
     if (status.dbsizequota() > 0 &&
@@ -108,9 +124,8 @@ class Examination {
                       size(status.dbsize()), size(status.dbsizeinuse())),
           fmt::format("defrag --endpoints {}", patient.endpoint));
     }
-    if (newest_entry > status.raftappliedindex() + kFarBehind) {
-      Add(Severity::kWarning,
-          fmt::format("{} is {} entries behind", NameOf(patient), newest_entry - status.raftappliedindex()),
+    if (entries_behind > kFarBehind) {
+      Add(Severity::kWarning, fmt::format("{} is {} entries behind", NameOf(patient), entries_behind),
           "Check its disk and its network.");
     }
     if (status.islearner()) {
@@ -187,6 +202,7 @@ class Examination {
   }
 
   const std::vector<Patient>& patients_;
+  const health::ClusterHealth& health_;
   std::vector<Finding> findings_;
 };
 
@@ -194,13 +210,12 @@ class Examination {
 
 std::vector<Finding> Examine(const std::vector<Patient>& patients,
                              const std::vector<etcdserverpb::AlarmMember>& alarms) {
-  Examination examination(patients);
+  const health::ClusterHealth health = HealthOf(patients);
+  Examination examination(patients, health);
   examination.Quorum();
   examination.Alarms(alarms);
-  uint64_t newest = 0;
-  for (const Patient& patient : patients) newest = std::max(newest, patient.status.raftindex());
-  for (const Patient& patient : patients) {
-    if (patient.error.empty()) examination.Member(patient, newest);
+  for (size_t i = 0; i < patients.size(); ++i) {
+    if (health.members[i].answers) examination.Member(patients[i], health.EntriesBehind(health.members[i]));
   }
   return examination.Take();
 }

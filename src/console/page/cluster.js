@@ -54,8 +54,7 @@ export class ClusterView {
     const leads = leader();
     const down = members.filter((member) => !member.answers);
     const voters = members.filter((member) => !member.isLearner);
-    const needed = Math.floor(voters.length / 2) + 1;
-    const spare = voters.length - needed - down.filter((member) => !member.isLearner).length;
+    const { quorum: needed, failureTolerance: spare } = state;
     this.sentence.textContent = [
       leads ? t('{name} leads, in term {term}.', { name: leads.name, term: number(Math.max(...members.map(({ report }) => Number(report?.term ?? 0)))) })
         : t('There is no leader. Writes fail until {n} members answer.', { n: needed }),

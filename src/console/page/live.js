@@ -17,6 +17,8 @@ export const state = {
   revision: 0,
   recent: null, // the newest changes, newest first; null: not known yet
   members: null, // see joinMembers
+  quorum: 0,
+  failureTolerance: 0,
   alarms: [],
   reachable: true,
 };
@@ -94,6 +96,8 @@ export async function refreshMembers() {
     call('maintenance/status').catch(() => ({})), // tells alarms also without a leader
   ]);
   state.members = joinMembers(list.members ?? [], reports.members ?? [], since === 0);
+  state.quorum = reports.quorum ?? 0;
+  state.failureTolerance = reports.failure_tolerance ?? 0;
   state.alarms = [...(status.errors ?? []).join('\n').matchAll(/memberID:(\d+) alarm:(\w+)/g)]
     .map(([, memberID, alarm]) => ({ memberID, alarm }));
   tell('members');

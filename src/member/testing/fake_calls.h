@@ -47,6 +47,7 @@ class FakeCalls : public PeerCalls {
     if (server.empty()) return done(Nobody());
     done(PeerVersions{.server = server, .cluster = "not_decided", .kvorum = kvorum ? "0.1.0" : ""});
   }
+  void Report(Urls, MonotonicTime, Done<health::Report> done) override { done(health::Report()); }
   void DowngradeEnabled(Urls, MonotonicTime, Done<bool> done) override { done(Nobody()); }
 
  private:

@@ -12,6 +12,7 @@
 #include "base/thread_executor.h"
 #include "lease/lessor.h"
 #include "member/member.h"
+#include "member/observation.h"
 #include "mvcc/store.h"
 
 namespace kvorum::member::testing {
@@ -43,7 +44,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
               .applied_index = 8,
               .is_leader = true,
               .ready = true,
-              .role = raft::Role::kLeader};
+              .raft_role = raft::Role::kLeader};
   }
   ~FakeMember() override {
     executor_.Stop();
@@ -112,6 +113,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   Leases& leases() override { return *this; }
   Membership& membership() override { return *this; }
   Database& database() override { return *this; }
+  health::HealthPoller& health() override { return health_; }
   PeerReceiver& peers() override { std::abort(); }
   member::MemberStatus status() const override {
     absl::MutexLock lock(&mutex_);
@@ -258,6 +260,9 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   std::string last_proposal_ ABSL_GUARDED_BY(mutex_);
   ThreadExecutor background_{"fake-catch-up"};
   ThreadExecutor executor_{"fake-member"};
+  health::HealthPoller health_{{.executor = &executor_,
+                                .observe = [this] { return Observe(*this, nullptr, SystemClock()); },
+                                .ask = std::bind_front(&AskPeer, nullptr)}};
 };
 
 }  // namespace kvorum::member::testing

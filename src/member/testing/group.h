@@ -51,6 +51,7 @@ class Group {
     return all;
   }
   MemberOptions& options() { return options_; }
+  void set_starter(World::Starter starter) { starter_ = std::move(starter); }
   FakeCalls& calls() { return calls_; }
 
   void Pass(std::chrono::milliseconds time) {
@@ -99,7 +100,7 @@ class Group {
     for (auto& [id, node] : nodes_) {
       const bool follows = node.world->up() && !cut_off_.contains(id) &&
                            !node.world->member().status().is_leader &&
-                           !node.world->member().cluster().IsLocalLearner();
+                           node.world->member().cluster().local_role() == cluster::Role::kVoter;
       if (follows) return *node.world;
     }
     ADD_FAILURE() << "no follower";
@@ -267,6 +268,7 @@ class Group {
     Node& node = nodes_[id];
     node.port = std::make_unique<Port>(this, id);
     node.world = std::make_unique<World>(seed_ == 0 ? 0 : seed_ + id);
+    node.world->set_starter(starter_);
     node.world->options() = options_;
     node.world->options().name = "m" + std::to_string(id);
     for (auto& [other, one] : nodes_) {
@@ -314,6 +316,7 @@ class Group {
   static constexpr std::chrono::milliseconds kWait{10};
 
   MemberOptions options_;
+  World::Starter starter_;
   Random random_;
   const uint64_t seed_;
   Calls calls_{this};

@@ -30,6 +30,11 @@ class World {
   }
   ~World() { Crash(); }
 
+  /// Starts the member in the place of Member::Start. What it returns lives as long as the member.
+  using Starter = std::function<std::shared_ptr<void>(World&, absl::AnyInvocable<void()> ready)>;
+  void set_starter(Starter starter) { starter_ = std::move(starter); }
+  void* started() { return started_.get(); }
+
   MemberOptions& options() { return options_; }
   FakeDisk& disk() { return disk_; }
   FakeClock& clock() { return clock_; }
@@ -70,6 +75,7 @@ class World {
               .raft_executor = executors_[0].get(),
               .apply_executor = executors_[1].get(),
               .background_executor = executors_[2].get(),
+              .maintenance_executor = executors_[2].get(),
               .log = &disk_,
               .snapshots = &disk_,
               .backend = backend_.get(),
@@ -88,7 +94,8 @@ class World {
     absl::StatusOr<std::unique_ptr<Member>> member = Member::Create(options_, ports_, std::move(start));
     if (!member.ok()) return member.status();
     member_ = *std::move(member);
-    member_->Start([this] { ready_ = true; });
+    auto ready = [this] { ready_ = true; };
+    starter_ ? void(started_ = starter_(*this, ready)) : member_->Start(ready);
     return absl::OkStatus();
   }
 
@@ -96,6 +103,7 @@ class World {
   void Crash(size_t kept_writes = 0) {
     for (auto& executor : executors_) executor.reset();
     disk_.Crash(kept_writes);
+    started_.reset();
     member_.reset();
     backend_ = backend_->Crash();
     fatal_ = absl::OkStatus();
@@ -240,6 +248,8 @@ class World {
   bool removed_ = false;
   absl::Status fatal_;
   std::vector<raft::Entry> extra_;
+  Starter starter_;
+  std::shared_ptr<void> started_;
   std::unique_ptr<Member> member_;  // last: goes before what it borrows
 };
 

@@ -33,7 +33,7 @@ std::vector<MemberId> VotersOnDisk(Node& node) {
   const auto add = [&ids](std::string_view, std::string_view json) {
     const absl::StatusOr<cluster::Member> member = cluster::MemberFromJson(json);
     EXPECT_TRUE(member.ok()) << member.status();
-    if (member.ok() && !member->is_learner) ids.push_back(member->id);
+    if (member.ok() && member->votes()) ids.push_back(member->id);
     return true;
   };
   EXPECT_TRUE(node.CopyDatabase()->NewReadView()->Scan(backend::Bucket::kMembers, "", "", add).ok());
@@ -49,7 +49,7 @@ void ExpectMembers(Scene& scene, const std::vector<MemberId>& ids) {
     std::vector<MemberId> known;
     for (const cluster::Member& member : node->member()->cluster().members()) {
       known.push_back(member.id);
-      EXPECT_FALSE(member.is_learner) << node->name();
+      EXPECT_EQ(member.role, cluster::Role::kVoter) << node->name();
     }
     EXPECT_EQ(known, ids) << node->name();
     EXPECT_EQ(VotersOnDisk(*node), ids) << node->name();
@@ -219,7 +219,7 @@ TEST(MembershipScenario, TheOnlyVoterReadsWhatAPromotedLearnerAcknowledged) {
   scene.Let(kSecond);
   leader.Slow(1, kSecond);  // applies late
   leader.member()->membership().Promote(learner.id(), MonotonicTime::max(), [](const auto&) {});
-  ASSERT_TRUE(scene.Until([&] { return !learner.member()->cluster().IsLocalLearner(); }));
+  ASSERT_TRUE(scene.Until([&] { return learner.member()->cluster().local_role() == cluster::Role::kVoter; }));
   for (int i = 0; i < 10; ++i) {
     const std::string value = fmt::format("{}", i);
     scene.Put(learner, "a", value);

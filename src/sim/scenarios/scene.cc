@@ -188,7 +188,7 @@ Node& Scene::Join(bool learner) {
   auto members = std::make_shared<std::optional<absl::StatusOr<std::vector<cluster::Member>>>>();
   cluster::Member added;
   added.peer_urls = {UrlOf(number)};
-  added.is_learner = learner;
+  added.role = learner ? cluster::Role::kLearner : cluster::Role::kVoter;
   leader.member()->membership().Add(
       added, MonotonicTime::max(),
       [members](absl::StatusOr<std::vector<cluster::Member>> now) { *members = std::move(now); });

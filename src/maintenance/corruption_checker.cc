@@ -1,12 +1,13 @@
-#include "member/corruption_checker.h"
+#include "maintenance/corruption_checker.h"
 
 #include <map>
 #include <string>
 #include <utility>
 
 #include "base/wire.h"
+#include "member/errors.h"
 
-namespace kvorum::member {
+namespace kvorum::maintenance {
 namespace {
 
 std::vector<std::string> IdTexts(const std::vector<MemberId>& ids) {
@@ -17,49 +18,20 @@ std::vector<std::string> IdTexts(const std::vector<MemberId>& ids) {
 
 }  // namespace
 
-void CorruptionChecker::Start() {
-  if (options_.corrupt_check_time > std::chrono::nanoseconds(0)) {
-    KVORUM_LOG(*ports_.logger, kInfo, "enabled corruption checking",
-               LogField::Id("local-member-id", member_.id().value()),
-               {"interval", options_.corrupt_check_time});
-    ArmPeriodic();
-  }
-  if (options_.compact_hash_check) ArmCompaction();
-}
-
-void CorruptionChecker::Stop() {
-  stopped_ = true;
-  ports_.apply_executor->CancelTimer(periodic_timer_);
-  ports_.apply_executor->CancelTimer(compaction_timer_);
-}
-
-void CorruptionChecker::ArmPeriodic() {
-  periodic_timer_ = ports_.apply_executor->PostAfter(options_.corrupt_check_time, [this] {
-    ArmPeriodic();
-    CheckPeriodically();
-  });
-}
-
-void CorruptionChecker::ArmCompaction() {
-  compaction_timer_ = ports_.apply_executor->PostAfter(options_.compact_hash_check_time, [this] {
-    ArmCompaction();
-    CheckCompactions();
-  });
-}
-
 void CorruptionChecker::HashHere(HashDone done) {
   member_.database().HashKv(0, [this, done = std::move(done)](absl::StatusOr<Hash> hash) mutable {
-    ports_.apply_executor->Post(
-        [done = std::move(done), hash = std::move(hash)]() mutable { done(std::move(hash)); });
+    executor_.Post([done = std::move(done), hash = std::move(hash)]() mutable { done(std::move(hash)); });
   });
 }
 
 void CorruptionChecker::HashThere(int64_t revision, absl::AnyInvocable<void(Answers<Hash>)> done) {
+  std::vector<cluster::Member> others = member_.cluster().members();
+  std::erase_if(others,
+                [this](const cluster::Member& one) { return one.id == member_.id() || calls_ == nullptr; });
   AskOthers<Hash>(
-      member_.cluster(), ports_,
-      [this, revision](const cluster::Member& member, PeerCalls::Done<Hash> answered) {
-        ports_.calls->HashKv(member.peer_urls, member_.cluster_id(), revision, Deadline(),
-                             std::move(answered));
+      others, &executor_,
+      [this, revision](const cluster::Member& peer, member::PeerCalls::Done<Hash> answered) {
+        calls_->HashKv(peer.peer_urls, member_.cluster_id(), revision, Deadline(), std::move(answered));
       },
       std::move(done));
 }
@@ -67,17 +39,16 @@ void CorruptionChecker::HashThere(int64_t revision, absl::AnyInvocable<void(Answ
 // ---- At the start.
 
 void CorruptionChecker::CheckInitially(absl::AnyInvocable<void(absl::Status)> done) {
-  KVORUM_LOG(*ports_.logger, kInfo, "starting initial corruption check",
-             LogField::Id("local-member-id", member_.id().value()), {"timeout", options_.request_timeout()});
+  KVORUM_LOG(logger_, kInfo, "starting initial corruption check",
+             LogField::Id("local-member-id", member_.id().value()), {"timeout", timeout()});
   HashHere([this, done = std::move(done)](absl::StatusOr<Hash> hash) mutable {
-    if (stopped_) return;
     if (!hash.ok()) {
       return done(absl::DataLossError(fmt::format("{:x} failed to fetch hash ({})", member_.id().value(),
                                                   std::string(hash.status().message()))));
     }
     HashThere(hash->revision,
               [this, here = *hash, done = std::move(done)](const Answers<Hash>& peers) mutable {
-                if (!stopped_) done(CompareInitially(here, peers));
+                done(CompareInitially(here, peers));
               });
   });
 }
@@ -86,7 +57,7 @@ absl::Status CorruptionChecker::CompareInitially(const Hash& here, const Answers
   size_t mismatches = 0;
   for (const auto& [id, answer] : peers) {
     if (!answer.ok()) {
-      KVORUM_LOG(*ports_.logger, kWarn, "cannot fetch hash from remote peer",
+      KVORUM_LOG(logger_, kWarn, "cannot fetch hash from remote peer",
                  LogField::Id("local-member-id", member_.id().value()),
                  {"local-member-revision", here.revision},
                  {"local-member-compact-revision", here.compact_revision},
@@ -105,7 +76,7 @@ absl::Status CorruptionChecker::CompareInitially(const Hash& here, const Answers
   if (mismatches > 0) {
     return absl::DataLossError(fmt::format("{:x} found data inconsistency with peers", member_.id().value()));
   }
-  KVORUM_LOG(*ports_.logger, kInfo, "initial corruption checking passed; no corruption",
+  KVORUM_LOG(logger_, kInfo, "initial corruption checking passed; no corruption",
              LogField::Id("local-member-id", member_.id().value()));
   return absl::OkStatus();
 }
@@ -113,7 +84,7 @@ absl::Status CorruptionChecker::CompareInitially(const Hash& here, const Answers
 void CorruptionChecker::LogInitialDifference(std::string_view message, const Hash& here, MemberId id,
                                              const Hash& there) const {
   KVORUM_LOG(
-      *ports_.logger, kWarn, message, LogField::Id("local-member-id", member_.id().value()),
+      logger_, kWarn, message, LogField::Id("local-member-id", member_.id().value()),
       {"local-member-revision", here.revision}, {"local-member-compact-revision", here.compact_revision},
       {"local-member-hash", uint64_t{here.hash}}, LogField::Id("remote-peer-id", id.value()),
       {"remote-peer-revision", there.current_revision},
@@ -122,9 +93,8 @@ void CorruptionChecker::LogInitialDifference(std::string_view message, const Has
 
 // ---- From time to time.
 
-void CorruptionChecker::CheckPeriodically() {
-  if (stopped_ || periodic_running_ || !member_.status().is_leader) return;
-  periodic_running_ = true;
+void CorruptionChecker::CheckStore(Done done) {
+  done_ = std::move(done);
   HashHere([this](absl::StatusOr<Hash> before) {
     if (!before.ok()) return FailPeriodic(before.status());
     HashThere(before->revision, [this, here = *before](Answers<Hash> peers) {
@@ -135,28 +105,22 @@ void CorruptionChecker::CheckPeriodically() {
 
 /// A member whose revision is above this leader's after a linearizable read has what nobody agreed on.
 void CorruptionChecker::ConfirmPeriodic(Periodic check) {
-  auto shared = std::make_shared<Periodic>(std::move(check));  // shared with the callback that may not come
-  auto confirmed = [this, shared] {
-    HashHere([this, shared](absl::StatusOr<Hash> after) {
-      if (!after.ok()) return FailPeriodic(after.status());
-      shared->after = *after;
-      periodic_running_ = false;
-      if (!stopped_) JudgePeriodic(*shared);
-    });
-  };
-  absl::AnyInvocable<void(absl::Status)> done = [this, confirmed](absl::Status status) {
-    ports_.apply_executor->Post([this, confirmed, status = std::move(status)] {
-      if (!status.ok()) return FailPeriodic(status);
-      confirmed();
-    });
-  };
-  member_.reads().Confirm(Deadline(), std::move(done));
+  member_.reads().ConfirmOn(
+      executor_, Deadline(), [this, check = std::move(check)](const absl::Status& status) mutable {
+        if (!status.ok()) return FailPeriodic(status);
+        HashHere([this, check = std::move(check)](const absl::StatusOr<Hash>& after) mutable {
+          if (!after.ok()) return FailPeriodic(after.status());
+          check.after = *after;
+          JudgePeriodic(check);
+          End();
+        });
+      });
 }
 
 void CorruptionChecker::FailPeriodic(const absl::Status& status) {
-  periodic_running_ = false;
-  KVORUM_LOG(*ports_.logger, kWarn, "failed to check hash KV",
-             LogField::Id("local-member-id", member_.id().value()), {"error", std::string(status.message())});
+  End();
+  KVORUM_LOG(logger_, kWarn, "failed to check hash KV", LogField::Id("local-member-id", member_.id().value()),
+             {"error", std::string(status.message())});
 }
 
 void CorruptionChecker::JudgePeriodic(const Periodic& check) {
@@ -168,7 +132,7 @@ void CorruptionChecker::JudgePeriodic(const Periodic& check) {
   };
   if (after.hash != before.hash && after.revision == before.revision &&
       after.compact_revision == before.compact_revision) {
-    KVORUM_LOG(*ports_.logger, kWarn, "found hash mismatch", {"revision-1", before.revision},
+    KVORUM_LOG(logger_, kWarn, "found hash mismatch", {"revision-1", before.revision},
                {"compact-revision-1", before.compact_revision}, {"hash-1", uint64_t{before.hash}},
                {"revision-2", after.revision}, {"compact-revision-2", after.compact_revision},
                {"hash-2", uint64_t{after.hash}});
@@ -180,27 +144,27 @@ void CorruptionChecker::JudgePeriodic(const Periodic& check) {
     ++checked;
     if (Contradicts(check, id, *peer)) alarm(id);
   }
-  KVORUM_LOG(*ports_.logger, kInfo, "finished peer corruption check",
+  KVORUM_LOG(logger_, kInfo, "finished peer corruption check",
              {"number-of-peers-checked", uint64_t{checked}});
 }
 
 bool CorruptionChecker::Contradicts(const Periodic& check, MemberId id, const Hash& peer) const {
   bool wrong = false;
   if (peer.current_revision > check.after.current_revision) {
-    KVORUM_LOG(*ports_.logger, kWarn, "revision from follower must be less than or equal to leader's",
+    KVORUM_LOG(logger_, kWarn, "revision from follower must be less than or equal to leader's",
                {"leader-revision", check.after.current_revision},
                {"follower-revision", peer.current_revision}, LogField::Id("follower-peer-id", id.value()));
     wrong = true;
   }
   if (peer.compact_revision > check.after.compact_revision) {
-    KVORUM_LOG(*ports_.logger, kWarn, "compact revision from follower must be less than or equal to leader's",
+    KVORUM_LOG(logger_, kWarn, "compact revision from follower must be less than or equal to leader's",
                {"leader-compact-revision", check.after.compact_revision},
                {"follower-compact-revision", peer.compact_revision},
                LogField::Id("follower-peer-id", id.value()));
     wrong = true;
   }
   if (peer.compact_revision == check.before.compact_revision && peer.hash != check.before.hash) {
-    KVORUM_LOG(*ports_.logger, kWarn, "same compact revision then hashes must match",
+    KVORUM_LOG(logger_, kWarn, "same compact revision then hashes must match",
                {"leader-compact-revision", check.after.compact_revision},
                {"leader-hash", uint64_t{check.before.hash}},
                {"follower-compact-revision", peer.compact_revision}, {"follower-hash", uint64_t{peer.hash}},
@@ -212,13 +176,12 @@ bool CorruptionChecker::Contradicts(const Periodic& check, MemberId id, const Ha
 
 // ---- Of compactions.
 
-void CorruptionChecker::CheckCompactions() {
-  if (stopped_ || compaction_running_ || !member_.status().is_leader) return;
-  compaction_running_ = true;
-  KVORUM_LOG(*ports_.logger, kInfo, "starting compact hash check",
-             LogField::Id("local-member-id", member_.id().value()), {"timeout", options_.request_timeout()});
+void CorruptionChecker::CheckCompactions(Done done) {
+  done_ = std::move(done);
+  KVORUM_LOG(logger_, kInfo, "starting compact hash check",
+             LogField::Id("local-member-id", member_.id().value()), {"timeout", timeout()});
   std::vector<Hash> unchecked;
-  for (const Hash& hash : state_.store().compaction_hashes()) {
+  for (const Hash& hash : member_.database().compaction_hashes()) {
     if (hash.revision > last_checked_) unchecked.push_back(hash);
   }
   CheckCompaction(std::move(unchecked), 0);
@@ -228,18 +191,14 @@ void CorruptionChecker::CheckCompaction(std::vector<Hash> hashes, size_t next) {
   if (next == hashes.size()) return EndCompactions(next);
   const int64_t revision = hashes[next].revision;
   HashThere(revision, [this, hashes = std::move(hashes), next](const Answers<Hash>& peers) mutable {
-    if (stopped_) return;
-    if (!peers.empty() && JudgeCompaction(hashes[next], peers)) {
-      compaction_running_ = false;
-      return;
-    }
+    if (!peers.empty() && JudgeCompaction(hashes[next], peers)) return End();
     CheckCompaction(std::move(hashes), next + 1);
   });
 }
 
 void CorruptionChecker::EndCompactions(size_t checked) {
-  compaction_running_ = false;
-  KVORUM_LOG(*ports_.logger, kInfo, "finished compaction hash check",
+  End();
+  KVORUM_LOG(logger_, kInfo, "finished compaction hash check",
              {"number-of-hashes-checked", uint64_t{checked}});
 }
 
@@ -252,7 +211,7 @@ bool CorruptionChecker::JudgeCompaction(const Hash& here, const Answers<Hash>& p
           peer.ok() ? fmt::format("the peer's CompactRevision {} doesn't match leader's CompactRevision {}",
                                   peer->compact_revision, here.compact_revision)
                     : "no response";
-      KVORUM_LOG(*ports_.logger, kWarn, "Skipped peer's hash", {"number-of-peers", uint64_t{peers.size()}},
+      KVORUM_LOG(logger_, kWarn, "Skipped peer's hash", {"number-of-peers", uint64_t{peers.size()}},
                  LogField::Id("leader-id", member_.id().value()), LogField::Id("peer-id", id.value()),
                  {"reason", reason});
       continue;
@@ -264,18 +223,17 @@ bool CorruptionChecker::JudgeCompaction(const Hash& here, const Answers<Hash>& p
     const bool all = checked == peers.size();
     if (all) {
       last_checked_ = std::max(last_checked_, here.revision);
-      KVORUM_LOG(*ports_.logger, kInfo, "successfully checked hash on whole cluster",
+      KVORUM_LOG(logger_, kInfo, "successfully checked hash on whole cluster",
                  {"number-of-peers-checked", uint64_t{checked}}, {"revision", here.revision});
     } else {
-      KVORUM_LOG(*ports_.logger, kWarn,
-                 "skipped revision in compaction hash check; was not able to check all peers",
+      KVORUM_LOG(logger_, kWarn, "skipped revision in compaction hash check; was not able to check all peers",
                  {"number-of-peers-checked", uint64_t{checked}}, {"number-of-peers", uint64_t{peers.size()}},
                  {"revision", here.revision});
     }
     return all;
   }
   // Those who agree with the most are right; where no half of the members agrees, nobody knows who is.
-  const size_t quorum = (peers.size() + 1) / 2 + 1;
+  const size_t quorum = health::ClusterHealth::Majority(peers.size() + 1);
   const size_t agreed =
       std::erase_if(by_hash, [quorum](const auto& group) { return group.second.size() >= quorum; });
   if (agreed == 0) RaiseAlarm(MemberId(0));
@@ -290,7 +248,7 @@ bool CorruptionChecker::JudgeCompaction(const Hash& here, const Answers<Hash>& p
 
 void CorruptionChecker::LogCompactionDifference(const Hash& here, const std::vector<MemberId>& members,
                                                 uint32_t hash, bool quorum) const {
-  KVORUM_LOG(*ports_.logger, kError, "Detected compaction hash mismatch",
+  KVORUM_LOG(logger_, kError, "Detected compaction hash mismatch",
              LogField::Id("leader-id", member_.id().value()), {"leader-revision", here.revision},
              {"leader-compact-revision", here.compact_revision}, {"leader-hash", uint64_t{here.hash}},
              {"peer-ids", IdTexts(members)}, {"peer-hash", uint64_t{hash}}, {"quorum-exist", quorum});
@@ -301,13 +259,13 @@ void CorruptionChecker::RaiseAlarm(MemberId member) {
   wire::AppendUint(request, 1, 1);  // ACTIVATE
   if (member != MemberId(0)) wire::AppendUint(request, 2, member.value());
   wire::AppendUint(request, 3, static_cast<uint64_t>(apply::AlarmType::kCorrupt));
-  proposer_->ProposeOwn({apply::RequestKind::kAlarm, request}, Leader::kAny,
-                        [this, member](const apply::Result& result) {
-                          if (result.status.ok() || stopped_) return;
-                          KVORUM_LOG(*ports_.logger, kError, "failed to raise the CORRUPT alarm",
-                                     LogField::Id("member-id", member.value()),
-                                     {"error", std::string(result.status.message())});
-                        });
+  member_.writes().ProposeOwn({apply::RequestKind::kAlarm, request}, member::Leader::kAny,
+                              [this, member](const apply::Result& result) {
+                                if (result.status.ok() || result.status == member::StoppedError()) return;
+                                KVORUM_LOG(logger_, kError, "failed to raise the CORRUPT alarm",
+                                           LogField::Id("member-id", member.value()),
+                                           {"error", std::string(result.status.message())});
+                              });
 }
 
-}  // namespace kvorum::member
+}  // namespace kvorum::maintenance

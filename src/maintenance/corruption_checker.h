@@ -2,24 +2,25 @@
 
 #include <vector>
 
-#include "member/ask_others.h"
+#include "maintenance/ask_others.h"
 #include "member/member.h"
-#include "member/proposer.h"
 
-namespace kvorum::member {
+namespace kvorum::maintenance {
 
 /// Compares hashes of the store with the other members', and raises the CORRUPT alarm for those that differ
-/// (docs/reference/peer-protocol.md, "/members/hashkv"; docs/reference/backend-schema.md, "Hash"). Lives on
-/// the apply executor; not thread-safe.
+/// (docs/reference/peer-protocol.md, "/members/hashkv"; docs/reference/backend-schema.md, "Hash"). To be used
+/// on its executor only, one check at a time.
 class CorruptionChecker {
  public:
-  CorruptionChecker(Member* member, apply::State* state, Proposer* proposer, const MemberOptions& options,
-                    const Ports& ports)
-      : member_(*member), state_(*state), proposer_(proposer), options_(options), ports_(ports) {}
+  using Done = absl::AnyInvocable<void()>;
 
-  /// The checks on the leader, as often as the options say.
-  void Start();
-  void Stop();
+  /// Borrows everything. `calls` is null if nobody can be asked.
+  CorruptionChecker(member::Member* member, member::PeerCalls* calls, Executor* executor, Logger* logger)
+      : member_(*member), calls_(calls), executor_(*executor), logger_(*logger) {}
+
+  // On the leader.
+  void CheckStore(Done done);
+  void CheckCompactions(Done done);
 
   /// Before a member with data begins. Error: DataLoss where another one has other data at the same revision.
   void CheckInitially(absl::AnyInvocable<void(absl::Status)> done);
@@ -35,23 +36,20 @@ class CorruptionChecker {
     Hash after;
   };
 
-  void ArmPeriodic();
-  void ArmCompaction();
-  MonotonicTime Deadline() const { return ports_.clock->Now() + options_.request_timeout(); }
-  /// The store's hash as of now, on the apply executor.
+  MonotonicTime Deadline() const { return executor_.clock().Now() + timeout(); }
+  std::chrono::nanoseconds timeout() const { return member_.options().request_timeout(); }
+  /// The store's hash as of now, on the executor.
   void HashHere(HashDone done);
   void HashThere(int64_t revision, absl::AnyInvocable<void(Answers<Hash>)> done);
   absl::Status CompareInitially(const Hash& here, const Answers<Hash>& peers) const;
   void LogInitialDifference(std::string_view message, const Hash& here, MemberId id, const Hash& there) const;
 
-  void CheckPeriodically();
   void ConfirmPeriodic(Periodic check);
   void JudgePeriodic(const Periodic& check);
   /// Whether the member's answer contradicts this leader's data.
   bool Contradicts(const Periodic& check, MemberId id, const Hash& peer) const;
   void FailPeriodic(const absl::Status& status);
 
-  void CheckCompactions();
   void CheckCompaction(std::vector<Hash> hashes, size_t next);
   /// Whether no older compaction needs to be looked at.
   bool JudgeCompaction(const Hash& here, const Answers<Hash>& peers);
@@ -62,17 +60,14 @@ class CorruptionChecker {
   /// `member` 0: it is not known whose data are wrong.
   void RaiseAlarm(MemberId member);
 
-  Member& member_;
-  apply::State& state_;
-  Proposer* const proposer_;
-  const MemberOptions options_;
-  const Ports ports_;
-  bool stopped_ = false;
-  bool periodic_running_ = false;
-  bool compaction_running_ = false;
+  void End() { std::exchange(done_, nullptr)(); }
+
+  member::Member& member_;
+  member::PeerCalls* const calls_;
+  Executor& executor_;
+  Logger& logger_;
+  Done done_;                 // of the check that is under way
   int64_t last_checked_ = 0;  // the newest compaction that all members agree on
-  Executor::TimerId periodic_timer_ = 0;
-  Executor::TimerId compaction_timer_ = 0;
 };
 
-}  // namespace kvorum::member
+}  // namespace kvorum::maintenance

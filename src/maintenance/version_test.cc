@@ -1,18 +1,21 @@
 #include "apply/entry_view.h"
 #include "gtest/gtest.h"
-#include "member/member_versions.h"
-#include "member/testing/group.h"
+#include "maintenance/testing/maintained.h"
 
-namespace kvorum::member {
+namespace kvorum::maintenance {
 namespace {
 
+using member::DowngradeAction;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 /// Two members, which the test makes believe each other of any release.
 class VersionTest : public ::testing::Test {
  protected:
-  VersionTest() { OtherSays(""); }
+  VersionTest() {
+    OtherSays("");
+    group_.set_starter(Maintained(&options_));
+  }
   void Begin() { group_.Begin(2, milliseconds(0)); }
   void Pass(milliseconds time) { group_.Pass(time); }
   World* Leader() { return group_.Leader(); }
@@ -48,6 +51,7 @@ class VersionTest : public ::testing::Test {
     return result.value_or(absl::UnknownError("no result"));
   }
 
+  const Options options_;
   Group group_;
 };
 
@@ -146,23 +150,5 @@ TEST_F(VersionTest, GoesDownWhereThatIsAskedFor) {
   EXPECT_EQ(Version(), "3.7.0");
 }
 
-TEST(MembershipForms, AreThoseOfTheOldestMember) {
-  const auto of = [](const char* cluster, std::vector<const char*> members) {
-    MemberVersions versions;
-    for (const char* member : members) {
-      auto& said = versions[MemberId(versions.size())];
-      if (member != nullptr) said = PeerVersions{.server = member, .cluster = ""};
-    }
-    return FormFor(cluster, versions);
-  };
-  EXPECT_EQ(of("", {"3.7.1", "3.4.23"}), MembershipForm::kLegacy);
-  EXPECT_EQ(of("", {"3.4.23", nullptr}), MembershipForm::kLegacy);
-  EXPECT_EQ(of("", {"3.7.1", nullptr}), std::nullopt);
-  EXPECT_EQ(of("3.0.0", {"3.7.1", nullptr}), std::nullopt);
-  EXPECT_EQ(of("3.0.0", {"3.7.1", "3.6.0"}), MembershipForm::kCurrent);
-  EXPECT_EQ(of("3.4.0", {"3.7.1", nullptr}), MembershipForm::kLegacy);
-  EXPECT_EQ(of("3.6.0", {"3.7.1", nullptr}), MembershipForm::kCurrent);
-}
-
 }  // namespace
-}  // namespace kvorum::member
+}  // namespace kvorum::maintenance

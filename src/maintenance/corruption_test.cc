@@ -1,9 +1,9 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "maintenance/testing/maintained.h"
 #include "member/inspect.h"
-#include "member/testing/group.h"
 
-namespace kvorum::member {
+namespace kvorum::maintenance {
 namespace {
 
 using std::chrono::milliseconds;
@@ -17,7 +17,7 @@ class CorruptionTest : public ::testing::Test {
   CorruptionTest() {
     group_.calls().on_hash = [this](const std::string& url, int64_t revision) -> absl::StatusOr<Hash> {
       const size_t number = std::stoul(url.substr(std::string("http://m").size()));
-      absl::StatusOr<Hash> hash = Inspect::Store(group_.at(number).member()).Hash(revision);
+      absl::StatusOr<Hash> hash = member::Inspect::Store(group_.at(number).member()).Hash(revision);
       const auto lie = lies_.find(MemberId(number));
       if (hash.ok() && lie != lies_.end()) lie->second(*hash);
       if (absent_.contains(MemberId(number))) return absl::UnavailableError("gone");
@@ -26,7 +26,8 @@ class CorruptionTest : public ::testing::Test {
   }
   template <typename F>
   void Begin(F set) {
-    set(group_.options());
+    set(options_);
+    group_.set_starter(Maintained(&options_));
     group_.Begin(3, seconds(1));
     for (World* world : group_.worlds()) ASSERT_TRUE(world->ready());
   }
@@ -49,15 +50,15 @@ class CorruptionTest : public ::testing::Test {
   static apply::Alarm Corrupt(MemberId id) { return {.member = id, .type = apply::AlarmType::kCorrupt}; }
 
   using Hash = mvcc::HashResult;
+  Options options_;
   Group group_;
   std::map<MemberId, std::function<void(Hash&)>> lies_;
   std::set<MemberId> absent_;
 };
 
 TEST_F(CorruptionTest, EqualMembersRaiseNothing) {
-  Begin([](MemberOptions& options) {
+  Begin([](Options& options) {
     options.corrupt_check_time = seconds(1);
-    options.compact_hash_check = true;
     options.compact_hash_check_time = seconds(1);
   });
   for (int i = 0; i < 5; ++i) Put("k");
@@ -68,7 +69,7 @@ TEST_F(CorruptionTest, EqualMembersRaiseNothing) {
 }
 
 TEST_F(CorruptionTest, TheLeaderFindsAFollowerWithAnotherHash) {
-  Begin([](MemberOptions& options) { options.corrupt_check_time = seconds(1); });
+  Begin([](Options& options) { options.corrupt_check_time = seconds(1); });
   Put("k");
   Lie(Follower(1), [](Hash& hash) { ++hash.hash; });
   group_.Pass(seconds(2));
@@ -76,14 +77,14 @@ TEST_F(CorruptionTest, TheLeaderFindsAFollowerWithAnotherHash) {
 }
 
 TEST_F(CorruptionTest, AFollowerIsNeverAhead) {
-  Begin([](MemberOptions& options) { options.corrupt_check_time = seconds(1); });
+  Begin([](Options& options) { options.corrupt_check_time = seconds(1); });
   Lie(Follower(0), [](Hash& hash) { hash.current_revision += 100; });
   group_.Pass(seconds(2));
   EXPECT_THAT(Alarms(), ElementsAre(Corrupt(Follower(0))));
 }
 
 TEST_F(CorruptionTest, MembersThatDoNotAnswerAreNotAccused) {
-  Begin([](MemberOptions& options) { options.corrupt_check_time = seconds(1); });
+  Begin([](Options& options) { options.corrupt_check_time = seconds(1); });
   Lie(Follower(0), [](Hash& hash) { ++hash.hash; });
   absent_ = {Follower(0)};
   group_.Pass(seconds(3));
@@ -91,10 +92,7 @@ TEST_F(CorruptionTest, MembersThatDoNotAnswerAreNotAccused) {
 }
 
 TEST_F(CorruptionTest, OfCompactionsTheMajorityIsRight) {
-  Begin([](MemberOptions& options) {
-    options.compact_hash_check = true;
-    options.compact_hash_check_time = seconds(20);
-  });
+  Begin([](Options& options) { options.compact_hash_check_time = seconds(20); });
   for (int i = 0; i < 5; ++i) Put("k");
   Compact(4);
   Lie(Follower(1), [](Hash& hash) { ++hash.hash; });
@@ -103,10 +101,7 @@ TEST_F(CorruptionTest, OfCompactionsTheMajorityIsRight) {
 }
 
 TEST_F(CorruptionTest, WithoutAMajorityNobodyKnowsWhoIsRight) {
-  Begin([](MemberOptions& options) {
-    options.compact_hash_check = true;
-    options.compact_hash_check_time = seconds(20);
-  });
+  Begin([](Options& options) { options.compact_hash_check_time = seconds(20); });
   for (int i = 0; i < 5; ++i) Put("k");
   Compact(4);
   Lie(Follower(0), [](Hash& hash) { hash.hash += 1; });
@@ -116,10 +111,7 @@ TEST_F(CorruptionTest, WithoutAMajorityNobodyKnowsWhoIsRight) {
 }
 
 TEST_F(CorruptionTest, AnOlderCompactionIsComparedWhereTheNewestCannotBe) {
-  Begin([](MemberOptions& options) {
-    options.compact_hash_check = true;
-    options.compact_hash_check_time = seconds(20);
-  });
+  Begin([](Options& options) { options.compact_hash_check_time = seconds(20); });
   for (int i = 0; i < 5; ++i) Put("k");
   Compact(3);
   Compact(5);
@@ -134,11 +126,11 @@ TEST_F(CorruptionTest, AnOlderCompactionIsComparedWhereTheNewestCannotBe) {
 class InitialCheckTest : public ::testing::Test {
  protected:
   InitialCheckTest() {
-    world_.options().initial_corrupt_check = true;
+    world_.set_starter(Maintained(&options_));
     world_.Join(World::kId, {{.id = World::kId, .peer_urls = {"http://self"}}}, false, nullptr, &calls_);
     EXPECT_TRUE(world_.Start().ok());
     std::optional<absl::StatusOr<std::vector<cluster::Member>>> added;
-    world_.member().membership().Add({.peer_urls = {"http://other"}, .is_learner = true},
+    world_.member().membership().Add({.peer_urls = {"http://other"}, .role = cluster::Role::kLearner},
                                      MonotonicTime::max(),
                                      [&added](auto members) { added = std::move(members); });
     world_.Advance(milliseconds(100));
@@ -147,6 +139,7 @@ class InitialCheckTest : public ::testing::Test {
     world_.backend().CommitNow();
     world_.Crash();
   }
+  const Options options_{.initial_corrupt_check = true};
   FakeCalls calls_;
   World world_;
 };
@@ -179,4 +172,4 @@ TEST_F(InitialCheckTest, DoesNotBeginWithOtherData) {
 }
 
 }  // namespace
-}  // namespace kvorum::member
+}  // namespace kvorum::maintenance

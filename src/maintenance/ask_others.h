@@ -8,32 +8,28 @@
 #include "cluster/cluster.h"
 #include "member/ports.h"
 
-namespace kvorum::member {
+namespace kvorum::maintenance {
 
 /// What each of the other members answered, or why it did not.
 template <typename T>
 using Answers = std::map<MemberId, absl::StatusOr<T>>;
 
-/// Asks every other member: `ask(member, done)`, with a PeerCalls::Done<T>. `done` on the apply executor,
-/// never inside the call. Nobody is asked where there are no calls.
+/// Calls `ask(member, PeerCalls::Done<T>)` for each of `others`. `done` runs on `executor`, never inside the
+/// call.
 template <typename T, typename AskOne>
-void AskOthers(const cluster::Cluster& cluster, const Ports& ports, AskOne ask,
+void AskOthers(const std::vector<cluster::Member>& others, Executor* executor, AskOne ask,
                absl::AnyInvocable<void(Answers<T>)> done) {
-  struct Round {  // on the apply executor
+  struct Round {  // on the executor
     Answers<T> answers;
     size_t missing = 0;
     absl::AnyInvocable<void(Answers<T>)> done;
   };
-  std::vector<cluster::Member> others;
-  for (cluster::Member& member : cluster.members()) {
-    if (member.id != cluster.local() && ports.calls != nullptr) others.push_back(std::move(member));
-  }
   auto round = std::make_shared<Round>();  // shared by the questions
   round->missing = others.size();
   round->done = std::move(done);
-  if (others.empty()) return ports.apply_executor->Post([round] { round->done({}); });
+  if (others.empty()) return executor->Post([round] { round->done({}); });
   for (const cluster::Member& member : others) {
-    ask(member, [round, id = member.id, executor = ports.apply_executor](absl::StatusOr<T> answer) {
+    ask(member, [round, id = member.id, executor](absl::StatusOr<T> answer) {
       executor->Post([round, id, answer = std::move(answer)]() mutable {
         round->answers.emplace(id, std::move(answer));
         if (--round->missing == 0) round->done(std::move(round->answers));
@@ -42,4 +38,4 @@ void AskOthers(const cluster::Cluster& cluster, const Ports& ports, AskOne ask,
   }
 }
 
-}  // namespace kvorum::member
+}  // namespace kvorum::maintenance

@@ -1,0 +1,12 @@
+# Of cluster/ it needs only types, so kvorumctl can link it without the database.
+kvorum_library(health COLD
+  SRCS
+    cluster_health.cc
+    health_poller.cc
+    risks.cc
+    verdicts.cc
+  USES base
+  LIBS kvorum_proto
+  TESTS
+    cluster_health_test.cc
+    health_poller_test.cc)

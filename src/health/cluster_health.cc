@@ -1,0 +1,34 @@
+#include "health/cluster_health.h"
+
+#include <algorithm>
+
+namespace kvorum::health {
+
+const MemberHealth* ClusterHealth::Find(MemberId id) const {
+  const auto found = std::ranges::find(members, id, &MemberHealth::id);
+  return found == members.end() ? nullptr : &*found;
+}
+
+size_t ClusterHealth::CountVoters(Predicate which) const {
+  return std::ranges::count_if(
+      members, [which](const MemberHealth& member) { return member.votes() && which(member); });
+}
+
+size_t ClusterHealth::voters() const {
+  return CountVoters([](const MemberHealth&) { return true; });
+}
+
+int ClusterHealth::FailureTolerance() const {
+  const size_t answering = CountVoters([](const MemberHealth& member) { return member.answers; });
+  return static_cast<int>(answering) - static_cast<int>(quorum());
+}
+
+uint64_t ClusterHealth::EntriesBehind(const MemberHealth& member) const {
+  uint64_t committed = member.report->applied_index;
+  for (const MemberHealth& other : members) {
+    if (other.report) committed = std::max(committed, other.report->committed_index);
+  }
+  return committed - member.report->applied_index;
+}
+
+}  // namespace kvorum::health

@@ -1,0 +1,103 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "base/clock.h"
+#include "base/ids.h"
+#include "cluster/cluster.h"
+
+namespace kvorum::health {
+
+/// What a member says about its release. Members of etcd answer this, too.
+struct Versions {
+  std::string server;   ///< "3.7.1"
+  std::string cluster;  ///< "3.7.0", or "not_decided"
+  std::string kvorum;   ///< Kvorum's own version; empty for a member of etcd
+  MemberId member;      ///< who answered; 0 if it did not say
+  cluster::Abilities abilities;
+};
+
+/// What a member says about its state.
+struct Report {
+  MemberId leader;  ///< 0 if it knows none
+  uint64_t term = 0;
+  uint64_t committed_index = 0;
+  uint64_t applied_index = 0;
+  int64_t database_bytes = 0;
+  int64_t database_bytes_in_use = 0;
+  int64_t quota_bytes = 0;
+  WallTime started{};
+  /// A write of its log has been under way for longer than two election timeouts.
+  bool disk_stalled = false;
+};
+
+/// One member: its entry in the membership, and what the observer knows about it.
+struct MemberHealth : cluster::Member {
+  /// How long the observer has been connected to it without a break, if it is. For the observer itself, for
+  /// ever.
+  std::optional<std::chrono::nanoseconds> connected_for;
+  /// Whether it answered the last time it was asked.
+  bool answers = false;
+  /// Its last answer, however old, unless the log says that it has changed between etcd and Kvorum since.
+  std::optional<Versions> versions;
+  /// The observer had applied the log up to here when it last asked.
+  uint64_t asked_at_index = 0;
+  std::optional<Report> report;
+  std::string error;  ///< why there is no report
+
+  /// It has published itself at least once.
+  bool has_started() const { return !name.empty(); }
+};
+
+struct Alarm {
+  MemberId member;
+  std::string name;  ///< "NOSPACE", "CORRUPT" or "UNKNOWN"
+};
+
+/// How a cluster is, as one observer sees it at one moment. The observer is a member, or `kvorumctl doctor`.
+/// All arithmetic on quorums outside of raft/ is here.
+struct ClusterHealth {
+  using Predicate = absl::FunctionRef<bool(const MemberHealth&)>;
+
+  std::vector<MemberHealth> members;
+  std::vector<Alarm> alarms;
+  std::string version;  ///< empty until it is decided
+  cluster::Downgrade downgrade;
+  cluster::Abilities abilities_in_use;
+
+  /// The observer, if it is a member. One that has just joined is not among `members` yet.
+  struct Local {
+    MemberId id;
+    cluster::Role role = cluster::Role::kVoter;
+    /// Its applied index was read before everything else here.
+    Report report;
+    /// It knows no leader, but did an election timeout ago.
+    bool is_electing = false;
+    std::optional<std::chrono::nanoseconds> leading_for;
+  };
+  Local local;
+
+  const MemberHealth* Find(MemberId id) const;
+
+  /// The fewest of `count` that are more than half.
+  static constexpr size_t Majority(size_t count) { return count / 2 + 1; }
+  size_t CountVoters(Predicate which) const;
+  size_t voters() const;
+  size_t quorum() const { return Majority(voters()); }
+  bool IsQuorum(Predicate which) const { return CountVoters(which) >= quorum(); }
+  /// How many more voters may stop answering before writes fail. Negative if they fail already.
+  int FailureTolerance() const;
+  /// Whether one voter less would survive as many failures.
+  bool HasUselessVoter() const { return voters() > 0 && voters() % 2 == 0; }
+
+  /// The entries that some member knows to be committed, and that this one has not applied. REQUIRES: a
+  /// report
+  uint64_t EntriesBehind(const MemberHealth& member) const;
+};
+
+}  // namespace kvorum::health

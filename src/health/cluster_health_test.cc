@@ -1,0 +1,99 @@
+#include "health/cluster_health.h"
+
+#include "gtest/gtest.h"
+#include "health/risks.h"
+#include "health/testing/picture.h"
+#include "health/verdicts.h"
+
+namespace kvorum::health {
+namespace {
+
+using testing::Picture;
+
+TEST(ClusterHealth, CountsOnlyVoters) {
+  struct Row {
+    std::string_view cluster;
+    size_t quorum;
+    int tolerance;
+    bool useless_voter;
+  };
+  const Row rows[] = {{"V", 1, 0, false},   {"VL", 1, 0, false},   {"VV", 2, 0, true},
+                      {"VVV", 2, 1, false}, {"VVd", 2, 0, false},  {"VddL", 2, -1, false},
+                      {"VVVV", 3, 1, true}, {"VVVVV", 3, 2, false}};
+  for (const Row& row : rows) {
+    const ClusterHealth health = Picture(row.cluster);
+    EXPECT_EQ(health.quorum(), row.quorum) << row.cluster;
+    EXPECT_EQ(health.FailureTolerance(), row.tolerance) << row.cluster;
+    EXPECT_EQ(health.HasUselessVoter(), row.useless_voter) << row.cluster;
+  }
+}
+
+TEST(ClusterHealth, MeasuresLagAgainstTheNewestCommit) {
+  ClusterHealth health = Picture("VVd");
+  health.members[0].report = {.committed_index = 90, .applied_index = 80};
+  health.members[1].report = {.committed_index = 100, .applied_index = 100};
+  EXPECT_EQ(health.EntriesBehind(health.members[0]), 20u);
+  EXPECT_EQ(health.EntriesBehind(health.members[1]), 0u);
+}
+
+TEST(Risks, OfEachChange) {
+  using enum Risk;
+  struct Row {
+    std::string_view cluster;
+    Risk add_voter, add_learner, remove_second, remove_last;
+  };
+  const Row rows[] = {
+      {"V", kNone, kNone, kNone, kTooFewStarted},
+      {"VL", kNone, kNone, kNone, kNone},
+      {"Vu", kTooFewStarted, kTooFewConnected, kNone, kNone},
+      {"VV", kNone, kNone, kNone, kNone},
+      {"VVV", kNone, kNone, kNone, kNone},
+      {"VVd", kTooFewConnected, kTooFewConnected, kTooFewConnected, kNone},
+      {"VVn", kTooFewConnected, kTooFewConnected, kTooFewConnected, kTooFewConnected},
+      {"VVu", kTooFewStarted, kTooFewConnected, kTooFewStarted, kNone},
+      {"VVVVd", kNone, kNone, kNone, kNone},
+      {"VVVdd", kTooFewConnected, kTooFewConnected, kTooFewConnected, kNone},
+  };
+  for (const Row& row : rows) {
+    const ClusterHealth health = Picture(row.cluster);
+    EXPECT_EQ(RiskOfAdding(health, cluster::Role::kVoter), row.add_voter) << row.cluster;
+    EXPECT_EQ(RiskOfAdding(health, cluster::Role::kLearner), row.add_learner) << row.cluster;
+    EXPECT_EQ(RiskOfRemoving(health, MemberId(2)), row.remove_second) << row.cluster;
+    EXPECT_EQ(RiskOfRemoving(health, MemberId(row.cluster.size())), row.remove_last) << row.cluster;
+  }
+  EXPECT_EQ(RiskOfPromoting(Picture("VLu"), MemberId(2)), kNone);
+  EXPECT_EQ(RiskOfPromoting(Picture("VLuu"), MemberId(2)), kTooFewStarted);
+}
+
+TEST(Verdicts, OfEachProtocol) {
+  struct Row {
+    void (*change)(ClusterHealth&);
+    std::string_view health, readyz, grpc;
+  };
+  const Row rows[] = {
+      {[](ClusterHealth&) {}, "", "", ""},
+      {[](ClusterHealth& h) { h.local.report.leader = {}; }, "RAFT NO LEADER", "etcdserver: no leader",
+       "no leader"},
+      {[](ClusterHealth& h) { h.local = {.is_electing = true}; }, "RAFT NO LEADER", "etcdserver: no leader",
+       ""},
+      {[](ClusterHealth& h) { h.local.report.disk_stalled = true; }, "", "a disk write is stuck",
+       "the disk is stuck"},
+      {[](ClusterHealth& h) { h.local.role = cluster::Role::kLearner; }, "", "not supported for learner", ""},
+      {[](ClusterHealth& h) { h.alarms = {{.name = "NOSPACE"}}; }, "ALARM NOSPACE", "", ""},
+      {[](ClusterHealth& h) { h.alarms = {{.name = "CORRUPT"}}; }, "ALARM CORRUPT",
+       "alarm activated: CORRUPT", ""},
+  };
+  for (const Row& row : rows) {
+    ClusterHealth health = Picture("VVV");
+    row.change(health);
+    EXPECT_EQ(WhyUnhealthy(health, {}, false), row.health);
+    EXPECT_EQ(WhyUnhealthy(health, {"NOSPACE", "CORRUPT"}, true), "");
+    EXPECT_EQ(
+        std::string(WhyCorrupt(health)).append(WhyNoVoter(health)).append(WhyNoLinearizableRead(health)),
+        row.readyz);
+    EXPECT_EQ(WhyNotServing(health), row.grpc);
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::health

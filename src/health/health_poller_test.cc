@@ -1,0 +1,78 @@
+#include "health/health_poller.h"
+
+#include <deque>
+
+#include "base/testing/manual_executor.h"
+#include "gtest/gtest.h"
+#include "health/testing/picture.h"
+
+namespace kvorum::health {
+namespace {
+
+using std::chrono::seconds;
+
+class HealthPollerTest : public ::testing::Test {
+ protected:
+  HealthPollerTest() {
+    poller_.OnPolled([this] { ++polled_; });
+  }
+  void Pass(seconds time = seconds(0)) { executor_.RunFor(&clock_, time); }
+  void Reply(size_t question, const std::string& release) {
+    questions_.at(question)({.versions = Versions{.server = release}, .report = Report{}});
+    Pass();
+  }
+  MemberHealth Other() { return poller_.Current().members[1]; }
+
+  ClusterHealth observed_ = testing::Picture("Vd");
+  kvorum::testing::ManualClock clock_;
+  kvorum::testing::ManualExecutor executor_{&clock_};
+  std::deque<absl::AnyInvocable<void(HealthPoller::Answer)>> questions_;
+  int polled_ = 0;
+  HealthPoller poller_{{.executor = &executor_,
+                        .observe = [this] { return observed_; },
+                        .ask = [this](const cluster::Member&, MonotonicTime,
+                                      auto done) { questions_.push_back(std::move(done)); }}};
+};
+
+TEST_F(HealthPollerTest, RemembersTheReleaseOfAMemberThatStopsAnswering) {
+  poller_.Start();
+  Pass();
+  Reply(0, "3.5.1");
+  EXPECT_TRUE(Other().answers);
+  Pass(seconds(4));
+  questions_.at(1)(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
+  EXPECT_FALSE(Other().answers);
+  EXPECT_EQ(Other().error, "refused");
+  EXPECT_FALSE(Other().report);
+  EXPECT_EQ(Other().versions->server, "3.5.1");
+}
+
+TEST_F(HealthPollerTest, ALateAnswerDoesNotReplaceANewerOne) {
+  for (int i = 0; i < 2; ++i) poller_.Poll(seconds(1), std::nullopt, [] {});
+  Reply(1, "3.7.1");
+  Reply(0, "3.6.1");
+  EXPECT_EQ(Other().versions->server, "3.7.1");
+}
+
+TEST_F(HealthPollerTest, AChangeDuringAPollBringsAnotherBeforeAnybodyDecides) {
+  poller_.Start();
+  Pass();
+  for (int i = 0; i < 100; ++i) poller_.PollSoon();
+  Reply(0, "3.7.1");
+  EXPECT_EQ(polled_, 0);
+  Reply(1, "3.7.1");
+  EXPECT_EQ(polled_, 1);
+  EXPECT_EQ(questions_.size(), 2u);
+}
+
+TEST_F(HealthPollerTest, AsksNobodyAfterTheStop) {
+  poller_.Start();
+  Pass();
+  Reply(0, "3.7.1");
+  poller_.Stop();
+  Pass(seconds(60));
+  EXPECT_EQ(questions_.size(), 1u);
+}
+
+}  // namespace
+}  // namespace kvorum::health

@@ -1,0 +1,53 @@
+#include "health/risks.h"
+
+namespace kvorum::health {
+namespace {
+
+/// A connection counts once it has lasted this long.
+constexpr std::chrono::seconds kStableConnection(5);
+
+/// Whether the voters other than `id` that have started, and `more` besides, are a quorum among themselves.
+bool OthersHaveStarted(const ClusterHealth& health, MemberId id, size_t more) {
+  const size_t others = health.CountVoters([id](const MemberHealth& voter) { return voter.id != id; });
+  const size_t started =
+      health.CountVoters([id](const MemberHealth& voter) { return voter.id != id && voter.has_started(); });
+  return started + more >= ClusterHealth::Majority(others + more);
+}
+
+}  // namespace
+
+size_t StartedVoters(const ClusterHealth& health) {
+  return health.CountVoters([](const MemberHealth& voter) { return voter.has_started(); });
+}
+
+size_t ConnectedVoters(const ClusterHealth& health) {
+  return health.CountVoters(
+      [](const MemberHealth& voter) { return voter.connected_for > kStableConnection; });
+}
+
+Risk RiskOfAdding(const ClusterHealth& health, cluster::Role role) {
+  const size_t quorum_after = ClusterHealth::Majority(health.voters() + 1);
+  // A single member has no other way to grow.
+  const bool first_growth = health.voters() == 1 && StartedVoters(health) == 1;
+  if (role == cluster::Role::kVoter && !first_growth && StartedVoters(health) < quorum_after) {
+    return Risk::kTooFewStarted;
+  }
+  return health.voters() > 1 && ConnectedVoters(health) < quorum_after ? Risk::kTooFewConnected : Risk::kNone;
+}
+
+Risk RiskOfRemoving(const ClusterHealth& health, MemberId id) {
+  const MemberHealth* const member = health.Find(id);
+  if (member != nullptr && !member->votes()) return Risk::kNone;
+  if (!OthersHaveStarted(health, id, 0)) return Risk::kTooFewStarted;
+  // One that cannot be reached is no part of the quorum that runs.
+  if (member == nullptr || !member->connected_for) return Risk::kNone;
+  const bool enough = ConnectedVoters(health) > ClusterHealth::Majority(health.voters() - 1);
+  return enough ? Risk::kNone : Risk::kTooFewConnected;
+}
+
+Risk RiskOfPromoting(const ClusterHealth& health, MemberId id) {
+  // The learner counts as started.
+  return OthersHaveStarted(health, id, 1) ? Risk::kNone : Risk::kTooFewStarted;
+}
+
+}  // namespace kvorum::health

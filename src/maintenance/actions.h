@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+
+#include "absl/functional/any_invocable.h"
+#include "maintenance/options.h"
+#include "maintenance/policies.h"
+#include "member/member.h"
+
+namespace kvorum::maintenance {
+
+/// Carries out what the policies have decided, and says so in the log. Thread-safe; `done` runs on any
+/// thread.
+class Actions {
+ public:
+  using Done = absl::AnyInvocable<void()>;
+
+  /// Borrows everything.
+  Actions(member::Member* member, const Clock* clock, Logger* logger)
+      : member_(*member), clock_(*clock), logger_(*logger) {}
+
+  void SetVersion(const VersionChange& change, Done done);
+  void EndDowngrade(const cluster::Version& target, Done done);
+  void UseAbilities(const apply::AbilitySwitch& change, Done done);
+  /// `compacted` is also true if somebody else was quicker.
+  void Compact(int64_t revision, const Retention& retention, absl::AnyInvocable<void(bool compacted)> done);
+  void MoveLeader(MemberId to, Done done);
+
+ private:
+  member::Member& member_;
+  const Clock& clock_;
+  Logger& logger_;
+};
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,184 @@
+#include "maintenance/maintenance.h"
+
+#include <utility>
+
+#include "base/version.h"
+#include "health/verdicts.h"
+#include "maintenance/policies.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+constexpr std::chrono::seconds kWarningInterval(4);
+constexpr std::chrono::seconds kDowngradePatience(3);
+
+}  // namespace
+
+Maintenance::Maintenance(const Options& options, Ports ports)
+    : options_(options),
+      ports_(std::move(ports)),
+      member_(*ports_.member),
+      actions_(&member_, &ports_.executor->clock(), ports_.logger),
+      runner_(ports_.executor, [this] { return member_.status().is_leader; }),
+      compaction_(options.retention),
+      corruption_(&member_, ports_.calls, ports_.executor, ports_.logger),
+      serving_(ports_.logger, ports_.on_serving) {
+  const auto task = [this](void (Maintenance::*run)(Done)) {
+    return runner_.Add(std::bind_front(run, this));
+  };
+  member_.health().OnPolled(
+      [this, version = task(&Maintenance::KeepVersion), abilities = task(&Maintenance::KeepAbilities)] {
+        BecomeReady();
+        version();
+        abilities();
+      });
+  runner_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
+  runner_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
+  runner_.Every(compaction_.step(), [this, compact = task(&Maintenance::Compact)] {
+    compaction_.Sample(member_.current_revision());
+    compact();
+  });
+  runner_.Every(options.corrupt_check_time,
+                runner_.Add([this](Done done) { corruption_.CheckStore(std::move(done)); }));
+  runner_.Every(options.compact_hash_check_time,
+                runner_.Add([this](Done done) { corruption_.CheckCompactions(std::move(done)); }));
+  runner_.Every(member_.options().election_timeout / 4, [this] { UpdateServing(); });
+}
+
+// ---- Start and stop.
+
+void Maintenance::Start(absl::AnyInvocable<void()> ready) {
+  ports_.executor->Post([this, ready = std::move(ready)]() mutable {
+    if (!options_.initial_corrupt_check || member_.applied_index() == 0) return StartMember(std::move(ready));
+    corruption_.CheckInitially([this, ready = std::move(ready)](const absl::Status& status) mutable {
+      if (stopped_ || status.ok()) return StartMember(std::move(ready));
+      KVORUM_LOG(*ports_.logger, kError, "the member cannot continue", {"error", status.ToString()});
+      ports_.on_fatal(status);
+    });
+  });
+}
+
+void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
+  if (stopped_) return;
+  if (options_.corrupt_check_time > std::chrono::nanoseconds(0)) {
+    KVORUM_LOG(*ports_.logger, kInfo, "enabled corruption checking",
+               LogField::Id("local-member-id", member_.id().value()),
+               {"interval", options_.corrupt_check_time});
+  }
+  compaction_.Sample(member_.current_revision());
+  runner_.Start();
+  member_.Start([this, ready = std::move(ready)]() mutable {
+    ports_.executor->Post([this, ready = std::move(ready)]() mutable {
+      on_ready_ = std::move(ready);
+      BecomeReady();
+    });
+  });
+}
+
+void Maintenance::BecomeReady() {
+  if (stopped_ || on_ready_ == nullptr) return;
+  // A new single member has its version a moment later. Its first client should not be able to tell.
+  if (member_.cluster().version().empty() && member_.cluster().members().size() == 1) return;
+  ready_ = true;
+  UpdateServing();
+  std::exchange(on_ready_, nullptr)();
+}
+
+void Maintenance::Stop(absl::AnyInvocable<void()> done) {
+  ports_.executor->Post([this, done = std::move(done)]() mutable {
+    stopped_ = true;
+    runner_.Stop();
+    serving_.Set(false);
+    done();
+  });
+}
+
+void Maintenance::HandOver(absl::AnyInvocable<void()> done) {
+  const std::optional<MemberId> successor = DecideSuccessor(health());
+  successor ? actions_.MoveLeader(*successor, std::move(done)) : done();
+}
+
+// ---- On every member.
+
+void Maintenance::SetDefragmenting(bool under_way) {
+  ports_.executor->Post([this, under_way] {
+    defragmenting_ = under_way;
+    UpdateServing();
+  });
+}
+
+void Maintenance::UpdateServing() {
+  if (!ready_ || stopped_) return;
+  serving_.Update(defragmenting_ ? "the database is being defragmented" : health::WhyNotServing(health()));
+}
+
+// ---- On the leader.
+
+void Maintenance::KeepVersion(Done done) {
+  const health::ClusterHealth now = health();
+  const auto change = DecideVersion(now, member_.options().request_timeout());
+  if (change.ok() && change->has_value()) return actions_.SetVersion(**change, std::move(done));
+  if (!change.ok()) {
+    KVORUM_LOG(*ports_.logger, kError, "Failed to monitor cluster version", {"cluster-version", now.version},
+               {"minimal-server-version", member::OldestRelease(now)->Cluster().Text()},
+               {"downgrade-target", now.downgrade.target_version},
+               {"error", std::string(change.status().message())});
+  }
+  done();
+}
+
+void Maintenance::KeepAbilities(Done done) {
+  const std::optional<apply::AbilitySwitch> change = DecideAbilities(health());
+  change ? actions_.UseAbilities(*change, std::move(done)) : done();
+}
+
+void Maintenance::EndDowngrade(Done done) {
+  if (!member_.cluster().downgrade().enabled) return done();
+  member_.health().Poll(kDowngradePatience, std::nullopt, [this, done = std::move(done)]() mutable {
+    const health::ClusterHealth now = health();
+    if (const auto target = DecideDowngradeEnd(now); target && now.local.leading_for) {
+      return actions_.EndDowngrade(*target, std::move(done));
+    }
+    for (const health::MemberHealth& one : now.members) {
+      const std::optional<cluster::Version> release = member::ReleaseOf(one);
+      if (!release || !now.downgrade.enabled) break;
+      if (release->Cluster().Text() == now.downgrade.target_version) continue;
+      KVORUM_LOG(*ports_.logger, kWarn, "remotes server has mismatching etcd version",
+                 LogField::Id("remote-member-id", one.id.value()),
+                 {"current-server-version", release->Text()},
+                 {"target-version", now.downgrade.target_version});
+      break;
+    }
+    done();
+  });
+}
+
+void Maintenance::Compact(Done done) {
+  const std::optional<int64_t> due = compaction_.Decide(ports_.executor->clock().Now());
+  if (!due) return done();
+  if (ports_.on_compact) ports_.on_compact(*due);
+  actions_.Compact(*due, options_.retention, [this, due, done = std::move(done)](bool compacted) mutable {
+    // After a failure, the next step tries again.
+    if (!compacted) return done();
+    ports_.executor->Post([this, due, done = std::move(done)]() mutable {
+      compaction_.OnCompacted(*due, ports_.executor->clock().Now());
+      done();
+    });
+  });
+}
+
+void Maintenance::WarnOfReleases(Done done) {
+  for (const health::MemberHealth& one : health().members) {
+    if (!one.answers) {
+      KVORUM_LOG(*ports_.logger, kWarn, "failed to get version",
+                 LogField::Id("remote-member-id", one.id.value()), {"error", one.error});
+    } else if (member::ReleaseOf(one) > cluster::ParseVersion(kApiVersion)) {
+      KVORUM_LOG(*ports_.logger, kWarn, "leader found higher-versioned member",
+                 {"local-member-version", kApiVersion}, LogField::Id("remote-member-id", one.id.value()),
+                 {"remote-member-version", one.versions->server});
+    }
+  }
+  done();
+}
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <functional>
+
+#include "absl/functional/any_invocable.h"
+#include "maintenance/actions.h"
+#include "maintenance/auto_compaction.h"
+#include "maintenance/corruption_checker.h"
+#include "maintenance/options.h"
+#include "maintenance/serving_status.h"
+#include "maintenance/task_runner.h"
+#include "member/member.h"
+
+namespace kvorum::maintenance {
+
+/// What a member does on its own initiative. The constructor lists the tasks, and when each is due:
+///
+///     HealthPoller ─▶ ClusterHealth ─▶ TaskRunner ─▶ a policy ─▶ Actions
+///
+/// Thread-safe; everything happens on the executor, which never waits for a disk.
+class Maintenance {
+ public:
+  /// All borrowed.
+  struct Ports {
+    member::Member* member = nullptr;
+    Executor* executor = nullptr;        ///< the member's maintenance_executor
+    member::PeerCalls* calls = nullptr;  ///< null if nobody can be asked
+    Logger* logger = nullptr;
+    /// The member must not start, because its data differs from that of the others.
+    std::function<void(absl::Status)> on_fatal;
+    std::function<void(bool serving)> on_serving;      ///< see ServingStatus; may be null
+    std::function<void(int64_t revision)> on_compact;  ///< before an automatic compaction; may be null
+  };
+  Maintenance(const Options& options, Ports ports);
+
+  /// Checks the member's data if the options say so, and then starts the member and the tasks. `ready` runs
+  /// on the executor when clients may be served.
+  void Start(absl::AnyInvocable<void()> ready);
+  /// Begins no more tasks, and reports that the member does not serve. `ready` is not called after `done`.
+  void Stop(absl::AnyInvocable<void()> done);
+  /// If this member leads, gives that to another one. `done` runs on any thread, also if it fails.
+  void HandOver(absl::AnyInvocable<void()> done);
+  /// Sends clients elsewhere meanwhile: for the feature gate StopGRPCServiceOnDefrag.
+  void SetDefragmenting(bool under_way);
+
+ private:
+  using Done = TaskRunner::Done;
+
+  void StartMember(absl::AnyInvocable<void()> ready);
+  void BecomeReady();
+  void UpdateServing();
+  health::ClusterHealth health() const { return member_.health().Current(); }
+
+  // The tasks.
+  void KeepVersion(Done done);
+  void KeepAbilities(Done done);
+  void EndDowngrade(Done done);
+  void Compact(Done done);
+  void WarnOfReleases(Done done);
+
+  const Options options_;
+  const Ports ports_;
+  member::Member& member_;
+  Actions actions_;
+
+  // Owned by the executor.
+  TaskRunner runner_;
+  AutoCompaction compaction_;
+  CorruptionChecker corruption_;
+  ServingStatus serving_;
+  absl::AnyInvocable<void()> on_ready_;  // set while the member is published, and not ready yet
+  bool ready_ = false;
+  bool stopped_ = false;
+  bool defragmenting_ = false;
+};
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+namespace kvorum::maintenance {
+
+/// How much history automatic compaction keeps. If both are 0, it keeps all.
+struct Retention {
+  std::chrono::nanoseconds period{0};
+  int64_t revisions = 0;  ///< used if there is no period
+  std::chrono::nanoseconds revisions_interval = std::chrono::minutes(5);
+};
+
+/// An interval of 0 means never.
+struct Options {
+  Retention retention;
+  /// How often the leader checks whether a downgrade has come to its end.
+  std::chrono::nanoseconds downgrade_check_time = std::chrono::seconds(5);
+
+  // Comparing hashes of the store with other members.
+  bool initial_corrupt_check = false;  ///< before a member with data starts
+  std::chrono::nanoseconds corrupt_check_time{0};
+  std::chrono::nanoseconds compact_hash_check_time{0};  ///< of compactions
+};
+
+}  // namespace kvorum::maintenance

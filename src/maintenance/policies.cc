@@ -1,0 +1,87 @@
+#include "maintenance/policies.h"
+
+#include <algorithm>
+
+#include "base/version.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+using cluster::Version;
+using health::ClusterHealth;
+using health::MemberHealth;
+
+/// A downgrade goes one minor version down.
+bool IsDowngrade(const Version& from, const Version& to) {
+  return from.minor > 0 && to == Version{.major = from.major, .minor = from.minor - 1};
+}
+
+std::optional<VersionChange> DecideFirstVersion(const ClusterHealth& health,
+                                                std::chrono::nanoseconds patience) {
+  const std::optional<member::MembershipForm> form = member::FormFor(health);
+  if (const std::optional<Version> oldest = member::OldestRelease(health)) {
+    return VersionChange{.to = oldest->Cluster(), .form = *form};
+  }
+  // Members of etcd serve nobody before the version is set, so one that never started must not keep the
+  // cluster from beginning. But a version in the form that a member does not know stops that member.
+  if (!form && health.local.leading_for < patience) return std::nullopt;
+  return VersionChange{.to = *cluster::ParseVersion(kMinClusterVersion),
+                       .form = form.value_or(member::MembershipForm::kCurrent)};
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<VersionChange>> DecideVersion(const ClusterHealth& health,
+                                                           std::chrono::nanoseconds patience) {
+  const std::optional<Version> current = cluster::ParseVersion(health.version);
+  if (!current) return DecideFirstVersion(health, patience);
+  const std::optional<Version> release = member::OldestRelease(health);
+  if (!release) return std::nullopt;
+  const Version oldest = release->Cluster();
+  const member::MembershipForm form = *member::FormFor(health);
+  if (!health.downgrade.enabled) {
+    if (*current >= oldest || current->major != oldest.major) return std::nullopt;
+    return VersionChange{.to = oldest, .form = form};
+  }
+  const std::optional<Version> target = cluster::ParseVersion(health.downgrade.target_version);
+  if (target == current) return std::nullopt;
+  if (!target || !IsDowngrade(*current, *target) || !IsDowngrade(oldest, *target)) {
+    return absl::FailedPreconditionError("invalid downgrade target");
+  }
+  return VersionChange{.to = *target, .form = form};
+}
+
+std::optional<Version> DecideDowngradeEnd(const ClusterHealth& health) {
+  const std::optional<Version> target = cluster::ParseVersion(health.downgrade.target_version);
+  const auto has_arrived = [&target](const MemberHealth& one) {
+    const std::optional<Version> release = member::ReleaseOf(one);
+    return release && release->Cluster() == target;
+  };
+  return health.downgrade.enabled && std::ranges::all_of(health.members, has_arrived) ? target : std::nullopt;
+}
+
+std::optional<apply::AbilitySwitch> DecideAbilities(const ClusterHealth& health) {
+  apply::AbilitySwitch change{.abilities = cluster::KnownAbilities(),
+                              .found_at = health.local.report.applied_index};
+  for (const MemberHealth& one : health.members) {
+    // Its answer comes first, because this member may have been of an earlier release when the other
+    // published. One that has not published yet will do so, and is waited for.
+    const bool by_answer = one.answers && one.versions && one.is_kvorum;
+    change.abilities = cluster::Common(change.abilities, by_answer ? one.versions->abilities : one.abilities);
+    if (by_answer) change.found_at = std::min(change.found_at, one.asked_at_index);
+  }
+  if (std::ranges::includes(health.abilities_in_use, change.abilities)) return std::nullopt;
+  return change;
+}
+
+std::optional<MemberId> DecideSuccessor(const ClusterHealth& health) {
+  const MemberHealth* best = nullptr;
+  for (const MemberHealth& one : health.members) {
+    if (one.id == health.local.id || !one.votes() || !one.connected_for) continue;
+    if (best == nullptr || one.connected_for > best->connected_for) best = &one;
+  }
+  if (!health.local.leading_for || best == nullptr) return std::nullopt;
+  return best->id;
+}
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,109 @@
+#include "maintenance/policies.h"
+
+#include "gtest/gtest.h"
+#include "health/testing/picture.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+using health::ClusterHealth;
+using health::testing::Picture;
+using std::chrono::seconds;
+
+/// A member with an empty release does not answer.
+ClusterHealth OfReleases(const std::string& version, const std::vector<std::string>& releases,
+                         const std::string& downgrade_to = "") {
+  ClusterHealth health = Picture(std::string(releases.size(), 'V'));
+  health.version = version;
+  health.downgrade = {.target_version = downgrade_to, .enabled = !downgrade_to.empty()};
+  for (size_t i = 0; i < releases.size(); ++i) {
+    health.members[i].versions->server = releases[i];
+    health.members[i].answers = !releases[i].empty();
+  }
+  return health;
+}
+
+std::string VersionDecision(const ClusterHealth& health) {
+  const auto change = DecideVersion(health, seconds(7));
+  if (!change.ok()) return "error";
+  if (!*change) return "";
+  return (*change)->to.Text() + ((*change)->form == member::MembershipForm::kLegacy ? " legacy" : "");
+}
+
+TEST(Policies, Version) {
+  struct Row {
+    std::string version;
+    std::vector<std::string> releases;
+    std::string downgrade_to;
+    std::string decision;
+    bool ends_downgrade = false;
+  };
+  const Row rows[] = {
+      {"", {"3.7.1", "3.7.3"}, "", "3.7.0"},
+      {"", {"3.7.1", "3.4.23"}, "", "3.4.0 legacy"},
+      {"", {"3.7.1", ""}, "", "3.0.0"},
+      {"", {"3.7.1", "3.5.1", ""}, "", "3.0.0 legacy"},
+      {"3.0.0", {"3.7.1", "3.6.0"}, "", "3.6.0"},
+      {"3.4.0", {"3.7.1", "3.5.16"}, "", "3.5.0 legacy"},
+      {"3.5.0", {"3.7.1", ""}, "", ""},
+      {"3.5.0", {"3.7.1", "nonsense"}, "", ""},
+      {"3.7.0", {"3.7.1", "3.5.16"}, "", ""},
+      {"3.7.0", {"3.7.1", "3.9.0"}, "", ""},
+      {"3.7.0", {"3.7.1", "3.7.1"}, "3.6.0", "3.6.0"},
+      {"3.7.0", {"3.7.1", "3.7.1"}, "3.5.0", "error"},
+      {"3.6.0", {"3.7.1", "3.6.4"}, "3.6.0", ""},
+      {"3.6.0", {"3.6.0", ""}, "3.6.0", ""},
+      {"3.6.0", {"3.6.0", "3.6.4"}, "3.6.0", "", true},
+  };
+  for (const Row& row : rows) {
+    SCOPED_TRACE(&row - rows);
+    const ClusterHealth health = OfReleases(row.version, row.releases, row.downgrade_to);
+    EXPECT_EQ(VersionDecision(health), row.decision);
+    EXPECT_EQ(DecideDowngradeEnd(health).has_value(), row.ends_downgrade);
+  }
+}
+
+TEST(Policies, ANewLeaderWaitsForTheReleasesOfAll) {
+  ClusterHealth health = OfReleases("", {"3.7.1", ""});
+  health.local.leading_for = seconds(6);
+  EXPECT_EQ(VersionDecision(health), "");
+}
+
+TEST(Policies, Abilities) {
+  const cluster::Abilities all = cluster::KnownAbilities();
+  const cluster::Abilities none;
+  struct Row {
+    std::string_view cluster;
+    cluster::Abilities published, answered, in_use;  // the first two of the second member
+    std::optional<uint64_t> found_at;
+  };
+  const Row rows[] = {
+      {"VV", all, all, none, 7},   {"VV", all, all, all, {}},  {"VV", none, all, none, 7},
+      {"VV", all, none, none, {}}, {"Vd", all, none, none, 9}, {"Vu", none, all, none, {}},
+  };
+  for (const Row& row : rows) {
+    ClusterHealth health = Picture(row.cluster);
+    health.abilities_in_use = row.in_use;
+    health.local.report.applied_index = health.members[0].asked_at_index = 9;
+    health.members[0].versions->abilities = all;
+    health.members[1].abilities = row.published;
+    health.members[1].versions = {.abilities = row.answered};
+    health.members[1].asked_at_index = 7;
+    const auto change = DecideAbilities(health);
+    EXPECT_EQ(change ? std::optional(change->found_at) : std::nullopt, row.found_at) << &row - rows;
+  }
+}
+
+TEST(Policies, Successor) {
+  const std::pair<std::string_view, uint64_t> rows[] = {{"V", 0},   {"VL", 0},  {"Vdu", 0}, {"VVV", 2},
+                                                        {"VnV", 3}, {"VLn", 3}, {"VdV", 3}};
+  for (const auto& [cluster, successor] : rows) {
+    EXPECT_EQ(DecideSuccessor(Picture(cluster)).value_or(MemberId(0)).value(), successor) << cluster;
+  }
+  ClusterHealth follower = Picture("VVV");
+  follower.local.leading_for.reset();
+  EXPECT_FALSE(DecideSuccessor(follower));
+}
+
+}  // namespace
+}  // namespace kvorum::maintenance

@@ -1,0 +1,91 @@
+#include "member/observation.h"
+
+#include <utility>
+
+#include "base/version.h"
+#include "member/errors.h"
+
+namespace kvorum::member {
+namespace {
+
+health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
+  const MemberStatus status = member.status();
+  const backend::Sizes sizes = member.database().sizes();
+  return {.id = member.id(),
+          .role = status.role,
+          .report = {.leader = status.leader,
+                     .term = status.term,
+                     .committed_index = status.committed_index,
+                     .applied_index = status.applied_index,
+                     .database_bytes = sizes.total_bytes,
+                     .database_bytes_in_use = sizes.in_use_bytes,
+                     .quota_bytes = member.options().quota_bytes,
+                     .started = status.started,
+                     .disk_stalled = status.disk_stalled},
+          .is_electing = status.is_electing,
+          .leading_for = status.is_leader ? std::optional(now - status.elected_at) : std::nullopt};
+}
+
+}  // namespace
+
+health::ClusterHealth Observe(Member& member, const PeerTransport* transport, const Clock& clock) {
+  const MonotonicTime now = clock.Now();
+  const cluster::Cluster& cluster = member.cluster();
+  health::ClusterHealth health;
+  health.local = ObserveLocal(member, now);
+  health.version = cluster.version();
+  health.downgrade = cluster.downgrade();
+  health.abilities_in_use = cluster.abilities_in_use();
+  for (const apply::Alarm& alarm : member.alarms()) {
+    const bool named = alarm.type == apply::AlarmType::kNoSpace || alarm.type == apply::AlarmType::kCorrupt;
+    health.alarms.push_back(
+        {.member = alarm.member, .name = named ? apply::AlarmName(alarm.type) : "UNKNOWN"});
+  }
+  for (cluster::Member& entry : cluster.members()) {
+    health::MemberHealth& one = health.members.emplace_back(health::MemberHealth{std::move(entry)});
+    if (one.id == member.id()) {
+      one.connected_for = std::chrono::nanoseconds::max();
+      one.answers = true;
+      one.versions = VersionsOf(member);
+      one.asked_at_index = health.local.report.applied_index;
+      one.report = health.local.report;
+    } else if (transport != nullptr) {
+      if (const auto since = transport->ActiveSince(raft::NodeId(one.id.value())))
+        one.connected_for = now - *since;
+    }
+  }
+  return health;
+}
+
+PeerVersions VersionsOf(const Member& member) {
+  const std::string version = member.cluster().version();
+  return {.server = member.options().release,
+          .cluster = version.empty() ? "not_decided" : version,
+          .kvorum = std::string(kKvorumVersion),
+          .member = member.id(),
+          .abilities = member.options().abilities};
+}
+
+void AskPeer(PeerCalls* calls, const cluster::Member& peer, MonotonicTime deadline,
+             absl::AnyInvocable<void(health::HealthPoller::Answer)> done) {
+  using Answer = health::HealthPoller::Answer;
+  if (calls == nullptr) return done(Answer{.versions = absl::UnavailableError("no way to other members")});
+  calls->Versions(
+      peer.peer_urls, deadline,
+      [calls, peer, deadline, done = std::move(done)](absl::StatusOr<PeerVersions> versions) mutable {
+        if (versions.ok() && versions->member != MemberId(0) && versions->member != peer.id) {
+          versions = absl::UnavailableError(
+              fmt::format("member {:x} answers at its peer URL", versions->member.value()));
+        }
+        if (!versions.ok() || versions->kvorum.empty()) {
+          return done({.versions = std::move(versions), .report = NoReportError()});
+        }
+        calls->Report(peer.peer_urls, deadline,
+                      [versions = std::move(versions),
+                       done = std::move(done)](absl::StatusOr<health::Report> report) mutable {
+                        done({.versions = std::move(versions), .report = std::move(report)});
+                      });
+      });
+}
+
+}  // namespace kvorum::member
