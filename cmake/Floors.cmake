@@ -49,9 +49,14 @@ set(KVORUM_USES_proxy_http "base;http;grpc;api_v2;api_admin;api_gateway")
 set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 
 # floor 4
+set(KVORUM_USES_server_assembly "base;member;maintenance;archive;bootstrap")
+set(KVORUM_USES_server
+    "base;config;wal;snap;backend;auth;http;grpc;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
+
+# floor 5
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
 set(KVORUM_USES_cmd_kvorum
-    "base;config;raft;wal;snap;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;v2store;dns;discovery;proxy_tcp;proxy_http;proxy_grpc")
+    "base;config;wal;backend;bbolt;cluster;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server")
 set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;health;client;cmd_cli")
 set(KVORUM_USES_cmd_kvorumutl
     "base;cmd_cli;raft;wal;snap;backend;bbolt;mvcc;v2store;lease;cluster;apply;member;archive;bootstrap")
@@ -59,6 +64,6 @@ set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.
 set(KVORUM_USES_sim_check "base;raft;mvcc;v2store;lease;cluster")
-set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap")
+set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;server_assembly")
 set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member")
 set(KVORUM_USES_cmd_kvorum_sim "base;sim;sim_check")

@@ -6,6 +6,7 @@ foreach(folder
         config discovery replication health apply reads member maintenance archive bootstrap peer
         api/v2 api/v3 api/admin api/gateway console client
         proxy/tcp proxy/http proxy/grpc
+        server/assembly server
         sim/check sim sim/scenarios
         cmd/cli cmd/kvorum cmd/kvorumutl cmd/kvorumctl cmd/manual cmd/kvorum_sim)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)

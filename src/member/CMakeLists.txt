@@ -31,6 +31,7 @@ kvorum_library(member
     lease_requests_test.cc
     member_test.cc
     membership_test.cc
+    range_read_test.cc
     read_witness_test.cc
     snapshot_test.cc
     threads_test.cc

@@ -19,7 +19,6 @@ constexpr std::chrono::seconds kPinTime(30);
 LogPipeline::LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, const Options& options)
     : parts_(std::move(parts)),
       core_(*parts_.core),
-      may_wait_alone_(options.core_may_wait),
       log_(std::move(log), options.snapshot_catchup_entries),
       last_snapshot_record_(log_.storage().FirstIndex() - 1) {}
 
@@ -68,7 +67,7 @@ void LogPipeline::FlushHardState() {
 }
 
 bool LogPipeline::ShouldWriteInline(const wal::LogStorage::Write& write) const {
-  if (core_.IsAlone()) return may_wait_alone_;
+  if (core_.IsAlone()) return true;
   // The leader waits for this very write, and for nothing else that is worth a thread switch.
   return core_.soft_state().role == raft::Role::kFollower &&
          raft::PayloadSize(write.entries) <= kMaxInlineBytes && parts_.storage->IsQuick();

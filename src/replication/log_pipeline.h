@@ -87,7 +87,6 @@ class LogPipeline {
 
   const Parts parts_;
   Core& core_;
-  const bool may_wait_alone_;
 
   MemoryLog log_;
   std::vector<wal::LogStorage::Write> inline_writes_;

@@ -12,9 +12,6 @@ struct Options {
   bool initial_election_tick_advance = true;
   bool pre_vote = true;
   uint64_t snapshot_catchup_entries = 5'000;
-  /// A member without followers may wait on the Raft thread until its log is written, however long that
-  /// takes.
-  bool core_may_wait = true;
 
   /// How long a request may take: 5 s and twice the election timeout.
   std::chrono::nanoseconds request_timeout() const { return std::chrono::seconds(5) + 2 * election_timeout; }

@@ -2,6 +2,7 @@ kvorum_library(sim UNSANITIZED
   SRCS
     admin.cc
     ask.cc
+    auto_compactions.cc
     client.cc
     disk.cc
     disk_faults.cc
@@ -31,5 +32,6 @@ kvorum_library(sim UNSANITIZED
     watcher.cc
     workload.cc
   USES sim_check base base_testing lock raft wal snap backend mvcc v2store lease auth cluster apply member maintenance archive bootstrap
+       server_assembly
   LIBS kvorum_proto
   TESTS admin_test.cc node_test.cc odd_entries_test.cc run_test.cc)

@@ -115,6 +115,18 @@ class RangeCall : public std::enable_shared_from_this<RangeCall> {
   std::string body_;
 };
 
+/// On the thread for long reads, unless it reads little.
+void ReadTxn(Node& node, const auth::Identity& caller, std::string encoded, Done done) {
+  member::Reads& reads = node.running()->reads();
+  const bool little = reads.Open(caller).ReadsLittle(*apply::ParseTxnRequest(encoded));
+  auto read = [&reads, caller, encoded = std::move(encoded), done = std::move(done)]() mutable {
+    const absl::StatusOr<apply::KvReply> reply = reads.Open(caller).Txn(*apply::ParseTxnRequest(encoded));
+    if (!reply.ok()) return done(reply.status());
+    done(Decode<etcdserverpb::TxnResponse>(reply->body, reply->revision));
+  };
+  little ? read() : node.read_threads().bulk->Post(std::move(read));
+}
+
 struct Asker {
   Node& node;
   member::Member& member;
@@ -135,13 +147,10 @@ struct Asker {
     }
     const bool serializable = apply::IsSerializable(*apply::ParseTxnRequest(encoded));
     Read(node, serializable,
-         [&member = member, user = user, encoded = std::move(encoded),
+         [&node = node, user = user, encoded = std::move(encoded),
           done = std::move(done)](const absl::Status& status) mutable {
            if (!status.ok()) return done(status);
-           absl::StatusOr<apply::KvReply> reply =
-               member.reads().Open(IdentityAt(member, user)).Txn(*apply::ParseTxnRequest(encoded));
-           if (!reply.ok()) return done(reply.status());
-           done(Decode<etcdserverpb::TxnResponse>(reply->body, reply->revision));
+           ReadTxn(node, IdentityAt(*node.running(), user), std::move(encoded), std::move(done));
          });
   }
   void operator()(const etcdserverpb::PutRequest& request) {

@@ -11,7 +11,6 @@ namespace kvorum::sim {
 
 namespace {
 
-constexpr size_t kKeepSegments = 3;
 constexpr size_t kKeepSnapshots = 3;
 constexpr uint64_t kSectorBytes = 512;
 
@@ -26,13 +25,14 @@ void Disk::Record(Recorder* recorder, MemberId member) {
   member_ = member;
 }
 
-void Disk::Attach(std::unique_ptr<wal::Wal> wal, std::string wal_dir, const std::string& snap_dir,
+void Disk::Attach(std::unique_ptr<wal::Wal> wal, const bootstrap::Layout& layout, size_t keep_segments,
                   SimExecutor* caller) {
   caller_ = caller;
   wal_ = std::move(wal);
-  wal_dir_ = std::move(wal_dir);
-  snap_dir_ = snap_dir;
-  snapshotter_ = std::make_unique<snap::Snapshotter>(&env_, snap_dir, &NullLogger(), nullptr);
+  wal_dir_ = layout.wal_dir;
+  snap_dir_ = layout.snap_dir;
+  keep_segments_ = keep_segments;
+  snapshotter_ = std::make_unique<snap::Snapshotter>(&env_, snap_dir_, &NullLogger(), nullptr);
   failure_ = absl::OkStatus();
   release_ = raft::Index(0);
   unsynced_ = 0;
@@ -184,7 +184,7 @@ void Disk::Finish() {
   for (Write& write : finished) write.done(failure_);
   if (failure_.ok() && release_ > raft::Index(0)) {
     wal_->ReleaseTo(std::exchange(release_, raft::Index(0))).IgnoreError();
-    if (!keeps_log_) wal::Purge(env_, wal_dir_, kKeepSegments).IgnoreError();
+    wal::Purge(env_, wal_dir_, keep_segments_).IgnoreError();
   }
   if (!waiting_.empty()) Begin();
 }

@@ -8,6 +8,7 @@
 #include "backend/memory_backend.h"
 #include "base/alive.h"
 #include "base/testing/fault_env.h"
+#include "bootstrap/bootstrap.h"
 #include "member/ports.h"
 #include "sim/executor.h"
 #include "sim/recorder.h"
@@ -42,7 +43,7 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   DiskManner& manner() { return manner_; }
 
   /// A process begins to write: it owns these files until Detach. `caller` is the thread that calls SaveNow.
-  void Attach(std::unique_ptr<wal::Wal> wal, std::string wal_dir, const std::string& snap_dir,
+  void Attach(std::unique_ptr<wal::Wal> wal, const bootstrap::Layout& layout, size_t keep_segments,
               SimExecutor* caller);
   /// The process is gone with everything that was on its way. With `torn` the write under way has reached the
   /// disk in part; `lost` bytes that were not synced are forgotten (a power cut).
@@ -55,8 +56,6 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   /// The log's files are gone. REQUIRES: no process runs
   void LoseLog();
   bool empty() const { return wal_dir_.empty(); }
-  /// Segments of the log are left to somebody else, who removes them.
-  void KeepLog() { keeps_log_ = true; }
 
   /// The database that came with the snapshot at `index`; it is durable. False where there is no room.
   bool TakeDatabase(raft::Index index, std::unique_ptr<backend::MemoryBackend> database);
@@ -90,7 +89,7 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   std::map<raft::Index, std::unique_ptr<backend::MemoryBackend>> databases_;
   std::string wal_dir_;
   std::string snap_dir_;
-  bool keeps_log_ = false;
+  size_t keep_segments_ = 0;
   Recorder* recorder_ = nullptr;
   MemberId member_;
 

@@ -47,6 +47,7 @@ void Faults::Begin() {
   Recurring(plan.slow_every, [this] { Slow(); });
   Recurring(plan.snapshot_every, [this] { upkeep_.TakeSnapshot(); });
   Recurring(plan.defragment_every, [this] { upkeep_.Defragment(); });
+  Recurring(plan.inspect_every, [this] { upkeep_.Inspect(); });
   Recurring(plan.upgrade_every, [this] { upgrades_.Step(); });
   Recurring(plan.archive_away_every, [this] {
     Scheduler& scheduler = stage_.scheduler();
@@ -62,6 +63,7 @@ void Faults::Begin() {
     HealLater();
   });
   Recurring(plan.damage_every, [this] { disks_.DamageValue(); });
+  Recurring(plan.terminate_every, [this] { Terminate(); });
   Recurring(plan.ability_every, [this] { ChangeAbilities(); });
 }
 
@@ -79,6 +81,17 @@ void Faults::Pause() {
     if (over_ || !stage_.scheduler().chance().OneIn(1, 4)) return;
     CutOff(node, true, true);
     HealLater();
+  });
+}
+
+void Faults::Terminate() {
+  Node& node = stage_.Any();
+  if (!node.up() || node.terminating()) return;
+  stage_.Say("{} is asked to end", node.name());
+  node.Terminate();
+  stage_.scheduler().After(60 * kSecond, [this, &node, start = node.starts()] {
+    if (node.starts() != start || !node.terminating()) return;
+    stage_.violations().push_back(fmt::format("{} does not end when it is asked to", node.name()));
   });
 }
 

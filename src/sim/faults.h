@@ -26,6 +26,7 @@ class Faults {
   /// `fault` about every `mean`, until the faults end.
   void Recurring(Instant mean, std::function<void()> fault);
   void Pause();
+  void Terminate();
   void Slow();
   void ChangeAbilities();
   void JumpClock();

@@ -24,7 +24,7 @@ wal::Options WalOptions(testing::FaultEnv* env, const Clock* clock) {
 
 }  // namespace
 
-Node::Node(Scheduler* scheduler, Network* network, Options options)
+Node::Node(Scheduler* scheduler, sim::Network* network, Options options)
     : scheduler_(scheduler),
       network_(network),
       options_(std::move(options)),
@@ -42,7 +42,7 @@ Node::~Node() {
   network_->Remove(id_);
 }
 
-absl::StatusOr<member::StartState> Node::StateFromDisk(std::unique_ptr<wal::Wal>* wal) {
+absl::Status Node::Bring() {
   bootstrap::Options options;
   options.name = options_.name;
   options.data_dir = kDataDirectory;
@@ -59,17 +59,62 @@ absl::StatusOr<member::StartState> Node::StateFromDisk(std::unique_ptr<wal::Wal>
   // more.
   if (prepared.start.id != id_)
     return absl::FailedPreconditionError("the cluster knows this machine as another member");
-  lock_ = std::move(prepared.lock);
-  const uint64_t applied = backend_->applied().index;
-  KVORUM_RETURN_IF_ERROR(FinishInstall(prepared.start));
-  KVORUM_RETURN_IF_ERROR(bootstrap::Finish(options, *backend_, prepared));
-  network_->recorder()->Started(id_, *prepared.start.log, applied, durable_);
-  const backend::AppliedPosition now = backend_->applied();
-  if (now.index != applied) network_->recorder()->Installed(id_, now.index, now.term);
-  *wal = std::move(prepared.wal);
-  return std::move(prepared.start);
+
+  for (auto& thread : threads_) thread = std::make_unique<SimExecutor>(scheduler_, &clock_);
+  random_ = std::make_unique<Random>(scheduler_->chance().Next());
+  metrics_ = std::make_unique<metrics::Registry>();
+  server::Assembly::Options parts{.member = options_.member,
+                                  .maintenance = options_.maintenance,
+                                  .keep_segments = kKeepSegments,
+                                  .archive_base_interval = kBaseInterval,
+                                  .archive_keep = options_.archive_keep};
+  parts.member.name = options_.name;
+  parts.member.advertise_client_urls = {"http://" + options_.name + ":2379"};
+  assembly_ = std::make_unique<server::Assembly>(
+      std::move(parts), static_cast<Platform*>(this),
+      server::Assembly::Owner{.logger = &NullLogger(),
+                              .metrics = metrics_.get(),
+                              .on_fatal = [this](absl::Status status) { fatal_ = std::move(status); },
+                              .on_removed = [this] { removed_ = true; },
+                              .on_compact =
+                                  [this](int64_t revision) {
+                                    if (options_.on_compact) options_.on_compact(*this, revision);
+                                  }});
+  KVORUM_RETURN_IF_ERROR(assembly_->Open(options, std::move(prepared)));
+  member_ = &assembly_->member();
+  threads_[kRaft]->AfterEachTask([this] { member::Inspect::CheckReplication(*member_); });
+  threads_[kApply]->AfterEachTask([this] { CheckState(); });
+  assembly_->Start([this] { ready_ = true; });
+  return absl::OkStatus();
 }
 
+void Node::CheckState() {
+  member::Inspect::CheckReplication(*member_);
+  if (++apply_tasks_ % kTasksPerStateCheck != 0) return;
+  member::Inspect::Store(*member_).CheckInvariants();
+  member_->lessor().CheckInvariants();
+}
+
+// ---- The platform of the process.
+
+server::Platform::Threads Node::threads() {
+  return {.raft = threads_[kRaft].get(),
+          .apply = threads_[kApply].get(),
+          .background = threads_[kBackground].get(),
+          .maintenance = threads_[kMaintenance].get(),
+          .archive = threads_[kArchive].get()};
+}
+
+absl::StatusOr<backend::Backend*> Node::OpenBackend(const bootstrap::Prepared& prepared) {
+  applied_at_start_ = backend_->applied().index;
+  KVORUM_RETURN_IF_ERROR(FinishInstall(prepared.start));
+  if (options_.wrap_database) wrapped_ = options_.wrap_database(backend_.get());
+  database_ = std::make_unique<RecordingBackend>(wrapped_ != nullptr ? wrapped_.get() : backend_.get(),
+                                                 network_->recorder(), id_, &durable_);
+  return database_.get();
+}
+
+/// What bootstrap::Finish does with the file of a database that came with a snapshot.
 absl::Status Node::FinishInstall(const member::StartState& start) {
   const raft::Index noted = start.log->FirstIndex() - 1;
   if (noted.value() <= backend_->applied().index) return absl::OkStatus();
@@ -82,88 +127,28 @@ absl::Status Node::FinishInstall(const member::StartState& start) {
   return result;
 }
 
-absl::Status Node::Bring() {
-  std::unique_ptr<wal::Wal> wal;
-  KVORUM_ASSIGN_OR_RETURN(member::StartState start, StateFromDisk(&wal));
-  const bootstrap::Layout layout = bootstrap::LayoutOf(kDataDirectory, "");
-  disk_.Record(network_->recorder(), id_);
-  raft_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
-  disk_.Attach(std::move(wal), layout.wal_dir, layout.snap_dir, raft_.get());
-  apply_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
-  background_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
-  health_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
-  io_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
-  bulk_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
-  random_ = std::make_unique<Random>(scheduler_->chance().Next());
-  metrics_ = std::make_unique<metrics::Registry>();
+absl::StatusOr<std::unique_ptr<archive::Target>> Node::OpenArchive() {
+  return options_.vault == nullptr ? nullptr : options_.vault->NewTarget();
+}
+
+wal::LogStorage* Node::OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) {
+  Recorder* const recorder = network_->recorder();
+  recorder->Started(id_, *prepared.start.log, applied_at_start_, durable_);
+  const backend::AppliedPosition now = backend_->applied();
+  if (now.index != applied_at_start_) recorder->Installed(id_, now.index, now.term);
+  database_->BeginRecording();
+  disk_.Record(recorder, id_);
+  disk_.Attach(std::move(prepared.wal), prepared.layout, keep_segments, threads_[kRaft].get());
+  return &disk_;
+}
+
+server::Platform::Network Node::OpenNetwork(const bootstrap::Prepared&) {
   transport_ = network_->NewTransport(id_);
   calls_ = network_->NewCalls(id_, &clock_);
-  if (options_.wrap_database) wrapped_ = options_.wrap_database(backend_.get());
-  database_ = std::make_unique<RecordingBackend>(wrapped_ != nullptr ? wrapped_.get() : backend_.get(),
-                                                 network_->recorder(), id_, &durable_);
-  if (options_.vault != nullptr) KeepArchive(start.cluster_id, layout);
-  const member::Ports ports = {.clock = &clock_,
-                               .raft_executor = raft_.get(),
-                               .apply_executor = apply_.get(),
-                               .background_executor = background_.get(),
-                               .maintenance_executor = health_.get(),
-                               .log = &disk_,
-                               .snapshots = &disk_,
-                               .backend = database_.get(),
-                               .transport = transport_.get(),
-                               .calls = calls_.get(),
-                               .history = history_.get(),
-                               .random = random_.get(),
-                               .logger = &NullLogger(),
-                               .metrics = metrics_.get(),
-                               .on_fatal = [this](absl::Status status) { fatal_ = std::move(status); },
-                               .on_removed = [this] { removed_ = true; }};
-  member::MemberOptions member_options = options_.member;
-  member_options.name = options_.name;
-  member_options.advertise_client_urls = {"http://" + options_.name + ":2379"};
-  KVORUM_ASSIGN_OR_RETURN(member_, member::Member::Create(member_options, ports, std::move(start)));
-  raft_->AfterEachTask([this] { member::Inspect::CheckReplication(*member_); });
-  apply_->AfterEachTask([this] { CheckState(); });
-  maintenance_ = std::make_unique<maintenance::Maintenance>(
-      options_.maintenance, maintenance::Maintenance::Ports{.member = member_.get(),
-                                                            .executor = health_.get(),
-                                                            .calls = calls_.get(),
-                                                            .logger = ports.logger,
-                                                            .on_fatal = ports.on_fatal});
-  maintenance_->Start([this] {
-    ready_ = true;
-    if (history_ != nullptr) history_->archiver()->Start();
-  });
-  return absl::OkStatus();
+  return {.transport = transport_.get(), .calls = calls_.get()};
 }
 
-void Node::CheckState() {
-  member::Inspect::CheckReplication(*member_);
-  if (++apply_tasks_ % kTasksPerStateCheck != 0) return;
-  member::Inspect::Store(*member_).CheckInvariants();
-  member_->lessor().CheckInvariants();
-}
-
-void Node::KeepArchive(ClusterId cluster, const bootstrap::Layout& layout) {
-  disk_.KeepLog();
-  archive_ = std::make_unique<SimExecutor>(scheduler_, &clock_);
-  history_ = std::make_unique<archive::Recorder>(&disk_.env(), layout.member_dir + "/moments", &NullLogger(),
-                                                 archive_.get());
-  archive::ArchiverOptions options;
-  options.cluster = cluster;
-  options.wal_dir = layout.wal_dir;
-  options.keep_segments = kKeepSegments;
-  options.base_interval = kBaseInterval;
-  options.executor = archive_.get();
-  options.clock = &clock_;
-  options.env = &disk_.env();
-  options.logger = &NullLogger();
-  options.metrics = metrics_.get();
-  options.moments = &history_->moments();
-  options.is_leader = [this] { return member_->status().is_leader; };
-  options.copy_state = [this](auto done) { member_->database().CopyState(std::move(done)); };
-  history_->SetArchiver(std::make_unique<archive::Archiver>(std::move(options), options_.vault->NewTarget()));
-}
+// ---- What happens to the machine.
 
 absl::Status Node::Start() {
   KVORUM_CHECK(!up());
@@ -171,6 +156,8 @@ absl::Status Node::Start() {
   fatal_ = absl::OkStatus();
   ready_ = false;
   removed_ = false;
+  terminating_ = false;
+  terminated_ = false;
   paused_ = false;
   absl::Status status = Bring();
   has_run_ = has_run_ || status.ok();
@@ -181,55 +168,40 @@ absl::Status Node::Start() {
 void Node::Kill(bool power_cut) {
   calls_.reset();
   transport_.reset();
-  raft_.reset();
-  apply_.reset();
-  background_.reset();
-  health_.reset();
-  io_.reset();
-  bulk_.reset();
-  archive_.reset();
+  for (auto& thread : threads_) thread.reset();
   disk_.Detach(true, power_cut);
-  maintenance_.reset();
-  member_.reset();
-  history_.reset();
+  member_ = nullptr;
+  assembly_.reset();
   database_.reset();
   wrapped_.reset();
-  lock_.reset();
   metrics_.reset();
   if (backend_ != nullptr) backend_ = backend_->Crash();
   ready_ = false;
   paused_ = false;
 }
 
+void Node::Terminate() {
+  if (!up() || std::exchange(terminating_, true)) return;
+  assembly_->StopServing([this] {
+    ready_ = false;
+    assembly_->Stop([this] { threads_[kArchive]->Post([this] { terminated_ = true; }); });
+  });
+}
+
 void Node::Pause() {
   if (!up() || paused_) return;
   paused_ = true;
-  raft_->Pause();
-  apply_->Pause();
-  background_->Pause();
-  health_->Pause();
-  io_->Pause();
-  bulk_->Pause();
-  if (archive_ != nullptr) archive_->Pause();
+  for (auto& thread : threads_) thread->Pause();
 }
 
 void Node::Resume() {
   if (!up() || !paused_) return;
   paused_ = false;
-  raft_->Resume();
-  apply_->Resume();
-  background_->Resume();
-  health_->Resume();
-  io_->Resume();
-  bulk_->Resume();
-  if (archive_ != nullptr) archive_->Resume();
+  for (auto& thread : threads_) thread->Resume();
 }
 
 void Node::Slow(size_t thread, Instant lag) {
-  if (!up()) return;
-  SimExecutor* const threads[kThreads] = {raft_.get(), apply_.get(), background_.get(), io_.get(),
-                                          bulk_.get()};
-  threads[thread]->SetLag(lag);
+  if (up()) threads_.at(thread)->SetLag(lag);
 }
 
 void Node::CommitDatabase() {

@@ -1,16 +1,14 @@
 #pragma once
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "archive/recorder.h"
 #include "base/metrics.h"
-#include "bootstrap/bootstrap.h"
-#include "maintenance/maintenance.h"
-#include "member/member.h"
+#include "server/assembly/assembly.h"
 #include "sim/disk.h"
 #include "sim/executor.h"
 #include "sim/network.h"
@@ -21,7 +19,7 @@
 namespace kvorum::sim {
 
 /// One machine: a clock, a disk, and at times a process with a member in it.
-class Node final : public Machine {
+class Node final : public Machine, server::Platform {
  public:
   struct Options {
     std::string name;
@@ -34,13 +32,16 @@ class Node final : public Machine {
 
     member::MemberOptions member;
     maintenance::Options maintenance;
+    /// Before the member proposes an automatic compaction; may be null.
+    std::function<void(Node&, int64_t revision)> on_compact;
     DiskManner disk;
     Vault* vault = nullptr;  ///< where it keeps an archive; null: nowhere
+    std::chrono::nanoseconds archive_keep{0};
     /// Stands between the member and its database; null: nothing does. For scripts.
     std::function<std::unique_ptr<backend::Backend>(backend::MemoryBackend*)> wrap_database;
   };
 
-  Node(Scheduler* scheduler, Network* network, Options options);
+  Node(Scheduler* scheduler, sim::Network* network, Options options);
   /// Kills the process.
   ~Node() override;
 
@@ -49,6 +50,8 @@ class Node final : public Machine {
   absl::Status Start();
   /// SIGKILL; or, with `power_cut`, what was not synced is lost as well.
   void Kill(bool power_cut);
+  /// SIGTERM. The process has ended() when it is done.
+  void Terminate();
   /// SIGSTOP and SIGCONT.
   void Pause();
   void Resume();
@@ -56,7 +59,7 @@ class Node final : public Machine {
   void Wipe();
   /// The database is this one from the next start on. REQUIRES: !up()
   void PutDatabase(std::unique_ptr<backend::MemoryBackend> database);
-  static constexpr size_t kThreads = 5;
+  static constexpr size_t kThreads = 7;
   /// One of the process's threads takes up to `lag` longer each time before it gets going.
   void Slow(size_t thread, Instant lag);
   /// The release that the process says it is of, from the next start on.
@@ -80,9 +83,10 @@ class Node final : public Machine {
   bool published() const { return ready_ && up() && !paused_; }
   /// Clients are served: published, and no learner, which gives nothing but serializable reads.
   bool ready() const { return published() && member_->cluster().local_role() == cluster::Role::kVoter; }
-  /// The process wants to end: its log failed (`fatal`), or it was removed from the cluster.
-  bool ended() const { return !fatal_.ok() || removed_; }
+  /// The process wants to end: its log failed (`fatal`), it was removed from the cluster, or it has stopped.
+  bool ended() const { return !fatal_.ok() || removed_ || terminated_; }
   const absl::Status& fatal() const { return fatal_; }
+  bool terminating() const { return terminating_ && up(); }
   bool removed() const { return removed_; }
   uint64_t starts() const { return starts_; }
   /// It was added to a cluster that runs, and has not yet started once.
@@ -97,29 +101,39 @@ class Node final : public Machine {
   void CommitDatabase();
   /// What is committed of it.
   std::unique_ptr<backend::MemoryBackend> CopyDatabase() { return backend_->Crash(); }
-  SimExecutor& raft_executor() { return *raft_; }
-  reads::Threads read_threads() { return {.home = io_.get(), .bulk = bulk_.get()}; }
-  Executor& apply_executor() { return *apply_; }
+  SimExecutor& raft_executor() { return *threads_[kRaft]; }
+  Executor& apply_executor() { return *threads_[kApply]; }
+  reads::Threads read_threads() { return {.home = threads_[kIo].get(), .bulk = threads_[kBulk].get()}; }
 
   /// The member, also while the process is stopped; null where none is up.
-  member::Member* running() { return member_.get(); }
+  member::Member* running() { return member_; }
 
   // Machine
-  member::Member* member() override { return paused_ ? nullptr : member_.get(); }
+  member::Member* member() override { return paused_ ? nullptr : member_; }
   bool TakeDatabase(raft::Index index, std::unique_ptr<backend::MemoryBackend> database) override {
     return disk_.TakeDatabase(index, std::move(database));
   }
   const std::vector<std::string>& peer_urls() const override { return peer_urls_; }
 
  private:
+  enum Thread : uint8_t { kRaft, kApply, kBackground, kIo, kBulk, kMaintenance, kArchive };
+
   absl::Status Bring();
-  void CheckState();
-  void KeepArchive(ClusterId cluster, const bootstrap::Layout& layout);
-  absl::StatusOr<member::StartState> StateFromDisk(std::unique_ptr<wal::Wal>* wal);
   absl::Status FinishInstall(const member::StartState& start);
+  void CheckState();
+
+  // server::Platform
+  Threads threads() override;
+  Env& env() override { return disk_.env(); }
+  Random& raft_random() override { return *random_; }
+  absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) override;
+  absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() override;
+  wal::LogStorage* OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) override;
+  member::SnapshotStorage* OpenSnapshots(const bootstrap::Layout&) override { return &disk_; }
+  Platform::Network OpenNetwork(const bootstrap::Prepared& prepared) override;
 
   Scheduler* const scheduler_;
-  Network* const network_;
+  sim::Network* const network_;
   Options options_;
   std::vector<std::string> peer_urls_;
   MemberId id_;
@@ -133,27 +147,22 @@ class Node final : public Machine {
   uint64_t durable_ = 0;  // the database had everything up to this index on its disk
 
   // Of the process.
-  std::unique_ptr<SimExecutor> raft_;
-  std::unique_ptr<SimExecutor> apply_;
-  std::unique_ptr<SimExecutor> background_;
-  std::unique_ptr<SimExecutor> health_;
-  std::unique_ptr<SimExecutor> io_;
-  std::unique_ptr<SimExecutor> bulk_;
-  std::unique_ptr<SimExecutor> archive_;
+  std::array<std::unique_ptr<SimExecutor>, kThreads> threads_;
   std::unique_ptr<Random> random_;
   std::unique_ptr<metrics::Registry> metrics_;
   std::unique_ptr<member::PeerTransport> transport_;
   std::unique_ptr<member::PeerCalls> calls_;
   std::unique_ptr<backend::Backend> wrapped_;
   std::unique_ptr<RecordingBackend> database_;  // as the member sees it
-  std::unique_ptr<archive::Recorder> history_;  // null without a vault
-  std::unique_ptr<FileLock> lock_;
+  uint64_t applied_at_start_ = 0;
+  bool terminating_ = false;
+  bool terminated_ = false;
   bool paused_ = false;
   bool ready_ = false;
   bool removed_ = false;
   absl::Status fatal_;
-  std::unique_ptr<member::Member> member_;
-  std::unique_ptr<maintenance::Maintenance> maintenance_;
+  std::unique_ptr<server::Assembly> assembly_;
+  member::Member* member_ = nullptr;  // the assembly's, once it is open
 };
 
 }  // namespace kvorum::sim

@@ -89,6 +89,16 @@ Plan Plan::Draw(uint64_t seed) {
                         .piece_records = between(1, 8),
                         .checked_bytes = random.Below(400)};
   }
+  plan.terminate_every = chance(3) ? between(kSecond, 10 * kSecond) : 0;
+  if (chance(6)) {
+    plan.retention.period = std::chrono::nanoseconds(between(kSecond, 8 * kSecond));
+  } else if (chance(5)) {
+    plan.retention = {.revisions = between(1, 300),
+                      .revisions_interval = std::chrono::seconds(between(1, 4))};
+  }
+  if (chance(8)) plan.max_pending_bytes = 100 + random.Below(1000);
+  plan.archive_keep = chance(3) ? between(5 * kSecond, 30 * kSecond) : 0;
+  plan.inspect_every = chance(3) ? between(100 * kMillisecond, 2 * kSecond) : 0;
   return plan;
 }
 
@@ -101,7 +111,8 @@ std::string Plan::Text() const {
       "write_error={}ms all_down={}ms commit={}ms transfer={}ms change={}ms disk_loss={}ms "
       "full={}ms flip={}ms set_back={}ms log_loss={}ms clock_jump={}ms slow={}ms "
       "snapshot={}ms defragment={}ms upgrade={}ms from {} odd_entry={}ms kill_at=1/{} users={} lockers={} "
-      "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms pieces={}+{}",
+      "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms pieces={}+{} "
+      "terminate={}ms retention={}ms/{} pending={} keep={}ms inspect={}ms",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
       clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), network.lost_one_in,
@@ -111,7 +122,9 @@ std::string Plan::Text() const {
       ms(log_loss_every), ms(clock_jump_every), ms(slow_every), ms(snapshot_every), ms(defragment_every),
       ms(upgrade_every), first_release, ms(odd_entry_every), kill_at_one_in, users, lockers, archive,
       ms(archive_away_every), ms(reuse_every), ms(damage_every), ms(ability_every), lease_checkpoint_seconds,
-      ms(hash_check_every), read_limits.inline_records, read_limits.piece_records);
+      ms(hash_check_every), read_limits.inline_records, read_limits.piece_records, ms(terminate_every),
+      ms(retention.period.count()), retention.revisions, max_pending_bytes, ms(archive_keep),
+      ms(inspect_every));
 }
 
 }  // namespace kvorum::sim

@@ -16,6 +16,8 @@ namespace kvorum::sim {
 // - Messages between members may be lost, delayed, reordered and, but for proposals that are forwarded,
 //   repeated; links may be cut one way or both ways, for any time. Nothing acknowledged is lost, and no
 //   read goes back, whatever the network does.
+// - Processes may be asked to end, which they must do within a minute, whatever else goes wrong.
+// - Members compact by themselves, and keep what their retention says.
 // - Processes may be killed at any instant and stopped for any time. What was written to the file system
 //   before a kill is there after it.
 // - Machines may lose power: what was not synced is lost, in whole or in parts, sector by sector, and so
@@ -94,8 +96,8 @@ struct Plan {
   NetworkManner network;
   uint64_t snapshot_count = 100;
   uint64_t snapshot_catchup_entries = 20;
-  uint64_t max_request_bytes = 1'572'864;
-  uint64_t compaction_batch = 1000;  ///< records
+  uint64_t max_pending_bytes = member::MemberOptions().max_pending_bytes;  ///< beyond it, writes are refused
+  uint64_t compaction_batch = 1000;                                        ///< records
   reads::Limits read_limits;
   bool pre_vote = true;
   double clock_drift = 0.01;
@@ -119,11 +121,15 @@ struct Plan {
   Instant slow_every = 0;        ///< threads
   Instant snapshot_every = 0;    ///< of the database, for an operator
   Instant defragment_every = 0;
-  Instant upgrade_every = 0;     ///< of a member, or towards the next release
-  Instant odd_entry_every = 0;   ///< proposals that no client of ours makes
-  Instant reuse_every = 0;       ///< addresses
-  Instant damage_every = 0;      ///< values
-  Instant ability_every = 0;     ///< a member comes back with other abilities
+  Instant upgrade_every = 0;    ///< of a member, or towards the next release
+  Instant odd_entry_every = 0;  ///< proposals that no client of ours makes
+  Instant reuse_every = 0;      ///< addresses
+  Instant damage_every = 0;     ///< values
+  Instant ability_every = 0;    ///< a member comes back with other abilities
+  Instant archive_keep = 0;     ///< 0: for ever
+  Instant inspect_every = 0;    ///< an operator asks for leases and hashes
+  Instant terminate_every = 0;
+  maintenance::Retention retention;
   Instant hash_check_every = 0;  ///< members compare their hashes, also at each start
   int64_t lease_checkpoint_seconds = 300;
   bool users = false;                  ///< clients are users, whose permissions change

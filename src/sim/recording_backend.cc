@@ -33,7 +33,8 @@ void RecordingBackend::EndEntry(backend::AppliedPosition position) {
   const uint64_t before = inner_.applied().index;
   inner_.EndEntry(position);
   // What a snapshot brought besides its database is written at the snapshot's own position.
-  if (position.index != before) recorder_.Applied(member_, position.index, position.term, hash_);
+  if (recording_ && position.index != before)
+    recorder_.Applied(member_, position.index, position.term, hash_);
 }
 
 void RecordingBackend::Put(backend::Bucket bucket, std::string_view key, Bytes value) {
@@ -51,7 +52,7 @@ void RecordingBackend::Delete(backend::Bucket bucket, std::string_view key) {
 
 void RecordingBackend::Commit(absl::AnyInvocable<void(absl::Status)> done) {
   inner_.Commit([this, index = inner_.applied().index, done = std::move(done)](absl::Status status) mutable {
-    if (status.ok()) durable_ = std::max(durable_, index);
+    if (status.ok() && recording_) durable_ = std::max(durable_, index);
     done(std::move(status));
   });
 }

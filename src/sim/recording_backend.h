@@ -15,7 +15,11 @@ class RecordingBackend final : public backend::Backend {
  public:
   /// All borrowed. `durable` is kept at the position up to which the database has everything on its disk.
   RecordingBackend(backend::Backend* inner, Recorder* recorder, MemberId member, uint64_t* durable)
-      : inner_(*inner), recorder_(*recorder), member_(member), durable_(*durable) {
+      : inner_(*inner), recorder_(*recorder), member_(member), durable_(*durable) {}
+
+  /// What is written before this is part of the start, and no entry.
+  void BeginRecording() {
+    recording_ = true;
     durable_ = inner_.applied().index;
   }
 
@@ -57,6 +61,7 @@ class RecordingBackend final : public backend::Backend {
   const MemberId member_;
   uint64_t& durable_;
   uint64_t hash_ = kNothing;  // of what the entry that is being applied wrote
+  bool recording_ = false;
   bool in_entry_ = false;
   bool damage_next_ = false;
 };

@@ -77,7 +77,7 @@ bool Run::AwaitHealth() {
   while (!healthy && scheduler_.now() < latest && !scheduler_.stopped()) {
     auto answers = std::make_shared<size_t>(0);
     for (Node* node : stage_.present()) {
-      if (!node->published()) continue;
+      if (!node->published() || node->terminating()) continue;
       etcdserverpb::RangeRequest read;
       read.set_key("k0");
       Ask(*node, read, [answers](const absl::StatusOr<Operation::Response>& answer) {

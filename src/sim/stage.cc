@@ -43,10 +43,17 @@ Node& Stage::AddMachine(Node::Options options) {
   if (plan_.archive) options.vault = &vault_;
   options.member.snapshot_count = plan_.snapshot_count;
   options.member.snapshot_catchup_entries = plan_.snapshot_catchup_entries;
+  options.archive_keep = std::chrono::nanoseconds(plan_.archive_keep);
+  options.member.max_pending_bytes = plan_.max_pending_bytes;
   options.member.read_limits = plan_.read_limits;
   options.member.pre_vote = plan_.pre_vote;
   options.member.compaction_batch_limit = plan_.compaction_batch;
   options.member.lease_checkpoint_interval = std::chrono::seconds(plan_.lease_checkpoint_seconds);
+  options.maintenance.retention = plan_.retention;
+  options.on_compact = [this](Node& node, int64_t revision) {
+    Say("{} compacts to revision {} by itself", node.name(), revision);
+    auto_compactions_.OnCompact(scheduler_.now(), node.id(), revision, node.running()->current_revision());
+  };
   if (plan_.hash_check_every != 0) {
     options.maintenance.initial_corrupt_check = true;
     options.maintenance.corrupt_check_time = std::chrono::nanoseconds(plan_.hash_check_every);
@@ -268,12 +275,15 @@ void Stage::CheckNotAccused(Node& node) {
 }
 
 void Stage::Supervise() {
+  int64_t revision = truth_.last();
   for (Node* node : present_) {
+    if (node->up()) revision = std::max(revision, node->running()->current_revision());
     if (node->up()) CheckNotAccused(*node);
     if (node->up() && node->removed()) EndRemoved(*node);
     if (node->up() && node->ended()) Kill(*node, false);
     if (!node->up() && scheduler_.now() >= down_until_[node]) Start(*node);
   }
+  if (plan_.retention.period.count() > 0) auto_compactions_.NoteRevision(scheduler_.now(), revision);
   scheduler_.After(50 * kMillisecond, [this] { Supervise(); });
 }
 

@@ -10,6 +10,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "fmt/format.h"
+#include "sim/auto_compactions.h"
 #include "sim/client.h"
 #include "sim/history.h"
 #include "sim/leaser.h"
@@ -144,6 +145,7 @@ class Stage {
   std::string release_;
   uint64_t kills_ = 0;
   Violations violations_;
+  AutoCompactions auto_compactions_{plan_.retention, plan_.clock_drift, &history_, &violations_};
 };
 
 }  // namespace kvorum::sim

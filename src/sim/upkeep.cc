@@ -53,6 +53,29 @@ void Upkeep::NoteHash(MemberId of, const absl::StatusOr<mvcc::HashResult>& hash)
                                      .hash = hash->hash});
 }
 
+void Upkeep::Inspect() {
+  Node& node = stage_.Any();
+  if (!node.ready()) return;
+  member::Member& member = *node.member();
+  member.database().Hash([this, name = node.name()](const absl::StatusOr<uint32_t>& hash) {
+    if (!hash.ok())
+      stage_.violations().push_back(fmt::format("{} has no hash: {}", name, hash.status().ToString()));
+  });
+  const std::vector<LeaseId> leases = member.lessor().List();
+  if (leases.empty()) return;
+  const absl::StatusOr<lease::LeaseView> known =
+      member.lessor().Get(leases[scheduler_.chance().Below(leases.size())], false);
+  if (!known.ok()) return;
+  member.leases().TimeToLive(
+      known->id, true, [this, known = *known](const absl::StatusOr<lease::LeaseView>& told) {
+        if (!told.ok() || (told->id == known.id && told->granted_ttl_seconds == known.granted_ttl_seconds))
+          return;
+        stage_.violations().push_back(fmt::format("lease {:x} was granted for {} s, but the leader says {} s",
+                                                  known.id, known.granted_ttl_seconds,
+                                                  told->granted_ttl_seconds));
+      });
+}
+
 void Upkeep::Defragment() {
   Node& node = stage_.Any();
   if (!node.published()) return;

@@ -13,6 +13,8 @@ class Upkeep {
   /// Takes a snapshot of some member's database, and reads it while the member goes on.
   void TakeSnapshot();
   void Defragment();
+  /// Asks some member for the time that a lease has left, and for the hash of its database.
+  void Inspect();
 
  private:
   void Restore(MemberId of, member::DatabaseView view);

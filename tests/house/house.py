@@ -19,7 +19,7 @@ MAX_COLUMNS = 110
 
 # Know no thread, clock, file or socket: everything of that kind is given to them.
 PURE_FOLDERS = ("raft", "mvcc", "lease", "auth", "cluster", "apply", "lock", "replication", "reads", "health", "member",
-                "maintenance", "v2store")
+                "maintenance", "server/assembly", "v2store")
 
 # The edges to libraries that throw.
 MAY_CATCH = ("src/config/config_file.cc", "src/http/")
@@ -176,7 +176,7 @@ def folder_of(path):
     parts = path.split("/")
     if len(parts) < 2:
         return None
-    if parts[0] in ("api", "cmd", "proxy") and len(parts) > 2:
+    if parts[0] in ("api", "cmd", "proxy", "server") and len(parts) > 2:
         return f"{parts[0]}_{parts[1]}"
     return parts[0]
 

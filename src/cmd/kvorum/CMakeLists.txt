@@ -15,27 +15,17 @@ kvorum_library(cmd_kvorum COLD
     gateway_command.cc
     grpc_proxy_command.cc
     grpc_proxy_tls.cc
-    initial_cluster.cc
     leave_for_etcd.cc
-    listeners.cc
-    login.cc
-    member_tls.cc
     name_service.cc
     process.cc
     proxy_mode.cc
-    self_signed_certificate.cc
-    server.cc
-    snapshot_files.cc
     startup_log.cc
     watchdog.cc
-  USES base config raft wal snap backend bbolt mvcc lease auth cluster http grpc apply member maintenance archive bootstrap peer api_v2 api_v3 api_admin
-       api_gateway console dns discovery proxy_tcp proxy_grpc proxy_http
+  USES base config wal backend bbolt cluster http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
   TESTS
     adopt_service_test.cc
-    listeners_test.cc
     process_test.cc
     proxy_mode_test.cc
-    self_signed_certificate_test.cc
     watchdog_test.cc)
 add_dependencies(kvorum_cmd_kvorum git_revision)
 

@@ -14,12 +14,12 @@
 #include "cmd/kvorum/grpc_proxy_tls.h"
 #include "cmd/kvorum/name_service.h"
 #include "cmd/kvorum/process.h"
-#include "cmd/kvorum/self_signed_certificate.h"
 #include "config/flag_table.h"
 #include "config/go_text.h"
 #include "config/url.h"
 #include "fmt/format.h"
 #include "proxy/grpc/proxy.h"
+#include "server/self_signed_certificate.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -181,13 +181,14 @@ std::string HostOf(const std::string& address) {
 /// What clients are served with, and how the proxy calls itself.
 absl::Status ReadListenTls(FlagReader& flags, Logger& logger, proxy_grpc::ProxyOptions* options) {
   KVORUM_RETURN_IF_ERROR(CheckTlsVersions(flags));
-  CertificateFiles files{.cert_file = flags.Text("cert-file"), .key_file = flags.Text("key-file")};
+  server::CertificateFiles files{.cert_file = flags.Text("cert-file"), .key_file = flags.Text("key-file")};
   const bool given = !files.cert_file.empty() || !files.key_file.empty();
   const uint64_t years = flags.Uint("self-signed-cert-validity", 100);
   if (!flags.error().empty()) return absl::InvalidArgumentError(flags.error());
   if (!given && flags.IsOn("auto-tls")) {
-    KVORUM_ASSIGN_OR_RETURN(files, SelfSignedCertificate(flags.Text("data-dir") + "/fixtures/proxy",
-                                                         {HostOf(options->listen_address)}, years, logger));
+    KVORUM_ASSIGN_OR_RETURN(files,
+                            server::SelfSignedCertificate(flags.Text("data-dir") + "/fixtures/proxy",
+                                                          {HostOf(options->listen_address)}, years, logger));
   } else if (files.cert_file.empty() != files.key_file.empty()) {
     return absl::InvalidArgumentError(fmt::format(
         "KeyFile and CertFile must both be present[key: {}, cert: {}]", files.key_file, files.cert_file));

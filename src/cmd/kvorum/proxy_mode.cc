@@ -6,8 +6,6 @@
 #include "api/admin/handlers.h"
 #include "base/cpu_limit.h"
 #include "base/status.h"
-#include "cmd/kvorum/initial_cluster.h"
-#include "cmd/kvorum/member_tls.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/watchdog.h"
 #include "config/go_text.h"
@@ -17,6 +15,8 @@
 #include "http/client/client.h"
 #include "http/server.h"
 #include "proxy/http/reverse_proxy.h"
+#include "server/initial_cluster.h"
+#include "server/member_tls.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -98,7 +98,7 @@ absl::StatusOr<std::vector<std::string>> PeerUrls(const config::Config& config, 
 /// One running proxy: its ports and everything behind. Used by one thread.
 class Proxy {
  public:
-  Proxy(const config::Config& config, ProcessTls tls, JsonLogger& logger)
+  Proxy(const config::Config& config, server::ProcessTls tls, JsonLogger& logger)
       : config_(config), tls_(std::move(tls)), logger_(logger), loops_(IoThreads(config)) {}
   ~Proxy() { Stop(); }
 
@@ -192,7 +192,7 @@ class Proxy {
   }
 
   const config::Config& config_;
-  const ProcessTls tls_;
+  const server::ProcessTls tls_;
   JsonLogger& logger_;
   metrics::Registry metrics_;
   std::optional<Watchdog> watchdog_;  // before the loops that run its task
@@ -233,14 +233,14 @@ absl::StatusOr<bool> IsProxyMode(const config::Config& config, Env& env, Logger&
 int RunProxy(const config::Config& config, JsonLogger& logger) {
   KVORUM_LOG(logger, kInfo, "proxy starting", {"readonly", config.proxy == "readonly"},
              {"data-dir", config.data_dir});
-  absl::StatusOr<ProcessTls> tls = MakeProcessTls(config, /*is_proxy=*/true, &logger);
+  absl::StatusOr<server::ProcessTls> tls = server::MakeProcessTls(config, /*is_proxy=*/true, &logger);
   if (!tls.ok()) {
     KVORUM_LOG(logger, kFatal, "failed to start proxy", {"error", Message(tls.status())});
     return 1;
   }
   Proxy proxy(config, *std::move(tls), logger);
   if (const absl::Status started = proxy.Start(); !started.ok()) {
-    if (!ExplainDiscoveryFailure(config, started, logger)) {
+    if (!server::ExplainDiscoveryFailure(config, started, logger)) {
       KVORUM_LOG(logger, kFatal, "failed to start proxy", {"error", Message(started)});
     }
     return 1;

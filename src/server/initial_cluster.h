@@ -6,7 +6,7 @@
 #include "config/config.h"
 #include "http/io/loop.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 
 /// Says in `options` where the first members of a new cluster come from: --initial-cluster, DNS, or a
 /// discovery service, which bootstrap::Prepare asks when it comes to that. DNS is asked here, unless the
@@ -24,4 +24,4 @@ bool FallsBackToProxy(const config::Config& config, const absl::Status& failure)
 /// said.
 bool ExplainDiscoveryFailure(const config::Config& config, const absl::Status& failure, Logger& logger);
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,4 +1,4 @@
-#include "cmd/kvorum/login.h"
+#include "server/login.h"
 
 #include <string>
 #include <utility>
@@ -10,7 +10,8 @@
 #include "config/auth_token.h"
 #include "config/go_text.h"
 
-namespace kvorum {
+namespace kvorum::server {
+namespace {
 
 absl::StatusOr<std::unique_ptr<auth::JwtTokens>> LoadJwt(const config::Config& config, Logger& logger) {
   KVORUM_ASSIGN_OR_RETURN(const config::AuthToken token, config::ParseAuthToken(config.auth_token));
@@ -55,4 +56,21 @@ absl::StatusOr<std::unique_ptr<JsonLogger>> OpenAuditLog(const config::Config& c
   return std::make_unique<JsonLogger>(JsonLoggerOptions{.sampled = false}, std::move(sinks));
 }
 
-}  // namespace kvorum
+}  // namespace
+
+absl::StatusOr<Login> OpenLogin(const config::Config& config, Logger& logger) {
+  Login login;
+  KVORUM_ASSIGN_OR_RETURN(login.jwt, LoadJwt(config, logger));
+  if (!config.auth_limits.empty()) {
+    KVORUM_ASSIGN_OR_RETURN(login.user_limits, api_v3::UserLimits::Parse(config.auth_limits, &SystemClock()));
+  }
+  KVORUM_ASSIGN_OR_RETURN(login.audit_logger, OpenAuditLog(config, config.data_dir));
+  if (login.audit_logger != nullptr) {
+    using enum api_v3::AuditLog::Scope;
+    login.audit = std::make_unique<api_v3::AuditLog>(login.audit_logger.get(),
+                                                     config.audit_log == "all" ? kAll : kChanges);
+  }
+  return login;
+}
+
+}  // namespace kvorum::server

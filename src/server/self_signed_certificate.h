@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "base/log.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 
 struct CertificateFiles {
   std::string cert_file;
@@ -21,4 +21,4 @@ absl::StatusOr<CertificateFiles> SelfSignedCertificate(const std::string& folder
                                                        const std::vector<std::string>& hosts, uint64_t years,
                                                        Logger& logger);
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -6,11 +6,11 @@
 
 #include "absl/status/status.h"
 #include "base/log.h"
-#include "cmd/kvorum/member_tls.h"
 #include "config/config.h"
 #include "http/server.h"
+#include "server/member_tls.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 
 /// Whether clients on other machines may come over plain HTTP.
 bool ServesOthersPlainly(const config::Config& config);
@@ -29,7 +29,7 @@ class Listeners {
  public:
   /// Everything is borrowed. Other members are served on `peer_loops`, everybody else on `loops`.
   Listeners(const config::Config& config, const ProcessTls& tls, http::LoopGroup* loops,
-            http::LoopGroup* peer_loops, Logger* logger);
+            http::LoopGroup* peer_loops, int client_descriptors, Logger* logger);
   ~Listeners();
 
   /// Binds every URL. Errors: the first that cannot be bound, as "listen tcp 127.0.0.1:2379: bind: address
@@ -64,6 +64,7 @@ class Listeners {
   const ProcessTls& tls_;
   http::LoopGroup* const loops_;
   http::LoopGroup* const peer_loops_;
+  const int client_descriptors_;
   Logger* const logger_;
   std::unique_ptr<LateHandler> grpc_;
   std::unique_ptr<LateHandler> client_;
@@ -73,4 +74,4 @@ class Listeners {
   std::vector<Group> clients_;  // gRPC and HTTP
 };
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,4 +1,4 @@
-#include "cmd/kvorum/self_signed_certificate.h"
+#include "server/self_signed_certificate.h"
 
 #include <arpa/inet.h>
 #include <openssl/ec.h>
@@ -18,7 +18,7 @@
 #include "base/status.h"
 #include "fmt/format.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 
 namespace {
 
@@ -137,4 +137,4 @@ absl::StatusOr<CertificateFiles> SelfSignedCertificate(const std::string& folder
   return files;
 }
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,13 +1,12 @@
-#include "cmd/kvorum/listeners.h"
+#include "server/listeners.h"
 
 #include <algorithm>
 #include <atomic>
 #include <thread>
 
 #include "base/status.h"
-#include "cmd/kvorum/process.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 namespace {
 
 /// A connection of another member that says nothing for so long is closed (docs/reference/peer-protocol.md,
@@ -82,11 +81,12 @@ struct Listeners::Group {
 };
 
 Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::LoopGroup* loops,
-                     http::LoopGroup* peer_loops, Logger* logger)
+                     http::LoopGroup* peer_loops, int client_descriptors, Logger* logger)
     : config_(config),
       tls_(tls),
       loops_(loops),
       peer_loops_(peer_loops),
+      client_descriptors_(client_descriptors),
       logger_(logger),
       grpc_(std::make_unique<LateHandler>()),
       client_(std::make_unique<LateHandler>()),
@@ -117,7 +117,7 @@ Listeners::Group Listeners::MakeGroup(const std::vector<config::Url>& urls, std:
     options.handshake_timeout = kPeerSilence;
     options.check_client_names = !config_.peer_skip_client_san_verification;
   }
-  if (!peer) options.descriptor_limit = FilesForClients(ProcessKind::kMember, config_.io_threads).value_or(0);
+  if (!peer) options.descriptor_limit = client_descriptors_;
   if (traffic == "metrics") {
     options.handler = metrics_.get();
   } else if (!peer && traffic != "grpc") {
@@ -226,4 +226,4 @@ void Listeners::ShutdownClients(std::chrono::nanoseconds grace) { Shutdown(clien
 
 void Listeners::ShutdownInner(std::chrono::nanoseconds grace) { Shutdown(inner_, grace); }
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,4 +1,4 @@
-#include "cmd/kvorum/self_signed_certificate.h"
+#include "server/self_signed_certificate.h"
 
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -11,7 +11,7 @@
 #include "gtest/gtest.h"
 #include "http/tls/tls.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 namespace {
 
 using CertificatePtr = std::unique_ptr<X509, void (*)(X509*)>;
@@ -24,7 +24,7 @@ CertificatePtr Read(const std::string& file) {
   return certificate;
 }
 
-TEST(CmdSelfSignedCertificate, IsForItsHosts) {
+TEST(ServerSelfSignedCertificate, IsForItsHosts) {
   const testing::TempDirectory directory;
   const std::string folder = directory.path() + "/a/b";
   const auto files =
@@ -46,7 +46,7 @@ TEST(CmdSelfSignedCertificate, IsForItsHosts) {
   EXPECT_TRUE(http::TlsContext::ForServer({.cert_file = files->cert_file, .key_file = files->key_file}).ok());
 }
 
-TEST(CmdSelfSignedCertificate, StaysAsLongAsItIsGood) {
+TEST(ServerSelfSignedCertificate, StaysAsLongAsItIsGood) {
   const testing::TempDirectory directory;
   const auto make = [&] {
     return SelfSignedCertificate(directory.path(), {"localhost"}, 1, NullLogger()).value();
@@ -71,11 +71,11 @@ TEST(CmdSelfSignedCertificate, StaysAsLongAsItIsGood) {
   }
 }
 
-TEST(CmdSelfSignedCertificate, NeedsYears) {
+TEST(ServerSelfSignedCertificate, NeedsYears) {
   const testing::TempDirectory directory;
   EXPECT_EQ(SelfSignedCertificate(directory.path(), {"localhost"}, 0, NullLogger()).status().message(),
             "selfSignedCertValidity is invalid,it should be greater than 0");
 }
 
 }  // namespace
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -8,7 +8,7 @@
 #include "config/config.h"
 #include "http/tls/tls.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 
 /// Certificates and rules of one side of a process.
 struct SideTls {
@@ -29,4 +29,4 @@ struct ProcessTls {
 /// InvalidArgument for files that cannot be used, in etcd's words; Internal where none can be made.
 absl::StatusOr<ProcessTls> MakeProcessTls(const config::Config& config, bool is_proxy, Logger* logger);
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

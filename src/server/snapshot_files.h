@@ -6,7 +6,7 @@
 #include "member/ports.h"
 #include "snap/snapshotter.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 
 /// The member's snapshots as files, written on a thread of their own.
 class SnapshotFiles final : public member::SnapshotStorage {
@@ -32,4 +32,4 @@ class SnapshotFiles final : public member::SnapshotStorage {
   ThreadExecutor executor_{"snapshots"};
 };
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,4 +1,4 @@
-#include "cmd/kvorum/initial_cluster.h"
+#include "server/initial_cluster.h"
 
 #include <utility>
 
@@ -11,7 +11,7 @@
 #include "http/client/client.h"
 #include "http/tls/tls.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 namespace {
 
 using bootstrap::Attempt;
@@ -183,4 +183,4 @@ bool ExplainDiscoveryFailure(const config::Config& config, const absl::Status& f
   return true;
 }
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,8 +1,8 @@
-#include "cmd/kvorum/listeners.h"
+#include "server/listeners.h"
 
 #include "gtest/gtest.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 namespace {
 
 bool ServesPlainly(const std::string& url, const std::string& http_url = "") {
@@ -12,7 +12,7 @@ bool ServesPlainly(const std::string& url, const std::string& http_url = "") {
   return ServesOthersPlainly(config);
 }
 
-TEST(CmdListeners, KnowWhetherOtherMachinesComeOverPlainHttp) {
+TEST(ServerListeners, KnowWhetherOtherMachinesComeOverPlainHttp) {
   EXPECT_FALSE(ServesPlainly("http://127.0.0.1:2379"));
   EXPECT_FALSE(ServesPlainly("http://localhost:2379"));
   EXPECT_FALSE(ServesPlainly("http://[::1]:2379"));
@@ -23,4 +23,4 @@ TEST(CmdListeners, KnowWhetherOtherMachinesComeOverPlainHttp) {
 }
 
 }  // namespace
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,11 +1,11 @@
-#include "cmd/kvorum/snapshot_files.h"
+#include "server/snapshot_files.h"
 
 #include <utility>
 
 #include "bootstrap/received_database.h"
 #include "fmt/format.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 
 SnapshotFiles::SnapshotFiles(Env* env, const std::string& directory, size_t keep, Logger* logger,
                              metrics::Registry* metrics)
@@ -33,4 +33,4 @@ void SnapshotFiles::ReleaseDatabases(raft::Index index) {
   executor_.Post([this, index] { snapshotter_.ReleaseDatabases(index).IgnoreError(); });
 }
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,12 +1,12 @@
-#include "cmd/kvorum/member_tls.h"
+#include "server/member_tls.h"
 
 #include <algorithm>
 
 #include "base/status.h"
-#include "cmd/kvorum/self_signed_certificate.h"
 #include "fmt/format.h"
+#include "server/self_signed_certificate.h"
 
-namespace kvorum::cmd {
+namespace kvorum::server {
 namespace {
 
 /// The files of one side, as the flags have them or as they were made.
@@ -165,4 +165,4 @@ absl::StatusOr<ProcessTls> MakeProcessTls(const config::Config& config, bool is_
   return tls;
 }
 
-}  // namespace kvorum::cmd
+}  // namespace kvorum::server

@@ -1,0 +1,18 @@
+kvorum_library(server COLD
+  SRCS
+    apis.cc
+    initial_cluster.cc
+    listeners.cc
+    login.cc
+    member_tls.cc
+    self_signed_certificate.cc
+    server.cc
+    settings.cc
+    snapshot_files.cc
+    system_platform.cc
+  USES base config wal snap backend auth http grpc member maintenance archive bootstrap peer api_v2 api_v3 api_admin
+       api_gateway console dns discovery proxy_grpc server_assembly
+  TESTS
+    listeners_test.cc
+    self_signed_certificate_test.cc
+    server_test.cc)

@@ -1,0 +1,147 @@
+#include "server/apis.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/admin/handlers.h"
+#include "api/gateway/gateway.h"
+#include "api/v2/handler.h"
+#include "config/flag_table.h"
+#include "console/pages.h"
+#include "peer/calls.h"
+#include "peer/peer_handler.h"
+#include "proxy/grpc/proxy.h"
+#include "server/settings.h"
+
+namespace kvorum::server {
+namespace {
+
+/// As in etcd. With much less, an I/O thread would do nothing but report progress.
+constexpr config::Duration kMinProgressInterval = std::chrono::milliseconds(100);
+
+/// Of the URLs of tokens; empty: none are made.
+std::string DiscoveryScheme(const config::Config& config) {
+  if (!config.serve_discovery || config.listen_client_urls.empty()) return "";
+  return config.listen_client_urls[0].IsSecure() ? "https" : "http";
+}
+
+}  // namespace
+
+Apis::Apis(Parts parts)
+    : parts_(std::move(parts)), config_(*parts_.config), member_(parts_.assembly->member()) {
+  AddGrpc();
+  AddHttp();
+  AddProcessMetrics();
+}
+
+Handlers Apis::handlers() const {
+  return {.grpc = grpc_.get(),
+          .client = client_handler_.get(),
+          .metrics = metrics_handler_.get(),
+          .peer = peer_handler_.get()};
+}
+
+void Apis::AddGrpc() {
+  api_v3::ServicesOptions options;
+  options.member = &member_;
+  options.logger = parts_.logger;
+  options.metrics = parts_.metrics;
+  options.max_txn_ops = config_.max_txn_ops;
+  if (config_.watch_progress_notify_interval > config::Duration(0)) {
+    options.watch_progress_interval = std::max(config_.watch_progress_notify_interval, kMinProgressInterval);
+  }
+  options.warning_unary_request_duration =
+      OrDefault(config_.warning_unary_request_duration, options.warning_unary_request_duration);
+  options.extensive_metrics = config_.metrics == "extensive";
+  options.credentials = {.simple_tokens = config_.auth_token.starts_with("simple"),
+                         .jwt = parts_.login->jwt.get(),
+                         .certificates = config_.client_cert_auth};
+  options.bcrypt_cost = static_cast<int>(config_.bcrypt_cost);
+  options.user_limits = parts_.login->user_limits.get();
+  options.audit = parts_.login->audit.get();
+  if (config_.Gate("StopGRPCServiceOnDefrag")) {
+    options.on_defragmentation = [this](bool under_way) {
+      parts_.assembly->maintenance().SetDefragmenting(under_way);
+    };
+  }
+  options.archive = config_.archive;
+  if (config_.enable_v2) {
+    open_keys_warning_.emplace(&member_, parts_.platform->threads().background, parts_.logger,
+                               parts_.metrics);
+    options.v2_open = [this] { return open_keys_warning_->applies(); };
+  }
+  options.report_members = [this](int64_t since, absl::AnyInvocable<void(std::string)> done) {
+    reporter_->Report(since, std::move(done));
+  };
+  services_ = std::make_unique<api_v3::Services>(options);
+  // After the services, whose metrics it reads.
+  reporter_.emplace(console::Reporter::Options{.member = &member_,
+                                               .metrics = parts_.metrics,
+                                               .client = &parts_.platform->client(),
+                                               .executor = parts_.platform->threads().background});
+  grpc_ = std::make_unique<grpc::Server>(services_->ServerOptions());
+  services_->Register(grpc_.get());
+  grpc_health_ = std::make_unique<grpc::HealthService>(grpc_.get());
+  grpc::AddReflection(grpc_.get());
+}
+
+void Apis::AddHttp() {
+  api_admin::HandlerOptions admin;
+  admin.member = &member_;
+  admin.logger = parts_.logger;
+  admin.metrics = parts_.metrics;
+  admin.set_log_level = [logger = parts_.logger](LogLevel level) { logger->SetLevel(level); };
+  admin.check_root = services_->NewRootCheck(api_v3::Confirmation::kNone);
+  admin.cors = config_.cors;
+  admin.host_whitelist = config_.host_whitelist;
+  admin.command_line = parts_.arguments;
+  if (config_.enable_grpc_gateway) {
+    // JSON has bytes in base64 and names in full: twice what the message may have leaves room for both.
+    gateway_ = api_gateway::NewGateway(
+        {.grpc = grpc_.get(), .max_request_bytes = 2 * services_->ServerOptions().max_receive_bytes});
+    admin.gateway = gateway_.get();
+    if (config_.console) {
+      console_pages_ = console::NewPages(
+          {.member = &member_, .exposed = !config_.console_given && ServesOthersPlainly(config_)});
+      admin.console = console_pages_.get();
+    }
+  }
+  if (config_.enable_v2) {
+    v2_handler_ =
+        api_v2::NewHandler({.member = &member_,
+                            .stats = &parts_.platform->transport().stats(),
+                            .password_executor = &password_executor_,
+                            .logger = parts_.logger,
+                            .metrics = parts_.metrics,
+                            .discovery_scheme = DiscoveryScheme(config_),
+                            .check_v3_root = services_->NewRootCheck(api_v3::Confirmation::kAlways)});
+    admin.v2 = v2_handler_.get();
+  }
+  client_handler_ = api_admin::NewClientHandler(admin);
+  metrics_handler_ = api_admin::NewMetricsHandler(admin);
+  admin_peer_handler_ = api_admin::NewPeerHandler(admin);
+  calls_handler_ =
+      peer::NewCallsHandler(&member_, parts_.logger, services_->NewRootCheck(api_v3::Confirmation::kAlways),
+                            std::bind_front(&console::Reporter::Since, &*reporter_));
+  peer_handler_ = peer::NewPeerHandler({.transport = &parts_.platform->transport().handler(),
+                                        .calls = calls_handler_.get(),
+                                        .pages = admin_peer_handler_.get()});
+}
+
+void Apis::AddProcessMetrics() const {
+  metrics::Registry* const metrics = parts_.metrics;
+  api_admin::AddProcessMetrics(metrics);
+  proxy_grpc::AddMetrics(metrics);
+  auto& family = metrics->NewGaugeFamily("etcd_server_feature_enabled",
+                                         "Whether or not a feature is enabled. 1 is enabled, 0 is not.",
+                                         {"name", "stage"});
+  for (const auto& [gate, on] : config_.feature_gates) {
+    family.With({gate, std::string(config::StageOfGate(gate))}).Set(on ? 1 : 0);
+  }
+  metrics->NewGaugeCallback(
+      "kvorum_log_dropped_lines_total", "The total number of log lines that were not written.",
+      [logger = parts_.logger] { return static_cast<double>(logger->dropped_lines()); },
+      metrics::Declared::kCounter);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "api/v2/open_keys_warning.h"
+#include "api/v3/services.h"
+#include "base/json_logger.h"
+#include "base/thread_executor.h"
+#include "config/config.h"
+#include "console/reporter.h"
+#include "grpc/server.h"
+#include "server/assembly/assembly.h"
+#include "server/listeners.h"
+#include "server/login.h"
+#include "server/system_platform.h"
+
+namespace kvorum::server {
+
+/// Everything that answers on a member's ports: the v3 and v2 APIs, the gateway, the console, health,
+/// metrics, and the questions of other members.
+class Apis {
+ public:
+  /// All borrowed.
+  struct Parts {
+    const config::Config* config = nullptr;
+    Assembly* assembly = nullptr;
+    SystemPlatform* platform = nullptr;
+    Login* login = nullptr;
+    JsonLogger* logger = nullptr;
+    metrics::Registry* metrics = nullptr;
+    std::vector<std::string> arguments;  ///< the command line, for /debug/vars
+  };
+  explicit Apis(Parts parts);
+
+  Handlers handlers() const;
+  /// The member is ready.
+  void Start() { reporter_->Start(); }
+  /// Thread-safe.
+  void SetServing(bool serving) { grpc_health_->SetServing(serving); }
+  /// Joins the threads that have work for the I/O loops. REQUIRES: no request of a client comes any more
+  void StopPasswordChecks() { password_executor_.Stop(); }
+  /// Afterwards nothing of the database is in use. REQUIRES: the I/O loops have stopped
+  void StopReads() { services_->Stop(); }
+
+ private:
+  void AddGrpc();
+  void AddHttp();
+  void AddProcessMetrics() const;
+
+  const Parts parts_;
+  const config::Config& config_;
+  member::Member& member_;
+
+  // Each may use those before it.
+  std::optional<api_v2::OpenKeysWarning> open_keys_warning_;
+  std::unique_ptr<api_v3::Services> services_;
+  std::optional<console::Reporter> reporter_;
+  std::unique_ptr<grpc::Server> grpc_;
+  std::unique_ptr<grpc::HealthService> grpc_health_;
+  std::unique_ptr<http::Handler> gateway_;
+  std::unique_ptr<http::Handler> console_pages_;
+  ThreadExecutor password_executor_{"v2-password"};
+  std::unique_ptr<http::Handler> v2_handler_;
+  std::unique_ptr<http::Handler> client_handler_;
+  std::unique_ptr<http::Handler> metrics_handler_;
+  std::unique_ptr<http::Handler> admin_peer_handler_;
+  std::unique_ptr<http::Handler> calls_handler_;
+  std::unique_ptr<http::Handler> peer_handler_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "archive/recorder.h"
+#include "maintenance/maintenance.h"
+#include "member/member.h"
+#include "server/assembly/platform.h"
+
+namespace kvorum::server {
+
+/// A member with its storage, maintenance and archive, put together on a Platform. The program and the
+/// simulator both run this.
+///
+/// Its life is Open, Start, StopServing and Stop, or a prefix of that. The platform's threads must have
+/// stopped before it is destroyed, also if Open failed. To be driven by one thread.
+class Assembly {
+ public:
+  struct Options {
+    member::MemberOptions member;
+    maintenance::Options maintenance;
+    size_t keep_segments = 5;  ///< of the log; 0 means all
+    // See archive::ArchiverOptions.
+    std::chrono::nanoseconds archive_base_interval = std::chrono::hours(24);
+    std::chrono::nanoseconds archive_keep{0};
+    uint64_t archive_keep_bytes = 0;
+  };
+  /// The callbacks run on any thread, and must return at once.
+  struct Owner {
+    Logger* logger = nullptr;
+    metrics::Registry* metrics = nullptr;
+    std::function<void(absl::Status)> on_fatal;        ///< see member::Ports
+    std::function<void()> on_removed;                  ///< see member::Ports
+    std::function<void(bool serving)> on_serving;      ///< see maintenance::Maintenance::Ports
+    std::function<void(int64_t revision)> on_compact;  ///< likewise
+  };
+
+  /// Borrows the platform, the logger and the metrics.
+  Assembly(Options options, Platform* platform, Owner owner)
+      : options_(std::move(options)), platform_(*platform), owner_(std::move(owner)) {}
+
+  /// Opens the data directory that bootstrap::Prepare has taken, and builds the member from it.
+  absl::Status Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared);
+  /// `ready` runs on the maintenance thread when clients may be served.
+  void Start(absl::AnyInvocable<void()> ready);
+  /// Reports that the member no longer serves, and begins no more maintenance. Requests still work.
+  void StopServing(absl::AnyInvocable<void()> done) { maintenance_->Stop(std::move(done)); }
+  /// Hands the leadership over, stops the member, and has the archive thread write what is left.
+  void Stop(absl::AnyInvocable<void()> done);
+
+  member::Member& member() { return *member_; }
+  maintenance::Maintenance& maintenance() { return *maintenance_; }
+  /// The member was removed from its cluster.
+  bool removed() const { return removed_.load(); }
+
+ private:
+  void OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr<archive::Target> target);
+
+  const Options options_;
+  Platform& platform_;
+  const Owner owner_;
+  std::atomic<bool> removed_{false};
+
+  // Each uses those before it.
+  std::unique_ptr<FileLock> lock_;
+  std::unique_ptr<archive::Recorder> recorder_;
+  std::unique_ptr<member::Member> member_;
+  std::unique_ptr<maintenance::Maintenance> maintenance_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstddef>
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "archive/target.h"
+#include "base/env.h"
+#include "base/executor.h"
+#include "base/random.h"
+#include "bootstrap/bootstrap.h"
+#include "member/ports.h"
+
+namespace kvorum::server {
+
+/// The threads, disks and network that a member runs on: the system's, or the simulator's. The platform owns
+/// what it opens. Assembly::Open calls each Open method once, in the order in which they stand here.
+class Platform {
+ public:
+  struct Threads {
+    Executor* raft = nullptr;
+    Executor* apply = nullptr;
+    Executor* background = nullptr;
+    Executor* maintenance = nullptr;
+    Executor* archive = nullptr;
+  };
+  struct Network {
+    member::PeerTransport* transport = nullptr;
+    member::PeerCalls* calls = nullptr;
+  };
+
+  virtual ~Platform() = default;
+
+  virtual Threads threads() = 0;
+  virtual Env& env() = 0;
+  virtual Random& raft_random() = 0;
+
+  virtual absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) = 0;
+  /// Null if no archive is kept.
+  virtual absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() = 0;
+  /// Takes `prepared.wal`. Of the segments that are released, it keeps `keep_segments`; 0 means all.
+  virtual wal::LogStorage* OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) = 0;
+  virtual member::SnapshotStorage* OpenSnapshots(const bootstrap::Layout& layout) = 0;
+  virtual Network OpenNetwork(const bootstrap::Prepared& prepared) = 0;
+};
+
+}  // namespace kvorum::server

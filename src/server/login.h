@@ -1,0 +1,28 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "api/v3/audit.h"
+#include "api/v3/user_limits.h"
+#include "auth/jwt.h"
+#include "base/json_logger.h"
+#include "base/log.h"
+#include "config/config.h"
+
+namespace kvorum::server {
+
+/// What the configuration adds to users' logins. Each is null if it is off.
+struct Login {
+  std::unique_ptr<auth::JwtTokens> jwt;
+  std::unique_ptr<api_v3::UserLimits> user_limits;
+  /// Rotates as --log-rotation-config-json says, else at 100 MB, of which it keeps ten.
+  std::unique_ptr<JsonLogger> audit_logger;
+  std::unique_ptr<api_v3::AuditLog> audit;
+};
+
+/// Errors: InvalidArgument, or those of opening a file.
+absl::StatusOr<Login> OpenLogin(const config::Config& config, Logger& logger);
+
+}  // namespace kvorum::server

@@ -1,0 +1,131 @@
+#include "server/server.h"
+
+#include <utility>
+
+#include "absl/synchronization/notification.h"
+#include "base/cpu_limit.h"
+#include "base/status.h"
+#include "peer/calls.h"
+#include "server/initial_cluster.h"
+#include "server/settings.h"
+
+namespace kvorum::server {
+namespace {
+
+/// How long running requests may take at a stop. Streams that never end are closed then.
+constexpr std::chrono::seconds kShutdownGrace(1);
+
+/// Calls `begin(done)`, and waits until `done` was called.
+void Await(absl::FunctionRef<void(absl::AnyInvocable<void()>)> begin) {
+  absl::Notification finished;
+  begin([&finished] { finished.Notify(); });
+  finished.WaitForNotification();
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Server>> Server::Open(const config::Config& config, Host host) {
+  KVORUM_ASSIGN_OR_RETURN(ProcessTls tls, MakeProcessTls(config, /*is_proxy=*/false, host.logger));
+  std::unique_ptr<Server> server(new Server(config, std::move(tls), std::move(host)));
+  KVORUM_RETURN_IF_ERROR(server->OpenParts());
+  return server;
+}
+
+Server::Server(const config::Config& config, ProcessTls tls, Host host)
+    : config_(config),
+      tls_(std::move(tls)),
+      host_(std::move(host)),
+      loops_(config.io_threads > 0 ? config.io_threads : CpuLimit()),
+      peer_loops_(1, "peer-io"),
+      listeners_(config, tls_, &loops_, &peer_loops_, host_.client_descriptors, host_.logger),
+      platform_({.config = &config,
+                 .peer_loop = &peer_loops_.at(0),
+                 .peer_tls = tls_.peers.client,
+                 .logger = host_.logger,
+                 .metrics = &metrics_,
+                 .on_fatal = host_.on_fatal}) {}
+
+Server::~Server() { platform_.StopThreads(); }
+
+absl::Status Server::OpenParts() {
+  KVORUM_ASSIGN_OR_RETURN(Assembly::Options options, AssemblyOptions(config_));
+  KVORUM_RETURN_IF_ERROR(listeners_.Bind());
+  listeners_.StartPeers();
+
+  bootstrap::Options bootstrap = BootstrapOptions(config_, host_.logger, &metrics_);
+  const std::unique_ptr<member::PeerCalls> first_calls = peer::NewCalls(&platform_.client(), host_.logger);
+  bootstrap.calls = first_calls.get();
+  bootstrap.resolve = host_.resolve;
+  KVORUM_RETURN_IF_ERROR(SetFirstMembers(config_, &peer_loops_.at(0), host_.logger, &bootstrap));
+  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, bootstrap::Prepare(bootstrap));
+  if (host_.on_prepared) host_.on_prepared(prepared.initialized);
+
+  KVORUM_ASSIGN_OR_RETURN(login_, OpenLogin(config_, *host_.logger));
+  assembly_ = std::make_unique<Assembly>(
+      std::move(options), &platform_,
+      Assembly::Owner{.logger = host_.logger,
+                      .metrics = &metrics_,
+                      .on_fatal = host_.on_fatal,
+                      .on_removed = host_.on_removed,
+                      .on_serving = [this](bool serving) { apis_->SetServing(serving); }});
+  KVORUM_RETURN_IF_ERROR(assembly_->Open(bootstrap, std::move(prepared)));
+  apis_ = std::make_unique<Apis>(Apis::Parts{.config = &config_,
+                                             .assembly = assembly_.get(),
+                                             .platform = &platform_,
+                                             .login = &login_,
+                                             .logger = host_.logger,
+                                             .metrics = &metrics_,
+                                             .arguments = host_.arguments});
+  return absl::OkStatus();
+}
+
+std::vector<Executor*> Server::QuickExecutors() {
+  std::vector<Executor*> executors = {platform_.threads().maintenance};
+  for (size_t i = 0; i < loops_.size(); ++i) executors.push_back(&loops_.at(i));
+  return executors;
+}
+
+void Server::Start(absl::AnyInvocable<void()> ready) {
+  listeners_.StartInner(apis_->handlers());
+  KVORUM_LOG(*host_.logger, kInfo, "now serving peer/client/metrics",
+             LogField::Id("local-member-id", member().id().value()),
+             {"initial-advertise-peer-urls", config::Texts(config_.initial_advertise_peer_urls)},
+             {"listen-peer-urls", config::Texts(config_.listen_peer_urls)},
+             {"advertise-client-urls", config::Texts(config_.advertise_client_urls)},
+             {"listen-client-urls", config::Texts(config_.listen_client_urls)},
+             {"listen-metrics-urls", config::Texts(config_.listen_metrics_urls)});
+  platform_.transport().Start(&member().peers(), &member().cluster());
+  assembly_->Start([this, ready = std::move(ready)]() mutable {
+    listeners_.StartClients();
+    apis_->Start();
+    ready();
+  });
+}
+
+void Server::Close() {
+  LogClosing("closing etcd server");
+  Await([this](auto done) { assembly_->StopServing(std::move(done)); });
+  listeners_.ShutdownClients(kShutdownGrace);
+  Await([this](auto done) { assembly_->Stop(std::move(done)); });
+  platform_.StopThreads();
+  apis_->StopPasswordChecks();
+  listeners_.ShutdownInner(kShutdownGrace);
+  platform_.client().Stop();
+  loops_.Stop();
+  peer_loops_.Stop();
+  apis_->StopReads();
+  loops_.DropWaiting();  // a range that waits for the disk has a view of the database
+  if (const absl::Status closed = platform_.CloseBackend(); !closed.ok()) {
+    KVORUM_LOG(*host_.logger, kError, "failed to close the backend",
+               {"error", std::string(closed.message())});
+  }
+  LogClosing("closed etcd server");
+}
+
+void Server::LogClosing(std::string_view message) const {
+  KVORUM_LOG(*host_.logger, kInfo, message, {"name", config_.name}, {"data-dir", config_.data_dir},
+             {"advertise-peer-urls", config::Texts(config_.initial_advertise_peer_urls)},
+             {"advertise-client-urls", config::Texts(config_.advertise_client_urls)});
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,75 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/json_logger.h"
+#include "config/config.h"
+#include "server/apis.h"
+#include "server/assembly/assembly.h"
+#include "server/listeners.h"
+#include "server/login.h"
+#include "server/system_platform.h"
+
+namespace kvorum::server {
+
+/// What a server needs from the process that it runs in. The callbacks run on any thread.
+struct Host {
+  JsonLogger* logger = nullptr;        ///< borrowed
+  std::vector<std::string> arguments;  ///< the command line, for /debug/vars
+  int client_descriptors = 0;          ///< how many the clients' connections may take; 0 means any number
+  /// See bootstrap::Options; may be null.
+  std::function<absl::StatusOr<std::string>(const std::string& host)> resolve;
+  /// Open no longer waits for other members, and is about to write. May be null.
+  std::function<void(bool is_restart)> on_prepared;
+  /// The member was removed from its cluster, so the server should be closed.
+  std::function<void()> on_removed;
+  /// Storage has failed, so nothing may be acknowledged any more.
+  std::function<void(const absl::Status&)> on_fatal;
+};
+
+/// A member on the real system, with its ports and APIs. Once one is destroyed, another can be opened on the
+/// same directory and ports, in the same process. Used by one thread.
+class Server {
+ public:
+  /// Finds mistakes before anything is changed: it binds the ports, checks the configuration and the
+  /// directory, and only then writes. May wait for other members, without end. Borrows `config`. Errors: one
+  /// line for the operator.
+  static absl::StatusOr<std::unique_ptr<Server>> Open(const config::Config& config, Host host);
+  /// REQUIRES: Close, if Start was called
+  ~Server();
+
+  /// Joins the cluster. `ready` runs on another thread when clients are served.
+  void Start(absl::AnyInvocable<void()> ready);
+  /// Lets running requests end, and closes everything. Takes under two seconds if nothing is going on.
+  void Close();
+
+  member::Member& member() { return assembly_->member(); }
+  bool removed() const { return assembly_->removed(); }
+  /// The threads that never wait for a disk.
+  std::vector<Executor*> QuickExecutors();
+
+ private:
+  Server(const config::Config& config, ProcessTls tls, Host host);
+  absl::Status OpenParts();
+  void LogClosing(std::string_view message) const;
+
+  const config::Config& config_;
+  const ProcessTls tls_;
+  const Host host_;
+
+  // Each may use those before it.
+  metrics::Registry metrics_;
+  http::LoopGroup loops_;
+  http::LoopGroup peer_loops_;  // for other members alone, so that no client's request delays a heartbeat
+  Listeners listeners_;
+  SystemPlatform platform_;
+  std::unique_ptr<Assembly> assembly_;
+  Login login_;
+  std::unique_ptr<Apis> apis_;
+};
+
+}  // namespace kvorum::server

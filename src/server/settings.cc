@@ -1,0 +1,117 @@
+#include "server/settings.h"
+
+#include <algorithm>
+
+#include "backend/lmdb_backend.h"
+#include "base/status.h"
+#include "fmt/ranges.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
+/// What the database may grow to without a quota.
+constexpr uint64_t kUnlimitedMapBytes = uint64_t{1} << 42;
+constexpr uint64_t kMaxTokenSeconds = uint64_t{100} * 365 * 24 * 3600;
+
+size_t MaxLearners(const config::Config& config) {
+  return static_cast<size_t>(std::max<int64_t>(config.max_learners, 0));
+}
+
+member::MemberOptions MemberOptions(const config::Config& config) {
+  member::MemberOptions options;
+  options.name = config.name;
+  options.advertise_client_urls = config::Texts(config.advertise_client_urls);
+  options.heartbeat_interval = std::chrono::milliseconds(config.heartbeat_interval_ms);
+  options.election_timeout = std::chrono::milliseconds(config.election_timeout_ms);
+  options.initial_election_tick_advance = config.initial_election_tick_advance;
+  options.pre_vote = config.pre_vote;
+  options.strict_reconfig_check = config.strict_reconfig_check;
+  options.max_learners = MaxLearners(config);
+  if (!config.cluster_version_limit.empty()) options.release = config.cluster_version_limit + ".0";
+  for (const std::string& name : config.disable_abilities) options.abilities.erase(name);
+  options.snapshot_count = config.snapshot_count;
+  options.snapshot_catchup_entries = config.snapshot_catchup_entries;
+  options.max_request_bytes = config.max_request_bytes;
+  options.quota_bytes = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);
+  if (config.compaction_batch_limit > 0) {
+    options.compaction_batch_limit = static_cast<size_t>(config.compaction_batch_limit);
+  }
+  options.compaction_sleep_interval =
+      OrDefault(config.compaction_sleep_interval, options.compaction_sleep_interval);
+  options.priority_requests = config.Gate("PriorityRequest");
+  if (config.auth_token_ttl_seconds > 0) {
+    options.auth_token_ttl = std::chrono::seconds(std::min(config.auth_token_ttl_seconds, kMaxTokenSeconds));
+  }
+  options.warning_apply_duration = OrDefault(config.warning_apply_duration, options.warning_apply_duration);
+  return options;
+}
+
+maintenance::Options MaintenanceOptions(const config::Config& config) {
+  const config::Retention retention = *config::AutoCompaction(config);
+  maintenance::Options options;
+  options.retention = {.period = retention.period, .revisions = retention.revisions};
+  options.downgrade_check_time = config.downgrade_check_time;
+  options.initial_corrupt_check = config.Gate("InitialCorruptCheck");
+  options.corrupt_check_time = config.corrupt_check_time;
+  if (config.Gate("CompactHashCheck")) options.compact_hash_check_time = config.compact_hash_check_time;
+  return options;
+}
+
+absl::Status CheckAbilities(const config::Config& config) {
+  const cluster::Abilities known = cluster::KnownAbilities();
+  for (const std::string& name : config.disable_abilities) {
+    if (known.contains(name)) continue;
+    return absl::InvalidArgumentError(fmt::format(
+        "--disable-abilities: there is no \"{}\"; this release has {}", name, fmt::join(known, ", ")));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) {
+  KVORUM_RETURN_IF_ERROR(CheckAbilities(config));
+  return Assembly::Options{.member = MemberOptions(config),
+                           .maintenance = MaintenanceOptions(config),
+                           .keep_segments = config.max_wals,
+                           .archive_base_interval = config.archive_base_interval,
+                           .archive_keep = config.archive_keep,
+                           .archive_keep_bytes = config.archive_keep_bytes};
+}
+
+bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger,
+                                    metrics::Registry* metrics) {
+  bootstrap::Options options;
+  options.name = config.name;
+  options.data_dir = config.data_dir;
+  options.wal_dir = config.wal_dir;
+  options.initial_cluster_state = config.initial_cluster_state == "existing"
+                                      ? bootstrap::ClusterState::kExisting
+                                      : bootstrap::ClusterState::kNew;
+  options.advertise_peer_urls = config::Texts(config.initial_advertise_peer_urls);
+  options.force_new_cluster = config.force_new_cluster;
+  options.max_learners = MaxLearners(config);
+  options.wal = WalOptions(config, logger, metrics);
+  return options;
+}
+
+wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics) {
+  wal::Options options;
+  options.env = &PosixEnv();
+  options.logger = logger;
+  options.metrics = metrics;
+  options.unsafe_no_fsync = config.unsafe_no_fsync;
+  return options;
+}
+
+uint64_t MapSize(const config::Config& config) {
+  const int64_t quota = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);
+  if (quota < 0) return kUnlimitedMapBytes;
+  // The file may be twice as long as what is counted, and a full one must still be compacted and
+  // defragmented.
+  const uint64_t wanted = std::min(4 * static_cast<uint64_t>(quota), kUnlimitedMapBytes);
+  return std::max(wanted, backend::LmdbOptions().map_size_bytes);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "bootstrap/bootstrap.h"
+#include "config/config.h"
+#include "server/assembly/assembly.h"
+
+namespace kvorum::server {
+
+// What the configuration means for the parts.
+
+/// Errors: InvalidArgument for an ability that does not exist.
+absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config);
+/// Without the first members, and without a way to ask others.
+bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);
+wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);
+/// Address space for the database file.
+uint64_t MapSize(const config::Config& config);
+
+/// For flags whose zero stands for the default.
+template <typename T>
+T OrDefault(T value, T fallback) {
+  return value == T{} ? fallback : value;
+}
+
+}  // namespace kvorum::server

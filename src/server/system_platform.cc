@@ -1,0 +1,124 @@
+#include "server/system_platform.h"
+
+#include <limits>
+#include <utility>
+
+#include "absl/synchronization/notification.h"
+#include "backend/lmdb_backend.h"
+#include "base/status.h"
+#include "peer/calls.h"
+#include "server/settings.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr uint64_t kMaxMegabytes = uint64_t{1} << 40;
+
+std::chrono::nanoseconds DialTimeout(const config::Config& config) {
+  return std::chrono::seconds(1) + std::chrono::milliseconds(config.election_timeout_ms);
+}
+
+}  // namespace
+
+SystemPlatform::SystemPlatform(Parts parts)
+    : parts_(std::move(parts)),
+      config_(*parts_.config),
+      random_(SystemEntropy()),
+      client_(parts_.peer_loop, {.dial_timeout = DialTimeout(config_), .tls = parts_.peer_tls}) {}
+
+Platform::Threads SystemPlatform::threads() {
+  return {.raft = parts_.peer_loop,
+          .apply = &apply_,
+          .background = &background_,
+          .maintenance = &maintenance_,
+          .archive = &archive_};
+}
+
+absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::Prepared& prepared) {
+  backend::LmdbOptions options;
+  options.directory = prepared.layout.backend_dir;
+  if (config_.backend_batch_interval > config::Duration(0))
+    options.batch_interval = config_.backend_batch_interval;
+  if (config_.backend_batch_limit > 0) {
+    options.batch_limit_writes = static_cast<uint64_t>(config_.backend_batch_limit);
+  }
+  options.map_size_bytes = MapSize(config_);
+  options.lock_in_memory = config_.memory_mlock;
+  options.logger = parts_.logger;
+  options.metrics = parts_.metrics;
+  options.on_failure = parts_.on_fatal;
+
+  KVORUM_ASSIGN_OR_RETURN(backend_, backend::OpenLmdbBackend(std::move(options)));
+  KVORUM_LOG(*parts_.logger, kInfo, "restore consistentIndex", {"index", backend_->applied().index});
+  KVORUM_RETURN_IF_ERROR(DefragmentAtStart());
+  return backend_.get();
+}
+
+absl::Status SystemPlatform::DefragmentAtStart() {
+  if (config_.bootstrap_defrag_threshold_megabytes == 0) return absl::OkStatus();
+  const backend::Sizes sizes = backend_->sizes();
+  const int64_t freeable = sizes.total_bytes - sizes.in_use_bytes;
+  const uint64_t threshold = std::min(config_.bootstrap_defrag_threshold_megabytes, kMaxMegabytes) << 20;
+  if (freeable < static_cast<int64_t>(threshold)) {
+    KVORUM_LOG(*parts_.logger, kInfo, "Skipping defragmentation",
+               {"current-db-size-bytes", sizes.total_bytes},
+               {"current-db-size-in-use-bytes", sizes.in_use_bytes}, {"freeable-bytes", freeable},
+               {"bootstrap-defrag-threshold-bytes", threshold});
+    return absl::OkStatus();
+  }
+  absl::Notification finished;
+  absl::Status result;
+  backend_->Defragment([&](absl::Status status) {
+    result = std::move(status);
+    finished.Notify();
+  });
+  finished.WaitForNotification();
+  return result;
+}
+
+absl::StatusOr<std::unique_ptr<archive::Target>> SystemPlatform::OpenArchive() {
+  if (config_.archive.empty()) return nullptr;
+  return archive::OpenTarget(config_.archive, &env());
+}
+
+wal::LogStorage* SystemPlatform::OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) {
+  log_ = std::make_unique<wal::LogWriter>(std::move(prepared.wal), prepared.layout.wal_dir, keep_segments,
+                                          WalOptions(config_, parts_.logger, parts_.metrics));
+  return log_.get();
+}
+
+member::SnapshotStorage* SystemPlatform::OpenSnapshots(const bootstrap::Layout& layout) {
+  snapshots_ = std::make_unique<SnapshotFiles>(&env(), layout.snap_dir, config_.max_snapshots, parts_.logger,
+                                               parts_.metrics);
+  return snapshots_.get();
+}
+
+Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepared) {
+  peer::TransportOptions options;
+  options.local = prepared.start.id;
+  options.cluster = prepared.start.cluster_id;
+  options.advertise_peer_urls = config::Texts(config_.initial_advertise_peer_urls);
+  options.dial_timeout = DialTimeout(config_);
+  options.tls = parts_.peer_tls;
+  options.snap_dir = prepared.layout.snap_dir;
+  options.map_size_bytes = MapSize(config_);
+  options.env = &PosixEnv();
+  options.loop = parts_.peer_loop;
+  options.logger = parts_.logger;
+  options.metrics = parts_.metrics;
+  transport_ = peer::Transport::Create(options);
+  calls_ = peer::NewCalls(&client_, parts_.logger, options.cluster);
+  return {.transport = transport_.get(), .calls = calls_.get()};
+}
+
+void SystemPlatform::StopThreads() {
+  if (transport_ != nullptr) transport_->Stop();
+  if (log_ != nullptr) {
+    log_->Stop();
+    backend_->LogReaches(std::numeric_limits<uint64_t>::max());
+  }
+  if (snapshots_ != nullptr) snapshots_->Stop();
+  for (ThreadExecutor* thread : {&maintenance_, &apply_, &background_, &archive_}) thread->Stop();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,69 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "base/thread_executor.h"
+#include "config/config.h"
+#include "http/client/client.h"
+#include "peer/transport.h"
+#include "server/assembly/platform.h"
+#include "server/snapshot_files.h"
+#include "wal/log_writer.h"
+
+namespace kvorum::server {
+
+/// Real threads, files, LMDB and sockets. Used by one thread.
+class SystemPlatform final : public Platform {
+ public:
+  /// All borrowed.
+  struct Parts {
+    const config::Config* config = nullptr;
+    /// Has the connections to other members. Raft runs there too, so no thread is woken for a message.
+    http::Loop* peer_loop = nullptr;
+    std::shared_ptr<const http::TlsContext> peer_tls;
+    Logger* logger = nullptr;
+    metrics::Registry* metrics = nullptr;
+    std::function<void(const absl::Status&)> on_fatal;
+  };
+  explicit SystemPlatform(Parts parts);
+
+  Threads threads() override;
+  Env& env() override { return PosixEnv(); }
+  Random& raft_random() override { return random_; }
+  absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) override;
+  absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() override;
+  wal::LogStorage* OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) override;
+  member::SnapshotStorage* OpenSnapshots(const bootstrap::Layout& layout) override;
+  Network OpenNetwork(const bootstrap::Prepared& prepared) override;
+
+  /// For requests to other members.
+  http::Client& client() { return client_; }
+  /// REQUIRES: OpenNetwork
+  peer::Transport& transport() { return *transport_; }
+
+  /// Closes the connections to other members, finishes the writes of the log, and joins the threads, in this
+  /// order. May be called again.
+  void StopThreads();
+  /// REQUIRES: StopThreads, and nobody has a view of the database
+  absl::Status CloseBackend() { return backend_->Close(); }
+
+ private:
+  absl::Status DefragmentAtStart();
+
+  const Parts parts_;
+  const config::Config& config_;
+  Random random_;
+  http::Client client_;
+  std::unique_ptr<member::PeerCalls> calls_;
+  ThreadExecutor apply_{"apply"};
+  ThreadExecutor background_{"background"};
+  ThreadExecutor maintenance_{"maintenance"};
+  ThreadExecutor archive_{"archive"};
+  std::unique_ptr<backend::Backend> backend_;
+  std::unique_ptr<wal::LogWriter> log_;
+  std::unique_ptr<SnapshotFiles> snapshots_;
+  std::unique_ptr<peer::Transport> transport_;
+};
+
+}  // namespace kvorum::server
