@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 
 namespace kvorum::health {
 namespace {
@@ -39,14 +40,18 @@ ClusterHealth HealthPoller::Current() const {
   return health;
 }
 
-void HealthPoller::Poll(std::chrono::nanoseconds patience, std::optional<MemberId> only,
-                        absl::AnyInvocable<void()> done) {
+void HealthPoller::Ask(std::chrono::nanoseconds patience, std::optional<MemberId> only, Wait wait,
+                       absl::AnyInvocable<void()> done) {
   const ClusterHealth health = ports_.observe();
   uint64_t poll = 0;
+  std::set<MemberId> not_awaited;
   {
     absl::MutexLock lock(&mutex_);
     poll = ++polls_;
     std::erase_if(notes_, [&health](const auto& note) { return health.Find(note.first) == nullptr; });
+    for (const auto& [id, note] : notes_) {
+      if (wait == Wait::kForThoseWhoAnswer && absl::IsDeadlineExceeded(note.error)) not_awaited.insert(id);
+    }
   }
   struct Round {
     std::atomic<size_t> missing{1};  // the one is this call's
@@ -60,12 +65,16 @@ void HealthPoller::Poll(std::chrono::nanoseconds patience, std::optional<MemberI
   const MonotonicTime deadline = ports_.executor->clock().Now() + patience;
   for (const MemberHealth& member : health.members) {
     if (member.id == health.local.id || member.id != only.value_or(member.id)) continue;
-    ++round->missing;
-    ports_.ask(member, deadline,
-               [this, member, poll, index = health.local.report.applied_index, count_down](Answer answer) {
-                 Record(member, poll, index, std::move(answer));
-                 count_down();
-               });
+    const bool awaited = !not_awaited.contains(member.id);
+    if (awaited) ++round->missing;
+    ports_.ask(
+        member, deadline,
+        [this, member, poll, index = health.local.report.applied_index, awaited, count_down](Answer answer) {
+          const bool is_back = answer.versions.ok();
+          Record(member, poll, index, std::move(answer));
+          if (awaited) return count_down();
+          if (is_back) PollSoon();
+        });
   }
   count_down();
 }
@@ -73,8 +82,9 @@ void HealthPoller::Poll(std::chrono::nanoseconds patience, std::optional<MemberI
 void HealthPoller::Record(const MemberHealth& member, uint64_t poll, uint64_t asked_at_index, Answer answer) {
   absl::MutexLock lock(&mutex_);
   Note& note = notes_[member.id];
-  if (poll < note.poll) return;
-  note.poll = poll;
+  if (poll < (answer.versions.ok() ? note.last_answered_poll : note.last_poll)) return;
+  note.last_poll = std::max(note.last_poll, poll);
+  if (answer.versions.ok()) note.last_answered_poll = poll;
   note.asked_at_index = asked_at_index;
   note.error = answer.versions.status();
   note.report = std::move(answer.report);
@@ -98,7 +108,7 @@ void HealthPoller::PollRegularly() {
   if (!running_.load() || std::exchange(polling_, true)) return;
   ports_.executor->CancelTimer(timer_);
   wanted_soon_.store(false);
-  Poll(kRegularPatience, std::nullopt, [this] { OnRegularPollEnded(); });
+  Ask(kRegularPatience, std::nullopt, Wait::kForThoseWhoAnswer, [this] { OnRegularPollEnded(); });
 }
 
 void HealthPoller::OnRegularPollEnded() {

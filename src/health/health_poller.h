@@ -44,13 +44,18 @@ class HealthPoller {
   uint64_t answer_count() const { return answer_count_.load(std::memory_order_acquire); }
 
   /// Asks all other members, or `only` one. `done` runs on the executor, after `patience` at the latest.
-  void Poll(std::chrono::nanoseconds patience, std::optional<MemberId> only, absl::AnyInvocable<void()> done);
+  void Poll(std::chrono::nanoseconds patience, std::optional<MemberId> only,
+            absl::AnyInvocable<void()> done) {
+    Ask(patience, only, Wait::kForAll, std::move(done));
+  }
   /// Something has changed, so the next regular poll begins now.
   void PollSoon();
 
  private:
   struct Note {
-    uint64_t poll = 0;  ///< the number of the poll; answers to earlier ones may come later
+    // Answers may come in another order than the polls began.
+    uint64_t last_poll = 0;
+    uint64_t last_answered_poll = 0;
     uint64_t asked_at_index = 0;
     absl::Status error;  ///< of the question for versions
     std::optional<Versions> versions;
@@ -58,6 +63,11 @@ class HealthPoller {
     absl::StatusOr<Report> report;
   };
 
+  /// A regular poll does not wait for members that let the last one time out.
+  enum class Wait : uint8_t { kForAll, kForThoseWhoAnswer };
+
+  void Ask(std::chrono::nanoseconds patience, std::optional<MemberId> only, Wait wait,
+           absl::AnyInvocable<void()> done);
   void Record(const MemberHealth& member, uint64_t poll, uint64_t asked_at_index, Answer answer);
   // On the executor.
   void PollRegularly();

@@ -65,6 +65,25 @@ TEST_F(HealthPollerTest, AChangeDuringAPollBringsAnotherBeforeAnybodyDecides) {
   EXPECT_EQ(questions_.size(), 2u);
 }
 
+TEST_F(HealthPollerTest, ASlowAnswerCountsAlthoughALaterPollGaveUp) {
+  for (int i = 0; i < 2; ++i) poller_.Poll(seconds(1), std::nullopt, [] {});
+  questions_.at(1)(HealthPoller::Answer{.versions = absl::DeadlineExceededError("late")});
+  Reply(0, "3.6.1");
+  EXPECT_TRUE(Other().answers);
+}
+
+TEST_F(HealthPollerTest, AMemberThatHangsHoldsUpOneDecisionOnly) {
+  poller_.Start();
+  Pass();
+  questions_.at(0)(HealthPoller::Answer{.versions = absl::DeadlineExceededError("late")});
+  Pass();
+  poller_.PollSoon();
+  Pass();
+  EXPECT_EQ(polled_, 2);
+  Reply(1, "3.7.1");
+  EXPECT_EQ(questions_.size(), 3u) << "its return is a change";
+}
+
 TEST_F(HealthPollerTest, AsksNobodyAfterTheStop) {
   poller_.Start();
   Pass();

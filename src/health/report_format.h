@@ -17,6 +17,7 @@ inline constexpr std::string_view kReportPath = "/kvorum/report";
 inline kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   kvorumpb::MemberReport encoded;
   encoded.set_id(member.id.value());
+  encoded.set_answers(member.answers);
   if (!member.report) {
     encoded.set_error(member.error);
     return encoded;

@@ -104,7 +104,7 @@ void CorruptionChecker::CheckStore(Done done) {
 }
 
 /// A member whose revision is above this leader's after a linearizable read has what nobody agreed on.
-void CorruptionChecker::ConfirmPeriodic(Periodic check) {
+void CorruptionChecker::ConfirmPeriodic(StoreCheck check) {
   member_.reads().ConfirmOn(
       executor_, Deadline(), [this, check = std::move(check)](const absl::Status& status) mutable {
         if (!status.ok()) return FailPeriodic(status);
@@ -123,7 +123,7 @@ void CorruptionChecker::FailPeriodic(const absl::Status& status) {
              {"error", std::string(status.message())});
 }
 
-void CorruptionChecker::JudgePeriodic(const Periodic& check) {
+void CorruptionChecker::JudgePeriodic(const StoreCheck& check) {
   const Hash& before = check.before;
   const Hash& after = check.after;
   bool alarmed = false;
@@ -148,7 +148,7 @@ void CorruptionChecker::JudgePeriodic(const Periodic& check) {
              {"number-of-peers-checked", uint64_t{checked}});
 }
 
-bool CorruptionChecker::Contradicts(const Periodic& check, MemberId id, const Hash& peer) const {
+bool CorruptionChecker::Contradicts(const StoreCheck& check, MemberId id, const Hash& peer) const {
   bool wrong = false;
   if (peer.current_revision > check.after.current_revision) {
     KVORUM_LOG(logger_, kWarn, "revision from follower must be less than or equal to leader's",

@@ -30,7 +30,7 @@ class CorruptionChecker {
   using HashDone = absl::AnyInvocable<void(absl::StatusOr<Hash>)>;
 
   /// One periodic check.
-  struct Periodic {
+  struct StoreCheck {
     Hash before;
     Answers<Hash> peers;
     Hash after;
@@ -44,10 +44,10 @@ class CorruptionChecker {
   absl::Status CompareInitially(const Hash& here, const Answers<Hash>& peers) const;
   void LogInitialDifference(std::string_view message, const Hash& here, MemberId id, const Hash& there) const;
 
-  void ConfirmPeriodic(Periodic check);
-  void JudgePeriodic(const Periodic& check);
+  void ConfirmPeriodic(StoreCheck check);
+  void JudgePeriodic(const StoreCheck& check);
   /// Whether the member's answer contradicts this leader's data.
-  bool Contradicts(const Periodic& check, MemberId id, const Hash& peer) const;
+  bool Contradicts(const StoreCheck& check, MemberId id, const Hash& peer) const;
   void FailPeriodic(const absl::Status& status);
 
   void CheckCompaction(std::vector<Hash> hashes, size_t next);

@@ -20,6 +20,7 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       member_(*ports_.member),
       actions_(&member_, &ports_.executor->clock(), ports_.logger),
       runner_(ports_.executor, [this] { return member_.status().is_leader; }),
+      checks_(ports_.executor, [this] { return member_.status().is_leader; }),
       compaction_(options.retention),
       corruption_(&member_, ports_.calls, ports_.executor, ports_.logger),
       serving_(ports_.logger, ports_.on_serving) {
@@ -39,9 +40,9 @@ Maintenance::Maintenance(const Options& options, Ports ports)
     compact();
   });
   runner_.Every(options.corrupt_check_time,
-                runner_.Add([this](Done done) { corruption_.CheckStore(std::move(done)); }));
+                checks_.Add([this](Done done) { corruption_.CheckStore(std::move(done)); }));
   runner_.Every(options.compact_hash_check_time,
-                runner_.Add([this](Done done) { corruption_.CheckCompactions(std::move(done)); }));
+                checks_.Add([this](Done done) { corruption_.CheckCompactions(std::move(done)); }));
   runner_.Every(member_.options().election_timeout / 4, [this] { UpdateServing(); });
 }
 
@@ -67,6 +68,7 @@ void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
   }
   compaction_.Sample(member_.current_revision());
   runner_.Start();
+  checks_.Start();
   member_.Start([this, ready = std::move(ready)]() mutable {
     ports_.executor->Post([this, ready = std::move(ready)]() mutable {
       on_ready_ = std::move(ready);
@@ -88,6 +90,7 @@ void Maintenance::Stop(absl::AnyInvocable<void()> done) {
   ports_.executor->Post([this, done = std::move(done)]() mutable {
     stopped_ = true;
     runner_.Stop();
+    checks_.Stop();
     serving_.Set(false);
     done();
   });
@@ -169,7 +172,7 @@ void Maintenance::Compact(Done done) {
 
 void Maintenance::WarnOfReleases(Done done) {
   for (const health::MemberHealth& one : health().members) {
-    if (!one.answers) {
+    if (!one.answers && one.asked_at_index != 0) {
       KVORUM_LOG(*ports_.logger, kWarn, "failed to get version",
                  LogField::Id("remote-member-id", one.id.value()), {"error", one.error});
     } else if (member::ReleaseOf(one) > cluster::ParseVersion(kApiVersion)) {

@@ -65,6 +65,7 @@ class Maintenance {
 
   // Owned by the executor.
   TaskRunner runner_;
+  TaskRunner checks_;  // for tasks that change nothing, and may wait long for a member that hangs
   AutoCompaction compaction_;
   CorruptionChecker corruption_;
   ServingStatus serving_;

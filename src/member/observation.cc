@@ -83,6 +83,7 @@ void AskPeer(PeerCalls* calls, const cluster::Member& peer, MonotonicTime deadli
         calls->Report(peer.peer_urls, deadline,
                       [versions = std::move(versions),
                        done = std::move(done)](absl::StatusOr<health::Report> report) mutable {
+                        if (absl::IsFailedPrecondition(report.status())) versions = report.status();
                         done({.versions = std::move(versions), .report = std::move(report)});
                       });
       });

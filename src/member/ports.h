@@ -106,7 +106,7 @@ class PeerCalls {
                       Done<mvcc::HashResult> done) = 0;
   virtual void Members(Urls urls, MonotonicTime deadline, Done<PeerMembers> done) = 0;
   virtual void Versions(Urls urls, MonotonicTime deadline, Done<PeerVersions> done) = 0;
-  /// Errors besides: NoReportError.
+  /// Errors besides: NoReportError; FailedPrecondition from a member of another cluster.
   virtual void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) = 0;
   virtual void DowngradeEnabled(Urls urls, MonotonicTime deadline, Done<bool> done) = 0;
 };

@@ -145,6 +145,8 @@ class Calls final : public member::PeerCalls {
     Start<health::Report>(
         std::move(urls), {.below = fmt::format("{}?since={}", health::kReportPath, int64_t{1} << 60)},
         deadline, std::move(done), [](const ClientResponse& response) -> absl::StatusOr<health::Report> {
+          if (response.status == 412)
+            return absl::FailedPreconditionError("a member of another cluster answers at its peer URL");
           if (response.status != 200) return member::NoReportError();
           kvorumpb::MemberReport report;
           if (!report.ParseFromString(response.body)) {

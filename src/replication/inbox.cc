@@ -30,7 +30,14 @@ void Inbox::Batch::Clear() {
 
 void Inbox::PostTurn() {
   if (std::exchange(turn_posted_, true)) return;
-  executor_.Post([this] { turn_(); });
+  executor_.Post([this] {
+    // Here, not in Take: the loop also takes turns that were not posted, and posted ones must not pile up.
+    {
+      absl::MutexLock lock(&mutex_);
+      turn_posted_ = false;
+    }
+    turn_();
+  });
 }
 
 void Inbox::AddMessage(raft::Message&& message) {
@@ -60,7 +67,6 @@ void Inbox::AddAppended(Appended appended) {
 
 Inbox::Batch* Inbox::Take() {
   absl::MutexLock lock(&mutex_);
-  turn_posted_ = false;
   if (closed_) return nullptr;
   taken_.swap(waiting_);
   return taken_.get();

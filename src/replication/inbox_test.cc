@@ -36,6 +36,14 @@ TEST_F(InboxTest, ABurstTakesOneTurn) {
   EXPECT_EQ(messages_, 3u);
 }
 
+TEST_F(InboxTest, TurnsThatWereNotPostedLeaveOnePostedAtMost) {
+  for (int i = 0; i < 3; ++i) {
+    inbox_.Wake();
+    inbox_.Take()->Clear();
+  }
+  EXPECT_EQ(RunTurns(), 1);
+}
+
 TEST_F(InboxTest, AReportThatNobodyNeedsWaitsForTheNextTurn) {
   inbox_.SetWakeups({.on_applied = false, .on_appended = false});
   inbox_.AddApplied({});

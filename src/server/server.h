@@ -64,7 +64,7 @@ class Server {
   // Each may use those before it.
   metrics::Registry metrics_;
   http::LoopGroup loops_;
-  http::LoopGroup peer_loops_;  // for other members alone, so that no client's request delays a heartbeat
+  http::LoopGroup peer_loops_;  // runs Raft and the connections to members, so no client delays a heartbeat
   Listeners listeners_;
   SystemPlatform platform_;
   std::unique_ptr<Assembly> assembly_;

@@ -31,6 +31,7 @@ class SystemPlatform final : public Platform {
   Threads threads() override;
   Env& env() override { return PosixEnv(); }
   Random& raft_random() override { return random_; }
+  void Hold(std::unique_ptr<FileLock> lock) override { lock_ = std::move(lock); }
   absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) override;
   absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() override;
   wal::LogStorage* OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) override;
@@ -53,6 +54,7 @@ class SystemPlatform final : public Platform {
 
   const Parts parts_;
   const config::Config& config_;
+  std::unique_ptr<FileLock> lock_;
   Random random_;
   http::Client client_;
   std::unique_ptr<member::PeerCalls> calls_;

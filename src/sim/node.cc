@@ -172,6 +172,7 @@ void Node::Kill(bool power_cut) {
   disk_.Detach(true, power_cut);
   member_ = nullptr;
   assembly_.reset();
+  lock_.reset();
   database_.reset();
   wrapped_.reset();
   metrics_.reset();

@@ -126,6 +126,7 @@ class Node final : public Machine, server::Platform {
   Threads threads() override;
   Env& env() override { return disk_.env(); }
   Random& raft_random() override { return *random_; }
+  void Hold(std::unique_ptr<FileLock> lock) override { lock_ = std::move(lock); }
   absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) override;
   absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() override;
   wal::LogStorage* OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) override;
@@ -147,6 +148,7 @@ class Node final : public Machine, server::Platform {
   uint64_t durable_ = 0;  // the database had everything up to this index on its disk
 
   // Of the process.
+  std::unique_ptr<FileLock> lock_;
   std::array<std::unique_ptr<SimExecutor>, kThreads> threads_;
   std::unique_ptr<Random> random_;
   std::unique_ptr<metrics::Registry> metrics_;

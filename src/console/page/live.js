@@ -79,8 +79,7 @@ function joinMembers(listed, reports, isAll) {
       isLearner: member.isLearner ?? false,
       report: report.error ? null : report,
       error: report.error ?? '',
-      // etcd's members and those of older releases do, but have no report.
-      answers: !report.error || report.error.includes('a member of etcd'),
+      answers: report.answers ?? false,
       measurements: joinMeasurements(known.get(member.ID)?.measurements, report.measurements, isAll),
     };
   });

@@ -5,7 +5,7 @@
 namespace kvorum::server {
 
 absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared) {
-  lock_ = std::move(prepared.lock);
+  platform_.Hold(std::move(prepared.lock));
   const Platform::Threads threads = platform_.threads();
   member::Ports ports{.clock = &threads.raft->clock(),
                       .raft_executor = threads.raft,

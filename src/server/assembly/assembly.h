@@ -67,7 +67,6 @@ class Assembly {
   std::atomic<bool> removed_{false};
 
   // Each uses those before it.
-  std::unique_ptr<FileLock> lock_;
   std::unique_ptr<archive::Recorder> recorder_;
   std::unique_ptr<member::Member> member_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;

@@ -35,6 +35,8 @@ class Platform {
   virtual Env& env() = 0;
   virtual Random& raft_random() = 0;
 
+  /// The lock of the data directory, to be held until all that is opened below is closed.
+  virtual void Hold(std::unique_ptr<FileLock> lock) = 0;
   virtual absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) = 0;
   /// Null if no archive is kept.
   virtual absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() = 0;
