@@ -34,7 +34,7 @@ set(KVORUM_USES_reads "base;backend;mvcc;auth;apply")
 set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads")
 set(KVORUM_USES_maintenance "base;mvcc;cluster;health;apply;member")
 set(KVORUM_USES_peer "base;raft;backend;bbolt;snap;http;cluster;health;lease;mvcc;apply;member")
-set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;apply;member")
+set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;health;apply;replication;member")
 set(KVORUM_USES_archive "base;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
 
 # floor 3
@@ -49,14 +49,14 @@ set(KVORUM_USES_proxy_http "base;http;grpc;api_v2;api_admin;api_gateway")
 set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 
 # floor 4
-set(KVORUM_USES_server_assembly "base;member;maintenance;archive;bootstrap")
+set(KVORUM_USES_server_assembly "base;raft;wal;snap;backend;health;replication;member;maintenance;archive;bootstrap")
 set(KVORUM_USES_server
-    "base;config;wal;snap;backend;auth;http;grpc;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
+    "base;config;wal;snap;backend;auth;health;http;grpc;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
 
 # floor 5
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
 set(KVORUM_USES_cmd_kvorum
-    "base;config;wal;backend;bbolt;cluster;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server")
+    "base;config;wal;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server")
 set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;health;client;cmd_cli")
 set(KVORUM_USES_cmd_kvorumutl
     "base;cmd_cli;raft;wal;snap;backend;bbolt;mvcc;v2store;lease;cluster;apply;member;archive;bootstrap")

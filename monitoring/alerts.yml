@@ -98,6 +98,23 @@ groups:
           description: "The cluster refuses writes until you fix the cause and disarm the alarm."
           docs: an-alarm-is-raised
 
+      - alert: KvorumMemberStalled
+        expr: kvorum_server_stalled > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is stalled"
+          description: "Its disk or one of its threads hangs. The other members go on without it."
+          docs: writes-are-slow
+
+      - alert: KvorumDataDamaged
+        expr: time() - kvorum_server_last_repair_timestamp_seconds < 3600 and kvorum_server_repairs_total > 0 or kvorum_server_hash_disputed > 0 or kvorum_server_awaits_repair > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged or different data"
+          description: "Its log says what it was, and whether it is repaired. If it happens again, replace the disk."
+          docs: a-members-data-is-damaged-or-lost
+
       - alert: KvorumFileDescriptorsAlmostUsed
         expr: process_open_fds{job=~".*(kvorum|etcd).*"} / process_max_fds{job=~".*(kvorum|etcd).*"} > 0.8
         for: 10m

@@ -70,17 +70,22 @@ tests:
       - { series: 'process_open_fds{job="etcd", instance="m1"}', values: "900x30" }
       - { series: 'process_max_fds{job="etcd", instance="m1"}', values: "1000x30" }
       - { series: 'kvorum_archive_lag_seconds{job="etcd", instance="m1"}', values: "0+60x30" }
+      - { series: 'kvorum_server_stalled{job="etcd", instance="m1"}', values: "1x30" }
+      - { series: 'kvorum_server_repairs_total{job="etcd", instance="m1"}', values: "1x30" }
+      - { series: 'kvorum_server_last_repair_timestamp_seconds{job="etcd", instance="m1"}', values: "60x30" }
     promql_expr_test:
       - expr: sum by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 25m
         exp_samples:
           - { labels: '{alertname="KvorumAlarm"}', value: 1 }
           - { labels: '{alertname="KvorumArchiveBehind"}', value: 1 }
+          - { labels: '{alertname="KvorumDataDamaged"}', value: 1 }
           - { labels: '{alertname="KvorumDatabaseAlmostFull"}', value: 1 }
           - { labels: '{alertname="KvorumDiskSlow"}', value: 1 }
           - { labels: '{alertname="KvorumFileDescriptorsAlmostUsed"}', value: 1 }
           - { labels: '{alertname="KvorumLeaderChangesOften"}', value: 1 }
           - { labels: '{alertname="KvorumMemberBehind"}', value: 1 }
+          - { labels: '{alertname="KvorumMemberStalled"}', value: 1 }
           - { labels: '{alertname="KvorumNetworkSlow"}', value: 1 }
           - { labels: '{alertname="KvorumProposalsFail"}', value: 1 }
     alert_rule_test:

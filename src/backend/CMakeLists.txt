@@ -7,6 +7,8 @@ kvorum_library(backend
     database_builder.cc
     database_file.cc
     defragment.cc
+    file_check.cc
+    live_pages.cc
     lmdb_backend.cc
     lmdb_env.cc
     lmdb_view.cc
@@ -16,6 +18,7 @@ kvorum_library(backend
     records.cc
     replace.cc
     summaries.cc
+    tree_check.cc
     tree_pages.cc
     write_buffer.cc
   USES base
@@ -24,6 +27,7 @@ kvorum_library(backend
     backend_crash_test.cc
     backend_property_test.cc
     cold_values_test.cc
+    damage_test.cc
     lmdb_backend_test.cc
     lmdb_env_test.cc
     lmdb_view_test.cc
@@ -42,6 +46,7 @@ if(KVORUM_TESTS)
     LIBS kvorum_backend benchmark::benchmark)
 endif()
 
+kvorum_fuzzer(tree_check_fuzzer SRCS tree_check_fuzzer.cc LIBS kvorum_backend CORPUS tree_check_corpus)
 kvorum_fuzzer(record_stream_fuzzer SRCS record_stream_fuzzer.cc LIBS kvorum_backend CORPUS record_stream_corpus)
 
 if(KVORUM_TESTS AND KVORUM_SANITIZE MATCHES "address")

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "backend/cold_values.h"
 #include "base/bytes.h"
+#include "base/clock.h"
 
 namespace kvorum::backend {
 
@@ -62,6 +63,7 @@ class ReadView {
   virtual ColdValues FindCold(std::span<const std::string_view> /*values*/) { return {}; }
 
   /// Every record with from <= key < to (to empty: to the end), in key order, until `visit` returns false.
+  /// That none was left out is known only when it returns OK.
   virtual absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                             absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) = 0;
 
@@ -124,6 +126,13 @@ class Backend {
   /// Calls `done` when everything put so far is durable; in the middle of an entry, that is after its end.
   /// Waits for the log, too (LogReaches). Thread-safe; `done` runs on the committer's thread.
   virtual void Commit(absl::AnyInvocable<void(absl::Status)> done) = 0;
+
+  /// When the commit that is under way began. Thread-safe.
+  virtual std::optional<MonotonicTime> committing_since() const { return std::nullopt; }
+
+  /// A record is missing or wrong, which only the caller could know. What a view finds itself, it reports
+  /// itself. Thread-safe.
+  virtual void ReportDamage(const absl::Status& /*damage*/) {}
 
   /// Thread-safe; as of the last commit, plus what waits in the buffer.
   virtual Sizes sizes() const = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "backend/file_check.h"
 #include "backend/lmdb_backend_impl.h"
 #include "base/status.h"
 #include "base/yielder.h"
@@ -14,6 +15,22 @@ namespace {
 /// Buffers that one commit takes when several wait: enough to catch up with a slow disk, few enough that a
 /// commit stays short.
 constexpr size_t kBuffersInCommit = 4;
+
+absl::Status CheckPagesToChange(LmdbEnv& env, const std::vector<std::shared_ptr<WriteBuffer>>& batch) {
+  KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, env.BeginRead());
+  const absl::Cleanup end = [&] { env.EndRead(txn); };
+  LivePages pages = env.PagesOf(txn);
+  KVORUM_RETURN_IF_ERROR(env.CheckRoots(pages));
+  KVORUM_RETURN_IF_ERROR(pages.CheckCommon());
+  bool end_is_checked = false;
+  for (const auto& buffer : batch) {
+    KVORUM_RETURN_IF_ERROR(buffer->ForEachChange([&](const BufferedChange& change) {
+      if (change.appended && std::exchange(end_is_checked, true)) return absl::OkStatus();
+      return pages.CheckChange(change.bucket, change.key);
+    }));
+  }
+  return absl::OkStatus();
+}
 
 }  // namespace
 
@@ -85,8 +102,14 @@ void LmdbBackend::CommitSealed() {
     KVORUM_RETURN_IF_ERROR(Write(*env, batch));
     return options_.durable_at_close ? env->WriteOut(WaitFor::kNothing) : absl::OkStatus();
   };
+  committing_since_.store(SystemClock().Now(), std::memory_order_relaxed);
   const absl::Status status = copy == nullptr ? write() : copy->Commit(write, batch);
-  if (!status.ok()) return Fail(status);
+  committing_since_.store(MonotonicTime(), std::memory_order_relaxed);
+  if (!status.ok()) {
+    // A damaged list of free pages can look like a lack of room or of memory.
+    const absl::Status file = absl::IsDataLoss(status) ? status : CheckFile(env->data_path()).status();
+    return Fail(absl::IsDataLoss(file) ? file : status);
+  }
   UpdateSizes(*env);
 
   std::vector<Done> waiters;
@@ -115,6 +138,7 @@ absl::Status LmdbBackend::Write(LmdbEnv& env, const Buffers& batch) {
     return absl::OkStatus();
   }
   const MonotonicTime start = SystemClock().Now();
+  KVORUM_RETURN_IF_ERROR(CheckPagesToChange(env, batch));
   KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, env.BeginWrite());
   absl::Cleanup abort = [&] { mdb_txn_abort(txn); };
   MonotonicTime last = start;

@@ -1,6 +1,5 @@
 #include "backend/database_file.h"
 
-#include <cstring>
 #include <utility>
 
 #include "backend/lmdb_env.h"
@@ -10,10 +9,6 @@
 
 namespace kvorum::backend {
 namespace {
-
-/// LMDB's mark, behind the head of its first page. Its files have the byte order of the machine.
-constexpr uint32_t kLmdbMagic = 0xBEEFC0DE;
-constexpr uint64_t kMagicOffset = 16;
 
 class FileView final : public ReadView {
  public:
@@ -48,8 +43,8 @@ class FileView final : public ReadView {
 
 bool IsDatabaseFile(const std::string& path) {
   std::string bytes;
-  if (!PosixEnv().ReadRange(path, kMagicOffset, sizeof(kLmdbMagic), &bytes).ok()) return false;
-  return bytes.size() == sizeof(kLmdbMagic) && std::memcmp(bytes.data(), &kLmdbMagic, bytes.size()) == 0;
+  return PosixEnv().ReadRange(path, sizeof(lmdb::PageHead), sizeof(lmdb::kMagic), &bytes).ok() &&
+         lmdb::Load<uint32_t>(bytes) == lmdb::kMagic;
 }
 
 absl::StatusOr<std::unique_ptr<ReadView>> OpenDatabaseFile(const std::string& path) {

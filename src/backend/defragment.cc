@@ -36,6 +36,7 @@ void LmdbBackend::Defragment(Done done) {
     } else {
       KVORUM_LOG(*options_.logger, kError, "failed to defragment", {"path", options_.directory},
                  {"error", status.ToString()});
+      if (absl::IsDataLoss(status)) ReportDamage(status);
     }
     {
       absl::MutexLock lock(&mutex_);
@@ -99,12 +100,16 @@ void LmdbBackend::RunOnCommitter(absl::AnyInvocable<void()> call) {
 }
 
 absl::Status LmdbBackend::CheckRoomForCopy() const {
+  constexpr uint64_t kLeastSpareBytes = 2 << 20;
   // A copy that fills the disk would make the next commit fail, which is final.
   std::error_code error;
   const std::filesystem::space_info space = std::filesystem::space(options_.directory, error);
   const Sizes database = sizes();
-  const uint64_t needed =
-      static_cast<uint64_t>(database.in_use_bytes + database.uncounted_bytes) + options_.buffer_limit_bytes;
+  // Half pages, which are not counted, at most double what is in use.
+  const auto live = static_cast<uint64_t>(database.in_use_bytes +
+                                          std::min(database.uncounted_bytes, database.in_use_bytes));
+  // The rest is for what is written meanwhile; the copy of a small database is soon done.
+  const uint64_t needed = live + std::min(live / 8 + kLeastSpareBytes, options_.buffer_limit_bytes);
   if (error || space.available >= needed) return absl::OkStatus();
   return absl::ResourceExhaustedError(
       fmt::format("defragment {}: {} bytes are free on the disk, {} are needed", options_.directory,
@@ -170,9 +175,7 @@ absl::Status LmdbBackend::MoveIntoPlace(LmdbEnv& env) {
       files.Rename(fmt::format("{}{}", from, kDataFile), fmt::format("{}{}", to, kDataFile)));
   // From here on there is no way back: commits to the old file would be lost, and a rename that is not
   // durable could bring it back after a power cut.
-  absl::Status moved =
-      files.Rename(fmt::format("{}{}", from, kLmdbLockFile), fmt::format("{}{}", to, kLmdbLockFile));
-  if (moved.ok()) moved = files.SyncDirectory(options_.directory);
+  absl::Status moved = files.SyncDirectory(options_.directory);
   if (!moved.ok()) {
     Fail(moved);
     return moved;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -35,6 +36,8 @@ struct LmdbOptions {
   bool lock_in_memory = false;
   Logger* logger = &NullLogger();        ///< borrowed
   metrics::Registry* metrics = nullptr;  ///< borrowed; may be null
+  /// A read has met damage. Called on any thread, each time; may be null.
+  std::function<void(const absl::Status&)> on_damage;
   /// A commit failed: nothing more will become durable and the process has to stop. Called once.
   absl::AnyInvocable<void(absl::Status)> on_failure;
 };

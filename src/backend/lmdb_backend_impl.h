@@ -53,6 +53,13 @@ class LmdbBackend final : public Backend, private ViewOwner {
   void LogReaches(uint64_t index) override;
   AppliedPosition applied() const override;
   void Commit(Done done) override;
+  std::optional<MonotonicTime> committing_since() const override {
+    const MonotonicTime since = committing_since_.load(std::memory_order_relaxed);
+    return since == MonotonicTime() ? std::nullopt : std::optional(since);
+  }
+  void ReportDamage(const absl::Status& damage) override {
+    if (options_.on_damage) options_.on_damage(damage);
+  }
   Sizes sizes() const override;
   void Replace(std::unique_ptr<ReadView> content, AppliedPosition position, Done done) override;
   void Defragment(Done done) override;
@@ -146,6 +153,7 @@ class LmdbBackend final : public Backend, private ViewOwner {
   std::atomic<bool> rotation_wanted_{false};
   std::atomic<uint64_t> log_end_{std::numeric_limits<uint64_t>::max()};
   std::atomic<bool> waits_for_log_{false};  ///< the committer wants to hear of `log_end_`
+  std::atomic<MonotonicTime> committing_since_{MonotonicTime()};
   std::atomic<uint64_t> sequence_{0};
   std::atomic<uint64_t> buffered_bytes_{0};
   std::atomic<uint64_t> position_version_{0};  ///< odd while the position is being written

@@ -10,12 +10,12 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <set>
 #include <system_error>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "backend/backend_format.h"
+#include "backend/file_check.h"
 #include "backend/summaries.h"
 #include "backend/tree_pages.h"
 #include "base/env.h"
@@ -48,7 +48,7 @@ MDB_txn* TakeLast(std::vector<MDB_txn*>& txns) {
 /// before.
 absl::Status ReserveLockFile(const std::string& directory) {
   const std::string path = fmt::format("{}/{}", directory, kLmdbLockFile);
-  const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode);
+  const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, kFileMode);
   if (fd < 0) return LmdbError(errno, "open", path);
   const absl::Cleanup close = [fd] { ::close(fd); };
   int error = 0;
@@ -70,6 +70,8 @@ absl::StatusOr<MDB_env*> OpenEnv(const std::string& directory, uint64_t map_size
     mdb_env_close(env);
     return LmdbError(rc, "open", DataPath(directory));
   }
+  // No other process shares the table of readers. Without a name, nothing can damage it.
+  if ((flags & MDB_NOLOCK) == 0) ::unlink(fmt::format("{}/{}", directory, kLmdbLockFile).c_str());
   return env;
 }
 
@@ -96,68 +98,12 @@ uint64_t UsedFileBytes(MDB_env* env) {
   return (info.me_last_pgno + 1) * stat.ms_psize;
 }
 
-/// Whether every page from `first` on is free, up to the last that the newest meta page speaks of. LMDB does
-/// not write pages that a transaction took and gave back, so that the file may end before them.
-absl::StatusOr<bool> AreFree(MDB_env* env, uint64_t first, const std::string& path) {
-  MDB_envinfo info;
-  mdb_env_info(env, &info);
-  MDB_txn* txn = nullptr;
-  int rc = mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn);
-  if (rc != 0) return LmdbError(rc, "read", path);
-  const absl::Cleanup abort = [txn] { mdb_txn_abort(txn); };
-  MDB_cursor* cursor = nullptr;
-  if ((rc = mdb_cursor_open(txn, kFreePagesTable, &cursor)) != 0) return LmdbError(rc, "read", path);
-  const absl::Cleanup close = [cursor] { mdb_cursor_close(cursor); };
-  // Of each transaction: how many pages it freed, and their numbers.
-  std::set<uint64_t> free;
-  MDB_val key;
-  MDB_val value;
-  while ((rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0) {
-    for (size_t at = sizeof(uint64_t); at + sizeof(uint64_t) <= value.mv_size; at += sizeof(uint64_t)) {
-      uint64_t page;
-      std::memcpy(&page, static_cast<const char*>(value.mv_data) + at, sizeof(page));
-      if (page >= first && page <= info.me_last_pgno) free.insert(page);
-    }
-  }
-  if (rc != MDB_NOTFOUND) return LmdbError(rc, "read", path);
-  return free.size() == info.me_last_pgno + 1 - first;
-}
-
-/// Makes the file as long as its pages are, `used` bytes, where what is missing are free pages alone.
-absl::Status AddFreePages(MDB_env* env, const std::string& path, uint64_t file_size, uint64_t used) {
+absl::Status ValidateFile(const std::string& path) {
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t needed, CheckFile(path));
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t size, PosixEnv().FileSize(path));
+  if (needed <= size) return absl::OkStatus();
   KVORUM_ASSIGN_OR_RETURN(const auto file, PosixEnv().OpenForWriting(path, Env::Create::kNever, kFileMode));
-  // First, so that a table that is cut off is read as zeros, which LMDB refuses: beyond the end is a bus
-  // error.
-  KVORUM_RETURN_IF_ERROR(file->Truncate(used));
-  MDB_stat stat;
-  mdb_env_stat(env, &stat);
-  const absl::StatusOr<bool> free = AreFree(env, file_size / stat.ms_psize, path);
-  if (free.ok() && *free) return absl::OkStatus();
-  KVORUM_RETURN_IF_ERROR(file->Truncate(file_size));
-  return absl::DataLossError(fmt::format("{}: cut off at {} bytes of {}", path, file_size, used));
-}
-
-absl::Status CheckMarker(MDB_env* env, const std::string& path) {
-  MDB_txn* txn = nullptr;
-  int rc = mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn);
-  if (rc != 0) return LmdbError(rc, "read", path);
-  const absl::Cleanup abort = [txn] { mdb_txn_abort(txn); };
-  MDB_dbi main = 0;
-  rc = mdb_dbi_open(txn, nullptr, 0, &main);
-  if (rc != 0) return LmdbError(rc, "read", path);
-  MDB_val key = ValueOf(kFormatKey);
-  MDB_val value;
-  rc = mdb_get(txn, main, &key, &value);
-  if (rc == MDB_NOTFOUND || rc == MDB_INCOMPATIBLE) {
-    return absl::FailedPreconditionError(fmt::format("{}: an LMDB file of another program", path));
-  }
-  if (rc != 0) return LmdbError(rc, "read", path);
-  const std::string_view found(static_cast<const char*>(value.mv_data), value.mv_size);
-  if (found != kFormatValue) {
-    return absl::FailedPreconditionError(
-        fmt::format("{}: database format \"{}\", expected \"{}\"", path, found, kFormatValue));
-  }
-  return absl::OkStatus();
+  return file->Truncate(needed);
 }
 
 }  // namespace
@@ -170,19 +116,7 @@ absl::Status LmdbEnv::Create(const std::string& directory) {
   return env.OpenTables(MDB_CREATE);
 }
 
-absl::Status LmdbEnv::Validate(const std::string& directory) {
-  const std::string path = DataPath(directory);
-  KVORUM_ASSIGN_OR_RETURN(const uint64_t file_size, PosixEnv().FileSize(path));
-  if (file_size == 0) return absl::DataLossError(fmt::format("{}: empty file", path));
-  // Without LMDB's lock file, which it would make: the caller holds a lock of its own.
-  absl::StatusOr<MDB_env*> env = OpenEnv(directory, kSmallMapBytes, MDB_RDONLY | MDB_NOLOCK);
-  if (!env.ok()) return env.status();
-  const absl::Cleanup close = [&] { mdb_env_close(*env); };
-  if (const uint64_t used = UsedFileBytes(*env); used > file_size) {
-    KVORUM_RETURN_IF_ERROR(AddFreePages(*env, path, file_size, used));
-  }
-  return CheckMarker(*env, path);
-}
+absl::Status LmdbEnv::Validate(const std::string& directory) { return ValidateFile(DataPath(directory)); }
 
 absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::Open(const std::string& directory, uint64_t map_size_bytes,
                                                        Durability durability) {
@@ -194,18 +128,15 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::Open(const std::string& direct
   KVORUM_RETURN_IF_ERROR(env->OpenTables(0));
   KVORUM_RETURN_IF_ERROR(env->LoadHalfPages());
   KVORUM_RETURN_IF_ERROR(env->OpenBypass());
+  KVORUM_RETURN_IF_ERROR(env->RememberRoots());
   return env;
 }
 
 absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::OpenFile(const std::string& path) {
   std::shared_ptr<LmdbEnv> env(new LmdbEnv);
   env->data_path_ = path;
+  KVORUM_RETURN_IF_ERROR(ValidateFile(path));
   KVORUM_ASSIGN_OR_RETURN(env->env_, OpenEnv(path, kSmallMapBytes, MDB_NOSUBDIR | MDB_RDONLY | MDB_NOLOCK));
-  KVORUM_ASSIGN_OR_RETURN(const uint64_t file_size, PosixEnv().FileSize(path));
-  if (const uint64_t used = UsedFileBytes(env->env_); used > file_size) {
-    KVORUM_RETURN_IF_ERROR(AddFreePages(env->env_, path, file_size, used));
-  }
-  KVORUM_RETURN_IF_ERROR(CheckMarker(env->env_, path));
   KVORUM_RETURN_IF_ERROR(env->OpenTables(0));
   return env;
 }
@@ -238,13 +169,13 @@ absl::Status LmdbEnv::OpenTables(unsigned flags) {
   if (flags == MDB_CREATE) {
     MDB_val key = ValueOf(kFormatKey);
     MDB_val value = ValueOf(kFormatValue);
-    rc = mdb_put(txn, kMainTable, &key, &value, 0);
+    rc = CallLmdb(mdb_put, txn, kMainTable, &key, &value, 0);
   }
   for (size_t i = 0; i < kBucketCount && rc == 0; ++i) {
     rc = mdb_dbi_open(txn, std::string(BucketName(static_cast<Bucket>(i))).c_str(), flags, &tables_[i]);
   }
   if (rc == 0) {
-    rc = mdb_txn_commit(txn);  // keeps the handles, also of a read transaction
+    rc = CallLmdb(mdb_txn_commit, txn);  // keeps the handles, also of a read transaction
   } else {
     mdb_txn_abort(txn);
   }
@@ -278,7 +209,7 @@ absl::Status LmdbEnv::LoadHalfPages() {
   const absl::Cleanup end = [&] { EndRead(txn); };
   MDB_val key = ValueOf(kHalfPagesKey);
   MDB_val value;
-  const int rc = mdb_get(txn, kMainTable, &key, &value);
+  const int rc = CallLmdb(mdb_get, txn, kMainTable, &key, &value);
   if (rc != 0 && rc != MDB_NOTFOUND) return LmdbError(rc, "read", data_path_);
   const std::string_view found(static_cast<const char*>(value.mv_data), rc == 0 ? value.mv_size : 0);
   const auto number = [&](size_t i) { return DecodeBigEndian64(found.substr(8 * i, 8)); };
@@ -294,15 +225,15 @@ absl::Status LmdbEnv::LoadHalfPages() {
 
 absl::Status LmdbEnv::CountHalfPages(MDB_txn* txn, MDB_dbi table) {
   MDB_stat stat;
-  int rc = mdb_stat(txn, table, &stat);
+  int rc = CallLmdb(mdb_stat, txn, table, &stat);
   if (rc != 0) return LmdbError(rc, "read", data_path_);
   if (stat.ms_overflow_pages == 0) return absl::OkStatus();
   MDB_cursor* cursor = nullptr;
-  if ((rc = mdb_cursor_open(txn, table, &cursor)) != 0) return LmdbError(rc, "read", data_path_);
+  if ((rc = CallLmdb(mdb_cursor_open, txn, table, &cursor)) != 0) return LmdbError(rc, "read", data_path_);
   const absl::Cleanup close = [&] { mdb_cursor_close(cursor); };
   MDB_val key;
   MDB_val value;
-  while ((rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0) {
+  while ((rc = CallLmdb(mdb_cursor_get, cursor, &key, &value, MDB_NEXT)) == 0) {
     if (EndsInHalfPage(key.mv_size, value.mv_size, page_bytes_)) ++half_pages_.count;
   }
   return rc == MDB_NOTFOUND ? absl::OkStatus() : LmdbError(rc, "read", data_path_);
@@ -353,16 +284,34 @@ absl::Status LmdbEnv::CommitWrite(MDB_txn* txn) {
   EncodeBigEndian64(static_cast<uint64_t>(half_pages_.peak), record.data() + 16);
   MDB_val key = ValueOf(kHalfPagesKey);
   MDB_val value = {.mv_size = record.size(), .mv_data = record.data()};
-  int rc = mdb_put(txn, kMainTable, &key, &value, 0);
+  int rc = CallLmdb(mdb_put, txn, kMainTable, &key, &value, 0);
   if (rc != 0) {
     mdb_txn_abort(txn);
     return LmdbError(rc, "write to", data_path_);
   }
-  rc = mdb_txn_commit(txn);
+  rc = CallLmdb(mdb_txn_commit, txn);
   if (rc != 0) return LmdbError(CauseOfFailedCommit(rc, data_path_), "commit to", data_path_);
   committed_half_pages_ = half_pages_;
   OnCommit(id);
+  return RememberRoots();
+}
+
+absl::Status LmdbEnv::RememberRoots() {
+  KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, BeginRead());
+  roots_.store(PagesOf(txn).Roots(), std::memory_order_relaxed);
+  EndRead(txn);
   return absl::OkStatus();
+}
+
+LivePages LmdbEnv::PagesOf(MDB_txn* txn) const {
+  return {txn, {map_, UsedFileBytes(env_)}, page_bytes_, data_path_};
+}
+
+absl::Status LmdbEnv::CheckRoots(const LivePages& pages) const {
+  const LivePages::Fingerprint found = pages.Roots();
+  const LivePages::Fingerprint written = roots_.load(std::memory_order_relaxed);
+  if (found.transaction != written.transaction || found.checksum == written.checksum) return absl::OkStatus();
+  return absl::DataLossError(fmt::format("{}: a meta page or the record of a table has changed", data_path_));
 }
 
 absl::Status LmdbEnv::Sync() {
@@ -429,12 +378,12 @@ absl::StatusOr<std::string> LmdbEnv::LastKey() {
   KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, BeginRead());
   const absl::Cleanup end = [&] { EndRead(txn); };
   MDB_cursor* cursor = nullptr;
-  int rc = mdb_cursor_open(txn, TableOf(txn, Bucket::kKey).dbi, &cursor);
+  int rc = CallLmdb(mdb_cursor_open, txn, TableOf(txn, Bucket::kKey).dbi, &cursor);
   if (rc != 0) return LmdbError(rc, "read", data_path_);
   const absl::Cleanup close = [&] { mdb_cursor_close(cursor); };
   MDB_val key;
   MDB_val value;
-  rc = mdb_cursor_get(cursor, &key, &value, MDB_LAST);
+  rc = CallLmdb(mdb_cursor_get, cursor, &key, &value, MDB_LAST);
   if (rc == MDB_NOTFOUND) return std::string();
   if (rc != 0) return LmdbError(rc, "read", data_path_);
   std::string last(static_cast<const char*>(key.mv_data), key.mv_size);
@@ -455,7 +404,7 @@ absl::StatusOr<Sizes> LmdbEnv::ReadSizes() {
   uint64_t pages = 2;  // the meta pages
   const auto count = [&](MDB_dbi dbi) {
     MDB_stat stat;
-    const int rc = mdb_stat(txn, dbi, &stat);
+    const int rc = CallLmdb(mdb_stat, txn, dbi, &stat);
     if (rc != 0) return LmdbError(rc, "read", data_path_);
     pages += stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages;
     return absl::OkStatus();

@@ -13,6 +13,7 @@
 #include "absl/synchronization/mutex.h"
 #include "backend/backend.h"
 #include "backend/cache_bypass.h"
+#include "backend/live_pages.h"
 #include "backend/records.h"
 #include "backend/write_buffer.h"
 
@@ -66,6 +67,11 @@ class LmdbEnv {
             .half_pages = &half_pages_};
   }
 
+  /// REQUIRES: Open, and `txn` is a read transaction
+  LivePages PagesOf(MDB_txn* txn) const;
+  /// DataLoss if the roots of the last commit are not as it wrote them. Says nothing of earlier commits.
+  absl::Status CheckRoots(const LivePages& pages) const;
+
   /// As ReadView::FindCold. REQUIRES: the read transaction of the values is open
   ColdValues FindCold(std::span<const std::string_view> values);
 
@@ -95,6 +101,7 @@ class LmdbEnv {
   absl::Status OpenTables(unsigned flags);
   void OnCommit(size_t id);
   absl::Status OpenBypass();
+  absl::Status RememberRoots();
   /// From the file's record, or by a look at every record of the tables with large values.
   absl::Status LoadHalfPages();
   absl::Status CountHalfPages(MDB_txn* txn, MDB_dbi table);
@@ -106,6 +113,8 @@ class LmdbEnv {
   uint64_t map_size_bytes_ = 0;
   const char* map_ = nullptr;            ///< LMDB's
   std::unique_ptr<CacheBypass> bypass_;  ///< may be null
+
+  std::atomic<LivePages::Fingerprint> roots_{};
 
   // Of whoever writes.
   HalfPages half_pages_;  ///< within the transaction

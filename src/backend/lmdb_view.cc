@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <string>
 #include <utility>
 
 #include "backend/records.h"
@@ -38,12 +39,23 @@ absl::StatusOr<std::optional<std::string_view>> LmdbView::Get(Bucket bucket, std
 }
 
 absl::StatusOr<std::optional<Located>> LmdbView::Locate(Bucket bucket, std::string_view key) {
-  if (!txn_.ok()) return txn_.status();
+  if (!txn_.ok()) return Noted(txn_.status());
   for (size_t i = state_->buffers.size(); i-- > 0;) {
     const Finding finding = state_->buffers[i]->Find(bucket, key, sequence_, AppendedTo(i));
     if (finding.kind == Finding::Kind::kDeleted) return std::nullopt;
     if (finding.kind == Finding::Kind::kPresent) return Located{.value = finding.value};
   }
+  absl::StatusOr<std::optional<Located>> located = LocateStored(bucket, key);
+  if (!located.ok()) return Noted(located.status());
+  return located;
+}
+
+absl::Status LmdbView::Noted(absl::Status status) {
+  if (absl::IsDataLoss(status)) owner_.ReportDamage(status);
+  return status;
+}
+
+absl::StatusOr<std::optional<Located>> LmdbView::LocateStored(Bucket bucket, std::string_view key) {
   const Table table = state_->env->TableOf(*txn_, bucket);
   // A long range asks for many revisions, most of them written close together.
   if (bucket == Bucket::kKey && std::exchange(reads_keys_, true)) {
@@ -54,7 +66,8 @@ absl::StatusOr<std::optional<Located>> LmdbView::Locate(Bucket bucket, std::stri
 }
 
 absl::Status LmdbView::Check(Bucket bucket, std::string_view key, std::string_view value) {
-  return CheckRecord(state_->env->TableOf(*txn_, bucket), key, value);
+  absl::Status status = CheckRecord(state_->env->TableOf(*txn_, bucket), key, value);
+  return status.ok() ? status : Noted(std::move(status));
 }
 
 ColdValues LmdbView::FindCold(std::span<const std::string_view> values) {
@@ -62,12 +75,27 @@ ColdValues LmdbView::FindCold(std::span<const std::string_view> values) {
 }
 
 absl::Status LmdbView::Scan(Bucket bucket, std::string_view from, std::string_view to, Visit visit) {
-  if (!txn_.ok()) return txn_.status();
+  if (!txn_.ok()) return Noted(txn_.status());
   if (!to.empty() && from >= to) return absl::OkStatus();
   const bool only_appended =
       bucket == Bucket::kKey && std::all_of(state_->buffers.begin(), state_->buffers.end(),
                                             [](const auto& b) { return b->ordered(Bucket::kKey).empty(); });
-  return only_appended ? ScanAppended(from, to, visit) : ScanMerged(bucket, from, to, visit);
+  std::string_view last = to;
+  const auto visit_and_note = [&](std::string_view key, std::string_view value) {
+    const bool more = visit(key, value);
+    if (!more) last = key;
+    return more;
+  };
+  const std::string first(from);  // `visit` may change what `from` shows
+  KVORUM_RETURN_IF_ERROR(Noted(only_appended ? ScanAppended(from, to, visit_and_note)
+                                             : ScanMerged(bucket, from, to, visit_and_note)));
+  return Noted(CheckPages(bucket, first, last));
+}
+
+absl::Status LmdbView::CheckPages(Bucket bucket, std::string_view first, std::string_view last) {
+  LivePages pages = state_->env->PagesOf(*txn_);
+  KVORUM_RETURN_IF_ERROR(state_->env->CheckRoots(pages));
+  return pages.CheckRange(bucket, first, last);
 }
 
 absl::Status LmdbView::ScanSummaries(std::string_view from, Visit visit) {
@@ -76,6 +104,11 @@ absl::Status LmdbView::ScanSummaries(std::string_view from, Visit visit) {
     const bool has_keys = AppendedTo(i) > 0 || !state_->buffers[i]->ordered(Bucket::kKey).empty();
     if (has_keys) return Scan(Bucket::kKey, from, "", visit);
   }
+  return Noted(ScanStoredSummaries(from, visit));
+}
+
+/// Needs no check of the pages: it follows that of the whole file.
+absl::Status LmdbView::ScanStoredSummaries(std::string_view from, Visit visit) {
   const Table keys = state_->env->TableOf(*txn_, Bucket::kKey);
   ReadAround read_around(keys);
   RecordCursor cursor(keys, RecordCursor::Values::kSummaries);

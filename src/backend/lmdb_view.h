@@ -27,6 +27,7 @@ class ViewOwner {
   virtual ~ViewOwner() = default;
   /// The view has let go of everything by then. Any thread.
   virtual void ViewClosed(const DatabaseState* state) = 0;
+  virtual void ReportDamage(const absl::Status& damage) = 0;
 };
 
 /// A view of the buffers and LMDB as of one change.
@@ -50,6 +51,12 @@ class LmdbView final : public ReadView {
  private:
   using Visit = absl::FunctionRef<bool(std::string_view, std::string_view)>;
 
+  /// Reports damage to the owner.
+  absl::Status Noted(absl::Status status);
+  absl::StatusOr<std::optional<Located>> LocateStored(Bucket bucket, std::string_view key);
+  absl::Status ScanStoredSummaries(std::string_view from, Visit visit);
+  /// Whether a scan from `first` to `last` (empty: to the end) can have missed nothing.
+  absl::Status CheckPages(Bucket bucket, std::string_view first, std::string_view last);
   /// How many records appended to buffer `i` are to be seen.
   size_t AppendedTo(size_t i) const;
   /// For Bucket::kKey where it has nothing but appended records in the buffers.

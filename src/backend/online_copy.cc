@@ -54,6 +54,8 @@ absl::Status OnlineCopy::Step() {
   const absl::Cleanup end = [&] { source_->EndRead(read); };
   KVORUM_ASSIGN_OR_RETURN(MDB_txn * write, target_->BeginWrite());
   absl::Cleanup abort = [&] { mdb_txn_abort(write); };
+  LivePages pages = source_->PagesOf(read);
+  KVORUM_RETURN_IF_ERROR(source_->CheckRoots(pages));
   uint64_t copied = 0;
   while (bucket_ < kBucketCount && copied < kStepBytes) {
     const auto bucket = static_cast<Bucket>(bucket_);
@@ -68,6 +70,7 @@ absl::Status OnlineCopy::Step() {
       last = cursor.key();
       KVORUM_RETURN_IF_ERROR(cursor.Next());
     }
+    KVORUM_RETURN_IF_ERROR(pages.CheckRange(bucket, last_key_, cursor.valid() ? cursor.key() : ""));
     if (cursor.valid()) {
       last_key_ = std::string(last);
     } else {

@@ -5,8 +5,10 @@
 #include <cstring>
 #include <map>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/escaping.h"
 #include "backend/backend_format.h"
+#include "backend/lmdb_format.h"
 #include "backend/summaries.h"
 #include "backend/tree_pages.h"
 #include "base/crc32c.h"
@@ -43,6 +45,25 @@ absl::StatusOr<std::string_view> Unchecked(const Table& table, std::string_view 
   return stored.substr(0, stored.size() - kChecksumBytes);
 }
 
+/// As mdb_node_add has it: what is no more than about half a page stands among others.
+bool HasOwnPages(size_t key_bytes, size_t stored_bytes, size_t page_bytes) {
+  const size_t most_among_others =
+      ((page_bytes - sizeof(lmdb::PageHead)) / 2 & ~size_t{1}) - sizeof(uint16_t);
+  return sizeof(lmdb::NodeHead) + key_bytes + stored_bytes > most_among_others;
+}
+
+/// LMDB frees as many pages as the first of them says. They may be more than the value needs, if it has
+/// replaced a longer one.
+absl::Status CheckOwnPages(const Table& table, std::string_view key, const MDB_val& stored) {
+  constexpr uint64_t kMostSparePages = 4096;
+  if (!HasOwnPages(key.size(), stored.mv_size, table.page_bytes)) return absl::OkStatus();
+  uint32_t pages = 0;
+  std::memcpy(&pages, static_cast<const char*>(stored.mv_data) - sizeof(pages), sizeof(pages));
+  const uint64_t needed = lmdb::OverflowPages(stored.mv_size, table.page_bytes);
+  if (pages >= needed && pages <= needed + kMostSparePages) return absl::OkStatus();
+  return Damaged(table, key, "wrong number of pages");
+}
+
 void UncountHalfPage(const Table& table, std::string_view key, size_t stored_bytes) {
   if (table.half_pages->count > 0 && EndsInHalfPage(key.size(), stored_bytes, table.page_bytes)) {
     --table.half_pages->count;
@@ -54,7 +75,7 @@ absl::Status UncountOld(const Table& table, std::string_view key) {
   if (table.half_pages->count == 0) return absl::OkStatus();
   MDB_val k = ValueOf(key);
   MDB_val v;
-  const int rc = mdb_get(table.txn, table.dbi, &k, &v);
+  const int rc = CallLmdb(mdb_get, table.txn, table.dbi, &k, &v);
   if (rc == 0) UncountHalfPage(table, key, v.mv_size);
   return rc == 0 || rc == MDB_NOTFOUND ? absl::OkStatus() : LmdbError(rc, "read", table.path);
 }
@@ -64,7 +85,7 @@ absl::Status PutStored(const Table& table, std::string_view key, std::string_vie
   if (EndsInHalfPage(key.size(), value.size() + kChecksumBytes, table.page_bytes)) ++table.half_pages->count;
   MDB_val k = ValueOf(key);
   MDB_val v = {.mv_size = value.size() + kChecksumBytes, .mv_data = nullptr};
-  const int rc = mdb_put(table.txn, table.dbi, &k, &v, flags | MDB_RESERVE);
+  const int rc = CallLmdb(mdb_put, table.txn, table.dbi, &k, &v, flags | MDB_RESERVE);
   if (rc != 0) return LmdbError(rc, "write to", table.path);
   char* out = static_cast<char*>(v.mv_data);
   if (!value.empty()) std::memcpy(out, value.data(), value.size());
@@ -74,12 +95,15 @@ absl::Status PutStored(const Table& table, std::string_view key, std::string_vie
 
 absl::Status DeleteStored(const Table& table, std::string_view key) {
   MDB_cursor* cursor = nullptr;
-  int rc = mdb_cursor_open(table.txn, table.dbi, &cursor);
+  int rc = CallLmdb(mdb_cursor_open, table.txn, table.dbi, &cursor);
   if (rc != 0) return LmdbError(rc, "delete from", table.path);
   MDB_val k = ValueOf(key);
   MDB_val v;
-  if ((rc = mdb_cursor_get(cursor, &k, &v, MDB_SET)) == 0) rc = mdb_cursor_del(cursor, 0);
-  mdb_cursor_close(cursor);
+  const absl::Cleanup close = [cursor] { mdb_cursor_close(cursor); };
+  if ((rc = CallLmdb(mdb_cursor_get, cursor, &k, &v, MDB_SET)) == 0) {
+    KVORUM_RETURN_IF_ERROR(CheckOwnPages(table, key, v));
+    rc = CallLmdb(mdb_cursor_del, cursor, 0u);
+  }
   if (rc == MDB_NOTFOUND) return absl::OkStatus();
   if (rc != 0) return LmdbError(rc, "delete from", table.path);
   UncountHalfPage(table, key, v.mv_size);
@@ -90,7 +114,7 @@ absl::Status DeleteStored(const Table& table, std::string_view key) {
 absl::StatusOr<std::optional<std::string_view>> GetUnchecked(const Table& table, std::string_view key) {
   MDB_val k = ValueOf(key);
   MDB_val v;
-  const int rc = mdb_get(table.txn, table.dbi, &k, &v);
+  const int rc = CallLmdb(mdb_get, table.txn, table.dbi, &k, &v);
   if (rc == MDB_NOTFOUND) return std::nullopt;
   if (rc != 0) return LmdbError(rc, "read", table.path);
   KVORUM_ASSIGN_OR_RETURN(const std::string_view value, Unchecked(table, key, ViewOf(v)));
@@ -165,6 +189,12 @@ absl::Status ChangeBag(const Table& table, std::string_view key, std::optional<s
 
 }  // namespace
 
+std::string_view MainRecord(MDB_txn* txn, std::string_view name) {
+  MDB_val key = ValueOf(name);
+  MDB_val value;
+  return CallLmdb(mdb_get, txn, kMainTable, &key, &value) == 0 ? ViewOf(value) : std::string_view();
+}
+
 absl::Status LmdbError(int code, std::string_view action, std::string_view path) {
   const std::string text = fmt::format("{} {}: {}", action, path, mdb_strerror(code));
   switch (code) {
@@ -180,10 +210,16 @@ absl::Status LmdbError(int code, std::string_view action, std::string_view path)
     case MDB_CORRUPTED:
     case MDB_PAGE_NOTFOUND:
     case MDB_CURSOR_FULL:
+    // We never give LMDB a reason for these.
+    case MDB_KEYEXIST:
+    case MDB_PAGE_FULL:
+    case MDB_BAD_TXN:
+    case MDB_BAD_DBI:
+    case MDB_MAP_RESIZED:
+    case MDB_INCOMPATIBLE:
       return absl::DataLossError(text);
     case MDB_INVALID:
     case MDB_VERSION_MISMATCH:
-    case MDB_INCOMPATIBLE:
       return absl::FailedPreconditionError(text);
     default:
       return absl::InternalError(text);
@@ -191,12 +227,8 @@ absl::Status LmdbError(int code, std::string_view action, std::string_view path)
 }
 
 bool EndsInHalfPage(size_t key_bytes, size_t stored_bytes, size_t page_bytes) {
-  // As mdb_node_add has it: what is no more than about half a page stands among others.
-  constexpr size_t kPageHeaderBytes = 16;
-  constexpr size_t kNodeHeaderBytes = 8;
-  const size_t most_among_others = ((page_bytes - kPageHeaderBytes) / 2 & ~size_t{1}) - sizeof(uint16_t);
-  if (kNodeHeaderBytes + key_bytes + stored_bytes <= most_among_others) return false;
-  const size_t in_last_page = (kPageHeaderBytes + stored_bytes) % page_bytes;
+  if (!HasOwnPages(key_bytes, stored_bytes, page_bytes)) return false;
+  const size_t in_last_page = (sizeof(lmdb::PageHead) + stored_bytes) % page_bytes;
   return in_last_page != 0 && in_last_page <= page_bytes / 2;
 }
 
@@ -248,7 +280,7 @@ RecordCursor::~RecordCursor() {
 
 absl::Status RecordCursor::Open() {
   if (cursor_ != nullptr) return absl::OkStatus();
-  const int rc = mdb_cursor_open(table_.txn, table_.dbi, &cursor_);
+  const int rc = CallLmdb(mdb_cursor_open, table_.txn, table_.dbi, &cursor_);
   return rc == 0 ? absl::OkStatus() : LmdbError(rc, "read", table_.path);
 }
 
@@ -257,7 +289,7 @@ absl::StatusOr<std::optional<Located>> RecordCursor::Locate(std::string_view key
   KVORUM_RETURN_IF_ERROR(Open());
   MDB_val k;
   MDB_val v;
-  if (try_next_ && mdb_cursor_get(cursor_, &k, &v, MDB_NEXT) == 0 && ViewOf(k) == key) {
+  if (try_next_ && CallLmdb(mdb_cursor_get, cursor_, &k, &v, MDB_NEXT) == 0 && ViewOf(k) == key) {
     PrefetchLaterPage(k.mv_data, k.mv_size, table_.page_bytes);
     KVORUM_ASSIGN_OR_RETURN(const std::string_view value, Unchecked(table_, key, ViewOf(v)));
     return Located{.value = value, .checked = false};
@@ -268,7 +300,7 @@ absl::StatusOr<std::optional<Located>> RecordCursor::Locate(std::string_view key
   AskForLeaf(table_, key);
   k = ValueOf(key);
   // Looks at the page it stands on before it walks down from the root.
-  const int rc = mdb_cursor_get(cursor_, &k, &v, MDB_SET);
+  const int rc = CallLmdb(mdb_cursor_get, cursor_, &k, &v, MDB_SET);
   if (rc == MDB_NOTFOUND) return std::nullopt;
   if (rc != 0) return LmdbError(rc, "read", table_.path);
   KVORUM_ASSIGN_OR_RETURN(const std::string_view value, Unchecked(table_, key, ViewOf(v)));
@@ -294,7 +326,7 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
   bag_ = {};
   MDB_val k = ValueOf(from);
   MDB_val v;
-  const int rc = mdb_cursor_get(cursor_, &k, &v, operation);
+  const int rc = CallLmdb(mdb_cursor_get, cursor_, &k, &v, operation);
   if (rc == MDB_NOTFOUND) return absl::OkStatus();
   if (rc != 0) return LmdbError(rc, "read", table_.path);
   if (v.mv_size < table_.page_bytes / 2) {
@@ -310,6 +342,7 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
       return absl::OkStatus();
     }
   }
+  KVORUM_RETURN_IF_ERROR(CheckOwnPages(table_, key_, v));
   KVORUM_RETURN_IF_ERROR(CheckRecord(table_, key_, value_));
   if (key_.size() > kMaxPlainKeyBytes) {
     bag_ = value_;

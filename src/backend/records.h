@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "backend/backend.h"
+#include "backend/inside_lmdb.h"
 
 namespace kvorum::backend {
 
@@ -23,6 +24,18 @@ inline constexpr MDB_dbi kMainTable = 1;
 inline MDB_val ValueOf(std::string_view v) {
   return {.mv_size = v.size(), .mv_data = const_cast<char*>(v.data())};
 }
+
+/// For the functions of LMDB that read pages.
+template <typename... Parameters, typename... Arguments>
+int CallLmdb(int (*function)(Parameters...), Arguments... arguments) {
+  is_inside_lmdb = true;
+  const int rc = function(arguments...);
+  is_inside_lmdb = false;
+  return rc;
+}
+
+/// A value in the table of tables; empty if there is none.
+std::string_view MainRecord(MDB_txn* txn, std::string_view name);
 
 /// The status of an error code of LMDB or the system: "ACTION PATH: cause".
 absl::Status LmdbError(int code, std::string_view action, std::string_view path);

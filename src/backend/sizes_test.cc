@@ -5,6 +5,8 @@
 #include <memory>
 #include <string>
 
+#include <filesystem>
+
 #include "absl/cleanup/cleanup.h"
 #include "backend/backend_format.h"
 #include "backend/lmdb_backend.h"
@@ -144,7 +146,12 @@ TEST(BackendSizes, TheTableOfReadersHasItsSpaceOnTheDisk) {
   TempDirectory directory;
   const auto backend = Open(directory);
   struct stat table {};
-  ASSERT_EQ(stat((directory.path() + "/lock.mdb").c_str(), &table), 0);
+  for (const auto& fd : std::filesystem::directory_iterator("/proc/self/fd")) {
+    std::error_code closed;
+    if (std::filesystem::read_symlink(fd, closed).filename() == "lock.mdb (deleted)")
+      stat(fd.path().c_str(), &table);
+  }
+  ASSERT_GT(table.st_size, 0);
   EXPECT_GE(table.st_blocks * 512, table.st_size);
 }
 

@@ -55,7 +55,7 @@ std::optional<std::string_view> FindSummary(const Table& keys, std::string_view 
 
 int64_t SummaryPages(MDB_txn* txn) {
   MDB_stat stat{};
-  if (mdb_stat(txn, kMainTable, &stat) != 0) return 0;
+  if (CallLmdb(mdb_stat, txn, kMainTable, &stat) != 0) return 0;
   return static_cast<int64_t>(stat.ms_branch_pages + stat.ms_leaf_pages) -
          1;  // one has the names of the tables
 }

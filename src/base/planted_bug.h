@@ -67,6 +67,12 @@
   X(kArchiveSkips, "archive-skips", "the archive goes on behind entries that could not be written")          \
   X(kArchivePurgesLog, "archive-purges-log", "the log is removed before the archive has it")                 \
   X(kRetentionIgnored, "retention-ignored", "automatic compaction keeps no history")                         \
+  X(kFloorIgnored, "floor-ignored", "a member that has lost its log votes for any candidate")                \
+  X(kMatchKept, "match-kept", "a leader goes on believing in the log that a follower has lost")              \
+  X(kOldCopyTrusted, "old-copy-trusted", "a member does not notice that its directory was set back")         \
+  X(kSurveyOfOne, "survey-of-one", "a member that has forgotten takes the word of any one other")            \
+  X(kStalledLeaderStays, "stalled-leader-stays", "a leader whose disk hangs goes on leading")                \
+  X(kDamageUnreported, "damage-unreported", "a member that has read a damaged record goes on with it")       \
   X(kAppliesOutOfTurn, "applies-out-of-turn", "an entry that is quick to apply overtakes those before it")
 // clang-format on
 

@@ -9,8 +9,10 @@
 #include "bootstrap/force_new_cluster.h"
 #include "bootstrap/import.h"
 #include "bootstrap/join.h"
+#include "bootstrap/notes.h"
 #include "cluster/cluster.h"
 #include "fmt/format.h"
+#include "replication/errors.h"
 #include "snap/snapshotter.h"
 
 namespace kvorum::bootstrap {
@@ -52,16 +54,6 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::unique_ptr<FileLock>> TakeLock(Env& env, const Layout& layout) {
-  absl::StatusOr<std::unique_ptr<FileLock>> lock = env.LockFile(layout.member_dir + std::string(kLockName));
-  if (lock.ok()) return lock;
-  if (lock.status().code() == absl::StatusCode::kUnavailable) {
-    return absl::UnavailableError(
-        fmt::format("the data directory {} is in use by another process", layout.data_dir));
-  }
-  return Annotated(lock.status(), "cannot write to member directory");
-}
-
 /// The newest snapshot from which the log can be read on, and its note in the log.
 struct From {
   wal::SnapshotRecord record;
@@ -95,6 +87,15 @@ absl::StatusOr<From> FindSnapshot(const Options& options, const Layout& layout) 
   if (options.wal.env->Exists(broken)) {
     return absl::DataLossError(
         fmt::format("the snapshot file {} is damaged, and there is no older one", broken));
+  }
+  // Only etcd leaves a log like this, and only the others can help.
+  Env& env = *options.wal.env;
+  const bool is_of_etcd = env.Exists(fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName)) ||
+                          env.Exists(fmt::format("{}/{}", layout.snap_dir, snap::kImportedDatabaseName));
+  if (!is_of_etcd && newest->conf_state->voters.size() > 1 && ReadPeerNote(env, layout.member_dir) &&
+      !options.force_new_cluster) {
+    return absl::DataLossError(fmt::format("the snapshot file {}/{} is missing", layout.snap_dir,
+                                           snap::FileName(newest->term, newest->index)));
   }
   KVORUM_LOG(*options.wal.logger, kWarn, "found no file of the snapshot that the WAL notes",
              {"snapshot-index", newest->index.value()}, {"snap-dir", layout.snap_dir});
@@ -147,6 +148,9 @@ absl::Status FillFirst(const Options& options, Attempt attempt, Prepared& prepar
     return options.discover ? FillDiscovered(options, attempt, start) : absl::OkStatus();
   }
   KVORUM_ASSIGN_OR_RETURN(Joined joined, Join(options));
+  const auto self = std::ranges::find(joined.members, joined.id, &cluster::Member::id);
+  if (!self->client_urls.empty())
+    return replication::ForgottenError("it has run before, but its data directory is empty");
   start.id = joined.id;
   start.cluster_id = joined.cluster_id;
   start.log = std::make_unique<raft::MemoryStorage>();
@@ -183,6 +187,31 @@ absl::Status FillOnEmptyLog(const Options& options, const wal::Metadata& metadat
       start.cluster_id.value()));
 }
 
+void FillRefilling(const RepairNote& note, member::StartState& start) {
+  start.id = note.id;
+  start.cluster_id = note.cluster;
+  start.log = std::make_unique<raft::MemoryStorage>();
+}
+
+/// What a member remembers instead of the log that it has given up (survey.h).
+void KeepPromises(const Options& options, const RepairNote& note, Prepared& prepared) {
+  member::StartState& start = prepared.start;
+  start.repair = note.repair;
+  if (!prepared.is_being_repaired) return;
+  start.floor = note.floor;
+  // The survey has heard of all that exists, so a higher mark is of something that is lost for good.
+  start.heeds_marks = note.cause == RepairNote::Cause::kDatabase;
+  const raft::HardState state = start.log->GetInitialState()->hard_state;
+  if (state.term <= note.term) {
+    start.log->SetHardState(
+        {.term = note.term, .vote = raft::NodeId(start.id.value()), .commit = state.commit});
+  }
+  PeerNote peers = ReadPeerNote(*options.wal.env, prepared.layout.member_dir).value_or(PeerNote());
+  for (auto& [id, peer] : peers.others) {
+    start.known_members.push_back({.id = id, .peer_urls = std::move(peer.urls)});
+  }
+}
+
 absl::Status ReadLog(const Options& options, Prepared& prepared) {
   KVORUM_ASSIGN_OR_RETURN(From from, FindSnapshot(options, prepared.layout));
   KVORUM_ASSIGN_OR_RETURN(wal::Wal::Opened opened,
@@ -190,7 +219,7 @@ absl::Status ReadLog(const Options& options, Prepared& prepared) {
   wal::Recovered& recovered = opened.recovered;
   member::StartState& start = prepared.start;
   prepared.wal = std::move(opened.wal);
-  if (recovered.hard_state.empty() && from.record.index == Index(0)) {
+  if (recovered.hard_state.empty() && from.record.index == Index(0) && !prepared.is_being_repaired) {
     return FillOnEmptyLog(options, recovered.metadata, prepared);
   }
   if (options.discover) {
@@ -229,6 +258,16 @@ Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir) {
   return layout;
 }
 
+absl::StatusOr<std::unique_ptr<FileLock>> TakeLock(Env& env, const Layout& layout) {
+  absl::StatusOr<std::unique_ptr<FileLock>> lock = env.LockFile(layout.member_dir + std::string(kLockName));
+  if (lock.ok()) return lock;
+  if (lock.status().code() == absl::StatusCode::kUnavailable) {
+    return absl::UnavailableError(
+        fmt::format("the data directory {} is in use by another process", layout.data_dir));
+  }
+  return Annotated(lock.status(), "cannot write to member directory");
+}
+
 absl::StatusOr<Prepared> Prepare(const Options& options) {
   KVORUM_CHECK(options.wal.env != nullptr);
   Env& env = *options.wal.env;
@@ -237,7 +276,11 @@ absl::StatusOr<Prepared> Prepare(const Options& options) {
   const Layout& layout = prepared.layout;
   KVORUM_RETURN_IF_ERROR(CheckDirectory(options, layout));
   prepared.initialized = wal::Exists(env, layout.wal_dir);
-  if (!prepared.initialized) {
+  KVORUM_ASSIGN_OR_RETURN(const RepairNote note, ReadRepairNote(env, layout.member_dir));
+  prepared.is_being_repaired = note.stage == RepairNote::Stage::kRefilling;
+  if (prepared.is_being_repaired) {
+    FillRefilling(note, prepared.start);
+  } else if (!prepared.initialized) {
     KVORUM_RETURN_IF_ERROR(CheckConfiguration(options));
     KVORUM_RETURN_IF_ERROR(FillFirst(options, Attempt::kFirst, prepared));
   }
@@ -247,6 +290,9 @@ absl::StatusOr<Prepared> Prepare(const Options& options) {
   }
   KVORUM_ASSIGN_OR_RETURN(prepared.lock, TakeLock(env, layout));
   if (prepared.initialized) KVORUM_RETURN_IF_ERROR(ReadLog(options, prepared));
+  // The note may be all that is left of an earlier member in this directory.
+  const bool is_ours = note.id == prepared.start.id && note.cluster == prepared.start.cluster_id;
+  if (is_ours && (prepared.initialized || prepared.is_being_repaired)) KeepPromises(options, note, prepared);
   KVORUM_LOG(*options.wal.logger, kInfo,
              prepared.initialized ? "restarting local member" : "starting local member",
              LogField::Id("cluster-id", prepared.start.cluster_id.value()),
@@ -268,7 +314,10 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
   }
   const wal::Metadata metadata{.node_id = prepared.start.id.value(),
                                .cluster_id = prepared.start.cluster_id.value()};
-  KVORUM_ASSIGN_OR_RETURN(prepared.wal, wal::Wal::Create(prepared.layout.wal_dir, metadata, options.wal));
+  KVORUM_ASSIGN_OR_RETURN(prepared.wal,
+                          prepared.is_being_repaired
+                              ? wal::Wal::CreateInside(prepared.layout.wal_dir, metadata, options.wal)
+                              : wal::Wal::Create(prepared.layout.wal_dir, metadata, options.wal));
   return absl::OkStatus();
 }
 

@@ -32,6 +32,9 @@ struct Layout {
 /// `wal_dir` empty: the default.
 Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir);
 
+/// Errors: Unavailable if another process has the directory.
+absl::StatusOr<std::unique_ptr<FileLock>> TakeLock(Env& env, const Layout& layout);
+
 enum class ClusterState : uint8_t { kNew, kExisting };
 
 /// The peer URLs of each member by its name.
@@ -68,6 +71,10 @@ struct Options {
   /// The address of a host name, for comparing URLs that differ in it alone; null: names stand for
   /// themselves.
   std::function<absl::StatusOr<std::string>(const std::string& host)> resolve;
+  /// What to tell members that ask, while this one waits for its repair. May be null.
+  std::function<void(const health::Report&)> on_waiting;
+  /// Of the data directory's disk; null: there is always room.
+  std::function<uint64_t()> free_bytes;
   /// env (borrowed, REQUIRES: not null), logger, metrics and segment size of the log.
   wal::Options wal;
 };
@@ -77,6 +84,7 @@ struct Prepared {
   Layout layout;
   std::unique_ptr<FileLock> lock;  ///< held as long as the member runs
   bool initialized = false;        ///< the directory held a member already: a restart
+  bool is_being_repaired = false;
   member::StartState start;
   std::unique_ptr<wal::Wal> wal;  ///< null until Finish where there was none
 };

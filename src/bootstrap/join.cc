@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
-#include "absl/synchronization/mutex.h"
 #include "base/status.h"
 #include "base/version.h"
+#include "bootstrap/answers.h"
 #include "bootstrap/config_check.h"
 #include "cluster/version.h"
 #include "fmt/format.h"
@@ -17,52 +17,8 @@ namespace kvorum::bootstrap {
 namespace {
 
 using Urls = std::vector<std::string>;
-using member::PeerCalls;
 
 absl::Status Refused(std::string text) { return absl::FailedPreconditionError(std::move(text)); }
-
-/// The answers to a question that was put to several at once.
-template <typename T>
-class Answers {
- public:
-  explicit Answers(size_t count) : answers_(count) {}
-
-  PeerCalls::Done<T> Taker(size_t i, const std::shared_ptr<Answers>& self) {
-    return [self, i](absl::StatusOr<T> answer) {
-      absl::MutexLock lock(&self->mutex_);
-      self->answers_[i] = std::move(answer);
-      ++self->come_;
-      self->good_ = self->good_ || self->answers_[i]->ok();
-    };
-  }
-  /// Until all are there.
-  std::vector<absl::StatusOr<T>> All() {
-    absl::MutexLock lock(&mutex_);
-    mutex_.Await(absl::Condition(this, &Answers::AllCame));
-    return Taken();
-  }
-  /// Until one is good, or all are there.
-  std::vector<absl::StatusOr<T>> OneGood() {
-    absl::MutexLock lock(&mutex_);
-    mutex_.Await(absl::Condition(this, &Answers::Enough));
-    return Taken();
-  }
-
- private:
-  bool AllCame() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return come_ == answers_.size(); }
-  bool Enough() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return good_ || AllCame(); }
-  std::vector<absl::StatusOr<T>> Taken() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
-    std::vector<absl::StatusOr<T>> out;
-    for (const auto& answer : answers_)
-      out.push_back(answer.value_or(absl::UnavailableError("no answer yet")));
-    return out;
-  }
-
-  absl::Mutex mutex_;
-  std::vector<std::optional<absl::StatusOr<T>>> answers_ ABSL_GUARDED_BY(mutex_);
-  size_t come_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool good_ ABSL_GUARDED_BY(mutex_) = false;
-};
 
 /// The peer URLs of every other member of --initial-cluster, sorted.
 Urls OtherUrls(const Options& options) {
@@ -230,6 +186,11 @@ absl::Status CheckNotBootstrapped(const Options& options, MemberId id) {
     if (!answer.ok()) continue;
     for (const cluster::Member& member : answer->members) {
       if (member.id == id && !member.client_urls.empty()) {
+        KVORUM_LOG(
+            *options.wal.logger, kWarn,
+            "this member has run before, but its data directory is empty; if its data is lost, start it "
+            "with --initial-cluster-state=existing, and it gets the data from the others",
+            {"data-dir", options.data_dir});
         return Refused(fmt::format("member {:x} has already been bootstrapped", id.value()));
       }
     }

@@ -331,6 +331,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
   const auto given = [&](std::string_view name) { return settings.contains(FindFlag(name)); };
   KVORUM_RETURN_IF_ERROR(SettleV2(given("enable-v2"), &config));
   config.console_given = given("console");
+  config.peer_urls_given = given("initial-advertise-peer-urls");
   if (file.empty() && given("listen-client-urls") && !given("advertise-client-urls")) {
     config.advertise_client_urls.clear();
   }

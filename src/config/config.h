@@ -54,6 +54,7 @@ struct Config {
 
   // Clustering.
   std::vector<Url> initial_advertise_peer_urls;
+  bool peer_urls_given = false;
   std::vector<Url> advertise_client_urls;
   std::string initial_cluster;
   std::string initial_cluster_state;
@@ -155,6 +156,7 @@ struct Config {
   std::map<std::string, bool> feature_gates;  ///< every gate there is
   bool enable_grpc_gateway;
   Duration corrupt_check_time;
+  Duration scrub_interval;
   Duration compact_hash_check_time;
   int64_t compaction_batch_limit;
   Duration compaction_sleep_interval;

@@ -319,6 +319,9 @@ FlagSection SecuritySection() {
 FlagSection ArchiveSection() {
   return {"Archive",
           {
+              {"scrub-interval", Kind::kDuration, "30s", "scrub-interval", &Config::scrub_interval,
+               "Least time between two checks of all stored data, and of its hash with the other members (0: "
+               "never)."},
               {"archive", Kind::kString, "", "archive", &Config::archive,
                "Directory or S3 bucket (s3://BUCKET/PREFIX) in which every committed change is kept."},
               {"archive-base-interval", Kind::kDuration, "24h0m0s", "archive-base-interval",

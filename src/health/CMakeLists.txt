@@ -3,6 +3,7 @@ kvorum_library(health COLD
   SRCS
     cluster_health.cc
     health_poller.cc
+    report_format.cc
     risks.cc
     verdicts.cc
   USES base

@@ -4,6 +4,22 @@
 
 namespace kvorum::health {
 
+std::string_view Stall::Describe(Part part) {
+  switch (part) {
+    case Part::kLog:
+      return "a disk write is stuck";
+    case Part::kDatabase:
+      return "a commit of the database is stuck";
+    case Part::kApply:
+      return "applying the log is stuck";
+    case Part::kRaft:
+      return "the Raft thread is stuck";
+    case Part::kNone:
+      break;
+  }
+  return "";
+}
+
 const MemberHealth* ClusterHealth::Find(MemberId id) const {
   const auto found = std::ranges::find(members, id, &MemberHealth::id);
   return found == members.end() ? nullptr : &*found;
@@ -19,7 +35,7 @@ size_t ClusterHealth::voters() const {
 }
 
 int ClusterHealth::FailureTolerance() const {
-  const size_t answering = CountVoters([](const MemberHealth& member) { return member.answers; });
+  const size_t answering = CountVoters([](const MemberHealth& member) { return member.is_well(); });
   return static_cast<int>(answering) - static_cast<int>(quorum());
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -22,6 +23,42 @@ struct Versions {
   cluster::Abilities abilities;
 };
 
+/// How long a member has been waiting for the slowest of its parts.
+struct Stall {
+  enum class Part : uint8_t { kNone, kLog, kDatabase, kApply, kRaft };
+  enum class Degree : uint8_t {
+    kSlow,     ///< at most; it serves
+    kStalled,  ///< clients should go elsewhere
+    kHung,     ///< for longer than any request waits
+  };
+  Part part = Part::kNone;
+  Degree degree = Degree::kSlow;
+  std::chrono::nanoseconds time{0};
+  std::chrono::nanoseconds longest_of_late{0};  ///< this one included
+
+  /// For the operator; empty below kStalled.
+  std::string_view Why() const { return degree == Degree::kSlow ? "" : Describe(part); }
+  static std::string_view Describe(Part part);
+};
+
+/// The last time that a member replaced its data with that of the others.
+struct Repair {
+  uint64_t count = 0;  ///< 0: never
+  WallTime time{};
+  std::string reason;
+};
+
+/// How far a member's log reaches.
+struct LogReach {
+  // Its end, or that of the log that it has lost.
+  uint64_t last_term = 0;
+  uint64_t last_index = 0;
+  uint64_t mark = 0;  ///< see replication::PeerMarks
+  /// It does not run, but waits for its repair. Its end is that of its old log; 0 if that cannot be read.
+  bool is_waiting = false;
+  bool is_refilling = false;  ///< it has lost its log, and does not have as much again yet
+};
+
 /// What a member says about its state.
 struct Report {
   MemberId leader;  ///< 0 if it knows none
@@ -32,8 +69,12 @@ struct Report {
   int64_t database_bytes_in_use = 0;
   int64_t quota_bytes = 0;
   WallTime started{};
-  /// A write of its log has been under way for longer than two election timeouts.
-  bool disk_stalled = false;
+  /// Earlier releases tell neither this nor what follows.
+  std::optional<LogReach> log;
+  Stall stall;
+  Repair repair;
+  ClusterId cluster;
+  MemberId id;
 };
 
 /// One member: its entry in the membership, and what the observer knows about it.
@@ -50,6 +91,11 @@ struct MemberHealth : cluster::Member {
   std::optional<Report> report;
   std::string error;  ///< why there is no report
 
+  /// It answers, and has not said that it is stalled or being repaired.
+  bool is_well() const {
+    return answers &&
+           (!report || (report->stall.Why().empty() && !(report->log && report->log->is_refilling)));
+  }
   /// It has published itself at least once.
   bool has_started() const { return !name.empty(); }
 };
@@ -57,6 +103,8 @@ struct MemberHealth : cluster::Member {
 struct Alarm {
   MemberId member;
   std::string name;  ///< "NOSPACE", "CORRUPT" or "UNKNOWN"
+  int32_t type = 0;  ///< its number in etcd's protocol
+  bool is_of_removed = false;
 };
 
 /// How a cluster is, as one observer sees it at one moment. The observer is a member, or `kvorumctl doctor`.
@@ -90,7 +138,7 @@ struct ClusterHealth {
   size_t voters() const;
   size_t quorum() const { return Majority(voters()); }
   bool IsQuorum(Predicate which) const { return CountVoters(which) >= quorum(); }
-  /// How many more voters may stop answering before writes fail. Negative if they fail already.
+  /// How many more voters may fail before writes fail. Negative if they fail already.
   int FailureTolerance() const;
   /// Whether one voter less would survive as many failures.
   bool HasUselessVoter() const { return voters() > 0 && voters() % 2 == 0; }

@@ -76,8 +76,10 @@ TEST(Verdicts, OfEachProtocol) {
        "no leader"},
       {[](ClusterHealth& h) { h.local = {.is_electing = true}; }, "RAFT NO LEADER", "etcdserver: no leader",
        ""},
-      {[](ClusterHealth& h) { h.local.report.disk_stalled = true; }, "", "a disk write is stuck",
-       "the disk is stuck"},
+      {[](ClusterHealth& h) {
+         h.local.report.stall = {.part = Stall::Part::kLog, .degree = Stall::Degree::kStalled};
+       },
+       "STALLED: a disk write is stuck", "a disk write is stuck", "a disk write is stuck"},
       {[](ClusterHealth& h) { h.local.role = cluster::Role::kLearner; }, "", "not supported for learner", ""},
       {[](ClusterHealth& h) { h.alarms = {{.name = "NOSPACE"}}; }, "ALARM NOSPACE", "", ""},
       {[](ClusterHealth& h) { h.alarms = {{.name = "CORRUPT"}}; }, "ALARM CORRUPT",

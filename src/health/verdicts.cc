@@ -14,7 +14,14 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   for (const Alarm& alarm : health.alarms) {
     if (!excluded_alarms.contains(alarm.name)) return "ALARM " + alarm.name;
   }
+  const std::string_view stuck = serializable ? WhyNotAlive(health) : health.local.report.stall.Why();
+  if (!stuck.empty()) return "STALLED: " + std::string(stuck);
   return serializable || KnowsLeader(health) ? "" : "RAFT NO LEADER";
+}
+
+std::string_view WhyNotAlive(const ClusterHealth& health) {
+  const Stall& stall = health.local.report.stall;
+  return stall.degree == Stall::Degree::kHung ? stall.Why() : "";
 }
 
 std::string_view WhyCorrupt(const ClusterHealth& health) {
@@ -28,11 +35,11 @@ std::string_view WhyNoVoter(const ClusterHealth& health) {
 
 std::string_view WhyNoLinearizableRead(const ClusterHealth& health) {
   if (!KnowsLeader(health)) return "etcdserver: no leader";
-  return health.local.report.disk_stalled ? "a disk write is stuck" : "";
+  return health.local.report.stall.Why();
 }
 
 std::string_view WhyNotServing(const ClusterHealth& health) {
-  if (health.local.report.disk_stalled) return "the disk is stuck";
+  if (const std::string_view stuck = health.local.report.stall.Why(); !stuck.empty()) return stuck;
   return KnowsLeader(health) || health.local.is_electing ? "" : "no leader";
 }
 

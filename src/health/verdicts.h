@@ -15,6 +15,9 @@ namespace kvorum::health {
 std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string>& excluded_alarms,
                          bool serializable);
 
+/// For /livez and systemd's watchdog, which end the process if that lasts.
+std::string_view WhyNotAlive(const ClusterHealth& health);
+
 // For the checks of /readyz.
 std::string_view WhyCorrupt(const ClusterHealth& health);
 std::string_view WhyNoVoter(const ClusterHealth& health);

@@ -5,6 +5,8 @@ kvorum_library(maintenance COLD
     corruption_checker.cc
     maintenance.cc
     policies.cc
+    scrubber.cc
+    self_check.cc
     task_runner.cc
   USES base mvcc cluster health apply member
   TESTS

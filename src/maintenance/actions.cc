@@ -86,6 +86,25 @@ void Actions::Compact(int64_t revision, const Retention& retention,
                            });
 }
 
+void Actions::Disarm(const health::Alarm& alarm, std::string_view why, Done done) {
+  KVORUM_LOG(logger_, kInfo, "disarming an alarm", LogField::Id("member-id", alarm.member.value()),
+             {"alarm", alarm.name}, {"reason", why});
+  constexpr uint64_t kDeactivate = 2;
+  std::string request;  // etcdserverpb.AlarmRequest
+  wire::AppendUint(request, 1, kDeactivate);
+  wire::AppendUint(request, 2, alarm.member.value());
+  wire::AppendUint(request, 3, static_cast<uint64_t>(alarm.type));
+  member_.writes().ProposeOwn({RequestKind::kAlarm, request}, Leader::kAny,
+                              [done = std::move(done)](const apply::Result&) mutable { done(); });
+}
+
+void Actions::StepDownFor(MemberId to, const health::Stall& stall) {
+  KVORUM_LOG(logger_, kWarn, "handing the leadership to a member that is quicker",
+             {"reason", health::Stall::Describe(stall.part)}, {"for", stall.time},
+             LogField::Id("transferee-member-id", to.value()));
+  member_.membership().StepDownFor(to);
+}
+
 void Actions::MoveLeader(MemberId to, Done done) {
   const MonotonicTime deadline = clock_.Now() + 2 * member_.options().election_timeout;
   member_.membership().MoveLeader(to, deadline,

@@ -74,7 +74,7 @@ absl::Status CorruptionChecker::CompareInitially(const Hash& here, const Answers
     ++mismatches;
   }
   if (mismatches > 0) {
-    return absl::DataLossError(fmt::format("{:x} found data inconsistency with peers", member_.id().value()));
+    return absl::AbortedError(fmt::format("{:x} found data inconsistency with peers", member_.id().value()));
   }
   KVORUM_LOG(logger_, kInfo, "initial corruption checking passed; no corruption",
              LogField::Id("local-member-id", member_.id().value()));

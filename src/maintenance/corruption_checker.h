@@ -22,7 +22,7 @@ class CorruptionChecker {
   void CheckStore(Done done);
   void CheckCompactions(Done done);
 
-  /// Before a member with data begins. Error: DataLoss where another one has other data at the same revision.
+  /// Before a member with data begins. Error: Aborted where another one has other data at the same revision.
   void CheckInitially(absl::AnyInvocable<void(absl::Status)> done);
 
  private:

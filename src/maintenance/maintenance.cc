@@ -1,5 +1,6 @@
 #include "maintenance/maintenance.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/version.h"
@@ -21,18 +22,22 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       actions_(&member_, &ports_.executor->clock(), ports_.logger),
       runner_(ports_.executor, [this] { return member_.status().is_leader; }),
       checks_(ports_.executor, [this] { return member_.status().is_leader; }),
+      relief_(ports_.executor, [this] { return member_.status().is_leader; }),
       compaction_(options.retention),
       corruption_(&member_, ports_.calls, ports_.executor, ports_.logger),
       serving_(ports_.logger, ports_.on_serving) {
   const auto task = [this](void (Maintenance::*run)(Done)) {
     return runner_.Add(std::bind_front(run, this));
   };
-  member_.health().OnPolled(
-      [this, version = task(&Maintenance::KeepVersion), abilities = task(&Maintenance::KeepAbilities)] {
-        BecomeReady();
-        version();
-        abilities();
-      });
+  member_.health().OnPolled([this, version = task(&Maintenance::KeepVersion),
+                             abilities = task(&Maintenance::KeepAbilities),
+                             disarm = task(&Maintenance::DisarmRemoved)] {
+    if (ports_.on_polled) ports_.on_polled();
+    BecomeReady();
+    disarm();
+    version();
+    abilities();
+  });
   runner_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
   runner_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
   runner_.Every(compaction_.step(), [this, compact = task(&Maintenance::Compact)] {
@@ -43,7 +48,11 @@ Maintenance::Maintenance(const Options& options, Ports ports)
                 checks_.Add([this](Done done) { corruption_.CheckStore(std::move(done)); }));
   runner_.Every(options.compact_hash_check_time,
                 checks_.Add([this](Done done) { corruption_.CheckCompactions(std::move(done)); }));
-  runner_.Every(member_.options().election_timeout / 4, [this] { UpdateServing(); });
+  runner_.Every(member_.options().election_timeout / 4,
+                [this, relieve = relief_.Add(std::bind_front(&Maintenance::Relieve, this))] {
+                  UpdateServing();
+                  if (member_.condition().stall.time >= member_.options().election_timeout) relieve();
+                });
 }
 
 // ---- Start and stop.
@@ -69,12 +78,35 @@ void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
   compaction_.Sample(member_.current_revision());
   runner_.Start();
   checks_.Start();
-  member_.Start([this, ready = std::move(ready)]() mutable {
-    ports_.executor->Post([this, ready = std::move(ready)]() mutable {
-      on_ready_ = std::move(ready);
-      BecomeReady();
+  relief_.Start();
+  member_.Start([this, alarms = InheritedAlarms(), ready = std::move(ready)]() mutable {
+    for (const health::Alarm& alarm : health().alarms) {
+      if (ports_.is_being_repaired && alarm.member == member_.id() && alarm.name == "CORRUPT")
+        alarms.push_back(alarm);
+    }
+    DisarmAll(std::move(alarms), [this, ready = std::move(ready)]() mutable {
+      ports_.executor->Post([this, ready = std::move(ready)]() mutable {
+        on_ready_ = std::move(ready);
+        BecomeReady();
+      });
     });
   });
+}
+
+std::vector<health::Alarm> Maintenance::InheritedAlarms() const {
+  const health::ClusterHealth now = health();
+  const auto has_served = [](const health::MemberHealth& one) { return !one.client_urls.empty(); };
+  return std::ranges::any_of(now.members, has_served) ? std::vector<health::Alarm>() : now.alarms;
+}
+
+void Maintenance::DisarmAll(std::vector<health::Alarm> alarms, Done done) {
+  if (alarms.empty()) return done();
+  const health::Alarm last = alarms.back();
+  alarms.pop_back();
+  actions_.Disarm(last, "the data that it was about has been replaced",
+                  [this, alarms = std::move(alarms), done = std::move(done)]() mutable {
+                    DisarmAll(std::move(alarms), std::move(done));
+                  });
 }
 
 void Maintenance::BecomeReady() {
@@ -91,6 +123,7 @@ void Maintenance::Stop(absl::AnyInvocable<void()> done) {
     stopped_ = true;
     runner_.Stop();
     checks_.Stop();
+    relief_.Stop();
     serving_.Set(false);
     done();
   });
@@ -167,6 +200,23 @@ void Maintenance::Compact(Done done) {
       compaction_.OnCompacted(*due, ports_.executor->clock().Now());
       done();
     });
+  });
+}
+
+void Maintenance::DisarmRemoved(Done done) {
+  const std::optional<health::Alarm> alarm = DecideDisarm(health());
+  alarm ? actions_.Disarm(*alarm, "its member was removed", std::move(done)) : done();
+}
+
+void Maintenance::Relieve(Done done) {
+  const std::chrono::nanoseconds timeout = member_.options().election_timeout;
+  member_.health().Poll(timeout / 2, std::nullopt, [this, timeout, done = std::move(done)]() mutable {
+    const health::ClusterHealth now = health();
+    const std::optional<MemberId> successor = DecideRelief(now, timeout);
+    if (!successor) return done();
+    actions_.StepDownFor(*successor, now.local.report.stall);
+    // Writes wait during an attempt, so they get as much time before the next.
+    ports_.executor->PostAfter(2 * timeout, std::move(done));
   });
 }
 

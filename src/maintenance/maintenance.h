@@ -30,6 +30,8 @@ class Maintenance {
     std::function<void(absl::Status)> on_fatal;
     std::function<void(bool serving)> on_serving;      ///< see ServingStatus; may be null
     std::function<void(int64_t revision)> on_compact;  ///< before an automatic compaction; may be null
+    std::function<void()> on_polled;                   ///< the member's health is fresh; may be null
+    bool is_being_repaired = false;                    ///< it has given up its data for that of the others
   };
   Maintenance(const Options& options, Ports ports);
 
@@ -47,6 +49,9 @@ class Maintenance {
   using Done = TaskRunner::Done;
 
   void StartMember(absl::AnyInvocable<void()> ready);
+  /// Those that came with a restore: no member of this cluster has ever served.
+  std::vector<health::Alarm> InheritedAlarms() const;
+  void DisarmAll(std::vector<health::Alarm> alarms, Done done);
   void BecomeReady();
   void UpdateServing();
   health::ClusterHealth health() const { return member_.health().Current(); }
@@ -57,6 +62,8 @@ class Maintenance {
   void EndDowngrade(Done done);
   void Compact(Done done);
   void WarnOfReleases(Done done);
+  void DisarmRemoved(Done done);
+  void Relieve(Done done);
 
   const Options options_;
   const Ports ports_;
@@ -66,6 +73,7 @@ class Maintenance {
   // Owned by the executor.
   TaskRunner runner_;
   TaskRunner checks_;  // for tasks that change nothing, and may wait long for a member that hangs
+  TaskRunner relief_;  // a stalled leader finishes no other task
   AutoCompaction compaction_;
   CorruptionChecker corruption_;
   ServingStatus serving_;

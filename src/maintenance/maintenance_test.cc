@@ -91,7 +91,8 @@ TEST(Maintenance, ASingleMemberIsReadyOnlyWithItsVersion) {
     World world(seed);
     world.set_starter(Maintained(&options));
     ASSERT_TRUE(world.Begin().ok());
-    while (!world.ready() && world.Step()) {
+    for (int i = 0; i < 10'000 && !world.ready(); ++i) {
+      if (!world.Step()) world.clock().Set(world.clock().Now() + std::chrono::milliseconds(1));
     }
     EXPECT_TRUE(world.ready()) << seed;
     EXPECT_EQ(world.member().cluster().version(), "3.7.0") << seed;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/planted_bug.h"
 #include "base/version.h"
 
 namespace kvorum::maintenance {
@@ -75,13 +76,59 @@ std::optional<apply::AbilitySwitch> DecideAbilities(const ClusterHealth& health)
 }
 
 std::optional<MemberId> DecideSuccessor(const ClusterHealth& health) {
+  const auto rank = [](const MemberHealth& one) {
+    return std::pair(!one.report || one.is_well(), one.connected_for);
+  };
   const MemberHealth* best = nullptr;
   for (const MemberHealth& one : health.members) {
     if (one.id == health.local.id || !one.votes() || !one.connected_for) continue;
-    if (best == nullptr || one.connected_for > best->connected_for) best = &one;
+    if (best == nullptr || rank(one) > rank(*best)) best = &one;
   }
   if (!health.local.leading_for || best == nullptr) return std::nullopt;
   return best->id;
+}
+
+std::optional<MemberId> DecideRelief(const ClusterHealth& health, std::chrono::nanoseconds election_timeout) {
+  constexpr int kClearlyQuicker = 4;
+  const health::Stall& own = health.local.report.stall;
+  if (!health.local.leading_for || own.time < election_timeout) return std::nullopt;
+  if (IsPlanted(PlantedBug::kStalledLeaderStays)) return std::nullopt;
+  // A vote has to be written to the log.
+  const auto can_vote = [&](const MemberHealth& one) {
+    return one.id == health.local.id ? own.part != health::Stall::Part::kLog : one.is_well();
+  };
+  if (!health.IsQuorum(can_vote)) return std::nullopt;
+  // Members of etcd and of earlier releases do not tell.
+  const auto slowness = [election_timeout](const MemberHealth& one) {
+    return one.report && one.report->log ? one.report->stall.longest_of_late : election_timeout;
+  };
+  const MemberHealth* best = nullptr;
+  for (const MemberHealth& one : health.members) {
+    if (one.id == health.local.id || !one.votes() || !one.is_well() || !one.connected_for) continue;
+    if (best == nullptr || slowness(one) < slowness(*best)) best = &one;
+  }
+  if (best == nullptr || kClearlyQuicker * slowness(*best) > own.time) return std::nullopt;
+  return best->id;
+}
+
+std::optional<health::Alarm> DecideDisarm(const ClusterHealth& health) {
+  const auto found = std::ranges::find(health.alarms, true, &health::Alarm::is_of_removed);
+  return found == health.alarms.end() ? std::nullopt : std::optional(*found);
+}
+
+HashVerdict JudgeOwnHash(const ClusterHealth& health, uint32_t own,
+                         const std::map<MemberId, uint32_t>& others) {
+  HashVerdict verdict = others.empty() ? HashVerdict::kUnknown : HashVerdict::kAgreed;
+  for (const auto& other : others) {
+    if (other.second == own) continue;
+    const auto has_it = [&](const MemberHealth& one) {
+      const auto found = others.find(one.id);
+      return found != others.end() && found->second == other.second;
+    };
+    if (health.IsQuorum(has_it)) return HashVerdict::kOutvoted;
+    verdict = HashVerdict::kDisputed;
+  }
+  return verdict;
 }
 
 }  // namespace kvorum::maintenance

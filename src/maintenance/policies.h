@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 
 #include "absl/status/statusor.h"
@@ -32,7 +33,27 @@ std::optional<cluster::Version> DecideDowngradeEnd(const health::ClusterHealth& 
 /// it ends with the entry that shows a member without it.
 std::optional<apply::AbilitySwitch> DecideAbilities(const health::ClusterHealth& health);
 
-/// Who should lead when this member stops: the voter that has been connected for longest.
+/// Who should lead when this member stops: of the voters that are well, the one connected for longest.
 std::optional<MemberId> DecideSuccessor(const health::ClusterHealth& health);
+
+/// Who should lead instead of this member, which is stalled: a voter that has been clearly quicker of late.
+/// If all are slow, or the others could not elect it, nobody.
+std::optional<MemberId> DecideRelief(const health::ClusterHealth& health,
+                                     std::chrono::nanoseconds election_timeout);
+
+/// An alarm of a member that was removed.
+std::optional<health::Alarm> DecideDisarm(const health::ClusterHealth& health);
+
+// What any member should do about itself.
+
+enum class HashVerdict : uint8_t {
+  kUnknown,  ///< no other member's hash can be compared
+  kAgreed,
+  kDisputed,  ///< some differ, but no majority agrees against this member
+  kOutvoted,
+};
+/// `others` has the hashes of the same revisions as `own`.
+HashVerdict JudgeOwnHash(const health::ClusterHealth& health, uint32_t own,
+                         const std::map<MemberId, uint32_t>& others);
 
 }  // namespace kvorum::maintenance

@@ -105,5 +105,59 @@ TEST(Policies, Successor) {
   EXPECT_FALSE(DecideSuccessor(follower));
 }
 
+TEST(Policies, Relief) {
+  using std::chrono::milliseconds;
+  using Part = health::Stall::Part;
+  constexpr int kSilent = -1;  // a member of etcd
+  const struct {
+    std::string_view picture;
+    Part part;
+    int own;
+    std::vector<int> others;  // their longest stalls
+    uint64_t successor;
+  } cases[] = {
+      {"VVV", Part::kLog, 750, {0, 0}, 0},
+      {"VVV", Part::kLog, 1000, {250, 0}, 3},
+      {"VVV", Part::kDatabase, 1000, {500, 750}, 0},
+      {"VVV", Part::kApply, 5000, {1000, 1500}, 2},
+      {"VVV", Part::kLog, 1000, {kSilent, kSilent}, 0},
+      {"VVV", Part::kLog, 4000, {kSilent, kSilent}, 2},
+      {"VVd", Part::kLog, 9000, {0}, 0},
+      {"VVd", Part::kApply, 1000, {0}, 2},
+      {"VL", Part::kApply, 9000, {0}, 0},
+  };
+  for (const auto& one : cases) {
+    health::ClusterHealth health = health::testing::Picture(one.picture);
+    health.local.report.stall = {.part = one.part, .time = milliseconds(one.own)};
+    for (size_t i = 0; i < one.others.size(); ++i) {
+      health.members[i + 1].report = {.log = health::LogReach(),
+                                      .stall = {.longest_of_late = milliseconds(one.others[i])}};
+      if (one.others[i] == kSilent) health.members[i + 1].report.reset();
+    }
+    EXPECT_EQ(DecideRelief(health, milliseconds(1000)).value_or(MemberId(0)), MemberId(one.successor))
+        << one.picture << " " << one.own;
+  }
+}
+
+TEST(Policies, OnlyAMajorityOfVotersOutvotesAHash) {
+  const struct {
+    std::string_view picture;
+    std::string_view hashes;  // of the members, this one's first
+    HashVerdict verdict;
+  } cases[] = {
+      {"VVV", "a", HashVerdict::kUnknown},      {"VVV", "aaa", HashVerdict::kAgreed},
+      {"VVV", "abb", HashVerdict::kOutvoted},   {"VVV", "aab", HashVerdict::kDisputed},
+      {"VVV", "abc", HashVerdict::kDisputed},   {"VVd", "ab", HashVerdict::kDisputed},
+      {"VV", "ab", HashVerdict::kDisputed},     {"VVLL", "abbb", HashVerdict::kDisputed},
+      {"VVVdd", "abb", HashVerdict::kDisputed}, {"VVVVV", "aabbb", HashVerdict::kOutvoted},
+  };
+  for (const auto& one : cases) {
+    std::map<MemberId, uint32_t> others;
+    for (size_t i = 1; i < one.hashes.size(); ++i)
+      others[MemberId(i + 1)] = static_cast<uint8_t>(one.hashes[i]);
+    EXPECT_EQ(JudgeOwnHash(health::testing::Picture(one.picture), 'a', others), one.verdict) << one.hashes;
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::maintenance

@@ -17,6 +17,7 @@ kvorum_library(member
     proposer.cc
     publisher.cc
     snapshot_installer.cc
+    stall_monitor.cc
     v2_expirer.cc
     v2_gate.cc
     writes.cc

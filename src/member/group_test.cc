@@ -148,14 +148,14 @@ TEST_F(GroupTest, AFollowerAnswersAsSoonAsItsLogIsDurable) {
 
 TEST_F(GroupTest, SaysThatItsDiskIsStuck) {
   World& stuck = leader();
-  EXPECT_FALSE(stuck.member().status().disk_stalled);
+  EXPECT_EQ(stuck.member().condition().stall.Why(), "");
   stuck.HoldDisk(true);
   EXPECT_TRUE(Put(stuck, "a", seconds(3))) << "the others have it";
   group_.Pass(seconds(3));
-  EXPECT_TRUE(stuck.member().status().disk_stalled);
+  EXPECT_EQ(stuck.member().condition().stall.Why(), "a disk write is stuck");
   stuck.HoldDisk(false);
-  group_.Pass(milliseconds(100));
-  EXPECT_FALSE(stuck.member().status().disk_stalled);
+  group_.Pass(milliseconds(300));
+  EXPECT_EQ(stuck.member().condition().stall.Why(), "");
 }
 
 TEST_F(GroupTest, ARestartedMemberFindsItsLeaderAgain) {

@@ -59,6 +59,15 @@ void LeaseRequests::List(MonotonicTime deadline, Done<std::vector<LeaseId>> done
   member_.reads().Confirm(deadline, std::move(confirmed));
 }
 
+/// A leader that is stalled hands over meanwhile, and the next attempt reaches its successor in time. Later
+/// attempts are longer, for a leader that is only slow.
+template <typename T>
+MonotonicTime LeaseRequests::EndOfAttempt(const Request<T>& request) const {
+  const MonotonicTime now = ports_.clock->Now();
+  const auto waited = member_.options().request_timeout() - (request.deadline - now);
+  return std::min(request.deadline, now + std::max(member_.options().election_timeout, waited));
+}
+
 template <typename T>
 void LeaseRequests::Try(RequestPtr<T> request) {
   const MemberStatus status = member_.status();
@@ -71,7 +80,7 @@ void LeaseRequests::Try(RequestPtr<T> request) {
 /// linearizable read.
 template <typename T>
 void LeaseRequests::AskHere(RequestPtr<T> request) {
-  const MonotonicTime deadline = request->deadline;
+  const MonotonicTime deadline = EndOfAttempt(*request);
   absl::AnyInvocable<void(absl::Status)> confirmed = [this, request](absl::Status status) mutable {
     if (!status.ok()) return TryAgain(std::move(request), std::move(status));
     absl::StatusOr<T> answer = request->here();
@@ -91,7 +100,7 @@ void LeaseRequests::AskLeader(MemberId leader, RequestPtr<T> request) {
   }
   // The answer may come inside the call.
   const RequestPtr<T> asked = request;
-  asked->there(member->peer_urls, asked->deadline,
+  asked->there(member->peer_urls, EndOfAttempt(*asked),
                [this, request = std::move(request)](absl::StatusOr<T> answer) mutable {
                  OnAnswer(std::move(request), std::move(answer));
                });
@@ -101,7 +110,7 @@ template <typename T>
 void LeaseRequests::OnAnswer(RequestPtr<T> request, absl::StatusOr<T> answer) {
   if (!IsFinal(answer.status())) return TryAgain(std::move(request), TimeoutError());
   if (answer.ok() && !Contradicts(request->id, answer)) return request->done(std::move(answer));
-  const MonotonicTime deadline = request->deadline;
+  const MonotonicTime deadline = EndOfAttempt(*request);
   absl::AnyInvocable<void(absl::Status)> confirmed =
       [this, request = std::move(request), answer = std::move(answer)](const absl::Status& status) mutable {
         if (status.ok() && !Contradicts(request->id, answer)) return request->done(std::move(answer));
@@ -130,9 +139,10 @@ void LeaseRequests::TryAgain(RequestPtr<T> request, absl::Status overdue) {
     }
   }
   if (number == 0) return request->done(StoppedError());
-  ports_.apply_executor->PostAfter(kRetryInterval, [this, number, request = std::move(request)]() mutable {
-    if (StopWaiting(number)) Try(std::move(request));
-  });
+  ports_.maintenance_executor->PostAfter(kRetryInterval,
+                                         [this, number, request = std::move(request)]() mutable {
+                                           if (StopWaiting(number)) Try(std::move(request));
+                                         });
 }
 
 bool LeaseRequests::StopWaiting(uint64_t number) {

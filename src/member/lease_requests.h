@@ -38,6 +38,8 @@ class LeaseRequests final : public Leases {
   using RequestPtr = std::shared_ptr<Request<T>>;  // shared with the one callback that is under way
 
   template <typename T>
+  MonotonicTime EndOfAttempt(const Request<T>& request) const;
+  template <typename T>
   void Try(RequestPtr<T> request);
   template <typename T>
   void AskHere(RequestPtr<T> request);

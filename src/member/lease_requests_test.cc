@@ -41,7 +41,8 @@ class LeaseRequestsTest : public ::testing::Test {
   testing::FakeMember member_{&clock_};
   ManualExecutor executor_{&clock_};
   FakeCalls calls_;
-  Ports ports_{.clock = &clock_, .apply_executor = &executor_, .calls = &calls_, .logger = &NullLogger()};
+  Ports ports_{
+      .clock = &clock_, .maintenance_executor = &executor_, .calls = &calls_, .logger = &NullLogger()};
   LeaseRequests requests_{&member_, &member_.mutable_lessor(), [] {}, ports_};
   std::optional<absl::StatusOr<int64_t>> ttl_;
 };

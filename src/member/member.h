@@ -18,6 +18,7 @@
 #include "member/reads.h"
 #include "member/writes.h"
 #include "raft/storage.h"
+#include "replication/peer_marks.h"
 
 namespace kvorum::member {
 
@@ -30,6 +31,9 @@ struct StartState {
   std::vector<cluster::Member> bootstrap_members;
   /// Joining a cluster that exists: who is in it, so that they can be reached before the log tells.
   std::vector<cluster::Member> known_members;
+  raft::EntryId floor;      ///< see raft::Config
+  bool heeds_marks = true;  ///< see replication::PeerMarks
+  health::Repair repair;
 };
 
 /// What a member shows of itself; a copy.
@@ -50,8 +54,13 @@ struct MemberStatus {
   bool ready = false;  ///< has published itself: clients may be served
   raft::Role raft_role = raft::Role::kFollower;
   uint64_t vote = 0;
-  /// A write of the log has been under way for longer than two election timeouts.
-  bool disk_stalled = false;
+};
+
+/// The part of a member's report that takes longer to get than MemberStatus.
+struct Condition {
+  health::LogReach log;
+  health::Stall stall;
+  health::Repair repair;
 };
 
 /// One member of a cluster: the replicated log, the state that it is applied to, and a narrow interface for
@@ -81,6 +90,8 @@ class Member {
   virtual health::HealthPoller& health() = 0;
   /// For the transport.
   virtual PeerReceiver& peers() = 0;
+  /// See replication::PeerMarks.
+  virtual void SetMarks(replication::PeerMarks::Marks /*marks*/) {}
 
   // The state, for reading.
 
@@ -88,6 +99,7 @@ class Member {
   MemberId id() const { return cluster().local(); }
   ClusterId cluster_id() const { return cluster().id(); }
   virtual MemberStatus status() const = 0;
+  virtual Condition condition() const = 0;
   /// The same as in the status, but cheaper.
   virtual uint64_t applied_index() const { return status().applied_index; }
   int64_t current_revision() { return reads().current_revision(); }

@@ -34,7 +34,7 @@ MonotonicTime MemberChanges::Bound(MonotonicTime deadline) const {
 }
 
 void MemberChanges::Refuse(absl::Status status, Done done) {
-  ports_.apply_executor->Post(
+  ports_.maintenance_executor->Post(
       [status = std::move(status), done = std::move(done)]() mutable { done(std::move(status)); });
 }
 

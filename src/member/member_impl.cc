@@ -74,7 +74,31 @@ StateObserver::Hooks MemberImpl::HooksOfState() {
       .on_quota_exceeded = [this] { RaiseNoSpace(); }};
 }
 
+StallMonitor::Ports MemberImpl::PortsOfStalls() {
+  using Work = StallMonitor::Work;
+  const auto work = [](std::optional<MonotonicTime> since) {
+    return since ? Work(since->time_since_epoch().count()) : std::nullopt;
+  };
+  return {
+      .executor = ports_.maintenance_executor,
+      .log = [this, work] { return work(loop_->OldestWrite()); },
+      .database = [this, work] { return work(ports_.backend->committing_since()); },
+      .apply = ports_.apply_executor,
+      // Building the index of a snapshot is one long task.
+      .apply_progress = [this] { return shared_->installing.load() ? std::nullopt : Work(applied_index()); },
+      .raft = ports_.raft_executor,
+      .on_late_thread =
+          [this] {
+            requests_.AnswerOverdueClients();
+            loop_->ExpireReads(ports_.clock->Now());
+          },
+      .logger = ports_.logger,
+      .metrics = metrics_.registry()};
+}
+
 absl::Status MemberImpl::Open(StartState start) {
+  repair_ = start.repair;
+  metrics_.ShowRepair(repair_);
   KVORUM_RETURN_IF_ERROR(state_.Open(*start.log));
   state_.store().watch_hub().SetBehindCallback(
       [this] { ports_.background_executor->Post([this] { CatchUpWatchers(); }); });
@@ -103,7 +127,8 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                              .on_leading = [this] { OnLeading(); }},
                                             options_, ports_);
 
-  replication::Core::Setup setup{.id = raft::NodeId(start.id.value()), .applied = raft::Index(applied.index)};
+  replication::Core::Setup setup{
+      .id = raft::NodeId(start.id.value()), .applied = raft::Index(applied.index), .floor = start.floor};
   if (applied.index > 0 && !IsPlanted(PlantedBug::kConfChangeForgotten)) {
     setup.conf_state = state_.conf_state();
   }
@@ -128,7 +153,8 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   reads_ = std::make_unique<ConfirmedReads>(&state_, loop_.get(), shared_.get(), &options_, ports_.clock);
   database_ = std::make_unique<LocalDatabase>(&state_.store(), apply_loop_.get(), compactor_.get(), &metrics_,
                                               ports_);
-  peer_gate_ = std::make_unique<PeerGate>(&state_, loop_.get(), options_.election_timeout, &ports_);
+  peer_gate_ = std::make_unique<PeerGate>(&state_, loop_.get(), shared_.get(), options_.election_timeout,
+                                          start.heeds_marks, &ports_);
   lease_keeper_ = std::make_unique<LeaseKeeper>(&state_.lessor(), &proposer_, &metrics_, ports_,
                                                 options_.election_timeout);
   changes_.Connect(loop_.get(), lease_keeper_.get());
@@ -156,6 +182,7 @@ void MemberImpl::Start(absl::AnyInvocable<void()> ready) {
              {"cluster-version", version.empty() ? "to_be_decided" : version.substr(0, version.rfind('.'))});
   apply_loop_->Start();
   health_.Start();
+  stalls_.Start();
   ports_.apply_executor->Post([this, ready = std::move(ready)]() mutable { Run(std::move(ready)); });
 }
 
@@ -178,6 +205,7 @@ void MemberImpl::OnLeading() {
 void MemberImpl::Stop(absl::AnyInvocable<void()> done) {
   stopped_.store(true);
   health_.Stop();
+  stalls_.Stop();
   peer_gate_->Stop();
   database_->Stop();
   lease_requests_->Stop();
@@ -216,9 +244,16 @@ MemberStatus MemberImpl::status() const {
   status.elected_at = shared_->elected_at.load(std::memory_order_acquire);
   status.ready = ready_.load(std::memory_order_acquire);
   status.vote = shared_->vote.load(std::memory_order_relaxed);
-  const std::optional<MonotonicTime> write = loop_->OldestWrite();
-  status.disk_stalled = write && ports_.clock->Now() - *write > 2 * options_.election_timeout;
   return status;
+}
+
+Condition MemberImpl::condition() const {
+  return {.log = {.last_term = shared_->last_term.load(std::memory_order_acquire),
+                  .last_index = shared_->last_index.load(std::memory_order_acquire),
+                  .mark = shared_->mark.load(std::memory_order_acquire),
+                  .is_refilling = shared_->below_floor.load(std::memory_order_acquire)},
+          .stall = stalls_.Current(),
+          .repair = repair_};
 }
 
 void MemberImpl::RaiseNoSpace() {

@@ -21,6 +21,7 @@
 #include "member/publisher.h"
 #include "member/shared_state.h"
 #include "member/snapshot_installer.h"
+#include "member/stall_monitor.h"
 #include "member/state_observer.h"
 #include "member/v2_clock.h"
 #include "member/v2_expirer.h"
@@ -41,6 +42,8 @@ class MemberImpl final : public Member {
 
   const MemberOptions& options() const override { return options_; }
   MemberStatus status() const override;
+  Condition condition() const override;
+  void SetMarks(replication::PeerMarks::Marks marks) override { loop_->SetMarks(std::move(marks)); }
   uint64_t applied_index() const override { return shared_->applied.load(std::memory_order_acquire); }
 
   Writes& writes() override { return proposer_; }
@@ -65,6 +68,7 @@ class MemberImpl final : public Member {
   apply::StateOptions OptionsOfState(MemberId id, ClusterId cluster_id);
   StateObserver::Hooks HooksOfState();
   absl::Status OpenLoop(StartState start);
+  StallMonitor::Ports PortsOfStalls();
   void AddPeers(const StartState& start);
   void Run(absl::AnyInvocable<void()> ready);
   void StopParts(absl::AnyInvocable<void()> done);
@@ -91,6 +95,8 @@ class MemberImpl final : public Member {
   MemberChanges changes_{&state_.cluster(), &health_,  &proposer_, &downgrades_,
                          shared_.get(),     &metrics_, options_,   ports_};
   Publisher publisher_{&state_.cluster(), &health_, &proposer_, options_, ports_};
+  StallMonitor stalls_{options_, PortsOfStalls()};
+  health::Repair repair_;  // constant after Open
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<SnapshotInstaller> installer_;
   std::unique_ptr<ApplyLoop> apply_loop_;

@@ -39,6 +39,8 @@ class Membership {
   /// timeouts.
   virtual void MoveLeader(MemberId to, MonotonicTime deadline,
                           absl::AnyInvocable<void(absl::Status)> done) = 0;
+  /// Asks `to` to take over, and waits for neither the disk nor the apply thread.
+  virtual void StepDownFor(MemberId to) = 0;
   /// `done` gets the cluster's version.
   virtual void ChangeDowngrade(DowngradeAction action, std::string target_version, MonotonicTime deadline,
                                absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) = 0;

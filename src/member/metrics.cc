@@ -119,4 +119,15 @@ metrics::Histogram& Metrics::ApplyDuration(uint32_t kind, bool success) {
   return *cached;
 }
 
+void Metrics::ShowRepair(const health::Repair& repair) {
+  registry()
+      ->NewCounter("kvorum_server_repairs_total",
+                   "How often this member has replaced its data with that of the others.")
+      .Add(repair.count);
+  registry()
+      ->NewGauge("kvorum_server_last_repair_timestamp_seconds",
+                 "When this member last found its data damaged or lost.")
+      .Set(repair.time.time_since_epoch() / std::chrono::seconds(1));
+}
+
 }  // namespace kvorum::member

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/metrics.h"
 #include "cluster/cluster.h"
+#include "health/cluster_health.h"
 #include "member/shared_state.h"
 
 namespace kvorum::member {
@@ -20,6 +21,7 @@ class Metrics {
   Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const SharedState> state,
           int64_t quota_bytes);
 
+  void ShowRepair(const health::Repair& repair);
   metrics::Registry* registry() { return &registry_; }
   void SetClusterVersion(const std::string& version);
   void SetAbilities(const cluster::Abilities& in_use);

@@ -10,6 +10,7 @@ namespace {
 
 health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
   const MemberStatus status = member.status();
+  const Condition condition = member.condition();
   const backend::Sizes sizes = member.database().sizes();
   return {.id = member.id(),
           .role = status.role,
@@ -21,7 +22,11 @@ health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
                      .database_bytes_in_use = sizes.in_use_bytes,
                      .quota_bytes = member.options().quota_bytes,
                      .started = status.started,
-                     .disk_stalled = status.disk_stalled},
+                     .log = condition.log,
+                     .stall = condition.stall,
+                     .repair = condition.repair,
+                     .cluster = member.cluster_id(),
+                     .id = member.id()},
           .is_electing = status.is_electing,
           .leading_for = status.is_leader ? std::optional(now - status.elected_at) : std::nullopt};
 }
@@ -38,8 +43,10 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
   health.abilities_in_use = cluster.abilities_in_use();
   for (const apply::Alarm& alarm : member.alarms()) {
     const bool named = alarm.type == apply::AlarmType::kNoSpace || alarm.type == apply::AlarmType::kCorrupt;
-    health.alarms.push_back(
-        {.member = alarm.member, .name = named ? apply::AlarmName(alarm.type) : "UNKNOWN"});
+    health.alarms.push_back({.member = alarm.member,
+                             .name = named ? apply::AlarmName(alarm.type) : "UNKNOWN",
+                             .type = static_cast<int32_t>(alarm.type),
+                             .is_of_removed = cluster.IsRemoved(alarm.member)});
   }
   for (cluster::Member& entry : cluster.members()) {
     health::MemberHealth& one = health.members.emplace_back(health::MemberHealth{std::move(entry)});

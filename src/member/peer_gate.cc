@@ -10,7 +10,8 @@ namespace kvorum::member {
 void PeerGate::Receive(raft::Message message) {
   // A snapshot comes with its database, through ReceiveSnapshot.
   if (message.type == raft::MessageType::kSnap) return;
-  if (IsFromRemoved(message)) return;
+  if (IsFromRemoved(message) || IsFromBeforeRestore(message)) return;
+  if (!heeds_marks_) replication::PeerMarks::Erase(message);
   if (message.type == raft::MessageType::kHeartbeat) state_.lessor().OnLeaderHeard(election_timeout_ / 2);
   loop_.Receive(std::move(message));
 }
@@ -20,6 +21,28 @@ bool PeerGate::IsFromRemoved(const raft::Message& message) const {
   KVORUM_LOG(*ports_.logger, kWarn, "rejected Raft message from removed member",
              LogField::Id("local-member-id", state_.cluster().local().value()),
              LogField::Id("removed-member-id", message.from.value()));
+  return true;
+}
+
+/// A restore with the same token gives the same ids. A member that still has its old directory then has
+/// marks beyond this log, although it has never served in this cluster. It is the one that is wrong.
+bool PeerGate::IsFromBeforeRestore(const raft::Message& message) {
+  const bool was_left_out = left_out_.load(std::memory_order_relaxed) == message.from;
+  if (!replication::PeerMarks::CarriesMark(message.type)) return was_left_out;
+  const auto is_left_out = [&] {
+    const std::optional<cluster::Member> sender = state_.cluster().Find(MemberId(message.from.value()));
+    return began_with_data_ && sender && sender->client_urls.empty();
+  };
+  if (message.reject_hint.value() <= shared_.last_index.load(std::memory_order_relaxed) || !is_left_out()) {
+    if (was_left_out) left_out_.store(raft::kNoNode);
+    return false;
+  }
+  if (was_left_out) return true;
+  left_out_.store(message.from);
+  KVORUM_LOG(*ports_.logger, kError,
+             "ignoring a member that has the data from before this cluster was restored; empty its data "
+             "directory, and start it with --initial-cluster-state=existing",
+             LogField::Id("remote-member-id", message.from.value()));
   return true;
 }
 

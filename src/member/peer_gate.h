@@ -9,14 +9,19 @@
 
 namespace kvorum::member {
 
-/// Lets the messages of other members through to the replicated log, except those of removed members, and
-/// notices when this member was removed itself. Thread-safe.
+/// Lets the messages of other members through to the replicated log, except those of removed members and of
+/// those that were left out of a restore, and notices when this member was removed itself. Thread-safe.
 class PeerGate final : public PeerReceiver {
  public:
   /// Borrows everything.
-  PeerGate(apply::State* state, replication::RaftLoop* loop, std::chrono::nanoseconds election_timeout,
-           const Ports* ports)
-      : state_(*state), loop_(*loop), election_timeout_(election_timeout), ports_(*ports) {}
+  PeerGate(apply::State* state, replication::RaftLoop* loop, const replication::SharedState* shared,
+           std::chrono::nanoseconds election_timeout, bool heeds_marks, const Ports* ports)
+      : state_(*state),
+        loop_(*loop),
+        shared_(*shared),
+        election_timeout_(election_timeout),
+        heeds_marks_(heeds_marks),
+        ports_(*ports) {}
 
   /// Calls Ports::on_removed, once, unless the member is stopping anyway.
   void OnRemoved();
@@ -31,12 +36,17 @@ class PeerGate final : public PeerReceiver {
 
  private:
   bool IsFromRemoved(const raft::Message& message) const;
+  bool IsFromBeforeRestore(const raft::Message& message);
 
   apply::State& state_;
   replication::RaftLoop& loop_;
+  const replication::SharedState& shared_;
   const std::chrono::nanoseconds election_timeout_;
+  const bool heeds_marks_;
+  const bool began_with_data_ = state_.store().current_revision() > 1;
   const Ports& ports_;
   std::atomic<bool> ending_{false};
+  std::atomic<raft::NodeId> left_out_{raft::kNoNode};  // of a restore, by its last mark
 };
 
 }  // namespace kvorum::member

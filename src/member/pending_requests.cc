@@ -72,12 +72,12 @@ void PendingRequests::Expire(replication::ProposalId id) {
   if (it != shard.requests.end()) it->second.deadline = MonotonicTime::min();
 }
 
-std::vector<PendingRequest> PendingRequests::TakeOverdue(MonotonicTime now, bool* left) {
+std::vector<PendingRequest> PendingRequests::TakeOverdue(MonotonicTime now, bool* left, bool with_own) {
   std::vector<PendingRequest> overdue;
   for (Shard& shard : shards_) {
     absl::MutexLock lock(&shard.mutex);
     for (auto it = shard.requests.begin(); it != shard.requests.end();) {
-      if (it->second.deadline > now) {
+      if (it->second.deadline > now || (it->second.is_own && !with_own)) {
         ++it;
         continue;
       }
@@ -119,9 +119,19 @@ void PendingRequests::AnswerOverdue() {
   watched_.store(false);
   if (stopped_) return;
   bool left = false;
+  TellOverdue(TakeOverdue(ports_.clock->Now(), &left));
+  if (left) Watch();
+}
+
+void PendingRequests::AnswerOverdueClients() {
+  bool left = false;
+  TellOverdue(TakeOverdue(ports_.clock->Now(), &left, /*with_own=*/false));
+}
+
+void PendingRequests::TellOverdue(std::vector<PendingRequest> overdue) {
   std::vector<Answer> answers;
   std::optional<health::ClusterHealth> health;
-  for (PendingRequest& request : TakeOverdue(ports_.clock->Now(), &left)) {
+  for (PendingRequest& request : overdue) {
     if (!health) health = health_.Current();
     metrics_.proposals_failed.Add();
     absl::Status why = WhyOverdue(request, *health);
@@ -129,7 +139,6 @@ void PendingRequests::AnswerOverdue() {
     answers.push_back({std::move(request), {.status = std::move(why), .overdue = id}});
   }
   Deliver(answers);
-  if (left) Watch();
 }
 
 void PendingRequests::Deliver(std::vector<Answer>& answers) {

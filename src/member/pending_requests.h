@@ -23,8 +23,9 @@ struct PendingRequest {
   apply::RequestId id;
   MonotonicTime start;
   MonotonicTime deadline;
-  size_t bytes = 0;  ///< of the entry, as far as the limits count it
-  Bytes entry;       ///< null: it is proposed but once
+  size_t bytes = 0;     ///< of the entry, as far as the limits count it
+  Bytes entry;          ///< null: it is proposed but once
+  bool is_own = false;  ///< of the member, not of a client
   apply::Done done;
 };
 
@@ -34,7 +35,7 @@ struct PendingRequest {
 /// In shards, one for each thread that proposes, or for a few: a thread shares its shard's lock and memory
 /// with the applier alone. A request's number, which is given here, says which is its own.
 ///
-/// Thread-safe; answers are given on the apply executor.
+/// Thread-safe; answers are given on the apply executor, except by AnswerOverdueClients.
 class PendingRequests final : public replication::Waiters {
  public:
   PendingRequests(const MemberOptions& options, const Ports& ports, SharedState* state,
@@ -48,6 +49,8 @@ class PendingRequests final : public replication::Waiters {
   PendingRequest Take(apply::RequestId id);
   void Expire(replication::ProposalId id) override;
   std::vector<Waiting> All() override;
+  /// For when the apply executor is held up.
+  void AnswerOverdueClients();
 
   // On the apply executor.
 
@@ -77,7 +80,8 @@ class PendingRequests final : public replication::Waiters {
   /// `count` more, or fewer, wait.
   void Count(Shard& shard, int64_t count, int64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard.mutex);
   /// Those whose time is over by `now`, by id. `left`: whether there are others.
-  std::vector<PendingRequest> TakeOverdue(MonotonicTime now, bool* left);
+  std::vector<PendingRequest> TakeOverdue(MonotonicTime now, bool* left, bool with_own = true);
+  void TellOverdue(std::vector<PendingRequest> overdue);
   /// Sees to it that somebody looks for those whose time is over.
   void Watch();
   void AnswerOverdue();

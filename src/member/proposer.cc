@@ -92,7 +92,7 @@ absl::Status Proposer::CheckQuota(int64_t cost_bytes) {
 
 void Proposer::Refuse(absl::Status why, apply::Done done) {
   metrics_.proposals_failed.Add();
-  ports_.apply_executor->Post(
+  ports_.maintenance_executor->Post(
       [why = std::move(why), done = std::move(done)]() mutable { done({.status = std::move(why)}); });
 }
 
@@ -121,6 +121,7 @@ void Proposer::ProposeEntry(apply::RequestId id, Bytes entry, apply::Done done, 
                  .start = now,
                  .deadline = deadline,
                  .entry = leader == Leader::kThisMember ? Bytes() : entry,
+                 .is_own = true,
                  .done = std::move(done)});
   replication::Proposal proposal{
       .id = replication::ProposalId(id.value()), .entry = std::move(entry), .deadline = deadline};

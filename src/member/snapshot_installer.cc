@@ -13,6 +13,7 @@ void SnapshotInstaller::Run(raft::Snapshot snapshot, absl::AnyInvocable<void(abs
   auto job = std::make_shared<Job>(
       Job{.snapshot = std::move(snapshot), .done = std::move(done), .start = ports_.clock->Now()});
   parts_.metrics->snapshot_apply_in_progress.Set(1);
+  parts_.shared->installing.store(true);
   parts_.compactor->Pause();
   ports_.snapshots->OpenDatabase(
       index, [this, job](absl::StatusOr<std::unique_ptr<backend::ReadView>> database) mutable {
@@ -43,6 +44,7 @@ void SnapshotInstaller::TakeOver(const std::shared_ptr<Job>& job, absl::Status s
     ports_.snapshots->ReleaseDatabases(job->snapshot.metadata.index);
     parts_.compactor->Resume();
     parts_.metrics->snapshot_apply_in_progress.Set(0);
+    parts_.shared->installing.store(false);
     KVORUM_LOG(*ports_.logger, kInfo, "applied snapshot", {"snapshot-index", index},
                {"current-revision", parts_.state->store().current_revision()},
                {"took", ports_.clock->Now() - job->start});

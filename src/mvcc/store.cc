@@ -18,8 +18,11 @@ constexpr size_t kVisitedBytesPerHold = 256 << 10;
 /// One reading of history ends with the revision that exceeds this.
 constexpr size_t kHistoryBytesPerRead = 1 << 20;
 
-absl::Status MissingRecordError(int64_t revision) {
-  return absl::DataLossError(fmt::format("a record of revision {} or before is missing", revision));
+absl::Status ReportMissing(backend::Backend& backend, int64_t revision) {
+  absl::Status damage =
+      absl::DataLossError(fmt::format("a record of revision {} or before is missing", revision));
+  backend.ReportDamage(damage);
+  return damage;
 }
 
 }  // namespace
@@ -67,7 +70,7 @@ absl::StatusOr<KeyChanges> StoreImpl::Changes(std::string_view key, int64_t befo
       KVORUM_ASSIGN_OR_RETURN(
           const auto record,
           result.pin->Get(backend::Bucket::kKey, RevisionKey(item.revision(), deleted).view()));
-      if (!record && item.main >= compact_revision()) return MissingRecordError(item.main);
+      if (!record && item.main >= compact_revision()) return ReportMissing(*backend_, item.main);
       if (!record) break;  // a compaction came this far meanwhile
       bytes += record->size();
       result.changes.push_back({.revision = item.revision(), .record = *record, .deleted = deleted});
@@ -154,7 +157,7 @@ absl::StatusOr<RangeResult> StoreImpl::Read(const RangeOptions& options, std::op
                                               : Fetch(found->revisions, &result);
     if (!complete.ok()) return complete.status();
     if (*complete) return result;
-    if (compact_revision() <= found->at) return MissingRecordError(found->at);
+    if (compact_revision() <= found->at) return ReportMissing(*backend_, found->at);
     if (options.revision > 0) return CompactedError();
   }
 }
@@ -334,7 +337,7 @@ absl::StatusOr<std::optional<std::string_view>> StoreImpl::RecordAt(backend::Rea
   if (!found.has_value()) return std::nullopt;
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> record,
                           view.Get(backend::Bucket::kKey, RevisionKey(*found).view()));
-  if (!record.has_value() && revision >= compact_revision()) return MissingRecordError(revision);
+  if (!record.has_value() && revision >= compact_revision()) return ReportMissing(*backend_, revision);
   return record;
 }
 

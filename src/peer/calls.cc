@@ -147,6 +147,7 @@ class Calls final : public member::PeerCalls {
         deadline, std::move(done), [](const ClientResponse& response) -> absl::StatusOr<health::Report> {
           if (response.status == 412)
             return absl::FailedPreconditionError("a member of another cluster answers at its peer URL");
+          if (response.status == 503) return UnexpectedStatus(response);  // it is starting
           if (response.status != 200) return member::NoReportError();
           kvorumpb::MemberReport report;
           if (!report.ParseFromString(response.body)) {

@@ -24,6 +24,9 @@ struct Config {
   Storage* storage = nullptr;  ///< borrowed
   /// The last applied entry, when the user remembers it across restarts.
   Index applied;
+  /// For a node that has lost its log: no entry that it may have acknowledged was beyond this. Until its log
+  /// is as far, it does not campaign, and votes as if its log ended here.
+  EntryId floor;
   /// Encoded entries in one append message (at least one goes).
   uint64_t max_size_per_message = 1 << 20;
   /// Encoded entries in one Ready's committed entries; 0: as max_size_per_message.

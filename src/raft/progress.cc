@@ -63,6 +63,11 @@ void Progress::BecomeSnapshot(Index snapshot_index) {
   sent_commit = snapshot_index;
 }
 
+void Progress::ForgetMatch() {
+  if (state != ProgressState::kSnapshot) BecomeProbe();
+  match = Index(0);
+}
+
 void Progress::SentEntries(size_t entries, uint64_t bytes) {
   switch (state) {
     case ProgressState::kReplicate:

@@ -61,6 +61,8 @@ struct Progress {
   void BecomeProbe();
   void BecomeReplicate();
   void BecomeSnapshot(Index snapshot_index);
+  /// The follower has lost its log. Probing finds out how much it has.
+  void ForgetMatch();
   /// `entries` entries with `bytes` of payload were sent.
   void SentEntries(size_t entries, uint64_t bytes);
   /// The follower has everything up to `index`; false where that was known.

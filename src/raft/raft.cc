@@ -53,6 +53,7 @@ Raft::Raft(const Config& config)
       disable_proposal_forwarding_(config.disable_proposal_forwarding),
       disable_conf_change_validation_(config.disable_conf_change_validation),
       step_down_on_removal_(config.step_down_on_removal),
+      floor_(config.floor),
       window_(static_cast<size_t>(config.max_inflight_messages), config.max_inflight_bytes),
       log_(*config.storage, *config.logger, config.max_committed_size_per_ready,
            config.async_storage_writes && !config.apply_before_durable ? RaftLog::ApplyUnstable::kNo

@@ -19,6 +19,9 @@ namespace kvorum::raft {
 /// The context of a vote request that the leader asked for: it is answered also where the leader is heard of.
 inline constexpr std::string_view kCampaignTransfer = "CampaignTransfer";
 
+/// The context of a rejected append that says: what the sender has acknowledged before is no longer true.
+inline constexpr std::string_view kLogLost = "LogLost";
+
 /// The state machine behind `RawNode`: takes messages, fills an outbox. One handler a message:
 ///
 ///   Step -> term rules -> StepFollower / StepCandidate / StepLeader -> Handle…
@@ -62,6 +65,9 @@ class Raft {
   NodeId lead_transferee() const { return lead_transferee_; }
   /// False where a conf change in the log may not be applied yet: another one would be dropped.
   bool MayChangeMembership() const { return pending_conf_index_ <= log_.applied(); }
+  /// See Config::floor.
+  EntryId floor() const { return floor_; }
+  bool IsBelowFloor() const { return log_.LastEntryId() < floor_; }
   HardState hard_state() const { return {.term = term_, .vote = vote_, .commit = log_.committed()}; }
   SoftState soft_state() const { return {.lead = lead_, .role = role_}; }
   const Membership& membership() const { return membership_; }
@@ -174,6 +180,7 @@ class Raft {
   const bool disable_proposal_forwarding_;
   const bool disable_conf_change_validation_;
   const bool step_down_on_removal_;
+  const EntryId floor_;
   const Inflights window_;  ///< empty; what a new progress starts with
 
   // ---- persistent state (paper fig. 2), handed out as HardState ----

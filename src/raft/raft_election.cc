@@ -10,7 +10,8 @@ namespace kvorum::raft {
 
 bool Raft::Promotable() const {
   const auto own = membership_.progress.find(id_);
-  return own != membership_.progress.end() && !own->second.is_learner && !log_.HasUnstableSnapshot();
+  return own != membership_.progress.end() && !own->second.is_learner && !log_.HasUnstableSnapshot() &&
+         !IsBelowFloor();
 }
 
 bool Raft::HasUnappliedConfChange() const {
@@ -84,7 +85,9 @@ void Raft::HandleVoteRequest(const Message& message) {
   const bool can_vote = vote_ == message.from ||
                         ((vote_ == kNoNode || IsPlanted(PlantedBug::kTwoVotes)) && lead_ == kNoNode) ||
                         (pre_vote && message.term > term_);
-  const bool up_to_date = log_.IsUpToDate({.term = message.log_term, .index = message.index});
+  const EntryId theirs{.term = message.log_term, .index = message.index};
+  const bool up_to_date =
+      log_.IsUpToDate(theirs) && (theirs >= floor_ || IsPlanted(PlantedBug::kFloorIgnored));
   const bool granted = can_vote && (up_to_date || IsPlanted(PlantedBug::kVoteForShorterLog));
   // A learner votes too: whoever asks may know a later configuration, in which it is a voter.
   KVORUM_LOG(

@@ -153,7 +153,16 @@ void Raft::HandleAppend(Message&& message) {
 }
 
 void Raft::HandleHeartbeat(const Message& message) {
-  log_.CommitTo(message.commit);
+  if (message.commit > log_.LastIndex() && IsBelowFloor()) {
+    Send({.type = MessageType::kAppResp,
+          .to = message.from,
+          .index = message.commit,
+          .reject = true,
+          .reject_hint = log_.LastIndex(),
+          .context = Bytes::Copy(kLogLost)});
+  } else {
+    log_.CommitTo(message.commit);
+  }
   Send({.type = MessageType::kHeartbeatResp, .to = message.from, .context = message.context});
 }
 

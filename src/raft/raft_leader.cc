@@ -292,9 +292,12 @@ bool Raft::MaybeCommit() {
 
 void Raft::HandleAppendResp(const Message& message, Progress& progress) {
   progress.recent_active = true;
-  if (message.reject) {
+  if (message.reject && message.context.view() == kLogLost) {
+    // To believe less is always safe, so a late or repeated message does no harm.
+    if (!IsPlanted(PlantedBug::kMatchKept)) progress.ForgetMatch();
+  } else if (message.reject) {
     HandleAppendRejected(message, progress);
-  } else {
+  } else if (message.index <= log_.LastIndex()) {  // more has only a member of another history
     HandleAppendAccepted(message, progress);
   }
 }

@@ -14,14 +14,6 @@
 
 namespace kvorum::raft {
 
-/// A position in the log, and the term of the entry there.
-struct EntryId {
-  Term term;
-  Index index;
-
-  bool operator==(const EntryId&) const = default;
-};
-
 /// The whole log: the stable storage, then the unstable end, with the marks of how far it is committed and
 /// applied. Source: docs/reference/raft.md, "The log".
 ///

@@ -29,6 +29,15 @@ inline constexpr NodeId kAppendThread{std::numeric_limits<uint64_t>::max()};
 inline constexpr NodeId kApplyThread{std::numeric_limits<uint64_t>::max() - 1};
 inline constexpr uint64_t kNoLimit = std::numeric_limits<uint64_t>::max();
 
+/// A position in the log, and the term of the entry there. Of two logs, the one that ends in the greater is
+/// more up to date.
+struct EntryId {
+  Term term;
+  Index index;
+
+  auto operator<=>(const EntryId&) const = default;
+};
+
 enum class EntryType : uint8_t { kNormal = 0, kConfChange = 1, kConfChangeV2 = 2 };
 
 struct Entry {

@@ -29,6 +29,7 @@ class Core {
     /// The configuration as of `applied`. If there is none, the log's snapshot has it.
     std::optional<raft::ConfState> conf_state;
     raft::Index applied;
+    raft::EntryId floor;  ///< see raft::Config
     /// The first members of a new cluster; empty on a restart.
     std::vector<raft::RawNode::Peer> founders;
   };

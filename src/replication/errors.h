@@ -1,6 +1,8 @@
 #pragma once
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 
 namespace kvorum::replication {
 
@@ -10,5 +12,13 @@ inline absl::Status StoppedError() { return absl::UnavailableError("etcdserver: 
 inline absl::Status TimeoutError() { return absl::UnavailableError("etcdserver: request timed out"); }
 inline absl::Status LeaderChangedError() { return absl::UnavailableError("etcdserver: leader changed"); }
 inline absl::Status NotLeaderError() { return absl::FailedPreconditionError("etcdserver: not leader"); }
+
+inline constexpr absl::string_view kForgottenPrefix = "this member has lost a part of its log: ";
+inline absl::Status ForgottenError(absl::string_view evidence) {
+  return absl::DataLossError(absl::StrCat(kForgottenPrefix, evidence));
+}
+inline bool IsForgotten(const absl::Status& status) {
+  return absl::StartsWith(status.message(), kForgottenPrefix);
+}
 
 }  // namespace kvorum::replication

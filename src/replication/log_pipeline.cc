@@ -9,8 +9,8 @@
 namespace kvorum::replication {
 namespace {
 
-/// A larger write goes to the log writer, so that the next messages can be read meanwhile.
-constexpr uint64_t kMaxInlineBytes = uint64_t{16} << 10;
+/// So many writes wait only for a disk that hangs.
+constexpr size_t kMaxWaitingWrites = 16384;
 /// How long a follower that got a snapshot has to ask for the entries after it.
 constexpr std::chrono::seconds kPinTime(30);
 
@@ -47,6 +47,7 @@ void LogPipeline::Append(raft::Message&& message) {
         .index = metadata.index, .term = metadata.term, .conf_state = metadata.conf_state};
     last_snapshot_record_ = metadata.index;
   }
+  ++unwritten_count_;
   unwritten_bytes_ += raft::PayloadSize(message.entries);
   write.entries = message.entries;
   Appended appended{.snapshot = std::move(message.snapshot),
@@ -66,13 +67,6 @@ void LogPipeline::FlushHardState() {
   Submit(std::move(write));
 }
 
-bool LogPipeline::ShouldWriteInline(const wal::LogStorage::Write& write) const {
-  if (core_.IsAlone()) return true;
-  // The leader waits for this very write, and for nothing else that is worth a thread switch.
-  return core_.soft_state().role == raft::Role::kFollower &&
-         raft::PayloadSize(write.entries) <= kMaxInlineBytes && parts_.storage->IsQuick();
-}
-
 void LogPipeline::Submit(wal::LogStorage::Write&& write) {
   {
     absl::MutexLock lock(&mutex_);
@@ -80,7 +74,7 @@ void LogPipeline::Submit(wal::LogStorage::Write&& write) {
     oldest_write_.store(write_starts_.front(), std::memory_order_relaxed);
   }
   // No write may overtake one that waits for FlushInline.
-  if (inline_writes_.empty() && !ShouldWriteInline(write)) return parts_.storage->Enqueue(std::move(write));
+  if (inline_writes_.empty() && !core_.IsAlone()) return parts_.storage->Enqueue(std::move(write));
   inline_writes_.push_back(std::move(write));
 }
 
@@ -117,12 +111,15 @@ bool LogPipeline::AwaitsWrites() const {
 
 bool LogPipeline::IsBehind() const { return unwritten_bytes_ > kMaxUncommittedBytes && core_.is_leader(); }
 
+bool LogPipeline::IsClogged() const { return unwritten_count_ > kMaxWaitingWrites; }
+
 // ---- Back from the disk.
 
 void LogPipeline::OnAppended(Appended&& appended) {
   const uint64_t bytes = raft::PayloadSize(appended.entries);
   KVORUM_CHECK(bytes <= unwritten_bytes_, "{} bytes were written of {}", bytes, unwritten_bytes_);
   unwritten_bytes_ -= bytes;
+  --unwritten_count_;
   if (appended.snapshot) return Install(std::move(appended));
   log_.Append(std::move(appended.entries));
   for (raft::Message& response : appended.responses) {

@@ -22,8 +22,8 @@ namespace kvorum::replication {
 ///
 ///     Append ─▶ LogStorage::Enqueue, or FlushInline ─▶ Inbox ─▶ OnAppended ─▶ MemoryLog, responses
 ///
-/// The Raft thread writes the log itself when that saves two thread switches and keeps nobody waiting: on a
-/// member without followers, and on a follower whose disk is quick.
+/// A member without followers writes its log on the Raft thread, which saves two thread switches and keeps
+/// nobody waiting.
 ///
 /// On the Raft thread only, except where noted.
 class LogPipeline {
@@ -48,7 +48,6 @@ class LogPipeline {
   void FlushHardState();
   /// Makes the writes that the Raft thread does itself. Waits for the disk.
   void FlushInline();
-  bool has_inline_writes() const { return !inline_writes_.empty(); }
   void OnAppended(Appended&& appended);
   /// Tells the state machine how far the log is durable. To be called before it gets entries that are not.
   void PublishDurableIndex();
@@ -57,6 +56,8 @@ class LogPipeline {
   bool AwaitsWrites() const;
   /// The disk is so far behind the followers' that a leader takes no more proposals.
   bool IsBehind() const;
+  /// So many writes wait that a follower takes no message whose answer would be another.
+  bool IsClogged() const;
   /// When the oldest write that is under way began. Thread-safe.
   std::optional<MonotonicTime> OldestWrite() const;
 
@@ -75,7 +76,6 @@ class LogPipeline {
   void CheckInvariants() const;
 
  private:
-  bool ShouldWriteInline(const wal::LogStorage::Write& write) const;
   /// REQUIRES: `write.done` begins by calling OnWritten
   void Submit(wal::LogStorage::Write&& write);
   /// On the storage's thread. Returns false if the write failed, and with it the member.
@@ -92,6 +92,7 @@ class LogPipeline {
   std::vector<wal::LogStorage::Write> inline_writes_;
   bool hard_state_unwritten_ = false;  // only the commit index has moved since the last write
   uint64_t unwritten_bytes_ = 0;       // submitted, and not back through OnAppended
+  size_t unwritten_count_ = 0;         // likewise
   raft::Index last_snapshot_record_;
   raft::Index published_durable_;
   std::optional<SnapshotPoint> due_compaction_;

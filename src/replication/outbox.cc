@@ -44,24 +44,24 @@ void Outbox::Deliver(raft::Message&& message) {
   messages_.push_back(std::move(message));
 }
 
-bool Outbox::Flush() {
-  if (messages_.empty()) return false;
+void Outbox::Flush() {
+  if (messages_.empty()) return;
   std::vector<raft::Message> messages = std::exchange(messages_, {});
-  if (transport_ == nullptr) return false;
+  if (transport_ == nullptr) return;
   KeepLastAcknowledgement(messages);
   if (core_.is_leader()) {
     commit_notices_.HoldBack(messages, core_.node().raft().membership());
-    if (messages.empty()) return false;
+    if (messages.empty()) return;
   }
   const raft::Term term = core_.node().term();
   for (raft::Message& message : messages) {
+    marks_.Stamp(message);
     if (message.type == raft::MessageType::kReadIndex) ReadWitness::Stamp(message, term);
     // Forwarded proposals keep their sender's term. Changes of the membership are never proposed again.
     const bool own = message.type == raft::MessageType::kProp && message.from == core_.id();
     if (own && message.entries[0].type == raft::EntryType::kNormal) LostProposals::Fence(message, term);
   }
   transport_->Send(std::move(messages));
-  return true;
 }
 
 void Outbox::CheckInvariants() const {

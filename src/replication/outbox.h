@@ -5,6 +5,7 @@
 #include "base/executor.h"
 #include "replication/commit_notices.h"
 #include "replication/core.h"
+#include "replication/peer_marks.h"
 #include "replication/ports.h"
 
 namespace kvorum::replication {
@@ -19,11 +20,12 @@ class Outbox {
   void Add(std::vector<raft::Message> messages);
   /// A message that waited for the disk or the state machine: gives it to the core if it is for this member.
   void Deliver(raft::Message&& message);
-  /// Returns false if there was nothing to send.
-  bool Flush();
+  ///
+  void Flush();
   /// A client of `follower` waits, so commits are not held back from it. Thread-safe.
   void OnRequestFrom(raft::NodeId follower) { commit_notices_.OnRequest(follower); }
   /// Drops what is held back, because this member no longer leads.
+  void SetMarks(PeerMarks::Marks marks) { marks_.Set(std::move(marks)); }
   void OnLeadershipLost() { commit_notices_.End(); }
 
   /// REQUIRES: between two turns
@@ -32,6 +34,7 @@ class Outbox {
  private:
   Core& core_;
   Transport* const transport_;
+  PeerMarks marks_;
   CommitNotices commit_notices_;
   std::vector<raft::Message> messages_;
 };

@@ -60,7 +60,10 @@ RaftLoop::RaftLoop(std::unique_ptr<Core> core, std::unique_ptr<raft::MemoryStora
                   .logger = ports.logger,
                   .turn = [this] { Turn(); }},
                  options),
-      publisher_(core_.get(), ports.state, &ports.executor->clock(), ports.logger, ports.metrics) {}
+      publisher_(core_.get(), ports.state, &ports.executor->clock(), ports.logger, ports.metrics) {
+  publisher_.Publish();
+  publisher_.PublishLog();
+}
 
 // ---- From any thread.
 
@@ -111,6 +114,10 @@ void RaftLoop::ProposeConfChange(const raft::ConfChange& change, MonotonicTime d
 
 bool RaftLoop::TransferLeadership(raft::NodeId to) {
   return inbox_.Call([this, to] { core_->node().TransferLeader(to); });
+}
+
+void RaftLoop::SetMarks(PeerMarks::Marks marks) {
+  inbox_.Call([this, marks = std::move(marks)]() mutable { outbox_.SetMarks(std::move(marks)); });
 }
 
 void RaftLoop::GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done) {
@@ -195,22 +202,21 @@ void RaftLoop::SaveSnapshot(SnapshotPoint point, absl::AnyInvocable<void(bool sa
 // ---- On the Raft thread.
 
 void RaftLoop::Turn() {
-  if (!failed()) log_.FlushInline();
   Inbox::Batch* const batch = inbox_.Take();
   if (batch == nullptr) return;
   if (failed()) return batch->Clear();
   Consume(*batch);
+  if (failed()) return;
   elections_.CampaignIfAlone();
   proposals_.Propose(log_.IsBehind());
   reads_.RequestThroughCore();
   log_.PublishDurableIndex();
   while (core_->node().HasReady()) HandleReady();
-  const bool sent = outbox_.Flush();
+  publisher_.PublishLog();
+  outbox_.Flush();
   inbox_.SetWakeups(NeededWakeups());
   reads_.OnApplied();
-  if (!sent) return log_.FlushInline();
-  // The transport writes its sockets when this task has ended, and should not wait for the disk.
-  if (log_.has_inline_writes()) inbox_.Wake();
+  log_.FlushInline();
 }
 
 void RaftLoop::Consume(Inbox::Batch& batch) {
@@ -222,16 +228,24 @@ void RaftLoop::Consume(Inbox::Batch& batch) {
   }
   for (Executor::Task& call : batch.after_apply) call();
   log_.CompactIfDue();
-  for (raft::Message& message : batch.messages) {
-    if (message.type != raft::MessageType::kProp) {
-      outbox_.Deliver(std::move(message));
-    } else if (!log_.IsBehind()) {
-      proposals_.AddForwarded(std::move(message));
-    }
-  }
+  for (raft::Message& message : batch.messages) Step(std::move(message));
   for (Proposal& proposal : batch.proposals) proposals_.Add(std::move(proposal));
   for (ConfChangeProposal& change : batch.conf_changes) proposals_.Add(std::move(change));
   batch.Clear();
+}
+
+void RaftLoop::Step(raft::Message&& message) {
+  const raft::Raft& raft = core_->node().raft();
+  if (const raft::Index had = PeerMarks::Witnessed(message);
+      had > raft.log().LastIndex() && !(raft.IsBelowFloor() && had <= raft.floor().index)) {
+    return Fail(ForgottenError(fmt::format("it ends at index {}, but member {:x} has seen it reach {}",
+                                           raft.log().LastIndex(), message.from, had)));
+  }
+  if (message.type == raft::MessageType::kProp) {
+    if (!log_.IsBehind()) proposals_.AddForwarded(std::move(message));
+  } else if (!log_.IsClogged() || message.type == raft::MessageType::kHeartbeat || core_->is_leader()) {
+    outbox_.Deliver(std::move(message));
+  }
 }
 
 void RaftLoop::HandleReady() {

@@ -69,6 +69,9 @@ class RaftLoop {
   using MatchIndexes = std::map<raft::NodeId, raft::Index>;
   /// How much of the log each member has. Errors: NotLeaderError, StoppedError.
   void GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done);
+  void SetMarks(PeerMarks::Marks marks);
+  /// Fails the reads whose time is over, as each tick does. For when the Raft thread is held up.
+  void ExpireReads(MonotonicTime now) { reads_.OnTick(now); }
   std::optional<MonotonicTime> OldestWrite() const { return log_.OldestWrite(); }
 
   // For the transport.
@@ -108,6 +111,7 @@ class RaftLoop {
   // On the Raft thread.
   void Turn();
   void Consume(Inbox::Batch& batch);
+  void Step(raft::Message&& message);
   void HandleReady();
   void OnSoftStateChange(const raft::SoftState& before);
   void PublishState();

@@ -1,8 +1,10 @@
 #include "replication/state_publisher.h"
 
+#include <algorithm>
 #include <string>
 
 #include "base/check.h"
+#include "raft/raft.h"
 
 namespace kvorum::replication {
 
@@ -50,6 +52,19 @@ void StatePublisher::Publish() {
   state_.term.store(node.term().value(), std::memory_order_release);
   state_.vote.store(core_.hard_state().vote.value(), std::memory_order_relaxed);
   state_.committed.store(core_.hard_state().commit.value(), std::memory_order_release);
+}
+
+void StatePublisher::PublishLog() {
+  const raft::Raft& raft = core_.node().raft();
+  const raft::RaftLog& log = raft.log();
+  const raft::EntryId last = log.LastEntryId();
+  const raft::EntryId end = std::max(last, raft.floor());
+  state_.below_floor.store(last < end, std::memory_order_release);
+  state_.last_index.store(end.index.value(), std::memory_order_release);
+  state_.last_term.store(end.term.value(), std::memory_order_release);
+  if (log.HasUnstableSnapshot()) return;
+  state_.mark.store(std::min(log.unstable().offset() - 1, log.committed()).value(),
+                    std::memory_order_release);
 }
 
 void StatePublisher::CheckInvariants() const {

@@ -19,6 +19,8 @@ class StatePublisher {
   void OnLeaderChange(raft::NodeId before);
   /// To be called before any message leaves that shows the new state.
   void Publish();
+  /// How far the log reaches. To be called before messages leave.
+  void PublishLog();
 
   /// REQUIRES: between two turns
   void CheckInvariants() const;

@@ -1,5 +1,8 @@
 #include "server/listeners.h"
 
+#include "absl/synchronization/mutex.h"
+#include "health/report_format.h"
+
 #include <algorithm>
 #include <atomic>
 #include <thread>
@@ -62,12 +65,28 @@ class Listeners::LateHandler final : public http::Handler {
     if (set) {
       writer.ReplyError(404, "404 page not found");
     } else {
-      writer.ReplyError(503, "the member is starting");
+      const absl::MutexLock lock(&mutex_);
+      if (request.path == page_path_ && !page_.empty()) {
+        writer.Reply(200, {}, page_);
+      } else {
+        writer.ReplyError(503, excuse_);
+      }
     }
     return http::CollectBody(writer, 0, [](std::string) {});
   }
+  /// With one page that does answer.
+  void Excuse(std::string excuse, std::string_view page_path, std::string page) {
+    const absl::MutexLock lock(&mutex_);
+    excuse_ = std::move(excuse);
+    page_path_ = page_path;
+    page_ = std::move(page);
+  }
 
  private:
+  absl::Mutex mutex_;
+  std::string excuse_ ABSL_GUARDED_BY(mutex_) = "the member is starting";
+  std::string page_path_ ABSL_GUARDED_BY(mutex_);
+  std::string page_ ABSL_GUARDED_BY(mutex_);
   std::atomic<http::Handler*> target_{nullptr};
   std::atomic<bool> set_{false};
 };
@@ -78,6 +97,11 @@ struct Listeners::Group {
   std::vector<config::Url> urls;
   std::unique_ptr<http::Server> server;
   std::vector<std::string> addresses;  ///< as bound
+  bool accepts = false;
+
+  void Accept() {
+    if (!std::exchange(accepts, true)) server->Start();
+  }
 };
 
 Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::LoopGroup* loops,
@@ -174,7 +198,7 @@ absl::Status Listeners::Bind() {
 }
 
 void Listeners::Start(Group& group) {
-  if (group.traffic != "peer") group.server->Start();
+  group.Accept();
   for (size_t i = 0; i < group.addresses.size(); ++i) {
     if (group.traffic == "peer") {
       KVORUM_LOG(*logger_, kInfo, "serving peer traffic", {"address", group.addresses[i]});
@@ -193,11 +217,19 @@ void Listeners::Start(Group& group) {
   }
 }
 
-void Listeners::StartPeers() { inner_[0].server->Start(); }
+void Listeners::StartPeers() { inner_[0].Accept(); }
+
+void Listeners::Excuse(const std::string& reason, const std::string& report) {
+  peer_->Excuse(reason, health::kReportPath, report);
+  for (LateHandler* handler : {grpc_.get(), client_.get(), metrics_.get()})
+    handler->Excuse(reason, "/livez", "ok\n");
+  for (std::vector<Group>* groups : {&inner_, &clients_}) {
+    for (Group& group : *groups) group.Accept();
+  }
+}
 
 void Listeners::StartInner(const Handlers& handlers) {
-  grpc_->Set(handlers.grpc);
-  client_->Set(handlers.client);
+  handlers_ = handlers;
   metrics_->Set(handlers.metrics);
   peer_->Set(handlers.peer);
   for (const auto& [listener, handler] : {std::pair<const char*, http::Handler*>("grpc", handlers.grpc),
@@ -211,6 +243,8 @@ void Listeners::StartInner(const Handlers& handlers) {
 }
 
 void Listeners::StartClients() {
+  grpc_->Set(handlers_.grpc);
+  client_->Set(handlers_.client);
   for (Group& group : clients_) Start(group);
 }
 

@@ -39,6 +39,9 @@ class Listeners {
   /// Answers other members, until StartInner with 503: one that asks whom it may join need not wait for this
   /// one's start. Called once, after Bind.
   void StartPeers();
+  /// Until there is something to answer with, all ports answer 503 with `reason`, so that nobody waits for a
+  /// repair; /livez is fine, and other members get `report`, unless it is empty. Before StartInner.
+  void Excuse(const std::string& reason, const std::string& report);
   /// Serves other members and metrics. Called once, after StartPeers.
   void StartInner(const Handlers& handlers);
   /// Serves clients. Called once, after StartInner.
@@ -70,6 +73,7 @@ class Listeners {
   std::unique_ptr<LateHandler> client_;
   std::unique_ptr<LateHandler> metrics_;
   std::unique_ptr<LateHandler> peer_;
+  Handlers handlers_;
   std::vector<Group> inner_;    // peers, metrics
   std::vector<Group> clients_;  // gRPC and HTTP
 };

@@ -1,10 +1,13 @@
 #include "server/server.h"
 
+#include <thread>
 #include <utility>
 
 #include "absl/synchronization/notification.h"
 #include "base/cpu_limit.h"
 #include "base/status.h"
+#include "fmt/ranges.h"
+#include "health/report_format.h"
 #include "peer/calls.h"
 #include "server/initial_cluster.h"
 #include "server/settings.h"
@@ -42,8 +45,7 @@ Server::Server(const config::Config& config, ProcessTls tls, Host host)
                  .peer_loop = &peer_loops_.at(0),
                  .peer_tls = tls_.peers.client,
                  .logger = host_.logger,
-                 .metrics = &metrics_,
-                 .on_fatal = host_.on_fatal}) {}
+                 .metrics = &metrics_}) {}
 
 Server::~Server() { platform_.StopThreads(); }
 
@@ -57,7 +59,7 @@ absl::Status Server::OpenParts() {
   bootstrap.calls = first_calls.get();
   bootstrap.resolve = host_.resolve;
   KVORUM_RETURN_IF_ERROR(SetFirstMembers(config_, &peer_loops_.at(0), host_.logger, &bootstrap));
-  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, bootstrap::Prepare(bootstrap));
+  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, Prepare(bootstrap, options.member.election_timeout));
   if (host_.on_prepared) host_.on_prepared(prepared.initialized);
 
   KVORUM_ASSIGN_OR_RETURN(login_, OpenLogin(config_, *host_.logger));
@@ -66,6 +68,7 @@ absl::Status Server::OpenParts() {
       Assembly::Owner{.logger = host_.logger,
                       .metrics = &metrics_,
                       .on_fatal = host_.on_fatal,
+                      .on_damage = host_.on_damage,
                       .on_removed = host_.on_removed,
                       .on_serving = [this](bool serving) { apis_->SetServing(serving); }});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(bootstrap, std::move(prepared)));
@@ -79,8 +82,33 @@ absl::Status Server::OpenParts() {
   return absl::OkStatus();
 }
 
+absl::StatusOr<bootstrap::Prepared> Server::Prepare(bootstrap::Options options,
+                                                    std::chrono::nanoseconds election_timeout) {
+  constexpr std::chrono::seconds kWarningInterval(10);
+  health::MemberHealth self;
+  options.on_waiting = [&self](const health::Report& report) {
+    self.id = report.id;
+    self.report = report;
+  };
+  const MonotonicTime began = SystemClock().Now();
+  std::string said;
+  for (MonotonicTime next_warning = began;; std::this_thread::sleep_for(election_timeout / 2)) {
+    const MonotonicTime now = SystemClock().Now();
+    absl::StatusOr<bootstrap::Prepared> prepared =
+        bootstrap::RepairAndPrepare(options, now - began > 2 * election_timeout);
+    if (prepared.ok() && prepared->is_being_repaired) listeners_.Excuse("the member is being repaired", "");
+    if (!bootstrap::IsWaiting(prepared.status())) return prepared;
+    const std::string reason(prepared.status().message());
+    listeners_.Excuse(reason, health::EncodeReport(self).SerializeAsString());
+    if (std::exchange(said, reason) == reason && now < next_warning) continue;
+    next_warning = now + kWarningInterval;
+    KVORUM_LOG(*host_.logger, kWarn, reason);
+    if (host_.on_waiting) host_.on_waiting(reason);
+  }
+}
+
 std::vector<Executor*> Server::QuickExecutors() {
-  std::vector<Executor*> executors = {platform_.threads().maintenance};
+  std::vector<Executor*> executors = {platform_.threads().maintenance, platform_.threads().raft};
   for (size_t i = 0; i < loops_.size(); ++i) executors.push_back(&loops_.at(i));
   return executors;
 }
@@ -95,11 +123,27 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
              {"listen-client-urls", config::Texts(config_.listen_client_urls)},
              {"listen-metrics-urls", config::Texts(config_.listen_metrics_urls)});
   platform_.transport().Start(&member().peers(), &member().cluster());
+  // A member that nobody reaches may never become ready.
+  platform_.threads().maintenance->PostAfter(member().options().request_timeout(),
+                                             [this] { WarnOfPeerUrls(); });
   assembly_->Start([this, ready = std::move(ready)]() mutable {
+    WarnOfPeerUrls();
     listeners_.StartClients();
     apis_->Start();
     ready();
   });
+}
+
+void Server::WarnOfPeerUrls() {
+  const std::optional<cluster::Member> self = member().cluster().Find(member().id());
+  if (!self || !config_.peer_urls_given || std::exchange(peer_urls_checked_, true)) return;
+  const std::vector<std::string> given = config::Texts(config_.initial_advertise_peer_urls);
+  if (std::ranges::is_permutation(given, self->peer_urls)) return;
+  KVORUM_LOG(*host_.logger, kWarn,
+             "the cluster has other peer URLs for this member than --initial-advertise-peer-urls",
+             {"cluster-has", self->peer_urls}, {"initial-advertise-peer-urls", given},
+             {"if-it-has-moved", fmt::format("kvorumctl member update {:x} --peer-urls={}", self->id.value(),
+                                             fmt::join(given, ","))});
 }
 
 void Server::Close() {

@@ -23,10 +23,14 @@ struct Host {
   int client_descriptors = 0;          ///< how many the clients' connections may take; 0 means any number
   /// See bootstrap::Options; may be null.
   std::function<absl::StatusOr<std::string>(const std::string& host)> resolve;
+  /// Open waits for other members before a repair. May be null.
+  std::function<void(const std::string& reason)> on_waiting;
   /// Open no longer waits for other members, and is about to write. May be null.
   std::function<void(bool is_restart)> on_prepared;
   /// The member was removed from its cluster, so the server should be closed.
   std::function<void()> on_removed;
+  /// See Assembly::Owner. A server that is opened again repairs itself.
+  std::function<void(bool can_stop)> on_damage;
   /// Storage has failed, so nothing may be acknowledged any more.
   std::function<void(const absl::Status&)> on_fatal;
 };
@@ -49,17 +53,22 @@ class Server {
 
   member::Member& member() { return assembly_->member(); }
   bool removed() const { return assembly_->removed(); }
-  /// The threads that never wait for a disk.
+  /// The threads that wait for a disk briefly at most.
   std::vector<Executor*> QuickExecutors();
 
  private:
   Server(const config::Config& config, ProcessTls tls, Host host);
   absl::Status OpenParts();
+  /// Waits until a repair is possible, if one is needed.
+  absl::StatusOr<bootstrap::Prepared> Prepare(bootstrap::Options options,
+                                              std::chrono::nanoseconds election_timeout);
+  void WarnOfPeerUrls();
   void LogClosing(std::string_view message) const;
 
   const config::Config& config_;
   const ProcessTls tls_;
   const Host host_;
+  bool peer_urls_checked_ = false;  // on the maintenance thread
 
   // Each may use those before it.
   metrics::Registry metrics_;

@@ -1,6 +1,7 @@
 #include "server/settings.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "backend/lmdb_backend.h"
 #include "base/status.h"
@@ -74,6 +75,7 @@ absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) 
   KVORUM_RETURN_IF_ERROR(CheckAbilities(config));
   return Assembly::Options{.member = MemberOptions(config),
                            .maintenance = MaintenanceOptions(config),
+                           .scrub_interval = config.scrub_interval,
                            .keep_segments = config.max_wals,
                            .archive_base_interval = config.archive_base_interval,
                            .archive_keep = config.archive_keep,
@@ -92,6 +94,10 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
   options.advertise_peer_urls = config::Texts(config.initial_advertise_peer_urls);
   options.force_new_cluster = config.force_new_cluster;
   options.max_learners = MaxLearners(config);
+  options.free_bytes = [directory = config.data_dir] {
+    std::error_code ignored;  // all bits are set then
+    return uint64_t{std::filesystem::space(directory, ignored).available};
+  };
   options.wal = WalOptions(config, logger, metrics);
   return options;
 }

@@ -34,7 +34,8 @@ Platform::Threads SystemPlatform::threads() {
           .archive = &archive_};
 }
 
-absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::Prepared& prepared) {
+absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::Prepared& prepared,
+                                                              BackendHooks hooks) {
   backend::LmdbOptions options;
   options.directory = prepared.layout.backend_dir;
   if (config_.backend_batch_interval > config::Duration(0))
@@ -46,7 +47,8 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
   options.lock_in_memory = config_.memory_mlock;
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;
-  options.on_failure = parts_.on_fatal;
+  options.on_damage = std::move(hooks.on_damage);
+  options.on_failure = std::move(hooks.on_failure);
 
   KVORUM_ASSIGN_OR_RETURN(backend_, backend::OpenLmdbBackend(std::move(options)));
   KVORUM_LOG(*parts_.logger, kInfo, "restore consistentIndex", {"index", backend_->applied().index});

@@ -24,7 +24,6 @@ class SystemPlatform final : public Platform {
     std::shared_ptr<const http::TlsContext> peer_tls;
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
-    std::function<void(const absl::Status&)> on_fatal;
   };
   explicit SystemPlatform(Parts parts);
 
@@ -32,7 +31,8 @@ class SystemPlatform final : public Platform {
   Env& env() override { return PosixEnv(); }
   Random& raft_random() override { return random_; }
   void Hold(std::unique_ptr<FileLock> lock) override { lock_ = std::move(lock); }
-  absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) override;
+  absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared,
+                                                BackendHooks hooks) override;
   absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() override;
   wal::LogStorage* OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) override;
   member::SnapshotStorage* OpenSnapshots(const bootstrap::Layout& layout) override;

@@ -16,6 +16,7 @@ kvorum_library(sim UNSANITIZED
     odd_entries.cc
     plan.cc
     run.cc
+    progress_check.cc
     recorder.cc
     recording_backend.cc
     scheduler.cc

@@ -30,6 +30,8 @@ class Admin {
   /// Whether the cluster has to bear it that this machine's disk is gone: no change is under way, and most
   /// voters still have theirs.
   bool MayBreak(const Node& node) const;
+  /// An index at or after the last change of the members or their roles.
+  uint64_t voters_changed_at() const { return changed_; }
 
  private:
   struct Order {

@@ -48,6 +48,7 @@ void Disk::Detach(bool torn, bool power_cut) {
     if (!under_way_.empty()) WriteOut(under_way_).IgnoreError();
   }
   // What waits is told nothing: whoever would hear is gone as well.
+  held_.clear();
   waiting_.clear();
   under_way_.clear();
   wal_.reset();
@@ -66,7 +67,7 @@ void Disk::Detach(bool torn, bool power_cut) {
 
 void Disk::Wipe() {
   KVORUM_CHECK(wal_ == nullptr, "a disk is taken from a running process");
-  if (!wal_dir_.empty()) env_.RemoveTree("/data").IgnoreError();
+  env_.RemoveTree("/data").IgnoreError();
   wal_dir_.clear();
   databases_.clear();
 }
@@ -117,9 +118,32 @@ backend::MemoryBackend* Disk::database(raft::Index index) {
 }
 
 void Disk::Later(Instant delay, Scheduler::Task task) {
-  scheduler_->After(delay, [alive = alive_->handle(), task = std::move(task)]() mutable {
-    if (alive) task();
+  scheduler_->After(delay, [this, alive = alive_->handle(), task = std::move(task)]() mutable {
+    if (alive) hangs_ ? held_.push_back(std::move(task)) : task();
   });
+}
+
+void Disk::Hang(bool hangs) {
+  hangs_ = hangs;
+  for (Scheduler::Task& task : std::exchange(held_, {})) Later(0, std::move(task));
+}
+
+Disk::Files Disk::CopyFiles() {
+  Files files;
+  for (const std::string& directory : {ParentDirectory(wal_dir_), wal_dir_, snap_dir_}) {
+    for (const std::string& name : env_.ListDirectory(directory).value_or(std::vector<std::string>())) {
+      const std::string path = directory + "/" + name;
+      if (auto content = env_.ReadFile(path); content.ok()) files[path] = *std::move(content);
+    }
+  }
+  return files;
+}
+
+void Disk::PutFiles(const Files& files) {
+  for (const auto& [path, content] : files) {
+    KVORUM_CHECK(env_.CreateDirectories(ParentDirectory(path), 0700).ok());
+    env_.Put(path, content);
+  }
 }
 
 Instant Disk::SyncTime() {
@@ -135,7 +159,7 @@ void Disk::Enqueue(Write write) {
 }
 
 void Disk::SaveNow(std::vector<Write> writes) {
-  if (!under_way_.empty()) return LogStorage::SaveNow(std::move(writes));
+  if (!under_way_.empty() || hangs_) return LogStorage::SaveNow(std::move(writes));
   for (const Write& write : writes) recorder_->Handed(member_, write);
   // No time passes inside a task. So the write either ends at once and the caller pays for it afterwards, or
   // it ends while the caller is blocked, which leaves time for a crash.
@@ -144,19 +168,13 @@ void Disk::SaveNow(std::vector<Write> writes) {
     return caller_->Block(Begin());
   }
   under_way_ = std::move(writes);
-  caller_->Block(WriteTime());
+  caller_->Block(SyncTime());
   Finish();
-}
-
-Instant Disk::WriteTime() {
-  const Instant time = SyncTime();
-  write_times_.Add(std::chrono::nanoseconds(time));
-  return time;
 }
 
 Instant Disk::Begin() {
   under_way_.swap(waiting_);
-  const Instant time = WriteTime();
+  const Instant time = SyncTime();
   Later(time, [this] { Finish(); });
   return time;
 }

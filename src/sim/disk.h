@@ -15,7 +15,6 @@
 #include "sim/scheduler.h"
 #include "snap/snapshotter.h"
 #include "wal/wal.h"
-#include "wal/write_times.h"
 
 namespace kvorum::sim {
 
@@ -55,6 +54,14 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   std::string Flip();
   /// The log's files are gone. REQUIRES: no process runs
   void LoseLog();
+  /// The content of all files, by path.
+  using Files = std::map<std::string, std::string>;
+  Files CopyFiles();
+  /// REQUIRES: Wipe
+  void PutFiles(const Files& files);
+  /// While it hangs, no write of the log or of a snapshot ends.
+  void Hang(bool hangs);
+  bool hangs() const { return hangs_; }
   bool empty() const { return wal_dir_.empty(); }
 
   /// The database that came with the snapshot at `index`; it is durable. False where there is no room.
@@ -64,7 +71,6 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   // wal::LogStorage
   void Enqueue(Write write) override;
   void SaveNow(std::vector<Write> writes) override;
-  bool IsQuick() const override { return write_times_.IsQuick(); }
   void ReleaseTo(raft::Index index) override;
   // member::SnapshotStorage
   void Save(raft::Snapshot snapshot, absl::AnyInvocable<void(absl::Status)> done) override;
@@ -79,7 +85,6 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   void Finish();
   absl::Status WriteOut(std::vector<Write>& writes);
   Instant SyncTime();
-  Instant WriteTime();
   /// Runs `task` later, unless the process is gone by then.
   void Later(Instant delay, Scheduler::Task task);
 
@@ -92,12 +97,13 @@ class Disk final : public wal::LogStorage, public member::SnapshotStorage {
   size_t keep_segments_ = 0;
   Recorder* recorder_ = nullptr;
   MemberId member_;
+  bool hangs_ = false;
 
   // Of the process that runs.
   std::unique_ptr<wal::Wal> wal_;
   std::unique_ptr<snap::Snapshotter> snapshotter_;
   SimExecutor* caller_ = nullptr;
-  wal::WriteTimes write_times_;
+  std::vector<Scheduler::Task> held_;  // by a hang
   std::vector<Write> waiting_;
   std::vector<Write> under_way_;
   size_t unsynced_ = 0;  // of what was written, in writes

@@ -1,5 +1,6 @@
 #include "sim/disk_faults.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvorum::sim {
@@ -38,14 +39,74 @@ void DiskFaults::Lose() {
 void DiskFaults::Flip() {
   Node& node = stage_.Any();
   if (!admin_.MayBreak(node)) return;
-  stage_.HarmFiles(node, [&] { stage_.Say("bits flip on {}: {}", node.name(), node.disk().Flip()); });
+  stage_.HarmMember(node, [&] { stage_.Say("bits flip on {}: {}", node.name(), node.disk().Flip()); });
 }
 
 void DiskFaults::DamageValue() {
   Node& node = stage_.Any();
-  if (!node.up()) return;
+  if (!node.up() || !admin_.MayBreak(node)) return;
   stage_.Say("the next value that {} reads for an entry is damaged", node.name());
+  stage_.NoteSick(node);
   node.DamageNextValue(true);
+}
+
+void DiskFaults::Rot() {
+  Node& node = stage_.Any();
+  if (!node.up() || !admin_.MayBreak(node)) return;
+  stage_.Say("a record of {} is damaged", node.name());
+  stage_.NoteSick(node);
+  node.RotRecord();
+}
+
+bool DiskFaults::AllHaveSeen(const Node& node, uint64_t index) const {
+  return std::ranges::all_of(stage_.present(), [&](Node* other) {
+    return other == &node || (!stage_.IsSuspect(*other) && other->SavedMarkOf(node.id()) > index);
+  });
+}
+
+void DiskFaults::Empty() {
+  Node& node = stage_.Any();
+  if (!admin_.MayBreak(node) || !AllHaveSeen(node, 0)) return;
+  stage_.HarmMember(node, [&] {
+    stage_.Say("{} comes back with an empty disk", node.name());
+    node.Wipe();
+    node.JoinAgain();
+  });
+}
+
+void DiskFaults::SetBack() {
+  Node& node = stage_.Any();
+  if (node.is_sick()) return;
+  auto image = std::make_shared<Node::Image>(node.TakeImage());
+  scheduler_.After(scheduler_.Between(4 * kSecond, 12 * kSecond), [this, &node, image] {
+    const bool owed = admin_.MayBreak(node) &&
+                      admin_.voters_changed_at() <= image->database->applied().index &&
+                      AllHaveSeen(node, image->last_index);
+    if (!owed) return;
+    stage_.HarmMember(node, [&] {
+      stage_.Say("{} gets its disk of index {} back", node.name(), image->last_index);
+      node.PutImage(std::move(*image));
+    });
+  });
+}
+
+void DiskFaults::Hang() {
+  if (hanging_ != nullptr) return EndHang();
+  Node& node = stage_.Any();
+  if (!node.up() || !admin_.MayBreak(node)) return;
+  hanging_ = &node;
+  hanging_since_ = scheduler_.now();
+  const bool disk = random_.OneIn(2, 3);
+  stage_.Say("the {} of {} hangs", disk ? "disk" : "apply thread", node.name());
+  disk ? node.disk().Hang(true) : node.HangApply(true);
+}
+
+void DiskFaults::EndHang() {
+  Node* const node = std::exchange(hanging_, nullptr);
+  if (node == nullptr) return;
+  stage_.Say("{} hangs no longer", node->name());
+  node->disk().Hang(false);
+  if (node->up()) node->HangApply(false);
 }
 
 void DiskFaults::SetBackDatabase() {
@@ -54,7 +115,7 @@ void DiskFaults::SetBackDatabase() {
   auto copy = std::make_shared<std::unique_ptr<backend::MemoryBackend>>(node.CopyDatabase());
   scheduler_.After(scheduler_.Between(0, 8 * kSecond), [this, &node, copy] {
     if (!admin_.MayBreak(node)) return;
-    stage_.HarmFiles(node, [&] {
+    stage_.HarmMember(node, [&] {
       stage_.Say("{} gets its database of index {} back", node.name(), (*copy)->applied().index);
       node.PutDatabase(std::move(*copy));
     });
@@ -70,11 +131,13 @@ void DiskFaults::LoseLog() {
     node.disk().LoseLog();
   });
   scheduler_.After(6 * kSecond, [this, &node] {
-    if (node.up()) stage_.violations().push_back(fmt::format("{} started without its log", node.name()));
+    if (!node.up() || node.running()->condition().repair.count > 0) return;
+    stage_.violations().push_back(fmt::format("{} started without its log", node.name()));
   });
 }
 
 void DiskFaults::End() {
+  EndHang();
   for (Node* node : stage_.present()) {
     if (node->up()) node->DamageNextValue(false);
     node->disk().env().ClearFaults();

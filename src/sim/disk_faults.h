@@ -26,14 +26,31 @@ class DiskFaults {
   void SetBackDatabase();
   /// The log is gone, the database is there.
   void LoseLog();
+  /// A machine starts under its old name with an empty disk.
+  void Empty();
+  /// A machine starts with its whole disk as it was some time ago.
+  void SetBack();
+  /// A record of a running member's database is damaged for good.
+  void Rot();
+  /// The disk or the apply thread of a machine hangs, until another one's does or the faults end.
+  void Hang();
+  /// The machine that hangs, and since when.
+  const Node* hanging() const { return hanging_; }
+  Instant hanging_since() const { return hanging_since_; }
   /// All disks work and have room.
   void End();
 
  private:
+  /// Whether each other machine knows that the log of `node` has reached beyond `index`.
+  bool AllHaveSeen(const Node& node, uint64_t index) const;
+  void EndHang();
+
   Stage& stage_;
   Admin& admin_;
   Scheduler& scheduler_;
   Random& random_;
+  Node* hanging_ = nullptr;
+  Instant hanging_since_ = 0;
 };
 
 }  // namespace kvorum::sim

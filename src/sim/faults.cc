@@ -43,6 +43,11 @@ void Faults::Begin() {
   Recurring(plan.flip_every, [this] { disks_.Flip(); });
   Recurring(plan.set_back_every, [this] { disks_.SetBackDatabase(); });
   Recurring(plan.log_loss_every, [this] { disks_.LoseLog(); });
+  Recurring(plan.empty_every, [this] { disks_.Empty(); });
+  Recurring(plan.old_image_every, [this] { disks_.SetBack(); });
+  Recurring(plan.rot_every, [this] { disks_.Rot(); });
+  Recurring(plan.hang_every, [this] { disks_.Hang(); });
+  if (plan.sickness_only) progress_.Begin();
   Recurring(plan.clock_jump_every, [this] { JumpClock(); });
   Recurring(plan.slow_every, [this] { Slow(); });
   Recurring(plan.snapshot_every, [this] { upkeep_.TakeSnapshot(); });
@@ -197,6 +202,7 @@ void Faults::ProposeOddEntry() {
 void Faults::End() {
   over_ = true;
   stage_.Say("the faults end");
+  progress_.End();
   admin_.Finish();
   stage_.network().HealAll();
   stage_.network().manner().lost_one_in = 0;

@@ -5,6 +5,7 @@
 #include "sim/admin.h"
 #include "sim/disk_faults.h"
 #include "sim/odd_entries.h"
+#include "sim/progress_check.h"
 #include "sim/stage.h"
 #include "sim/upgrades.h"
 #include "sim/upkeep.h"
@@ -43,6 +44,7 @@ class Faults {
   Upgrades& upgrades_;
   DiskFaults disks_;
   Upkeep upkeep_;
+  ProgressCheck progress_{&stage_, &disks_};
   OddEntries odd_entries_{&stage_.scheduler().chance()};
   bool over_ = false;
 };

@@ -89,8 +89,10 @@ class Network::Transport final : public member::PeerTransport {
     const std::optional<Instant> arrival = network_->Arrival({local_, to});
     if (!arrival) return report->Tell(false);
     std::shared_ptr<backend::MemoryBackend> copy = backend::MemoryBackend::Create();
+    bool is_whole = false;
     copy->Replace(std::move(snapshot.database), {},
-                  [](const absl::Status& status) { KVORUM_CHECK(status.ok()); });
+                  [&is_whole](const absl::Status& status) { is_whole = status.ok(); });
+    if (!is_whole) return report->Tell(false);
     const auto records = static_cast<size_t>(copy->sizes().in_use_bytes / kRecordBytes);
     Network& network = *network_;
     network.scheduler_->At(
@@ -284,8 +286,14 @@ class Network::FirstCalls final : public member::PeerCalls {
     Answer<bool>(urls, std::move(done),
                  [](const member::Member& member) { return member.cluster().downgrade().enabled; });
   }
+  void Report(Urls urls, MonotonicTime, Done<health::Report> done) override {
+    uint64_t to = 0;
+    const Machine* const there = network_->MachineOf(urls, &to);
+    if (const auto report = there == nullptr ? std::nullopt : there->waiting_report()) return done(*report);
+    Answer<health::Report>(urls, std::move(done),
+                           [](member::Member& member) { return member.health().Current().local.report; });
+  }
   // Nobody asks these before a start.
-  void Report(Urls, MonotonicTime, Done<health::Report> done) override { done(Nobody()); }
   void RenewLease(Urls, LeaseId, MonotonicTime, Done<int64_t> done) override { done(Nobody()); }
   void LeaseTimeToLive(Urls, LeaseId, bool, MonotonicTime, Done<lease::LeaseView> done) override {
     done(Nobody());

@@ -37,6 +37,8 @@ class Machine {
   virtual ~Machine() = default;
   /// Null while no process runs there that listens.
   virtual member::Member* member() = 0;
+  /// What it answers while it waits for its repair.
+  virtual std::optional<health::Report> waiting_report() const { return std::nullopt; }
   /// A database for the disk, which came with a snapshot. False where there is no room.
   virtual bool TakeDatabase(raft::Index index, std::unique_ptr<backend::MemoryBackend> database) = 0;
   virtual const std::vector<std::string>& peer_urls() const = 0;

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/status.h"
-#include "bootstrap/bootstrap.h"
+#include "bootstrap/repair.h"
 #include "member/inspect.h"
 
 namespace kvorum::sim {
@@ -12,9 +12,11 @@ namespace kvorum::sim {
 namespace {
 
 constexpr char kDataDirectory[] = "/data";
+constexpr const char* kDatabaseMarker = "/data/member/backend/data";
 constexpr uint64_t kSegmentBytes = 64 << 10;
 constexpr size_t kKeepSegments = 3;
 constexpr std::chrono::seconds kBaseInterval(10);
+constexpr Instant kClosePatience = 5'000'000'000;
 /// The check walks over all keys.
 constexpr uint64_t kTasksPerStateCheck = 64;
 
@@ -51,9 +53,18 @@ absl::Status Node::Bring() {
   options.force_new_cluster = force_new_cluster_;
   options.wal = WalOptions(&disk_.env(), &clock_);
   if (options_.joins_as != MemberId(0)) options.initial_cluster_state = bootstrap::ClusterState::kExisting;
-  const std::unique_ptr<member::PeerCalls> calls = network_->NewFirstCalls(options_.peer_url);
+  const std::unique_ptr<member::PeerCalls> calls = network_->NewFirstCalls(peer_urls_.front());
   options.calls = calls.get();
-  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, bootstrap::Prepare(options));
+  waiting_report_.reset();
+  options.on_waiting = [this](const health::Report& report) { waiting_report_ = report; };
+  if (!waiting_since_) waiting_since_ = scheduler_->now();
+  const bool has_waited =
+      std::chrono::nanoseconds(scheduler_->now() - *waiting_since_) > 2 * options_.member.election_timeout;
+  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, bootstrap::RepairAndPrepare(options, has_waited));
+  waiting_since_.reset();
+  // The database is not in the simulated files, but goes with its marker.
+  if (prepared.is_being_repaired && !env().Exists(kDatabaseMarker)) EmptyDatabase();
+  KVORUM_RETURN_IF_ERROR(env().CreateDirectories(kDatabaseMarker));
   // Whoever was asked has not heard yet that the member at this URL was replaced. Started under the old id
   // the process would soon be told that it was removed; the operator empties its disk and starts it once
   // more.
@@ -65,6 +76,8 @@ absl::Status Node::Bring() {
   metrics_ = std::make_unique<metrics::Registry>();
   server::Assembly::Options parts{.member = options_.member,
                                   .maintenance = options_.maintenance,
+                                  .scrub_interval = options_.scrub_interval,
+                                  .marks_interval = std::chrono::seconds(1),
                                   .keep_segments = kKeepSegments,
                                   .archive_base_interval = kBaseInterval,
                                   .archive_keep = options_.archive_keep};
@@ -75,6 +88,7 @@ absl::Status Node::Bring() {
       server::Assembly::Owner{.logger = &NullLogger(),
                               .metrics = metrics_.get(),
                               .on_fatal = [this](absl::Status status) { fatal_ = std::move(status); },
+                              .on_damage = [this](bool can_stop) { OnDamage(can_stop); },
                               .on_removed = [this] { removed_ = true; },
                               .on_compact =
                                   [this](int64_t revision) {
@@ -86,6 +100,15 @@ absl::Status Node::Bring() {
   threads_[kApply]->AfterEachTask([this] { CheckState(); });
   assembly_->Start([this] { ready_ = true; });
   return absl::OkStatus();
+}
+
+void Node::OnDamage(bool can_stop) {
+  damaged_ = true;
+  dropped_ = dropped_ || !can_stop;
+  scheduler_->After(0, [this, start = starts_] {
+    if (starts_ == start && !dropped_) Terminate();
+  });
+  scheduler_->After(kClosePatience, [this, start = starts_] { dropped_ = dropped_ || starts_ == start; });
 }
 
 void Node::CheckState() {
@@ -105,12 +128,13 @@ server::Platform::Threads Node::threads() {
           .archive = threads_[kArchive].get()};
 }
 
-absl::StatusOr<backend::Backend*> Node::OpenBackend(const bootstrap::Prepared& prepared) {
+absl::StatusOr<backend::Backend*> Node::OpenBackend(const bootstrap::Prepared& prepared, BackendHooks hooks) {
   applied_at_start_ = backend_->applied().index;
   KVORUM_RETURN_IF_ERROR(FinishInstall(prepared.start));
   if (options_.wrap_database) wrapped_ = options_.wrap_database(backend_.get());
   database_ = std::make_unique<RecordingBackend>(wrapped_ != nullptr ? wrapped_.get() : backend_.get(),
-                                                 network_->recorder(), id_, &durable_);
+                                                 network_->recorder(), id_, &durable_, &rotten_,
+                                                 std::move(hooks.on_damage));
   return database_.get();
 }
 
@@ -158,6 +182,9 @@ absl::Status Node::Start() {
   removed_ = false;
   terminating_ = false;
   terminated_ = false;
+  damaged_ = false;
+  dropped_ = false;
+  apply_hangs_ = false;
   paused_ = false;
   absl::Status status = Bring();
   has_run_ = has_run_ || status.ok();
@@ -199,6 +226,12 @@ void Node::Resume() {
   if (!up() || !paused_) return;
   paused_ = false;
   for (auto& thread : threads_) thread->Resume();
+  if (apply_hangs_) threads_[kApply]->Pause();
+}
+
+void Node::HangApply(bool hangs) {
+  if (std::exchange(apply_hangs_, hangs) == hangs || paused_) return;
+  hangs ? threads_[kApply]->Pause() : threads_[kApply]->Resume();
 }
 
 void Node::Slow(size_t thread, Instant lag) {
@@ -206,7 +239,7 @@ void Node::Slow(size_t thread, Instant lag) {
 }
 
 void Node::CommitDatabase() {
-  if (!up()) return;
+  if (!up() || disk_.hangs()) return;
   if (!disk_.env().full()) {
     backend_->CommitNow();
     durable_ = backend_->committed().index;
@@ -219,8 +252,56 @@ void Node::Wipe() {
   KVORUM_CHECK(!up());
   disk_.Wipe();
   has_run_ = false;
+  EmptyDatabase();
+}
+
+void Node::EmptyDatabase() {
   backend_ = backend::MemoryBackend::Create();
   durable_ = 0;
+  rotten_.clear();
+  network_->recorder()->Forgot(id_);
+}
+
+void Node::JoinAgain() {
+  options_.joins_as = id_;
+  options_.peer_url = peer_urls_.front();
+}
+
+Node::Image Node::TakeImage() {
+  return {.files = disk_.CopyFiles(),
+          .database = CopyDatabase(),
+          .last_index = member_->condition().log.last_index};
+}
+
+void Node::PutImage(Image image) {
+  Wipe();
+  has_run_ = true;
+  disk_.PutFiles(image.files);
+  KVORUM_CHECK(env().CreateDirectories(kDatabaseMarker).ok());
+  PutDatabase(std::move(image.database));
+}
+
+uint64_t Node::SavedMarkOf(MemberId id) {
+  const std::string directory = bootstrap::LayoutOf(kDataDirectory, "").member_dir;
+  return bootstrap::ReadPeerNote(env(), directory).value_or(bootstrap::PeerNote()).others[id].mark;
+}
+
+void Node::RotRecord() {
+  const std::unique_ptr<backend::MemoryBackend> on_disk = CopyDatabase();
+  const std::unique_ptr<backend::ReadView> committed = on_disk->NewReadView();
+  uint64_t seen = 0;
+  const auto draw = [&](std::string_view key, std::string_view) {
+    if (committed->Get(backend::Bucket::kKey, key).value_or(std::nullopt) &&
+        scheduler_->chance().OneIn(1, ++seen))
+      rotten_ = key;
+    return true;
+  };
+  KVORUM_CHECK(backend_->NewReadView()->Scan(backend::Bucket::kKey, "", "", draw).ok());
+}
+
+bool Node::is_sick() const {
+  return !published() || damaged_ || !rotten_.empty() || database_->damages_next_value() ||
+         member_->condition().log.is_refilling;
 }
 
 void Node::PutDatabase(std::unique_ptr<backend::MemoryBackend> database) {

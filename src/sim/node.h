@@ -32,6 +32,7 @@ class Node final : public Machine, server::Platform {
 
     member::MemberOptions member;
     maintenance::Options maintenance;
+    std::chrono::nanoseconds scrub_interval{0};
     /// Before the member proposes an automatic compaction; may be null.
     std::function<void(Node&, int64_t revision)> on_compact;
     DiskManner disk;
@@ -57,6 +58,26 @@ class Node final : public Machine, server::Platform {
   void Resume();
   /// A new, empty disk is put in. REQUIRES: !up()
   void Wipe();
+  /// The next starts are with --initial-cluster-state=existing. REQUIRES: Wipe
+  void JoinAgain();
+  /// The whole disk at one moment.
+  struct Image {
+    Disk::Files files;
+    std::unique_ptr<backend::MemoryBackend> database;
+    uint64_t last_index = 0;  ///< its log ends here at the latest
+  };
+  /// REQUIRES: up()
+  Image TakeImage();
+  /// REQUIRES: !up()
+  void PutImage(Image image);
+  /// The mark of another member on this one's disk.
+  uint64_t SavedMarkOf(MemberId id);
+  /// The checksum of a record, if there is one, does not fit from now on.
+  void RotRecord();
+  /// No task of the apply thread ends. REQUIRES: up()
+  void HangApply(bool hangs);
+  /// It has damage that it has not repaired yet.
+  bool is_sick() const;
   /// The database is this one from the next start on. REQUIRES: !up()
   void PutDatabase(std::unique_ptr<backend::MemoryBackend> database);
   static constexpr size_t kThreads = 7;
@@ -84,9 +105,11 @@ class Node final : public Machine, server::Platform {
   /// Clients are served: published, and no learner, which gives nothing but serializable reads.
   bool ready() const { return published() && member_->cluster().local_role() == cluster::Role::kVoter; }
   /// The process wants to end: its log failed (`fatal`), it was removed from the cluster, or it has stopped.
-  bool ended() const { return !fatal_.ok() || removed_ || terminated_; }
+  bool ended() const { return !fatal_.ok() || removed_ || terminated_ || dropped_; }
   const absl::Status& fatal() const { return fatal_; }
   bool terminating() const { return terminating_ && up(); }
+  /// The process has asked for a repair.
+  bool is_damaged() const { return damaged_; }
   bool removed() const { return removed_; }
   uint64_t starts() const { return starts_; }
   /// It was added to a cluster that runs, and has not yet started once.
@@ -113,12 +136,15 @@ class Node final : public Machine, server::Platform {
   bool TakeDatabase(raft::Index index, std::unique_ptr<backend::MemoryBackend> database) override {
     return disk_.TakeDatabase(index, std::move(database));
   }
+  std::optional<health::Report> waiting_report() const override { return waiting_report_; }
   const std::vector<std::string>& peer_urls() const override { return peer_urls_; }
 
  private:
   enum Thread : uint8_t { kRaft, kApply, kBackground, kIo, kBulk, kMaintenance, kArchive };
 
   absl::Status Bring();
+  void OnDamage(bool can_stop);
+  void EmptyDatabase();
   absl::Status FinishInstall(const member::StartState& start);
   void CheckState();
 
@@ -127,7 +153,8 @@ class Node final : public Machine, server::Platform {
   Env& env() override { return disk_.env(); }
   Random& raft_random() override { return *random_; }
   void Hold(std::unique_ptr<FileLock> lock) override { lock_ = std::move(lock); }
-  absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) override;
+  absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared,
+                                                BackendHooks hooks) override;
   absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() override;
   wal::LogStorage* OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) override;
   member::SnapshotStorage* OpenSnapshots(const bootstrap::Layout&) override { return &disk_; }
@@ -145,7 +172,10 @@ class Node final : public Machine, server::Platform {
   uint64_t apply_tasks_ = 0;
   bool has_run_ = false;
   bool force_new_cluster_ = false;
-  uint64_t durable_ = 0;  // the database had everything up to this index on its disk
+  std::string rotten_;  // see RecordingBackend
+  std::optional<health::Report> waiting_report_;
+  std::optional<Instant> waiting_since_;  // for others, before a repair
+  uint64_t durable_ = 0;                  // the database had everything up to this index on its disk
 
   // Of the process.
   std::unique_ptr<FileLock> lock_;
@@ -159,6 +189,9 @@ class Node final : public Machine, server::Platform {
   uint64_t applied_at_start_ = 0;
   bool terminating_ = false;
   bool terminated_ = false;
+  bool damaged_ = false;
+  bool dropped_ = false;  // for its damage
+  bool apply_hangs_ = false;
   bool paused_ = false;
   bool ready_ = false;
   bool removed_ = false;

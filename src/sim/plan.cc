@@ -80,7 +80,6 @@ Plan Plan::Draw(uint64_t seed) {
   plan.damage_every = chance(3) ? between(2 * kSecond, 15 * kSecond) : 0;
   plan.ability_every = chance(6) ? between(2 * kSecond, 10 * kSecond) : 0;
   if (chance(2)) plan.lease_checkpoint_seconds = between(1, 4);
-  // So quick that followers write their log on the Raft thread, always or at times.
   if (chance(2)) plan.disk.max_sync = between(plan.disk.min_sync, kMillisecond);
   plan.hash_check_every = chance(3) ? between(kSecond / 2, 5 * kSecond) : 0;
   if (!chance(3)) {
@@ -99,7 +98,30 @@ Plan Plan::Draw(uint64_t seed) {
   if (chance(8)) plan.max_pending_bytes = 100 + random.Below(1000);
   plan.archive_keep = chance(3) ? between(5 * kSecond, 30 * kSecond) : 0;
   plan.inspect_every = chance(3) ? between(100 * kMillisecond, 2 * kSecond) : 0;
-  return plan;
+  plan.empty_every = chance(3) ? between(2 * kSecond, 10 * kSecond) : 0;
+  plan.old_image_every = chance(3) ? between(kSecond, 6 * kSecond) : 0;
+  plan.rot_every = chance(3) ? between(2 * kSecond, 10 * kSecond) : 0;
+  plan.hang_every = chance(4) ? between(3 * kSecond, 15 * kSecond) : 0;
+  plan.scrub_every = plan.rot_every != 0 || chance(3) ? between(kSecond, 5 * kSecond) : 0;
+  if (plan.members == 1 || !chance(5)) return plan;
+
+  // One kind at a time, so that the sick are a minority.
+  Plan calm{.members = plan.members,
+            .clients = plan.clients,
+            .watchers = plan.watchers,
+            .leasers = plan.leasers,
+            .workload = plan.workload,
+            .snapshot_count = plan.snapshot_count,
+            .snapshot_catchup_entries = plan.snapshot_catchup_entries,
+            .scrub_every = 2 * kSecond,
+            .sickness_only = true};
+  if (chance(2)) {
+    calm.hang_every = between(4 * kSecond, 10 * kSecond);
+  } else {
+    calm.flip_every = calm.empty_every = calm.old_image_every = calm.rot_every =
+        between(3 * kSecond, 12 * kSecond);
+  }
+  return calm;
 }
 
 std::string Plan::Text() const {
@@ -112,7 +134,8 @@ std::string Plan::Text() const {
       "full={}ms flip={}ms set_back={}ms log_loss={}ms clock_jump={}ms slow={}ms "
       "snapshot={}ms defragment={}ms upgrade={}ms from {} odd_entry={}ms kill_at=1/{} users={} lockers={} "
       "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms pieces={}+{} "
-      "terminate={}ms retention={}ms/{} pending={} keep={}ms inspect={}ms",
+      "terminate={}ms retention={}ms/{} pending={} keep={}ms inspect={}ms empty={}ms old_image={}ms rot={}ms "
+      "hang={}ms scrub={}ms sickness_only={}",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
       clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), network.lost_one_in,
@@ -124,7 +147,8 @@ std::string Plan::Text() const {
       ms(archive_away_every), ms(reuse_every), ms(damage_every), ms(ability_every), lease_checkpoint_seconds,
       ms(hash_check_every), read_limits.inline_records, read_limits.piece_records, ms(terminate_every),
       ms(retention.period.count()), retention.revisions, max_pending_bytes, ms(archive_keep),
-      ms(inspect_every));
+      ms(inspect_every), ms(empty_every), ms(old_image_every), ms(rot_every), ms(hang_every), ms(scrub_every),
+      sickness_only);
 }
 
 }  // namespace kvorum::sim

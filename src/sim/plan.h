@@ -37,12 +37,16 @@ namespace kvorum::sim {
 // - Single threads of a process may be slow, by up to seconds a turn, for a while.
 // - Disks may be full for a while: nothing gets longer there. The process ends as after any failed write,
 //   and its snapshots from others are refused; it comes back when there is room.
-// - Bits may flip in a sector of a log or snapshot file at rest, the database may be set back to an older
-//   state while the log stays, and the log may be gone while the database stays. A member that starts from
-//   such files has all that it promised, as from a log that reaches back to where the database is, or from
-//   segments that are not needed any more; every other one has to refuse to start, and is replaced. As many
-//   at once as lost disks, which they are counted with. A whole sector at the end of the log that turns to
-//   zeros is not owed anything: it is what a write that never ended looks like.
+// - Bits may flip in a sector of a log or snapshot file at rest, a record of the database may be damaged, the
+//   database may be set back to an older state while the log stays, and the whole disk may be emptied or set
+//   back to before what all the others have noted of it. The member must repair itself, with no operator.
+//   If the log is gone while the database stays, it may also refuse to start, and is replaced. As many at
+//   once as lost disks, which they are counted with. A whole sector at the end of the log that turns to zeros
+//   is not owed anything: it is what a write that never ended looks like. No sound member takes itself for
+//   damaged.
+// - The disk or the apply thread of one member may hang for good. In runs with only this and the faults
+// above,
+//   reads and writes must go on while they last, and a member that hangs must say so and stop leading.
 // - Wall clocks may jump by seconds or a day, forwards and backwards. Leases, elections and what is
 //   acknowledged do not depend on them; new members' ids are made with them, and stay unique.
 // - Members are taken to another release by restarts, one by one, up a minor release at a time, and down
@@ -61,10 +65,8 @@ namespace kvorum::sim {
 //   simulation has no pages to be free in, so that this does nothing but run; backend/ tests it on the real
 //   one, where readers and the writer go on meanwhile and a crash leaves the old file or the new one.
 // - Disks may be lost: as many at once as leave most voters theirs, and no further one before the machines
-//   that lost theirs have been replaced. Such a machine comes back only as a new member, after the old one
-//   was removed: what a voter promised it cannot keep without its disk. A disk that is set back to an older
-//   state (a copy that is put back, a virtual machine's snapshot) is lost in this sense: the promises since
-//   then are gone, Raft cannot bear that, and nothing is owed where it is used again under the old name.
+//   that lost theirs have been replaced. Such a machine comes back as a new member, after the old one
+//   was removed.
 // - What ends by time in the v2 API does so by the time that whoever leads tells to the log: not before that
 //   time has come, and soon after it while there is a leader. It began as some member's wall clock, and jumps
 //   with none; only a process that starts and leads before it heard of it begins anew with its own.
@@ -74,8 +76,7 @@ namespace kvorum::sim {
 //   users and roles.
 // - A member's address may be somebody else's for a while. No member takes itself for removed by that, and no
 //   lease for ended.
-// - A value that applying an entry reads may have a wrong checksum. The process ends then; the value is good
-//   again afterwards.
+// - A value that applying an entry reads may have a wrong checksum. The member repairs itself then.
 // - Members come back with and without their abilities. No lease ends early by that.
 // - Members compare their hashes at any time. None is ever accused of corruption.
 // - Messages and files are not forged: whoever can write a correct checksum is no fault but an attack.
@@ -117,6 +118,12 @@ struct Plan {
   Instant flip_every = 0;      ///< bits of files at rest
   Instant set_back_every = 0;  ///< databases
   Instant log_loss_every = 0;
+  Instant empty_every = 0;      ///< a member comes back under its name with an empty disk
+  Instant old_image_every = 0;  ///< or with an older image of its disk
+  Instant rot_every = 0;        ///< a record of a database
+  Instant hang_every = 0;       ///< a disk or an apply thread begins or ends to hang
+  Instant scrub_every = 0;
+  bool sickness_only = false;    ///< no other faults than these, so the cluster must go on meanwhile
   Instant clock_jump_every = 0;  ///< wall clocks
   Instant slow_every = 0;        ///< threads
   Instant snapshot_every = 0;    ///< of the database, for an operator

@@ -30,6 +30,8 @@ class Recorder {
   /// `applied`; by `durable` it was known to have everything up to there.
   void Started(MemberId member, const raft::MemoryStorage& log, uint64_t applied, uint64_t durable);
 
+  void Forgot(MemberId member) { Note(member, DurabilityEvent::Kind::kForgot, 0, 0); }
+
   /// Given to the log, in this order.
   void Handed(MemberId member, const Write& write);
   /// The next `writes` of what was handed are on the disk; or a write or sync failed.

@@ -7,22 +7,42 @@ namespace kvorum::sim {
 
 class RecordingBackend::View final : public backend::ReadView {
  public:
-  explicit View(RecordingBackend* backend) : backend_(*backend), view_(backend->inner_.NewReadView()) {}
+  explicit View(RecordingBackend* backend)
+      : backend_(*backend), alive_(backend->alive_.handle()), view_(backend->inner_.NewReadView()) {}
 
   absl::StatusOr<std::optional<std::string_view>> Get(backend::Bucket bucket, std::string_view key) override {
     if (bucket == backend::Bucket::kKey && backend_.in_entry_ &&
         std::exchange(backend_.damage_next_, false)) {
-      return absl::DataLossError("the checksum of a record does not fit");
+      return Damaged();
     }
+    if (IsRotten(bucket, key)) return Damaged();
     return view_->Get(bucket, key);
   }
   absl::Status Scan(backend::Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
-    return view_->Scan(bucket, from, to, visit);
+    // A view for a slow client outlives the process.
+    if (!alive_ || backend_.rotten_.empty()) return view_->Scan(bucket, from, to, visit);
+    bool met = false;
+    const absl::Status status =
+        view_->Scan(bucket, from, to, [&](std::string_view key, std::string_view value) {
+          met = IsRotten(bucket, key);
+          return !met && visit(key, value);
+        });
+    return met ? Damaged() : status;
   }
 
  private:
+  bool IsRotten(backend::Bucket bucket, std::string_view key) const {
+    return bucket == backend::Bucket::kKey && key == backend_.rotten_;
+  }
+  absl::Status Damaged() const {
+    absl::Status damage = absl::DataLossError("the checksum of a record does not fit");
+    backend_.ReportDamage(damage);
+    return damage;
+  }
+
   RecordingBackend& backend_;
+  const Alive::Handle alive_;
   const std::unique_ptr<backend::ReadView> view_;
 };
 
@@ -47,6 +67,7 @@ void RecordingBackend::Put(backend::Bucket bucket, std::string_view key, Bytes v
 void RecordingBackend::Delete(backend::Bucket bucket, std::string_view key) {
   Hash(static_cast<uint64_t>(bucket));
   Hash(key);
+  if (bucket == backend::Bucket::kKey && key == rotten_) rotten_.clear();
   inner_.Delete(bucket, key);
 }
 
@@ -64,6 +85,7 @@ void RecordingBackend::Replace(std::unique_ptr<backend::ReadView> content, backe
                    if (status.ok()) {
                      recorder_.Installed(member_, position.index, position.term);
                      durable_ = position.index;
+                     rotten_.clear();
                    }
                    done(std::move(status));
                  });

@@ -3,9 +3,11 @@
 #include <bit>
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "backend/backend.h"
+#include "base/alive.h"
 #include "sim/recorder.h"
 
 namespace kvorum::sim {
@@ -14,8 +16,15 @@ namespace kvorum::sim {
 class RecordingBackend final : public backend::Backend {
  public:
   /// All borrowed. `durable` is kept at the position up to which the database has everything on its disk.
-  RecordingBackend(backend::Backend* inner, Recorder* recorder, MemberId member, uint64_t* durable)
-      : inner_(*inner), recorder_(*recorder), member_(member), durable_(*durable) {}
+  /// `rotten` is the key of a record whose checksum does not fit, until it is deleted or replaced.
+  RecordingBackend(backend::Backend* inner, Recorder* recorder, MemberId member, uint64_t* durable,
+                   std::string* rotten, std::function<void(const absl::Status&)> on_damage)
+      : inner_(*inner),
+        recorder_(*recorder),
+        member_(member),
+        durable_(*durable),
+        rotten_(*rotten),
+        on_damage_(std::move(on_damage)) {}
 
   /// What is written before this is part of the start, and no entry.
   void BeginRecording() {
@@ -25,6 +34,7 @@ class RecordingBackend final : public backend::Backend {
 
   /// Whether the next value of a key that is read while an entry is applied has a wrong checksum.
   void DamageNextValue(bool damage) { damage_next_ = damage; }
+  bool damages_next_value() const { return damage_next_; }
 
   void BeginEntry() override {
     hash_ = kNothing;
@@ -38,6 +48,7 @@ class RecordingBackend final : public backend::Backend {
   void Replace(std::unique_ptr<backend::ReadView> content, backend::AppliedPosition position,
                absl::AnyInvocable<void(absl::Status)> done) override;
 
+  void ReportDamage(const absl::Status& damage) override { on_damage_(damage); }
   bool HasRoom() const override { return inner_.HasRoom(); }
   std::unique_ptr<backend::ReadView> NewReadView() override;
   void LogReaches(uint64_t index) override { inner_.LogReaches(index); }
@@ -60,10 +71,13 @@ class RecordingBackend final : public backend::Backend {
   Recorder& recorder_;
   const MemberId member_;
   uint64_t& durable_;
+  std::string& rotten_;
+  const std::function<void(const absl::Status&)> on_damage_;
   uint64_t hash_ = kNothing;  // of what the entry that is being applied wrote
   bool recording_ = false;
   bool in_entry_ = false;
   bool damage_next_ = false;
+  Alive alive_;
 };
 
 }  // namespace kvorum::sim

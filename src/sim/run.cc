@@ -235,7 +235,8 @@ void Run::Check() {
   add(CheckLocks(stage_.history(), model, verdict));
   if (const Plan& plan = stage_.plan(); plan.archive) {
     const bool left = plan.change_every != 0 || plan.disk_loss_every != 0 || plan.log_loss_every != 0 ||
-                      plan.flip_every != 0 || plan.set_back_every != 0;
+                      plan.flip_every != 0 || plan.set_back_every != 0 || plan.empty_every != 0 ||
+                      plan.old_image_every != 0 || plan.rot_every != 0 || plan.damage_every != 0;
     add(stage_.vault().Check(stage_.history(), left ? Vault::Losses::kMembersLeft : Vault::Losses::kNone));
   }
   if (hashes_ != stage_.present().size()) violations().push_back("not every member gave its hash");

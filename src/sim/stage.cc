@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "apply/errors.h"
+#include "bootstrap/repair.h"
 
 namespace kvorum::sim {
 
@@ -49,6 +50,7 @@ Node& Stage::AddMachine(Node::Options options) {
   options.member.pre_vote = plan_.pre_vote;
   options.member.compaction_batch_limit = plan_.compaction_batch;
   options.member.lease_checkpoint_interval = std::chrono::seconds(plan_.lease_checkpoint_seconds);
+  options.scrub_interval = std::chrono::nanoseconds(plan_.scrub_every);
   options.maintenance.retention = plan_.retention;
   options.on_compact = [this](Node& node, int64_t revision) {
     Say("{} compacts to revision {} by itself", node.name(), revision);
@@ -184,7 +186,6 @@ void Stage::Start(Node& node) {
   const absl::Status status = node.Start();
   Say("{} starts{}", node.name(), status.ok() ? "" : ": " + std::string(status.message()));
   if (status.ok()) {
-    suspects_.erase(node.id());
     truth_.Follow(node);
     v2_truth_.Follow(node);
     return;
@@ -193,11 +194,12 @@ void Stage::Start(Node& node) {
   // know.
   const bool failed =
       absl::IsInternal(status) || (absl::IsResourceExhausted(status) && node.disk().env().full());
-  if (failed || node.IsJoining()) {
+  if (failed || node.IsJoining() || bootstrap::IsWaiting(status) ||
+      (absl::IsDataLoss(status) && IsSuspect(node))) {
     down_until_[&node] = scheduler_.now() + kSecond;
     return;
   }
-  if (IsSuspect(node)) {
+  if (IsSuspect(node) && (suspects_.at(node.id()) == Owed::kRefusal || removable_.contains(node.id()))) {
     suspects_.erase(node.id());
     broken_.insert(node.id());
     down_until_[&node] = kNever;
@@ -250,8 +252,13 @@ void Stage::LoseDisk(Node& node) {
 void Stage::HarmFiles(Node& node, absl::FunctionRef<void()> harm) {
   End(node, true);
   harm();
-  suspects_.insert(node.id());
+  suspects_[node.id()] = Owed::kRefusal;
   down_until_[&node] = scheduler_.now() + scheduler_.Between(0, 5 * kSecond);
+}
+
+void Stage::HarmMember(Node& node, absl::FunctionRef<void()> harm) {
+  HarmFiles(node, harm);
+  NoteSick(node);
 }
 
 /// Whoever starts processes that end may do so with this one too.
@@ -266,6 +273,10 @@ void Stage::EndRemoved(Node& node) {
 }
 
 void Stage::CheckNotAccused(Node& node) {
+  if (node.is_damaged() && !IsSuspect(node)) {
+    violations_.push_back(fmt::format("{} takes sound data for damaged or lost", node.name()));
+    return scheduler_.Stop();
+  }
   if (plan_.hash_check_every == 0) return;
   const auto corrupt = [](const apply::Alarm& alarm) { return alarm.type == apply::AlarmType::kCorrupt; };
   const bool refused = node.fatal().message().find("data inconsistency") != std::string::npos;
@@ -279,6 +290,7 @@ void Stage::Supervise() {
   for (Node* node : present_) {
     if (node->up()) revision = std::max(revision, node->running()->current_revision());
     if (node->up()) CheckNotAccused(*node);
+    if (IsSuspect(*node) && !node->is_sick()) suspects_.erase(node->id());
     if (node->up() && node->removed()) EndRemoved(*node);
     if (node->up() && node->ended()) Kill(*node, false);
     if (!node->up() && scheduler_.now() >= down_until_[node]) Start(*node);

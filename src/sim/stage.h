@@ -60,11 +60,15 @@ class Stage {
   /// The process dies by a power cut and `harm` is done to its files: perhaps it does not start from them any
   /// more, which is the end of this member.
   void HarmFiles(Node& node, absl::FunctionRef<void()> harm);
+  /// The same, but the member must come back by itself.
+  void HarmMember(Node& node, absl::FunctionRef<void()> harm);
+  /// Something is done to a running member, which must repair it by itself.
+  void NoteSick(const Node& node) { suspects_[node.id()] = Owed::kRepair; }
   /// From now on the member may be removed.
   void ExpectRemoval(MemberId id) { removable_.insert(id); }
   /// Its disk is gone, or it does not start from what is there.
   bool IsBroken(const Node& node) const { return broken_.contains(node.id()); }
-  /// Its files were harmed, and it has not started since.
+  /// It was harmed, and has not been well since.
   bool IsSuspect(const Node& node) const { return suspects_.contains(node.id()); }
   bool has_suspects() const { return !suspects_.empty(); }
   /// What machines that are set up from now on say that they are.
@@ -140,7 +144,8 @@ class Stage {
   std::vector<std::unique_ptr<V2Watcher>> v2_watchers_;
   std::map<Node*, Instant> down_until_;  // looked up only
   std::set<MemberId> broken_;
-  std::set<MemberId> suspects_;
+  enum class Owed : uint8_t { kRefusal, kRepair };
+  std::map<MemberId, Owed> suspects_;
   std::set<MemberId> removable_;
   std::string release_;
   uint64_t kills_ = 0;

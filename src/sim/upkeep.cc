@@ -27,8 +27,10 @@ void Upkeep::TakeSnapshot() {
 
 void Upkeep::Restore(MemberId of, member::DatabaseView view) {
   const std::unique_ptr<backend::MemoryBackend> database = backend::MemoryBackend::Create();
+  bool is_whole = false;
   database->Replace(std::move(view.view), view.position,
-                    [](const absl::Status& status) { KVORUM_CHECK(status.ok()); });
+                    [&is_whole](const absl::Status& status) { is_whole = status.ok(); });
+  if (!is_whole) return;  // the member is damaged
   const absl::StatusOr<std::unique_ptr<mvcc::Store>> store = mvcc::Store::Open({.backend = database.get()});
   if (!store.ok()) {
     stage_.violations().push_back(
@@ -58,7 +60,7 @@ void Upkeep::Inspect() {
   if (!node.ready()) return;
   member::Member& member = *node.member();
   member.database().Hash([this, name = node.name()](const absl::StatusOr<uint32_t>& hash) {
-    if (!hash.ok())
+    if (!hash.ok() && !absl::IsDataLoss(hash.status()))
       stage_.violations().push_back(fmt::format("{} has no hash: {}", name, hash.status().ToString()));
   });
   const std::vector<LeaseId> leases = member.lessor().List();

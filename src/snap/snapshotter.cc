@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "base/damaged_files.h"
 #include "base/hex.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
@@ -141,12 +142,20 @@ absl::StatusOr<std::vector<std::string>> Snapshotter::List() {
   for (const std::string& name : names) {
     if (ParseFileName(name)) {
       snapshots.push_back(name);
-    } else if (name != kEtcdDatabaseName && name != kImportedDatabaseName &&
+    } else if (name != kDamagedDirectory && name != kEtcdDatabaseName && name != kImportedDatabaseName &&
                !name.ends_with(kDatabaseSuffix) && !name.ends_with(kBrokenSuffix)) {
       KVORUM_LOG(*logger_, kWarn, "found unexpected non-snap file; skipping", {"path", name});
     }
   }
   return snapshots;
+}
+
+absl::Status Snapshotter::CheckNewest() {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names, List());
+  if (names.empty()) return absl::OkStatus();
+  const absl::Status status = Load(names.back()).status();
+  if (!absl::IsDataLoss(status)) return absl::OkStatus();
+  return absl::DataLossError(fmt::format("{}: {}", PathOf(names.back()), std::string(status.message())));
 }
 
 absl::Status Snapshotter::RemoveLeftovers() {

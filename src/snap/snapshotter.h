@@ -37,6 +37,9 @@ class Snapshotter {
   /// The newest readable one of all.
   absl::StatusOr<raft::Snapshot> LoadNewest();
 
+  /// Reads the newest file, which a start would need, and changes nothing. Errors: DataLoss.
+  absl::Status CheckNewest();
+
   /// Removes the oldest `.snap` files, and the oldest `.snap.db` files, until `keep` of each are left (0:
   /// keeps all).
   absl::Status Purge(size_t keep);

@@ -4,6 +4,7 @@ kvorum_library(wal
     log_reader.cc
     log_writer.cc
     record_reader.cc
+    scrub.cc
     segment_maker.cc
     segments.cc
     wal.cc
@@ -12,6 +13,7 @@ kvorum_library(wal
     frame_test.cc
     golden_test.cc
     log_writer_test.cc
+    scrub_test.cc
     wal_crash_test.cc
     wal_test.cc
   TEST_LIBS kvorum_base_testing)

@@ -35,10 +35,6 @@ class LogStorage {
     for (Write& write : writes) Enqueue(std::move(write));
   }
 
-  /// Whether writes have been so quick of late that waiting for one costs less than waking a thread for it.
-  /// Thread-safe.
-  virtual bool IsQuick() const { return false; }
-
   /// After what is queued: entries before `index` are not needed any more.
   virtual void ReleaseTo(raft::Index index) = 0;
 };

@@ -12,7 +12,6 @@
 #include "absl/synchronization/mutex.h"
 #include "base/clock.h"
 #include "base/thread_executor.h"
-#include "wal/write_times.h"
 
 namespace kvorum::wal {
 
@@ -61,8 +60,6 @@ class LogWriter::Impl {
     writing_ = false;
     if (HasWork()) WakeUp();
   }
-
-  bool IsQuick() const { return write_times_.IsQuick(); }
 
   void ReleaseTo(raft::Index index) {
     absl::MutexLock lock(&mutex_);
@@ -125,9 +122,7 @@ class LogWriter::Impl {
       batches_.push_back(
           {write.hard_state, write.entries, write.snapshot.has_value() ? &*write.snapshot : nullptr});
     }
-    const MonotonicTime start = SystemClock().Now();
     const absl::Status status = wal_->Save(batches_);
-    write_times_.Add(SystemClock().Now() - start);
     for (Write& write : *writes) {
       if (write.done) write.done(status);
     }
@@ -165,7 +160,6 @@ class LogWriter::Impl {
   const std::unique_ptr<Wal> wal_;
   std::vector<Batch> batches_;
 
-  WriteTimes write_times_;
   std::atomic<bool> preparing_{false};    // a task for the next segment is with the helper
   std::atomic<bool> stop_helper_{false};  // read while that task runs
 
@@ -189,7 +183,6 @@ LogWriter::~LogWriter() = default;
 
 void LogWriter::Enqueue(Write write) { impl_->Enqueue(std::move(write)); }
 void LogWriter::SaveNow(std::vector<Write> writes) { impl_->SaveNow(std::move(writes)); }
-bool LogWriter::IsQuick() const { return impl_->IsQuick(); }
 void LogWriter::ReleaseTo(raft::Index index) { impl_->ReleaseTo(index); }
 void LogWriter::Stop() { impl_->Stop(); }
 

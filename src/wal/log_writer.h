@@ -26,7 +26,6 @@ class LogWriter final : public LogStorage {
 
   void Enqueue(Write write) override;
   void SaveNow(std::vector<Write> writes) override;
-  bool IsQuick() const override;
   void ReleaseTo(raft::Index index) override;
 
   /// Finishes what is queued and joins the threads; later writes get Cancelled, inside Enqueue.

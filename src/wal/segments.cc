@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/damaged_files.h"
 #include "base/hex.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -40,7 +41,7 @@ absl::StatusOr<std::vector<Segment>> ListSegments(Env& env, const std::string& d
   for (const std::string& name : names) {
     if (std::optional<Segment> segment = ParseSegmentName(name)) {
       segments.push_back(*std::move(segment));
-    } else if (!name.ends_with(".tmp") && !name.ends_with(".broken")) {
+    } else if (name != kDamagedDirectory && !name.ends_with(".tmp") && !name.ends_with(".broken")) {
       KVORUM_LOG(logger, kWarn, "ignored file in WAL directory", {"path", name});
     }
   }

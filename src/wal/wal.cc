@@ -348,6 +348,22 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::Create(const std::string& directory_pa
   return std::make_unique<WalImpl>(directory, options, *std::move(tail), std::move(locks));
 }
 
+absl::StatusOr<std::unique_ptr<Wal>> Wal::CreateInside(const std::string& directory, const Metadata& metadata,
+                                                       const Options& options) {
+  Env& env = *options.env;
+  const std::string unfinished = PathOf(directory, "new.tmp");
+  const std::string name = SegmentName(0, raft::Index(0));
+  {
+    std::unique_ptr<FileLock> lock;
+    KVORUM_RETURN_IF_ERROR(MakeFirstSegment(unfinished, metadata, options, &lock).status());
+  }
+  KVORUM_RETURN_IF_ERROR(env.Rename(PathOf(unfinished, name), PathOf(directory, name)));
+  KVORUM_RETURN_IF_ERROR(env.RemoveTree(unfinished));
+  KVORUM_RETURN_IF_ERROR(env.SyncDirectory(directory));
+  KVORUM_ASSIGN_OR_RETURN(Opened opened, Open(directory, SnapshotRecord(), options));
+  return std::move(opened.wal);
+}
+
 absl::StatusOr<Wal::Opened> Wal::Open(const std::string& directory_path, const SnapshotRecord& start,
                                       const Options& options) {
   Env& env = *options.env;

@@ -74,6 +74,10 @@ class Wal {
   static absl::StatusOr<std::unique_ptr<Wal>> Create(const std::string& directory, const Metadata& metadata,
                                                      const Options& options);
 
+  /// The same in a directory that exists, and stays as it is.
+  static absl::StatusOr<std::unique_ptr<Wal>> CreateInside(const std::string& directory,
+                                                           const Metadata& metadata, const Options& options);
+
   struct Opened;
   /// Opens the log for going on after the snapshot `start`; a torn tail is cut off (the segment as it was is
   /// kept as `.broken`). Errors: NotFound where no segment reaches `start` or the log has no record of it;

@@ -162,6 +162,10 @@ def a_damaged_value_is_not_given_out() -> None:
             assert "checksum mismatch" in refused.message, refused
         else:
             raise AssertionError("it was given out")
+        assert member.wait() == 1
+        member.start()
+        wait_until(member.serves, "the member serves")
+        drop_from_memory(member)
         assert b"checksum mismatch" in streamed(member, key, key + "0").stderr
 
 

@@ -87,7 +87,7 @@ def damage_needle(cluster: Cluster, member: Member) -> None:
     cluster.wait_ready([member])
 
 
-def a_member_that_cannot_compare_stops() -> None:
+def a_member_that_cannot_compare_repairs_itself() -> None:
     with Cluster(["kvorum"] * 3) as cluster:
         leader = cluster.start().leader()
         follower = cluster.followers()[0]
@@ -95,12 +95,10 @@ def a_member_that_cannot_compare_stops() -> None:
         assert follower.client().get("big") == NEEDLE
         damage_needle(cluster, follower)
         unchanged = [{"key": text64("big"), "target": "MOD", "mod_revision": revision}]
-        assert "checksum mismatch" in refusal(follower.client(), "kv/txn", {"compare": unchanged}).message
         assert leader.client().call("kv/txn", {"compare": unchanged, "success": [put("swapped")]})["succeeded"]
-        wait_until(lambda: not follower.alive(), "the follower stops")
-        assert follower.wait() == 1
-        assert "cannot apply log entry" in follower.log()
+        wait_until(lambda: "this member is repaired" in follower.log(), "the follower is repaired")
         assert "checksum mismatch" in follower.log()
+        cluster.check_same()
 
 
 def a_watch_that_needs_a_damaged_record_ends() -> None:
@@ -108,14 +106,15 @@ def a_watch_that_needs_a_damaged_record_ends() -> None:
         (member,) = cluster.start().members
         damaged = member.client().put("big", NEEDLE)
         damage_needle(cluster, member)
-        client = member.client()
-        replaced = client.put("big", "small")
+        replaced = member.client().put("big", "small")
+        assert len(next(watch(member.client(), create("big", replaced)))["events"]) == 1
         for request in (create("big", damaged), create("big", replaced, prev_kv=True)):
-            response = next(watch(client, request))
+            response = next(watch(member.client(), request))
             assert "checksum mismatch" in response.get("cancel_reason", ""), response
             assert response["canceled"]
             assert "compact_revision" not in response, response
-        assert len(next(watch(client, create("big", replaced)))["events"]) == 1
+            assert member.wait() == 1
+            cluster.start()
 
 
 def a_put_cannot_keep_what_its_transaction_deleted() -> None:
@@ -269,7 +268,7 @@ def the_console_copes_with_long_names() -> None:
 
 if __name__ == "__main__":
     run_tests([
-        a_member_that_cannot_compare_stops, a_watch_that_needs_a_damaged_record_ends,
+        a_member_that_cannot_compare_repairs_itself, a_watch_that_needs_a_damaged_record_ends,
         a_put_cannot_keep_what_its_transaction_deleted, a_compaction_keeps_all_events_of_its_revision,
         hashes_equal_etcds_after_such_a_compaction, a_limit_is_applied_after_sorting,
         a_negative_revision_is_the_newest, a_deep_transaction_is_answered,

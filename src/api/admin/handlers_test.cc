@@ -163,12 +163,17 @@ TEST_F(ApiAdmin, IsNotReadyWithoutALeaderOrWithAStuckDisk) {
   EXPECT_EQ(Get("/livez").status, 200);
   member::MemberStatus status = member_.status();
   status.leader = MemberId(5);
-  status.disk_stalled = true;
   member_.SetStatus(status);
+  using health::Stall;
+  member_.SetStall({.part = Stall::Part::kLog, .degree = Stall::Degree::kStalled});
   EXPECT_EQ(Get("/readyz").status, 503);
-  EXPECT_EQ(Get("/health").status, 200) << "as etcd's";
-  status.disk_stalled = false;
-  member_.SetStatus(status);
+  EXPECT_EQ(Get("/health").body, R"({"health":"false","reason":"STALLED: a disk write is stuck"})"
+                                 "\n");
+  EXPECT_EQ(Get("/livez").status, 200);
+  member_.SetStall({.part = Stall::Part::kLog, .degree = Stall::Degree::kHung});
+  EXPECT_EQ(Get("/livez").status, 503);
+  EXPECT_EQ(Get("/health?serializable=true").status, 503);
+  member_.SetStall({});
   EXPECT_EQ(Get("/readyz").status, 200);
 }
 

@@ -39,7 +39,7 @@ std::string_view WhyItFails(Check check, const health::ClusterHealth& health) {
     case Check::kNonLearner:
       return health::WhyNoVoter(health);
     case Check::kSerializableRead:
-      break;
+      return health::WhyNotAlive(health);
   }
   return "";
 }

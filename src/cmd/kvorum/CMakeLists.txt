@@ -19,9 +19,11 @@ kvorum_library(cmd_kvorum COLD
     name_service.cc
     process.cc
     proxy_mode.cc
+    restart.cc
+    run_member.cc
     startup_log.cc
     watchdog.cc
-  USES base config wal backend bbolt cluster http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
+  USES base config wal backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
   TESTS
     adopt_service_test.cc
     process_test.cc

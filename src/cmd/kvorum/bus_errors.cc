@@ -3,11 +3,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <csignal>
 #include <string>
 #include <thread>
 
+#include "backend/backend_format.h"
+#include "backend/inside_lmdb.h"
 #include "base/check.h"
 #include "base/env.h"
 #include "cmd/kvorum/process.h"
@@ -16,16 +19,28 @@
 namespace kvorum::cmd {
 namespace {
 
-/// Where the handler writes the address to, which a thread that may log reads.
-int address_pipe = -1;
+struct Fault {
+  uintptr_t address = 0;
+  bool inside_lmdb = false;
+};
+
+/// Where the handler writes a Fault, which a thread that may log reads.
+int fault_pipe = -1;
+/// What the signals did before, by their number.
+std::array<struct sigaction, NSIG> earlier_actions;
 
 /// On the thread that cannot go on: it may hold any lock, so that another one reports.
-void OnBusError(int signal_number, siginfo_t* info, void*) {
-  const auto address = reinterpret_cast<uintptr_t>(info->si_addr);
-  if (write(address_pipe, &address, sizeof(address)) == static_cast<ssize_t>(sizeof(address))) {
+void OnFault(int signal_number, siginfo_t* info, void*) {
+  const Fault fault{.address = reinterpret_cast<uintptr_t>(info->si_addr),
+                    .inside_lmdb = backend::is_inside_lmdb};
+  // LMDB's own checks end with abort(). A signal from another process says nothing about this thread.
+  const bool is_own = info->si_code > 0 || (info->si_code == SI_TKILL && info->si_pid == getpid());
+  const bool is_of_file = is_own && (fault.inside_lmdb || signal_number == SIGBUS);
+  if (is_of_file && write(fault_pipe, &fault, sizeof(fault)) == static_cast<ssize_t>(sizeof(fault))) {
     for (;;) pause();
   }
-  signal(signal_number, SIG_DFL);  // and again, by returning
+  sigaction(signal_number, &earlier_actions[signal_number], nullptr);
+  if (info->si_code <= 0) raise(signal_number);  // a fault happens again by returning
 }
 
 /// What is mapped at `address`, by the system's own list: "from-to rights offset device inode   path".
@@ -51,26 +66,33 @@ std::string FileAt(uintptr_t address) {
 
 }  // namespace
 
-void ReportBusErrors(Logger* logger) {
+void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on_damage) {
   int ends[2];
   KVORUM_CHECK(pipe2(ends, O_CLOEXEC) == 0, "pipe2: {}", errno);
-  address_pipe = ends[1];
-  std::thread([logger, fd = ends[0]] {
-    uintptr_t address = 0;
-    while (read(fd, &address, sizeof(address)) != static_cast<ssize_t>(sizeof(address))) {
+  fault_pipe = ends[1];
+  std::thread([logger, on_damage = std::move(on_damage), fd = ends[0]] {
+    Fault fault;
+    while (read(fd, &fault, sizeof(fault)) != static_cast<ssize_t>(sizeof(fault))) {
     }
-    KVORUM_LOG(
-        *logger, kFatal, "storage failed",
-        {"error", fmt::format("a page of {} cannot be read or written: the disk fails, is full, or the file "
-                              "was cut off",
-                              FileAt(address))});
+    const std::string file = FileAt(fault.address);
+    const std::string error =
+        file.empty() ? "a page of the database is damaged"
+                     : fmt::format(
+                           "a page of {} cannot be read or written: the disk fails, is full, or the "
+                           "file was cut off",
+                           file);
+    if (on_damage && (fault.inside_lmdb || file.ends_with(backend::kDataFile)))
+      on_damage(absl::DataLossError(error));
+    KVORUM_LOG(*logger, kFatal, "storage failed", {"error", error});
     _exit(1);
   }).detach();
   struct sigaction action {};
-  action.sa_sigaction = OnBusError;
-  action.sa_flags = SA_SIGINFO;
+  action.sa_sigaction = OnFault;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK;
   sigemptyset(&action.sa_mask);
-  KVORUM_CHECK(sigaction(SIGBUS, &action, nullptr) == 0, "sigaction: {}", errno);
+  for (const int number : {SIGBUS, SIGSEGV, SIGABRT}) {
+    KVORUM_CHECK(sigaction(number, &action, &earlier_actions[number]) == 0, "sigaction: {}", errno);
+  }
 }
 
 }  // namespace kvorum::cmd

@@ -1,8 +1,5 @@
-#include <unistd.h>
-
 #include <iostream>
 
-#include "apply/errors.h"
 #include "base/env.h"
 #include "base/json_logger.h"
 #include "base/standard_streams.h"
@@ -11,22 +8,17 @@
 #include "cmd/kvorum/command_errors.h"
 #include "cmd/kvorum/gateway_command.h"
 #include "cmd/kvorum/grpc_proxy_command.h"
-#include "cmd/kvorum/leave_for_etcd.h"
 #include "cmd/kvorum/name_service.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
+#include "cmd/kvorum/run_member.h"
 #include "cmd/kvorum/startup_log.h"
-#include "cmd/kvorum/watchdog.h"
 #include "config/config.h"
-#include "server/initial_cluster.h"
-#include "server/server.h"
 
 namespace kvorum::cmd {
 namespace {
 
 constexpr int kExitUsage = 2;
-/// How long the host names of peer URLs may take to be known.
-constexpr std::chrono::seconds kResolvePatience(30);
 
 absl::StatusOr<std::unique_ptr<JsonLogger>> OpenLogger(const config::Config& config) {
   std::optional<LogRotation> rotation;
@@ -51,74 +43,8 @@ absl::StatusOr<std::string> ReadConfigFile(const std::string& path) {
   return content;
 }
 
-/// Nothing that was not acknowledged may be from now on, so the process ends at once.
-[[noreturn]] void DieOf(Logger* logger, const absl::Status& failure) {
-  KVORUM_LOG(*logger, kFatal, "storage failed", {"error", std::string(failure.message())});
-  _exit(kExitFailure);
-}
-
-absl::StatusOr<std::unique_ptr<server::Server>> OpenServer(const config::Config& config, JsonLogger& logger,
-                                                           std::vector<std::string> arguments) {
-  // Other members may let it wait for long, or without end.
-  std::optional<StopAtOnce> stop_at_once(std::in_place, [&logger](int signal) {
-    KVORUM_LOG(logger, kInfo, "received signal; shutting down", {"signal", SignalName(signal)});
-    logger.Flush();
-  });
-  return server::Server::Open(
-      config, {.logger = &logger,
-               .arguments = std::move(arguments),
-               .client_descriptors = FilesForClients(ProcessKind::kMember, config.io_threads).value_or(0),
-               .resolve = [deadline = SystemClock().Now() + kResolvePatience](
-                              const std::string& host) { return ResolveHostUntil(host, deadline); },
-               .on_prepared =
-                   [&](bool is_restart) {
-                     stop_at_once.reset();
-                     WarnOfOpenDirectories(config, logger);
-                     LogStarting(config, is_restart, logger);
-                   },
-               .on_removed = AskToStop,
-               .on_fatal = std::bind_front(DieOf, &logger)});
-}
-
-/// Runs a member until a signal, which ends the process, or a failed start.
-int RunMember(const config::Config& config, JsonLogger& logger, std::vector<std::string> arguments) {
-  ReportBusErrors(&logger);
-  absl::StatusOr<std::unique_ptr<server::Server>> server = OpenServer(config, logger, std::move(arguments));
-  if (!server.ok() && server.status() == apply::RemovedError()) {
-    KVORUM_LOG(logger, kWarn, "server error", {"error", std::string(server.status().message())});
-    KVORUM_LOG(logger, kWarn, "data-dir used by this member must be removed");
-    return 0;
-  }
-  if (!server.ok() && server::FallsBackToProxy(config, server.status())) {
-    KVORUM_LOG(logger, kInfo, "discovery cluster is full, falling back to proxy",
-               {"fallback-proxy", config.discovery_fallback});
-    return RunProxy(config, logger);
-  }
-  if (!server.ok() && server::ExplainDiscoveryFailure(config, server.status(), logger)) return kExitFailure;
-  if (!server.ok()) {
-    KVORUM_LOG(logger, kFatal, "failed to start etcd", {"error", std::string(server.status().message())});
-    return kExitFailure;
-  }
-  Watchdog watchdog((*server)->QuickExecutors());
-  (*server)->Start([&watchdog] {
-    NotifyReady();
-    watchdog.Start();
-  });
-  const int signal = WaitForStopSignal();
-  const bool removed = (*server)->removed();
-  if (!removed) {
-    KVORUM_LOG(logger, kInfo, "received signal; shutting down", {"signal", SignalName(signal)});
-  }
-  const cluster::Downgrade downgrade = (*server)->member().cluster().downgrade();
-  (*server)->Close();
-  server->reset();
-  if (!removed && downgrade.enabled) LeaveForEtcd(config, downgrade.target_version, logger);
-  logger.Flush();
-  if (removed) return 0;
-  DieBySignal(signal);
-}
-
-int RunMemberOrProxy(const config::Config& config, JsonLogger& logger, std::vector<std::string> arguments) {
+int RunMemberOrProxy(const config::Config& config, JsonLogger& logger, std::vector<std::string> arguments,
+                     const Restart& restart) {
   if (const absl::Status enough = FilesForClients(ProcessKind::kMember, config.io_threads).status();
       !enough.ok()) {
     KVORUM_LOG(logger, kFatal, std::string(enough.message()));
@@ -134,13 +60,14 @@ int RunMemberOrProxy(const config::Config& config, JsonLogger& logger, std::vect
     KVORUM_LOG(logger, kFatal, "failed to start etcd", {"error", std::string(is_proxy.status().message())});
     return kExitFailure;
   }
-  return *is_proxy ? RunProxy(config, logger) : RunMember(config, logger, std::move(arguments));
+  return *is_proxy ? RunProxy(config, logger) : RunMember(config, logger, std::move(arguments), restart);
 }
 
 int Run(const std::vector<std::string>& arguments) {
   if (arguments.size() > 1 && arguments[1] == "adopt") return RunAdoptCommand(arguments);
   if (arguments.size() > 1 && arguments[1] == "gateway") return RunGatewayCommand(arguments);
   if (arguments.size() > 1 && arguments[1] == "grpc-proxy") return RunGrpcProxyCommand(arguments);
+  const Restart restart(arguments);
   const std::span<const std::string> flags = std::span(arguments).subspan(arguments.empty() ? 0 : 1);
   const absl::StatusOr<config::CommandLine> command_line = config::ParseCommandLine(flags);
   if (!command_line.ok()) {
@@ -170,7 +97,7 @@ int Run(const std::vector<std::string>& arguments) {
   const std::vector<std::string> shown = config::ShownArguments(arguments);
   KVORUM_LOG(**logger, kInfo, "Running: ", {"args", shown});
   for (const config::Note& note : loaded.notes) WriteNote(note, **logger);
-  if (loaded.status.ok()) return RunMemberOrProxy(loaded.config, **logger, shown);
+  if (loaded.status.ok()) return RunMemberOrProxy(loaded.config, **logger, shown, restart);
   const std::string error(loaded.status.message());
   const bool said = !loaded.notes.empty() && loaded.notes.back().level == LogLevel::kFatal;
   // etcd says it so of a config file's URL: no log line.

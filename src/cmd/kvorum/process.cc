@@ -14,7 +14,9 @@
 #include <climits>
 #include <cstring>
 
+#include <atomic>
 #include "absl/time/clock.h"
+
 #include "base/check.h"
 #include "base/cpu_limit.h"
 #include "base/status.h"
@@ -28,6 +30,8 @@ extern "C" [[gnu::weak]] void __gcov_dump();
 
 namespace kvorum::cmd {
 namespace {
+
+std::atomic<bool> restart_wanted{false};
 
 sigset_t HandledSignals() {
   sigset_t set;
@@ -58,18 +62,22 @@ std::string SourceTowards(int family, const sockaddr* address, socklen_t size) {
 }  // namespace
 
 void BlockSignals() {
-  const sigset_t set = HandledSignals();
+  sigset_t set = HandledSignals();
+  sigaddset(&set, SIGRTMIN);
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
   signal(SIGPIPE, SIG_IGN);
   signal(SIGXFSZ, SIG_IGN);  // a file over the limit is an error of the write
 }
 
 int WaitForStopSignal() {
-  const sigset_t set = HandledSignals();
-  int signal = 0;
-  const int error = sigwait(&set, &signal);
-  KVORUM_CHECK(error == 0, "sigwait: {}", strerror(error));
-  return signal;
+  sigset_t set = HandledSignals();
+  sigaddset(&set, SIGRTMIN);
+  for (int signal = 0;;) {
+    const int error = sigwait(&set, &signal);
+    KVORUM_CHECK(error == 0, "sigwait: {}", strerror(error));
+    if (signal != SIGRTMIN) return signal;
+    if (restart_wanted.load()) return 0;  // else it is left from before a restart
+  }
 }
 
 StopAtOnce::StopAtOnce(absl::AnyInvocable<void(int signal)> before)
@@ -100,6 +108,11 @@ void StopAtOnce::Watch() {
 }
 
 void AskToStop() { kill(getpid(), SIGTERM); }
+
+void AskToRestart() {
+  restart_wanted.store(true);
+  kill(getpid(), SIGRTMIN);
+}
 
 std::string_view SignalName(int signal) {
   switch (signal) {

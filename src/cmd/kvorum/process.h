@@ -1,6 +1,7 @@
 #pragma once
 
 #include <csignal>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -25,6 +26,8 @@ int WaitForStopSignal();
 
 /// Makes WaitForStopSignal return, as SIGTERM does. From any thread.
 void AskToStop();
+/// Makes it return 0.
+void AskToRestart();
 
 /// As long as it lives, SIGINT or SIGTERM ends the process at once, by that signal: for a start that waits
 /// for others. REQUIRES: BlockSignals was called
@@ -62,8 +65,9 @@ enum class ProcessKind : uint8_t { kMember, kProxy };
 absl::StatusOr<int> FilesForClients(ProcessKind kind, uint64_t io_threads = 0);
 
 /// Lets a bus error (a page of a mapped file that the disk cannot give, or take) end the process with a fatal
-/// line that names the file, and status 1. Called once; `logger` lives as long as the process.
-void ReportBusErrors(Logger* logger);
+/// line that names the file, and status 1. The same for a crash inside LMDB. If the database is to blame,
+/// `on_damage` is called first. Called once; `logger` lives as long as the process.
+void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on_damage = nullptr);
 
 /// Sends a state, as "WATCHDOG=1", to a service manager that listens (systemd, Type=notify).
 void NotifyServiceManager(std::string_view state);

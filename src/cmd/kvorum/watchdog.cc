@@ -10,7 +10,8 @@
 
 namespace kvorum::cmd {
 
-Watchdog::Watchdog(std::vector<Executor*> executors) : executors_(std::move(executors)) {}
+Watchdog::Watchdog(std::vector<Executor*> executors, std::function<std::string()> why_not_alive)
+    : executors_(std::move(executors)), why_not_alive_(std::move(why_not_alive)) {}
 
 std::chrono::microseconds Watchdog::Patience() {
   const char* const patience = getenv("WATCHDOG_USEC");
@@ -34,7 +35,9 @@ void Watchdog::Visit(size_t position) {
     executors_[position]->Post([this, position] { Visit(position + 1); });
     return;
   }
-  NotifyServiceManager("WATCHDOG=1");
+  const std::string why = why_not_alive_ ? why_not_alive_() : "";
+  if (std::exchange(status_, why) != why) NotifyServiceManager("STATUS=" + why);
+  if (why.empty()) NotifyServiceManager("WATCHDOG=1");
   executors_.front()->PostAfter(interval_, [this] { Visit(0); });
 }
 

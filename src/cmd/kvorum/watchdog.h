@@ -1,6 +1,8 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
+#include <string>
 #include <vector>
 
 #include "base/executor.h"
@@ -11,11 +13,12 @@ namespace kvorum::cmd {
 /// goes from one executor to the next, and each time that it has been on all of them a message is sent. One
 /// that hangs holds the messages up, and the manager starts the process again.
 ///
-/// For executors that never wait for a disk: a disk that is slow is no reason to start again. Outlives their
+/// So does a member that says why it is not alive; the manager is told the reason. Outlives the executors'
 /// last task.
 class Watchdog {
  public:
-  explicit Watchdog(std::vector<Executor*> executors);
+  /// `why_not_alive` runs on the executors, and may be null.
+  explicit Watchdog(std::vector<Executor*> executors, std::function<std::string()> why_not_alive = nullptr);
 
   /// Does nothing where nobody asked for it. Ends with the executors.
   void Start();
@@ -28,6 +31,8 @@ class Watchdog {
   void Visit(size_t position);
 
   const std::vector<Executor*> executors_;
+  const std::function<std::string()> why_not_alive_;
+  std::string status_;
   std::chrono::microseconds interval_{0};
 };
 

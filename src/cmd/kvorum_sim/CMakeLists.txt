@@ -34,7 +34,8 @@ if(KVORUM_TESTS)
                      lease-key-kept compaction-loses-live compacted-read-served watch-skips-next
                      prev-kv-of-now rights-kept lock-taken-in-turn database-ahead-of-log proposes-twice
                      proposes-installed compare-unconfirmed lease-list-unconfirmed renewal-not-logged
-                     any-refusal-removes damage-is-false leaver-takes-key retention-ignored)
+                     any-refusal-removes damage-is-false leaver-takes-key retention-ignored
+                     match-kept stalled-leader-stays damage-unreported)
     set_tests_properties(sim.planted_bugs PROPERTIES TIMEOUT 1800 COST 600)
   endif()
 endif()

@@ -59,11 +59,31 @@ struct Health {
   std::string error;
 };
 
+/// Empty unless the member says that it is stalled.
+std::string StallOf(const etcdserverpb::StatusResponse& status) {
+  const auto found = std::ranges::find_if(status.errors(), [](const std::string& error) {
+    return error.find("is stalled") != std::string::npos;
+  });
+  return found == status.errors().end() ? "" : *found;
+}
+
 Health HealthOf(Session& session, const std::string& endpoint) {
   Health health{.endpoint = endpoint, .took = {}, .error = {}};
   const auto connection = session.ConnectTo(endpoint);
   if (!connection.ok()) {
     health.error = std::string(connection.status().message());
+    return health;
+  }
+  const MonotonicTime asked = SystemClock().Now();
+  const auto status = (*connection)
+                          ->Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
+                                                               etcdserverpb::StatusRequest());
+  if (status.ok()) health.error = StallOf(*status);
+  // Nobody answers, and the read would only wait as long again.
+  if (status.status().message() == "context deadline exceeded")
+    health.error = std::string(status.status().message());
+  if (!health.error.empty()) {
+    health.took = FormatDuration(SystemClock().Now() - asked);
     return health;
   }
   // Any key: what counts is that it is answered after a round of consensus.

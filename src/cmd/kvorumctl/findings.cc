@@ -100,8 +100,9 @@ class Examination {
         Add(Severity::kCritical,
             fmt::format("the data of member {:x} differs from that of the others ({})", alarm.memberid(),
                         etcdserverpb::AlarmType_Name(alarm.alarm())),
-            "Take a snapshot of a good member. Then remove the bad one and add it again with an empty data "
-            "directory.");
+            "It repairs itself if a majority agrees against it. If the alarm stays, take a snapshot of a "
+            "good "
+            "member, and replace the bad one.");
       }
     }
   }
@@ -133,7 +134,9 @@ class Examination {
           fmt::format("member promote {:x}", status.header().member_id()));
     }
     for (const std::string& error : status.errors()) {
-      if (error.find("NOSPACE") == std::string::npos && error.find("CORRUPT") == std::string::npos) {
+      if (error.find("is stalled") != std::string::npos) {
+        Add(Severity::kCritical, fmt::format("{} reports: {}", NameOf(patient), error), "Check its disk.");
+      } else if (error.find("NOSPACE") == std::string::npos && error.find("CORRUPT") == std::string::npos) {
         Add(Severity::kWarning, fmt::format("{} reports: {}", NameOf(patient), error), "Check its log.");
       }
     }
@@ -179,6 +182,21 @@ class Examination {
                       std::abs(metrics.clock_ahead->count()),
                       metrics.clock_ahead->count() > 0 ? "ahead of" : "behind"),
           "Synchronize both machines with the same time servers. Certificates and logs depend on it.");
+    }
+    if (metrics.Sum("kvorum_server_hash_disputed") > 0) {
+      Add(Severity::kCritical, fmt::format("{} and another member have different data", NameOf(patient)),
+          "If this persists, no majority agrees: compare `endpoint hashkv`, and replace the member that is "
+          "wrong.");
+    }
+    if (metrics.Sum("kvorum_server_awaits_repair") > 0) {
+      Add(Severity::kCritical,
+          fmt::format("{} has a damaged file, and cannot repair itself yet", NameOf(patient)),
+          "Do not restart it. Its log says what the repair waits for.");
+    }
+    if (const double repairs = metrics.Sum("kvorum_server_repairs_total"); repairs > 0) {
+      Add(Severity::kNote,
+          fmt::format("{} has repaired damaged or lost data (times: {:.0f})", NameOf(patient), repairs),
+          "Its log says why. If it happens again, replace its disk.");
     }
     if (metrics.Sum("kvorum_v2_open") > 0) {
       Add(Severity::kWarning,

@@ -4,6 +4,7 @@
 #include <future>
 #include <utility>
 
+#include "backend/database_file.h"
 #include "backend/lmdb_backend.h"
 #include "base/arguments.h"
 #include "base/status.h"
@@ -11,6 +12,7 @@
 #include "bootstrap/bootstrap.h"
 #include "bootstrap/config_check.h"
 #include "bootstrap/import.h"
+#include "bootstrap/received_database.h"
 #include "cluster/cluster.h"
 #include "cluster/v2_store_json.h"
 #include "cmd/kvorumutl/point.h"
@@ -70,7 +72,6 @@ class Restorer {
       KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout_.snap_dir));
       KVORUM_RETURN_IF_ERROR(RebuildDatabase());
     } else {
-      KVORUM_RETURN_IF_ERROR(CheckHasSum(env_, options_.snapshot_path, options_.sum_check));
       KVORUM_RETURN_IF_ERROR(CopyDatabase());
     }
     KVORUM_RETURN_IF_ERROR(WriteSnapshot());
@@ -120,6 +121,9 @@ class Restorer {
   /// While the file's sum is computed, which takes as long as the copy: a log, without which nothing starts
   /// from the directory, is only written where it fits.
   absl::Status CopyDatabase() {
+    // Each of its records has a checksum.
+    if (backend::IsDatabaseFile(options_.snapshot_path)) return WriteDatabase();
+    KVORUM_RETURN_IF_ERROR(CheckHasSum(env_, options_.snapshot_path, options_.sum_check));
     std::future<absl::Status> sum = std::async(
         std::launch::async, [this] { return CheckSum(env_, options_.snapshot_path, options_.sum_check); });
     const absl::Status written = WriteDatabase();
@@ -128,7 +132,7 @@ class Restorer {
   }
 
   absl::Status WriteDatabase() {
-    KVORUM_ASSIGN_OR_RETURN(auto content, bbolt::OpenFile(options_.snapshot_path, &logger_));
+    KVORUM_ASSIGN_OR_RETURN(auto content, bootstrap::OpenReceivedDatabase(options_.snapshot_path, &logger_));
     KVORUM_RETURN_IF_ERROR(bootstrap::CheckUsable(*content, options_.snapshot_path));
     MakeMembers(options_.initial_cluster_token);
     KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout_.snap_dir));

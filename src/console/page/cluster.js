@@ -64,8 +64,9 @@ export class ClusterView {
         ? counted(spare, 'The cluster can lose {n} more member.', 'The cluster can lose {n} more members.')
         : t('If one more member fails, writes fail.'),
     ].filter(Boolean).join(language === 'zh' ? '' : ' ');
-    fill(this.alarms, ...state.alarms.map(alarmNotice));
-    this.alarms.hidden = state.alarms.length === 0;
+    const notices = [...state.alarms.map(alarmNotice), ...members.flatMap(sicknessNotices)];
+    fill(this.alarms, ...notices);
+    this.alarms.hidden = notices.length === 0;
     if (!document.querySelector('.menu')) fill(this.members, memberTable(members, leads));
     if (this.plots.querySelector('.pointed')) return;
     fill(this.plots, ...PLOTS.map(([title, name, format, roof]) => plot(title, members.map((member, i) => ({
@@ -83,7 +84,7 @@ function memberTable(members, leads) {
     const { report } = member;
     const lag = report ? behind(member) : 0;
     const role = member === leads ? tag(t('leader'), 'accent') : member.isLearner ? tag(t('learner'), 'warning') : null;
-    const condition = report
+    const condition = report?.stall?.why ? h('span', { class: ['verb', 'bad'] }, t('stalled')) : report
       ? lag < 10 ? t('up to date') : counted(lag, '{n} entry behind', '{n} entries behind')
       : h('span', { class: ['verb', !member.answers && 'bad'], title: member.error }, member.answers ? t('answers') : t('no answer'));
     return h('tr', {},
@@ -142,6 +143,18 @@ function alarmNotice(alarm) {
     state.session.administrator && h('div', { class: 'actions' },
       alarm.alarm === 'NOSPACE' && button(t('Compact the history'), compact),
       button(t('Clear the alarm'), () => clearAlarm(alarm)))));
+}
+
+/** What is wrong with a member, or was in the last day. */
+function sicknessNotices({ name, report }) {
+  const notice = (title, text) => h('div', { class: 'notice warning', role: 'alert' }, icon('warning'),
+    h('div', {}, h('p', {}, h('strong', {}, title)), h('p', {}, text)));
+  const ago = now() - Number(report?.repair?.unix_seconds ?? 0);
+  return [
+    report?.stall?.why && notice(t('{name} is stalled', { name }), report.stall.why),
+    report?.repair && ago < 24 * 3600 && notice(report.log?.is_refilling ? t('{name} is repairing itself', { name })
+      : t('{name} has repaired itself with the data of the others', { name }), report.repair.reason),
+  ].filter(Boolean);
 }
 
 function compact() {

@@ -75,7 +75,7 @@ function renderSummary() {
   const members = state.members ?? [];
   const leads = leader();
   const down = members.filter((member) => !member.answers).length;
-  const health = !leads || state.alarms.length > 0 ? 'bad' : down > 0 ? 'warning' : 'good';
+  const health = !leads || state.alarms.length > 0 ? 'bad' : down > 0 || members.some(({ report }) => report?.stall?.why) ? 'warning' : 'good';
   const text = members.length === 0 ? '…' : leads ? t('{name} leads', { name: leads.name }) : t('No leader');
   const detail = state.alarms.length > 0 ? t('Alarm') : down > 0
     ? t('{up} of {all} members answer', { up: members.length - down, all: members.length })

@@ -115,6 +115,15 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   Database& database() override { return *this; }
   health::HealthPoller& health() override { return health_; }
   PeerReceiver& peers() override { std::abort(); }
+  member::Condition condition() const override {
+    absl::MutexLock lock(&mutex_);
+    return {.stall = stall_};
+  }
+  void SetStall(health::Stall stall) {
+    absl::MutexLock lock(&mutex_);
+    stall_ = stall;
+  }
+  void StepDownFor(MemberId) override {}
   member::MemberStatus status() const override {
     absl::MutexLock lock(&mutex_);
     return state_;
@@ -257,6 +266,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   absl::Mutex writer_mutex_;  // the store has one writer
   mutable absl::Mutex mutex_;
   member::MemberStatus state_ ABSL_GUARDED_BY(mutex_);
+  health::Stall stall_ ABSL_GUARDED_BY(mutex_);
   std::string last_proposal_ ABSL_GUARDED_BY(mutex_);
   ThreadExecutor background_{"fake-catch-up"};
   ThreadExecutor executor_{"fake-member"};

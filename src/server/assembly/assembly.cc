@@ -1,11 +1,60 @@
 #include "server/assembly/assembly.h"
 
+#include "backend/scrub.h"
+#include "base/planted_bug.h"
 #include "base/status.h"
+#include "bootstrap/survey.h"
+#include "replication/errors.h"
+#include "snap/snapshotter.h"
+#include "wal/scrub.h"
 
 namespace kvorum::server {
 
+using Cause = bootstrap::RepairNote::Cause;
+
 absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared) {
+  bootstrap_ = bootstrap;
+  bootstrap_.calls = nullptr;  // they were for the start
+  is_being_repaired_ = prepared.is_being_repaired;
   platform_.Hold(std::move(prepared.lock));
+  absl::Status status = OpenParts(std::move(prepared));
+  if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
+    ReportDamage(Cause::kLog, status, /*can_stop=*/false);
+  return status;
+}
+
+void Assembly::ReportDamage(Cause cause, const absl::Status& damage, bool can_stop) {
+  absl::ReleasableMutexLock lock(&damage_mutex_);
+  if (damage_noted_ && can_stop) return;
+  if (!damage_noted_ || replication::IsForgotten(damage))
+    damage_noted_ = bootstrap::NoteDamage(bootstrap_, cause, damage);
+  const absl::Status noted = *damage_noted_;
+  lock.Release();
+  if (noted.ok()) return owner_.on_damage(can_stop);
+  owner_.on_fatal(
+      absl::InternalError(absl::StrCat(damage.message(), "; no repair can begin: ", noted.message())));
+}
+
+void Assembly::ReportWhenRepairable(const absl::Status& damage) {
+  awaits_repair_->Set(1);
+  member_->health().Poll(options_.member.election_timeout, std::nullopt, [this, damage] {
+    const absl::Status possible =
+        bootstrap::JudgeSurvey(member_->health().Current(), std::nullopt, true).status();
+    if (possible.ok() || possible == bootstrap::AloneError()) {
+      return platform_.threads().background->Post(
+          [this, damage] { ReportDamage(Cause::kLog, damage, /*can_stop=*/true); });
+    }
+    KVORUM_LOG(*owner_.logger, kError, "a file that the next start needs is damaged; the repair has to wait",
+               {"error", std::string(damage.message())}, {"reason", std::string(possible.message())});
+  });
+}
+
+void Assembly::OnFatal(absl::Status status) {
+  if (!absl::IsDataLoss(status)) return owner_.on_fatal(std::move(status));
+  ReportDamage(replication::IsForgotten(status) ? Cause::kLog : Cause::kDatabase, status, /*can_stop=*/false);
+}
+
+absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   const Platform::Threads threads = platform_.threads();
   member::Ports ports{.clock = &threads.raft->clock(),
                       .raft_executor = threads.raft,
@@ -15,13 +64,21 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
                       .random = &platform_.raft_random(),
                       .logger = owner_.logger,
                       .metrics = owner_.metrics,
-                      .on_fatal = owner_.on_fatal,
+                      .on_fatal = std::bind_front(&Assembly::OnFatal, this),
                       .on_removed = [this] {
                         removed_.store(true);
                         owner_.on_removed();
                       }};
-  KVORUM_ASSIGN_OR_RETURN(ports.backend, platform_.OpenBackend(prepared));
-  KVORUM_RETURN_IF_ERROR(bootstrap::Finish(bootstrap, *ports.backend, prepared));
+  const absl::StatusOr<backend::Backend*> backend =
+      platform_.OpenBackend(prepared, {.on_damage =
+                                           [this](const absl::Status& damage) {
+                                             if (!IsPlanted(PlantedBug::kDamageUnreported))
+                                               ReportDamage(Cause::kDatabase, damage, /*can_stop=*/true);
+                                           },
+                                       .on_failure = ports.on_fatal});
+  if (absl::IsDataLoss(backend.status()) && !bootstrap_.force_new_cluster) OnFatal(backend.status());
+  KVORUM_ASSIGN_OR_RETURN(ports.backend, backend);
+  KVORUM_RETURN_IF_ERROR(bootstrap::Finish(bootstrap_, *ports.backend, prepared));
   KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<archive::Target> archive, platform_.OpenArchive());
   // With an archive, the archiver removes the segments, once the archive has them.
   ports.log = platform_.OpenLog(prepared, archive == nullptr ? options_.keep_segments : 0);
@@ -34,14 +91,75 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
 
   KVORUM_ASSIGN_OR_RETURN(member_, member::Member::Create(options_.member, ports, std::move(prepared.start)));
   maintenance_ = std::make_unique<maintenance::Maintenance>(
-      options_.maintenance, maintenance::Maintenance::Ports{.member = member_.get(),
-                                                            .executor = threads.maintenance,
-                                                            .calls = network.calls,
-                                                            .logger = owner_.logger,
-                                                            .on_fatal = owner_.on_fatal,
-                                                            .on_serving = owner_.on_serving,
-                                                            .on_compact = owner_.on_compact});
+      options_.maintenance,
+      maintenance::Maintenance::Ports{.member = member_.get(),
+                                      .executor = threads.maintenance,
+                                      .calls = network.calls,
+                                      .logger = owner_.logger,
+                                      .on_fatal = std::bind_front(&Assembly::OnFatal, this),
+                                      .on_serving = owner_.on_serving,
+                                      .on_compact = owner_.on_compact,
+                                      .on_polled = [this] { peer_memory_->Update(); },
+                                      .is_being_repaired = is_being_repaired_});
+  peer_memory_ = std::make_unique<PeerMemory>(member_.get(), &platform_.env(), prepared.layout.member_dir,
+                                              options_.marks_interval, threads.background, owner_.logger);
+  OpenScrubber(prepared.layout, ports.backend, network.calls);
   return absl::OkStatus();
+}
+
+void Assembly::OpenScrubber(const bootstrap::Layout& layout, backend::Backend* backend,
+                            member::PeerCalls* calls) {
+  Env* const env = &platform_.env();
+  awaits_repair_ = &owner_.metrics->NewGauge(
+      "kvorum_server_awaits_repair",
+      "Whether the log or a snapshot file is damaged, and the member goes on meanwhile.");
+  const auto report = [this](const absl::Status& status) {
+    if (absl::IsDataLoss(status)) ReportWhenRepairable(status);
+    return status;
+  };
+  self_check_ = std::make_unique<maintenance::SelfCheck>(
+      maintenance::SelfCheck::Ports{.member = member_.get(),
+                                    .calls = calls,
+                                    .executor = platform_.threads().maintenance,
+                                    .logger = owner_.logger,
+                                    .metrics = owner_.metrics,
+                                    .on_outvoted = [this](const absl::Status& damage) {
+                                      ReportDamage(Cause::kDatabase, damage, /*can_stop=*/true);
+                                    }});
+  const auto database = [scrub = std::make_shared<backend::Scrub>(backend)](size_t bytes) {
+    return scrub->Step(bytes);
+  };
+  const auto log = [report, scrub = std::make_shared<wal::Scrub>(env, layout.wal_dir)](
+                       size_t bytes) -> absl::StatusOr<bool> {
+    const absl::StatusOr<bool> more = scrub->Step(bytes);
+    return more.ok() ? more : report(more.status());
+  };
+  const auto snapshot = [report, env, directory = layout.snap_dir](size_t) -> absl::StatusOr<bool> {
+    KVORUM_RETURN_IF_ERROR(report(snap::Snapshotter(env, directory, &NullLogger(), nullptr).CheckNewest()));
+    return false;
+  };
+  scrubber_ = std::make_unique<maintenance::Scrubber>(
+      options_.scrub_interval,
+      maintenance::Scrubber::Ports{.executor = platform_.threads().background,
+                                   .steps = {database, log, snapshot},
+                                   .last = std::bind_front(&maintenance::SelfCheck::Run, self_check_.get()),
+                                   .metrics = owner_.metrics});
+}
+
+/// `end` is where the log ended when it was first seen above its floor; 0 before.
+void Assembly::AwaitRefill(uint64_t end) {
+  const health::LogReach log = member_->condition().log;
+  if (end == 0 && !log.is_refilling) end = log.last_index;
+  if (end == 0 || log.mark < std::min(end, log.last_index)) {
+    platform_.threads().maintenance->PostAfter(options_.member.heartbeat_interval,
+                                               [this, end] { AwaitRefill(end); });
+    return;
+  }
+  platform_.threads().background->Post([this] {
+    const absl::MutexLock lock(&damage_mutex_);
+    // If this fails, the next start tries again.
+    bootstrap::NoteRepaired(bootstrap_).IgnoreError();
+  });
 }
 
 void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr<archive::Target> target) {
@@ -70,7 +188,18 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
 void Assembly::Start(absl::AnyInvocable<void()> ready) {
   maintenance_->Start([this, ready = std::move(ready)]() mutable {
     if (recorder_->archiver() != nullptr) recorder_->archiver()->Start();
+    peer_memory_->Update();
+    if (is_being_repaired_) AwaitRefill(0);
+    scrubber_->Start();
     ready();
+  });
+}
+
+void Assembly::StopServing(absl::AnyInvocable<void()> done) {
+  scrubber_->Stop();
+  maintenance_->Stop([this, done = std::move(done)]() mutable {
+    peer_memory_->Flush();
+    done();
   });
 }
 

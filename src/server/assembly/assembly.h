@@ -8,8 +8,12 @@
 
 #include "absl/functional/any_invocable.h"
 #include "archive/recorder.h"
+#include "bootstrap/repair.h"
 #include "maintenance/maintenance.h"
+#include "maintenance/scrubber.h"
+#include "maintenance/self_check.h"
 #include "member/member.h"
+#include "server/assembly/peer_memory.h"
 #include "server/assembly/platform.h"
 
 namespace kvorum::server {
@@ -24,7 +28,9 @@ class Assembly {
   struct Options {
     member::MemberOptions member;
     maintenance::Options maintenance;
-    size_t keep_segments = 5;  ///< of the log; 0 means all
+    std::chrono::nanoseconds scrub_interval{0};                          ///< see maintenance::Scrubber
+    std::chrono::nanoseconds marks_interval = std::chrono::seconds(30);  ///< see PeerMemory
+    size_t keep_segments = 5;                                            ///< of the log; 0 means all
     // See archive::ArchiverOptions.
     std::chrono::nanoseconds archive_base_interval = std::chrono::hours(24);
     std::chrono::nanoseconds archive_keep{0};
@@ -34,7 +40,10 @@ class Assembly {
   struct Owner {
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
-    std::function<void(absl::Status)> on_fatal;        ///< see member::Ports
+    std::function<void(absl::Status)> on_fatal;  ///< see member::Ports
+    /// Its data is damaged or lost, and the next start will repair it. Called once, or twice if it `can_stop`
+    /// at first and then no longer: it has to be dropped as in a crash then. Also from inside Open.
+    std::function<void(bool can_stop)> on_damage;
     std::function<void()> on_removed;                  ///< see member::Ports
     std::function<void(bool serving)> on_serving;      ///< see maintenance::Maintenance::Ports
     std::function<void(int64_t revision)> on_compact;  ///< likewise
@@ -49,7 +58,7 @@ class Assembly {
   /// `ready` runs on the maintenance thread when clients may be served.
   void Start(absl::AnyInvocable<void()> ready);
   /// Reports that the member no longer serves, and begins no more maintenance. Requests still work.
-  void StopServing(absl::AnyInvocable<void()> done) { maintenance_->Stop(std::move(done)); }
+  void StopServing(absl::AnyInvocable<void()> done);
   /// Hands the leadership over, stops the member, and has the archive thread write what is left.
   void Stop(absl::AnyInvocable<void()> done);
 
@@ -57,19 +66,35 @@ class Assembly {
   maintenance::Maintenance& maintenance() { return *maintenance_; }
   /// The member was removed from its cluster.
   bool removed() const { return removed_.load(); }
+  /// Asks for a repair. Thread-safe; waits for the disk.
+  void ReportDamage(bootstrap::RepairNote::Cause cause, const absl::Status& damage, bool can_stop);
 
  private:
+  absl::Status OpenParts(bootstrap::Prepared prepared);
+  void OnFatal(absl::Status status);
+  void OpenScrubber(const bootstrap::Layout& layout, backend::Backend* backend, member::PeerCalls* calls);
+  /// For damage in files that a running member does not read: it is of more use running than waiting.
+  void ReportWhenRepairable(const absl::Status& damage);
+  void AwaitRefill(uint64_t end);
   void OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr<archive::Target> target);
 
   const Options options_;
   Platform& platform_;
   const Owner owner_;
   std::atomic<bool> removed_{false};
+  bootstrap::Options bootstrap_;  // constant after Open
+  absl::Mutex damage_mutex_;
+  std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(damage_mutex_);  // how writing the note went
+  bool is_being_repaired_ = false;
+  metrics::Gauge* awaits_repair_ = nullptr;
 
   // Each uses those before it.
   std::unique_ptr<archive::Recorder> recorder_;
   std::unique_ptr<member::Member> member_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
+  std::unique_ptr<PeerMemory> peer_memory_;
+  std::unique_ptr<maintenance::SelfCheck> self_check_;
+  std::unique_ptr<maintenance::Scrubber> scrubber_;
 };
 
 }  // namespace kvorum::server

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 
 #include "absl/status/statusor.h"
@@ -28,6 +29,11 @@ class Platform {
     member::PeerTransport* transport = nullptr;
     member::PeerCalls* calls = nullptr;
   };
+  /// See backend::LmdbOptions.
+  struct BackendHooks {
+    std::function<void(const absl::Status&)> on_damage;
+    std::function<void(absl::Status)> on_failure;
+  };
 
   virtual ~Platform() = default;
 
@@ -37,7 +43,8 @@ class Platform {
 
   /// The lock of the data directory, to be held until all that is opened below is closed.
   virtual void Hold(std::unique_ptr<FileLock> lock) = 0;
-  virtual absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared) = 0;
+  virtual absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared,
+                                                        BackendHooks hooks) = 0;
   /// Null if no archive is kept.
   virtual absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() = 0;
   /// Takes `prepared.wal`. Of the segments that are released, it keeps `keep_segments`; 0 means all.

@@ -114,6 +114,10 @@ class Durability {
         term_ = event.term;
         vote_ = event.vote;
         return;
+      case DurabilityEvent::Kind::kForgot:
+        // Whether it keeps its promises all the same shows in the logs of the leaders.
+        *this = {};
+        return;
       case DurabilityEvent::Kind::kReplaced:
         kept_ = std::min(kept_, event.index);
         replaced_ = std::min(replaced_, event.index);

@@ -9,4 +9,5 @@ kvorum_library(sim_scenarios
     lease_scenario_test.cc
     membership_scenario_test.cc
     read_scenario_test.cc
+    repair_scenario_test.cc
     watch_scenario_test.cc)

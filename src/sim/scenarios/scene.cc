@@ -29,6 +29,7 @@ Scene::Scene(Options options) : options_(std::move(options)), network_(&schedule
                        .peer_url = UrlOf(i),
                        .initial_cluster = cluster,
                        .member = options_.member,
+                       .scrub_interval = options_.scrub_interval,
                        .disk = options_.disk,
                        .vault = options_.vault};
     if (i == 1) node.wrap_database = options_.wrap_first_database;
@@ -36,12 +37,14 @@ Scene::Scene(Options options) : options_(std::move(options)), network_(&schedule
         nodes_.emplace_back(std::make_unique<Node>(&scheduler_, &network_, std::move(node))).get());
   }
   for (Node* node : present_) KVORUM_CHECK(node->Start().ok());
-  for (Node* node : present_) KVORUM_CHECK(Until([node] { return node->ready(); }));
+  for (Node* node : present_)
+    KVORUM_CHECK(Until([node] { return node->ready() && !node->member()->cluster().version().empty(); }));
   Supervise();
 }
 
 Scene::~Scene() {
   for (auto& node : nodes_) node->Kill(false);
+  if (!checks_history_) return;
   for (const Violations& found : {CheckRaft(history_), CheckMembers(history_)}) {
     KVORUM_CHECK(found.empty(), "{}", found.front());
   }

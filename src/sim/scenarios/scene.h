@@ -26,6 +26,7 @@ class Scene {
   struct Options {
     uint64_t members = 3;
     member::MemberOptions member;
+    std::chrono::nanoseconds scrub_interval{0};
     DiskManner disk;
     /// Node::Options::wrap_database of the first machine.
     std::function<std::unique_ptr<backend::Backend>(backend::MemoryBackend*)> wrap_first_database;
@@ -40,6 +41,8 @@ class Scene {
 
   Scheduler& scheduler() { return scheduler_; }
   Network& network() { return network_; }
+  /// A planted bug has broken what the checkers would complain of at the end.
+  void ForgetHistory() { checks_history_ = false; }
   const History& history() const { return history_; }
   Node& node(size_t i) { return *nodes_[i]; }
   const std::vector<Node*>& nodes() const { return present_; }
@@ -86,6 +89,7 @@ class Scene {
   void Supervise();
 
   const Options options_;
+  bool checks_history_ = true;
   Scheduler scheduler_{1};
   History history_;
   Recorder recorder_{&history_};

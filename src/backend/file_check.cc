@@ -1,0 +1,194 @@
+#include "backend/file_check.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
+#include <cerrno>
+#include <map>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/ascii.h"
+#include "backend/backend_format.h"
+#include "backend/records.h"
+#include "backend/tree_check.h"
+#include "base/env.h"
+#include "base/status.h"
+#include "fmt/format.h"
+
+namespace kvorum::backend {
+namespace {
+
+using lmdb::Load;
+using Record = TreeCheck::Record;
+
+constexpr size_t kSmallestPage = 4096;
+constexpr size_t kLargestPage = 32768;
+
+class FileCheck {
+ public:
+  FileCheck(const std::string& path, int fd, uint64_t size) : path_(path), fd_(fd), size_(size) {}
+
+  absl::StatusOr<uint64_t> Run() {
+    KVORUM_RETURN_IF_ERROR(ReadMeta());
+    KVORUM_RETURN_IF_ERROR(trees_.All(meta_.main, [this](const Record& record) { return TakeMain(record); }));
+    KVORUM_RETURN_IF_ERROR(CheckFormat());
+    for (size_t i = 0; i < kBucketCount; ++i) {
+      const auto table = tables_.find(BucketName(static_cast<Bucket>(i)));
+      if (table == tables_.end() || table->second.flags != 0) return Damaged("a table is missing");
+      KVORUM_RETURN_IF_ERROR(
+          trees_.All(table->second, [this](const Record& record) { return TakeValue(record); }));
+    }
+    KVORUM_RETURN_IF_ERROR(
+        trees_.All(meta_.free_pages, [this](const Record& record) { return TakeFree(record); }));
+    for (uint64_t page = size_ / page_bytes_; page < taken_.size(); ++page) {
+      if (!taken_[page]) return CutOff();
+    }
+    return needed_bytes();
+  }
+
+ private:
+  uint64_t needed_bytes() const { return (meta_.last_page + 1) * page_bytes_; }
+  absl::Status Damaged(std::string_view what) const {
+    return absl::DataLossError(fmt::format("{}: {}", path_, what));
+  }
+  absl::Status CutOff() const {
+    return Damaged(fmt::format("cut off at {} bytes of {}", size_, needed_bytes()));
+  }
+
+  absl::StatusOr<std::string_view> Read(uint64_t offset, size_t bytes, std::string& buffer) const {
+    if (offset + bytes > size_) return CutOff();
+    buffer.resize(bytes);
+    for (size_t done = 0; done < bytes;) {
+      const ssize_t read =
+          ::pread(fd_, buffer.data() + done, bytes - done, static_cast<off_t>(offset + done));
+      if (read == 0) return CutOff();
+      if (read < 0 && errno != EINTR)
+        return Damaged(fmt::format("cannot be read at {}: {}", offset, mdb_strerror(errno)));
+      done += static_cast<size_t>(std::max<ssize_t>(read, 0));
+    }
+    return buffer;
+  }
+
+  lmdb::MetaPage MetaAt(uint64_t offset) const {
+    std::string buffer;
+    return Load<lmdb::MetaPage>(Read(offset, sizeof(lmdb::MetaPage), buffer).value_or(""))
+        .value_or(lmdb::MetaPage{});
+  }
+
+  absl::Status ReadMeta() {
+    const lmdb::MetaPage first = MetaAt(0);
+    bool is_lmdb = first.magic == lmdb::kMagic;
+    for (size_t at = kSmallestPage; at <= kLargestPage; at *= 2)
+      is_lmdb = is_lmdb || MetaAt(at).magic == lmdb::kMagic;
+    if (!is_lmdb) return LmdbError(MDB_INVALID, "open", path_);
+
+    page_bytes_ = first.free_pages.page_bytes;
+    const lmdb::MetaPage second = MetaAt(page_bytes_);
+    const auto is_meta = [this](const lmdb::MetaPage& page) {
+      constexpr uint16_t kMetaPage = 8;
+      return page.head.flags == kMetaPage && page.magic == lmdb::kMagic && page.version == 1 &&
+             page.free_pages.page_bytes == page_bytes_;
+    };
+    meta_ = first.transaction > second.transaction ? first : second;
+    const uint64_t older = std::min(first.transaction, second.transaction);
+    const bool sound = is_meta(first) && is_meta(second) && std::has_single_bit(page_bytes_) &&
+                       page_bytes_ <= kLargestPage && meta_.transaction - older <= 1 &&
+                       (meta_.free_pages.flags & ~MDB_NOSUBDIR) == lmdb::kIntegerKeys &&
+                       meta_.main.flags == 0;
+    if (!sound) return Damaged("a meta page is damaged");
+    // Each page that is not in the file takes eight bytes of it, in a list of free pages.
+    if (meta_.last_page > size_) return CutOff();
+    taken_.resize(meta_.last_page + 1);
+    return Take(0, 2);
+  }
+
+  absl::Status Take(uint64_t first, uint64_t count) {
+    if (first >= taken_.size() || count > taken_.size() - first)
+      return trees_.Damaged(first, "is beyond the last");
+    for (uint64_t page = first; page < first + count; ++page) {
+      if (taken_[page]) return trees_.Damaged(page, "has two uses");
+      taken_[page] = true;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::string_view> TakePage(uint64_t number, std::string& buffer) {
+    KVORUM_RETURN_IF_ERROR(Take(number, 1));
+    return Read(number * page_bytes_, page_bytes_, buffer);
+  }
+
+  static uint64_t FirstPageOf(const Record& record) {
+    return Load<uint64_t>(record.value).value_or(lmdb::kNoPage);
+  }
+
+  absl::Status TakeValue(const Record& record) {
+    if (record.head.flags != lmdb::kOverflowNode) return absl::OkStatus();
+    const uint64_t pages = lmdb::OverflowPages(record.head.low, page_bytes_);
+    KVORUM_RETURN_IF_ERROR(Take(FirstPageOf(record), pages));
+    return (FirstPageOf(record) + pages) * page_bytes_ <= size_ ? absl::OkStatus() : CutOff();
+  }
+
+  absl::Status TakeMain(const Record& record) {
+    if (record.key == kFormatKey) format_ = record.value;
+    const std::optional<lmdb::Tree> tree = Load<lmdb::Tree>(record.value);
+    if (record.head.flags == lmdb::kTableNode && tree) tables_.emplace(record.key, *tree);
+    return TakeValue(record);
+  }
+
+  /// The value is a count, and so many numbers of pages.
+  absl::Status TakeFree(const Record& record) {
+    KVORUM_RETURN_IF_ERROR(TakeValue(record));
+    std::string buffer;
+    std::string_view list = record.value;
+    if (record.head.flags == lmdb::kOverflowNode) {
+      KVORUM_ASSIGN_OR_RETURN(
+          list, Read(FirstPageOf(record) * page_bytes_ + sizeof(lmdb::PageHead), record.head.low, buffer));
+    }
+    const uint64_t count = Load<uint64_t>(list).value_or(UINT64_MAX);
+    if (count >= list.size() / sizeof(uint64_t)) return Damaged("a list of free pages is damaged");
+    for (uint64_t i = 1; i <= count; ++i) {
+      KVORUM_RETURN_IF_ERROR(Take(Load<uint64_t>(list, i * sizeof(uint64_t)).value_or(lmdb::kNoPage), 1));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckFormat() const {
+    if (format_ == kFormatValue) return absl::OkStatus();
+    const std::string_view name = kFormatValue.substr(0, kFormatValue.find(' ') + 1);
+    const bool other_version = format_.starts_with(name) && format_.size() > name.size() &&
+                               std::ranges::all_of(format_.substr(name.size()), absl::ascii_isdigit);
+    if (other_version) {
+      return absl::FailedPreconditionError(
+          fmt::format("{}: database format \"{}\", expected \"{}\"", path_, format_, kFormatValue));
+    }
+    if (tables_.contains(BucketName(Bucket::kMembersRemoved)))
+      return Damaged("the record of its format is damaged");
+    return absl::FailedPreconditionError(fmt::format("{}: an LMDB file of another program", path_));
+  }
+
+  const std::string& path_;
+  const int fd_;
+  const uint64_t size_;
+  TreeCheck trees_{std::bind_front(&FileCheck::TakePage, this), path_};
+  lmdb::MetaPage meta_{};
+  size_t page_bytes_ = 0;
+  std::vector<bool> taken_;  // by page: it is in a tree, in a value, or free
+  std::map<std::string, lmdb::Tree, std::less<>> tables_;
+  std::string format_;
+};
+
+}  // namespace
+
+absl::StatusOr<uint64_t> CheckFile(const std::string& path) {
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t size, PosixEnv().FileSize(path));
+  if (size == 0) return absl::DataLossError(fmt::format("{}: empty file", path));
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return LmdbError(errno, "open", path);
+  const absl::Cleanup close = [fd] { ::close(fd); };
+  return FileCheck(path, fd, size).Run();
+}
+
+}  // namespace kvorum::backend

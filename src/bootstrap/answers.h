@@ -1,0 +1,56 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "member/ports.h"
+
+namespace kvorum::bootstrap {
+
+/// The answers to a question that was put to several at once.
+template <typename T>
+class Answers {
+ public:
+  explicit Answers(size_t count) : answers_(count) {}
+
+  member::PeerCalls::Done<T> Taker(size_t i, const std::shared_ptr<Answers>& self) {
+    return [self, i](absl::StatusOr<T> answer) {
+      absl::MutexLock lock(&self->mutex_);
+      self->answers_[i] = std::move(answer);
+      ++self->come_;
+      self->good_ = self->good_ || self->answers_[i]->ok();
+    };
+  }
+  /// Until all are there.
+  std::vector<absl::StatusOr<T>> All() {
+    absl::MutexLock lock(&mutex_);
+    mutex_.Await(absl::Condition(this, &Answers::AllCame));
+    return Taken();
+  }
+  /// Until one is good, or all are there.
+  std::vector<absl::StatusOr<T>> OneGood() {
+    absl::MutexLock lock(&mutex_);
+    mutex_.Await(absl::Condition(this, &Answers::Enough));
+    return Taken();
+  }
+
+ private:
+  bool AllCame() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return come_ == answers_.size(); }
+  bool Enough() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return good_ || AllCame(); }
+  std::vector<absl::StatusOr<T>> Taken() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    std::vector<absl::StatusOr<T>> out;
+    for (const auto& answer : answers_)
+      out.push_back(answer.value_or(absl::UnavailableError("no answer yet")));
+    return out;
+  }
+
+  absl::Mutex mutex_;
+  std::vector<std::optional<absl::StatusOr<T>>> answers_ ABSL_GUARDED_BY(mutex_);
+  size_t come_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool good_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,75 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/env.h"
+#include "cluster/cluster.h"
+#include "health/cluster_health.h"
+#include "raft/types.h"
+
+namespace kvorum::bootstrap {
+
+// Two small files in the member's directory, which outlast a repair (docs/formats.md, "Notes"). Each is
+// replaced as a whole, durably.
+
+/// What a member remembers of its cluster, outside of the log and the database.
+struct PeerNote {
+  struct Peer {
+    std::vector<std::string> urls;
+    bool votes = false;
+    uint64_t mark = 0;     ///< see replication::PeerMarks
+    uint64_t repairs = 0;  ///< when the mark was taken; a later repair voids it
+    bool operator==(const Peer&) const = default;
+  };
+  ClusterId cluster;
+  MemberId id;
+  std::map<MemberId, Peer> others;
+  bool operator==(const PeerNote&) const = default;
+};
+
+/// How far the last repair has come.
+struct RepairNote {
+  enum class Stage : uint8_t {
+    kNone,
+    kFound,      ///< nothing was touched yet
+    kDecided,    ///< the others have enough, and the floor is known; the files are being set aside
+    kRefilling,  ///< the member runs, and gets its data from the leader
+    kDone,
+  };
+  enum class Cause : uint8_t {
+    kDatabase,  ///< the log still tells what the member has promised
+    kLog,       ///< it is damaged, or older than it should be, or gone
+  };
+  Stage stage = Stage::kNone;
+  Cause cause = Cause::kLog;
+  health::Repair repair;
+  /// It was found before the last repair was done, so the files that were set aside then are the better ones.
+  bool interrupts = false;
+
+  // From kDecided on.
+  ClusterId cluster;
+  MemberId id;
+  raft::Term term;      ///< the member may have voted in it, but in no later one
+  raft::EntryId floor;  ///< see raft::Config
+};
+
+std::string EncodeNote(const PeerNote& note);
+std::string EncodeNote(const RepairNote& note);
+// Nothing if it is damaged.
+std::optional<PeerNote> DecodePeerNote(std::string_view content);
+std::optional<RepairNote> DecodeRepairNote(std::string_view content);
+
+/// Nothing if it is missing or damaged.
+std::optional<PeerNote> ReadPeerNote(Env& env, const std::string& member_dir);
+/// One that is damaged asks for another repair, because the floor is lost with it.
+absl::StatusOr<RepairNote> ReadRepairNote(Env& env, const std::string& member_dir);
+absl::Status WriteNote(Env& env, const std::string& member_dir, const PeerNote& note);
+/// Removes the file for Stage::kNone.
+absl::Status WriteNote(Env& env, const std::string& member_dir, const RepairNote& note);
+
+}  // namespace kvorum::bootstrap

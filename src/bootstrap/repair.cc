@@ -1,0 +1,362 @@
+#include "bootstrap/repair.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <set>
+
+#include "absl/strings/match.h"
+#include "backend/backend_format.h"
+#include "base/damaged_files.h"
+#include "base/status.h"
+#include "bootstrap/answers.h"
+#include "bootstrap/config_check.h"
+#include "bootstrap/salvage.h"
+#include "bootstrap/survey.h"
+#include "fmt/format.h"
+#include "member/errors.h"
+#include "replication/errors.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+using Stage = RepairNote::Stage;
+using Urls = std::vector<std::string>;
+
+constexpr absl::string_view kWaiting = "waiting for other members before the repair: ";
+
+std::string AsideOf(const std::string& directory) {
+  return fmt::format("{}/{}", directory, kDamagedDirectory);
+}
+
+bool IsForgotten(const RepairNote& note) {
+  return replication::IsForgotten(absl::DataLossError(note.repair.reason));
+}
+
+/// One attempt to get a repair from Stage::kFound to Stage::kRefilling.
+class Repairer {
+ public:
+  Repairer(const Options& options, RepairNote note)
+      : options_(options),
+        env_(*options.wal.env),
+        layout_(LayoutOf(options.data_dir, options.wal_dir)),
+        peers_(ReadPeerNote(env_, layout_.member_dir)),
+        note_(std::move(note)) {}
+
+  absl::Status Run(bool has_waited) {
+    KVORUM_ASSIGN_OR_RETURN(const auto lock, TakeLock(env_, layout_));
+    if (note_.stage == Stage::kFound) KVORUM_RETURN_IF_ERROR(Decide(has_waited));
+    if (note_.stage == Stage::kDecided) KVORUM_RETURN_IF_ERROR(SetAside());
+    note_.stage = Stage::kRefilling;
+    return WriteNote(env_, layout_.member_dir, note_);
+  }
+
+ private:
+  std::array<std::string, 3> Directories() const {
+    return {layout_.backend_dir, layout_.snap_dir, layout_.wal_dir};
+  }
+
+  absl::Status Decide(bool has_waited) {
+    const std::optional<OwnLog> own = Recollect();
+    absl::StatusOr<health::ClusterHealth> health = Survey();
+    const absl::StatusOr<Verdict> verdict =
+        health.ok() ? JudgeSurvey(*health, own, has_waited) : health.status();
+    if (absl::IsUnavailable(verdict.status())) return Wait(own, verdict.status().message());
+    if (!verdict.ok()) return GiveUp(verdict.status());
+    // A disk that damages all it gets should not keep the leader sending.
+    if (note_.interrupts && !has_waited) return Wait(own, "the last one has not succeeded");
+
+    KVORUM_RETURN_IF_ERROR(RememberPeers(*health));
+    note_.term = std::max(note_.term, verdict->bounds.term);
+    note_.floor = verdict->bounds.floor;
+    ++note_.repair.count;
+    if (verdict->keeps_files) {
+      KVORUM_LOG(
+          *options_.wal.logger, kWarn,
+          "a majority of the members was set back; going on with this member's data, which is the newest");
+      return absl::OkStatus();
+    }
+    if (!note_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside());
+    for (const health::MemberHealth& one : health->members) {
+      if (one.report) needed_bytes_ = std::max(needed_bytes_, one.report->database_bytes_in_use);
+    }
+    KVORUM_LOG(*options_.wal.logger, kWarn, "repairing this member with the data of the others",
+               {"reason", note_.repair.reason}, {"old-files", AsideOf(layout_.member_dir + "/*")},
+               {"term", note_.term.value()}, {"votes-again-from-index", note_.floor.index.value()});
+    note_.stage = Stage::kDecided;
+    return WriteNote(env_, layout_.member_dir, note_);
+  }
+
+  absl::Status Wait(const std::optional<OwnLog>& own, absl::string_view why) const {
+    const Bounds bounds = own.value_or(OwnLog()).bounds;
+    const health::LogReach reach{
+        .last_term = bounds.floor.term.value(), .last_index = bounds.floor.index.value(), .is_waiting = true};
+    if (options_.on_waiting) {
+      options_.on_waiting({.term = bounds.term.value(),
+                           .log = reach,
+                           .repair = note_.repair,
+                           .cluster = note_.cluster,
+                           .id = note_.id});
+    }
+    return absl::UnavailableError(absl::StrCat(kWaiting, why));
+  }
+
+  /// Finds out who the member and its peers are, and what its log says.
+  std::optional<OwnLog> Recollect() {
+    const Salvage salvage = ReadSalvage(layout_, options_.wal);
+    if (peers_) {
+      note_.cluster = peers_->cluster;
+      note_.id = peers_->id;
+    } else if (salvage.owner) {
+      note_.cluster = ClusterId(salvage.owner->cluster_id);
+      note_.id = MemberId(salvage.owner->node_id);
+    }
+    if (!peers_ && !salvage.members.empty()) {
+      peers_.emplace();
+      for (const cluster::Member& member : salvage.members) {
+        if (!IsSelf(member)) peers_->others[member.id] = {.urls = member.peer_urls, .votes = member.votes()};
+      }
+    }
+    if (!salvage.log) return std::nullopt;
+    OwnLog own{.bounds = {.term = salvage.log->first, .floor = salvage.log->second}};
+    if (note_.interrupts) own.bounds.floor = std::max(own.bounds.floor, note_.floor);
+    if (note_.cause == RepairNote::Cause::kDatabase) own.state = OwnLog::State::kCurrent;
+    if (IsForgotten(note_) && !note_.interrupts) own.state = OwnLog::State::kOld;
+    return own;
+  }
+
+  /// Where other members may be.
+  std::set<Urls> Addresses() const {
+    std::set<Urls> addresses;
+    if (peers_) {
+      for (const auto& [id, peer] : peers_->others) addresses.insert(peer.urls);
+      if (std::ranges::none_of(peers_->others, [](const auto& other) { return other.second.votes; }))
+        return {};
+    }
+    for (const auto& [name, urls] : options_.initial_cluster) {
+      if (name != options_.name) addresses.insert(urls);
+    }
+    return addresses;
+  }
+
+  /// Asks all at once, and waits for them.
+  template <typename T, typename Ask>
+  std::vector<absl::StatusOr<T>> AskAll(const std::vector<Urls>& addresses, Ask ask) const {
+    const auto answers = std::make_shared<Answers<T>>(addresses.size());
+    const MonotonicTime deadline = options_.wal.clock->Now() + options_.ask_timeout;
+    for (size_t i = 0; i < addresses.size(); ++i) {
+      (options_.calls->*ask)(addresses[i], deadline, answers->Taker(i, answers));
+    }
+    return answers->All();
+  }
+
+  bool IsSelf(const cluster::Member& member) const {
+    if (note_.id != MemberId(0)) return member.id == note_.id;
+    return SameUrls(options_, member.peer_urls, options_.advertise_peer_urls).ok();
+  }
+
+  absl::StatusOr<std::vector<cluster::Member>> RememberedMembers() const {
+    if (!peers_ || note_.id == MemberId(0))
+      return absl::UnavailableError("no member that has its data answers");
+    std::vector<cluster::Member> members = {{.id = note_.id}};
+    for (const auto& [id, peer] : peers_->others) {
+      members.push_back({.id = id,
+                         .peer_urls = peer.urls,
+                         .role = peer.votes ? cluster::Role::kVoter : cluster::Role::kLearner});
+    }
+    return members;
+  }
+
+  /// The members, as the one that has applied most sees them.
+  absl::StatusOr<std::vector<cluster::Member>> FindMembers() {
+    const std::set<Urls> known = Addresses();
+    if (known.empty() || options_.calls == nullptr) return AloneError();
+    const std::vector<Urls> addresses(known.begin(), known.end());
+    const auto reports = AskAll<health::Report>(addresses, &member::PeerCalls::Report);
+    auto lists = AskAll<member::PeerMembers>(addresses, &member::PeerCalls::Members);
+    member::PeerMembers* newest = nullptr;
+    health::Report of_newest;
+    for (size_t i = 0; i < lists.size(); ++i) {
+      if (!lists[i].ok() || (note_.cluster != ClusterId(0) && lists[i]->cluster_id != note_.cluster))
+        continue;
+      const health::Report report = reports[i].value_or(health::Report());
+      if (report.log && report.log->is_refilling) continue;
+      if (newest != nullptr && report.applied_index <= of_newest.applied_index) continue;
+      newest = &*lists[i];
+      of_newest = report;
+    }
+    if (newest == nullptr) return RememberedMembers();
+    const auto self =
+        std::ranges::find_if(newest->members, [this](const auto& member) { return IsSelf(member); });
+    if (self == newest->members.end()) {
+      // One that lags may not have heard of it yet.
+      const bool is_current =
+          of_newest.leader != MemberId(0) && of_newest.applied_index >= of_newest.committed_index;
+      return absl::Status(is_current ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable,
+                          "the others do not know it as a member");
+    }
+    note_.cluster = newest->cluster_id;
+    note_.id = self->id;
+    return std::move(newest->members);
+  }
+
+  absl::StatusOr<health::ClusterHealth> Survey() {
+    KVORUM_ASSIGN_OR_RETURN(std::vector<cluster::Member> members, FindMembers());
+    health::ClusterHealth health;
+    health.local.id = note_.id;
+    std::vector<Urls> addresses;
+    for (cluster::Member& member : members) {
+      addresses.push_back(member.id == note_.id ? Urls() : member.peer_urls);
+      health.members.push_back({std::move(member)});
+    }
+    const auto reports = AskAll<health::Report>(addresses, &member::PeerCalls::Report);
+    for (size_t i = 0; i < addresses.size(); ++i) {
+      health::MemberHealth& one = health.members[i];
+      // Whoever has a member's address may be another member, or of another cluster.
+      if (reports[i].ok() && reports[i]->cluster == note_.cluster && reports[i]->id == one.id)
+        one.report = *reports[i];
+      one.answers =
+          one.report || (reports[i].ok() ? !reports[i]->log : reports[i].status() == member::NoReportError());
+    }
+    return health;
+  }
+
+  /// Until it has a log again, the member knows the others only from this note.
+  absl::Status RememberPeers(const health::ClusterHealth& health) {
+    PeerNote note{.cluster = note_.cluster, .id = note_.id};
+    for (const health::MemberHealth& one : health.members) {
+      if (one.id == note_.id) continue;
+      PeerNote::Peer& peer = note.others[one.id];
+      if (peers_) peer = peers_->others[one.id];
+      peer.urls = one.peer_urls;
+      peer.votes = one.votes();
+    }
+    return WriteNote(env_, layout_.member_dir, note);
+  }
+
+  absl::Status RemoveAside() {
+    for (const std::string& directory : Directories()) {
+      if (!env_.Exists(AsideOf(directory))) continue;
+      KVORUM_RETURN_IF_ERROR(env_.RemoveTree(AsideOf(directory)));
+      KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(directory));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Empty(const std::string& directory) {
+    const std::string aside = AsideOf(directory);
+    KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(aside));
+    KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names, env_.ListDirectory(directory));
+    for (const std::string& name : names) {
+      if (name == kDamagedDirectory || name == "lost+found") continue;
+      const std::string path = fmt::format("{}/{}", directory, name);
+      KVORUM_RETURN_IF_ERROR(note_.interrupts ? env_.RemoveTree(path)
+                                              : env_.Rename(path, fmt::format("{}/{}", aside, name)));
+    }
+    KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(aside));
+    return env_.SyncDirectory(directory);
+  }
+
+  absl::Status SetAside() {
+    for (const std::string& directory : Directories()) KVORUM_RETURN_IF_ERROR(Empty(directory));
+    // The file of a database may be twice as long as what is counted, and the log needs two segments.
+    const uint64_t needed = 2 * (static_cast<uint64_t>(needed_bytes_) + options_.wal.segment_size_bytes);
+    if (!options_.free_bytes || options_.free_bytes() >= needed) return absl::OkStatus();
+    KVORUM_LOG(*options_.wal.logger, kWarn,
+               "removing the damaged files, because the disk has no room for them");
+    return RemoveAside();
+  }
+
+  absl::Status GiveUp(const absl::Status& why) {
+    const std::string reason = note_.repair.reason;
+    std::string advice =
+        "if another member is of this release, move the leader there and start this one again; or replace "
+        "it: "
+        "`kvorumctl member remove`, empty its data directory, `kvorumctl member add`";
+    if (why == AloneError()) {
+      advice =
+          "restore it with `kvorumutl restore` from its archive, or with `kvorumutl snapshot restore` from a "
+          "snapshot";
+      if (reason.find(backend::kDataFile) == std::string::npos && note_.cause == RepairNote::Cause::kLog) {
+        advice += fmt::format(" or from {}/{}, which lacks at most the last writes before a crash",
+                              layout_.backend_dir, backend::kDataFile);
+      }
+      if (peers_ && !peers_->others.empty()) advice += "; or start a learner with --force-new-cluster";
+      // The next start, or whoever restores into this directory, looks for itself.
+      note_.stage = note_.repair.count > 0 ? Stage::kDone : Stage::kNone;
+      KVORUM_RETURN_IF_ERROR(WriteNote(env_, layout_.member_dir, note_));
+    }
+    return absl::FailedPreconditionError(fmt::format("{}; the member cannot repair itself, because {}; {}",
+                                                     reason, std::string(why.message()), advice));
+  }
+
+  const Options& options_;
+  Env& env_;
+  const Layout layout_;
+  std::optional<PeerNote> peers_;
+  RepairNote note_;
+  int64_t needed_bytes_ = 0;
+};
+
+/// The operator's word counts, and the floor belongs to the cluster that is left behind.
+absl::Status AbandonRepair(Env& env, const Layout& layout, const RepairNote& note) {
+  if (note.stage == Stage::kNone) return absl::OkStatus();
+  if (note.stage == Stage::kDone || (note.stage == Stage::kFound && !note.interrupts)) {
+    KVORUM_ASSIGN_OR_RETURN(const auto lock, TakeLock(env, layout));
+    return WriteNote(env, layout.member_dir, RepairNote());
+  }
+  return absl::FailedPreconditionError(fmt::format(
+      "--force-new-cluster: this member was being repaired, and has only a part of the data; use another "
+      "member, or put the files in {0}/*/{1} back and remove {0}/repair",
+      layout.member_dir, kDamagedDirectory));
+}
+
+absl::Status RepairIfNoted(const Options& options, bool has_waited) {
+  const Layout layout = LayoutOf(options.data_dir, options.wal_dir);
+  KVORUM_ASSIGN_OR_RETURN(RepairNote note, ReadRepairNote(*options.wal.env, layout.member_dir));
+  if (options.force_new_cluster) return AbandonRepair(*options.wal.env, layout, note);
+  if (note.stage != Stage::kFound && note.stage != Stage::kDecided) return absl::OkStatus();
+  return Repairer(options, std::move(note)).Run(has_waited);
+}
+
+}  // namespace
+
+absl::Status NoteDamage(const Options& options, RepairNote::Cause cause, const absl::Status& damage) {
+  Env& env = *options.wal.env;
+  const std::string directory = LayoutOf(options.data_dir, options.wal_dir).member_dir;
+  KVORUM_LOG(*options.wal.logger, kError, "this member's data is damaged or lost",
+             {"error", std::string(damage.message())});
+  KVORUM_RETURN_IF_ERROR(env.CreateDirectories(directory));
+  KVORUM_ASSIGN_OR_RETURN(RepairNote note, ReadRepairNote(env, directory));
+  if (note.stage == Stage::kFound && !replication::IsForgotten(damage)) return absl::OkStatus();
+  if (note.stage != Stage::kFound) note.interrupts = note.stage == Stage::kRefilling;
+  note.stage = Stage::kFound;
+  note.cause = cause;
+  note.repair.time = options.wal.clock->WallNow();
+  note.repair.reason = std::string(damage.message());
+  return WriteNote(env, directory, note);
+}
+
+absl::StatusOr<Prepared> RepairAndPrepare(const Options& options, bool has_waited) {
+  KVORUM_RETURN_IF_ERROR(RepairIfNoted(options, has_waited));
+  absl::StatusOr<Prepared> prepared = Prepare(options);
+  const absl::Status& status = prepared.status();
+  const bool lacks_segment = absl::IsNotFound(status) && absl::StartsWith(status.message(), "wal:");
+  if (options.force_new_cluster || (!absl::IsDataLoss(status) && !lacks_segment)) return prepared;
+  KVORUM_RETURN_IF_ERROR(NoteDamage(options, RepairNote::Cause::kLog, status));
+  KVORUM_RETURN_IF_ERROR(RepairIfNoted(options, has_waited));
+  return Prepare(options);
+}
+
+bool IsWaiting(const absl::Status& status) { return absl::StartsWith(status.message(), kWaiting); }
+
+absl::Status NoteRepaired(const Options& options) {
+  const std::string directory = LayoutOf(options.data_dir, options.wal_dir).member_dir;
+  KVORUM_ASSIGN_OR_RETURN(RepairNote note, ReadRepairNote(*options.wal.env, directory));
+  if (note.stage != Stage::kRefilling) return absl::OkStatus();
+  KVORUM_LOG(*options.wal.logger, kInfo, "this member is repaired", {"reason", note.repair.reason});
+  note.stage = Stage::kDone;
+  return WriteNote(*options.wal.env, directory, note);
+}
+
+}  // namespace kvorum::bootstrap

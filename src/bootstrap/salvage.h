@@ -1,0 +1,24 @@
+#pragma once
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "bootstrap/bootstrap.h"
+#include "cluster/cluster.h"
+#include "wal/wal.h"
+
+namespace kvorum::bootstrap {
+
+/// What can still be read of a data directory that is damaged somewhere.
+struct Salvage {
+  std::optional<wal::Metadata> owner;
+  /// The term, and the end of the log; nothing unless the whole log can be read.
+  std::optional<std::pair<raft::Term, raft::EntryId>> log;
+  /// From the database, or else from the newest snapshot and the log. Empty if neither tells.
+  std::vector<cluster::Member> members;
+};
+
+Salvage ReadSalvage(const Layout& layout, const wal::Options& options);
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,114 @@
+#include "bootstrap/survey.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/planted_bug.h"
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+using health::MemberHealth;
+
+bool Tells(const MemberHealth& one) { return one.report && one.report->log; }
+bool Runs(const MemberHealth& one) { return Tells(one) && !one.report->log->is_waiting; }
+bool HasItsData(const MemberHealth& one) { return Runs(one) && !one.report->log->is_refilling; }
+
+raft::EntryId EndOf(const MemberHealth& one) {
+  return {.term = raft::Term(one.report->log->last_term), .index = raft::Index(one.report->log->last_index)};
+}
+
+std::string NameOf(const MemberHealth& one) {
+  return one.name.empty() ? fmt::format("{:x}", one.id.value()) : one.name;
+}
+
+/// What the other voters have answered.
+struct Tally {
+  explicit Tally(const health::ClusterHealth& health) {
+    for (const MemberHealth& one : health.members) {
+      if (one.id != health.local.id && one.votes()) Add(one);
+      // The others would go on naming a leader that is gone, because they do not campaign.
+      const MemberHealth* const leader =
+          one.votes() && HasItsData(one) ? health.Find(one.report->leader) : nullptr;
+      if (leader == nullptr || leader->id == health.local.id || Tells(*leader)) continue;
+      (leader->answers ? unable_leader : silent_leader) = NameOf(*leader);
+    }
+  }
+
+  void Add(const MemberHealth& one) {
+    if (!Tells(one)) return (one.answers ? unable : silent).push_back(NameOf(one));
+    highest = {.term = std::max(highest.term, raft::Term(one.report->term)),
+               .floor = std::max(highest.floor, EndOf(one))};
+    if (HasItsData(one)) best_copy = std::max(best_copy.value_or(raft::EntryId()), EndOf(one));
+    if (Runs(one)) return running.push_back(NameOf(one));
+    waiting.push_back(NameOf(one));
+    knows_all_logs = knows_all_logs && EndOf(one) != raft::EntryId();
+  }
+
+  size_t others() const { return running.size() + waiting.size() + unable.size() + silent.size(); }
+
+  std::vector<std::string> running;
+  std::vector<std::string> waiting;
+  std::vector<std::string> unable;  ///< of etcd, or of an earlier release
+  std::vector<std::string> silent;
+  std::string unable_leader;
+  std::string silent_leader;
+  bool knows_all_logs = true;  ///< of those that wait
+  Bounds highest;
+  std::optional<raft::EntryId> best_copy;
+};
+
+absl::Status WhyWait(const Tally& tally) {
+  std::vector<std::string> missing = tally.silent;
+  missing.insert(missing.end(), tally.unable.begin(), tally.unable.end());
+  if (!missing.empty())
+    return absl::UnavailableError(fmt::format("no answer from {}", fmt::join(missing, ", ")));
+  return absl::UnavailableError(
+      fmt::format("{} waits too; if that lasts, a majority has lost data, and only --force-new-cluster on a "
+                  "sound member, or a "
+                  "restore, helps",
+                  fmt::join(tally.waiting, ", ")));
+}
+
+}  // namespace
+
+absl::StatusOr<Verdict> JudgeSurvey(const health::ClusterHealth& health, std::optional<OwnLog> own,
+                                    bool has_waited) {
+  Tally tally(health);
+  if (tally.others() == 0) return AloneError();
+  // A leader has to be told that the log is lost.
+  if (!tally.unable_leader.empty()) {
+    return absl::FailedPreconditionError(
+        fmt::format("the leader, {}, is etcd or an earlier release", tally.unable_leader));
+  }
+  // It never gives up a log that may be the only one with a committed entry.
+  if (own && own->state == OwnLog::State::kCurrent && tally.best_copy >= own->bounds.floor)
+    return Verdict{own->bounds};
+
+  const size_t needed = IsPlanted(PlantedBug::kSurveyOfOne) ? 1 : health.voters() - health.quorum() + 1;
+  if (tally.others() - tally.unable.size() < needed) {
+    return absl::FailedPreconditionError("too many members are etcd or an earlier release");
+  }
+  if (!tally.silent_leader.empty()) {
+    return absl::UnavailableError(fmt::format("no answer from the leader, {}", tally.silent_leader));
+  }
+  if (own) tally.highest.term = std::max(tally.highest.term, own->bounds.term);
+  const bool all_answer = tally.silent.empty() && tally.unable.empty();
+  if (tally.running.size() < needed) {
+    if (!all_answer || !tally.knows_all_logs || !own || !has_waited) return WhyWait(tally);
+    tally.highest.floor = std::max(tally.highest.floor, own->bounds.floor);
+    const bool is_furthest = own->bounds.floor == tally.highest.floor && tally.best_copy < own->bounds.floor;
+    if (is_furthest && own->state == OwnLog::State::kOld)
+      return Verdict{.bounds = tally.highest, .keeps_files = true};
+  } else if (!all_answer && !has_waited) {
+    return WhyWait(tally);
+  }
+  if (tally.best_copy < tally.highest.floor)
+    return absl::UnavailableError("no member that runs has all the data");
+  return Verdict{tally.highest};
+}
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,99 @@
+#include "bootstrap/survey.h"
+
+#include <string_view>
+
+#include "bootstrap/notes.h"
+#include "gtest/gtest.h"
+#include "health/testing/picture.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+Bounds At(uint64_t index) {
+  return {.term = raft::Term(2), .floor = {.term = raft::Term(2), .index = raft::Index(index)}};
+}
+
+/// The others of member 1. A digit is a voter whose log ends there; `r` one that is being repaired, up to 7;
+/// `w` one that waits, with a log up to 7, and `x` without one; `e` one of etcd; `d` one that is down; `L` a
+/// learner. `leader` is who they name.
+health::ClusterHealth Others(std::string_view letters, uint64_t leader = 0) {
+  std::string picture = "d";
+  for (const char letter : letters) picture += letter == 'd' || letter == 'L' ? letter : 'V';
+  health::ClusterHealth health = health::testing::Picture(picture);
+  for (size_t i = 0; i < letters.size(); ++i) {
+    std::optional<health::Report>& report = health.members[i + 1].report;
+    if (letters[i] == 'e') report.reset();
+    if (!report) continue;
+    const uint64_t last = letters[i] == 'x' ? 0 : letters[i] > '9' ? 7 : letters[i] - '0';
+    report = {.leader = MemberId(leader),
+              .term = 2,
+              .log = health::LogReach{.last_term = last == 0 ? 0U : 2U,
+                                      .last_index = last,
+                                      .is_waiting = letters[i] == 'w' || letters[i] == 'x',
+                                      .is_refilling = letters[i] == 'r'}};
+  }
+  return health;
+}
+
+TEST(Survey, Cases) {
+  constexpr int kWaits = -1;
+  constexpr int kEnds = -2;
+  constexpr int kKeeps = -3;
+  const struct {
+    std::string_view others;
+    int own;  // where its log ends; 0: it has none; negative: the log is an old one
+    bool has_waited;
+    uint64_t leader;
+    int floor;
+  } cases[] = {
+      {"", 5, true, 0, kEnds},      {"L", 5, true, 0, kEnds},      {"5", 0, false, 0, 5},
+      {"35", 0, false, 2, 5},       {"5d", 0, true, 0, kWaits},    {"5d", 5, false, 0, 5},
+      {"6d", 5, false, 0, 5},       {"4d", 5, true, 0, kWaits},    {"34", 5, false, 0, 4},
+      {"5d", 5, true, 3, 5},        {"8r", 0, false, 0, 8},        {"5r", 0, true, 0, kWaits},
+      {"rr", 5, true, 0, kWaits},   {"5e", 0, true, 0, kEnds},     {"5e", 5, true, 2, 5},
+      {"5e", 5, true, 3, kEnds},    {"345d", 0, false, 0, kWaits}, {"345d", 0, true, 0, 5},
+      {"345d", 0, true, 5, kWaits}, {"34dd", 0, true, 0, kWaits},  {"3456", 0, false, 0, 6},
+      {"6d", -5, true, 0, kWaits},  {"8w", -5, true, 0, 8},        {"8w", 0, true, 0, kWaits},
+      {"8x", -5, true, 0, kWaits},  {"5w", -8, true, 0, kKeeps},   {"5w", -6, true, 0, kWaits},
+      {"ww", -7, true, 0, kKeeps},  {"5w", 8, true, 0, kWaits},    {"wd", -8, true, 0, kWaits},
+  };
+  for (const auto& one : cases) {
+    const OwnLog own{.state = one.own < 0 ? OwnLog::State::kOld : OwnLog::State::kCurrent,
+                     .bounds = At(std::abs(one.own))};
+    const absl::StatusOr<Verdict> verdict = JudgeSurvey(
+        Others(one.others, one.leader), one.own == 0 ? std::nullopt : std::optional(own), one.has_waited);
+    int floor = absl::IsUnavailable(verdict.status()) ? kWaits : kEnds;
+    if (verdict.ok())
+      floor = verdict->keeps_files ? kKeeps : static_cast<int>(verdict->bounds.floor.index.value());
+    EXPECT_EQ(floor, one.floor) << one.others << " " << one.own << " " << one.has_waited << " " << one.leader;
+  }
+}
+
+TEST(Notes, AreReadAsWrittenAndNotAfterAFlippedBit) {
+  const PeerNote peers{
+      .cluster = ClusterId(1),
+      .id = MemberId(2),
+      .others = {{MemberId(3), {.urls = {"http://a", "http://b"}, .votes = true, .mark = 4}}}};
+  const RepairNote repair{.stage = RepairNote::Stage::kRefilling,
+                          .repair = {.count = 1, .time = WallTime(std::chrono::seconds(2)), .reason = "why"},
+                          .interrupts = true,
+                          .cluster = ClusterId(3),
+                          .id = MemberId(4),
+                          .term = raft::Term(5),
+                          .floor = {.term = raft::Term(6), .index = raft::Index(7)}};
+  EXPECT_EQ(DecodePeerNote(EncodeNote(peers)), peers);
+  // The bytes of docs/formats.md, "Notes".
+  EXPECT_TRUE(EncodeNote(repair).ends_with(
+      "\x12\x19\x08\x03\x10\x01\x18\x01\x20\x02\x2a\x03why\x30\x01\x38\x03\x40\x04\x48\x05\x50\x06\x58\x07"));
+  EXPECT_EQ(EncodeNote(DecodeRepairNote(EncodeNote(repair)).value_or(RepairNote())), EncodeNote(repair));
+  for (const std::string& content : {EncodeNote(peers), EncodeNote(repair)}) {
+    for (size_t bit = 0; bit < 8 * content.size(); ++bit) {
+      std::string damaged = content;
+      damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ 1 << bit % 8);
+      EXPECT_FALSE(DecodePeerNote(damaged) || DecodeRepairNote(damaged)) << bit;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,165 @@
+#include "cmd/kvorum/run_member.h"
+
+#include <unistd.h>
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "apply/errors.h"
+#include "base/thread_executor.h"
+#include "bootstrap/repair.h"
+#include "cmd/kvorum/command_errors.h"
+#include "cmd/kvorum/leave_for_etcd.h"
+#include "cmd/kvorum/process.h"
+#include "cmd/kvorum/proxy_mode.h"
+#include "cmd/kvorum/startup_log.h"
+#include "cmd/kvorum/watchdog.h"
+#include "health/verdicts.h"
+#include "server/initial_cluster.h"
+#include "server/server.h"
+#include "server/settings.h"
+
+namespace kvorum::cmd {
+namespace {
+
+/// How long the host names of peer URLs may take to be known.
+constexpr std::chrono::seconds kResolvePatience(30);
+/// How long a damaged member has to hand over and close.
+constexpr std::chrono::seconds kClosePatience(5);
+
+class MemberProcess {
+ public:
+  MemberProcess(const config::Config& config, JsonLogger& logger, const Restart& restart)
+      : config_(config), logger_(logger), restart_(restart) {}
+
+  int Run(std::vector<std::string> arguments) {
+    ReportBusErrors(&logger_, [this](const absl::Status& damage) {
+      const bootstrap::Options options = server::BootstrapOptions(config_, &logger_, nullptr);
+      if (bootstrap::NoteDamage(options, bootstrap::RepairNote::Cause::kDatabase, damage).ok())
+        OnDamage(false);
+    });
+    if (restart_.has_happened() && Watchdog::Patience().count() > 0) {
+      repair_thread_.emplace("watchdog");
+      repair_watchdog_.emplace(std::vector<Executor*>{&*repair_thread_}).Start();
+    }
+    absl::StatusOr<std::unique_ptr<server::Server>> server = Open(std::move(arguments));
+    return server.ok() ? Serve(*std::move(server)) : OnFailedStart(server.status());
+  }
+
+ private:
+  absl::StatusOr<std::unique_ptr<server::Server>> Open(std::vector<std::string> arguments) {
+    // Other members may let it wait for long, or without end.
+    std::optional<StopAtOnce> stop_at_once(std::in_place, [this](int signal) {
+      LogSignal(signal);
+      logger_.Flush();
+    });
+    return server::Server::Open(
+        config_, {.logger = &logger_,
+                  .arguments = std::move(arguments),
+                  .client_descriptors = FilesForClients(ProcessKind::kMember, config_.io_threads).value_or(0),
+                  .resolve = [deadline = SystemClock().Now() + kResolvePatience](
+                                 const std::string& host) { return ResolveHostUntil(host, deadline); },
+                  .on_waiting =
+                      [this](const std::string& reason) {
+                        has_status_ = true;
+                        NotifyServiceManager("STATUS=" + reason);
+                      },
+                  .on_prepared =
+                      [&](bool is_restart) {
+                        stop_at_once.reset();
+                        if (has_status_) NotifyServiceManager("STATUS=");
+                        WarnOfOpenDirectories(config_, logger_);
+                        LogStarting(config_, is_restart, logger_);
+                      },
+                  .on_removed = AskToStop,
+                  .on_damage = [this](bool can_stop) { OnDamage(can_stop); },
+                  .on_fatal = [this](const absl::Status& failure) { DieOf(failure); }});
+  }
+
+  int OnFailedStart(const absl::Status& status) {
+    if (status == apply::RemovedError()) {
+      KVORUM_LOG(logger_, kWarn, "server error", {"error", std::string(status.message())});
+      KVORUM_LOG(logger_, kWarn, "data-dir used by this member must be removed");
+      return 0;
+    }
+    if (server::FallsBackToProxy(config_, status)) {
+      KVORUM_LOG(logger_, kInfo, "discovery cluster is full, falling back to proxy",
+                 {"fallback-proxy", config_.discovery_fallback});
+      return RunProxy(config_, logger_);
+    }
+    if (server::ExplainDiscoveryFailure(config_, status, logger_)) return kExitFailure;
+    KVORUM_LOG(logger_, kFatal, "failed to start etcd", {"error", std::string(status.message())});
+    return kExitFailure;
+  }
+
+  int Serve(std::unique_ptr<server::Server> server) {
+    Watchdog watchdog(server->QuickExecutors(), [&member = server->member()] {
+      return std::string(health::WhyNotAlive(member.health().Current()));
+    });
+    server->Start([this, &watchdog] {
+      NotifyReady();
+      watchdog.Start();
+      if (repair_thread_) repair_thread_->Stop();
+    });
+    const int signal = WaitForStopSignal();
+    stop_signal_.store(signal);
+    const bool removed = server->removed();
+    if (!removed && signal != 0) LogSignal(signal);
+    const cluster::Downgrade downgrade = server->member().cluster().downgrade();
+    server->Close();
+    if (signal == 0) restart_.Now(logger_);
+    server.reset();
+    if (!removed && downgrade.enabled) LeaveForEtcd(config_, downgrade.target_version, logger_);
+    logger_.Flush();
+    if (removed) return 0;
+    DieBySignal(signal);
+  }
+
+  void OnDamage(bool can_stop) {
+    if (!can_stop) RestartUnlessStopping();
+    AskToRestart();
+    std::thread([this] {
+      std::this_thread::sleep_for(kClosePatience);
+      RestartUnlessStopping();
+    }).detach();
+  }
+
+  [[noreturn]] void RestartUnlessStopping() {
+    if (stop_signal_.load() == 0) restart_.Now(logger_);
+    logger_.Flush();
+    DieBySignal(stop_signal_.load());
+  }
+
+  /// Nothing that was not acknowledged may be from now on, so the process ends at once.
+  [[noreturn]] void DieOf(const absl::Status& failure) {
+    KVORUM_LOG(logger_, kFatal, "storage failed", {"error", std::string(failure.message())});
+    _exit(kExitFailure);
+  }
+
+  void LogSignal(int signal) {
+    KVORUM_LOG(logger_, kInfo, "received signal; shutting down", {"signal", SignalName(signal)});
+  }
+
+  const config::Config& config_;
+  JsonLogger& logger_;
+  const Restart& restart_;
+  std::atomic<int> stop_signal_{0};
+  bool has_status_ = false;  // with the service manager
+  // The service manager takes the member for running, so it has to hear of it until the repair is done.
+  std::optional<Watchdog> repair_watchdog_;
+  std::optional<ThreadExecutor> repair_thread_;
+};
+
+}  // namespace
+
+int RunMember(config::Config config, JsonLogger& logger, std::vector<std::string> arguments,
+              const Restart& restart) {
+  // It was done at the first start, and members may have joined since.
+  if (restart.has_happened()) config.force_new_cluster = false;
+  return MemberProcess(config, logger, restart).Run(std::move(arguments));
+}
+
+}  // namespace kvorum::cmd

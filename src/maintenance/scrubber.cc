@@ -1,0 +1,49 @@
+#include "maintenance/scrubber.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kvorum::maintenance {
+namespace {
+
+constexpr size_t kStepBytes = size_t{256} << 10;
+constexpr std::chrono::milliseconds kStepPause(32);
+constexpr int kRestFactor = 10;
+/// Damage that came while the member was down should be found soon.
+constexpr std::chrono::nanoseconds kFirstRest = std::chrono::seconds(10);
+
+}  // namespace
+
+Scrubber::Scrubber(std::chrono::nanoseconds least_rest, Ports ports)
+    : least_rest_(least_rest),
+      ports_(std::move(ports)),
+      rounds_(ports_.metrics->NewCounter(
+          "kvorum_server_scrubs_total", "How often this member has read all its data and found no damage.")) {
+}
+
+void Scrubber::Start() {
+  if (least_rest_ > std::chrono::nanoseconds(0)) BeginAfter(std::min(least_rest_, kFirstRest));
+}
+
+void Scrubber::BeginAfter(std::chrono::nanoseconds rest) {
+  ports_.executor->PostAfter(rest, [this] {
+    began_ = ports_.executor->clock().Now();
+    is_whole_ = true;
+    Continue(0);
+  });
+}
+
+void Scrubber::Continue(size_t step) {
+  if (stopped_.load()) return;
+  if (step == ports_.steps.size()) {
+    const std::chrono::nanoseconds took = ports_.executor->clock().Now() - began_;
+    if (is_whole_) rounds_.Add();
+    return ports_.last([this, took] { BeginAfter(std::max(least_rest_, kRestFactor * took)); });
+  }
+  const absl::StatusOr<bool> more = ports_.steps[step](kStepBytes);
+  is_whole_ = is_whole_ && more.ok();
+  ports_.executor->PostAfter(kStepPause,
+                             [this, next = more.value_or(false) ? step : step + 1] { Continue(next); });
+}
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "base/executor.h"
+#include "base/metrics.h"
+
+namespace kvorum::maintenance {
+
+/// Reads everything that a member has stored, again and again, so that damage is found while the others still
+/// have good copies. It reads at most 8 MiB a second, and rests ten times as long as a round took.
+class Scrubber {
+ public:
+  /// Reads about so many bytes of one thing, and returns whether there is more. It reports
+  /// damage itself. An error ends the round for this thing.
+  using Step = std::function<absl::StatusOr<bool>(size_t bytes)>;
+  /// All borrowed.
+  struct Ports {
+    Executor* executor = nullptr;  ///< one that may wait for the disk
+    std::vector<Step> steps;
+    /// Runs after the steps of each round, and calls `done` on any thread.
+    std::function<void(absl::AnyInvocable<void()> done)> last;
+    metrics::Registry* metrics = nullptr;
+  };
+  /// `least_rest` of 0 means never.
+  Scrubber(std::chrono::nanoseconds least_rest, Ports ports);
+
+  // Thread-safe.
+  void Start();
+  void Stop() { stopped_.store(true); }
+
+ private:
+  void BeginAfter(std::chrono::nanoseconds rest);
+  void Continue(size_t step);
+
+  const std::chrono::nanoseconds least_rest_;
+  const Ports ports_;
+  metrics::Counter& rounds_;
+  std::atomic<bool> stopped_{false};
+
+  // Of the round; owned by the executor.
+  MonotonicTime began_;
+  bool is_whole_ = true;
+};
+
+}  // namespace kvorum::maintenance

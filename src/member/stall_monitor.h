@@ -1,0 +1,78 @@
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <optional>
+
+#include "absl/synchronization/mutex.h"
+#include "base/executor.h"
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/periodic.h"
+#include "health/cluster_health.h"
+#include "replication/options.h"
+
+namespace kvorum::member {
+
+/// Finds out how long the log, the database, the apply thread and the Raft thread have been at the same
+/// piece of work. It looks four times in an election timeout, on a thread that never waits for a disk. It
+/// counts looks instead of reading the clock, so a process that was paused does not take itself for stalled.
+/// Thread-safe.
+class StallMonitor {
+ public:
+  /// Something that tells the work under way from the next; nothing if there is none.
+  using Work = std::optional<uint64_t>;
+  /// All borrowed.
+  struct Ports {
+    Executor* executor = nullptr;
+    std::function<Work()> log;
+    std::function<Work()> database;
+    Executor* apply = nullptr;
+    /// Changes while the apply thread makes progress; nothing while it may take as long as it needs.
+    std::function<Work()> apply_progress;
+    Executor* raft = nullptr;
+    /// The apply or the Raft thread is late, so somebody else has to end the requests that are overdue.
+    std::function<void()> on_late_thread;
+    Logger* logger = nullptr;
+    metrics::Registry* metrics = nullptr;
+  };
+  StallMonitor(const replication::Options& options, Ports ports);
+
+  void Start();
+  void Stop() { stopped_.store(true); }
+  health::Stall Current() const;
+
+ private:
+  using Part = health::Stall::Part;
+  struct Watched {
+    Part part = Part::kNone;
+    Work work;
+    std::chrono::nanoseconds time{0};
+  };
+
+  void Look();
+  /// Nothing if `thread` has run the last ping.
+  static Work Ping(Executor& thread, std::atomic<bool>& is_waiting, Work progress);
+  health::Stall::Degree DegreeOf(const Watched& watched) const;
+  void Publish(const health::Stall& stall);
+
+  const replication::Options options_;
+  const Ports ports_;
+  metrics::Gauge& stalled_;
+  std::atomic<bool> stopped_{false};
+  std::atomic<bool> apply_pinged_{false};
+  std::atomic<bool> raft_pinged_{false};
+
+  // Owned by the executor.
+  Periodic timer_;
+  std::array<Watched, 4> watched_{{{Part::kLog}, {Part::kDatabase}, {Part::kApply}, {Part::kRaft}}};
+  std::array<std::chrono::nanoseconds, 2> longest_{};  // in this period, and the one before
+  uint64_t looks_ = 0;
+
+  mutable absl::Mutex mutex_;
+  health::Stall current_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::member

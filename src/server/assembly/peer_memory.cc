@@ -1,0 +1,74 @@
+#include "server/assembly/peer_memory.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kvorum::server {
+namespace {
+
+using bootstrap::PeerNote;
+
+/// Whether they differ in more than marks that have risen.
+bool DiffersMuch(PeerNote a, PeerNote b) {
+  for (PeerNote* note : {&a, &b}) {
+    for (auto& [id, peer] : note->others) peer.mark = std::min<uint64_t>(peer.mark, 1);
+  }
+  return a != b;
+}
+
+}  // namespace
+
+PeerMemory::PeerMemory(member::Member* member, Env* env, std::string member_dir,
+                       std::chrono::nanoseconds save_interval, Executor* writer, Logger* logger)
+    : member_(*member),
+      env_(*env),
+      member_dir_(std::move(member_dir)),
+      save_interval_(save_interval),
+      writer_(*writer),
+      logger_(*logger),
+      note_(bootstrap::ReadPeerNote(env_, member_dir_).value_or(PeerNote())) {
+  if (note_.id != member_.id() || note_.cluster != member_.cluster_id()) note_ = {};
+  saved_ = note_;
+  TellMember();
+}
+
+void PeerMemory::TellMember() {
+  replication::PeerMarks::Marks marks;
+  for (const auto& [id, peer] : note_.others) marks[raft::NodeId(id.value())] = raft::Index(peer.mark);
+  member_.SetMarks(std::move(marks));
+}
+
+void PeerMemory::Update() {
+  const health::ClusterHealth health = member_.health().Current();
+  // One that replays the log sees memberships of the past.
+  if (!member_.status().ready) return;
+  PeerNote note{.cluster = member_.cluster_id(), .id = member_.id()};
+  for (const health::MemberHealth& one : health.members) {
+    if (one.id == member_.id()) continue;
+    PeerNote::Peer& peer = note.others[one.id] = note_.others[one.id];
+    peer.urls = one.peer_urls;
+    peer.votes = one.votes();
+    if (!one.report || !one.report->log) continue;
+    if (one.report->repair.count > peer.repairs) peer.mark = 0;
+    peer.repairs = std::max(peer.repairs, one.report->repair.count);
+    peer.mark = std::max(peer.mark, one.report->log->mark);
+  }
+  note_ = std::move(note);
+  TellMember();
+  if (!is_writing_.load() && (DiffersMuch(note_, saved_) || writer_.clock().Now() >= next_save_)) Flush();
+}
+
+void PeerMemory::Flush() {
+  if (std::exchange(saved_, note_) == note_) return;
+  next_save_ = writer_.clock().Now() + save_interval_;
+  is_writing_.store(true);
+  writer_.Post([this, note = note_] {
+    if (const absl::Status status = bootstrap::WriteNote(env_, member_dir_, note); !status.ok()) {
+      KVORUM_LOG(logger_, kWarn, "failed to save the list of peers",
+                 {"error", std::string(status.message())});
+    }
+    is_writing_.store(false);
+  });
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,208 @@
+#include "gtest/gtest.h"
+#include "sim/scenarios/planting.h"
+#include "sim/scenarios/scene.h"
+
+namespace kvorum::sim {
+namespace {
+
+/// Time passes, and processes on these machines that have ended are started again.
+void Supervise(Scene& scene, const std::vector<Node*>& nodes, Instant span) {
+  for (Instant passed = 0; passed < span; passed += 100 * kMillisecond) {
+    for (Node* node : nodes) {
+      if (node->up() && node->ended()) node->Kill(false);
+      if (!node->up()) node->Start().IgnoreError();
+    }
+    scene.Let(100 * kMillisecond);
+  }
+}
+
+uint64_t Repairs(Node& node) { return node.member()->condition().repair.count; }
+
+/// A write is on the leader and on one follower, which then loses it while the leader is down.
+struct LostCopy {
+  LostCopy() {
+    scene.Put(leader, "k", "old");
+    image = forgetful.TakeImage();
+    scene.Put(leader, "other", "1");
+    scene.Let(10 * kSecond);
+    behind.Kill(false);
+    scene.Put(leader, "k", "acknowledged");
+    leader.Kill(false);
+    forgetful.Kill(false);
+  }
+  /// What is read when the two have had their chance without the leader.
+  std::string Outcome() {
+    Supervise(scene, {&behind, &forgetful}, 15 * kSecond);
+    const bool elected = behind.ready();
+    if (elected) scene.ForgetHistory();
+    if (!elected) Supervise(scene, scene.nodes(), 15 * kSecond);
+    return scene.Get(behind, "k");
+  }
+
+  Scene scene;
+  Node& leader = scene.Leader();
+  Node& forgetful = scene.Other(leader);
+  Node& behind = scene.Other(leader, &forgetful);
+  Node::Image image;
+};
+
+std::string AfterAnEmptyDisk() {
+  LostCopy lost;
+  lost.forgetful.Wipe();
+  lost.forgetful.JoinAgain();
+  return lost.Outcome();
+}
+
+std::string AfterAnOldImage() {
+  LostCopy lost;
+  lost.forgetful.PutImage(std::move(lost.image));
+  return lost.Outcome();
+}
+
+/// The member hears from both others, but the leader dies before it has sent anything.
+std::string AfterTheSurvey() {
+  Scene scene;
+  Node& leader = scene.Leader();
+  Node& forgetful = scene.Other(leader);
+  Node& behind = scene.Other(leader, &forgetful);
+  scene.network().SetFilter([&behind](const raft::Message& message) {
+    return message.type != raft::MessageType::kApp || message.to.value() != behind.id().value();
+  });
+  scene.Put(leader, "k", "acknowledged");
+  forgetful.Kill(false);
+  forgetful.Wipe();
+  forgetful.JoinAgain();
+  EXPECT_TRUE(forgetful.Start().ok());
+  leader.Kill(false);
+  scene.network().SetFilter(nullptr);
+  scene.Let(15 * kSecond);
+  if (behind.member()->status().is_leader) {
+    scene.ForgetHistory();
+  } else {
+    Supervise(scene, scene.nodes(), 15 * kSecond);
+  }
+  return scene.Get(behind, "k");
+}
+
+TEST(RepairScenario, AMemberThatHasForgottenElectsNobodyWhoLacksAWrite) {
+  EXPECT_EQ(AfterAnEmptyDisk(), "acknowledged");
+  EXPECT_EQ(AfterAnOldImage(), "acknowledged");
+  EXPECT_EQ(AfterTheSurvey(), "acknowledged");
+}
+
+TEST(RepairScenario, AnOldLogIsNotTrustedBecauseTheDatabaseIsDamagedToo) {
+  LostCopy lost;
+  lost.forgetful.PutImage(std::move(lost.image));
+  lost.forgetful.RotRecord();
+  EXPECT_EQ(lost.Outcome(), "acknowledged");
+}
+
+TEST(RepairScenario, MembersThatWereAllSetBackGoOnWithTheNewestData) {
+  Scene scene;
+  std::vector<Node::Image> images;
+  for (Node* node : scene.nodes()) {
+    scene.Put(*node, "k", node->name());
+    scene.Let(10 * kSecond);
+    images.push_back(node->TakeImage());
+  }
+  for (Node* node : scene.nodes()) node->Kill(false);
+  for (size_t i = 0; i < images.size(); ++i) scene.node(i).PutImage(std::move(images[i]));
+  // Without the newest, the others could not know better.
+  scene.network().Cut(scene.node(0).id(), scene.node(1).id());
+  Supervise(scene, scene.nodes(), 5 * kSecond);
+  scene.network().HealAll();
+  Supervise(scene, scene.nodes(), 20 * kSecond);
+  scene.ForgetHistory();  // the entries after the last image are gone
+  for (Node* node : scene.nodes()) EXPECT_EQ(scene.Get(*node, "k"), "m3");
+}
+
+#if KVORUM_PLANTED_BUGS
+TEST(RepairScenario, EachGuardIsNeeded) {
+  for (const auto& [bug, outcome] : {std::pair(PlantedBug::kSurveyOfOne, &AfterAnEmptyDisk),
+                                     std::pair(PlantedBug::kOldCopyTrusted, &AfterAnOldImage),
+                                     std::pair(PlantedBug::kFloorIgnored, &AfterTheSurvey)}) {
+    const Planting planting(bug);
+    EXPECT_NE(outcome(), "acknowledged") << static_cast<int>(bug);
+  }
+}
+#endif
+
+TEST(RepairScenario, ADamagedLeaderIsRepairedWhileAnotherMemberIsDown) {
+  Scene scene({.scrub_interval = std::chrono::seconds(1)});
+  Node& leader = scene.Leader();
+  Node& other = scene.Other(leader);
+  scene.Put(leader, "k", "v");
+  scene.Let(kSecond);
+  scene.Other(leader, &other).Kill(false);
+  leader.RotRecord();
+  Supervise(scene, {&leader, &other}, 20 * kSecond);
+  ASSERT_FALSE(leader.is_sick());
+  EXPECT_EQ(Repairs(leader), 1u);
+  EXPECT_EQ(scene.Get(leader, "k"), "v");
+}
+
+TEST(RepairScenario, ACrashAtAnyStepOfARepairLosesNothing) {
+  for (uint64_t steps = 0; steps < 60; ++steps) {
+    Scene scene({.scrub_interval = std::chrono::milliseconds(100)});
+    Node& node = scene.Other(scene.Leader());
+    scene.Put(node, "k", "v");
+    scene.Let(200 * kMillisecond);
+    node.RotRecord();
+    ASSERT_TRUE(scene.Until([&node] { return node.ended(); }));
+    node.Kill(true);
+    node.disk().env().StopAfter(steps);
+    node.Start().IgnoreError();
+    node.Kill(true);
+    Supervise(scene, {&node}, 4 * kSecond);
+    ASSERT_FALSE(node.is_sick()) << steps;
+    EXPECT_EQ(scene.Get(node, "k", /*serializable=*/true), "v") << steps;
+    EXPECT_TRUE(node.disk().env().Exists("/data/member/wal/damaged/0000000000000000-0000000000000000.wal"))
+        << steps;
+  }
+}
+
+TEST(RepairScenario, TheMemberThatDiffersFromTheMajorityIsRepaired) {
+  Scene scene({.scrub_interval = std::chrono::seconds(1)});
+  Node& node = scene.Leader();
+  scene.Put(node, "k", "right");
+  scene.Let(kSecond);
+  node.Kill(false);
+  std::unique_ptr<backend::MemoryBackend> database = node.CopyDatabase();
+  const auto change = [&database](std::string_view key, std::string_view value) {
+    std::string wrong(value);
+    database->Put(backend::Bucket::kKey, key, Bytes::Copy(wrong.replace(wrong.find("right"), 5, "wrong")));
+    return true;
+  };
+  ASSERT_TRUE(node.CopyDatabase()->NewReadView()->Scan(backend::Bucket::kKey, "", "", change).ok());
+  database->CommitNow();
+  node.PutDatabase(std::move(database));
+  scene.Put(scene.Leader(), "later", "1");
+  Supervise(scene, scene.nodes(), 20 * kSecond);
+  for (Node* each : scene.nodes()) {
+    EXPECT_EQ(scene.Get(*each, "k"), "right");
+    EXPECT_EQ(Repairs(*each), each == &node ? 1u : 0u);
+  }
+}
+
+TEST(StallScenario, LeadershipStaysIfAllDisksAreSlow) {
+  Scene scene;
+  Node& leader = scene.Leader();
+  const uint64_t term = leader.member()->status().term;
+  for (Node* node : scene.nodes()) node->disk().manner() = {.min_sync = kSecond, .max_sync = 3 * kSecond};
+  for (int i = 0; i < 30; ++i) scene.Put(leader, "k", "v");
+  EXPECT_EQ(scene.Leader().member()->status().term, term);
+}
+
+TEST(StallScenario, ARequestEndsInTimeWhileTheApplyThreadHangs) {
+  Scene scene;
+  Node& node = scene.Other(scene.Leader());
+  node.HangApply(true);
+  std::optional<absl::Status> result;
+  node.member()->writes().Propose({apply::RequestKind::kAlarm, ""}, {}, MonotonicTime::max(),
+                                  [&result](const apply::Result& answer) { result = answer.status; });
+  ASSERT_TRUE(scene.Until([&result] { return result.has_value(); }, 8 * kSecond));
+  EXPECT_EQ(result->message(), "etcdserver: request timed out");
+}
+
+}  // namespace
+}  // namespace kvorum::sim
