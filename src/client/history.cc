@@ -48,6 +48,8 @@ class Pairs {
     }
     return at_ == page_.pairs.size() ? nullptr : &page_.pairs[at_++];
   }
+  /// REQUIRES: Next was OK
+  int64_t revision() const { return revision_; }
 
  private:
   Client& client_;
@@ -62,23 +64,26 @@ class Pairs {
 /// Writes changes that hold only if nobody was quicker.
 class Restorer {
  public:
-  Restorer(Client& client, size_t max_ops, RollbackResult* result)
-      : client_(client), max_ops_(std::max<size_t>(max_ops, 1)), result_(*result) {}
+  Restorer(Client& client, const RollbackOptions& options, RollbackResult* result)
+      : client_(client), options_(options), result_(*result) {}
 
   absl::Status Add(const KeyValue* now, const KeyValue* then) {
-    const std::string& key = now != nullptr ? now->key : then->key;
-    const size_t bytes = key.size() + (then != nullptr ? then->value.size() : 0);
-    if (steps_.size() >= max_ops_ || (bytes_ + bytes > kMaxBytes && !steps_.empty()))
-      KVORUM_RETURN_IF_ERROR(Flush());
-    bytes_ += bytes;
-    int64_t lease = 0;
     if (then != nullptr && then->lease != 0) {
       KVORUM_ASSIGN_OR_RETURN(const bool lives, Lives(then->lease));
-      if (lives) lease = then->lease;
+      if (!lives) return LeaveOut(*then);
     }
+    if (options_.on_change) options_.on_change(now, then);
+    if (options_.dry_run) {
+      ++result_.changed;
+      return absl::OkStatus();
+    }
+    const std::string& key = now != nullptr ? now->key : then->key;
+    const size_t bytes = key.size() + (then != nullptr ? then->value.size() : 0);
+    if (steps_.size() >= options_.max_ops || bytes_ + bytes > kMaxBytes) KVORUM_RETURN_IF_ERROR(Flush());
+    bytes_ += bytes;
     steps_.push_back({.key = key,
                       .guard = now != nullptr ? ModRevision(key) == now->mod_revision : Version(key) == 0,
-                      .op = then != nullptr ? Op::Put(key, then->value, {.lease = lease}) : Op::Delete(key)});
+                      .then = then != nullptr ? std::optional(*then) : std::nullopt});
     return absl::OkStatus();
   }
 
@@ -86,15 +91,14 @@ class Restorer {
     const std::vector<Step> steps = std::exchange(steps_, {});
     bytes_ = 0;
     if (steps.empty()) return absl::OkStatus();
-    KVORUM_ASSIGN_OR_RETURN(const bool all, Try(steps));
-    if (all) {
+    // NotFound: a lease has ended just now.
+    const absl::StatusOr<bool> all = Try(steps);
+    if (!all.ok() && !absl::IsNotFound(all.status())) return all.status();
+    if (all.value_or(false)) {
       result_.changed += static_cast<int64_t>(steps.size());
       return absl::OkStatus();
     }
-    for (const Step& step : steps) {
-      KVORUM_ASSIGN_OR_RETURN(const bool one, Try({step}));
-      one ? static_cast<void>(++result_.changed) : result_.conflicts.push_back(step.key);
-    }
+    for (const Step& step : steps) KVORUM_RETURN_IF_ERROR(TryAlone(step));
     return absl::OkStatus();
   }
 
@@ -102,14 +106,28 @@ class Restorer {
   struct Step {
     std::string key;
     Condition guard;
-    Op op;
+    std::optional<KeyValue> then;
   };
+
+  absl::Status LeaveOut(const KeyValue& then) {
+    ++result_.left_out;
+    if (options_.on_left_out) options_.on_left_out(then);
+    return absl::OkStatus();
+  }
+
+  absl::Status TryAlone(const Step& step) {
+    const absl::StatusOr<bool> done = Try({step});
+    if (absl::IsNotFound(done.status()) && step.then) return LeaveOut(*step.then);
+    if (done.ok()) *done ? static_cast<void>(++result_.changed) : result_.conflicts.push_back(step.key);
+    return done.status();
+  }
 
   absl::StatusOr<bool> Try(const std::vector<Step>& steps) {
     TxnSpec txn;
     for (const Step& step : steps) {
       txn.when.push_back(step.guard);
-      txn.then.push_back(step.op);
+      txn.then.push_back(step.then ? Op::Put(step.key, step.then->value, {.lease = step.then->lease})
+                                   : Op::Delete(step.key));
     }
     KVORUM_ASSIGN_OR_RETURN(const TxnResult done, client_.Txn(txn).Wait());
     return done.succeeded;
@@ -118,11 +136,11 @@ class Restorer {
   absl::StatusOr<bool> Lives(int64_t lease) {
     if (const auto known = leases_.find(lease); known != leases_.end()) return known->second;
     KVORUM_ASSIGN_OR_RETURN(const LeaseInfo info, client_.LookUpLease(lease, false).Wait());
-    return leases_[lease] = info.remaining_seconds > 0;
+    return leases_[lease] = info.remaining_seconds >= 0;
   }
 
   Client& client_;
-  const size_t max_ops_;
+  const RollbackOptions& options_;
   RollbackResult& result_;
   std::vector<Step> steps_;
   size_t bytes_ = 0;
@@ -172,22 +190,16 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
                                         const RollbackOptions& options) {
   if (revision <= 0) return absl::InvalidArgumentError("a rollback needs a revision to go back to");
   RollbackResult result;
-  Restorer restorer(client, options.max_ops, &result);
-  Pairs now_pairs(client, keys, 0);
+  Restorer restorer(client, options, &result);
+  Pairs now_pairs(client, keys, options.as_of);
   Pairs then_pairs(client, keys, revision);
   KVORUM_ASSIGN_OR_RETURN(const KeyValue* then, then_pairs.Next());
   KVORUM_ASSIGN_OR_RETURN(const KeyValue* now, now_pairs.Next());
+  result.as_of = now_pairs.revision();
   while (now != nullptr || then != nullptr) {
     const int order = now == nullptr ? 1 : then == nullptr ? -1 : now->key.compare(then->key);
-    if (order != 0 || now->value != then->value) {
-      const KeyValue* const has = order <= 0 ? now : nullptr;
-      const KeyValue* const gets = order >= 0 ? then : nullptr;
-      if (options.on_change) options.on_change(has, gets);
-      if (options.dry_run) {
-        ++result.changed;
-      } else {
-        KVORUM_RETURN_IF_ERROR(restorer.Add(has, gets));
-      }
+    if (order != 0 || now->value != then->value || now->lease != then->lease) {
+      KVORUM_RETURN_IF_ERROR(restorer.Add(order <= 0 ? now : nullptr, order >= 0 ? then : nullptr));
     }
     if (order <= 0) {
       KVORUM_ASSIGN_OR_RETURN(now, now_pairs.Next());

@@ -71,11 +71,8 @@ absl::Status TypeError(std::string_view key, int line, std::string_view found, s
 
 absl::Status Unfit(const Flag& flag, const YamlValue& value) {
   const Kind kind = KindOf(flag);
-  const bool is_text = std::holds_alternative<std::string>(value.data);
-  std::string_view hint;
-  if (kind == Kind::kDuration && is_text)
-    hint = "; durations in the file are in nanoseconds: 5s is 5000000000";
-  if (GoTypeName(kind) == "string" && NumberText(value).has_value()) hint = "; write it in quotes";
+  const bool needs_quotes = GoTypeName(kind) == "string" && NumberText(value).has_value();
+  const std::string_view hint = needs_quotes ? "; write it in quotes" : "";
   return TypeError(flag.file_key, value.line, JsonName(value), GoTypeName(kind), hint);
 }
 
@@ -109,6 +106,8 @@ absl::StatusOr<std::string> TextOf(const Flag& flag, const YamlValue& value) {
     case Kind::kUint32:
     case Kind::kInt:
     case Kind::kDuration: {
+      const auto* with_unit = std::get_if<std::string>(&value.data);
+      if (with_unit != nullptr && (kind == Kind::kDuration || flag.IsSize())) return *with_unit;
       const std::optional<std::string> digits = NumberText(value);
       if (!digits.has_value()) return Unfit(flag, value);
       int64_t signed_value = 0;
@@ -152,6 +151,15 @@ std::string MeantKey(std::string_view key) {
   if (flag == nullptr || !flag->replaced_by.empty()) return "";
   if (flag->file_key.empty()) return "--" + name + ", which cannot be set in the file";
   return std::string(flag->file_key);
+}
+
+/// A bare number counts nanoseconds. One that was meant as days, seconds or milliseconds would delete the
+/// archive, or copy the whole state without a pause.
+bool IsMistakenUnit(const Flag& flag, const YamlValue& yaml, const Value& value) {
+  const auto* duration = std::get_if<Duration>(&value);
+  if (duration == nullptr || duration->count() <= 0 || !NumberText(yaml).has_value()) return false;
+  return (flag.name == "archive-keep" && *duration < std::chrono::hours(1)) ||
+         (flag.name == "archive-base-interval" && *duration < std::chrono::seconds(1));
 }
 
 class Reader {
@@ -216,6 +224,13 @@ class Reader {
       return absl::InvalidArgumentError(fmt::format("unexpected error setting up {}: {} (line {})",
                                                     flag.file_key, std::string(value.status().message()),
                                                     yaml.line));
+    }
+    if (IsMistakenUnit(flag, yaml, *value)) {
+      file_.notes.push_back({LogLevel::kWarn,
+                             "a number without a unit means nanoseconds, which is too short here and has no "
+                             "effect; write it like 30d or 12h",
+                             {{"key", std::string(flag.file_key)}, {"line", fmt::format("{}", yaml.line)}}});
+      return absl::OkStatus();
     }
     file_.settings.emplace_back(&flag, *std::move(value));
     return absl::OkStatus();

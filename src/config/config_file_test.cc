@@ -41,6 +41,30 @@ TEST(ConfigFile, GivesValuesOfTheFlagsKinds) {
   EXPECT_EQ(std::get<std::vector<Url>>(Only("listen-client-urls: http://b:1,http://a:1")).size(), 2u);
 }
 
+TEST(ConfigFile, TakesDurationsAndSizesWithUnits) {
+  const Value month(Duration(std::chrono::hours(720)));
+  for (const std::string text : {"720h", "30d", "29d24h", "2592000000000000"}) {
+    EXPECT_EQ(Only("archive-keep: " + text), month) << text;
+  }
+  for (const std::string text : {"8GiB", "8 gib", "8Gi", "8192MiB", "0x200000000"}) {
+    EXPECT_EQ(Only("quota-backend-bytes: " + text), Value(int64_t{8} << 30)) << text;
+  }
+  EXPECT_EQ(Only("archive-keep-bytes: 1.5TB"), Value(uint64_t{1'500'000'000'000}));
+  for (const std::string text : {"8G", "GiB", "-1GB", "infGB", "nanGB", "99999999999TB", "8GiB 1"}) {
+    EXPECT_THAT(ErrorOf("archive-keep-bytes: " + text), HasSubstr("archive-keep-bytes")) << text;
+  }
+  EXPECT_THAT(ErrorOf("archive-keep: '30'"), HasSubstr("(line 1)"));
+}
+
+TEST(ConfigFile, IgnoresANumberThatWouldDeleteTheArchive) {
+  for (const std::string text : {"archive-keep: 30", "archive-keep: 2592000", "archive-keep: 2592000000",
+                                 "archive-base-interval: 86400"}) {
+    EXPECT_TRUE(ParseConfigFile(text).value().settings.empty()) << text;
+    EXPECT_THAT(NotesOf(text), ElementsAre(HasSubstr("write it like 30d")));
+  }
+  EXPECT_EQ(Only("archive-keep: 5s"), Value(Duration(std::chrono::seconds(5))));
+}
+
 TEST(ConfigFile, SaysWhatHasNoEffect) {
   EXPECT_THAT(NotesOf("name: a\nnonsense: 1\n"),
               ElementsAre("unknown key in the configuration file has no effect key=nonsense line=2"));
@@ -82,7 +106,6 @@ TEST(ConfigFile, RefusesWithLineAndKey) {
 
 TEST(ConfigFile, SaysWhatIsMeantWhereItCanBeTold) {
   EXPECT_THAT(ErrorOf("initial-cluster-token: 767704"), HasSubstr("write it in quotes"));
-  EXPECT_THAT(ErrorOf("grpc-keepalive-timeout: 5s"), HasSubstr("are in nanoseconds"));
   EXPECT_THAT(
       ErrorOf("max-wals: 5\nname: caf\xe9\n"),
       HasSubstr(

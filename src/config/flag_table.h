@@ -58,6 +58,8 @@ struct Flag {
 
   /// ETCD_LISTEN_CLIENT_URLS.
   std::string EnvironmentName() const;
+  /// Its number may have a unit: "8GiB".
+  bool IsSize() const { return name.ends_with("-bytes"); }
 };
 
 struct FlagSection {

@@ -33,7 +33,7 @@ NumberError ParseInt(std::string_view text, int64_t* value);
 /// Thirty years: as good as never, and a point in time plus several of them still fits into 64 bits.
 inline constexpr std::chrono::nanoseconds kLongestDuration = std::chrono::hours(30 * 365 * 24);
 
-/// "1h30m", "1.5s", "-2ms", "0"; nullopt where Go's time.ParseDuration fails. Longer durations than
+/// "1h30m", "1.5s", "-2ms", "0", as Go's time.ParseDuration, and also "30d". Longer durations than
 /// kLongestDuration, of either sign, are cut to that.
 std::optional<std::chrono::nanoseconds> ParseDuration(std::string_view text);
 

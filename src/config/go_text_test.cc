@@ -32,7 +32,7 @@ TEST(ConfigGoText, CutsDurationsToWhatAClockCanAdd) {
 
 TEST(ConfigGoText, RefusesWhatIsNoDuration) {
   for (const char* text :
-       {"", "1", ".s", "1d", "1h-1m", "9223372036854775808ns", "3000000h", "s", "-", "1 s"}) {
+       {"", "1", ".s", "1y", "1h-1m", "9223372036854775808ns", "3000000h", "s", "-", "1 s"}) {
     EXPECT_FALSE(ParseDuration(text).has_value()) << text;
   }
 }

@@ -1,6 +1,8 @@
+#include <charconv>
 #include <limits>
 #include <set>
 
+#include "absl/strings/ascii.h"
 #include "base/check.h"
 #include "base/status.h"
 #include "config/flag_table.h"
@@ -11,6 +13,23 @@ namespace {
 
 absl::Status NumberStatus(NumberError error) {
   return absl::InvalidArgumentError(error == NumberError::kRange ? "value out of range" : "parse error");
+}
+
+/// "8GiB" or "1.5 MB" in digits. Any other text stays as it is.
+std::string InBytes(std::string_view text) {
+  double number = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), number, std::chars_format::fixed);
+  const std::string unit = absl::AsciiStrToLower(absl::StripAsciiWhitespace(std::string(end, text.end())));
+  if (error != std::errc() || number < 0) return std::string(text);
+  double decimal = number;
+  double binary = number;
+  for (const std::string prefix : {"k", "m", "g", "t"}) {
+    decimal *= 1000;
+    binary *= 1024;
+    if (unit == prefix + "b") return fmt::format("{:.0f}", decimal);
+    if (unit == prefix + "ib" || unit == prefix + "i") return fmt::format("{:.0f}", binary);
+  }
+  return std::string(text);
 }
 
 absl::StatusOr<Value> ParseNumber(Kind kind, std::string_view text) {
@@ -123,7 +142,7 @@ absl::StatusOr<Value> ParseValue(const Flag& flag, std::string_view text) {
     case Kind::kUint:
     case Kind::kUint32:
     case Kind::kInt:
-      return ParseNumber(flag.kind, text);
+      return ParseNumber(flag.kind, flag.IsSize() ? InBytes(text) : text);
     case Kind::kDuration: {
       const std::optional<Duration> value = ParseDuration(text);
       if (!value.has_value()) return NumberStatus(NumberError::kSyntax);

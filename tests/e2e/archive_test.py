@@ -179,7 +179,7 @@ def what_etcd_left_goes_back_too() -> None:
                     assert new.client().call("kv/range", {"key": cluster.text64(key)}).get("kvs") == records, (source, key)
             finally:
                 new.kill()
-        assert "use --to-revision" in run("kvorumutl", "restore", snapshot, "--to-time", "10:30", "--data-dir",
+        assert "use --to-revision" in run("kvorumutl", "restore", snapshot, "--to-time", "15m", "--data-dir",
                                  os.path.join(folder, "none"), status=1)
 
 

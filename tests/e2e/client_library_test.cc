@@ -258,6 +258,25 @@ TEST_P(ClientLibrary, ARollbackLeavesWhatOthersWriteMeanwhile) {
   EXPECT_EQ(client_->Get("r/b").Wait()->first()->value, "old");
 }
 
+TEST_P(ClientLibrary, ARollbackLeavesOutAKeyWhoseLeaseEndsMeanwhile) {
+  absl::StatusOr<Lease> lease = client_->GrantLease(seconds(60)).Wait();
+  ASSERT_TRUE(lease.ok());
+  ASSERT_TRUE(client_->Put("r/a", "leased", {.lease = lease->id()}).Wait().ok());
+  const auto before = client_->Put("r/b", "old").Wait();
+  ASSERT_TRUE(before.ok()) << before.status();
+  ASSERT_TRUE(client_->Delete(KeyRange::Prefix("r/")).Wait().ok());
+  RollbackOptions options;
+  options.on_change = [&](const KeyValue*, const KeyValue* then) {
+    if (then->lease == 0) return;
+    EXPECT_TRUE(client_->RevokeLease(lease->id()).Wait().ok());
+  };
+  const auto result = Rollback(*client_, KeyRange::Prefix("r/"), before->revision, options);
+  ASSERT_TRUE(result.ok()) << result.status();
+  EXPECT_EQ(result->left_out, 1);
+  EXPECT_EQ(result->changed, 1);
+  EXPECT_EQ(client_->Get("r/a").Wait()->first(), nullptr);
+}
+
 TEST_P(ClientLibrary, ALostLeaseIsTold) {
   absl::StatusOr<Lease> lease = client_->GrantLease(seconds(2)).Wait();
   ASSERT_TRUE(lease.ok());

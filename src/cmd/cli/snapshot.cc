@@ -6,7 +6,6 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/strings/str_join.h"
 #include "base/free_with.h"
 #include "base/status.h"
 #include "base/wire.h"
@@ -16,6 +15,7 @@
 #include "cmd/cli/progress.h"
 #include "fmt/format.h"
 #include "openssl/evp.h"
+#include "proto/rpc.pb.h"
 
 namespace kvorum::cli {
 namespace {
@@ -152,18 +152,46 @@ absl::StatusOr<std::string> Save(Connection& connection, const std::string& path
   return receiver.version();
 }
 
+/// To the endpoint that has applied most: a member that is cut off answers too, with old data.
+absl::StatusOr<std::unique_ptr<Connection>> ConnectToFurthest(const Settings& settings, Logger& logger) {
+  if (settings.cluster.endpoints.size() <= 1) return Connection::Open(settings);
+  absl::Status failure = ExitWith(kExitInterrupted, "only learners answer, and they make no snapshots");
+  std::unique_ptr<Connection> furthest;
+  etcdserverpb::StatusResponse of_furthest;
+  for (const std::string& endpoint : settings.cluster.endpoints) {
+    auto connection = Connection::OpenTo(settings, endpoint);
+    const auto status = connection.ok()
+                            ? (*connection)
+                                  ->Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
+                                                                       etcdserverpb::StatusRequest())
+                            : connection.status();
+    if (!status.ok()) {
+      failure = status.status();
+      KVORUM_LOG(logger, kWarn, "skipping an endpoint", {"endpoint", endpoint},
+                 {"error", std::string(failure.message())});
+      continue;
+    }
+    if (furthest != nullptr && status->header().cluster_id() != of_furthest.header().cluster_id()) {
+      return ExitWith(kExitInterrupted, fmt::format("{} and {} are members of different clusters",
+                                                    furthest->settings().cluster.endpoints[0], endpoint));
+    }
+    if (status->islearner() ||
+        (furthest != nullptr && status->raftappliedindex() <= of_furthest.raftappliedindex()))
+      continue;
+    furthest = *std::move(connection);
+    of_furthest = *status;
+  }
+  if (furthest == nullptr) return failure;
+  return furthest;
+}
+
 }  // namespace
 
 absl::Status SaveSnapshot(const Settings& settings, const std::string& path, Env& env, Logger& logger,
                           std::ostream& out) {
-  if (settings.cluster.endpoints.size() != 1) {
-    return ExitWith(kExitInterrupted,
-                    fmt::format("snapshot must be requested to one selected node, not multiple [{}]",
-                                absl::StrJoin(settings.cluster.endpoints, " ")));
-  }
   if (const absl::Status status = CheckReplaceable(path); !status.ok())
     return ExitWith(kExitBadArguments, std::string(status.message()));
-  KVORUM_ASSIGN_OR_RETURN(const auto connection, Connection::Open(settings));
+  KVORUM_ASSIGN_OR_RETURN(const auto connection, ConnectToFurthest(settings, logger));
   const absl::StatusOr<std::string> version = Save(*connection, path, env, logger);
   if (!version.ok())
     return ExitWith(kExitInterrupted, std::string(version.status().message()), AdviceOf(version.status()));

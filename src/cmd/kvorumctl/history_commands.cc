@@ -52,6 +52,7 @@ absl::Status Roll(Session& session) {
   if (session.words().size() != 1) return BadArguments("rollback takes one prefix, or one key with --exact");
   if (!session.arguments().IsGiven("to")) return BadArguments("--to REVISION or --to TIME is required");
   KVORUM_ASSIGN_OR_RETURN(const int64_t max_ops, IntegerOf(session.arguments(), "max-txn-ops"));
+  KVORUM_ASSIGN_OR_RETURN(const int64_t as_of, IntegerOf(session.arguments(), "as-of"));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   KVORUM_ASSIGN_OR_RETURN(const int64_t revision, RevisionFrom(*connection, session.Text("to")));
   const std::unique_ptr<Client> client = ClientOf(*connection);
@@ -59,12 +60,14 @@ absl::Status Roll(Session& session) {
   const KeyRange keys = session.IsOn("exact") ? KeyRange::Key(name) : KeyRange::Prefix(name);
 
   RollbackOptions options{.dry_run = !session.IsOn("yes"),
-                          .max_ops = static_cast<size_t>(std::max<int64_t>(max_ops, 1))};
+                          .max_ops = static_cast<size_t>(std::max<int64_t>(max_ops, 1)),
+                          .as_of = as_of};
   uint64_t seen = 0;
   cli::Progress progress("rolled back", cli::Progress::Unit::kKeys);
   const bool colored = cli::IsTerminal(1);
   const auto print = [&](char sign, const KeyValue& pair) {
-    const std::string line = fmt::format("{} {}: {}", sign, ReadableKey(pair.key), Short(pair.value));
+    const std::string line = fmt::format("{} {}: {}{}", sign, ReadableKey(pair.key), Short(pair.value),
+                                         pair.lease == 0 ? "" : fmt::format("  (lease {:016x})", pair.lease));
     colored ? fmt::print(session.out, "\x1b[{}m{}\x1b[0m\n", sign == '-' ? 31 : 32, line)
             : fmt::print(session.out, "{}\n", line);
   };
@@ -74,11 +77,19 @@ absl::Status Roll(Session& session) {
     if (now != nullptr) print('-', *now);
     if (then != nullptr) print('+', *then);
   };
+  options.on_left_out = [&](const KeyValue& then) {
+    fmt::print(session.out, "~ {}: left out, because its lease has ended\n", ReadableKey(then.key));
+  };
   const absl::StatusOr<RollbackResult> result = Rollback(*client, keys, revision, options);
   if (!result.ok()) return connection->Explain(result.status());
   if (options.dry_run) {
     fmt::print(session.out, "{} keys would be rolled back to revision {}{}\n", result->changed, revision,
                result->changed > 0 ? "; to do it, add --yes" : "");
+    if (result->changed > 0) {
+      session.out.flush();
+      fmt::print(stderr, "to leave alone what changes from now on: --to {} --as-of {} --yes\n", revision,
+                 result->as_of);
+    }
     return absl::OkStatus();
   }
   fmt::print(session.out, "{} keys were rolled back to revision {}\n", result->changed, revision);
@@ -106,7 +117,10 @@ absl::StatusOr<int64_t> RevisionFrom(const cli::Connection& connection, const st
         fmt::format("neither a revision nor a time: {}", std::string(time.status().message())));
   const std::unique_ptr<Client> client = ClientOf(connection);
   absl::StatusOr<int64_t> revision = RevisionAt(*client, *time);
-  if (revision.ok()) return revision;
+  if (revision.ok()) {
+    fmt::print(stderr, "{} is revision {}\n", cli::TimeTextWithZone(*time), *revision);
+    return revision;
+  }
   if (absl::IsUnimplemented(revision.status())) {
     return cli::ExitWith(cli::kExitError,
                          "this server does not know when revisions were made: use a revision instead of a "
@@ -132,6 +146,8 @@ std::vector<Command> HistoryCommands() {
        .group = Group::kKeys,
        .flags = {{"to", "", "A revision, or a time: 10:30, '2026-05-01 10:30', 15m ago"},
                  {"yes", "false", "Make the changes; without this flag, they are only shown", true},
+                 {"as-of", "0",
+                  "The revision that a preview has named: keys that have changed since are left alone"},
                  {"exact", "false", "Only this key, not all keys that begin with it", true},
                  {"max-txn-ops", "64", "Maximum number of keys per transaction"}},
        .run = &Roll},

@@ -52,6 +52,8 @@ int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
   if (*format == cli::Format::kProtobuf) {
     return Fail(with, "protobuf not supported as output format", cli::kExitBadFeature);
   }
+  const absl::Status whole = CheckSumIfAny(with.env, arguments.rest()[0], with.logger);
+  if (!whole.ok()) return Fail(with, whole);
   const absl::StatusOr<SnapshotStatus> read = ReadSnapshotStatus(arguments.rest()[0]);
   if (!read.ok()) return Fail(with, read.status());
   const std::vector<std::string> row = {fmt::format("{:x}", read->hash), fmt::format("{}", read->revision),
@@ -132,6 +134,8 @@ int RestoreCommand(const Arguments& arguments, const Context& with) {
   if (by_time) {
     const absl::StatusOr<WallTime> time = cli::ParseTime(arguments.Text("to-time"), SystemClock().WallNow());
     if (!time.ok()) return Fail(with, time.status(), cli::kExitBadArguments);
+    KVORUM_LOG(with.logger, kInfo, "restoring the state of a moment",
+               {"moment", cli::TimeTextWithZone(*time)});
     // To the end of that second, as `kvorumctl rollback` takes it: times are shown without their fractions.
     const auto second = std::chrono::floor<std::chrono::seconds>(time->time_since_epoch());
     goal.unix_ms = std::chrono::milliseconds(second + std::chrono::seconds(1)).count() - 1;
@@ -234,12 +238,12 @@ const std::vector<Command>& Commands() {
        "<archive | data directory | snapshot file> [--to-time {time} | --to-revision {n} | --to-index {n}] "
        "--data-dir {dir}",
        "Creates the data directory for a member of a new cluster, with the data of an earlier point in time",
-       NewMemberFlags(
-           {{"to-time", "",
-             "Restore the data of this time: '2026-05-01 10:30', 10:30, 2026-05-01T10:30:00Z, or 15m ago"},
-            {"to-revision", "0", "Restore the data of this revision"},
-            {"to-index", "0", "Restore the data as it was after this log entry"},
-            {"cluster", "", "ID of the cluster, if the archive has more than one"}}),
+       NewMemberFlags({{"to-time", "",
+                        "Restore the data of this time: '2026-05-01 10:30', 'yesterday 23:50', "
+                        "2026-05-01T10:30:00Z, or 15m ago"},
+                       {"to-revision", "0", "Restore the data of this revision"},
+                       {"to-index", "0", "Restore the data as it was after this log entry"},
+                       {"cluster", "", "ID of the cluster, if the archive has more than one"}}),
        &RestoreCommand},
       {{"list"}, "<archive>", "Shows which points in time can be restored from an archive", {}, &ListCommand},
       {{"verify"}, "<archive>", "Reads a whole archive and reports gaps and damage", {}, &VerifyCommand},

@@ -93,7 +93,6 @@ TEST(KvorumutlCommands, SayWhatIsWrongWithEtcdutlsTextsAndStatuses) {
        cli::kExitBadArguments,
        "--mark-compacted required if --revision-bump > 0"},
       {{"snapshot", "restore", "f", "--bump-revision", "x"}, cli::kExitError, "invalid syntax"},
-      {{"snapshot", "save", "f", "--endpoints", "a,b"}, cli::kExitInterrupted, "one selected node"},
       {{"snapshot", "save", archive}, cli::kExitBadArguments, "is a directory"},
       {{"restore", archive, "--data-dir", nothing},
        cli::kExitError,

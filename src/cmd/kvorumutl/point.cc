@@ -18,14 +18,22 @@
 namespace kvorum::utl {
 namespace {
 
-/// The entries that a log has behind a position, as far as they were committed.
-absl::StatusOr<archive::LogPart> CommittedAfter(const raft::MemoryStorage& log, uint64_t index) {
+/// The entries that a log has behind a position. A member notes late that an entry is committed, so after a
+/// crash the last acknowledged writes lie behind its commit index.
+absl::StatusOr<archive::LogPart> EntriesAfter(const raft::MemoryStorage& log, uint64_t index,
+                                              Logger& logger) {
   archive::LogPart part;
   KVORUM_ASSIGN_OR_RETURN(const raft::Storage::InitialState state, log.GetInitialState());
-  const raft::Index end = std::min(state.hard_state.commit, log.LastIndex()) + 1;
   const raft::Index begin = std::max(raft::Index(index + 1), log.FirstIndex());
-  if (begin >= end) return part;
-  KVORUM_ASSIGN_OR_RETURN(part.entries, log.Entries(begin, end, raft::kNoLimit));
+  if (begin > log.LastIndex()) return part;
+  if (state.hard_state.commit < log.LastIndex()) {
+    KVORUM_LOG(
+        logger, kWarn,
+        "the log ends with writes that may or may not have been acknowledged; --to-index leaves them out",
+        {"certain-up-to-index", std::max(index, state.hard_state.commit.value())},
+        {"last-index", log.LastIndex().value()});
+  }
+  KVORUM_ASSIGN_OR_RETURN(part.entries, log.Entries(begin, log.LastIndex() + 1, raft::kNoLimit));
   part.marks.push_back({.index = part.entries.back().index.value(), .revision = 0, .unix_ms = 0});
   return part;
 }
@@ -62,13 +70,9 @@ absl::Status PointSource::CheckNoGap(uint64_t index, int64_t revision) const {
 }
 
 absl::StatusOr<archive::Beginning> PointSource::OpenFile() {
-  // A file that was copied from a data directory has no sum.
-  const absl::Status has_sum = CheckHasSum(env_, place_, SumCheck::kRequired);
-  if (has_sum.ok()) KVORUM_RETURN_IF_ERROR(CheckSum(env_, place_, SumCheck::kRequired));
+  KVORUM_RETURN_IF_ERROR(CheckSumIfAny(env_, place_, logger_));
   archive::Beginning beginning;
-  absl::StatusOr<std::unique_ptr<backend::ReadView>> database = bbolt::OpenFile(place_, &logger_);
-  if (!database.ok()) return has_sum.ok() ? database.status() : has_sum;  // which says what else the file is
-  beginning.database = *std::move(database);
+  KVORUM_ASSIGN_OR_RETURN(beginning.database, bbolt::OpenFile(place_, &logger_));
   KVORUM_ASSIGN_OR_RETURN(beginning.position, bbolt::PositionOf(*beginning.database));
   KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes, env_.FileSize(place_));
   map_size_bytes_ = backend::LmdbOptions::MapSizeFor(bytes);
@@ -121,7 +125,7 @@ absl::StatusOr<archive::Beginning> PointSource::OpenDirectory() {
   }
   if (goal_.unix_ms) KVORUM_RETURN_IF_ERROR(FindRevision(prepared_.layout.member_dir + "/moments"));
   KVORUM_ASSIGN_OR_RETURN(archive::LogPart rest,
-                          CommittedAfter(*prepared_.start.log, beginning.position.index));
+                          EntriesAfter(*prepared_.start.log, beginning.position.index, logger_));
   beginning.next = [rest = std::move(rest)]() mutable -> std::optional<archive::LogPart> {
     if (rest.entries.empty()) return std::nullopt;
     return std::exchange(rest, {});

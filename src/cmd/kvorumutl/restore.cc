@@ -86,7 +86,8 @@ class Restorer {
     KVORUM_RETURN_IF_ERROR(bootstrap::CheckConfiguration(configuration));
     if (env_.Exists(options_.data_dir)) {
       const absl::StatusOr<std::vector<std::string>> names = env_.ListDirectory(options_.data_dir);
-      if (!names.ok() || !names->empty()) {
+      // A new volume has this one.
+      if (!names.ok() || !(names->empty() || *names == std::vector<std::string>{"lost+found"})) {
         return absl::AlreadyExistsError(
             fmt::format("data-dir \"{}\" not empty or could not be read", options_.data_dir));
       }

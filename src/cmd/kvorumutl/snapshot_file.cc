@@ -55,7 +55,11 @@ class KeyCounter {
 
 /// Why there is no sum behind the database in the file.
 std::string WhyNoSum(Env& env, const std::string& path) {
-  if (bbolt::Database::Open(path).ok()) return "the file is a copied database, which has no hash";
+  if (bbolt::Database::Open(path).ok()) {
+    return env.FileSize(path).value_or(0) % kDatabaseUnit == 0
+               ? "the file is a copied database, which has no hash"
+               : "the file is cut off, or something was added to it";
+  }
   constexpr std::string_view kGzip = "\x1f\x8b";
   std::string head;
   const absl::Status read = env.ReadRange(path, 0, kGzip.size(), &head);
@@ -114,6 +118,16 @@ absl::Status CheckSum(Env& env, const std::string& path, SumCheck check) {
   KVORUM_RETURN_IF_ERROR(env.ReadRange(path, end, kSumBytes, &expected));
   if (computed == expected) return absl::OkStatus();
   return absl::DataLossError(fmt::format("expected sha256 {}, got {}", GoBytes(expected), GoBytes(computed)));
+}
+
+absl::Status CheckSumIfAny(Env& env, const std::string& path, Logger& logger) {
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t size, env.FileSize(path));
+  if (size % kDatabaseUnit == kSumBytes) return CheckSum(env, path, SumCheck::kRequired);
+  if (size % kDatabaseUnit != 0) {
+    return absl::DataLossError(fmt::format("{} does not end with a checksum: {}", path, WhyNoSum(env, path)));
+  }
+  KVORUM_LOG(logger, kWarn, "the file has no checksum, so damaged values are not noticed", {"path", path});
+  return absl::OkStatus();
 }
 
 }  // namespace kvorum::utl

@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/env.h"
+#include "base/log.h"
 
 namespace kvorum::utl {
 
@@ -27,5 +28,7 @@ enum class SumCheck : uint8_t { kRequired, kSkip };
 absl::Status CheckHasSum(Env& env, const std::string& path, SumCheck check);
 /// Reads the whole file. Errors: DataLoss where the sum does not fit. REQUIRES: there is one
 absl::Status CheckSum(Env& env, const std::string& path, SumCheck check);
+/// For a file that may also be a copied database, which gets a warning. Errors: those above.
+absl::Status CheckSumIfAny(Env& env, const std::string& path, Logger& logger);
 
 }  // namespace kvorum::utl
