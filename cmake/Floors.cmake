@@ -13,6 +13,7 @@ set(KVORUM_USES_http "base")
 set(KVORUM_USES_v2store "base")
 set(KVORUM_USES_config "base")
 set(KVORUM_USES_lock "base")
+set(KVORUM_USES_s3 "base")
 
 # floor 1, upper row: each stands on one room of the ground row
 set(KVORUM_USES_wal "base;raft")
@@ -35,7 +36,7 @@ set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;leas
 set(KVORUM_USES_maintenance "base;mvcc;cluster;health;apply;member")
 set(KVORUM_USES_peer "base;raft;backend;bbolt;snap;http;cluster;health;lease;mvcc;apply;member")
 set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;health;apply;replication;member")
-set(KVORUM_USES_archive "base;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
+set(KVORUM_USES_archive "base;s3;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
 
 # floor 3
 set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;apply;reads;member")

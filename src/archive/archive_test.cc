@@ -6,7 +6,6 @@
 #include "archive/catalog.h"
 #include "archive/log_object.h"
 #include "archive/pack.h"
-#include "archive/s3_target.h"
 #include "archive/target.h"
 #include "base/testing/fault_env.h"
 #include "proto/archive.pb.h"
@@ -133,32 +132,6 @@ TEST_F(CatalogTest, PassesOverFilesOfOthers) {
   ASSERT_TRUE(target_->Write(folder_ + "log/README", "x").ok());
   ASSERT_TRUE(target_->Write(folder_ + "base/x/info", "x").ok());
   EXPECT_EQ(ReadCatalog(*target_, folder_)->End().index, 1);
-}
-
-TEST(S3Settings, AreFoundWhereToolsOfAwsFindThem) {
-  testing::FaultEnv files;
-  Env& env = files;
-  ASSERT_TRUE(env.CreateDirectories("/home/.aws").ok());
-  const auto write = [&env](const std::string& path, std::string_view text) {
-    ASSERT_TRUE((*env.OpenForWriting(path, Env::Create::kTruncate))->Append(text).ok());
-  };
-  write("/home/.aws/credentials",
-        "[default]\r\naws_access_key_id = "
-        "a\r\naws_secret_access_key=s\r\n[other]\naws_access_key_id=o\naws_secret_access_key=p\n");
-  write("/home/.aws/config",
-        "[default]\nregion = eu-west-1\n[profile other]\nendpoint_url = http://there/\n");
-  std::map<std::string, std::string> variables = {{"HOME", "/home"}};
-  const auto read = [&] { return ReadS3Settings([&](const char* name) { return variables[name]; }, &env); };
-  EXPECT_EQ(read()->access_key, "a");
-  EXPECT_EQ(read()->secret_key, "s");
-  EXPECT_EQ(read()->region, "eu-west-1");
-  variables["AWS_PROFILE"] = "other";
-  EXPECT_EQ(read()->access_key, "o");
-  EXPECT_EQ(read()->endpoint, "http://there");
-  variables["AWS_ACCESS_KEY_ID"] = "e";
-  variables["AWS_SECRET_ACCESS_KEY"] = "f";
-  EXPECT_EQ(read()->access_key, "e");
-  EXPECT_FALSE(ReadS3Settings([](const char*) { return ""; }, &env).ok());
 }
 
 }  // namespace

@@ -21,10 +21,14 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr auto kTurnInterval = seconds(1);
-/// How often who does not write looks how far the archive is.
+/// How often who does not write looks how far the archive is, while it lacks something.
 constexpr auto kRefreshInterval = seconds(5);
 /// Who does not lead writes where nobody has for so long.
 constexpr auto kPatience = seconds(15);
+/// A stop does not wait longer. The log keeps the rest for the next start.
+constexpr auto kTimeToFinish = seconds(5);
+/// After so long, nobody is still writing a base copy.
+constexpr milliseconds kLongestCopy = std::chrono::hours(24);
 constexpr size_t kPieceBytes = size_t{8} << 20;
 constexpr auto kPruneInterval = std::chrono::hours(1);
 /// Small pieces are joined when there are so many.
@@ -95,6 +99,7 @@ void Archiver::Start() {
 }
 
 void Archiver::Finish() {
+  target_->GiveUpAfter(kTimeToFinish);
   options_.executor->Post([this] {
     if (!failing_) Report(Work());
   });
@@ -137,7 +142,8 @@ absl::Status Archiver::Work() {
   const bool mine = options_.is_leader();
   // The leader before may have written since this member looked.
   if (!std::exchange(led_, mine) && mine) known_ = false;
-  if (!known_ || (!mine && now >= refreshed_ + kRefreshInterval)) KVORUM_RETURN_IF_ERROR(Refresh());
+  const bool waits_for_other = !mine && taken > position();
+  if (!known_ || (waits_for_other && now >= refreshed_ + kRefreshInterval)) KVORUM_RETURN_IF_ERROR(Refresh());
   if (taken > position() && (mine || now >= advanced_ + kPatience)) {
     if (catalog_.bases.empty()) {
       AskForBase();
@@ -358,6 +364,10 @@ absl::Status Archiver::WriteBase(member::StateCopy copy) {
     if (position() < at.index) return absl::OkStatus();  // another member may have it
   }
   const std::string folder = FolderOfBase(folder_, at);
+  // If this fails, Prune tries again.
+  if (std::ranges::count(catalog_.unfinished, last_begun_, &BaseCopy::folder) > 0)
+    RemoveBase(last_begun_).IgnoreError();
+  last_begun_ = folder;
   KVORUM_LOG(*options_.logger, kInfo, "writing a base copy to the archive", {"index", at.index},
              {"revision", at.revision});
 
@@ -391,8 +401,20 @@ absl::Status Archiver::CatchUp(uint64_t index) {
   return absl::OkStatus();
 }
 
+absl::Status Archiver::RemoveBase(const std::string& folder) {
+  // First what says that it is whole.
+  KVORUM_RETURN_IF_ERROR(target_->Remove(folder + "info"));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<Target::Object> parts, target_->List(folder));
+  for (const Target::Object& part : parts) KVORUM_RETURN_IF_ERROR(target_->Remove(part.name));
+  return absl::OkStatus();
+}
+
 absl::Status Archiver::Prune() {
   KVORUM_RETURN_IF_ERROR(Refresh());
+  for (const BaseCopy& base : catalog_.unfinished) {
+    if (base.at.unix_ms < UnixMilliseconds() - kLongestCopy.count())
+      KVORUM_RETURN_IF_ERROR(RemoveBase(base.folder));
+  }
   const int64_t keep_ms = std::chrono::duration_cast<milliseconds>(options_.keep).count();
   uint64_t bytes = 0;
   for (const BaseCopy& base : catalog_.bases) bytes += base.bytes;
@@ -404,10 +426,7 @@ absl::Status Archiver::Prune() {
     const bool too_old = keep_ms > 0 && next.at.unix_ms <= UnixMilliseconds() - keep_ms;
     const bool too_much = options_.keep_bytes > 0 && bytes > options_.keep_bytes;
     if (!too_old && !too_much) break;
-    // First what says that it is whole.
-    KVORUM_RETURN_IF_ERROR(target_->Remove(oldest.folder + "info"));
-    KVORUM_ASSIGN_OR_RETURN(const std::vector<Target::Object> parts, target_->List(oldest.folder));
-    for (const Target::Object& part : parts) KVORUM_RETURN_IF_ERROR(target_->Remove(part.name));
+    KVORUM_RETURN_IF_ERROR(RemoveBase(oldest.folder));
     bytes -= std::min(bytes, oldest.bytes);
     for (const LogPiece& piece : catalog_.log) {
       if (piece.last.index > next.at.index) continue;

@@ -57,7 +57,7 @@ class Archiver {
 
   /// From now on the functions of the options may be called.
   void Start();
-  /// Once more writes what is there, where the archive can be reached.
+  /// Once more writes what is there, where the archive can be reached in a few seconds.
   void Finish();
 
   /// Committed entries, in order. Returns at once.
@@ -89,6 +89,7 @@ class Archiver {
   absl::StatusOr<EncodedLog> ReadLog();
   /// Makes few pieces of many small ones, of those that follow the entry `after` up to `to`.
   absl::Status Join(uint64_t after, uint64_t to);
+  absl::Status RemoveBase(const std::string& folder);
   absl::Status Prune();
   void PurgeLog();
   void Report(const absl::Status& status);
@@ -115,6 +116,7 @@ class Archiver {
   bool failing_ = false;
   std::optional<MonotonicTime> copying_since_;  ///< a copy of the state was asked for
   bool writing_base_ = false;
+  std::string last_begun_;  ///< the folder of the base copy
   bool takes_gap_ = false;  // nobody has what follows the archive's end: the next base copy begins anew
   std::optional<MonotonicTime> pruned_;
   metrics::Counter& failures_;

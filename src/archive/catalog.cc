@@ -92,7 +92,8 @@ absl::StatusOr<Catalog> ReadCatalog(Target& target, const std::string& cluster_f
                .unix_ms = static_cast<int64_t>((*numbers)[2])};
     if (object.name == folder + "info") complete.insert(folder);
   }
-  for (const std::string& folder : complete) catalog.bases.push_back(found[folder]);
+  for (const auto& [folder, base] : found)
+    (complete.contains(folder) ? catalog.bases : catalog.unfinished).push_back(base);
   std::ranges::sort(catalog.bases, {}, [](const BaseCopy& base) { return base.at.index; });
   return catalog;
 }

@@ -40,6 +40,7 @@ std::string PartName(const std::string& base_folder, uint32_t part);
 struct Catalog {
   std::vector<BaseCopy> bases;  ///< that are complete, oldest first
   std::vector<LogPiece> log;    ///< by `first`; pieces may overlap, for several members may have written them
+  std::vector<BaseCopy> unfinished{};  ///< being written, or given up
 
   /// Pieces that follow the entry `index`, each reaching on from the one before, up to the first gap.
   std::vector<LogPiece> After(uint64_t index) const;

@@ -10,6 +10,7 @@
 #include "archive/base_copy.h"
 #include "archive/catalog.h"
 #include "archive/pack.h"
+#include "archive/piece_reader.h"
 #include "archive/read_ahead.h"
 #include "backend/backend_format.h"
 #include "backend/database_builder.h"
@@ -192,12 +193,12 @@ absl::StatusOr<Beginning> BeginningOf(Target& target, const std::string& cluster
   KVORUM_RETURN_IF_ERROR(beginning.log->ApplySnapshot(std::move(snapshot)));
   std::vector<LogPiece> pieces = catalog.After(found->at.index);
   const size_t count = pieces.size();
-  const auto shared = std::make_shared<SharedTarget>(&target);
+  const auto shared = std::make_shared<PieceReader>(&target, cluster_folder);
   const auto log = std::make_shared<ReadAhead<LogPart>>(
       count,
       [shared, cluster = beginning.cluster,
        pieces = std::move(pieces)](size_t piece) -> absl::StatusOr<LogPart> {
-        KVORUM_ASSIGN_OR_RETURN(const std::string encoded, shared->Read(pieces[piece].name));
+        KVORUM_ASSIGN_OR_RETURN(const std::string encoded, shared->Read(pieces[piece]));
         return DecodeLog(cluster, encoded);
       });
   beginning.next = [log] { return log->Next(); };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -29,6 +30,8 @@ class Target {
   /// name.
   virtual absl::Status Write(const std::string& name, std::string_view content) = 0;
   virtual absl::Status Remove(const std::string& name) = 0;
+  /// From then on calls fail instead of waiting, where they can be interrupted. Thread-safe.
+  virtual void GiveUpAfter(std::chrono::nanoseconds /*time*/) {}
 };
 
 /// "s3://bucket/prefix", or a directory, also as "file:///…". Errors: InvalidArgument.

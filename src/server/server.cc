@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/synchronization/notification.h"
+#include "absl/time/clock.h"
 #include "base/cpu_limit.h"
 #include "base/status.h"
 #include "fmt/ranges.h"
@@ -92,7 +93,7 @@ absl::StatusOr<bootstrap::Prepared> Server::Prepare(bootstrap::Options options,
   };
   const MonotonicTime began = SystemClock().Now();
   std::string said;
-  for (MonotonicTime next_warning = began;; std::this_thread::sleep_for(election_timeout / 2)) {
+  for (MonotonicTime next_warning = began;; absl::SleepFor(absl::FromChrono(election_timeout / 2))) {
     const MonotonicTime now = SystemClock().Now();
     absl::StatusOr<bootstrap::Prepared> prepared =
         bootstrap::RepairAndPrepare(options, now - began > 2 * election_timeout);

@@ -4,8 +4,8 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "apply/errors.h"
@@ -121,10 +121,9 @@ class MemberProcess {
   void OnDamage(bool can_stop) {
     if (!can_stop) RestartUnlessStopping();
     AskToRestart();
-    std::thread([this] {
-      std::this_thread::sleep_for(kClosePatience);
-      RestartUnlessStopping();
-    }).detach();
+    std::call_once(close_timer_made_, [this] {
+      close_timer_.emplace("close-timer").PostAfter(kClosePatience, [this] { RestartUnlessStopping(); });
+    });
   }
 
   [[noreturn]] void RestartUnlessStopping() {
@@ -151,6 +150,8 @@ class MemberProcess {
   // The service manager takes the member for running, so it has to hear of it until the repair is done.
   std::optional<Watchdog> repair_watchdog_;
   std::optional<ThreadExecutor> repair_thread_;
+  std::once_flag close_timer_made_;
+  std::optional<ThreadExecutor> close_timer_;  // of its own, because the member's threads may hang
 };
 
 }  // namespace

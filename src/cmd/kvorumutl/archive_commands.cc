@@ -8,6 +8,7 @@
 #include "archive/catalog.h"
 #include "archive/log_object.h"
 #include "archive/pack.h"
+#include "archive/piece_reader.h"
 #include "archive/target.h"
 #include "base/hex.h"
 #include "base/status.h"
@@ -47,7 +48,7 @@ uint64_t LastOf(const archive::Catalog& catalog) {
 class Verifier {
  public:
   Verifier(archive::Target& target, const std::string& folder, std::ostream& out)
-      : target_(target), folder_(folder), out_(out) {}
+      : target_(target), folder_(folder), out_(out), pieces_(&target, folder) {}
 
   absl::StatusOr<int> Run() {
     KVORUM_ASSIGN_OR_RETURN(catalog_, archive::ReadCatalog(target_, folder_));
@@ -103,7 +104,7 @@ class Verifier {
   }
 
   bool IsGood(const archive::LogPiece& piece) {
-    const absl::StatusOr<std::string> object = target_.Read(piece.name);
+    const absl::StatusOr<std::string> object = pieces_.Read(piece);
     const absl::Status status =
         object.ok() ? archive::DecodeLog(ClusterOf(folder_), *object).status() : object.status();
     if (!status.ok())
@@ -115,6 +116,7 @@ class Verifier {
   archive::Target& target_;
   const std::string& folder_;
   std::ostream& out_;
+  archive::PieceReader pieces_;
   archive::Catalog catalog_;
   int problems_ = 0;
 };

@@ -1,0 +1,8 @@
+kvorum_library(s3 COLD
+  SRCS bucket.cc credential_process.cc credentials.cc https.cc listing.cc settings.cc xml.cc
+  USES base
+  LIBS OpenSSL::Crypto PkgConfig::EXPAT Boost::json absl::time ${CMAKE_DL_LIBS}
+  TESTS listing_test.cc settings_test.cc
+  TEST_LIBS kvorum_base_testing)
+
+kvorum_fuzzer(s3_fuzzer SRCS s3_fuzzer.cc LIBS kvorum_s3 CORPUS corpus)

@@ -1,0 +1,247 @@
+#include "s3/credentials.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <regex>
+
+#include "absl/strings/ascii.h"
+#include "absl/time/time.h"
+#include "base/status.h"
+#include "fmt/format.h"
+#include "s3/credential_process.h"
+#include "s3/xml.h"
+
+namespace kvorum::s3 {
+namespace {
+
+using std::chrono::nanoseconds;
+
+/// A source is not asked more often, whatever goes wrong.
+constexpr nanoseconds kLeastPause = std::chrono::seconds(1);
+constexpr nanoseconds kPauseAfterRefusal = std::chrono::seconds(5);
+/// Keys without an end may be replaced in their file.
+constexpr nanoseconds kLongestUse = std::chrono::minutes(30);
+constexpr int kMostRolesInChain = 5;
+
+absl::StatusOr<Keys> KeysOf(const std::function<std::string(const char*)>& field) {
+  Keys keys{.id = field("AccessKeyId"), .secret = field("SecretAccessKey"), .token = field("SessionToken")};
+  if (keys.token.empty()) keys.token = field("Token");
+  if (keys.id.empty() || keys.secret.empty())
+    return absl::FailedPreconditionError("the answer has no AccessKeyId and SecretAccessKey");
+  const std::string text = field("Expiration");
+  if (text.empty()) return keys;
+  absl::Time end;
+  std::string error;
+  if (!absl::ParseTime(absl::RFC3339_full, text, &end, &error))
+    return absl::FailedPreconditionError("the Expiration is no time");
+  keys.end = WallTime(nanoseconds(std::max<int64_t>(absl::ToUnixNanos(end), 0)));
+  return keys;
+}
+
+std::optional<Keys> KeysIn(Profile& profile) {
+  if (profile["aws_access_key_id"].empty() || profile["aws_secret_access_key"].empty()) return std::nullopt;
+  return Keys{.id = profile["aws_access_key_id"],
+              .secret = profile["aws_secret_access_key"],
+              .token = profile["aws_session_token"]};
+}
+
+std::string RoleForm(std::string_view action, const std::string& role, const std::string& session) {
+  return fmt::format("Action={}&Version=2011-06-15&RoleArn={}&RoleSessionName={}", action, Escaped(role),
+                     session.empty() ? "kvorum" : Escaped(session));
+}
+
+/// Keys travel in plain text only from this machine, or from the agents of ECS and EKS.
+bool IsSafeAgent(const std::string& url) {
+  if (url.starts_with("https://")) return true;
+  const std::regex host(
+      R"(http://(localhost|127(\.\d+){3}|\[::1\]|169\.254\.170\.23?|\[fd00:ec2::23\])(:\d+)?)");
+  constexpr size_t kLongest = 100;
+  return std::regex_match(url.substr(0, std::min(url.find('/', sizeof "http://"), kLongest)), host);
+}
+
+}  // namespace
+
+absl::StatusOr<Keys> KeysFromJson(std::string_view text) {
+  boost::json::error_code error;
+  const boost::json::value answer = boost::json::parse(text, error);
+  if (error || !answer.is_object()) return absl::FailedPreconditionError("the answer is no JSON object");
+  return KeysOf([&answer](const char* name) {
+    const boost::json::value* const value = answer.get_object().if_contains(name);
+    return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
+  });
+}
+
+absl::StatusOr<Keys> KeysFromXml(std::string_view text) {
+  KVORUM_ASSIGN_OR_RETURN(const XmlElement root, ParseXml(text));
+  return KeysOf([&root](const char* name) { return root.TextOf(name); });
+}
+
+absl::Status Credentials::CheckSource() { return FindSource() ? absl::OkStatus() : Get().status(); }
+
+absl::StatusOr<Keys> Credentials::Get() {
+  const Clock& clock = SystemClock();
+  if (keys_ && clock.Now() < renew_at_) return *keys_;
+  absl::StatusOr<Keys> fetched = Fetch();
+  if (fetched.ok()) {
+    keys_ = *std::move(fetched);
+  } else if (!keys_ || keys_->end <= clock.WallNow()) {
+    return fetched;
+  }
+  renew_at_ = clock.Now() + std::clamp((keys_->end - clock.WallNow()) / 2, kLeastPause, kLongestUse);
+  return *keys_;
+}
+
+bool Credentials::OnRefused() {
+  const MonotonicTime now = SystemClock().Now();
+  if (now < heed_refusal_at_) return false;
+  heed_refusal_at_ = now + kPauseAfterRefusal;
+  renew_at_ = now;
+  return true;
+}
+
+absl::StatusOr<Keys> Credentials::Fetch() {
+  const std::optional<Source> source = FindSource();
+  absl::StatusOr<Keys> keys = source ? source->fetch() : FromInstance();
+  if (keys.ok()) return keys;
+  const std::string why(keys.status().message());
+  if (!source) {
+    return absl::FailedPreconditionError(
+        fmt::format("no credentials for s3: neither AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY nor profile "
+                    "{}, web identity, a container's agent or an instance's role ({})",
+                    settings_.ProfileName(), why));
+  }
+  const std::string text = fmt::format("no credentials for s3 from {}: {}", source->name, why);
+  return absl::IsUnavailable(keys.status()) ? absl::UnavailableError(text)
+                                            : absl::FailedPreconditionError(text);
+}
+
+std::optional<Credentials::Source> Credentials::FindSource() {
+  const Keys keys{.id = settings_.Variable({"AWS_ACCESS_KEY_ID"}),
+                  .secret = settings_.Variable({"AWS_SECRET_ACCESS_KEY"}),
+                  .token = settings_.Variable({"AWS_SESSION_TOKEN"})};
+  if (!keys.id.empty() && !keys.secret.empty()) return Source{"variables", [keys] { return keys; }};
+  if (std::optional<Source> source = SourceInProfile(settings_.ProfileName(), 0)) return source;
+  if (const std::string file = settings_.Variable({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty()) {
+    return Source{"web identity", [this, file] {
+                    return FromWebIdentity(settings_.Variable({"AWS_ROLE_ARN"}),
+                                           settings_.Variable({"AWS_ROLE_SESSION_NAME"}), file);
+                  }};
+  }
+  if (!settings_.Variable({"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"})
+           .empty()) {
+    return Source{"the container's agent", [this] { return FromContainer(); }};
+  }
+  return std::nullopt;
+}
+
+std::optional<Credentials::Source> Credentials::SourceInProfile(const std::string& name, int depth) {
+  Profile profile = settings_.ReadProfile(name);
+  Source source{.name = "profile " + name, .fetch = nullptr};
+  if (const std::optional<Keys> keys = KeysIn(profile); keys && profile["source_profile"].empty()) {
+    source.fetch = [keys] { return *keys; };
+  } else if (!profile["role_arn"].empty()) {
+    source.fetch = [this, name, depth] { return AssumeRole(name, depth); };
+  } else if (const std::string command = profile["credential_process"]; !command.empty()) {
+    source.name = "the credential_process of " + source.name;
+    source.fetch = [this, command]() -> absl::StatusOr<Keys> {
+      KVORUM_ASSIGN_OR_RETURN(const std::string output,
+                              RunCredentialProcess(command, [this] { return https_.HasGivenUp(); }));
+      return KeysFromJson(output);
+    };
+  } else if (!profile["sso_account_id"].empty()) {
+    source.fetch = [] {
+      return absl::FailedPreconditionError(
+          "for single sign-on, make a profile with credential_process = aws configure export-credentials "
+          "--profile NAME");
+    };
+  }
+  return source.fetch ? std::optional(source) : std::nullopt;
+}
+
+absl::StatusOr<Keys> Credentials::AssumeRole(const std::string& name, int depth) {
+  Profile profile = settings_.ReadProfile(name);
+  if (const std::string& file = profile["web_identity_token_file"]; !file.empty()) {
+    return FromWebIdentity(profile["role_arn"], profile["role_session_name"], file);
+  }
+  absl::StatusOr<Keys> keys = absl::FailedPreconditionError(
+      "its role needs a source_profile with credentials, or a credential_source of Ec2InstanceMetadata or "
+      "EcsContainer");
+  if (profile["credential_source"] == "Ec2InstanceMetadata") {
+    keys = FromInstance();
+  } else if (profile["credential_source"] == "EcsContainer") {
+    keys = FromContainer();
+  } else if (const std::optional<Keys> own = KeysIn(profile); own && profile["source_profile"] == name) {
+    keys = *own;
+  } else if (const auto source = SourceInProfile(profile["source_profile"], depth + 1);
+             source && depth < kMostRolesInChain) {
+    keys = source->fetch();
+  }
+  KVORUM_RETURN_IF_ERROR(keys.status());
+  std::string form = RoleForm("AssumeRole", profile["role_arn"], profile["role_session_name"]);
+  if (!profile["external_id"].empty()) form += "&ExternalId=" + Escaped(profile["external_id"]);
+  return AskSts(form, &*keys);
+}
+
+absl::StatusOr<Keys> Credentials::FromWebIdentity(const std::string& role, const std::string& session,
+                                                  const std::string& file) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string token, ReadToken(file));
+  return AskSts(RoleForm("AssumeRoleWithWebIdentity", role, session) + "&WebIdentityToken=" + Escaped(token),
+                nullptr);
+}
+
+absl::StatusOr<Keys> Credentials::AskSts(const std::string& form, const Keys* keys) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string answer,
+                          https_.Send({.method = "POST",
+                                       .url = settings_.Endpoint("sts") + "/",
+                                       .headers = {"Content-Type: application/x-www-form-urlencoded"},
+                                       .body = form,
+                                       .keys = keys,
+                                       .scope = settings_.Region() + ":sts"}));
+  return KeysFromXml(answer);
+}
+
+absl::StatusOr<Keys> Credentials::FromContainer() {
+  const std::string path = settings_.Variable({"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"});
+  Request request{.url = path.empty() ? settings_.Variable({"AWS_CONTAINER_CREDENTIALS_FULL_URI"})
+                                      : "http://169.254.170.2" + path,
+                  .is_local = true};
+  if (!IsSafeAgent(request.url))
+    return absl::FailedPreconditionError(
+        fmt::format("\"{}\" is neither https nor on this machine", request.url));
+  std::string token = settings_.Variable({"AWS_CONTAINER_AUTHORIZATION_TOKEN"});
+  if (const std::string file = settings_.Variable({"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"});
+      !file.empty()) {
+    KVORUM_ASSIGN_OR_RETURN(token, ReadToken(file));
+  }
+  if (!token.empty()) request.headers.push_back("Authorization: " + token);
+  KVORUM_ASSIGN_OR_RETURN(const std::string answer, https_.Send(request));
+  return KeysFromJson(answer);
+}
+
+/// By version 2 of the metadata service.
+absl::StatusOr<Keys> Credentials::FromInstance() {
+  if (absl::AsciiStrToLower(settings_.Variable({"AWS_EC2_METADATA_DISABLED"})) == "true")
+    return absl::FailedPreconditionError("AWS_EC2_METADATA_DISABLED is set");
+  std::string service = settings_.Variable({"AWS_EC2_METADATA_SERVICE_ENDPOINT"});
+  if (service.empty()) service = "http://169.254.169.254";
+  if (!service.ends_with('/')) service += '/';
+  KVORUM_ASSIGN_OR_RETURN(const std::string token,
+                          https_.Send({.method = "PUT",
+                                       .url = service + "latest/api/token",
+                                       .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"},
+                                       .is_local = true}));
+  Request request{.url = service + "latest/meta-data/iam/security-credentials/",
+                  .headers = {"X-aws-ec2-metadata-token: " + token},
+                  .is_local = true};
+  KVORUM_ASSIGN_OR_RETURN(const std::string roles, https_.Send(request));
+  request.url += roles.substr(0, roles.find_first_of("\r\n"));
+  KVORUM_ASSIGN_OR_RETURN(const std::string answer, https_.Send(request));
+  return KeysFromJson(answer);
+}
+
+absl::StatusOr<std::string> Credentials::ReadToken(const std::string& file) const {
+  KVORUM_ASSIGN_OR_RETURN(const std::string content, settings_.env().ReadFile(file));
+  return std::string(absl::StripAsciiWhitespace(content));
+}
+
+}  // namespace kvorum::s3

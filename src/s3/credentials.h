@@ -1,0 +1,56 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "s3/https.h"
+#include "s3/settings.h"
+
+namespace kvorum::s3 {
+
+/// What agents and programs answer, and what STS does. Errors: FailedPrecondition, Unavailable; they never
+/// have a secret.
+absl::StatusOr<Keys> KeysFromJson(std::string_view text);
+absl::StatusOr<Keys> KeysFromXml(std::string_view text);
+
+/// Keys from the first source that is set up: variables, the profile, web identity, the container's agent,
+/// the instance's role. A source that fails is never replaced by the next, which would be another identity.
+class Credentials {
+ public:
+  /// Both are borrowed.
+  Credentials(const Settings* settings, Https* https) : settings_(*settings), https_(*https) {}
+
+  /// Errors: FailedPrecondition where there is no source at all. One that is away for now is no error.
+  absl::Status CheckSource();
+  /// They are renewed when half of their time is over. If that fails, the old ones serve to their end.
+  absl::StatusOr<Keys> Get();
+  /// The server has refused them. Returns whether the next Get may give others.
+  bool OnRefused();
+
+ private:
+  struct Source {
+    std::string name;
+    std::function<absl::StatusOr<Keys>()> fetch;
+  };
+  std::optional<Source> FindSource();
+  std::optional<Source> SourceInProfile(const std::string& name, int depth);
+  absl::StatusOr<Keys> Fetch();
+  absl::StatusOr<Keys> AssumeRole(const std::string& name, int depth);
+  absl::StatusOr<Keys> FromWebIdentity(const std::string& role, const std::string& session,
+                                       const std::string& file);
+  absl::StatusOr<Keys> AskSts(const std::string& form, const Keys* keys);
+  absl::StatusOr<Keys> FromContainer();
+  absl::StatusOr<Keys> FromInstance();
+  absl::StatusOr<std::string> ReadToken(const std::string& file) const;
+
+  const Settings& settings_;
+  Https& https_;
+  std::optional<Keys> keys_;
+  MonotonicTime renew_at_{};
+  MonotonicTime heed_refusal_at_{};
+};
+
+}  // namespace kvorum::s3

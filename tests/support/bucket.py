@@ -1,0 +1,82 @@
+"""A bucket in memory on 127.0.0.1, which a test can make fail."""
+
+import http.server
+import os
+import ssl
+import threading
+import urllib.parse
+from types import SimpleNamespace
+
+
+class Bucket:
+    """`before(request)` may answer in its place with (status, body). `requests` has all that came."""
+
+    def __init__(self, certificate=None):
+        self.objects = {}
+        self.requests = []
+        self.before = lambda request: None
+        bucket = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+            disable_nagle_algorithm = True
+
+            def serve(self):
+                url = urllib.parse.urlsplit(self.path)
+                path = urllib.parse.unquote(url.path)
+                key = path[1:] if self.headers["Host"].startswith("b.") else path.removeprefix("/b/")
+                request = SimpleNamespace(kind=self.command if key else "LIST", key=key, headers=self.headers,
+                                          query=dict(urllib.parse.parse_qsl(url.query)),
+                                          body=self.rfile.read(int(self.headers.get("Content-Length", 0))))
+                bucket.requests.append(request)
+                status, body = bucket.before(request) or bucket.answer(request)
+                body = body.encode() if isinstance(body, str) else body
+                self.send_response(status)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+
+            do_GET = do_PUT = do_POST = do_DELETE = serve
+
+            def log_message(self, *_):
+                pass
+
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        if certificate:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(*certificate)
+            self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.server.server_port}"
+
+    def variables(self, **more):
+        """They lead here and nowhere else, whatever this machine has set up."""
+        cleared = {name: "" for name in os.environ if name.startswith("AWS_")}
+        return cleared | {"AWS_ENDPOINT_URL": self.url, "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret",
+                          "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "no_proxy": "*",
+                          "AWS_EC2_METADATA_DISABLED": "true", "AWS_EC2_METADATA_SERVICE_ENDPOINT": self.url} | more
+
+    def answer(self, request):
+        if request.kind == "LIST":
+            return 200, self.listing(request.query["prefix"], request.query.get("continuation-token", ""))
+        if request.kind == "PUT":
+            self.objects[request.key] = request.body
+        elif request.kind == "DELETE":
+            self.objects.pop(request.key, None)
+        elif (content := self.objects.get(request.key)) is None:
+            return error(404, "NoSuchKey")
+        return 200, content if request.kind == "GET" else ""
+
+    def listing(self, prefix, after):
+        """In pages of three."""
+        found = sorted(item for item in self.objects.copy().items() if item[0].startswith(prefix) and item[0] > after)
+        xml = f"<EncodingType>url</EncodingType><IsTruncated>{str(len(found) > 3).lower()}</IsTruncated>"
+        if len(found) > 3:
+            xml += f"<NextContinuationToken>{found[2][0]}</NextContinuationToken>"
+        for key, content in found[:3]:
+            xml += f"<Contents><Key>{urllib.parse.quote_plus(key)}</Key><Size>{len(content)}</Size></Contents>"
+        return f"<ListBucketResult>{xml}</ListBucketResult>"
+
+
+def error(status, code):
+    return status, f"<Error><Code>{code}</Code><Message>{code}</Message></Error>"
