@@ -170,6 +170,9 @@ class Repairer {
   /// The members, as the one that has applied most sees them.
   absl::StatusOr<std::vector<cluster::Member>> FindMembers() {
     const std::set<Urls> known = Addresses();
+    if (known.empty() && !peers_)
+      return absl::FailedPreconditionError(
+          "it no longer knows its members: if there are others, name them in --initial-cluster");
     if (known.empty() || options_.calls == nullptr) return AloneError();
     const std::vector<Urls> addresses(known.begin(), known.end());
     const auto reports = AskAll<health::Report>(addresses, &member::PeerCalls::Report);

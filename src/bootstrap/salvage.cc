@@ -25,15 +25,31 @@ std::vector<cluster::Member> MembersInDatabase(const Layout& layout, Env& env) {
   return members;
 }
 
+absl::StatusOr<cluster::Roster> RosterInFile(Env& env, const std::string& path) {
+  const raft::Snapshot snapshot =
+      snap::DecodeFile(env.ReadFile(path).value_or("")).value_or(raft::Snapshot());
+  return cluster::RosterFromV2StoreJson(snapshot.data.view());
+}
+
+/// Of the newest file that can be read.
+std::vector<cluster::Member> MembersInSnapshots(const Layout& layout, Env& env) {
+  std::vector<std::string> names = env.ListDirectory(layout.snap_dir).value_or(std::vector<std::string>());
+  std::ranges::sort(names, std::greater());
+  for (const std::string& name : names) {
+    if (!name.ends_with(".snap")) continue;
+    absl::StatusOr<cluster::Roster> roster = RosterInFile(env, fmt::format("{}/{}", layout.snap_dir, name));
+    if (roster.ok() && !roster->members.empty()) return std::move(roster->members);
+  }
+  return {};
+}
+
 std::vector<cluster::Member> MembersInLog(const Layout& layout, Env& env, const wal::SnapshotRecord& start,
                                           const wal::Recovered& log) {
   cluster::Cluster cluster(MemberId(log.metadata.node_id), ClusterId(log.metadata.cluster_id), nullptr,
                            SIZE_MAX);
   if (start.index > raft::Index(0)) {
     const std::string path = fmt::format("{}/{}", layout.snap_dir, snap::FileName(start.term, start.index));
-    const raft::Snapshot snapshot =
-        snap::DecodeFile(env.ReadFile(path).value_or("")).value_or(raft::Snapshot());
-    const absl::StatusOr<cluster::Roster> roster = cluster::RosterFromV2StoreJson(snapshot.data.view());
+    const absl::StatusOr<cluster::Roster> roster = RosterInFile(env, path);
     if (!roster.ok()) return {};
     for (const cluster::Member& member : roster->members)
       cluster.AddMember(member, cluster::Cluster::Persist::kNo);
@@ -42,9 +58,7 @@ std::vector<cluster::Member> MembersInLog(const Layout& layout, Env& env, const 
   return cluster.members();
 }
 
-}  // namespace
-
-Salvage ReadSalvage(const Layout& layout, const wal::Options& options) {
+Salvage ReadDatabaseAndLog(const Layout& layout, const wal::Options& options) {
   Salvage salvage{.members = MembersInDatabase(layout, *options.env)};
   const auto snapshots = wal::ValidSnapshots(layout.wal_dir, options);
   if (!snapshots.ok() || snapshots->empty()) return salvage;
@@ -56,6 +70,14 @@ Salvage ReadSalvage(const Layout& layout, const wal::Options& options) {
   salvage.owner = log->metadata;
   salvage.log = {std::max(log->hard_state.term, last.term), last};
   if (salvage.members.empty()) salvage.members = MembersInLog(layout, *options.env, start, *log);
+  return salvage;
+}
+
+}  // namespace
+
+Salvage ReadSalvage(const Layout& layout, const wal::Options& options) {
+  Salvage salvage = ReadDatabaseAndLog(layout, options);
+  if (salvage.members.empty()) salvage.members = MembersInSnapshots(layout, *options.env);
   return salvage;
 }
 

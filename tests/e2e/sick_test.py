@@ -333,6 +333,23 @@ def a_single_member_with_a_damaged_log_is_restored_from_its_database():
         assert members.start().any_client().prefix("fixed/") == keys
 
 
+def a_member_whose_files_are_all_damaged_still_finds_the_others():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        sick = members.start().members[0]
+        keys = fill(sick)
+        sick.terminate()
+        sick.start()  # without the others in its flags
+        members.wait_ready()
+        with open(Path(sick.directory, "member/peers"), "r+b") as file:
+            file.write(b"damaged")
+        for file in Path(sick.directory, "member/wal").glob("*.wal"):
+            flip(file, 20, 0)
+        os.truncate(file_of(sick, "backend/data.mdb"), 8192)
+        members.members[1].client().put("a commit", "meets the damage")
+        await_repair(sick)
+        assert sick.client().prefix("fixed/") == keys
+
+
 def a_member_that_was_left_out_of_a_restore_is_ignored():
     with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
         *restored, old = members.start().members
@@ -508,6 +525,7 @@ if __name__ == "__main__":
         a_member_with_a_damaged_log_serves_until_it_can_be_repaired,
         a_missing_snapshot_file_loses_no_v2_key,
         a_single_member_with_a_damaged_log_is_restored_from_its_database,
+        a_member_whose_files_are_all_damaged_still_finds_the_others,
         a_member_that_was_left_out_of_a_restore_is_ignored,
         flipped_bits_give_no_wrong_answer_and_lose_nothing,
         an_alarm_goes_with_its_member,

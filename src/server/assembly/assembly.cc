@@ -26,6 +26,8 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
 void Assembly::ReportDamage(Cause cause, const absl::Status& damage, bool can_stop) {
   absl::ReleasableMutexLock lock(&damage_mutex_);
   if (damage_noted_ && can_stop) return;
+  // It may be all that is left to say who the others are.
+  if (peer_memory_ != nullptr) peer_memory_->Save();
   if (!damage_noted_ || replication::IsForgotten(damage))
     damage_noted_ = bootstrap::NoteDamage(bootstrap_, cause, damage);
   const absl::Status noted = *damage_noted_;
@@ -101,8 +103,11 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                                       .on_compact = owner_.on_compact,
                                       .on_polled = [this] { peer_memory_->Update(); },
                                       .is_being_repaired = is_being_repaired_});
-  peer_memory_ = std::make_unique<PeerMemory>(member_.get(), &platform_.env(), prepared.layout.member_dir,
-                                              options_.marks_interval, threads.background, owner_.logger);
+  {
+    const absl::MutexLock lock(&damage_mutex_);
+    peer_memory_ = std::make_unique<PeerMemory>(member_.get(), &platform_.env(), prepared.layout.member_dir,
+                                                options_.marks_interval, threads.background, owner_.logger);
+  }
   OpenScrubber(prepared.layout, ports.backend, network.calls);
   return absl::OkStatus();
 }

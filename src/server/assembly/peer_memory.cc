@@ -55,20 +55,32 @@ void PeerMemory::Update() {
   }
   note_ = std::move(note);
   TellMember();
-  if (!is_writing_.load() && (DiffersMuch(note_, saved_) || writer_.clock().Now() >= next_save_)) Flush();
+  if (!is_writing_.load() && (DiffersMuch(note_, Saved()) || writer_.clock().Now() >= next_save_)) Flush();
 }
 
 void PeerMemory::Flush() {
-  if (std::exchange(saved_, note_) == note_) return;
+  const absl::MutexLock lock(&mutex_);
+  saved_ = note_;
   next_save_ = writer_.clock().Now() + save_interval_;
   is_writing_.store(true);
-  writer_.Post([this, note = note_] {
-    if (const absl::Status status = bootstrap::WriteNote(env_, member_dir_, note); !status.ok()) {
-      KVORUM_LOG(logger_, kWarn, "failed to save the list of peers",
-                 {"error", std::string(status.message())});
-    }
+  writer_.Post([this] {
+    Save();
     is_writing_.store(false);
   });
+}
+
+PeerNote PeerMemory::Saved() const {
+  const absl::MutexLock lock(&mutex_);
+  return saved_;
+}
+
+void PeerMemory::Save() {
+  const absl::MutexLock lock(&file_mutex_);
+  const PeerNote note = Saved();
+  if (note.id == MemberId(0) || bootstrap::ReadPeerNote(env_, member_dir_) == note) return;
+  if (const absl::Status status = bootstrap::WriteNote(env_, member_dir_, note); !status.ok()) {
+    KVORUM_LOG(logger_, kWarn, "failed to save the list of peers", {"error", std::string(status.message())});
+  }
 }
 
 }  // namespace kvorum::server

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <string>
 
+#include "absl/synchronization/mutex.h"
 #include "base/executor.h"
 #include "bootstrap/notes.h"
 #include "member/member.h"
@@ -22,9 +23,13 @@ class PeerMemory {
   void Update();
   /// Has the writer save what is not saved yet.
   void Flush();
+  /// Writes the file unless it has what was last flushed, which also mends a damaged one. Thread-safe; waits
+  /// for the disk.
+  void Save();
 
  private:
   void TellMember();
+  bootstrap::PeerNote Saved() const;
 
   member::Member& member_;
   Env& env_;
@@ -33,7 +38,9 @@ class PeerMemory {
   Executor& writer_;
   Logger& logger_;
   bootstrap::PeerNote note_;
-  bootstrap::PeerNote saved_;
+  absl::Mutex file_mutex_;
+  mutable absl::Mutex mutex_;
+  bootstrap::PeerNote saved_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime next_save_;
   std::atomic<bool> is_writing_{false};
 };
