@@ -60,11 +60,11 @@ set(KVORUM_USES_cmd_kvorum
     "base;config;wal;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server")
 set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;health;client;cmd_cli")
 set(KVORUM_USES_cmd_kvorumutl
-    "base;cmd_cli;raft;wal;snap;backend;bbolt;mvcc;v2store;lease;cluster;apply;member;archive;bootstrap")
+    "base;config;cmd_cli;raft;wal;snap;backend;bbolt;mvcc;v2store;lease;cluster;apply;member;archive;bootstrap")
 set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.
 set(KVORUM_USES_sim_check "base;raft;mvcc;v2store;lease;cluster")
 set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;server_assembly")
-set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member")
+set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member;archive")
 set(KVORUM_USES_cmd_kvorum_sim "base;sim;sim_check")

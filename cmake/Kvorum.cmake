@@ -154,3 +154,12 @@ function(kvorum_fuzzer name)
                    ${PROJECT_BINARY_DIR}/fuzz/${name} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS})
   set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 120)
 endfunction()
+
+# docs/decisions.md, "jemalloc as the allocator". Sanitizers bring their own.
+set(KVORUM_ALLOCATOR jemalloc CACHE STRING "Allocator of the server and kvorumutl: jemalloc, mimalloc, or empty for the C library's")
+function(kvorum_link_allocator program)
+  if(KVORUM_ALLOCATOR AND NOT KVORUM_SANITIZE)
+    find_library(KVORUM_ALLOCATOR_LIBRARY ${KVORUM_ALLOCATOR} REQUIRED)
+    target_link_libraries(${program} PRIVATE ${KVORUM_ALLOCATOR_LIBRARY})
+  endif()
+endfunction()

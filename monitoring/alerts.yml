@@ -132,3 +132,12 @@ groups:
           summary: "The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
           description: "If all members were lost now, the changes of this time could not be restored."
           docs: the-archive-is-behind
+
+      - alert: KvorumArchiveFailing
+        expr: kvorum_archive_failing == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot vouch for its archive"
+          description: "It cannot reach the archive, or the archive has no usable full copy. `kvorumctl doctor` says why."
+          docs: the-archive-is-behind

@@ -70,6 +70,7 @@ tests:
       - { series: 'process_open_fds{job="etcd", instance="m1"}', values: "900x30" }
       - { series: 'process_max_fds{job="etcd", instance="m1"}', values: "1000x30" }
       - { series: 'kvorum_archive_lag_seconds{job="etcd", instance="m1"}', values: "0+60x30" }
+      - { series: 'kvorum_archive_failing{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_stalled{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_repairs_total{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_last_repair_timestamp_seconds{job="etcd", instance="m1"}', values: "60x30" }
@@ -79,6 +80,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="KvorumAlarm"}', value: 1 }
           - { labels: '{alertname="KvorumArchiveBehind"}', value: 1 }
+          - { labels: '{alertname="KvorumArchiveFailing"}', value: 1 }
           - { labels: '{alertname="KvorumDataDamaged"}', value: 1 }
           - { labels: '{alertname="KvorumDatabaseAlmostFull"}', value: 1 }
           - { labels: '{alertname="KvorumDiskSlow"}', value: 1 }

@@ -67,6 +67,9 @@ initial-cluster: default=http://127.0.0.1:2380
 #   ReadWritePaths=/srv/kvorum-archive
 #archive: /srv/kvorum-archive
 
+# Encrypt the archive with the first key in this file. Make one with `openssl rand -hex 32`, and keep a copy elsewhere.
+#archive-key-file: /etc/kvorum/archive.keys
+
 # ---- Log ----
 
 # The lowest level to log: debug, info, warn or error. `journalctl -u kvorum` shows the log.

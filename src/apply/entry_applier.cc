@@ -15,6 +15,7 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::Apply(const raft::Entry& ent
   const uint64_t previous = backend.applied().index;
   KVORUM_CHECK(previous == 0 || entry.index.value() == previous + 1, "entry {} after {}", entry.index,
                previous);
+  const int64_t before = state_.store().current_revision();
   backend.BeginEntry();
   absl::StatusOr<Outcome> outcome = Outcome();
   if (entry.type != raft::EntryType::kNormal) {
@@ -23,7 +24,13 @@ absl::StatusOr<EntryApplier::Outcome> EntryApplier::Apply(const raft::Entry& ent
     outcome = ApplyNormal(entry, is_awaited);
   }
   // One that cannot be applied must not count as applied; the database is not written to any more.
-  if (outcome.ok()) backend.EndEntry({.index = entry.index.value(), .term = entry.term.value()});
+  if (!outcome.ok()) return outcome;
+  const int64_t after = state_.store().current_revision();
+  if (after != before) outcome->revision = after;
+  outcome->is_stamped = state_.times().Note(entry, before, after);
+  if (outcome->kind == static_cast<uint32_t>(RequestKind::kCompaction))
+    state_.times().ForgetBefore(state_.store().compact_revision());
+  backend.EndEntry({.index = entry.index.value(), .term = entry.term.value()});
   return outcome;
 }
 

@@ -25,6 +25,8 @@ class EntryApplier {
     Result result;      ///< without the term; a v2 request's without the raft index
     /// Of a change of the membership: what the core has to take before the next one.
     std::optional<raft::ConfChangeV2> for_core;
+    int64_t revision = 0;     ///< that it has made; 0: none
+    bool is_stamped = false;  ///< that revision is of another second than the one before
   };
   /// Applies the entry that follows the last one. `is_awaited` is asked, once at most, whether somebody waits
   /// for the request of that id: without him no reply is made. An entry that no rule fits has no effect. An

@@ -39,6 +39,7 @@ absl::Status State::Open(const raft::Storage& log) {
                                                      .logger = options_.logger,
                                                      .metrics = options_.metrics,
                                                      .clock = options_.clock}));
+  KVORUM_RETURN_IF_ERROR(times_.Load(store_->current_revision(), &log));
   KVORUM_RETURN_IF_ERROR(LoadAbilities());
   observer_.OnPermissions();
   observer_.OnAlarms();
@@ -136,6 +137,7 @@ absl::Status State::Reload(const raft::Snapshot& snapshot) {
     return !auth_.enabled() || !auth_.CheckLogin({.user = user, .revision = auth_revision}).ok();
   });
   KVORUM_RETURN_IF_ERROR(store_->Reload());
+  KVORUM_RETURN_IF_ERROR(times_.Load(store_->current_revision(), nullptr));
   KVORUM_RETURN_IF_ERROR(alarms_.Load());
   const std::vector<cluster::Member> before = cluster_.members();
   KVORUM_RETURN_IF_ERROR(cluster_.Load());

@@ -7,6 +7,7 @@
 #include "apply/alarm_store.h"
 #include "apply/observer.h"
 #include "apply/quota.h"
+#include "apply/revision_times.h"
 #include "apply/v2_tree.h"
 #include "auth/simple_tokens.h"
 #include "auth/store.h"
@@ -74,6 +75,7 @@ class State {
   const AlarmStore& alarms() const { return alarms_; }
   Quota& quota() { return quota_; }
   V2Tree& v2() { return v2_; }
+  RevisionTimes& times() { return times_; }
 
   // From Open on.
   mvcc::Store& store() { return *store_; }
@@ -111,6 +113,7 @@ class State {
   Quota quota_;
   v2store::Store v2_store_;
   V2Tree v2_;
+  RevisionTimes times_{options_.backend};
   std::unique_ptr<lease::Lessor> lessor_;
   Leases leases_{lessor_};
   std::unique_ptr<mvcc::Store> store_;

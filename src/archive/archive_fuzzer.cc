@@ -2,7 +2,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "archive/log_object.h"
+#include "archive/encryption.h"
+#include "archive/log_reader.h"
 #include "archive/pack.h"
 #include "base/check.h"
 
@@ -16,6 +17,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   // The sums keep most inputs away from what is behind them.
   const auto packed =
       DecodeLog(kvorum::ClusterId(1), Pack(input.substr(0, size / 2), input.substr(size / 2)));
-  if (packed.ok()) KVORUM_CHECK(!packed->marks.empty(), "a piece without marks");
+  if (packed.ok()) {
+    KVORUM_CHECK(!packed->marks.empty(), "a piece without marks");
+    LogPart stitched = *packed;
+    Link end{.index = stitched.entries.front().index.value() - 1};
+    if (Stitch(&end, &stitched).ok()) KVORUM_CHECK(end.index == packed->marks.back().index, "a wrong end");
+  }
+  const std::vector<std::string> keys = ParseKeys(input).value_or(std::vector<std::string>{"key"});
+  KVORUM_CHECK(!Decrypt(keys, "name", input).ok(), "an object was forged");
   return 0;
 }

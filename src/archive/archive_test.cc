@@ -1,12 +1,14 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
 #include "archive/catalog.h"
-#include "archive/log_object.h"
+#include "archive/log_reader.h"
 #include "archive/pack.h"
 #include "archive/target.h"
+#include "archive/upkeep.h"
 #include "base/testing/fault_env.h"
 #include "proto/archive.pb.h"
 
@@ -15,16 +17,20 @@ namespace {
 
 constexpr ClusterId kCluster(0xabc);
 
-LogPart Entries(uint64_t first, uint64_t last) {
-  LogPart part;
-  for (uint64_t i = first; i <= last; ++i) {
-    part.entries.push_back({.type = raft::EntryType::kNormal,
-                            .term = raft::Term(3),
-                            .index = raft::Index(i),
-                            .data = Bytes::Copy("data")});
-  }
-  part.marks.push_back({.index = last, .revision = static_cast<int64_t>(last), .unix_ms = 1000});
-  return part;
+std::vector<raft::Entry> Entries(uint64_t first, uint64_t last, const std::string& data = "data",
+                                 uint64_t term = 3) {
+  std::vector<raft::Entry> entries;
+  for (uint64_t i = first; i <= last; ++i)
+    entries.push_back({.term = raft::Term(term), .index = raft::Index(i), .data = Bytes::Copy(data)});
+  return entries;
+}
+
+/// A piece of the log whose entries all have this data.
+EncodedLog PieceOf(uint64_t first, uint64_t last, const std::string& data = "data", uint64_t term = 3) {
+  Chain before({});
+  before.Add(Entries(1, first - 1, data, term));
+  Tip tip{.link = before.link(), .at = {.index = first - 1}};
+  return Continue(&tip, ToChunks(Entries(first, last, data, term)), static_cast<int64_t>(last));
 }
 
 TEST(Pack, GivesBackWhatWasPackedOrSaysThatItIsDamaged) {
@@ -64,11 +70,11 @@ TEST(Pack, TakesNoMemoryForASizeThatCannotBe) {
 }
 
 TEST(LogObject, HasTheEntriesOfItsClusterAlone) {
-  const std::string object = EncodeLog(kCluster, Encode(Entries(7, 20)));
+  const std::string object = EncodeLog(kCluster, PieceOf(7, 20));
   const auto part = DecodeLog(kCluster, object);
   ASSERT_TRUE(part.ok()) << part.status();
-  EXPECT_EQ(part->entries, Entries(7, 20).entries);
-  EXPECT_EQ(part->marks[0].unix_ms, 1000);
+  EXPECT_EQ(part->entries, Entries(7, 20));
+  EXPECT_EQ(part->LinkAt(6).witness, 6);
   EXPECT_TRUE(absl::IsDataLoss(DecodeLog(ClusterId(1), object).status()));
 }
 
@@ -82,11 +88,20 @@ TEST(LogObject, HasEntries) {
 
 class CatalogTest : public ::testing::Test {
  protected:
-  void WriteLog(uint64_t first, uint64_t last) {
-    const Position at = {.index = last, .revision = static_cast<int64_t>(last), .unix_ms = 1};
-    ASSERT_TRUE(
-        target_->Write(NameOfLog(folder_, first, at), EncodeLog(kCluster, Encode(Entries(first, last))))
-            .ok());
+  void Write(const EncodedLog& log) {
+    Timeline timeline{.catalog = {.cluster = kCluster, .timeline = {}}, .head = {}};
+    ASSERT_TRUE(WritePiece(*target_, &timeline, log).ok());
+  }
+  void WriteLog(uint64_t first, uint64_t last) { Write(PieceOf(first, last)); }
+  Catalog Listed() { return *ReadCatalog(*target_, kCluster, {}); }
+  /// How far a restore comes, or why it stops.
+  std::string ReadTo(uint64_t index) {
+    LogReader reader(target_.get(), Listed(), {}, index);
+    for (;;) {
+      const auto part = reader.Next();
+      if (!part.ok()) return std::string(part.status().message());
+      if (*part == std::nullopt) return std::to_string(reader.end().index);
+    }
   }
   void WriteBase(uint64_t index, bool complete = true) {
     const std::string base = FolderOfBase(folder_, {.index = index, .revision = 1, .unix_ms = 1});
@@ -96,8 +111,7 @@ class CatalogTest : public ::testing::Test {
   }
   std::vector<uint64_t> Reached(uint64_t from) {
     std::vector<uint64_t> ends;
-    for (const LogPiece& piece : ReadCatalog(*target_, folder_)->After(from))
-      ends.push_back(piece.last.index);
+    for (const LogPiece& piece : Listed().After(from)) ends.push_back(piece.last.index);
     return ends;
   }
 
@@ -107,8 +121,8 @@ class CatalogTest : public ::testing::Test {
 };
 
 TEST_F(CatalogTest, IsEmptyWhereThereIsNothing) {
-  EXPECT_TRUE(ListClusters(*target_)->empty());
-  EXPECT_EQ(ReadCatalog(*target_, folder_)->End().index, 0);
+  EXPECT_TRUE(ReadCatalogs(*target_)->empty());
+  EXPECT_EQ(Listed().End().index, 0);
 }
 
 TEST_F(CatalogTest, GoesOnThroughPiecesThatSeveralMembersWrote) {
@@ -120,18 +134,56 @@ TEST_F(CatalogTest, GoesOnThroughPiecesThatSeveralMembersWrote) {
   WriteLog(15, 30);
   WriteLog(31, 31);
   WriteLog(40, 45);  // behind a gap
-  EXPECT_EQ(*ListClusters(*target_), std::vector<std::string>{"cluster-0000000000000abc/"});
-  EXPECT_EQ(ReadCatalog(*target_, folder_)->bases.size(), 1);
+  EXPECT_EQ(ReadCatalogs(*target_)->at(0).folder(), "cluster-0000000000000abc/");
+  EXPECT_EQ(Listed().bases.size(), 1);
   EXPECT_EQ(Reached(10), (std::vector<uint64_t>{20, 30, 31}));
   EXPECT_EQ(Reached(31), std::vector<uint64_t>{});
-  EXPECT_EQ(ReadCatalog(*target_, folder_)->End().index, 31);
+  EXPECT_EQ(Listed().End().index, 31);
 }
 
 TEST_F(CatalogTest, PassesOverFilesOfOthers) {
   WriteBase(1);
   ASSERT_TRUE(target_->Write(folder_ + "log/README", "x").ok());
   ASSERT_TRUE(target_->Write(folder_ + "base/x/info", "x").ok());
-  EXPECT_EQ(ReadCatalog(*target_, folder_)->End().index, 1);
+  EXPECT_EQ(Listed().End().index, 1);
+}
+
+TEST_F(CatalogTest, APieceOfAnotherHistoryIsNeverRead) {
+  WriteLog(1, 10);
+  Write(PieceOf(11, 20, "other"));
+  Write(PieceOf(5, 30, "other"));
+  EXPECT_THAT(ReadTo(15), ::testing::HasSubstr("another history begins behind log entry 10"));
+  WriteLog(11, 15);
+  EXPECT_EQ(ReadTo(15), "15");
+}
+
+TEST_F(CatalogTest, ASpliceWithoutLinksIsFoundByItsTerms) {
+  const auto write = [this](uint64_t first, uint64_t last, uint64_t term) {
+    EncodedLog log = PieceOf(first, last, "data", term);
+    log.previous.reset();
+    Write(log);
+  };
+  write(1, 10, 3);
+  write(11, 20, 3);
+  EXPECT_EQ(ReadTo(20), "20");
+  for (const uint64_t term : {2U, 4U}) {
+    write(11, 20, term);
+    EXPECT_THAT(ReadTo(20), ::testing::HasSubstr("another history")) << term;
+  }
+}
+
+TEST(Link, TellsHistoriesApartBehindTheirLastRequest) {
+  const auto end_of = [](const std::string& request, uint64_t term) {
+    Chain chain({});
+    chain.Add(Entries(1, 2, request));
+    chain.Add(Entries(3, 3, "", term));
+    chain.Add(Entries(4, 4, "", 9));
+    return chain.link();
+  };
+  EXPECT_EQ(Compare(end_of("a", 4), end_of("a", 4)), Kinship::kSame);
+  EXPECT_EQ(Compare(end_of("a", 4), end_of("b", 4)), Kinship::kOther);
+  EXPECT_EQ(Compare(end_of("a", 4), end_of("a", 5)), Kinship::kOther);
+  EXPECT_EQ(Compare(end_of("", 4), end_of("", 4)), Kinship::kUnknown);
 }
 
 }  // namespace

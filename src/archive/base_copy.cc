@@ -1,11 +1,14 @@
 #include "archive/base_copy.h"
 
 #include <optional>
+#include <utility>
+#include <vector>
 
-#include "archive/catalog.h"
 #include "archive/pack.h"
 #include "archive/read_ahead.h"
 #include "base/status.h"
+#include "fmt/format.h"
+#include "raft/codec.h"
 
 namespace kvorum::archive {
 namespace {
@@ -15,31 +18,67 @@ constexpr size_t kBlockBytes = size_t{1} << 20;
 
 }  // namespace
 
-absl::Status WriteRecords(Target& target, const std::string& folder,
-                          std::unique_ptr<backend::ReadView> database,
-                          absl::FunctionRef<absl::Status()> between, kvorumpb::BaseInfo* info) {
-  backend::RecordEncoder encoder(std::move(database));
+absl::StatusOr<BaseCopy> WriteBase(Target& target, const Catalog& timeline, member::StateCopy copy,
+                                   const Link& link, int64_t unix_ms,
+                                   absl::FunctionRef<absl::Status()> between) {
+  const Position at{.index = link.index, .revision = copy.revision, .unix_ms = unix_ms};
+  BaseCopy base{.at = at, .folder = FolderOfBase(timeline.folder(), at)};
+  kvorumpb::BaseInfo info;
+  backend::RecordEncoder encoder(std::move(copy.database));
   std::string part;
   for (bool more = true; more;) {
     KVORUM_ASSIGN_OR_RETURN(const Bytes block, encoder.Next(kBlockBytes));
     more = !block.empty();
     part += block.view();
     if (part.empty() || (more && part.size() < kPartBytes)) continue;
-    KVORUM_RETURN_IF_ERROR(target.Write(PartName(folder, info->parts()), Pack("", part)));
-    info->set_parts(info->parts() + 1);
-    info->set_bytes(info->bytes() + part.size());
+    const std::string object = Pack("", part);
+    KVORUM_RETURN_IF_ERROR(target.Write(PartName(base.folder, base.parts++), object));
+    base.bytes += object.size();
+    info.set_bytes(info.bytes() + part.size());
     part.clear();
     KVORUM_RETURN_IF_ERROR(between());
   }
+  info.set_cluster(timeline.cluster.value());
+  info.set_snapshot(raft::Encode(copy.snapshot));
+  info.set_revision(at.revision);
+  info.set_unix_ms(at.unix_ms);
+  info.set_parts(base.parts);
+  *info.mutable_link() = MessageOf(link);
+  KVORUM_RETURN_IF_ERROR(target.Write(base.folder + "info", Pack(info.SerializeAsString(), "")));
+  return base;
+}
+
+absl::Status RemoveBase(Target& target, const std::string& folder) {
+  // First what says that it is whole.
+  KVORUM_RETURN_IF_ERROR(target.Remove(folder + "info"));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<Target::Object> parts, target.List(folder));
+  for (const Target::Object& part : parts) KVORUM_RETURN_IF_ERROR(target.Remove(part.name));
   return absl::OkStatus();
 }
 
-absl::Status ReadRecords(Target& target, const std::string& folder, const kvorumpb::BaseInfo& info,
-                         backend::RecordDecoder::Take take) {
+absl::StatusOr<BaseInfo> ReadBaseInfo(Target& target, ClusterId cluster, const BaseCopy& base) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string object, target.Read(base.folder + "info"));
+  KVORUM_ASSIGN_OR_RETURN(const Unpacked unpacked, Unpack(object));
+  kvorumpb::BaseInfo info;
+  const bool is_parsed = info.ParseFromString(unpacked.head);
+  absl::StatusOr<raft::Snapshot> snapshot = raft::DecodeSnapshot(info.snapshot());
+  if (!is_parsed || !snapshot.ok()) return absl::DataLossError("the info file of a base copy is malformed");
+  if (ClusterId(info.cluster()) != cluster || snapshot->metadata.index.value() != base.at.index)
+    return absl::DataLossError("a base copy is not what its name says");
+  if (info.parts() != base.parts)
+    return absl::DataLossError(fmt::format("a base copy has {} of its {} parts", base.parts, info.parts()));
+  Tip tip{.link = LinkOf(info.link()), .at = base.at};
+  tip.link.index = base.at.index;
+  tip.link.term = snapshot->metadata.term.value();
+  if (tip.link.unix_seconds != 0) tip.at.unix_ms = tip.link.unix_seconds * 1000;
+  return BaseInfo{.copy = base, .snapshot = *std::move(snapshot), .record_bytes = info.bytes(), .tip = tip};
+}
+
+absl::Status ReadRecords(Target& target, const BaseCopy& base, backend::RecordDecoder::Take take) {
   SharedTarget shared(&target);
-  ReadAhead<Unpacked> parts(info.parts(), [&](size_t part) -> absl::StatusOr<Unpacked> {
+  ReadAhead<Unpacked> parts(base.parts, [&](size_t part) -> absl::StatusOr<Unpacked> {
     KVORUM_ASSIGN_OR_RETURN(const std::string packed,
-                            shared.Read(PartName(folder, static_cast<uint32_t>(part))));
+                            shared.Read(PartName(base.folder, static_cast<uint32_t>(part))));
     return Unpack(packed);
   });
   backend::RecordDecoder decoder;

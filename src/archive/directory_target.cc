@@ -40,8 +40,15 @@ class DirectoryTarget final : public Target {
   }
 
   absl::Status Remove(const std::string& name) override {
-    const absl::Status removed = env_.RemoveFile(PathOf(name));
-    return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
+    absl::Status removed = env_.RemoveFile(PathOf(name));
+    if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
+    // The folder of a base copy goes with its last object.
+    const std::string folder = ParentDirectory(PathOf(name));
+    if (!ParentDirectory(folder).ends_with("/base")) return absl::OkStatus();
+    const std::vector<std::string> left = env_.ListDirectory(folder).value_or(std::vector<std::string>{"?"});
+    const bool is_empty =
+        std::ranges::all_of(left, [](const std::string& one) { return one.ends_with(kUnfinished); });
+    return is_empty ? env_.RemoveTree(folder) : absl::OkStatus();
   }
 
  private:

@@ -1,17 +1,16 @@
 #include "archive/moments.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
+#include <vector>
 
+#include "apply/find_time.h"
 #include "base/crc32c.h"
 #include "base/status.h"
 #include "base/wire.h"
 
 namespace kvorum::archive {
 namespace {
-
-using std::chrono::milliseconds;
 
 constexpr int64_t kSecond = 1000;
 constexpr size_t kCrcBytes = 4;
@@ -60,20 +59,6 @@ std::deque<Moments::Note> ParseNotes(std::string_view content, size_t* end) {
   }
 }
 
-int64_t Milliseconds(WallTime time) {
-  return std::chrono::duration_cast<milliseconds>(time.time_since_epoch()).count();
-}
-
-/// The last note whose `field` is not above `value`.
-template <typename T>
-std::optional<Moments::Note> LastUpTo(const std::deque<Moments::Note>& notes, T Moments::Note::*field,
-                                      T value, T* last = nullptr) {
-  const auto behind = std::upper_bound(notes.begin(), notes.end(), value,
-                                       [field](T v, const Moments::Note& note) { return v < note.*field; });
-  if (last != nullptr) *last = behind == notes.end() ? std::numeric_limits<T>::max() : (*behind).*field - 1;
-  return behind == notes.begin() ? std::nullopt : std::optional(*std::prev(behind));
-}
-
 }  // namespace
 
 Moments::Moments(Env* env, std::string path, Logger* logger)
@@ -86,17 +71,15 @@ Moments::Moments(Env* env, std::string path, Logger* logger)
   rewrite_ = end != content->size();
 }
 
-void Moments::Add(uint64_t index, int64_t revision, WallTime now, std::string_view user) {
-  const int64_t unix_ms = Milliseconds(now);
+void Moments::Add(uint64_t index, int64_t revision, int64_t unix_seconds, std::string_view user) {
+  const int64_t unix_ms = unix_seconds * kSecond;
   const absl::MutexLock lock(&mutex_);
   if (!notes_.empty()) {
     const Note& last = notes_.back();
     if (index < last.index || revision < last.revision) return;
-    if (unix_ms < last.unix_ms + kSecond && user == last.user) return;
+    if (unix_ms == last.unix_ms && user == last.user) return;
   }
-  // A clock that was set back makes no revision older than the one before.
-  const int64_t time = notes_.empty() ? unix_ms : std::max(unix_ms, notes_.back().unix_ms);
-  notes_.push_back({.index = index, .revision = revision, .unix_ms = time, .user = std::string(user)});
+  notes_.push_back({.index = index, .revision = revision, .unix_ms = unix_ms, .user = std::string(user)});
   AppendNote(unsaved_, notes_.back());
   if (notes_.size() > kMostNotes) Thin();
 }
@@ -105,10 +88,13 @@ void Moments::Thin() {
   std::deque<Note> kept;
   const size_t half = notes_.size() / 2;
   for (size_t i = 0; i < notes_.size(); ++i) {
-    if (i >= half || i % 2 == 0) kept.push_back(std::move(notes_[i]));
-    // What a dropped note said of its writer is not known any more.
-    else if (kept.back().user != notes_[i].user)
-      kept.back().user.clear();
+    if (i >= half || i % 2 == 0) {
+      kept.push_back(std::move(notes_[i]));
+      continue;
+    }
+    // The note before speaks of its revisions, too, from now on.
+    if (kept.back().user != notes_[i].user) kept.back().user.clear();
+    if (notes_[i].unix_ms == 0) kept.back().unix_ms = 0;
   }
   notes_ = std::move(kept);
   rewrite_ = true;
@@ -148,21 +134,18 @@ void Moments::Save() {
 
 std::optional<Moments::Note> Moments::OfRevision(int64_t revision) const {
   const absl::MutexLock lock(&mutex_);
-  return LastUpTo(notes_, &Note::revision, revision);
+  const auto later = std::ranges::upper_bound(notes_, revision, {}, &Note::revision);
+  return later == notes_.begin() ? std::nullopt : std::optional(*std::prev(later));
 }
 
-std::optional<Moments::Note> Moments::OfIndex(uint64_t index, uint64_t* last) const {
-  const absl::MutexLock lock(&mutex_);
-  return LastUpTo(notes_, &Note::index, index, last);
-}
-
-std::optional<int64_t> Moments::RevisionAt(WallTime time) const {
-  const int64_t unix_ms = Milliseconds(time);
-  const absl::MutexLock lock(&mutex_);
-  const auto later = std::upper_bound(notes_.begin(), notes_.end(), unix_ms,
-                                      [](int64_t value, const Note& note) { return value < note.unix_ms; });
-  if (later == notes_.begin()) return std::nullopt;
-  return later == notes_.end() ? INT64_MAX : later->revision - 1;
+absl::StatusOr<int64_t> Moments::RevisionAt(int64_t unix_seconds, int64_t now) const {
+  std::vector<apply::Stamp> stamps;
+  {
+    const absl::MutexLock lock(&mutex_);
+    for (const Note& note : notes_)
+      stamps.push_back({.from = note.revision, .unix_seconds = note.unix_ms / kSecond});
+  }
+  return apply::RevisionAt(stamps, unix_seconds, now);
 }
 
 }  // namespace kvorum::archive

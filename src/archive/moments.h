@@ -7,23 +7,23 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
-#include "base/clock.h"
 #include "base/env.h"
 #include "base/log.h"
 
 namespace kvorum::archive {
 
-/// When a member's revisions and log entries came to be, to the second, and while authentication is on, by
-/// whom. Kept in a file that may lag a second behind and is not synced: losing its end costs no data. The
-/// older part gets coarser when there is too much of it. Thread-safe.
+/// Who made a member's revisions while authentication is on, and when, for those whose times the database has
+/// dropped with a compaction. Kept in a file that may lag a second behind and is not synced: losing its end
+/// costs no data. The older part gets coarser when there is too much of it. Thread-safe.
 class Moments {
  public:
   struct Note {
     uint64_t index = 0;    ///< the first entry that it speaks of
     int64_t revision = 0;  ///< the first revision, likewise
-    int64_t unix_ms = 0;
-    std::string user;  ///< empty: not known
+    int64_t unix_ms = 0;   ///< 0: not known
+    std::string user;      ///< empty: not known
 
     bool operator==(const Note&) const = default;
   };
@@ -32,17 +32,14 @@ class Moments {
   /// Reads what the file has; a damaged end of it is dropped. Everything is borrowed.
   Moments(Env* env, std::string path, Logger* logger);
 
-  /// From this entry and revision on it is `now`. A note of the same second and user is not repeated, and one
-  /// of what was noted before is not taken.
-  void Add(uint64_t index, int64_t revision, WallTime now, std::string_view user = {});
+  /// A note of the same time and user is not repeated, and one of what was noted before is not taken.
+  void Add(uint64_t index, int64_t revision, int64_t unix_seconds, std::string_view user = {});
   /// Writes what was added since the last call. One thread at a time.
   void Save();
 
   std::optional<Note> OfRevision(int64_t revision) const;
-  /// `*last`, where given: the last entry up to which the note holds, of those that were noted.
-  std::optional<Note> OfIndex(uint64_t index, uint64_t* last = nullptr) const;
-  /// The last revision that was made by `time`. Null: before the first note.
-  std::optional<int64_t> RevisionAt(WallTime time) const;
+  /// See apply::RevisionAt.
+  absl::StatusOr<int64_t> RevisionAt(int64_t unix_seconds, int64_t now) const;
 
  private:
   void Thin() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -52,7 +49,7 @@ class Moments {
   Logger& logger_;
 
   mutable absl::Mutex mutex_;
-  std::deque<Note> notes_ ABSL_GUARDED_BY(mutex_);  ///< Invariant: indexes, revisions and times do not fall
+  std::deque<Note> notes_ ABSL_GUARDED_BY(mutex_);  ///< Invariant: indexes and revisions do not fall
   std::string unsaved_ ABSL_GUARDED_BY(mutex_);
   bool rewrite_ ABSL_GUARDED_BY(mutex_) = false;  ///< the file has more than there is
 

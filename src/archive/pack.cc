@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "archive/encryption.h"
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/status.h"
@@ -45,6 +46,8 @@ absl::Status Damaged(std::string_view why) {
 }
 
 absl::StatusOr<std::string> TakeHead(std::string_view* rest) {
+  if (rest->starts_with(kEncryptedMagic))
+    return LacksKeyError("the archive is encrypted: its keys are needed in --archive-key-file");
   if (!rest->starts_with(kMagic)) return Damaged("it does not begin as one does");
   rest->remove_prefix(kMagic.size());
   if (rest->size() < 2 * kNumberBytes) return Damaged("it is cut short");

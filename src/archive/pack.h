@@ -41,7 +41,7 @@ struct Unpacked {
   std::string head;
   std::string body;
 };
-/// Errors: DataLoss where something was changed or is missing.
+/// Errors: DataLoss where something was changed or is missing, LacksKey where it is encrypted.
 absl::StatusOr<Unpacked> Unpack(std::string_view object);
 /// The head alone, of an object or of its first bytes.
 absl::StatusOr<std::string> UnpackHead(std::string_view object);

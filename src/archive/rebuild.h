@@ -5,10 +5,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "archive/log_object.h"
-#include "archive/target.h"
+#include "apply/find_time.h"
+#include "archive/base_copy.h"
+#include "archive/find_point.h"
 #include "backend/backend.h"
 #include "base/ids.h"
 #include "base/log.h"
@@ -16,22 +19,13 @@
 
 namespace kvorum::archive {
 
-/// The point that is wanted: the first of these that is set counts; none: the end.
-struct Goal {
-  std::optional<uint64_t> index;
-  std::optional<int64_t> revision;
-  std::optional<int64_t> unix_ms;
-};
-
-/// A state with the log that goes on from it.
+/// What belongs to a database, and the log that goes on from it.
 struct Beginning {
   ClusterId cluster;
-  std::unique_ptr<backend::ReadView> database;
-  uint64_t database_bytes = 0;  ///< of the file that it comes from, where there is one
-  backend::AppliedPosition position;
-  std::unique_ptr<raft::MemoryStorage>
-      log;  ///< as a member that starts has it: its snapshot, and what it knows
-  /// Gives the entries behind it, part by part; nothing at the end. Those that the state has are passed over.
+  MemberId member;  ///< whose log it is; 0: not known
+  /// As a member that starts has it: its snapshot, and what it knows.
+  std::unique_ptr<raft::MemoryStorage> log;
+  /// Gives the entries behind the database, part by part; nothing at the end.
   std::function<absl::StatusOr<std::optional<LogPart>>()> next;
 };
 
@@ -40,17 +34,22 @@ struct Rebuilt {
   int64_t revision = 0;
   /// The keys of the v2 API as a snapshot's data; empty where there are none.
   std::string v2_keys;
+  std::vector<apply::Stamp> times;  ///< of the revisions, as far as known
+  int64_t history_from = 0;         ///< the database had every change from this revision on when it began
 };
 
-/// Makes a database in `directory` that is at `goal`: the beginning's, and the entries up to there, applied
-/// as a member applies them. Errors: OutOfRange where the goal cannot be reached, with what can.
-absl::StatusOr<Rebuilt> Rebuild(Beginning beginning, const Goal& goal, const std::string& directory,
-                                uint64_t map_size_bytes, Logger& logger);
+/// Whether compactions in the log remove anything. A database that has kept it is only good for reading.
+enum class History : uint8_t { kCompact, kKeep };
 
-/// The newest base copy of an archive that is not behind the goal, with the log from there on. `scratch`: a
-/// directory for its database, to be removed after the beginning. The target outlives it.
-absl::StatusOr<Beginning> BeginningOf(Target& target, const std::string& cluster_folder, const Goal& goal,
-                                      Env& env, const std::string& scratch);
+/// Applies entries to `database` as a member does, up to `goal`: an index or a revision, or else the end.
+/// Errors: OutOfRange where the goal cannot be reached, with what can; those of the log.
+absl::StatusOr<Rebuilt> Replay(backend::Backend& database, Beginning beginning, const Goal& goal,
+                               History history);
+
+/// Calls `fill` for the newest base copy of the point, and for older ones while it fails with damage. `fill`
+/// makes a database of its records. The target outlives the result.
+absl::StatusOr<Beginning> BeginningOf(Target& target, const Point& point, Logger& logger,
+                                      absl::FunctionRef<absl::Status(const BaseInfo&)> fill);
 
 /// `view` as it was at a revision that lies in its past. Leases that keys had then and that are gone since
 /// have an hour. Errors: OutOfRange where that was compacted.

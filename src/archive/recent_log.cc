@@ -7,21 +7,27 @@ namespace kvorum::archive {
 void RecentLog::Add(std::span<const raft::Entry> entries, int64_t revision) {
   if (entries.empty()) return;
   const absl::MutexLock lock(&mutex_);
-  const uint64_t before = last_.index;
   for (const raft::Entry& entry : entries) {
     const uint64_t index = entry.index.value();
-    if (!open_ || chunks_.back()->last + 1 != index || chunks_.back()->IsFull()) {
-      if (last_.index != before) chunks_.back()->states.push_back(last_);
-      Begin();
-    }
+    if (!open_ || chunks_.back()->last + 1 != index || chunks_.back()->IsFull()) Begin();
     Chunk& chunk = *chunks_.back();
     bytes_ -= chunk.encoded.size();
     chunk.Append(entry);
     bytes_ += chunk.encoded.size();
-    last_ = {.index = index, .revision = revision};
+    chunk.revision = revision;
   }
-  chunks_.back()->states.push_back(last_);
+  last_ = {.index = entries.back().index.value(), .term = entries.back().term.value(), .revision = revision};
   while (bytes_ > most_bytes_) PopFront();
+}
+
+void RecentLog::Skip(const State& state) {
+  const absl::MutexLock lock(&mutex_);
+  last_ = skipped_ = state;
+}
+
+RecentLog::State RecentLog::skipped() const {
+  const absl::MutexLock lock(&mutex_);
+  return skipped_;
 }
 
 void RecentLog::Begin() {
@@ -45,7 +51,6 @@ void RecentLog::ForgetTo(uint64_t index) {
   // Somebody may be reading it.
   auto rest = std::make_shared<Chunk>(*chunks_.front());
   rest->DropTo(index);
-  std::erase_if(rest->states, [index](const State& state) { return state.index <= index; });
   bytes_ -= chunks_.front()->encoded.size() - rest->encoded.size();
   chunks_.front() = std::move(rest);
 }
@@ -65,11 +70,16 @@ std::vector<std::shared_ptr<const RecentLog::Chunk>> RecentLog::After(uint64_t i
   return found;
 }
 
-raft::Term RecentLog::TermOf(uint64_t index) const {
+Chunks RecentLog::Between(uint64_t first, uint64_t last) {
   const absl::MutexLock lock(&mutex_);
-  const auto chunk = std::ranges::find_if(
-      chunks_, [index](const auto& one) { return one->first <= index && index <= one->last; });
-  return chunk == chunks_.end() ? raft::Term(0) : (*chunk)->TermOf(index);
+  const auto end =
+      std::ranges::upper_bound(chunks_, last, {}, [](const auto& chunk) { return chunk->first; });
+  if (end == chunks_.begin() || (*(end - 1))->last < last) return {};
+  if (end == chunks_.end()) open_ = false;
+  auto begin = end - 1;
+  while (begin != chunks_.begin() && (*begin)->first > first && (*(begin - 1))->last + 1 == (*begin)->first)
+    --begin;
+  return {begin, end};
 }
 
 RecentLog::State RecentLog::last() const {

@@ -20,10 +20,11 @@ class RecentLog {
   /// Where the store stood behind an entry.
   struct State {
     uint64_t index = 0;
+    uint64_t term = 0;
     int64_t revision = 0;
   };
   struct Chunk : LogChunk {
-    std::vector<State> states;  ///< Invariant: the last one is the last entry's
+    int64_t revision = 0;  ///< behind its last entry, or some entries later
   };
 
   /// Beyond `most_bytes` the oldest are forgotten.
@@ -31,14 +32,19 @@ class RecentLog {
 
   /// In the order of the log; `revision`: behind the last one.
   void Add(std::span<const raft::Entry> entries, int64_t revision);
+  /// A snapshot has taken the member there.
+  void Skip(const State& state);
   void ForgetTo(uint64_t index);
 
   /// What follows `index`, of which `bytes` are enough; nothing where the first of it was forgotten. It stays
   /// until ForgetTo.
   std::vector<std::shared_ptr<const Chunk>> After(uint64_t index, size_t bytes);
-  /// 0 where that entry is not here.
-  raft::Term TermOf(uint64_t index) const;
+  /// The entries from `first` to `last` and some around them. Less at the front where that was forgotten;
+  /// nothing where `last` is not here.
+  Chunks Between(uint64_t first, uint64_t last);
   State last() const;
+  /// Of the last Skip.
+  State skipped() const;
   size_t bytes() const;
 
  private:
@@ -50,6 +56,7 @@ class RecentLog {
   std::deque<std::shared_ptr<Chunk>> chunks_ ABSL_GUARDED_BY(mutex_);
   bool open_ ABSL_GUARDED_BY(mutex_) = false;  ///< nobody else has the last chunk
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  State skipped_ ABSL_GUARDED_BY(mutex_);
   State last_ ABSL_GUARDED_BY(mutex_);  ///< also where it was forgotten
 };
 

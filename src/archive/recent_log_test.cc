@@ -24,7 +24,7 @@ std::vector<raft::Entry> EntriesOf(const std::vector<std::shared_ptr<const Recen
   if (chunks.empty()) return {};
   const Position mark = {.index = chunks.back()->last, .revision = 1, .unix_ms = 1};
   const std::string object =
-      EncodeLog(ClusterId(1), {.chunks = {chunks.begin(), chunks.end()}, .marks = {mark}});
+      EncodeLog(ClusterId(1), {.chunks = {chunks.begin(), chunks.end()}, .marks = {mark}, .previous = {}});
   return DecodeLog(ClusterId(1), object)->entries;
 }
 
@@ -39,15 +39,15 @@ RC_GTEST_PROP(RecentLog, GivesWhatFollowsWhateverWasForgotten, ()) {
     if (*rc::gen::inRange(0, 3) > 0) continue;
     forgotten = *rc::gen::inRange<uint64_t>(forgotten, last + 1);
     log.ForgetTo(forgotten);
-    RC_ASSERT(log.TermOf(forgotten) == raft::Term(0));
+    RC_ASSERT(log.Between(forgotten, forgotten).empty());
     const auto chunks = log.After(forgotten, *rc::gen::element(size_t{1}, size_t{64} << 20));
     const std::vector<raft::Entry> found = EntriesOf(chunks);
     RC_ASSERT(found.empty() == (forgotten == last));
     for (size_t i = 0; i < found.size(); ++i) RC_ASSERT(found[i] == EntryOf(forgotten + 1 + i));
     for (const auto& chunk : chunks) {
-      RC_ASSERT(chunk->states.back().index == chunk->last);
-      RC_ASSERT(log.TermOf(chunk->first) == EntryOf(chunk->first).term);
-      RC_ASSERT(std::ranges::is_sorted(chunk->states, {}, &RecentLog::State::index));
+      RC_ASSERT(chunk->revision >= static_cast<int64_t>(10 * chunk->last));
+      RC_ASSERT(log.Between(0, chunk->last).front()->first == forgotten + 1);
+      RC_ASSERT(log.Between(chunk->first, chunk->last) == Chunks{chunk});
     }
   }
   RC_ASSERT(log.last().index == last);
@@ -62,7 +62,7 @@ TEST(RecentLog, ForgetsTheOldestBeyondItsBound) {
     ASSERT_LE(log.bytes(), 2 * kPackedTogether);
   }
   EXPECT_TRUE(log.After(0, 1).empty());
-  EXPECT_EQ(log.TermOf(100), EntryOf(100).term);
+  EXPECT_EQ(log.Between(100, 100).size(), 1);
 }
 
 TEST(RecentLog, EndsAtWhatWasNotApplied) {

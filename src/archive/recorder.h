@@ -20,7 +20,6 @@ class Recorder final : public member::History {
     executor_.Post([this] { Save(); });
   }
 
-  const Moments& moments() const { return moments_; }
   /// Before the member starts.
   void SetArchiver(std::unique_ptr<Archiver> archiver) { archiver_ = std::move(archiver); }
   Archiver* archiver() const { return archiver_.get(); }
@@ -30,27 +29,33 @@ class Recorder final : public member::History {
     executor_.Post([this] { moments_.Save(); });
   }
 
-  void OnApplied(std::span<const raft::Entry> entries, int64_t before, int64_t after) override {
-    if (entries.empty()) return;
-    // The revisions that these entries made begin behind `before`; where they made none, the next ones do.
-    moments_.Add(entries.front().index.value(), before + 1, executor_.clock().WallNow(), user_);
-    if (archiver_ != nullptr) archiver_->Take(entries, after);
+  void Connect(const apply::RevisionTimes* times) override { times_ = times; }
+  void OnApplied(std::span<const raft::Entry> entries, int64_t revision) override {
+    if (archiver_ != nullptr) archiver_->Take(entries, revision);
   }
-  void OnWriter(raft::Index index, int64_t revision, std::string_view user) override {
-    if (user == user_) return;
-    user_ = user;
-    moments_.Add(index.value(), revision, executor_.clock().WallNow(), user);
+  void OnInstalled(raft::EntryId entry, int64_t revision) override {
+    if (archiver_ != nullptr)
+      archiver_->Skip({.index = entry.index.value(), .term = entry.term.value(), .revision = revision});
   }
-  std::optional<std::chrono::nanoseconds> ArchiveLag() const override {
-    if (archiver_ == nullptr) return std::nullopt;
-    return archiver_->Lag();
+  void OnRevision(raft::Index index, int64_t revision, int64_t unix_seconds, std::string_view user) override {
+    moments_.Add(index.value(), revision, unix_seconds, user);
+  }
+  std::optional<member::ArchiveStatus> archive() const override {
+    return archiver_ == nullptr ? std::nullopt : std::optional(archiver_->status());
   }
   std::optional<member::Moment> MomentOf(int64_t revision) const override {
-    const std::optional<Moments::Note> note = moments_.OfRevision(revision);
-    if (!note) return std::nullopt;
-    return member::Moment{.time = WallTime(std::chrono::milliseconds(note->unix_ms)), .user = note->user};
+    const Moments::Note note = moments_.OfRevision(revision).value_or(Moments::Note());
+    const std::chrono::seconds time(times_->TimeOf(revision).value_or(note.unix_ms / 1000));
+    if (time.count() == 0 && note.user.empty()) return std::nullopt;
+    return member::Moment{.time = WallTime(time), .user = note.user};
   }
-  std::optional<int64_t> RevisionAt(WallTime time) const override { return moments_.RevisionAt(time); }
+  absl::StatusOr<int64_t> RevisionAt(int64_t unix_seconds, bool is_alone) const override {
+    const int64_t now =
+        std::chrono::floor<std::chrono::seconds>(executor_.clock().WallNow().time_since_epoch()).count();
+    absl::StatusOr<int64_t> revision = times_->RevisionAt(unix_seconds, now);
+    return is_alone && absl::IsNotFound(revision.status()) ? moments_.RevisionAt(unix_seconds, now)
+                                                           : revision;
+  }
 
  private:
   void Save() {
@@ -61,7 +66,7 @@ class Recorder final : public member::History {
   Moments moments_;
   std::unique_ptr<Archiver> archiver_;
   Executor& executor_;
-  std::string user_;  // of the applier
+  const apply::RevisionTimes* times_ = nullptr;
 };
 
 }  // namespace kvorum::archive

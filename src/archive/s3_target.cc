@@ -41,12 +41,14 @@ std::string Variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-}  // namespace
+std::unique_ptr<Target> OpenDirectory(std::string directory, Env* env) {
+  return NewImpatientTarget(NewDirectoryTarget(std::move(directory), env), std::chrono::minutes(5));
+}
 
-absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, Env* env) {
+absl::StatusOr<std::unique_ptr<Target>> OpenPlace(const std::string& place, Env* env) {
   constexpr std::string_view kS3 = "s3://";
   constexpr std::string_view kFile = "file://";
-  if (place.starts_with(kFile)) return NewDirectoryTarget(place.substr(kFile.size()), env);
+  if (place.starts_with(kFile)) return OpenDirectory(place.substr(kFile.size()), env);
   if (!place.starts_with(kS3)) {
     // "s3:/bucket" is a typing error, not a directory.
     const size_t colon = place.find_first_of(":/");
@@ -55,7 +57,7 @@ absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, Env
       return absl::InvalidArgumentError(
           fmt::format("\"{}\" is neither a directory nor s3://BUCKET/PREFIX", place));
     }
-    return NewDirectoryTarget(place, env);
+    return OpenDirectory(place, env);
   }
   const std::string rest = place.substr(kS3.size());
   const size_t slash = std::min(rest.find('/'), rest.size());
@@ -65,6 +67,15 @@ absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, Env
   if (slash == 0) return absl::InvalidArgumentError(fmt::format("\"{}\" names no bucket", place));
   KVORUM_ASSIGN_OR_RETURN(auto bucket, s3::Bucket::Open(rest.substr(0, slash), s3::Settings(&Variable, env)));
   return std::make_unique<S3Target>(std::move(bucket), std::move(prefix));
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, const std::string& key_file,
+                                                   Env* env) {
+  KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<Target> target, OpenPlace(place, env));
+  if (key_file.empty()) return target;
+  return NewEncryptedTarget(std::move(target), key_file, env);
 }
 
 }  // namespace kvorum::archive

@@ -34,9 +34,21 @@ class Target {
   virtual void GiveUpAfter(std::chrono::nanoseconds /*time*/) {}
 };
 
-/// "s3://bucket/prefix", or a directory, also as "file:///…". Errors: InvalidArgument.
-absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, Env* env);
+/// "s3://bucket/prefix", or a directory, also as "file:///…". With a `key_file` its objects are encrypted.
+/// `env` lives as long as the process. Errors: InvalidArgument, and those of the file.
+absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, const std::string& key_file,
+                                                   Env* env);
 
 std::unique_ptr<Target> NewDirectoryTarget(std::string directory, Env* env);
+
+/// Makes each call on a thread of its own, and gives it up after `patience`: a file system over the network
+/// can hang for good. Calls fail while such a one is left.
+std::unique_ptr<Target> NewImpatientTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds patience);
+
+/// Encrypts and authenticates each object with its name (docs/formats.md, "Archive"). The file is read again
+/// for each, so that keys can be changed. Errors of Read: LacksKey, IsNotEncrypted,
+/// and DataLoss for what was changed.
+absl::StatusOr<std::unique_ptr<Target>> NewEncryptedTarget(std::unique_ptr<Target> inner,
+                                                           std::string key_file, Env* env);
 
 }  // namespace kvorum::archive

@@ -32,7 +32,7 @@ class DamageTest : public ::testing::Test {
     auto opened = OpenLmdbBackend({.directory = directory_.path(),
                                    .durable_at_close = true,
                                    .on_damage = [this](const absl::Status&) { ++reports_; }});
-    if (opened.ok()) backend_ = *std::move(opened);
+    if (opened.ok()) backend_.swap(*opened);
     return opened.status();
   }
   absl::Status Commit() {

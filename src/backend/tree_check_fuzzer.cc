@@ -7,7 +7,7 @@
 
 /// The input is the record of a table, and small pages.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  using namespace kvorum::backend;
+  using namespace kvorum::backend;  // NOLINT: a fuzzer's one function
   constexpr size_t kPageBytes = 64;
   std::string_view input(reinterpret_cast<const char*>(data), size);
   const std::optional<lmdb::Tree> tree = lmdb::Load<lmdb::Tree>(input);

@@ -66,6 +66,9 @@
   X(kProposesLate, "proposes-late", "a leader takes proposals that were meant for the one before it")        \
   X(kArchiveSkips, "archive-skips", "the archive goes on behind entries that could not be written")          \
   X(kArchivePurgesLog, "archive-purges-log", "the log is removed before the archive has it")                 \
+  X(kForkUnseen, "fork-unseen", "a log that reaches the archive's end is taken for its continuation")        \
+  X(kDamageUnmended, "damage-unmended", "the archiver does not read what it has written")                    \
+  X(kClockTrusted, "clock-trusted", "times from a clock that has jumped are believed")                       \
   X(kRetentionIgnored, "retention-ignored", "automatic compaction keeps no history")                         \
   X(kFloorIgnored, "floor-ignored", "a member that has lost its log votes for any candidate")                \
   X(kMatchKept, "match-kept", "a leader goes on believing in the log that a follower has lost")              \

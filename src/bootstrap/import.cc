@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/synchronization/notification.h"
+#include "apply/revision_times.h"
 #include "base/status.h"
 #include "base/version.h"
 #include "bbolt/bbolt.h"
@@ -91,7 +92,9 @@ class Importer {
       backend_.Replace(std::move(source.view), source.position, std::move(done));
     }));
     if (members) KVORUM_RETURN_IF_ERROR(WriteMembers(*members));
-    return from_etcd ? SetAside() : absl::OkStatus();
+    if (!from_etcd) return absl::OkStatus();
+    KVORUM_RETURN_IF_ERROR(DropLogClock());
+    return SetAside();
   }
 
  private:
@@ -185,6 +188,13 @@ class Importer {
     }
     if (!copy.version().empty()) roster.version = copy.version();
     copy.Restore(roster);
+    return WaitFor([&](absl::AnyInvocable<void(absl::Status)> done) { backend_.Commit(std::move(done)); });
+  }
+
+  absl::Status DropLogClock() {
+    if (!backend_.NewReadView()->Get(Bucket::kCluster, apply::kLogClockKey).value_or(""))
+      return absl::OkStatus();
+    backend_.Delete(Bucket::kCluster, apply::kLogClockKey);
     return WaitFor([&](absl::AnyInvocable<void(absl::Status)> done) { backend_.Commit(std::move(done)); });
   }
 

@@ -12,6 +12,7 @@ namespace {
 
 constexpr const char* kPeersName = "/peers";
 constexpr const char* kRepairName = "/repair";
+constexpr const char* kOriginName = "/origin";
 
 enum FileField : uint8_t { kChecksum = 1, kData };
 enum PeersField : uint8_t { kPeersCluster = 1, kPeersId, kPeer };
@@ -156,6 +157,15 @@ absl::Status WriteNote(Env& env, const std::string& member_dir, const PeerNote& 
 absl::Status WriteNote(Env& env, const std::string& member_dir, const RepairNote& note) {
   if (note.stage != RepairNote::Stage::kNone) return Replace(env, member_dir + kRepairName, EncodeNote(note));
   return env.RemoveFile(member_dir + kRepairName);
+}
+
+std::string ReadOrigin(Env& env, const std::string& member_dir) {
+  const std::string content = env.ReadFile(member_dir + kOriginName).value_or("");
+  return std::string(Unseal(content).value_or(""));
+}
+
+absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin) {
+  return Replace(env, member_dir + kOriginName, Seal(origin));
 }
 
 }  // namespace kvorum::bootstrap

@@ -14,7 +14,7 @@
 
 namespace kvorum::bootstrap {
 
-// Two small files in the member's directory, which outlast a repair (docs/formats.md, "Notes"). Each is
+// Small files in the member's directory, which outlast a repair (docs/formats.md, "Notes"). Each is
 // replaced as a whole, durably.
 
 /// What a member remembers of its cluster, outside of the log and the database.
@@ -71,5 +71,10 @@ absl::StatusOr<RepairNote> ReadRepairNote(Env& env, const std::string& member_di
 absl::Status WriteNote(Env& env, const std::string& member_dir, const PeerNote& note);
 /// Removes the file for Stage::kNone.
 absl::Status WriteNote(Env& env, const std::string& member_dir, const RepairNote& note);
+
+/// The point that a restore has made this member from, in words; empty if there was none, or the note is
+/// damaged. Members of different origins have different data under the same log.
+std::string ReadOrigin(Env& env, const std::string& member_dir);
+absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin);
 
 }  // namespace kvorum::bootstrap

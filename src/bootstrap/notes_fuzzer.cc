@@ -9,7 +9,7 @@
 #include "bootstrap/notes.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  using namespace kvorum;
+  using namespace kvorum;  // NOLINT: a fuzzer's one function
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   std::string sealed;  // with the right checksum, which the fuzzer would never find
   wire::AppendUint(sealed, 1, Crc32c(0, input));

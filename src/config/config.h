@@ -131,6 +131,7 @@ struct Config {
   uint64_t auth_token_ttl_seconds;
   std::string auth_limits;  ///< see api_v3::UserLimits
   std::string archive;      ///< empty: none
+  std::string archive_key_file;
   Duration archive_base_interval;
   Duration archive_keep;  ///< 0: everything
   uint64_t archive_keep_bytes = 0;

@@ -324,6 +324,8 @@ FlagSection ArchiveSection() {
                "never)."},
               {"archive", Kind::kString, "", "archive", &Config::archive,
                "Directory or S3 bucket (s3://BUCKET/PREFIX) in which every committed change is kept."},
+              {"archive-key-file", Kind::kString, "", "archive-key-file", &Config::archive_key_file,
+               "File with the keys that encrypt the archive, one per line. The first is used for writing."},
               {"archive-base-interval", Kind::kDuration, "24h0m0s", "archive-base-interval",
                &Config::archive_base_interval, "Time between full copies of the state in the archive."},
               {"archive-keep", Kind::kDuration, "0s", "archive-keep", &Config::archive_keep,

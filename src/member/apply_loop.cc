@@ -30,6 +30,7 @@ ApplyLoop::ApplyLoop(const Parts& parts, const MemberOptions& options, const Por
     : parts_(parts), options_(options), ports_(ports), entries_(parts.state) {
   last_snapshot_ = last_cut_ = parts.snapshot_index.value();
   bytes_since_cut_ = kCutIntervalBytes;  // the snapshot's data is in memory until the first cut
+  if (ports_.history != nullptr) ports_.history->Connect(&parts_.state->times());
 }
 
 void ApplyLoop::Start() {
@@ -86,7 +87,6 @@ void ApplyLoop::OnLeadershipLost() { parts_.state->lessor().Demote(); }
 bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
   entry_start_ = ports_.clock->Now();
   const uint64_t done = ports_.backend->applied().index;
-  const int64_t revision_before = parts_.state->store().current_revision();
   for (const raft::Entry& entry : entries) {
     bytes_since_cut_ += entry.data.size();
     // What the database has already was applied in an earlier run.
@@ -101,18 +101,17 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
     if (answers_.size() >= kMaxAnswers) parts_.requests->Deliver(answers_);
   }
   parts_.requests->Deliver(answers_);
-  if (ports_.history != nullptr) {
-    ports_.history->OnApplied(entries, revision_before, parts_.state->store().current_revision());
-  }
+  if (ports_.history != nullptr) ports_.history->OnApplied(entries, parts_.state->store().current_revision());
   return true;
 }
 
-void ApplyLoop::RememberWriter(const raft::Entry& entry, int64_t revision_before) {
-  const int64_t revision = parts_.state->store().current_revision();
-  if (revision == revision_before) return;
-  if (const auto view = apply::ParseEntry(entry.data.view())) {
-    ports_.history->OnWriter(entry.index, revision, view->username);
-  }
+void ApplyLoop::Remember(const raft::Entry& entry, const apply::EntryApplier::Outcome& outcome) {
+  const bool has_users = parts_.state->auth().enabled();
+  if (ports_.history == nullptr || (!has_users && !outcome.is_stamped)) return;
+  const std::optional<apply::EntryView> view =
+      has_users ? apply::ParseEntry(entry.data.view()) : std::nullopt;
+  ports_.history->OnRevision(entry.index, outcome.revision, parts_.state->times().clock().unix_seconds,
+                             view ? view->username : "");
 }
 
 absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
@@ -121,15 +120,13 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
     request = parts_.requests->Take(id);
     return request.done != nullptr;
   };
-  const bool remembers_writer = ports_.history != nullptr && parts_.state->auth().enabled();
-  const int64_t revision = remembers_writer ? parts_.state->store().current_revision() : 0;
   absl::StatusOr<apply::EntryApplier::Outcome> applied = entries_.Apply(entry, is_awaited);
   if (!applied.ok()) {
     loop_->Fail(applied.status());  // before `request` goes: its caller must not be answered from this thread
     return applied.status();
   }
   apply::EntryApplier::Outcome& outcome = *applied;
-  if (remembers_writer) RememberWriter(entry, revision);
+  if (outcome.revision != 0) Remember(entry, outcome);
   if (entry.type == raft::EntryType::kNormal && entry.data.empty()) {
     OnFirstOfTerm(entry.term);
     return absl::OkStatus();
@@ -230,12 +227,14 @@ void ApplyLoop::CopyHere(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> 
   SnapshotPoint here = PointHere(raft::Term(ports_.backend->applied().term));
   KVORUM_CHECK(here.index == raft::Index(ports_.backend->applied().index));
   auto give = [done = std::move(done), revision = parts_.state->store().current_revision(),
+               unix_seconds = parts_.state->times().clock().unix_seconds,
                database = ports_.backend->NewReadView()](SnapshotPoint point) mutable {
     done({.snapshot = {.data = std::move(point.data),
                        .metadata = {.conf_state = std::move(point.conf_state),
                                     .index = point.index,
                                     .term = point.term}},
           .revision = revision,
+          .unix_seconds = unix_seconds,
           .database = std::move(database)});
   };
   if (with_v2_keys) return WithData(std::move(here), std::move(give));
@@ -291,15 +290,25 @@ void ApplyLoop::Install(raft::Snapshot snapshot, absl::AnyInvocable<void()> inst
 void ApplyLoop::InstallNext() {
   if (installations_.empty() || stopped_ || parts_.shared->failed.load()) return;
   const uint64_t index = installations_.front().snapshot.metadata.index.value();
-  parts_.installer->Run(std::move(installations_.front().snapshot),
-                        [this, index](const absl::Status& status) {
-                          if (!status.ok()) return loop_->Fail(status);
-                          last_snapshot_ = last_cut_ = index;
-                          bytes_since_cut_ = kCutIntervalBytes;
-                          installations_.front().installed();
-                          installations_.pop_front();
-                          InstallNext();
-                        });
+  // Nothing is known of the revisions that it brings, but for what it says itself.
+  if (ports_.history != nullptr) {
+    ports_.history->OnRevision(raft::Index(parts_.shared->applied.load() + 1),
+                               parts_.state->store().current_revision() + 1, 0, "");
+  }
+  parts_.installer->Run(
+      std::move(installations_.front().snapshot), [this, index](const absl::Status& status) {
+        if (!status.ok()) return loop_->Fail(status);
+        if (ports_.history != nullptr) {
+          ports_.history->OnInstalled(
+              {.term = raft::Term(ports_.backend->applied().term), .index = raft::Index(index)},
+              parts_.state->store().current_revision());
+        }
+        last_snapshot_ = last_cut_ = index;
+        bytes_since_cut_ = kCutIntervalBytes;
+        installations_.front().installed();
+        installations_.pop_front();
+        InstallNext();
+      });
 }
 
 }  // namespace kvorum::member

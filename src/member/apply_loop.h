@@ -42,6 +42,9 @@ class ApplyLoop final : public replication::StateMachine {
 
   void Apply(std::vector<raft::Entry> entries, bool idle, absl::AnyInvocable<void()> applied) override;
   absl::Status Validate(const raft::Entry& entry) const override;
+  Bytes Stamp(const Bytes& data, int64_t unix_seconds) const override {
+    return apply::Stamped(data, unix_seconds);
+  }
   void OnLogDurable(raft::Index index) override { ports_.backend->LogReaches(index.value()); }
   void OnLeadershipLost() override;
   void SendSnapshot(raft::Message message) override;
@@ -61,7 +64,7 @@ class ApplyLoop final : public replication::StateMachine {
   /// False where the member cannot go on.
   bool ApplyNow(const std::vector<raft::Entry>& entries);
   absl::Status ApplyEntry(const raft::Entry& entry);
-  void RememberWriter(const raft::Entry& entry, int64_t revision_before);
+  void Remember(const raft::Entry& entry, const apply::EntryApplier::Outcome& outcome);
   void OnFirstOfTerm(raft::Term term);
   void Observe(const apply::EntryApplier::Outcome& outcome, apply::RequestId id);
   void DeliverConfChanges();

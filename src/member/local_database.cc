@@ -10,6 +10,7 @@ namespace {
 using backend::Bucket;
 
 bool IsSkipped(Bucket bucket, std::string_view key) {
+  if (bucket == Bucket::kCluster) return key.starts_with(apply::kTimesPrefix);  // which etcd does not write
   return bucket == Bucket::kMeta && (key == "term" || key == "consistent_index" || key == "storageVersion");
 }
 
@@ -56,6 +57,7 @@ void LocalDatabase::Read(absl::AnyInvocable<void(absl::StatusOr<DatabaseView>)> 
     // On the apply thread no entry is half applied, so the view and the position belong together.
     apply_executor_.Post([this, done = std::move(done)]() mutable {
       if (stopped_.load()) return done(StoppedError());
+      times_.Seal(store_.current_revision());
       done(DatabaseView{.view = backend_.NewReadView(), .position = backend_.applied()});
     });
   });

@@ -14,9 +14,10 @@ namespace kvorum::member {
 class LocalDatabase final : public Database {
  public:
   /// Borrows everything.
-  LocalDatabase(mvcc::Store* store, ApplyLoop* apply_loop, Compactor* compactor, Metrics* metrics,
+  LocalDatabase(apply::State* state, ApplyLoop* apply_loop, Compactor* compactor, Metrics* metrics,
                 const Ports& ports)
-      : store_(*store),
+      : store_(state->store()),
+        times_(state->times()),
         apply_loop_(*apply_loop),
         compactor_(*compactor),
         metrics_(*metrics),
@@ -40,6 +41,7 @@ class LocalDatabase final : public Database {
 
  private:
   mvcc::Store& store_;
+  apply::RevisionTimes& times_;
   ApplyLoop& apply_loop_;
   Compactor& compactor_;
   Metrics& metrics_;

@@ -30,6 +30,7 @@ namespace kvorum::member {
 struct StateCopy {
   raft::Snapshot snapshot;  ///< position, configuration, and the tree of the v2 API as its data
   int64_t revision = 0;
+  int64_t unix_seconds = 0;  ///< of apply::LogClock
   std::unique_ptr<backend::ReadView> database;
 };
 

@@ -15,6 +15,7 @@ namespace {
 
 /// What a request that does not say means.
 constexpr std::string_view kOldestVersion = "2.0.0";
+constexpr std::string_view kOriginHeader = "x-kvorum-restored-to";
 
 absl::StatusOr<cluster::Version> VersionHeader(const http::Request& request, std::string_view name) {
   const std::string_view* text = request.Find(name);
@@ -33,8 +34,9 @@ std::optional<uint64_t> ParseId(std::string_view text) {
   return id;
 }
 
-Identity::Identity(MemberId local, ClusterId cluster, const std::vector<std::string>& advertise_peer_urls)
-    : local_(local), cluster_text_(cluster::IdText(cluster.value())) {
+Identity::Identity(MemberId local, ClusterId cluster, const std::vector<std::string>& advertise_peer_urls,
+                   std::string origin)
+    : local_(local), cluster_text_(cluster::IdText(cluster.value())), origin_(std::move(origin)) {
   const std::string version(kApiVersion);
   cluster_header_ = {{"x-etcd-cluster-id", cluster_text_}};
   stream_headers_ = {{"x-etcd-cluster-id", cluster_text_},
@@ -46,6 +48,7 @@ Identity::Identity(MemberId local, ClusterId cluster, const std::vector<std::str
                       {"x-min-cluster-version", std::string(kMinClusterVersion)},
                       {std::string(kTakesRecords), "1"},
                       {"x-etcd-cluster-id", cluster_text_}};
+  if (!origin_.empty()) request_headers_.emplace_back(kOriginHeader, origin_);
   if (!advertise_peer_urls.empty()) {
     request_headers_.emplace_back("x-peerurls", fmt::format("{}", fmt::join(advertise_peer_urls, ",")));
   }
@@ -58,6 +61,12 @@ absl::Status Identity::Check(const http::Request& request) const {
   if (server < *cluster::ParseVersion(kMinClusterVersion) ||
       min_cluster > cluster::ParseVersion(kApiVersion)->Cluster()) {
     return absl::FailedPreconditionError(std::string(kIncompatibleVersion));
+  }
+  const std::string_view* origin = request.Find(kOriginHeader);
+  if (origin != nullptr && !origin_.empty() && *origin != origin_) {
+    return absl::FailedPreconditionError(fmt::format(
+        "{}: {:x} to {}, {:x} to {}. Restore all of them to the same one, for example with --all-members",
+        kOtherOrigin, local_.value(), origin_, SenderOf(request).id.value_or(0), *origin));
   }
   const std::string_view* cluster = request.Find("x-etcd-cluster-id");
   if (cluster == nullptr || *cluster != cluster_text_) {

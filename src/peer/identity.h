@@ -16,6 +16,8 @@ namespace kvorum::peer {
 
 inline constexpr std::string_view kIncompatibleVersion = "incompatible version";
 inline constexpr std::string_view kClusterIdMismatch = "cluster ID mismatch";
+/// The two points follow.
+inline constexpr std::string_view kOtherOrigin = "the members were restored to different points";
 
 /// Of a stream's response: its sender takes proposals in the term alone that they are meant for. A member of
 /// Kvorum.
@@ -31,7 +33,8 @@ std::optional<uint64_t> ParseId(std::string_view text);
 
 class Identity {
  public:
-  Identity(MemberId local, ClusterId cluster, const std::vector<std::string>& advertise_peer_urls);
+  Identity(MemberId local, ClusterId cluster, const std::vector<std::string>& advertise_peer_urls,
+           std::string origin = {});
 
   MemberId local() const { return local_; }
   /// What a request carries.
@@ -40,13 +43,14 @@ class Identity {
   const http::Headers& stream_headers() const { return stream_headers_; }
   const http::Headers& cluster_header() const { return cluster_header_; }
 
-  /// Whether the sender's version and cluster go with ours. Errors: FailedPrecondition with one of the texts
-  /// above; InvalidArgument for a version that is none.
+  /// Whether the sender's version, origin and cluster go with ours. Errors: FailedPrecondition with one of
+  /// the texts above; InvalidArgument for a version that is none.
   absl::Status Check(const http::Request& request) const;
 
  private:
   const MemberId local_;
   const std::string cluster_text_;
+  const std::string origin_;
   http::Headers request_headers_;
   http::Headers stream_headers_;
   http::Headers cluster_header_;

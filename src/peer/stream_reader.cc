@@ -109,6 +109,7 @@ std::string StreamReader::Refusal() {
                          cluster::IdText(hub_->identity().local().value()));
     case kPreconditionFailed:
       if (refusal_.body == kIncompatibleVersion || refusal_.body == kClusterIdMismatch) return refusal_.body;
+      if (refusal_.body.starts_with(kOtherOrigin)) return refusal_.body;
       return fmt::format("unhandled error \"{}\" when precondition failed", refusal_.body);
     default:
       return fmt::format("unhandled stream status code: {}", http_status_);
@@ -118,6 +119,10 @@ std::string StreamReader::Refusal() {
 void StreamReader::LogRefusal() {
   if (refusal_.body == logged_refusal_) return;
   logged_refusal_ = refusal_.body;
+  if (refusal_.body.starts_with(kOtherOrigin)) {
+    KVORUM_LOG(hub_->logger(), kError, "another member refuses this one", {"error", refusal_.body});
+    return;
+  }
   KVORUM_LOG(hub_->logger(), kWarn,
              refusal_.body == kClusterIdMismatch
                  ? "request sent was ignored by remote peer due to cluster ID mismatch"

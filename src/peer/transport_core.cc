@@ -45,7 +45,7 @@ std::string RefusalJson(std::string_view objection) {
 
 TransportCore::TransportCore(const TransportOptions& options)
     : options_(options),
-      identity_(options.local, options.cluster, options.advertise_peer_urls),
+      identity_(options.local, options.cluster, options.advertise_peer_urls, options.origin),
       metrics_(options.metrics != nullptr ? *options.metrics : unused_metrics_, local()),
       client_(options.loop, {.dial_timeout = options.dial_timeout,
                              .max_idle_connections = kIdleConnections,

@@ -132,7 +132,10 @@ bool TransportHandler::Refuse(const http::Request& request, http::ResponseWriter
     writer.Abort(http::kHttp2Cancel);
     return true;
   }
-  if (core_->MayLogRefusal()) {
+  if (std::string(status.message()).starts_with(kOtherOrigin)) {
+    if (core_->MayLogRefusal())
+      KVORUM_LOG(core_->logger(), kError, "refused another member", {"error", std::string(status.message())});
+  } else if (core_->MayLogRefusal()) {
     KVORUM_LOG(core_->logger(), kWarn,
                std::string(status.message()) == kClusterIdMismatch
                    ? "request cluster ID mismatch"

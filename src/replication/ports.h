@@ -19,6 +19,8 @@ class StateMachine {
 
   /// Returns an error if members could not apply `entry`, which another member proposed. Thread-safe.
   virtual absl::Status Validate(const raft::Entry& entry) const = 0;
+  /// The data of a proposal, with the time at which this leader orders it.
+  virtual Bytes Stamp(const Bytes& data, int64_t unix_seconds) const = 0;
   /// Takes committed entries in order, and calls `applied`, on any thread, when their effects are visible.
   /// `idle` says that the Raft thread has nothing else to do, so quick entries may be applied inside the
   /// call.

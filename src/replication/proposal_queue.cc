@@ -15,9 +15,11 @@ constexpr size_t kUsualProposals = 256;
 
 }  // namespace
 
-ProposalQueue::ProposalQueue(Core* core, Waiters* waiters, const Transport* transport, const Clock* clock,
+ProposalQueue::ProposalQueue(Core* core, const StateMachine* state_machine, Waiters* waiters,
+                             const Transport* transport, const Clock* clock,
                              std::chrono::nanoseconds request_timeout)
     : core_(*core),
+      state_machine_(*state_machine),
       waiters_(*waiters),
       transport_(transport),
       clock_(*clock),
@@ -33,7 +35,13 @@ void ProposalQueue::AddForwarded(raft::Message&& message) {
   if (!LostProposals::IsFor(message, core_.LedTerm())) return;
   const bool changes_conf =
       message.entries.size() == 1 && message.entries[0].type != raft::EntryType::kNormal;
-  if (!changes_conf || !core_.is_leader()) return core_.Step(std::move(message));
+  if (!changes_conf || !core_.is_leader()) {
+    const auto step = [&] { core_.Step(std::move(message)); };
+    const auto request = std::ranges::find_if(message.entries, [](const raft::Entry& entry) {
+      return entry.type == raft::EntryType::kNormal && !entry.data.empty();
+    });
+    return request == message.entries.end() ? step() : ProposeStamped(&request->data, step);
+  }
   if (conf_changes_.size() >= kMaxForwardedConfChanges) return;
   conf_changes_.push_back({.message = std::move(message), .deadline = clock_.Now() + request_timeout_});
 }
@@ -61,6 +69,18 @@ void ProposalQueue::Propose(bool log_is_behind) {
   ProposeConfChanges();
 }
 
+void ProposalQueue::ProposeStamped(Bytes* first, absl::FunctionRef<void()> propose) {
+  const raft::Term term = core_.LedTerm();
+  if (term == raft::Term(0)) return propose();
+  const int64_t second =
+      std::chrono::floor<std::chrono::seconds>(clock_.WallNow().time_since_epoch()).count();
+  if (stamped_ == std::pair(term, second)) return propose();
+  *first = state_machine_.Stamp(*first, second);
+  const raft::Index end = core_.node().raft().log().LastIndex();
+  propose();
+  if (core_.node().raft().log().LastIndex() > end) stamped_ = {term, second};
+}
+
 void ProposalQueue::ProposeEntries() {
   raft::RawNode& node = core_.node();
   const raft::NodeId leader = node.soft_state().lead;
@@ -78,7 +98,9 @@ void ProposalQueue::ProposeEntries() {
     }
     const auto end = proposals_.begin() + std::ssize(batch);
     // Refused while too much is uncommitted or leadership is moving. A later turn tries again.
-    if (!node.ProposeBatch(std::move(batch)).ok()) return;
+    bool is_taken = false;
+    ProposeStamped(batch.data(), [&] { is_taken = node.ProposeBatch(std::move(batch)).ok(); });
+    if (!is_taken) return;
     if (notes) {
       for (auto proposal = proposals_.begin(); proposal != end; ++proposal) lost_.Note(proposal->id);
     }

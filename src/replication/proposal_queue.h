@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "replication/core.h"
@@ -15,8 +16,8 @@ namespace kvorum::replication {
 class ProposalQueue {
  public:
   /// Borrows everything. `transport` is null if there are no other members.
-  ProposalQueue(Core* core, Waiters* waiters, const Transport* transport, const Clock* clock,
-                std::chrono::nanoseconds request_timeout);
+  ProposalQueue(Core* core, const StateMachine* state_machine, Waiters* waiters, const Transport* transport,
+                const Clock* clock, std::chrono::nanoseconds request_timeout);
 
   void Add(Proposal&& proposal);
   void Add(ConfChangeProposal&& change) { conf_changes_.push_back(std::move(change)); }
@@ -39,10 +40,14 @@ class ProposalQueue {
  private:
   void Drop(absl::FunctionRef<bool(const Proposal&)> which);
   bool IsStale(const Proposal& proposal) const;
+  /// A leader stamps the first proposal of its term, and of each second. `propose` gives the core what begins
+  /// with `*first`.
+  void ProposeStamped(Bytes* first, absl::FunctionRef<void()> propose);
   void ProposeEntries();
   void ProposeConfChanges();
 
   Core& core_;
+  const StateMachine& state_machine_;
   Waiters& waiters_;
   const Transport* const transport_;
   const Clock& clock_;
@@ -53,6 +58,7 @@ class ProposalQueue {
   /// The core takes one at a time, and would drop the others.
   std::deque<ConfChangeProposal> conf_changes_;
   LostProposals lost_;
+  std::pair<raft::Term, int64_t> stamped_;  ///< the term and second of the last stamp in the log
 };
 
 }  // namespace kvorum::replication

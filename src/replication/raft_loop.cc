@@ -44,7 +44,7 @@ RaftLoop::RaftLoop(std::unique_ptr<Core> core, std::unique_ptr<raft::MemoryStora
             .clock = &ports.executor->clock(),
             .on_failure = [this](const absl::Status& status) { Fail(status); }},
            std::move(log), options),
-      proposals_(core_.get(), ports.waiters, ports.transport, &ports.executor->clock(),
+      proposals_(core_.get(), ports.state_machine, ports.waiters, ports.transport, &ports.executor->clock(),
                  options.request_timeout()),
       reads_({.core = core_.get(),
               .inbox = &inbox_,

@@ -6,6 +6,7 @@
 #include "absl/synchronization/notification.h"
 #include "backend/lmdb_backend.h"
 #include "base/status.h"
+#include "bootstrap/notes.h"
 #include "peer/calls.h"
 #include "server/settings.h"
 
@@ -79,8 +80,9 @@ absl::Status SystemPlatform::DefragmentAtStart() {
 }
 
 absl::StatusOr<std::unique_ptr<archive::Target>> SystemPlatform::OpenArchive() {
-  if (config_.archive.empty()) return nullptr;
-  return archive::OpenTarget(config_.archive, &env());
+  if (!config_.archive.empty()) return archive::OpenTarget(config_.archive, config_.archive_key_file, &env());
+  if (config_.archive_key_file.empty()) return nullptr;
+  return absl::InvalidArgumentError("--archive-key-file needs --archive");
 }
 
 wal::LogStorage* SystemPlatform::OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) {
@@ -100,6 +102,7 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.local = prepared.start.id;
   options.cluster = prepared.start.cluster_id;
   options.advertise_peer_urls = config::Texts(config_.initial_advertise_peer_urls);
+  options.origin = bootstrap::ReadOrigin(env(), prepared.layout.member_dir);
   options.dial_timeout = DialTimeout(config_);
   options.tls = parts_.peer_tls;
   options.snap_dir = prepared.layout.snap_dir;

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "absl/strings/match.h"
 #include "apply/errors.h"
 #include "gtest/gtest.h"
 #include "sim/client.h"
@@ -123,6 +124,7 @@ TEST(SimNode, AMemberDoesNotStartFromADatabaseThatTheLogDoesNotReachBackTo) {
   std::unique_ptr<backend::MemoryBackend> current = node.CopyDatabase();
   node.PutDatabase(std::move(old));
   EXPECT_TRUE(absl::IsDataLoss(node.Start()));
+  EXPECT_TRUE(absl::StrContains(node.Start().message(), "cannot repair itself"));
   node.PutDatabase(std::move(current));
   EXPECT_TRUE(node.Start().ok());
 }
@@ -143,8 +145,8 @@ TEST(SimNode, AMemberDoesNotStartWithoutItsSnapshotsWhereTheyAreDamaged) {
     ++flipped;
   }
   ASSERT_GT(flipped, 0u);
-  EXPECT_TRUE(absl::IsDataLoss(node.Start()));
-  EXPECT_TRUE(absl::IsDataLoss(node.Start()));  // nor when it is tried again
+  EXPECT_TRUE(absl::StrContains(node.Start().message(), "is damaged"));
+  EXPECT_TRUE(absl::StrContains(node.Start().message(), "is damaged"));  // nor when it is tried again
 }
 
 TEST(SimNode, AMemberDoesNotStartWithADatabaseAndNoLog) {

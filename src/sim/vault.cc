@@ -1,10 +1,9 @@
 #include "sim/vault.h"
 
+#include <algorithm>
 #include <utility>
 
-#include "archive/catalog.h"
-#include "archive/log_object.h"
-#include "base/hex.h"
+#include "archive/timeline.h"
 #include "fmt/format.h"
 
 namespace kvorum::sim {
@@ -14,7 +13,7 @@ class Vault::View final : public archive::Target {
   explicit View(Vault* vault) : vault_(*vault) {}
 
   absl::StatusOr<std::vector<Object>> List(const std::string& prefix) override {
-    if (!vault_.reachable_) return Away();
+    if (!Reach()) return Away();
     std::vector<Object> objects;
     for (auto it = vault_.objects_.lower_bound(prefix); it != vault_.objects_.end(); ++it) {
       if (!it->first.starts_with(prefix)) break;
@@ -23,23 +22,29 @@ class Vault::View final : public archive::Target {
     return objects;
   }
   absl::StatusOr<std::string> Read(const std::string& name) override {
-    if (!vault_.reachable_) return Away();
+    if (!Reach()) return Away();
     const auto found = vault_.objects_.find(name);
     if (found == vault_.objects_.end()) return absl::NotFoundError(name);
     return found->second;
   }
   absl::Status Write(const std::string& name, std::string_view content) override {
-    if (!vault_.reachable_) return Away();
-    vault_.objects_[name] = content;
-    return absl::OkStatus();
+    if (!Reach()) return Away();
+    const Fate fate = vault_.fate_ ? vault_.fate_() : Fate::kStored;
+    if (fate != Fate::kDropped) vault_.objects_[name] = content;
+    if (fate == Fate::kGarbled) vault_.objects_[name][content.size() / 2] ^= 1;
+    return fate == Fate::kStoredUnsaid ? Away() : absl::OkStatus();
   }
   absl::Status Remove(const std::string& name) override {
-    if (!vault_.reachable_) return Away();
+    if (!Reach()) return Away();
     vault_.objects_.erase(name);
     return absl::OkStatus();
   }
 
  private:
+  bool Reach() {
+    ++vault_.requests_;
+    return vault_.reachable_;
+  }
   static absl::Status Away() { return absl::UnavailableError("the archive is out of reach"); }
 
   Vault& vault_;
@@ -49,9 +54,11 @@ std::unique_ptr<archive::Target> Vault::NewTarget() { return std::make_unique<Vi
 
 uint64_t Vault::End() {
   View view(this);
-  const auto clusters = archive::ListClusters(view);
-  if (!clusters.ok() || clusters->empty()) return 0;
-  return archive::ReadCatalog(view, clusters->front())->End().index;
+  uint64_t end = 0;
+  for (const archive::Catalog& catalog :
+       archive::ReadCatalogs(view).value_or(std::vector<archive::Catalog>()))
+    end = std::max(end, catalog.End().index);
+  return end;
 }
 
 Violations Vault::Check(const History& history, Losses losses) {
@@ -61,21 +68,21 @@ Violations Vault::Check(const History& history, Losses losses) {
     if (event.kind == DurabilityEvent::Kind::kApplied) terms[event.index] = event.term;
   }
   View view(this);
-  const auto clusters = archive::ListClusters(view);
-  if (!clusters.ok()) return {"the archive cannot be listed in the end"};
-  for (const std::string& folder : *clusters) {
-    const archive::Catalog catalog = *archive::ReadCatalog(view, folder);
-    for (size_t i = 1; i < catalog.bases.size() && losses == Losses::kNone; ++i) {
-      uint64_t reached = catalog.bases[i - 1].at.index;
-      for (const archive::LogPiece& piece : catalog.After(reached)) reached = piece.last.index;
-      if (reached < catalog.bases[i].at.index) {
-        violations.push_back(fmt::format("the archive has a gap between entries {} and {}", reached,
-                                         catalog.bases[i].at.index));
-      }
+  const auto catalogs = archive::ReadCatalogs(view);
+  if (!catalogs.ok()) return {"the archive cannot be listed in the end"};
+  for (const archive::Catalog& catalog : *catalogs) {
+    const std::vector<archive::Catalog::Stretch> stretches = catalog.Stretches();
+    if (stretches.size() > 1 && losses == Losses::kNone) {
+      violations.push_back(fmt::format("the archive has a gap between entries {} and {}",
+                                       stretches[0].to.index, stretches[1].from.index));
     }
-    const ClusterId cluster(ParseHex(folder.substr(folder.find('-') + 1, 16)).value_or(0));
+    const kvorumpb::Parting parting = archive::ReadHead(view, catalog)->parting();
+    if (!parting.parent().empty() && (!parting.is_gap() || losses == Losses::kNone)) {
+      violations.push_back(fmt::format("the archive has a {} before timeline {}",
+                                       parting.is_gap() ? "gap" : "fork", catalog.timeline.Name()));
+    }
     for (const archive::LogPiece& piece : catalog.log) {
-      const auto part = archive::DecodeLog(cluster, *view.Read(piece.name));
+      const auto part = archive::ReadPiece(view, catalog.cluster, piece);
       if (!part.ok()) {
         violations.push_back(fmt::format("the archive's {}: {}", piece.name, part.status().ToString()));
         continue;

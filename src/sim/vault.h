@@ -1,6 +1,8 @@
 #pragma once
 
+#include <functional>
 #include <map>
+#include <memory>
 #include <string>
 
 #include "archive/target.h"
@@ -11,13 +13,25 @@ namespace kvorum::sim {
 /// Where the members of a cluster keep their archive: it outlives them all, and is out of reach at times.
 class Vault {
  public:
+  enum class Fate : uint8_t {
+    kStored,
+    kDropped,       ///< though the writer is told that it is stored
+    kGarbled,       ///< likewise
+    kStoredUnsaid,  ///< the writer is told that it has failed
+  };
+
   void SetReachable(bool reachable) { reachable_ = reachable; }
+  /// Decides what becomes of each write; null: all are stored.
+  void SetFate(std::function<Fate()> fate) { fate_ = std::move(fate); }
   /// As a process sees it.
   std::unique_ptr<archive::Target> NewTarget();
+  std::map<std::string, std::string>& objects() { return objects_; }
+  uint64_t requests() const { return requests_; }
 
   /// Whether those who alone had some entries may have left for good before the archive could be reached.
   enum class Losses : uint8_t { kNone, kMembersLeft };
-  /// What is wrong with it in the end: a gap without such a loss, or an entry that no member applied.
+  /// What is wrong with the archive of one history in the end: a gap without such a loss, a fork, or an entry
+  /// that no member applied.
   Violations Check(const History& history, Losses losses);
   /// The last log entry that it reaches.
   uint64_t End();
@@ -27,6 +41,8 @@ class Vault {
 
   std::map<std::string, std::string> objects_;
   bool reachable_ = true;
+  std::function<Fate()> fate_;
+  uint64_t requests_ = 0;
 };
 
 }  // namespace kvorum::sim

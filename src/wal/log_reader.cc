@@ -114,7 +114,7 @@ class Collector {
 
   absl::Status TakeSnapshot(std::string_view data) {
     KVORUM_ASSIGN_OR_RETURN(SnapshotRecord record, DecodeSnapshotRecord(data));
-    if (collect_ != Collect::kNoEntries && record.index == start_.index && record.term != start_.term) {
+    if (collect_ == Collect::kEverything && record.index == start_.index && record.term != start_.term) {
       return absl::DataLossError(fmt::format("wal: snapshot mismatch: term {} at index {}, expected {}",
                                              record.term, record.index, start_.term));
     }

@@ -32,7 +32,7 @@ enum class Collect : uint8_t {
   kEverything,
   kNoEntries,  ///< only what stands between them
   /// The log as it was before a later snapshot of a leader replaced it. Behind that, entries are missing, and
-  /// the commit index no longer speaks of those before.
+  /// the commit index no longer speaks of those before. The start's term is not looked at.
   kUntilReplaced,
 };
 

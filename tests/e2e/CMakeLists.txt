@@ -54,6 +54,8 @@ kvorum_cluster_tests(dns ${CMAKE_CURRENT_SOURCE_DIR}/dns_test.py)
 
 kvorum_cluster_tests(archive ${CMAKE_CURRENT_SOURCE_DIR}/archive_test.py)
 kvorum_cluster_tests(restore ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py)
+kvorum_cluster_tests(timeline ${CMAKE_CURRENT_SOURCE_DIR}/timeline_test.py)
+kvorum_cluster_tests(clock ${CMAKE_CURRENT_SOURCE_DIR}/clock_test.py)
 kvorum_cluster_tests(s3 ${CMAKE_CURRENT_SOURCE_DIR}/s3_test.py)
 if(NOT KVORUM_SANITIZE)
   set_tests_properties(archive.a_bucket_is_an_archive PROPERTIES SKIP_RETURN_CODE 77)

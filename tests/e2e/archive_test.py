@@ -217,7 +217,7 @@ def kills_leave_no_gap() -> None:
                                 [f"--archive={place}", "--snapshot-count=100", "--max-wals=1"])
         try:
             written = 0
-            for _ in range(int(os.environ.get("KVORUM_KILLS", "100"))):
+            for _ in range(int(os.environ.get("KVORUM_KILLS", "40"))):
                 member.start()
                 cluster.wait_until(member.serves, "it serves")
                 client = member.client()

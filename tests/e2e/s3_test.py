@@ -42,7 +42,7 @@ def put(bucket, member):
 
 
 def keys(name, seconds=3600):
-    end = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=seconds)
+    end = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=seconds)
     return {"AccessKeyId": name, "SecretAccessKey": "s:s", "SessionToken": "t", "Expiration": end.isoformat()}
 
 
@@ -128,8 +128,8 @@ def a_private_authority_and_a_bucket_in_the_host_name():
         variables = bucket.variables(AWS_ENDPOINT_URL=bucket.url.replace("127.0.0.1", "localhost"),
                                      AWS_S3_ADDRESSING_STYLE="virtual")
         assert "AWS_CA_BUNDLE" in run("kvorumutl", "list", PLACE, status=1, **variables)
-        assert "there is no archive" in run("kvorumutl", "list", PLACE, status=1, **variables,
-                                            AWS_CA_BUNDLE=authority.path("ca.pem"))
+        assert "there is no archive" in run("kvorumutl", "list", PLACE, status=1,
+                                            **variables | {"AWS_CA_BUNDLE": authority.path("ca.pem")})
 
 
 def failures_are_outlasted_and_never_hide_a_piece():

@@ -208,10 +208,11 @@ void Health::Record(Run& run, const absl::Status& result) {
 /// How far an archive is; it makes no member unwell.
 std::string Health::ArchiveLine() const {
   const member::History* const history = member_.history();
-  const auto lag = history == nullptr ? std::nullopt : history->ArchiveLag();
-  if (!lag) return "";
-  return fmt::format("[+]archive ok: {} s behind\n",
-                     std::chrono::duration_cast<std::chrono::seconds>(*lag).count());
+  const auto archive = history == nullptr ? std::nullopt : history->archive();
+  if (!archive) return "";
+  // Anybody may ask here, so the cause is left to the log.
+  return fmt::format("{}: {} s behind\n", archive->restorable ? "[+]archive ok" : "[!]archive failing",
+                     std::chrono::duration_cast<std::chrono::seconds>(archive->lag).count());
 }
 
 void Health::AnswerProbe(Run& run) {

@@ -45,9 +45,15 @@ void Session(Call call) {
   const auto& v2_open = call.core().options().v2_open;
   response.set_v2_open(response.administrator() && v2_open && v2_open());
   if (response.administrator() && member.history() != nullptr) {
-    if (const auto lag = member.history()->ArchiveLag()) {
+    if (const std::optional<member::ArchiveStatus> archive = member.history()->archive()) {
       response.set_archive(call.core().options().archive);
-      response.set_archive_lag_seconds(std::chrono::floor<std::chrono::seconds>(*lag).count());
+      response.set_archive_lag_seconds(std::chrono::floor<std::chrono::seconds>(archive->lag).count());
+      response.set_archive_error(archive->error);
+      const auto range = archive->restorable.value_or(member::ArchiveStatus::Range());
+      response.set_archive_from_unix_seconds(range.from_unix_seconds);
+      response.set_archive_to_unix_seconds(range.to_unix_seconds);
+      response.set_archive_from_revision(range.from_revision);
+      response.set_archive_to_revision(range.to_revision);
     }
   }
   call.Reply(member.current_revision(), member.status().term, response.SerializeAsString());

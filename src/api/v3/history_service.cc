@@ -60,21 +60,27 @@ void Changes(Call call) {
   });
 }
 
+void AnswerAt(Call call, int64_t unix_seconds) {
+  member::Member& member = call.member();
+  if (member.history() == nullptr)
+    return call.FailWith(absl::UnimplementedError("kvorum: no times are kept"));
+  const int64_t now = member.current_revision();
+  const absl::StatusOr<int64_t> revision =
+      member.history()->RevisionAt(unix_seconds, member.cluster().members().size() == 1);
+  if (!revision.ok())
+    return call.FailWith(absl::OutOfRangeError("kvorum: " + std::string(revision.status().message())));
+  kvorumpb::AtResponse response;
+  response.set_revision(*revision);
+  call.Reply(now, member.status().term, response.SerializeAsString());
+}
+
 void At(Call call) {
   kvorumpb::AtRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-  member::Member& member = call.member();
-  constexpr int64_t kLastSecond = INT64_MAX / 1'000'000'000 - 1;  // that nanoseconds can count
-  const std::chrono::seconds second(std::clamp(request.unix_seconds(), -kLastSecond, kLastSecond));
-  const WallTime end_of_second{second + std::chrono::seconds(1) - std::chrono::nanoseconds(1)};
-  const std::optional<int64_t> revision =
-      member.history() == nullptr ? std::nullopt : member.history()->RevisionAt(end_of_second);
-  if (!revision) {
-    return call.FailWith(absl::OutOfRangeError("kvorum: this member has no record of that time"));
-  }
-  kvorumpb::AtResponse response;
-  response.set_revision(*revision);
-  call.Reply(member.current_revision(), member.status().term, response.SerializeAsString());
+  if (request.serializable()) return AnswerAt(std::move(call), request.unix_seconds());
+  WhenReadConfirmed(std::move(call), [seconds = request.unix_seconds()](Call confirmed) {
+    AnswerAt(std::move(confirmed), seconds);
+  });
 }
 
 }  // namespace

@@ -79,8 +79,8 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
     kZoneMinute
   };
   const std::regex form(R"((?:(today|yesterday)|(\d{4})-(\d\d?)-(\d\d?))?)"
-                        R"((?:(?:^|t| +)(\d\d?):(\d\d?)(?::(\d\d?)(?:\.\d+)?)?)?)"
-                        R"( *(z|utc|gmt)?(?:([+-])(\d\d?)(?::?([0-5]\d))?)?)");
+                        R"((?:(?:^|t| +)(\d\d?):(\d\d?)(?::(\d\d?)(?:[.,]\d+)?)?)?)"
+                        R"( *(z|utc|gmt)?(?:([+-])(\d\d?)(?::?([0-5]\d))?(?: [a-z]{3,5})?)?)");
   std::smatch found;
   if (!std::regex_match(text, found, form)) return NoTime();
   if (!found[kDayWord].matched && !found[kYear].matched && !found[kHour].matched) return NoTime();
@@ -103,10 +103,20 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
       "is in the hour in which the clocks were changed: add its offset, such as +02:00");
 }
 
+/// As `date`, `date -R` and `date +@%s` print it.
+std::optional<absl::Time> ParseOfDate(const std::string& text) {
+  absl::Time time;
+  for (const char* form : {"@%s", "%a %b %e %H:%M:%S utc %Y", "%a, %d %b %Y %H:%M:%S %z"}) {
+    if (absl::ParseTime(form, text, &time, nullptr) && time != absl::InfinitePast()) return time;
+  }
+  return std::nullopt;
+}
+
 absl::StatusOr<absl::Time> ParsePast(const std::string& text, absl::Time now) {
   if (text.size() > kLongestText) return NoTime();
   if (const std::optional<absl::Duration> age = ParseAge(text)) return now - *age;
-  KVORUM_ASSIGN_OR_RETURN(const absl::Time moment, ParseMoment(text, now));
+  const std::optional<absl::Time> of_date = ParseOfDate(text);
+  KVORUM_ASSIGN_OR_RETURN(const absl::Time moment, of_date ? *of_date : ParseMoment(text, now));
   if (moment <= now) return moment;
   return absl::InvalidArgumentError(
       fmt::format("is in the future: it is now {}. For the day before, write 'yesterday 23:50'",
@@ -117,7 +127,9 @@ absl::StatusOr<absl::Time> ParsePast(const std::string& text, absl::Time now) {
 
 absl::StatusOr<WallTime> ParseTime(std::string_view text, WallTime now) {
   const std::string trimmed(absl::StripAsciiWhitespace({text.data(), text.size()}));
-  const absl::StatusOr<absl::Time> time = ParsePast(absl::AsciiStrToLower(trimmed), ToAbsl(now));
+  const bool may_be_months = std::regex_search(trimmed.substr(0, kLongestText), std::regex(R"(^\d+M( |$))"));
+  const absl::StatusOr<absl::Time> time =
+      may_be_months ? NoTime() : ParsePast(absl::AsciiStrToLower(trimmed), ToAbsl(now));
   if (time.ok()) return FromAbsl(std::max(*time, absl::UnixEpoch()));
   return absl::InvalidArgumentError(fmt::format("\"{}\" {}", trimmed, std::string(time.status().message())));
 }

@@ -22,8 +22,10 @@ TEST(TimeText, SaysAMomentInManyWays) {
   EXPECT_EQ(ParseTime("2026-05-01t12:30:00+02:00", now).value(), At("2026-05-01T10:30:00Z"));
   EXPECT_EQ(ParseTime(" 15m ", now).value(), now - minutes(15));
   EXPECT_EQ(ParseTime("1h30m ago", now).value(), now - minutes(90));
-  for (const char* text : {"yesterday 23:50 UTC", "Yesterday 23:50z", "today 01:50+02:00", "1:50 UTC+2",
-                           "2026-04-30 18:20-0530", "730 min ago", "12 hours 10 minutes"}) {
+  for (const char* text :
+       {"yesterday 23:50 UTC", "Yesterday 23:50z", "today 01:50+02:00", "1:50 UTC+2", "2026-04-30 18:20-0530",
+        "730 min ago", "@1777593000", "Thu Apr 30 23:50:00 UTC 2026", "Fri, 01 May 2026 01:50:00 +0200",
+        "2026-04-30 23:50:00.5 +0000 UTC", "2026-04-30T23:50:00,1+00:00", "12 hours 10 minutes"}) {
     EXPECT_EQ(ParseTime(text, now).value(), At("2026-04-30T23:50:00Z")) << text;
   }
   EXPECT_EQ(ParseTime("1d", now).value(), At("2026-04-30T12:00:00Z"));
@@ -45,7 +47,7 @@ TEST(TimeText, RefusesTheFuture) {
 
 TEST(TimeText, SaysWhatATimeIs) {
   for (const char* text :
-       {"", "soon", "25:00", "2026-13-01", "2026-02-30", "-5m", "inf", "utc", "3 months", "5 ago"}) {
+       {"", "soon", "25:00", "2026-13-01", "2026-02-30", "-5m", "inf", "utc", "3 months", "1M", "5 ago"}) {
     const auto time = ParseTime(text, WallTime{});
     ASSERT_FALSE(time.ok()) << text;
     EXPECT_NE(time.status().message().find("is not a time: use 2026-"), std::string::npos);

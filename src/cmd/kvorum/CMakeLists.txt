@@ -32,10 +32,4 @@ kvorum_library(cmd_kvorum COLD
 add_dependencies(kvorum_cmd_kvorum git_revision)
 
 kvorum_program(kvorum SRCS main.cc LIBS kvorum_cmd_kvorum)
-
-# docs/decisions.md, "jemalloc as the allocator". Sanitizers bring their own.
-set(KVORUM_ALLOCATOR jemalloc CACHE STRING "Allocator to link the server with: jemalloc, mimalloc, or empty for the C library's")
-if(KVORUM_ALLOCATOR AND NOT KVORUM_SANITIZE)
-  find_library(KVORUM_ALLOCATOR_LIBRARY ${KVORUM_ALLOCATOR} REQUIRED)
-  target_link_libraries(kvorum PRIVATE ${KVORUM_ALLOCATOR_LIBRARY})
-endif()
+kvorum_link_allocator(kvorum)

@@ -25,9 +25,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     mirror_command.cc
     open_accounts.cc
     pager.cc
-    pair_text.cc
     process.cc
-    readable.cc
     role_commands.cc
     session.cc
     snapshot_command.cc
@@ -40,8 +38,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   LIBS kvorum_proto OpenSSL::SSL OpenSSL::Crypto
   TESTS
     findings_test.cc
-    pair_text_test.cc
-    readable_test.cc
+    key_tree_test.cc
     txn_text_test.cc
   TEST_LIBS kvorum_base_testing)
 

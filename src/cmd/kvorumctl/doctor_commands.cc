@@ -5,6 +5,7 @@
 #include "base/status.h"
 #include "client/watcher.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/certificate_end.h"
@@ -12,9 +13,9 @@
 #include "cmd/kvorumctl/endpoints.h"
 #include "cmd/kvorumctl/findings.h"
 #include "cmd/kvorumctl/open_accounts.h"
-#include "cmd/kvorumctl/readable.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
+#include "proto/console.pb.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -62,6 +63,12 @@ Patient LookAt(Session& session, const etcdserverpb::Member& member, const std::
   }
   patient.status = *std::move(status);
   if (auto metrics = ReadMetrics(**connection); metrics.ok()) patient.metrics = *std::move(metrics);
+  if (patient.metrics && patient.metrics->Sum("kvorum_archive_failing") > 0) {
+    const auto told =
+        (*connection)
+            ->Read<kvorumpb::SessionResponse>("/kvorumpb.Console/Session", kvorumpb::SessionRequest());
+    if (told.ok()) patient.archive_error = told->archive_error();
+  }
   patient.certificate_left = CertificateLeft((*connection)->settings(), endpoint);
   return patient;
 }
@@ -114,7 +121,8 @@ absl::Status PrintKeys(Session& session, cli::Connection& connection) {
     most.resize(std::min<size_t>(most.size(), 5));
     session.out << "; most are under: ";
     for (const auto& [prefix, count] : most) {
-      fmt::print(session.out, "{}{} ({})", prefix == most[0].first ? "" : ", ", ReadableKey(prefix), count);
+      fmt::print(session.out, "{}{} ({})", prefix == most[0].first ? "" : ", ", cli::ReadableKey(prefix),
+                 count);
     }
   }
   session.out << '\n';
@@ -252,7 +260,7 @@ absl::Status Top(Session& session) {
     if (prefixes != nullptr) {
       for (const auto& [prefix, events] : prefixes->Take()) {
         fmt::print(session.out, "{:8.0f} changes/s  {}\n", static_cast<double>(events) / seconds,
-                   ReadableKey(prefix));
+                   cli::ReadableKey(prefix));
       }
     }
     session.out.flush();

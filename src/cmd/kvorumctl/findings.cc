@@ -5,6 +5,8 @@
 
 #include "absl/strings/str_join.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/readable.h"
+#include "cmd/cli/time_text.h"
 #include "fmt/format.h"
 #include "health/cluster_health.h"
 
@@ -21,6 +23,7 @@ constexpr double kSlowLog = 0.010;            // seconds that 99 of 100 flushes 
 constexpr double kSlowCommit = 0.100;
 constexpr double kEnough = 100;  // times that something was measured: of fewer, one slow one is a hundredth
 constexpr std::chrono::seconds kClockOff(2);  // a Date header has whole seconds
+constexpr double kLateArchive = 60;           // seconds
 constexpr hours kSoon(24 * 30);
 constexpr hours kVerySoon(24 * 7);
 
@@ -142,6 +145,7 @@ class Examination {
     }
     Certificate(patient);
     if (patient.metrics) Machine(patient, *patient.metrics);
+    if (patient.metrics) Archive(patient, *patient.metrics);
   }
 
   std::vector<Finding> Take() {
@@ -212,6 +216,29 @@ class Examination {
           fmt::format("{} has {:.0f} of at most {:.0f} files open", NameOf(patient), files,
                       metrics.Sum("process_max_fds")),
           "Raise its limit (LimitNOFILE, ulimit -n). At the limit, it cannot accept connections.");
+    }
+  }
+
+  void Archive(const Patient& patient, const Metrics& metrics) {
+    const auto time = [&metrics](std::string_view end) {
+      const double seconds = metrics.Sum(fmt::format("kvorum_archive_restorable_{}_timestamp_seconds", end));
+      return WallTime(std::chrono::seconds(static_cast<int64_t>(seconds)));
+    };
+    const bool leads = patient.status.leader() == patient.status.header().member_id();
+    const double lag = metrics.Sum("kvorum_archive_lag_seconds");
+    if (metrics.Sum("kvorum_archive_failing") > 0) {
+      Add(leads ? Severity::kCritical : Severity::kWarning,
+          fmt::format("the archive of {} cannot be relied on{}{}", NameOf(patient),
+                      patient.archive_error.empty() ? "" : ": ", cli::ReadableKey(patient.archive_error)),
+          "Check its log, and that it can write to the place of --archive. Take a snapshot meanwhile.");
+    } else if (lag > kLateArchive) {
+      Add(Severity::kWarning, fmt::format("the archive of {} is {:.0f} s behind", NameOf(patient), lag),
+          "Check whether the place of --archive is slow.");
+    } else if (leads && time("to") != WallTime()) {
+      Add(Severity::kNote,
+          fmt::format("the archive can restore every point from {} to {}", cli::TimeText(time("from")),
+                      cli::TimeText(time("to"))),
+          "`kvorumutl verify` reads all of it.");
     }
   }
 

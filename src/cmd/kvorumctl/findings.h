@@ -18,6 +18,7 @@ struct Patient {
   etcdserverpb::StatusResponse status;
   std::optional<Metrics> metrics;
   std::optional<std::chrono::seconds> certificate_left;  ///< negative: it is over
+  std::string archive_error{};                           ///< told to administrators only
 };
 
 enum class Severity : uint8_t { kCritical, kWarning, kNote };

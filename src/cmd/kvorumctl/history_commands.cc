@@ -5,11 +5,11 @@
 #include "base/status.h"
 #include "client/client_impl.h"
 #include "cmd/cli/progress.h"
+#include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/cli/time_text.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/point.h"
-#include "cmd/kvorumctl/readable.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 #include "kvorum/history.h"
@@ -21,8 +21,8 @@ namespace {
 constexpr size_t kShownBytes = 100;
 
 std::string Short(const std::string& value) {
-  if (value.size() <= kShownBytes) return ReadableKey(value);
-  return fmt::format("{}… ({} bytes)", ReadableKey(std::string_view(value).substr(0, kShownBytes)),
+  if (value.size() <= kShownBytes) return cli::ReadableKey(value);
+  return fmt::format("{}… ({} bytes)", cli::ReadableKey(std::string_view(value).substr(0, kShownBytes)),
                      value.size());
 }
 
@@ -66,7 +66,7 @@ absl::Status Roll(Session& session) {
   cli::Progress progress("rolled back", cli::Progress::Unit::kKeys);
   const bool colored = cli::IsTerminal(1);
   const auto print = [&](char sign, const KeyValue& pair) {
-    const std::string line = fmt::format("{} {}: {}{}", sign, ReadableKey(pair.key), Short(pair.value),
+    const std::string line = fmt::format("{} {}: {}{}", sign, cli::ReadableKey(pair.key), Short(pair.value),
                                          pair.lease == 0 ? "" : fmt::format("  (lease {:016x})", pair.lease));
     colored ? fmt::print(session.out, "\x1b[{}m{}\x1b[0m\n", sign == '-' ? 31 : 32, line)
             : fmt::print(session.out, "{}\n", line);
@@ -78,7 +78,7 @@ absl::Status Roll(Session& session) {
     if (then != nullptr) print('+', *then);
   };
   options.on_left_out = [&](const KeyValue& then) {
-    fmt::print(session.out, "~ {}: left out, because its lease has ended\n", ReadableKey(then.key));
+    fmt::print(session.out, "~ {}: left out, because its lease has ended\n", cli::ReadableKey(then.key));
   };
   const absl::StatusOr<RollbackResult> result = Rollback(*client, keys, revision, options);
   if (!result.ok()) return connection->Explain(result.status());
@@ -94,7 +94,7 @@ absl::Status Roll(Session& session) {
   }
   fmt::print(session.out, "{} keys were rolled back to revision {}\n", result->changed, revision);
   if (result->conflicts.empty()) return absl::OkStatus();
-  for (const std::string& key : result->conflicts) fmt::print(session.out, "! {}\n", ReadableKey(key));
+  for (const std::string& key : result->conflicts) fmt::print(session.out, "! {}\n", cli::ReadableKey(key));
   return cli::ExitWith(
       cli::kExitError,
       fmt::format("{} keys were changed in the meantime and not rolled back", result->conflicts.size()));

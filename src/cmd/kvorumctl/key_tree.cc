@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cmd/cli/output.h"
-#include "cmd/kvorumctl/readable.h"
+#include "cmd/cli/readable.h"
 #include "fmt/format.h"
 
 namespace kvorum::ctl {
@@ -76,7 +76,7 @@ std::string KeyTree(const google::protobuf::RepeatedPtrField<mvccpb::KeyValue>& 
     }
     const std::string size = cli::HumanBytes(line.branch->bytes);
     text +=
-        fmt::format("{}{}  ({}{})\n", line.lead, ReadableKey(line.name),
+        fmt::format("{}{}  ({}{})\n", line.lead, cli::ReadableKey(line.name),
                     line.branch->branches.empty() ? "" : fmt::format("{} keys, ", line.branch->keys), size);
     push(*line.branch, line.indent);
   }

@@ -4,7 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
-#include "cmd/kvorumctl/readable.h"
+#include "cmd/cli/readable.h"
 #include "fmt/format.h"
 
 namespace kvorum::ctl {
@@ -39,7 +39,7 @@ std::vector<Finding> FindOpenAccounts(cli::Connection& connection) {
             .status();
     if (absl::StrContains(status.message(), "authentication is not enabled")) return {};
     if (status.ok()) {
-      open.push_back(ReadableKey(name));
+      open.push_back(cli::ReadableKey(name));
     } else if (!IsRefusal(status)) {
       findings.push_back(NotChecked(status));
       break;

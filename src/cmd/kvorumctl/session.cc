@@ -4,9 +4,9 @@
 
 #include "base/hex.h"
 #include "base/status.h"
+#include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/go_json.h"
-#include "cmd/kvorumctl/readable.h"
 #include "config/go_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
@@ -98,8 +98,8 @@ void Session::PrintPair(const mvccpb::KeyValue& pair, bool value_only) {
   }
   // A terminal is for people: it gets no control characters of what somebody stored.
   const bool readable = cli::IsTerminal(1);
-  if (!value_only) out << (readable ? ReadableKey(pair.key()) : pair.key()) << '\n';
-  out << (readable ? ReadableValue(pair.value(), Colors::kYes) : pair.value()) << '\n';
+  if (!value_only) out << (readable ? cli::ReadableKey(pair.key()) : pair.key()) << '\n';
+  out << (readable ? cli::ReadableValue(pair.value(), cli::Colors::kYes) : pair.value()) << '\n';
 }
 
 void Session::PrintFields(std::string_view prefix, const mvccpb::KeyValue& pair) {

@@ -4,13 +4,13 @@
 #include <optional>
 
 #include "base/status.h"
+#include "cmd/cli/pair_text.h"
 #include "cmd/cli/progress.h"
+#include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
-#include "cmd/kvorumctl/pair_text.h"
 #include "cmd/kvorumctl/point.h"
-#include "cmd/kvorumctl/readable.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 
@@ -30,8 +30,8 @@ absl::Status Export(Session& session) {
   range.set_revision(revision);
   return ForEachPair(*connection, range,
                      [&](mvccpb::KeyValue& pair) {
-                       session.out << (format == "json" ? PairJson(pair.key(), pair.value())
-                                                        : PairYaml(pair.key(), pair.value()));
+                       session.out << (format == "json" ? cli::PairJson(pair.key(), pair.value())
+                                                        : cli::PairYaml(pair.key(), pair.value()));
                        return absl::OkStatus();
                      })
       .status();
@@ -65,7 +65,7 @@ class Importer {
       }
       ++changed_;
       if (dry_run_) {
-        fmt::print(session_.out, "{} {}\n", found.kvs().empty() ? "+" : "~", ReadableKey(key));
+        fmt::print(session_.out, "{} {}\n", found.kvs().empty() ? "+" : "~", cli::ReadableKey(key));
       } else {
         KVORUM_RETURN_IF_ERROR(batch_.Put(key, std::move(value)));
       }
@@ -106,7 +106,7 @@ absl::Status Import(Session& session) {
   absl::Status status;
   {
     cli::Progress progress("imported", cli::Progress::Unit::kKeys);
-    status = ReadPairs(path == "-" ? std::cin : file, [&](std::string key, std::string value) {
+    status = cli::ReadPairs(path == "-" ? std::cin : file, [&](std::string key, std::string value) {
       progress.Set(importer.changed() + importer.same(), 0);
       return importer.Add(std::move(key), std::move(value));
     });
@@ -173,7 +173,7 @@ absl::Status Diff(Session& session) {
   const auto print = [&](char sign, const mvccpb::KeyValue& pair) {
     differs = true;
     const std::string line =
-        fmt::format("{} {}: {}", sign, ReadableKey(pair.key()), ReadableKey(pair.value()));
+        fmt::format("{} {}: {}", sign, cli::ReadableKey(pair.key()), cli::ReadableKey(pair.value()));
     colored ? fmt::print(session.out, "\x1b[{}m{}\x1b[0m\n", sign == '-' ? 31 : 32, line)
             : fmt::print(session.out, "{}\n", line);
   };

@@ -3,9 +3,10 @@ kvorum_library(cmd_kvorumutl COLD
     archive_commands.cc
     commands.cc
     point.cc
+    reading.cc
     restore.cc
     snapshot_file.cc
-  USES base cmd_cli raft wal snap backend bbolt mvcc v2store cluster apply member archive bootstrap
+  USES base config cmd_cli raft wal snap backend bbolt mvcc v2store cluster apply member archive bootstrap
   LIBS OpenSSL::Crypto
   TESTS
     commands_test.cc
@@ -13,3 +14,4 @@ kvorum_library(cmd_kvorumutl COLD
   TEST_LIBS kvorum_base_testing)
 
 kvorum_program(kvorumutl SRCS main.cc LIBS kvorum_cmd_kvorumutl)
+kvorum_link_allocator(kvorumutl)

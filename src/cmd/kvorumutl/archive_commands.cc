@@ -2,164 +2,166 @@
 
 #include <algorithm>
 #include <ostream>
+#include <tuple>
+#include <utility>
 #include <vector>
 
-#include "archive/base_copy.h"
-#include "archive/catalog.h"
-#include "archive/log_object.h"
-#include "archive/pack.h"
-#include "archive/piece_reader.h"
-#include "archive/target.h"
-#include "base/hex.h"
+#include "archive/encryption.h"
+#include "archive/verify.h"
 #include "base/status.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/readable.h"
 #include "cmd/cli/time_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
-#include "proto/archive.pb.h"
 
 namespace kvorum::utl {
 namespace {
 
+using archive::Catalog;
+using archive::Timeline;
+
+std::string TimeText(int64_t unix_ms) {
+  return unix_ms == 0 ? "time not known" : cli::TimeText(WallTime(std::chrono::milliseconds(unix_ms)));
+}
+
 std::string Text(const archive::Position& at) {
-  return fmt::format("{}  revision {}  log entry {}",
-                     cli::TimeText(WallTime(std::chrono::milliseconds(at.unix_ms))), at.revision, at.index);
+  return fmt::format("{}  revision {}  log entry {}", TimeText(at.unix_ms), at.revision, at.index);
 }
 
-ClusterId ClusterOf(const std::string& folder) {
-  return ClusterId(ParseHex(folder.substr(folder.find('-') + 1, 16)).value_or(0));
+/// "timeline 2-0123abcd parts from timeline 1 behind log entry 17".
+std::string TitleOf(const Timeline& timeline) {
+  const kvorumpb::Parting& parting = timeline.head.parting();
+  std::string title = "timeline " + timeline.catalog.timeline.Name();
+  if (parting.is_gap()) {
+    title += fmt::format(" follows timeline {} after a gap", parting.parent());
+  } else if (parting.has_common()) {
+    title += fmt::format(" parts from timeline {} behind log entry {} ({})", parting.parent(),
+                         parting.common().index(), TimeText(parting.common().unix_ms()));
+  } else if (!parting.parent().empty()) {
+    title += fmt::format(" replaces timeline {}; no common log entry is known", parting.parent());
+  }
+  if (!timeline.head.origin().empty()) title += "; the cluster was restored to " + timeline.head.origin();
+  return cli::ReadableKey(title);
 }
 
-/// Where the entries behind `from` stop short of `to`; null: nowhere.
-std::optional<archive::Position> GapBetween(const archive::Catalog& catalog, const archive::Position& from,
-                                            uint64_t to) {
-  archive::Position reached = from;
-  for (const archive::LogPiece& piece : catalog.After(from.index)) reached = piece.last;
-  return reached.index < to ? std::optional(reached) : std::nullopt;
-}
+struct Archive {
+  std::unique_ptr<archive::Target> target;
+  std::vector<Catalog> timelines;  ///< that were asked for: by cluster, newest first
 
-/// The last entry that any piece has, reachable or not.
-uint64_t LastOf(const archive::Catalog& catalog) {
-  uint64_t last = catalog.bases.empty() ? 0 : catalog.bases.back().at.index;
-  for (const archive::LogPiece& piece : catalog.log) last = std::max(last, piece.last.index);
-  return last;
-}
-
-class Verifier {
- public:
-  Verifier(archive::Target& target, const std::string& folder, std::ostream& out)
-      : target_(target), folder_(folder), out_(out), pieces_(&target, folder) {}
-
-  absl::StatusOr<int> Run() {
-    KVORUM_ASSIGN_OR_RETURN(catalog_, archive::ReadCatalog(target_, folder_));
-    if (catalog_.bases.empty()) {
-      Complain("there is no complete base copy");
-      return problems_;
-    }
-    for (const archive::BaseCopy& base : catalog_.bases) CheckBase(base);
-    std::erase_if(catalog_.log, [this](const archive::LogPiece& piece) { return !IsGood(piece); });
-    for (size_t i = 0; i < catalog_.bases.size(); ++i) {
-      const bool is_last = i + 1 == catalog_.bases.size();
-      const uint64_t to = is_last ? LastOf(catalog_) : catalog_.bases[i + 1].at.index;
-      const auto gap = GapBetween(catalog_, catalog_.bases[i].at, to);
-      if (gap)
-        Complain(fmt::format("gap: the changes between log entries {} and {} are missing", gap->index,
-                             NextAfter(gap->index, to)));
-    }
-    if (problems_ == 0) {
-      fmt::print(out_, "every point in time can be restored\n  from  {}\n  to    {}\n",
-                 Text(catalog_.bases.front().at), Text(catalog_.End()));
-    }
-    return problems_;
+  bool HasSeveral(ClusterId cluster) const {
+    return std::ranges::count(timelines, cluster, &Catalog::cluster) > 1;
   }
-
- private:
-  void Complain(std::string_view what) {
-    ++problems_;
-    fmt::print(out_, "{}: {}\n", folder_.substr(0, folder_.size() - 1), what);
-  }
-
-  /// Where it goes on behind a gap.
-  uint64_t NextAfter(uint64_t index, uint64_t otherwise) const {
-    for (const archive::LogPiece& piece : catalog_.log) {
-      if (piece.first > index + 1) return std::min(piece.first, otherwise);
-    }
-    return otherwise;
-  }
-
-  void CheckBase(const archive::BaseCopy& base) {
-    const absl::Status status = ReadBase(base);
-    if (!status.ok())
-      Complain(
-          fmt::format("the base copy at log entry {}: {}", base.at.index, std::string(status.message())));
-  }
-  absl::Status ReadBase(const archive::BaseCopy& base) {
-    KVORUM_ASSIGN_OR_RETURN(const std::string object, target_.Read(base.folder + "info"));
-    KVORUM_ASSIGN_OR_RETURN(const std::string head, archive::UnpackHead(object));
-    kvorumpb::BaseInfo info;
-    if (!info.ParseFromString(head)) return absl::DataLossError("its info file is malformed");
-    return archive::ReadRecords(
-        target_, base.folder, info,
-        [](backend::Bucket, std::string_view, std::string_view) { return absl::OkStatus(); });
-  }
-
-  bool IsGood(const archive::LogPiece& piece) {
-    const absl::StatusOr<std::string> object = pieces_.Read(piece);
-    const absl::Status status =
-        object.ok() ? archive::DecodeLog(ClusterOf(folder_), *object).status() : object.status();
-    if (!status.ok())
-      Complain(fmt::format("log entries {} to {}: {}", piece.first, piece.last.index,
-                           std::string(status.message())));
-    return status.ok();
-  }
-
-  archive::Target& target_;
-  const std::string& folder_;
-  std::ostream& out_;
-  archive::PieceReader pieces_;
-  archive::Catalog catalog_;
-  int problems_ = 0;
 };
 
-absl::StatusOr<std::vector<std::string>> Clusters(archive::Target& target) {
-  KVORUM_ASSIGN_OR_RETURN(std::vector<std::string> folders, archive::ListClusters(target));
-  if (folders.empty()) return absl::NotFoundError("there is no archive at this location");
-  return folders;
+absl::StatusOr<Archive> Open(const Source& source, Env& env) {
+  Archive opened;
+  KVORUM_ASSIGN_OR_RETURN(opened.target, archive::OpenTarget(source.place, source.key_file, &env));
+  const bool wants_all = source.cluster.empty() && source.timeline.empty();
+  KVORUM_ASSIGN_OR_RETURN(opened.timelines, wants_all ? archive::ReadCatalogs(*opened.target)
+                                                      : archive::FindCluster(*opened.target, source.cluster));
+  if (opened.timelines.empty()) return absl::NotFoundError("there is no archive at this location");
+  if (!source.timeline.empty()) {
+    KVORUM_ASSIGN_OR_RETURN(const size_t chosen, archive::FindTimeline(opened.timelines, source.timeline));
+    opened.timelines = {Catalog(opened.timelines[chosen])};
+  }
+  std::ranges::sort(opened.timelines, [](const Catalog& a, const Catalog& b) {
+    return std::pair(a.cluster, b.timeline) < std::pair(b.cluster, a.timeline);
+  });
+  // A first copy that was given up is no timeline.
+  const std::vector<Catalog> all = opened.timelines;
+  std::erase_if(opened.timelines, [&all](const Catalog& one) {
+    return one.empty() && std::ranges::any_of(all, [&one](const Catalog& other) {
+             return other.cluster == one.cluster && !other.empty();
+           });
+  });
+  return opened;
+}
+
+void Print(const Timeline& timeline, std::ostream& out) {
+  const Catalog& catalog = timeline.catalog;
+  for (const archive::BaseCopy& base : catalog.bases)
+    fmt::print(out, "  base copy  {}  {}\n", Text(base.at), cli::HumanBytes(base.bytes));
+  if (catalog.bases.empty()) {
+    out << "  no complete base copy: nothing can be restored yet\n";
+    return;
+  }
+  uint64_t log_bytes = 0;
+  for (const archive::LogPiece& piece : catalog.log) log_bytes += piece.bytes;
+  for (const Catalog::Stretch& stretch : catalog.Stretches()) {
+    if (stretch.to.index < timeline.LastIndex()) fmt::print(out, "  gap after  {}\n", Text(stretch.to));
+  }
+  fmt::print(out, "  log up to  {}  {} in {} pieces\n", Text(catalog.End()), cli::HumanBytes(log_bytes),
+             catalog.log.size());
+  if (timeline.head.complete_unix_ms() > catalog.End().unix_ms && catalog.End().index == timeline.LastIndex())
+    fmt::print(out, "  unchanged  {}\n", TimeText(timeline.head.complete_unix_ms()));
+}
+
+/// The timeline, and what is wrong with it.
+std::pair<absl::StatusOr<Timeline>, absl::StatusOr<std::vector<std::string>>> Read(archive::Target& target,
+                                                                                   const Catalog& catalog) {
+  absl::StatusOr<Timeline> timeline = archive::ReadTimeline(target, catalog);
+  auto problems = timeline.ok() ? archive::Verify(target, &*timeline) : timeline.status();
+  return {std::move(timeline), std::move(problems)};
 }
 
 }  // namespace
 
-absl::Status ListArchive(const std::string& place, Env& env, std::ostream& out) {
-  KVORUM_ASSIGN_OR_RETURN(const auto target, archive::OpenTarget(place, &env));
-  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> folders, Clusters(*target));
-  for (const std::string& folder : folders) {
-    KVORUM_ASSIGN_OR_RETURN(const archive::Catalog catalog, archive::ReadCatalog(*target, folder));
-    uint64_t log_bytes = 0;
-    for (const archive::LogPiece& piece : catalog.log) log_bytes += piece.bytes;
-    fmt::print(out, "cluster {:x}\n", ClusterOf(folder).value());
-    for (const archive::BaseCopy& base : catalog.bases) {
-      fmt::print(out, "  base copy  {}  {}\n", Text(base.at), cli::HumanBytes(base.bytes));
-    }
-    if (catalog.bases.empty()) {
-      out << "  no complete base copy: nothing can be restored yet\n";
-      continue;
-    }
-    fmt::print(out, "  log up to  {}  {} in {} pieces\n", Text(catalog.End()), cli::HumanBytes(log_bytes),
-               catalog.log.size());
+absl::Status ListArchive(const Source& source, Env& env, std::ostream& out) {
+  KVORUM_ASSIGN_OR_RETURN(const Archive opened, Open(source, env));
+  std::optional<ClusterId> last;
+  for (const Catalog& catalog : opened.timelines) {
+    if (std::exchange(last, catalog.cluster) != catalog.cluster)
+      fmt::print(out, "cluster {:x}\n", catalog.cluster.value());
+    const absl::StatusOr<Timeline> read = archive::ReadTimeline(*opened.target, catalog);
+    // The names tell most of it without a key.
+    const bool lacks_key = archive::LacksKey(read.status()) || archive::IsNotEncrypted(read.status());
+    if (!read.ok() && !lacks_key) return read.status();
+    Timeline timeline = read.value_or(Timeline{.catalog = catalog, .head = {}});
+    timeline.EraseDamaged();
+    if (opened.HasSeveral(catalog.cluster) || catalog.timeline.number > 1)
+      fmt::print(out, " {}\n", TitleOf(timeline));
+    if (lacks_key) fmt::print(out, "  ({})\n", std::string(read.status().message()));
+    Print(timeline, out);
   }
   return absl::OkStatus();
 }
 
-absl::Status VerifyArchive(const std::string& place, Env& env, std::ostream& out) {
-  KVORUM_ASSIGN_OR_RETURN(const auto target, archive::OpenTarget(place, &env));
-  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> folders, Clusters(*target));
-  int problems = 0;
-  for (const std::string& folder : folders) {
-    KVORUM_ASSIGN_OR_RETURN(const int found, Verifier(*target, folder, out).Run());
-    problems += found;
+absl::Status VerifyArchive(const Source& source, Env& env, std::ostream& out) {
+  KVORUM_ASSIGN_OR_RETURN(const Archive opened, Open(source, env));
+  bool is_whole = true;
+  for (const Catalog& catalog : opened.timelines) {
+    absl::StatusOr<Timeline> timeline;
+    absl::StatusOr<std::vector<std::string>> found;
+    std::tie(timeline, found) = Read(*opened.target, catalog);
+    const bool is_earlier = std::ranges::any_of(opened.timelines, [&catalog](const Catalog& other) {
+      return other.cluster == catalog.cluster && other.timeline > catalog.timeline;
+    });
+    if (is_earlier && archive::IsNotEncrypted(found.status())) {  // it is from before the first key
+      KVORUM_ASSIGN_OR_RETURN(const auto plain, archive::OpenTarget(source.place, "", &env));
+      fmt::print(out, "timeline {} is not encrypted\n", catalog.timeline.Name());
+      std::tie(timeline, found) = Read(*plain, catalog);
+    }
+    std::vector<std::string> problems = found.value_or(std::vector{std::string(found.status().message())});
+    if (timeline.ok() && timeline->head.parting().is_gap() &&
+        std::ranges::any_of(opened.timelines, [&](const Catalog& other) {
+          return other.cluster == catalog.cluster &&
+                 other.timeline.Name() == timeline->head.parting().parent();
+        })) {
+      problems.push_back("gap: " + TitleOf(*timeline));
+    }
+    const std::string folder = catalog.folder();
+    for (const std::string& problem : problems)
+      fmt::print(out, "{}: {}\n", folder.substr(0, folder.size() - 1), problem);
+    is_whole = is_whole && problems.empty();
+    if (!problems.empty()) continue;
+    out << "every point in time can be restored\n";
+    if (opened.HasSeveral(catalog.cluster) || catalog.timeline.number > 1)
+      fmt::print(out, "  in    {}\n", TitleOf(*timeline));
+    fmt::print(out, "  from  {}\n  to    {}\n", Text(timeline->catalog.bases.front().at),
+               Text(timeline->catalog.End()));
   }
-  if (problems == 0) return absl::OkStatus();
-  return absl::DataLossError("some points in time cannot be restored");
+  return is_whole ? absl::OkStatus() : absl::DataLossError("some points in time cannot be restored");
 }
 
 }  // namespace kvorum::utl

@@ -1,18 +1,18 @@
 #pragma once
 
 #include <iosfwd>
-#include <string>
 
 #include "absl/status/status.h"
 #include "base/env.h"
+#include "cmd/kvorumutl/point.h"
 
 namespace kvorum::utl {
 
-/// Shows which moments an archive reaches.
-absl::Status ListArchive(const std::string& place, Env& env, std::ostream& out);
+/// Shows the timelines of an archive, and which moments they reach.
+absl::Status ListArchive(const Source& source, Env& env, std::ostream& out);
 
 /// Reads everything in an archive and says whether each moment from its first to its last can be reached.
 /// Errors: DataLoss where one cannot, with the gaps.
-absl::Status VerifyArchive(const std::string& place, Env& env, std::ostream& out);
+absl::Status VerifyArchive(const Source& source, Env& env, std::ostream& out);
 
 }  // namespace kvorum::utl

@@ -7,6 +7,7 @@
 
 #include "base/arguments.h"
 #include "base/clock.h"
+#include "base/status.h"
 #include "base/utf8.h"
 #include "base/version.h"
 #include "bootstrap/migrate.h"
@@ -16,8 +17,10 @@
 #include "cmd/cli/snapshot.h"
 #include "cmd/cli/time_text.h"
 #include "cmd/kvorumutl/archive_commands.h"
+#include "cmd/kvorumutl/reading.h"
 #include "cmd/kvorumutl/restore.h"
 #include "cmd/kvorumutl/snapshot_file.h"
+#include "config/go_text.h"
 #include "fmt/format.h"
 
 namespace kvorum::utl {
@@ -83,16 +86,20 @@ int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
 }
 
 /// What `snapshot restore` and `restore` have in common: the new member, and what becomes of the revisions.
-int RestoreFrom(const std::string& source, RestoreOptions options, const Arguments& arguments,
-                const Context& with) {
-  options.snapshot_path = source;
+int RestoreFrom(RestoreOptions options, const Arguments& arguments, const Context& with) {
+  options.all_members = arguments.IsOn("all-members");
+  if (options.all_members &&
+      (arguments.IsGiven("name") || arguments.IsGiven("initial-advertise-peer-urls"))) {
+    return Fail(with, "--all-members takes the names and URLs from --initial-cluster",
+                cli::kExitBadArguments);
+  }
   options.name = arguments.Text("name");
   if (!IsUtf8(options.name)) {
     return Fail(with, "--name is not UTF-8, but in another encoding such as Latin-1 or Windows-1252",
                 cli::kExitBadArguments);
   }
   options.data_dir = arguments.Text("data-dir");
-  if (options.data_dir.empty()) options.data_dir = options.name + ".etcd";
+  if (options.data_dir.empty()) options.data_dir = options.all_members ? "." : options.name + ".etcd";
   options.wal_dir = arguments.Text("wal-dir");
   if (!options.has_own_ids) options.initial_cluster_token = arguments.Text("initial-cluster-token");
   options.advertise_peer_urls = SplitList(arguments.Text("initial-advertise-peer-urls"));
@@ -115,8 +122,44 @@ int SnapshotRestoreCommand(const Arguments& arguments, const Context& with) {
     return Fail(with, "snapshot restore requires exactly one argument", cli::kExitBadArguments);
   }
   RestoreOptions options;
+  options.source.place = arguments.rest()[0];
   if (arguments.IsOn("skip-hash-check")) options.sum_check = SumCheck::kSkip;
-  return RestoreFrom(arguments.rest()[0], std::move(options), arguments, with);
+  return RestoreFrom(std::move(options), arguments, with);
+}
+
+/// REQUIRES: the command has SourceFlags, and an argument
+Source SourceOf(const Arguments& arguments) {
+  return {.place = arguments.rest()[0],
+          .cluster = arguments.Text("cluster"),
+          .timeline = arguments.Text("timeline"),
+          .key_file = arguments.Text("archive-key-file")};
+}
+
+absl::StatusOr<int64_t> SecondOf(const Arguments& arguments, std::string_view flag, Logger& logger) {
+  KVORUM_ASSIGN_OR_RETURN(const WallTime time, cli::ParseTime(arguments.Text(flag), SystemClock().WallNow()));
+  KVORUM_LOG(logger, kInfo, "looking for a moment", {"moment", cli::TimeTextWithZone(time)});
+  return std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
+}
+
+absl::StatusOr<int64_t> NumberOf(const Arguments& arguments, std::string_view flag) {
+  const absl::StatusOr<uint64_t> number = arguments.Number(flag);
+  if (!number.ok() || *number > INT64_MAX)
+    return absl::InvalidArgumentError(fmt::format("--{} takes a number", flag));
+  return static_cast<int64_t>(*number);
+}
+
+absl::StatusOr<archive::Goal> GoalOf(const Arguments& arguments, Logger& logger) {
+  archive::Goal goal;
+  if (arguments.IsGiven("to-time") + arguments.IsGiven("to-revision") + arguments.IsGiven("to-index") > 1)
+    return absl::InvalidArgumentError("use only one of --to-time, --to-revision and --to-index");
+  if (arguments.IsGiven("to-time")) {
+    KVORUM_ASSIGN_OR_RETURN(goal.unix_seconds, SecondOf(arguments, "to-time", logger));
+  } else if (arguments.IsGiven("to-revision")) {
+    KVORUM_ASSIGN_OR_RETURN(goal.revision, NumberOf(arguments, "to-revision"));
+  } else if (arguments.IsGiven("to-index")) {
+    KVORUM_ASSIGN_OR_RETURN(goal.index, NumberOf(arguments, "to-index"));
+  }
+  return goal;
 }
 
 int RestoreCommand(const Arguments& arguments, const Context& with) {
@@ -124,41 +167,77 @@ int RestoreCommand(const Arguments& arguments, const Context& with) {
     return Fail(with, "restore takes one source: an archive, a data directory or a snapshot file",
                 cli::kExitBadArguments);
   }
-  archive::Goal goal;
-  const bool by_time = arguments.IsGiven("to-time");
-  const bool by_revision = arguments.IsGiven("to-revision");
-  const bool by_index = arguments.IsGiven("to-index");
-  if (by_time + by_revision + by_index > 1) {
-    return Fail(with, "use only one of --to-time, --to-revision and --to-index", cli::kExitBadArguments);
-  }
-  if (by_time) {
-    const absl::StatusOr<WallTime> time = cli::ParseTime(arguments.Text("to-time"), SystemClock().WallNow());
-    if (!time.ok()) return Fail(with, time.status(), cli::kExitBadArguments);
-    KVORUM_LOG(with.logger, kInfo, "restoring the state of a moment",
-               {"moment", cli::TimeTextWithZone(*time)});
-    // To the end of that second, as `kvorumctl rollback` takes it: times are shown without their fractions.
-    const auto second = std::chrono::floor<std::chrono::seconds>(time->time_since_epoch());
-    goal.unix_ms = std::chrono::milliseconds(second + std::chrono::seconds(1)).count() - 1;
-  }
-  if (by_revision || by_index) {
-    const absl::StatusOr<uint64_t> number = arguments.Number(by_revision ? "to-revision" : "to-index");
-    if (!number.ok() || *number > INT64_MAX)
-      return Fail(with, "--to-revision and --to-index take a number", cli::kExitBadArguments);
-    if (by_revision) goal.revision = static_cast<int64_t>(*number);
-    if (by_index) goal.index = *number;
-  }
+  const absl::StatusOr<archive::Goal> goal = GoalOf(arguments, with.logger);
+  if (!goal.ok()) return Fail(with, goal.status(), cli::kExitBadArguments);
   RestoreOptions options;
-  options.goal = goal;
-  options.cluster = arguments.Text("cluster");
+  options.source = SourceOf(arguments);
+  options.goal = *goal;
   options.has_own_ids = !arguments.IsGiven("initial-cluster-token");
-  return RestoreFrom(arguments.rest()[0], std::move(options), arguments, with);
+  return RestoreFrom(std::move(options), arguments, with);
 }
 
-int OnArchive(absl::Status (*act)(const std::string&, Env&, std::ostream&), const Arguments& arguments,
-              const Context& with) {
+int ReadKeys(const Arguments& arguments, const Context& with,
+             absl::FunctionRef<absl::Status(const archive::Goal&, const std::string&)> read) {
+  const absl::StatusOr<archive::Goal> goal = GoalOf(arguments, with.logger);
+  if (!goal.ok()) return Fail(with, goal.status(), cli::kExitBadArguments);
+  const absl::Status done = read(*goal, arguments.rest().size() > 1 ? arguments.rest()[1] : "");
+  return done.ok() ? 0 : Fail(with, done);
+}
+
+int GetCommand(const Arguments& arguments, const Context& with) {
+  if (arguments.rest().size() != 2) return Fail(with, "get takes a source and a key", cli::kExitBadArguments);
+  return ReadKeys(arguments, with, [&](const archive::Goal& goal, const std::string& key) {
+    return PrintValue(SourceOf(arguments), goal, key, with);
+  });
+}
+
+int ExportCommand(const Arguments& arguments, const Context& with) {
+  if (arguments.rest().empty() || arguments.rest().size() > 2)
+    return Fail(with, "export takes a source and at most one prefix", cli::kExitBadArguments);
+  return ReadKeys(arguments, with, [&](const archive::Goal& goal, const std::string& prefix) {
+    return ExportKeys(SourceOf(arguments), goal, prefix,
+                      arguments.IsOn("with-leased") ? Leased::kTake : Leased::kLeaveOut, with);
+  });
+}
+
+absl::Status ReadSpan(const Arguments& arguments, Logger& logger, archive::Goal* first, archive::Goal* last) {
+  const bool by_time = arguments.IsGiven("around");
+  if (by_time == arguments.IsGiven("from-revision") || arguments.IsGiven(by_time ? "to-revision" : "within"))
+    return absl::InvalidArgumentError(
+        "use either --around and --within, or --from-revision and --to-revision");
+  if (!by_time) {
+    KVORUM_ASSIGN_OR_RETURN(first->revision, NumberOf(arguments, "from-revision"));
+    if (!arguments.IsGiven("to-revision")) return absl::OkStatus();
+    KVORUM_ASSIGN_OR_RETURN(last->revision, NumberOf(arguments, "to-revision"));
+    return last->revision < first->revision
+               ? absl::InvalidArgumentError("--to-revision is before --from-revision")
+               : absl::OkStatus();
+  }
+  const std::optional<std::chrono::nanoseconds> within = config::ParseDuration(arguments.Text("within"));
+  if (!within || within->count() < 0)
+    return absl::InvalidArgumentError("--within takes a duration, such as 30s or 2h");
+  KVORUM_ASSIGN_OR_RETURN(const int64_t second, SecondOf(arguments, "around", logger));
+  first->unix_seconds = second - std::chrono::ceil<std::chrono::seconds>(*within).count();
+  last->unix_seconds = second + std::chrono::ceil<std::chrono::seconds>(*within).count();
+  return absl::OkStatus();
+}
+
+int ChangesCommand(const Arguments& arguments, const Context& with) {
+  if (arguments.rest().empty() || arguments.rest().size() > 2)
+    return Fail(with, "changes takes a source and at most one prefix", cli::kExitBadArguments);
+  archive::Goal first;
+  archive::Goal last;
+  if (const absl::Status span = ReadSpan(arguments, with.logger, &first, &last); !span.ok())
+    return Fail(with, span, cli::kExitBadArguments);
+  const absl::Status done = PrintChanges(SourceOf(arguments), first, last,
+                                         arguments.rest().size() > 1 ? arguments.rest()[1] : "", with);
+  return done.ok() ? 0 : Fail(with, done);
+}
+
+int OnArchive(decltype(&ListArchive) act, const Arguments& arguments, const Context& with) {
   if (arguments.rest().size() != 1)
     return Fail(with, "exactly one archive is required", cli::kExitBadArguments);
-  const absl::Status done = act(arguments.rest()[0], with.env, with.out);
+  const absl::Status done = act(SourceOf(arguments), with.env, with.out);
   return done.ok() ? 0 : Fail(with, done);
 }
 int ListCommand(const Arguments& arguments, const Context& with) {
@@ -212,10 +291,29 @@ std::vector<CommandFlag> NewMemberFlags(std::vector<CommandFlag> more) {
       {"initial-cluster-token", "etcd-cluster", "Initial cluster token for the cluster"},
       {"initial-advertise-peer-urls", "http://localhost:2380",
        "URLs that other members use to reach this member"},
+      {"all-members", "false",
+       "Create a directory for every member of --initial-cluster, named after it, in --data-dir", true},
       {"bump-revision", "0", "How much to increase the latest revision after restore"},
       {"mark-compacted", "false", "Mark the latest revision after restore as the point of compaction", true}};
   flags.insert(flags.end(), more.begin(), more.end());
   return flags;
+}
+
+/// The flags that say what is read of an archive, behind `flags`.
+std::vector<CommandFlag> SourceFlags(std::vector<CommandFlag> flags) {
+  flags.insert(flags.end(), {{"cluster", "", "ID of the cluster, if the archive has more than one"},
+                             {"timeline", "", "Name or number of a timeline, as `list` shows it"},
+                             {"archive-key-file", "", "File with the keys of an encrypted archive"}});
+  return flags;
+}
+
+std::vector<CommandFlag> PointFlags(std::vector<CommandFlag> flags = {}) {
+  flags.insert(flags.end(), {{"to-time", "",
+                              "Take the data of this time: '2026-05-01 10:30', 'yesterday 23:50', "
+                              "2026-05-01T10:30:00Z, or 15m ago"},
+                             {"to-revision", "0", "Take the data of this revision"},
+                             {"to-index", "0", "Take the data as it was after this log entry"}});
+  return SourceFlags(std::move(flags));
 }
 
 }  // namespace
@@ -238,15 +336,37 @@ const std::vector<Command>& Commands() {
        "<archive | data directory | snapshot file> [--to-time {time} | --to-revision {n} | --to-index {n}] "
        "--data-dir {dir}",
        "Creates the data directory for a member of a new cluster, with the data of an earlier point in time",
-       NewMemberFlags({{"to-time", "",
-                        "Restore the data of this time: '2026-05-01 10:30', 'yesterday 23:50', "
-                        "2026-05-01T10:30:00Z, or 15m ago"},
-                       {"to-revision", "0", "Restore the data of this revision"},
-                       {"to-index", "0", "Restore the data as it was after this log entry"},
-                       {"cluster", "", "ID of the cluster, if the archive has more than one"}}),
+       NewMemberFlags(PointFlags()),
        &RestoreCommand},
-      {{"list"}, "<archive>", "Shows which points in time can be restored from an archive", {}, &ListCommand},
-      {{"verify"}, "<archive>", "Reads a whole archive and reports gaps and damage", {}, &VerifyCommand},
+      {{"list"},
+       "<archive>",
+       "Shows which points in time can be restored from an archive",
+       SourceFlags({}),
+       &ListCommand},
+      {{"verify"},
+       "<archive>",
+       "Reads a whole archive and reports gaps and damage",
+       SourceFlags({}),
+       &VerifyCommand},
+      {{"get"},
+       "<archive | data directory | snapshot file> <key> [--to-time {time}]",
+       "Prints the value that a key had",
+       PointFlags(),
+       &GetCommand},
+      {{"export"},
+       "<archive | data directory | snapshot file> [prefix] [--to-time {time}]",
+       "Prints the keys and values that there were, as `kvorumctl import` takes them",
+       PointFlags({{"with-leased", "false",
+                    "Also print keys that had a lease. An import makes them permanent", true}}),
+       &ExportCommand},
+      {{"changes"},
+       "<archive | data directory | snapshot file> [prefix] (--around {time} | --from-revision {n})",
+       "Lists the puts and deletions around a time, or between two revisions",
+       SourceFlags({{"around", "", "List the changes around this time"},
+                    {"within", "1m", "How long before and after --around"},
+                    {"from-revision", "0", "List the changes from this revision on"},
+                    {"to-revision", "0", "List the changes up to this revision"}}),
+       &ChangesCommand},
       {{"snapshot", "save"},
        "<filename>",
        "Writes a snapshot of a running member to a file",

@@ -1,5 +1,4 @@
 #include <errno.h>
-#include <malloc.h>
 
 #include <cstring>
 #include <iostream>
@@ -14,10 +13,11 @@
 #include "cmd/cli/exit.h"
 #include "cmd/kvorumutl/commands.h"
 
+// Read by jemalloc. A restore takes as much memory again as it has just given back; the system would clear it
+// each time.
+const char* malloc_conf = "dirty_decay_ms:-1,thp:never";
+
 int main(int argc, char** argv) {
-  // A restore takes as much memory again as it has just given back; the system would clear it each time.
-  mallopt(M_TRIM_THRESHOLD, 1 << 30);
-  mallopt(M_TOP_PAD, 64 << 20);
   kvorum::OpenStandardStreams();
   std::vector<std::unique_ptr<kvorum::LogSink>> sinks;
   sinks.push_back(kvorum::NewDescriptorSink(2));

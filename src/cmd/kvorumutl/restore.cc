@@ -1,17 +1,22 @@
 #include "cmd/kvorumutl/restore.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <future>
 #include <utility>
 
+#include "apply/revision_times.h"
+#include "backend/backend_format.h"
 #include "backend/database_file.h"
 #include "backend/lmdb_backend.h"
 #include "base/arguments.h"
+#include "base/crc32c.h"
 #include "base/status.h"
 #include "bbolt/bbolt.h"
 #include "bootstrap/bootstrap.h"
 #include "bootstrap/config_check.h"
 #include "bootstrap/import.h"
+#include "bootstrap/notes.h"
 #include "bootstrap/received_database.h"
 #include "cluster/cluster.h"
 #include "cluster/v2_store_json.h"
@@ -21,6 +26,7 @@
 #include "mvcc/record_format.h"
 #include "raft/codec.h"
 #include "snap/snapshotter.h"
+#include "v2store/store.h"
 #include "wal/wal.h"
 
 namespace kvorum::utl {
@@ -33,28 +39,72 @@ using raft::NodeId;
 using raft::Term;
 
 constexpr Term kFirstTerm(1);
-/// A name that every release removes at its start.
-constexpr std::string_view kScratchName = "db.tmp.restore";
+
+/// A tree of the v2 API with other members in it.
+absl::StatusOr<std::string> WithMembers(const std::string& v2_keys,
+                                        const std::vector<cluster::Member>& members) {
+  v2store::Store store(&SystemClock());
+  KVORUM_RETURN_IF_ERROR(store.Recover(v2_keys));
+  store.Delete("/0/members", /*dir=*/true, /*recursive=*/true);
+  store.Delete("/0/removed_members", true, true);
+  for (const cluster::Member& member : members) {
+    const std::string folder = fmt::format("/0/members/{:x}", member.id.value());
+    store.Set(folder + "/raftAttributes", false, cluster::RaftAttributesToJson(member), {});
+    store.Set(folder + "/attributes", false, cluster::AttributesToJson({.name = member.name}), {});
+  }
+  return store.SaveView()->ToJson();
+}
 
 /// One member of the new cluster, and the directory that it is to find.
+struct NewMember {
+  std::string name;
+  std::vector<std::string> peer_urls;
+  bootstrap::Layout layout;
+  bool had_directory = false;
+};
+
+absl::StatusOr<std::vector<NewMember>> NewMembersOf(const RestoreOptions& options) {
+  if (!options.all_members) {
+    return std::vector<NewMember>{{.name = options.name,
+                                   .peer_urls = options.advertise_peer_urls,
+                                   .layout = bootstrap::LayoutOf(options.data_dir, options.wal_dir)}};
+  }
+  std::vector<NewMember> members;
+  for (const auto& [name, urls] : options.initial_cluster) {
+    if (name.find('/') != std::string::npos || name == "." || name == "..")
+      return absl::InvalidArgumentError(fmt::format("\"{}\" cannot be the name of a directory", name));
+    members.push_back(
+        {.name = name,
+         .peer_urls = urls,
+         .layout = bootstrap::LayoutOf(options.data_dir + "/" + name,
+                                       options.wal_dir.empty() ? "" : options.wal_dir + "/" + name)});
+  }
+  if (members.empty()) return absl::InvalidArgumentError("--initial-cluster names no member");
+  return members;
+}
+
+/// Makes the database once, in the directory of the first member.
 class Restorer {
  public:
-  Restorer(const RestoreOptions& options, Env& env, Logger& logger)
+  Restorer(const RestoreOptions& options, std::vector<NewMember> made, Env& env, Logger& logger)
       : options_(options),
         env_(env),
         logger_(logger),
-        layout_(bootstrap::LayoutOf(options.data_dir, options.wal_dir)) {}
+        made_(std::move(made)),
+        layout_(made_.front().layout) {}
 
   absl::Status Run() {
-    KVORUM_RETURN_IF_ERROR(Check());
+    for (NewMember& member : made_) KVORUM_RETURN_IF_ERROR(Check(&member));
     Log("restoring snapshot");
-    const bool had_directory = env_.Exists(options_.data_dir);
-    const absl::Status made = MakeDirectory();
-    if (!made.ok()) {
+    const absl::Status status = MakeDirectories();
+    if (!status.ok()) {
       // So that the command can be given again, with another point or more room.
-      env_.RemoveTree(had_directory ? layout_.member_dir : options_.data_dir).IgnoreError();
-      env_.RemoveTree(layout_.wal_dir).IgnoreError();
-      return made;
+      for (const NewMember& member : made_) {
+        env_.RemoveTree(member.had_directory ? member.layout.member_dir : member.layout.data_dir)
+            .IgnoreError();
+        env_.RemoveTree(member.layout.wal_dir).IgnoreError();
+      }
+      return status;
     }
     Log("restored snapshot");
     return absl::OkStatus();
@@ -62,40 +112,50 @@ class Restorer {
 
  private:
   void Log(std::string_view message) {
-    KVORUM_LOG(logger_, kInfo, message, {"path", options_.snapshot_path}, {"wal-dir", layout_.wal_dir},
-               {"data-dir", options_.data_dir}, {"snap-dir", layout_.snap_dir},
-               {"backend-dir", layout_.backend_dir});
-  }
-
-  absl::Status MakeDirectory() {
-    if (options_.goal) {
-      KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout_.snap_dir));
-      KVORUM_RETURN_IF_ERROR(RebuildDatabase());
-    } else {
-      KVORUM_RETURN_IF_ERROR(CopyDatabase());
+    for (const NewMember& member : made_) {
+      const bootstrap::Layout& layout = member.layout;
+      KVORUM_LOG(logger_, kInfo, message, {"path", options_.source.place}, {"wal-dir", layout.wal_dir},
+                 {"data-dir", layout.data_dir}, {"snap-dir", layout.snap_dir},
+                 {"backend-dir", layout.backend_dir});
     }
-    KVORUM_RETURN_IF_ERROR(WriteSnapshot());
-    return WriteLog();
   }
 
-  absl::Status Check() {
+  absl::Status MakeDirectories() {
+    KVORUM_RETURN_IF_ERROR(options_.goal ? RebuildDatabase() : CopyDatabase());
+    for (const NewMember& member : made_) {
+      if (&member != &made_.front()) KVORUM_RETURN_IF_ERROR(ShareDatabase(member.layout));
+      KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(member.layout.snap_dir));
+      KVORUM_RETURN_IF_ERROR(bootstrap::WriteOrigin(env_, member.layout.member_dir, origin_));
+      KVORUM_RETURN_IF_ERROR(WriteSnapshot(member));
+      KVORUM_RETURN_IF_ERROR(WriteLog(member));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Check(NewMember* member) {
     bootstrap::Options configuration;
-    configuration.name = options_.name;
+    configuration.name = member->name;
     configuration.initial_cluster = options_.initial_cluster;
-    configuration.advertise_peer_urls = options_.advertise_peer_urls;
+    configuration.advertise_peer_urls = member->peer_urls;
     KVORUM_RETURN_IF_ERROR(bootstrap::CheckConfiguration(configuration));
-    if (env_.Exists(options_.data_dir)) {
-      const absl::StatusOr<std::vector<std::string>> names = env_.ListDirectory(options_.data_dir);
+    const bootstrap::Layout& layout = member->layout;
+    member->had_directory = env_.Exists(layout.data_dir);
+    if (member->had_directory) {
+      const absl::StatusOr<std::vector<std::string>> names = env_.ListDirectory(layout.data_dir);
       // A new volume has this one.
       if (!names.ok() || !(names->empty() || *names == std::vector<std::string>{"lost+found"})) {
         return absl::AlreadyExistsError(
-            fmt::format("data-dir \"{}\" not empty or could not be read", options_.data_dir));
+            fmt::format("data-dir \"{}\" not empty or could not be read", layout.data_dir));
       }
     }
-    if (env_.Exists(layout_.wal_dir)) {
-      return absl::AlreadyExistsError(fmt::format("wal-dir \"{}\" exists", layout_.wal_dir));
+    if (env_.Exists(layout.wal_dir)) {
+      return absl::AlreadyExistsError(fmt::format("wal-dir \"{}\" exists", layout.wal_dir));
     }
     return absl::OkStatus();
+  }
+
+  MemberId IdOf(const NewMember& member) const {
+    return std::ranges::find(members_, member.name, &cluster::Member::name)->id;
   }
 
   void MakeMembers(const std::string& token) {
@@ -103,7 +163,6 @@ class Restorer {
     for (const auto& [name, urls] : options_.initial_cluster) {
       const cluster::Member member = {
           .id = cluster::MemberIdOf(urls, token), .peer_urls = urls, .name = name};
-      if (name == options_.name) self_ = member.id;
       ids.push_back(member.id);
       members_.push_back(member);
     }
@@ -113,7 +172,7 @@ class Restorer {
     for (const cluster::Member& member : members_) {
       conf_state_.voters.emplace_back(member.id.value());
       KVORUM_LOG(logger_, kInfo, "added member", LogField::Id("cluster-id", cluster_id_.value()),
-                 LogField::Id("local-member-id", self_.value()),
+                 LogField::Id("local-member-id", IdOf(made_.front()).value()),
                  LogField::Id("added-peer-id", member.id.value()),
                  {"added-peer-peer-urls", member.peer_urls});
     }
@@ -123,21 +182,21 @@ class Restorer {
   /// from the directory, is only written where it fits.
   absl::Status CopyDatabase() {
     // Each of its records has a checksum.
-    if (backend::IsDatabaseFile(options_.snapshot_path)) return WriteDatabase();
-    KVORUM_RETURN_IF_ERROR(CheckHasSum(env_, options_.snapshot_path, options_.sum_check));
+    if (backend::IsDatabaseFile(options_.source.place)) return WriteDatabase();
+    KVORUM_RETURN_IF_ERROR(CheckHasSum(env_, options_.source.place, options_.sum_check));
     std::future<absl::Status> sum = std::async(
-        std::launch::async, [this] { return CheckSum(env_, options_.snapshot_path, options_.sum_check); });
+        std::launch::async, [this] { return CheckSum(env_, options_.source.place, options_.sum_check); });
     const absl::Status written = WriteDatabase();
     const absl::Status fits = sum.get();
     return fits.ok() ? written : fits;  // the cause of whatever else is wrong
   }
 
   absl::Status WriteDatabase() {
-    KVORUM_ASSIGN_OR_RETURN(auto content, bootstrap::OpenReceivedDatabase(options_.snapshot_path, &logger_));
-    KVORUM_RETURN_IF_ERROR(bootstrap::CheckUsable(*content, options_.snapshot_path));
+    KVORUM_ASSIGN_OR_RETURN(auto content, bootstrap::OpenReceivedDatabase(options_.source.place, &logger_));
+    KVORUM_RETURN_IF_ERROR(bootstrap::CheckUsable(*content, options_.source.place));
     MakeMembers(options_.initial_cluster_token);
     KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout_.snap_dir));
-    KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes, env_.FileSize(options_.snapshot_path));
+    KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes, env_.FileSize(options_.source.place));
     backend::LmdbOptions options{.directory = layout_.backend_dir,
                                  .map_size_bytes = backend::LmdbOptions::MapSizeFor(bytes),
                                  .replace_step_bytes = backend::LmdbOptions::kQuickStepBytes,
@@ -145,59 +204,78 @@ class Restorer {
     KVORUM_ASSIGN_OR_RETURN(const auto database, backend::OpenLmdbBackend(std::move(options)));
     KVORUM_RETURN_IF_ERROR(
         WaitFor([&](Done done) { database->Replace(std::move(content), position_, std::move(done)); }));
-    database->BeginEntry();
-    const absl::Status changed = ChangeDatabase(*database);
-    database->EndEntry(position_);
-    KVORUM_RETURN_IF_ERROR(changed);
+    KVORUM_RETURN_IF_ERROR(Adapt(*database));
     return database->Close();
   }
 
   /// The database stays where it stands in its log, and the new cluster's begins there.
   absl::Status RebuildDatabase() {
-    const std::string scratch = fmt::format("{}/{}", layout_.snap_dir, kScratchName);
-    PointSource source(options_.snapshot_path, options_.cluster, scratch, env_, logger_);
-    KVORUM_ASSIGN_OR_RETURN(archive::Beginning beginning, source.Open(*options_.goal));
-    const ClusterId old_cluster = beginning.cluster;
-    KVORUM_ASSIGN_OR_RETURN(rebuilt_,
-                            archive::Rebuild(std::move(beginning), source.goal(), layout_.backend_dir,
-                                             source.map_size_bytes(), logger_));
-    KVORUM_RETURN_IF_ERROR(source.CheckNoGap(rebuilt_->position.index, rebuilt_->revision));
-    // The old cluster may still be running: without a token that was chosen the new one gets ids of its own,
-    // the same ones in each of its members' directories.
-    MakeMembers(options_.has_own_ids
-                    ? fmt::format("restored-{:x}-{}", old_cluster.value(), rebuilt_->position.index)
-                    : options_.initial_cluster_token);
-    position_ = rebuilt_->position;
-    position_.term = std::max(position_.term, kFirstTerm.value());  // etcd 3.4 keeps none in its database
-    KVORUM_LOG(logger_, kInfo, "reached the requested point", {"revision", rebuilt_->revision},
-               {"log-index", position_.index});
-    KVORUM_ASSIGN_OR_RETURN(
-        const auto database,
-        backend::OpenLmdbBackend(
-            {.directory = layout_.backend_dir,
-             .map_size_bytes = std::max(backend::LmdbOptions().map_size_bytes, source.map_size_bytes()),
-             .logger = &logger_}));
-    database->BeginEntry();
-    const absl::Status changed = ChangeDatabase(*database);
-    database->EndEntry(position_);
-    KVORUM_RETURN_IF_ERROR(changed);
-    return database->Close();
+    return RebuildPoint(
+        options_.source, {.goal = *options_.goal}, layout_.backend_dir, env_, logger_,
+        [this](backend::Backend& database, const Reached& reached) {
+          rebuilt_ = reached;
+          // The old cluster may still be running: without a token that was chosen the new one
+          // gets ids of its own, the same ones in each of its members' directories.
+          MakeMembers(options_.has_own_ids
+                          ? fmt::format("restored-{:x}-{}", reached.cluster.value(), reached.position.index)
+                          : options_.initial_cluster_token);
+          position_ = reached.position;
+          // etcd 3.4 keeps none in its database.
+          position_.term = std::max(position_.term, kFirstTerm.value());
+          return Adapt(database);
+        });
+  }
+
+  absl::Status ShareDatabase(const bootstrap::Layout& with) {
+    const std::string from = fmt::format("{}/{}", layout_.backend_dir, backend::kDataFile);
+    const std::string to = fmt::format("{}/{}", with.backend_dir, backend::kDataFile);
+    KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(with.backend_dir));
+    std::error_code error;
+    if (!std::filesystem::copy_file(from, to, error))
+      return absl::InternalError(fmt::format("cannot copy {} to {}: {}", from, to, error.message()));
+    KVORUM_ASSIGN_OR_RETURN(const auto file, env_.OpenForWriting(to, Env::Create::kNever));
+    KVORUM_RETURN_IF_ERROR(file->Sync());
+    return env_.SyncDirectory(with.backend_dir);
+  }
+
+  /// Makes it the database of the new cluster.
+  absl::Status Adapt(backend::Backend& database) {
+    database.BeginEntry();
+    const absl::Status changed = ChangeDatabase(database);
+    database.EndEntry(position_);
+    return changed;
+  }
+
+  /// Tells this point from others. Members that have compacted differently may still be restored together.
+  absl::Status NameOrigin(backend::ReadView& view, int64_t revision) {
+    uint32_t sum = 0;
+    KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
+                                     [&sum](std::string_view, std::string_view value) {
+                                       sum = Crc32c(sum, value);
+                                       return true;
+                                     }));
+    origin_ = fmt::format("revision {} ({:08x})", revision, sum);
+    if (options_.bump_revision > 0) origin_ += fmt::format(" plus {}", options_.bump_revision);
+    if (rebuilt_) origin_ += fmt::format(" at log entry {}", position_.index);
+    return absl::OkStatus();
   }
 
   absl::Status ChangeDatabase(backend::Backend& database) {
     const std::unique_ptr<backend::ReadView> view = database.NewReadView();
+    KVORUM_ASSIGN_OR_RETURN(int64_t revision, archive::RevisionOf(*view));
+    KVORUM_RETURN_IF_ERROR(NameOrigin(*view, revision));
+    apply::RevisionTimes times(&database);
+    KVORUM_RETURN_IF_ERROR(times.Load(revision, nullptr));
+    times.Interrupt(revision);
     for (const Bucket bucket : {Bucket::kMembers, Bucket::kMembersRemoved}) {
       KVORUM_RETURN_IF_ERROR(view->Scan(bucket, {}, {}, [&](std::string_view key, std::string_view) {
         database.Delete(bucket, key);
         return true;
       }));
     }
-    Cluster members(self_, cluster_id_, &database);
+    Cluster members(IdOf(made_.front()), cluster_id_, &database);
     for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
     database.Put(Bucket::kMeta, "confState", Bytes::Copy(cluster::ToJson(conf_state_)));
-    if (options_.bump_revision == 0 && !options_.mark_compacted) return absl::OkStatus();
-
-    KVORUM_ASSIGN_OR_RETURN(int64_t revision, LatestRevision(*view));
     if (options_.bump_revision > 0) {
       KVORUM_LOG(logger_, kInfo, "bumping latest revision", {"latest-revision", revision},
                  {"bump-amount", options_.bump_revision},
@@ -213,21 +291,11 @@ class Restorer {
     return absl::OkStatus();
   }
 
-  static absl::StatusOr<int64_t> LatestRevision(backend::ReadView& view) {
-    std::optional<mvcc::ParsedRevision> last = mvcc::ParsedRevision{.revision = {.main = 1}};
-    KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, {}, {}, [&](std::string_view key, std::string_view) {
-      last = mvcc::ParseRevisionKey(key);
-      return last.has_value();
-    }));
-    if (!last) return absl::DataLossError("a key in the key bucket is not a revision");
-    return last->revision.main;
-  }
-
-  absl::Status WriteSnapshot() {
+  absl::Status WriteSnapshot(const NewMember& of) {
     // As a member of any release would have written it: etcd 3.4 and 3.5 take the members from here.
-    Cluster members(self_, cluster_id_, nullptr);
+    Cluster members(IdOf(of), cluster_id_, nullptr);
     for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kNo);
-    snap::Snapshotter files(&env_, layout_.snap_dir, &logger_, nullptr);
+    snap::Snapshotter files(&env_, of.layout.snap_dir, &logger_, nullptr);
     const bool has_v2_keys = rebuilt_ && !rebuilt_->v2_keys.empty();
     KVORUM_ASSIGN_OR_RETURN(const std::string data, has_v2_keys ? WithMembers(rebuilt_->v2_keys, members_)
                                                                 : cluster::V2StoreJson(members));
@@ -237,7 +305,7 @@ class Restorer {
              .conf_state = conf_state_, .index = Index(position_.index), .term = Term(position_.term)}});
   }
 
-  absl::Status WriteLog() {
+  absl::Status WriteLog(const NewMember& of) {
     std::vector<raft::Entry> entries;
     // A database that stands further on has them from its snapshot.
     for (const cluster::Member& member : rebuilt_ ? std::vector<cluster::Member>() : members_) {
@@ -251,7 +319,7 @@ class Restorer {
     wal::Options options = {.env = &env_, .logger = &logger_};
     KVORUM_ASSIGN_OR_RETURN(
         const auto log,
-        wal::Wal::Create(layout_.wal_dir, {.node_id = self_.value(), .cluster_id = cluster_id_.value()},
+        wal::Wal::Create(of.layout.wal_dir, {.node_id = IdOf(of).value(), .cluster_id = cluster_id_.value()},
                          options));
     const wal::SnapshotRecord record = {
         .index = Index(position_.index), .term = Term(position_.term), .conf_state = conf_state_};
@@ -268,9 +336,10 @@ class Restorer {
   const RestoreOptions& options_;
   Env& env_;
   Logger& logger_;
-  const bootstrap::Layout layout_;
+  std::vector<NewMember> made_;
+  const bootstrap::Layout layout_;        ///< of the first
   std::vector<cluster::Member> members_;  ///< by id
-  MemberId self_;
+  std::string origin_;
   ClusterId cluster_id_;
   raft::ConfState conf_state_;
   backend::AppliedPosition position_;  ///< behind the entries that add the members
@@ -293,7 +362,8 @@ absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialClus
 }
 
 absl::Status Restore(const RestoreOptions& options, Env& env, Logger& logger) {
-  return Restorer(options, env, logger).Run();
+  KVORUM_ASSIGN_OR_RETURN(std::vector<NewMember> members, NewMembersOf(options));
+  return Restorer(options, std::move(members), env, logger).Run();
 }
 
 }  // namespace kvorum::utl

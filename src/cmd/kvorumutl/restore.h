@@ -9,18 +9,18 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "archive/rebuild.h"
 #include "base/env.h"
 #include "base/log.h"
+#include "cmd/kvorumutl/point.h"
 #include "cmd/kvorumutl/snapshot_file.h"
 
 namespace kvorum::utl {
 
 struct RestoreOptions {
-  /// A snapshot file; with `goal` also an archive, or the data directory of a stopped member.
-  std::string snapshot_path;
+  Source source;  ///< a snapshot file, unless there is a `goal`
   std::optional<archive::Goal> goal;
-  std::string cluster;  ///< of an archive that has several: its id in hexadecimal
+  /// Each member of `initial_cluster` gets a directory of its name, in `data_dir` and in `wal_dir`.
+  bool all_members = false;
   std::string data_dir;
   std::string wal_dir;  ///< empty: inside of data_dir
   std::string name;
@@ -38,11 +38,11 @@ struct RestoreOptions {
 /// "a=http://x,a=http://y,b=http://z": the URLs of each name. InvalidArgument where a part has no name.
 absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialCluster(std::string_view text);
 
-/// Makes the data directory of one member of a new cluster that begins with the keys of a snapshot file, ours
-/// or etcd's (docs/reference/wal-and-snap.md, "Restoring a snapshot"): the database with the members of the
-/// new cluster, a log that adds them, and a snapshot that both meet in. The log is written last: what was
-/// left unfinished does not start. Errors: AlreadyExists where there is something already; those of the
-/// configuration and the file.
+/// Makes the data directory of one member, or all, of a new cluster that begins with the keys of a snapshot
+/// file, ours or etcd's (docs/reference/wal-and-snap.md, "Restoring a snapshot"): the database with the
+/// members of the new cluster, a log that adds them, and a snapshot that both meet in. The log is written
+/// last: what was left unfinished does not start. Errors: AlreadyExists where there is something already;
+/// those of the configuration and the file.
 absl::Status Restore(const RestoreOptions& options, Env& env, Logger& logger);
 
 }  // namespace kvorum::utl

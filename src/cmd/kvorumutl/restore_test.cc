@@ -24,7 +24,7 @@ using ::testing::HasSubstr;
 class KvorumutlRestore : public ::testing::Test {
  protected:
   KvorumutlRestore() {
-    options_.snapshot_path = temp_.path() + "/snapshot.db";
+    options_.source.place = temp_.path() + "/snapshot.db";
     options_.data_dir = temp_.path() + "/data";
     options_.name = "a";
     options_.initial_cluster = {{"a", {"http://a:1"}}, {"b", {"http://b:1"}}};
@@ -51,7 +51,7 @@ class KvorumutlRestore : public ::testing::Test {
     Write(content_);
   }
   void Write(const std::string& content) {
-    std::ofstream(options_.snapshot_path, std::ios::binary) << content;
+    std::ofstream(options_.source.place, std::ios::binary) << content;
   }
   absl::Status Run() { return Restore(options_, PosixEnv(), NullLogger()); }
 

@@ -2,7 +2,7 @@
 
 import { ApiError, fromBase64, toBytes } from './api.js';
 import { button, commandLine, fill, h, icon, say, sayError } from './dom.js';
-import { duration, shellWord, size } from './format.js';
+import { clock, duration, shellWord, size } from './format.js';
 import { refreshSession, state } from './live.js';
 import { t } from './text.js';
 
@@ -30,7 +30,7 @@ export class Backups {
   }
 
   render() {
-    const { archive, archive_lag_seconds: lag, administrator } = state.session;
+    const { archive, archive_lag_seconds: lag, archive_error: error, administrator } = state.session;
     if (!administrator) {
       fill(this.archive, h('p', { class: 'soft' }, t('Only administrators can see the archive.')));
       return;
@@ -43,9 +43,14 @@ export class Backups {
     }
     const seconds = Number(lag ?? 0);
     const isLate = seconds > LATE_SECONDS;
+    let title = isLate ? t('The archive is {time} behind.', { time: duration(seconds) }) : t('Every committed change is in the archive.');
+    if (error) title = t('The archive cannot be relied on.');
     fill(this.archive, h('h2', {}, t('Archive')),
-      h('div', { class: ['notice', isLate && 'warning'] }, icon(isLate ? 'warning' : 'check'), h('div', {},
-        h('p', {}, h('strong', {}, isLate ? t('The archive is {time} behind.', { time: duration(seconds) }) : t('Every committed change is in the archive.'))),
+      h('div', { class: ['notice', (error || isLate) && 'warning'] }, icon(error || isLate ? 'warning' : 'check'), h('div', {},
+        h('p', {}, h('strong', {}, title)),
+        h('p', {}, error || t('Every point from {from} to {to} can be restored.', {
+          from: clock(state.session.archive_from_unix_seconds), to: clock(state.session.archive_to_unix_seconds),
+        })),
         h('p', {}, h('code', {}, archive)))),
       commandLine(`kvorumutl list ${shellWord(archive)}`, t('Show what can be restored')),
       commandLine(`kvorumutl restore ${shellWord(archive)} --to-time 1h --data-dir DIR`, t('Create a new cluster with the data from an hour ago')));

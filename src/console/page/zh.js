@@ -20,6 +20,8 @@ export default {
   'This member has no archive. An archive keeps every committed change outside the cluster, so that you can restore any point in time.': '此成员没有存档。启用存档后，每个已提交的更改都会保存在集群之外，可恢复到任意时刻。',
   'A directory, or s3://BUCKET/PREFIX': '目录，或 s3://BUCKET/PREFIX',
   'The archive is {time} behind.': '存档落后 {time}。',
+  'The archive cannot be relied on.': '存档目前不可靠。',
+  'Every point from {from} to {to} can be restored.': '可恢复从 {from} 到 {to} 的任意时刻。',
   'Every committed change is in the archive.': '所有已提交的更改都已存档。',
   'Show what can be restored': '查看可恢复的时刻',
   'Create a new cluster with the data from an hour ago': '按一小时前的状态建立新集群',

@@ -174,6 +174,7 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
   if (target == nullptr) return;
   archive::ArchiverOptions options{
       .cluster = prepared.start.cluster_id,
+      .origin = bootstrap::ReadOrigin(platform_.env(), prepared.layout.member_dir),
       .wal_dir = prepared.layout.wal_dir,
       .keep_segments = options_.keep_segments,
       .base_interval = options_.archive_base_interval,
@@ -184,8 +185,16 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .env = &platform_.env(),
       .logger = owner_.logger,
       .metrics = owner_.metrics,
-      .moments = &recorder_->moments(),
+      .free_bytes = bootstrap_.free_bytes,
       .is_leader = [this] { return member_->status().is_leader; },
+      .is_alone = [this] { return member_->cluster().members().size() == 1; },
+      .confirm =
+          [this](auto done) {
+            member_->reads().Confirm(MonotonicTime::max(),
+                                     [this, done = std::move(done)](const absl::Status& status) mutable {
+                                       done(status.ok() ? member_->applied_index() : 0);
+                                     });
+          },
       .copy_state = [this](auto done) { member_->database().CopyState(std::move(done)); }};
   recorder_->SetArchiver(std::make_unique<archive::Archiver>(std::move(options), std::move(target)));
 }

@@ -1,8 +1,9 @@
 kvorum_library(sim_scenarios
   SRCS scene.cc
-  USES sim
+  USES sim archive
   TESTS
     archive_scenario_test.cc
+    backup_scenario_test.cc
     clock_scenario_test.cc
     compaction_scenario_test.cc
     durability_scenario_test.cc

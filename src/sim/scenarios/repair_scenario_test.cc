@@ -184,6 +184,49 @@ TEST(RepairScenario, TheMemberThatDiffersFromTheMajorityIsRepaired) {
   }
 }
 
+bool HealsAfter(void (*harm)(Node&)) {
+  Scene scene({.scrub_interval = std::chrono::seconds(1)});
+  Node& node = scene.Other(scene.Leader());
+  scene.Put(node, "k", "v");
+  scene.Let(kSecond);
+  harm(node);
+  Supervise(scene, {&node}, 20 * kSecond);
+  return !node.is_sick() && scene.Get(node, "k", /*serializable=*/true) == "v";
+}
+
+bool HealsAfterDamage() {
+  return HealsAfter([](Node& node) { node.RotRecord(); });
+}
+
+bool HealsAfterAnEmptyDisk() {
+  return HealsAfter([](Node& node) {
+    node.Kill(false);
+    node.Wipe();
+    node.JoinAgain();
+  });
+}
+
+bool HandsOverWhenItsDiskHangs() {
+  Scene scene;
+  Node& leader = scene.Leader();
+  leader.disk().Hang(true);
+  scene.Put(scene.Other(leader), "k", "v");
+  return scene.Until([&leader] { return !leader.member()->status().is_leader; }, 10 * kSecond);
+}
+
+TEST(RepairScenario, TheClusterGetsWellByItself) {
+  for (const auto& [bug, gets_well] :
+       {std::pair(PlantedBug::kDamageUnreported, &HealsAfterDamage),
+        std::pair(PlantedBug::kMatchKept, &HealsAfterAnEmptyDisk),
+        std::pair(PlantedBug::kStalledLeaderStays, &HandsOverWhenItsDiskHangs)}) {
+    EXPECT_TRUE(gets_well()) << static_cast<int>(bug);
+#if KVORUM_PLANTED_BUGS
+    const Planting planting(bug);
+    EXPECT_FALSE(gets_well()) << static_cast<int>(bug);
+#endif
+  }
+}
+
 TEST(StallScenario, LeadershipStaysIfAllDisksAreSlow) {
   Scene scene;
   Node& leader = scene.Leader();

@@ -1,4 +1,4 @@
-#include "cmd/kvorumctl/pair_text.h"
+#include "cmd/cli/pair_text.h"
 
 #include <iterator>
 #include <optional>
@@ -14,7 +14,7 @@
 #include "config/yaml.h"
 #include "fmt/format.h"
 
-namespace kvorum::ctl {
+namespace kvorum::cli {
 namespace {
 
 /// `"key":"…"`, or `"key_base64":"…"`; `separator` stands behind the name.
@@ -87,8 +87,7 @@ absl::StatusOr<std::pair<std::string, std::string>> PairFromYaml(const config::Y
 }
 
 absl::Status Invalid(int line, const absl::Status& status) {
-  return cli::ExitWith(cli::kExitInvalidInput,
-                       fmt::format("line {}: {}", line, std::string(status.message())));
+  return ExitWith(kExitInvalidInput, fmt::format("line {}: {}", line, std::string(status.message())));
 }
 
 }  // namespace
@@ -108,11 +107,10 @@ absl::Status ReadPairs(std::istream& in,
   if (in.peek() != '{') {
     const std::string text(std::istreambuf_iterator<char>(in), {});
     const auto file = config::ReadYaml(text);
-    if (!file.ok()) return cli::ExitWith(cli::kExitInvalidInput, std::string(file.status().message()));
+    if (!file.ok()) return ExitWith(kExitInvalidInput, std::string(file.status().message()));
     const auto* list = std::get_if<config::YamlValue::List>(&file->root.data);
     if (list == nullptr) {
-      return cli::ExitWith(cli::kExitInvalidInput,
-                           "the file has neither JSON objects nor a YAML list of pairs");
+      return ExitWith(kExitInvalidInput, "the file has neither JSON objects nor a YAML list of pairs");
     }
     for (const config::YamlValue& item : *list) {
       auto pair = PairFromYaml(item);
@@ -132,4 +130,4 @@ absl::Status ReadPairs(std::istream& in,
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::cli

@@ -1,4 +1,4 @@
-#include "cmd/kvorumctl/pair_text.h"
+#include "cmd/cli/pair_text.h"
 
 #include <map>
 #include <sstream>
@@ -7,7 +7,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
-namespace kvorum::ctl {
+namespace kvorum::cli {
 namespace {
 
 using ::testing::HasSubstr;
@@ -24,7 +24,7 @@ absl::StatusOr<Pairs> Read(const std::string& text) {
   return pairs;
 }
 
-TEST(KvorumctlPairText, ComesBackWhole) {
+TEST(PairText, ComesBackWhole) {
   const Pairs pairs = {{"a", "1"},
                        {"b\n\"", "two\nlines: # <no comment> 'x' \u2028 ä"},
                        {std::string("\0\xff", 2), std::string("\x80\0", 2)},
@@ -40,14 +40,14 @@ TEST(KvorumctlPairText, ComesBackWhole) {
   EXPECT_EQ(*Read(yaml), pairs);
 }
 
-TEST(KvorumctlPairText, TakesWhatPeopleWrite) {
+TEST(PairText, TakesWhatPeopleWrite) {
   EXPECT_EQ(*Read("\r\n{\"value\": \"1\", \"key\":\"a\", \"version\": 3}\r\n\r\n"), (Pairs{{"a", "1"}}));
   EXPECT_EQ(*Read("- key: a\n  value: text of mine\n- {key: b, value: '2'}\n"),
             (Pairs{{"a", "text of mine"}, {"b", "2"}}));
   EXPECT_EQ(*Read(""), Pairs());
 }
 
-TEST(KvorumctlPairText, NamesTheLineOfAnError) {
+TEST(PairText, NamesTheLineOfAnError) {
   const std::pair<const char*, const char*> rows[] = {
       {"{\"key\":\"a\",\"value\":\"\"}\n{\"key\":\"b\"}\n", "line 2: \"value\" is missing"},
       {"{\"key\":\"a\",\"value\":1}", "line 1: \"value\" is not a string"},
@@ -57,10 +57,10 @@ TEST(KvorumctlPairText, NamesTheLineOfAnError) {
   };
   for (const auto& [text, error] : rows) {
     const absl::Status status = Read(text).status();
-    EXPECT_THAT(cli::ErrorText(status), HasSubstr(error));
-    EXPECT_EQ(cli::ExitStatusOf(status), cli::kExitInvalidInput);
+    EXPECT_THAT(ErrorText(status), HasSubstr(error));
+    EXPECT_EQ(ExitStatusOf(status), kExitInvalidInput);
   }
 }
 
 }  // namespace
-}  // namespace kvorum::ctl
+}  // namespace kvorum::cli

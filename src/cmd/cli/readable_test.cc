@@ -1,13 +1,12 @@
-#include "cmd/kvorumctl/readable.h"
+#include "cmd/cli/readable.h"
 
 #include "base/wire.h"
-#include "cmd/kvorumctl/key_tree.h"
 #include "gtest/gtest.h"
 
-namespace kvorum::ctl {
+namespace kvorum::cli {
 namespace {
 
-TEST(KvorumctlReadable, ShowsTextAsItIsAndNothingThatSteersTheTerminal) {
+TEST(Readable, ShowsTextAsItIsAndNothingThatSteersTheTerminal) {
   EXPECT_EQ(ReadableValue("plain\ttext\nof two lines ä", Colors::kNo), "plain\ttext\nof two lines ä");
   EXPECT_EQ(ReadableKey("a\x1b[2Jb\n"), "a\\x1b[2Jb\\n");
   EXPECT_EQ(ReadableKey("\xe2\x80\xae"
@@ -23,14 +22,14 @@ TEST(KvorumctlReadable, ShowsTextAsItIsAndNothingThatSteersTheTerminal) {
   EXPECT_EQ(ReadableValue("", Colors::kYes), "");
 }
 
-TEST(KvorumctlReadable, IndentsJson) {
+TEST(Readable, IndentsJson) {
   EXPECT_EQ(ReadableValue(R"({"b":[1,true,{}],"a":"x\"y", "c" : [] })", Colors::kNo),
             "{\n  \"b\": [\n    1,\n    true,\n    {}\n  ],\n  \"a\": \"x\\\"y\",\n  \"c\": []\n}");
   EXPECT_EQ(ReadableValue("{no json}", Colors::kYes), "{no json}");
   EXPECT_EQ(ReadableValue("[1]", Colors::kYes), "[\n  \x1b[33m1\x1b[0m\n]");
 }
 
-TEST(KvorumctlReadable, NamesObjectsOfKubernetes) {
+TEST(Readable, NamesObjectsOfKubernetes) {
   std::string type;
   wire::AppendBytes(type, 1, "v1");
   wire::AppendBytes(type, 2, "Pod");
@@ -49,23 +48,5 @@ TEST(KvorumctlReadable, NamesObjectsOfKubernetes) {
   EXPECT_TRUE(shown.ends_with("  2: 7")) << shown;
 }
 
-TEST(KvorumctlReadable, DrawsKeysAsATree) {
-  google::protobuf::RepeatedPtrField<mvccpb::KeyValue> pairs;
-  for (const char* key : {"a", "a/b/c/1", "a/b/c/2", "z"}) {
-    mvccpb::KeyValue* pair = pairs.Add();
-    pair->set_key(key);
-    pair->set_value("12");
-  }
-  EXPECT_EQ(KeyTree(pairs),
-            "├── a  (3 B)\n"
-            "├── a/b/c/  (2 keys, 18 B)\n"
-            "│   ├── 1  (9 B)\n"
-            "│   └── 2  (9 B)\n"
-            "└── z  (3 B)\n"
-            "4 keys, 24 B\n");
-  pairs.Add()->set_key(std::string(100'000, '/'));
-  EXPECT_FALSE(KeyTree(pairs).empty()) << "deeper than any stack";
-}
-
 }  // namespace
-}  // namespace kvorum::ctl
+}  // namespace kvorum::cli

@@ -1,4 +1,4 @@
-#include "cmd/kvorumctl/readable.h"
+#include "cmd/cli/readable.h"
 
 #include <algorithm>
 #include <optional>
@@ -9,7 +9,7 @@
 #include "base/wire.h"
 #include "fmt/format.h"
 
-namespace kvorum::ctl {
+namespace kvorum::cli {
 namespace {
 
 constexpr size_t kMaxEscapedBytes = 4096;
@@ -220,4 +220,4 @@ std::string ReadableValue(std::string_view value, Colors colors) {
                      shown.size() < value.size() ? "…" : "", value.size());
 }
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::cli

@@ -6,7 +6,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 
-namespace kvorum::ctl {
+namespace kvorum::cli {
 
 // Keys in files: `{"key":"a","value":"1"}`, a line for each, or a YAML list of the same. What is no UTF-8
 // stands in base64 as "key_base64" and "value_base64".
@@ -19,4 +19,4 @@ std::string PairYaml(const std::string& key, const std::string& value);
 absl::Status ReadPairs(std::istream& in,
                        absl::FunctionRef<absl::Status(std::string key, std::string value)> on_pair);
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::cli

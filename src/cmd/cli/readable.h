@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace kvorum::ctl {
+namespace kvorum::cli {
 
 enum class Colors : uint8_t { kNo, kYes };
 
@@ -15,4 +15,4 @@ std::string ReadableKey(std::string_view key);
 /// other bytes escaped, with their number. Long ones that are no text are cut, and say so.
 std::string ReadableValue(std::string_view value, Colors colors);
 
-}  // namespace kvorum::ctl
+}  // namespace kvorum::cli

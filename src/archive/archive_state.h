@@ -1,0 +1,47 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/synchronization/mutex.h"
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "member/history.h"
+
+namespace kvorum::archive {
+
+/// What the archiver tells others, and its metrics. Thread-safe.
+class ArchiveState {
+ public:
+  /// Borrows both.
+  ArchiveState(const Clock* clock, metrics::Registry* metrics);
+
+  member::ArchiveStatus status() const;
+  /// The last entry of this member's log that the archive has.
+  uint64_t position() const { return position_.load(); }
+  std::chrono::nanoseconds lag() const;
+
+  void SetPosition(uint64_t index) { position_.store(index); }
+  /// There is something that the archive lacks, from now on unless there was before.
+  void FallBehind();
+  /// It has everything from before `time`; from before now, if that is null.
+  void CatchUp(std::optional<MonotonicTime> time) {
+    behind_since_.store(time ? time->time_since_epoch().count() : 0);
+  }
+  void SetRange(std::optional<member::ArchiveStatus::Range> range);
+  void SetError(const absl::Status& status);
+
+ private:
+  const Clock& clock_;
+  metrics::Counter& failures_;
+  std::atomic<uint64_t> position_{0};
+  std::atomic<int64_t> behind_since_{0};  ///< as the clock's count; 0: it is not
+
+  mutable absl::Mutex mutex_;
+  std::optional<member::ArchiveStatus::Range> range_ ABSL_GUARDED_BY(mutex_);
+  std::string error_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::archive

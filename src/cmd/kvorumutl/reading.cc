@@ -1,0 +1,178 @@
+#include "cmd/kvorumutl/reading.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <numeric>
+#include <ostream>
+#include <tuple>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/time/clock.h"
+#include "base/status.h"
+#include "cmd/cli/pair_text.h"
+#include "cmd/cli/readable.h"
+#include "cmd/cli/terminal.h"
+#include "cmd/cli/time_text.h"
+#include "fmt/format.h"
+#include "mvcc/record_format.h"
+
+namespace kvorum::utl {
+namespace {
+
+/// Of a value in a list of changes.
+constexpr size_t kShownBytes = 100;
+
+using Use = absl::FunctionRef<absl::Status(backend::ReadView&, const Reached&)>;
+
+absl::Status WithView(const Source& source, const Wanted& wanted, const Context& with, Use use) {
+  const char* const temporary = std::getenv("TMPDIR");
+  std::string directory =
+      fmt::format("{}/kvorumutl-XXXXXX", temporary == nullptr || *temporary == 0 ? "/tmp" : temporary);
+  if (mkdtemp(directory.data()) == nullptr)
+    return absl::InternalError(fmt::format("cannot make {}: set TMPDIR", directory));
+  const absl::Cleanup remove = [&] { with.env.RemoveTree(directory).IgnoreError(); };
+  return RebuildPoint(source, wanted, directory + "/backend", with.env, with.logger,
+                      [&](backend::Backend& database, const Reached& reached) {
+                        // It has every secret, and a closed pipe ends the process while it prints.
+                        KVORUM_RETURN_IF_ERROR(with.env.RemoveTree(directory));
+                        return use(*database.NewReadView(), reached);
+                      });
+}
+
+/// In the order of their revisions, from `first` on, while `visit` returns true.
+absl::Status ForEachChange(backend::ReadView& view, int64_t first, const std::string& prefix,
+                           absl::FunctionRef<bool(const mvcc::ParsedRevision&, const mvcc::Record&)> visit) {
+  bool is_malformed = false;
+  KVORUM_RETURN_IF_ERROR(view.Scan(backend::Bucket::kKey, mvcc::RevisionKey({.main = first}).view(), {},
+                                   [&](std::string_view key, std::string_view value) {
+                                     const auto revision = mvcc::ParseRevisionKey(key);
+                                     const auto record = mvcc::ParseRecord(value);
+                                     is_malformed = !revision || !record;
+                                     if (!revision || !record) return false;
+                                     const bool is_wanted =
+                                         !record->key.empty() && record->key.starts_with(prefix);
+                                     return !is_wanted || visit(*revision, *record);
+                                   }));
+  return is_malformed ? absl::DataLossError("a record of the store is malformed") : absl::OkStatus();
+}
+
+/// They live as long as the view.
+absl::StatusOr<std::map<std::string_view, mvcc::Record>> RecordsOf(backend::ReadView& view,
+                                                                   const std::string& prefix) {
+  std::map<std::string_view, mvcc::Record> records;
+  const auto take = [&records](const mvcc::ParsedRevision& revision, const mvcc::Record& record) {
+    if (revision.tombstone) {
+      records.erase(record.key);
+    } else {
+      records[record.key] = record;
+    }
+    return true;
+  };
+  KVORUM_RETURN_IF_ERROR(ForEachChange(view, 0, prefix, take));
+  return records;
+}
+
+int64_t NowSeconds() { return absl::ToUnixSeconds(absl::FromChrono(SystemClock().WallNow())); }
+
+/// The revisions behind the first up to the second have all changes from one time to the other, and those
+/// next to them whose times are not known.
+std::pair<int64_t, int64_t> RevisionsBetween(const std::vector<apply::Stamp>& times, int64_t first,
+                                             int64_t last) {
+  const auto before = [&times](size_t stamp) {
+    return stamp < times.size() ? times[stamp].from - 1 : INT64_MAX;
+  };
+  const std::optional<size_t> earlier = apply::FindTime(times, first - 1, NowSeconds()).last;
+  return {earlier ? before(*earlier + 1) : 0, before(apply::FindTime(times, last, NowSeconds()).next)};
+}
+
+absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const archive::Goal& first,
+                          const archive::Goal& last, const std::string& prefix, const Context& with) {
+  std::ostream& out = with.out;
+  int64_t before = first.revision.value_or(1) - 1;
+  int64_t end = last.revision.value_or(INT64_MAX);
+  if (first.unix_seconds && last.unix_seconds)
+    std::tie(before, end) = RevisionsBetween(reached.times, *first.unix_seconds, *last.unix_seconds);
+  if (before >= reached.revision) return absl::OkStatus();
+  if (before + 1 < reached.history_from) {
+    if (first.revision || end < reached.history_from) {
+      return absl::OutOfRangeError(fmt::format(
+          "the changes before revision {0} were compacted: use --from-revision {0}", reached.history_from));
+    }
+    KVORUM_LOG(with.logger, kWarn, "the list begins late: earlier changes were compacted",
+               {"revision", reached.history_from});
+    before = reached.history_from - 1;
+  }
+  return ForEachChange(
+      view, before + 1, prefix, [&](const mvcc::ParsedRevision& at, const mvcc::Record& record) {
+        const int64_t revision = at.revision.main;
+        if (revision > end) return false;
+        const std::chrono::seconds time(apply::TimeOf(reached.times, revision).value_or(0));
+        out << fmt::format("{:19}  revision {}  {} {}",
+                           time.count() == 0 ? "time not known" : cli::TimeText(WallTime(time)), revision,
+                           at.tombstone ? "del" : "put", cli::ReadableKey(record.key));
+        if (!at.tombstone) out << " = " << cli::ReadableKey(record.value.substr(0, kShownBytes));
+        if (record.value.size() > kShownBytes) out << fmt::format("… ({} bytes)", record.value.size());
+        return (out << '\n').good();
+      });
+}
+
+}  // namespace
+
+absl::Status PrintValue(const Source& source, const archive::Goal& goal, const std::string& key,
+                        const Context& with) {
+  return WithView(
+      source, {.goal = goal}, with, [&](backend::ReadView& view, const Reached& reached) -> absl::Status {
+        KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, key));
+        const auto found = records.find(key);
+        if (found == records.end())
+          return absl::NotFoundError(
+              fmt::format("there was no key {} at revision {}", cli::ReadableKey(key), reached.revision));
+        with.out << (cli::IsTerminal(STDOUT_FILENO)
+                         ? cli::ReadableValue(found->second.value, cli::Colors::kNo) + "\n"
+                         : std::string(found->second.value));
+        return absl::OkStatus();
+      });
+}
+
+absl::Status ExportKeys(const Source& source, const archive::Goal& goal, const std::string& prefix,
+                        Leased leased, const Context& with) {
+  return WithView(source, {.goal = goal}, with, [&](backend::ReadView& view, const Reached&) -> absl::Status {
+    KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, prefix));
+    for (const auto& [key, record] : records) {
+      if (record.lease != LeaseId(0) && leased == Leased::kLeaveOut) {
+        with.error << fmt::format("~ {}: left out, because it had a lease; --with-leased takes it\n",
+                                  cli::ReadableKey(key));
+      } else {
+        with.out << cli::PairJson(std::string(key), std::string(record.value));
+      }
+    }
+    return absl::OkStatus();
+  });
+}
+
+absl::Status PrintChanges(const Source& source, const archive::Goal& first, const archive::Goal& last,
+                          const std::string& prefix, const Context& with) {
+  bool has_point = false;
+  const std::optional<int64_t> middle =
+      first.unix_seconds && last.unix_seconds
+          ? std::optional(std::midpoint(*first.unix_seconds, *last.unix_seconds))
+          : std::nullopt;
+  const auto print = [&](const archive::Goal& goal) {
+    return WithView(source, {.goal = goal, .history_since = first, .timeline_at = middle}, with,
+                    [&](backend::ReadView& view, const Reached& reached) {
+                      has_point = true;
+                      return PrintBetween(view, reached, first, last, prefix, with);
+                    });
+  };
+  const bool is_past = last.unix_seconds < NowSeconds();
+  absl::Status printed = print(is_past ? last : archive::Goal());
+  if (has_point || !is_past || !absl::IsOutOfRange(printed)) return printed;
+  KVORUM_LOG(with.logger, kWarn, "reading up to the end", {"reason", std::string(printed.message())});
+  return print({});
+}
+
+}  // namespace kvorum::utl

@@ -1,0 +1,287 @@
+#include <algorithm>
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "archive/rebuild.h"
+#include "base/random.h"
+#include "base/status.h"
+#include "fmt/format.h"
+#include "gtest/gtest.h"
+#include "mvcc/record_format.h"
+#include "sim/scenarios/planting.h"
+#include "sim/scenarios/scene.h"
+
+namespace kvorum::sim {
+namespace {
+
+constexpr Instant kDay = 86'400 * kSecond;
+
+/// A cluster whose history forks, with clocks that jump and an archive that fails, lies and loses objects.
+///
+/// The rule: every restore gives a state that the cluster really had at that point, or an error; and when the
+/// faults have ended, what the leader reports as restorable is.
+class BackupRun {
+ public:
+  explicit BackupRun(uint64_t seed) : dice_(seed), scene_({.vault = &vault_}), live_(scene_.nodes()) {
+    scene_.ForgetHistory();  // Raft promises nothing across a fork
+  }
+
+  Violations Play() {
+    WriteFor(3);
+    for (int step = 0; step < 12 && violations_.empty(); ++step) {
+      Disturb();
+      WriteFor(dice_.Below(6));
+      for (int i = 0; i < 3; ++i) CheckAnyRestore();
+      if (step % 4 == 3) CheckReport();
+    }
+    if (violations_.empty()) return {};
+    for (const auto& [name, content] : vault_.objects()) story_ += name + "\n";
+    violations_.push_back(story_);
+    return violations_;
+  }
+
+ private:
+  /// Each has a value of its own. The first one makes revision 2.
+  struct Write {
+    std::string value;
+    int64_t second = 0;  ///< the true one
+  };
+  using Writes = std::vector<Write>;
+
+  int64_t Now() { return (NodeClock::kEpoch + scene_.scheduler().now()) / kSecond; }
+
+  Node& Leader() {
+    const auto leads = [](Node* node) { return node->ready() && node->member()->status().is_leader; };
+    KVORUM_CHECK(scene_.Until([&] { return std::ranges::count_if(live_, leads) == 1; }), "nobody leads");
+    return **std::ranges::find_if(live_, leads);
+  }
+
+  void WriteFor(uint64_t seconds) {
+    for (uint64_t i = 0; i < 2 * seconds; ++i) {
+      Node& leader = Leader();
+      scene_.Let(kSecond / 2 - scene_.scheduler().now() % (kSecond / 2));
+      const Write write{.value = std::to_string(++written_), .second = Now()};
+      scene_.Put(leader, fmt::format("key {}", written_ % 5), write.value);
+      histories_.back().push_back(write);
+    }
+  }
+
+  void KillAll() {
+    for (Node* node : scene_.nodes()) node->Kill(false);
+    scene_.Let(kSecond);  // no message of theirs is on its way any more
+  }
+
+  /// The members go on from a state that `parent` had.
+  void Fork(Writes parent) {
+    for (Node* node : live_) KVORUM_CHECK(node->Start().ok());
+    for (Node* node : live_) {
+      KVORUM_CHECK(scene_.Until([node] { return node->ready(); }), "{} of {} is not ready: {}{}",
+                   node->name(), live_.size(), node->fatal().ToString(),
+                   node->is_damaged() ? ", damaged" : "");
+    }
+    parent.resize(static_cast<size_t>(Leader().member()->current_revision() - 1));
+    histories_.push_back(std::move(parent));
+  }
+
+  void ForceNewCluster() {
+    Node& behind = live_.size() > 1 ? scene_.Other(Leader()) : Leader();
+    if (live_.size() > 1) {
+      behind.Kill(false);
+      WriteFor(dice_.Below(5));
+    }
+    KillAll();
+    live_ = {&behind};
+    behind.SetForceNewCluster(true);
+    Fork(histories_.back());
+    behind.SetForceNewCluster(false);
+  }
+
+  void SetBack() {
+    std::vector<Node::Image> images;
+    images.reserve(live_.size());
+    for (Node* node : live_) images.push_back(node->TakeImage());
+    WriteFor(dice_.Below(5));
+    KillAll();
+    for (size_t i = 0; i < live_.size(); ++i) live_[i]->PutImage(std::move(images[i]));
+    Fork(histories_.back());
+  }
+
+  /// To the archive it looks like a restore with the same token: the same ids, and a log that begins anew.
+  void BeginAnew() {
+    KillAll();
+    live_ = scene_.nodes();
+    for (Node* node : live_) node->Wipe();
+    Fork({});
+  }
+
+  void JumpClock() {
+    WriteFor(8);
+    Node& leader = Leader();
+    leader.clock().SetWallOffset(dice_.OneIn(1, 2) ? kDay : -kDay);
+    WriteFor(1);
+    leader.clock().SetWallOffset(0);
+    WriteFor(8);
+  }
+
+  void HarmObject() {
+    std::map<std::string, std::string>& objects = vault_.objects();
+    if (objects.empty()) return;
+    const auto object = std::next(objects.begin(), static_cast<int64_t>(dice_.Below(objects.size())));
+    if (dice_.OneIn(1, 2)) {
+      objects.erase(object);
+    } else {
+      object->second[dice_.Below(object->second.size())] ^= 1;
+    }
+  }
+
+  void Disturb() {
+    const uint64_t fault = dice_.Below(10);
+    story_ += fmt::format("second {:x}: fault {}\n", Now() * 1000, fault);
+    switch (fault) {
+      case 0:
+        return ForceNewCluster();
+      case 1:
+        return SetBack();
+      case 2:
+        return BeginAnew();
+      case 3:
+        return JumpClock();
+      case 4:
+        return scene_.Restart(*live_[dice_.Below(live_.size())], true);
+      case 5:
+        return vault_.SetReachable(dice_.OneIn(1, 2));
+      case 6:
+        return vault_.SetFate(
+            [this] { return static_cast<Vault::Fate>(dice_.OneIn(1, 4) ? dice_.Below(4) : 0); });
+      case 7:
+        if (dice_.OneIn(1, 2)) vault_.objects().clear();
+        return;
+      default:
+        return HarmObject();
+    }
+  }
+
+  /// The values of all revisions.
+  absl::StatusOr<std::vector<std::string>> Restore(const archive::Goal& goal,
+                                                   const std::string& timeline = "") {
+    const std::unique_ptr<archive::Target> target = vault_.NewTarget();
+    KVORUM_ASSIGN_OR_RETURN(std::vector<archive::Catalog> timelines, archive::FindCluster(*target, ""));
+    KVORUM_ASSIGN_OR_RETURN(const archive::Point point,
+                            archive::FindPoint(*target, std::move(timelines), timeline, goal, Now()));
+    std::unique_ptr<backend::MemoryBackend> database;
+    const auto fill = [&](const archive::BaseInfo& base) {
+      database = backend::MemoryBackend::Create();
+      database->BeginEntry();
+      absl::Status read = archive::ReadRecords(
+          *target, base.copy, [&](backend::Bucket bucket, std::string_view key, std::string_view value) {
+            database->Put(bucket, key, Bytes::Copy(value));
+            return absl::OkStatus();
+          });
+      database->EndEntry({.index = base.tip.link.index, .term = base.tip.link.term});
+      return read;
+    };
+    KVORUM_ASSIGN_OR_RETURN(archive::Beginning beginning,
+                            archive::BeginningOf(*target, point, NullLogger(), fill));
+    KVORUM_RETURN_IF_ERROR(
+        archive::Replay(*database, std::move(beginning), point.goal, archive::History::kCompact).status());
+    std::vector<std::string> values;
+    KVORUM_RETURN_IF_ERROR(database->NewReadView()->Scan(
+        backend::Bucket::kKey, "", "", [&](std::string_view, std::string_view record) {
+          values.emplace_back(mvcc::ParseRecord(record).value_or(mvcc::Record()).value);
+          return true;
+        }));
+    return values;
+  }
+
+  static bool Had(const Writes& history, const std::vector<std::string>& values, const archive::Goal& goal) {
+    if (values.size() > history.size() || (goal.revision && std::ssize(values) + 1 != goal.revision))
+      return false;
+    const auto end = history.begin() + std::ssize(values);
+    if (!std::ranges::equal(history.begin(), end, values.begin(), values.end(), {}, &Write::value))
+      return false;
+    // A history that has ended may lack its last writes; within its second a state may lack the later one.
+    return !goal.unix_seconds || ((values.empty() || (end - 1)->second <= goal.unix_seconds) &&
+                                  (end == history.end() || end->second >= goal.unix_seconds));
+  }
+
+  void CheckAnyRestore() {
+    archive::Goal goal;
+    const uint64_t kind = dice_.Below(4);
+    if (kind == 0) goal.revision = static_cast<int64_t>(1 + dice_.Below(histories_.back().size() + 1));
+    if (kind > 1) goal.unix_seconds = Now() - static_cast<int64_t>(dice_.Below(40));
+    const auto values = Restore(goal, dice_.OneIn(1, 3) ? std::to_string(1 + dice_.Below(3)) : "");
+    if (!values.ok()) return;
+    if (std::ranges::any_of(histories_, [&](const Writes& history) { return Had(history, *values, goal); }))
+      return;
+    violations_.push_back(
+        fmt::format("a restore to revision {}, second {} gives a state at revision {} that never was then",
+                    goal.revision.value_or(0), goal.unix_seconds.value_or(0), values->size() + 1));
+  }
+
+  void CheckReport() {
+    vault_.SetReachable(true);
+    vault_.SetFate(nullptr);
+    WriteFor(1);
+    // For two passes of the scrub, and the patience of the members.
+    scene_.Let(static_cast<Instant>(60 + 4 * vault_.objects().size()) * kSecond);
+    const member::ArchiveStatus status =
+        Leader().member()->history()->archive().value_or(member::ArchiveStatus());
+    const Writes& history = histories_.back();
+    if (!status.restorable || status.restorable->to_revision != std::ssize(history) + 1)
+      return violations_.push_back("the archive does not heal: " + status.error);
+    const int64_t from = status.restorable->from_revision;
+    const int64_t between =
+        from + static_cast<int64_t>(dice_.Below(history.size() + 2 - static_cast<size_t>(from)));
+    for (const archive::Goal& goal :
+         {archive::Goal{.revision = from}, archive::Goal{.revision = between},
+          archive::Goal{.revision = status.restorable->to_revision},
+          archive::Goal{.unix_seconds = status.restorable->to_unix_seconds - 1}}) {
+      const auto values = Restore(goal);
+      if (values.ok() && Had(history, *values, goal)) continue;
+      violations_.push_back(fmt::format("revision {} is reported as restorable, but is not: {}",
+                                        goal.revision.value_or(0), values.status().ToString()));
+    }
+  }
+
+  Random dice_;
+  Vault vault_;
+  Scene scene_;
+  std::vector<Node*> live_;
+  std::vector<Writes> histories_{1};  ///< the last one is the cluster's
+  uint64_t written_ = 0;
+  Violations violations_;
+  std::string story_;
+};
+
+/// KVORUM_BACKUP_SEEDS=1-200 runs others.
+TEST(BackupScenario, RestoresWhatWasOrFails) {
+  const char* const given = std::getenv("KVORUM_BACKUP_SEEDS");
+  const std::pair<std::string, std::string> seeds = absl::StrSplit(given == nullptr ? "1-6" : given, '-');
+  uint64_t first = 0;
+  uint64_t last = 0;
+  ASSERT_TRUE(absl::SimpleAtoi(seeds.first, &first) && absl::SimpleAtoi(seeds.second, &last));
+  for (uint64_t seed = first; seed <= last; ++seed)
+    EXPECT_EQ(absl::StrJoin(BackupRun(seed).Play(), "\n"), "") << "seed " << seed;
+}
+
+#if KVORUM_PLANTED_BUGS
+class BackupBug : public ::testing::TestWithParam<PlantedBug> {};
+
+TEST_P(BackupBug, IsFound) {
+  const Planting planting(GetParam());
+  uint64_t seed = 1;
+  while (seed <= 30 && BackupRun(seed).Play().empty()) ++seed;
+  EXPECT_LE(seed, 30);
+}
+
+INSTANTIATE_TEST_SUITE_P(Planted, BackupBug,
+                         ::testing::Values(PlantedBug::kForkUnseen, PlantedBug::kDamageUnmended,
+                                           PlantedBug::kClockTrusted));
+#endif
+
+}  // namespace
+}  // namespace kvorum::sim
