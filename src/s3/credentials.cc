@@ -116,9 +116,9 @@ absl::StatusOr<Keys> Credentials::Fetch() {
 }
 
 std::optional<Credentials::Source> Credentials::FindSource() {
-  const Keys keys{.id = settings_.Variable({"AWS_ACCESS_KEY_ID"}),
-                  .secret = settings_.Variable({"AWS_SECRET_ACCESS_KEY"}),
-                  .token = settings_.Variable({"AWS_SESSION_TOKEN"})};
+  Keys keys{.id = settings_.Variable({"AWS_ACCESS_KEY_ID"}),
+            .secret = settings_.Variable({"AWS_SECRET_ACCESS_KEY"}),
+            .token = settings_.Variable({"AWS_SESSION_TOKEN"})};
   if (!keys.id.empty() && !keys.secret.empty()) return Source{"variables", [keys] { return keys; }};
   if (std::optional<Source> source = SourceInProfile(settings_.ProfileName(), 0)) return source;
   if (const std::string file = settings_.Variable({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty()) {

@@ -21,7 +21,7 @@ absl::StatusOr<bool> Scrub::Step(size_t bytes) {
   sequence_ = segment->sequence;
   const std::string path = PathOf(directory_, segment->name);
   const bool is_last = segment + 1 == segments.end();
-  const absl::StatusOr<bool> more = ReadOn(path, is_last, bytes);
+  absl::StatusOr<bool> more = ReadOn(path, is_last, bytes);
   if (absl::IsDataLoss(more.status())) {
     // A write that is under way can look like damage, but not in two steps in the same place.
     const std::pair place(sequence_, offset_);

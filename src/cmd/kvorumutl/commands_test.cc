@@ -79,7 +79,7 @@ TEST(KvorumutlCommands, SayWhatIsWrongWithEtcdutlsTextsAndStatuses) {
   for (const char* const cluster : {"00000000000000aa", "00000000000000bb"}) {
     const std::string log = fmt::format("{}/cluster-{}/log", archive, cluster);
     std::filesystem::create_directories(log);
-    std::ofstream(log + "/x") << "x";
+    std::ofstream(fmt::format("{0}/{1:016}-{1:016}-{1:016}-{1:016}", log, 1)) << "x";
   }
   const std::vector<std::tuple<std::vector<std::string>, int, std::string>> cases = {
       {{"snapshot", "status"}, cli::kExitBadArguments, "snapshot status requires exactly one argument"},

@@ -80,14 +80,14 @@ Refusal CheckByItself(X509* certificate) {
   return CheckTime(certificate);
 }
 
-std::string_view Bytes(const X509_NAME* name) {
+std::string_view BytesIn(const X509_NAME* name) {
   const unsigned char* bytes = nullptr;
   size_t size = 0;
   if (X509_NAME_get0_der(name, &bytes, &size) != 1) return {};
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
-std::string_view Bytes(const ASN1_STRING* text) {
+std::string_view BytesIn(const ASN1_STRING* text) {
   if (text == nullptr) return {};
   return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
           static_cast<size_t>(ASN1_STRING_length(text))};
@@ -96,12 +96,12 @@ std::string_view Bytes(const ASN1_STRING* text) {
 std::string_view AlternativeNames(const X509* certificate) {
   const int position = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1);
   return position < 0 ? std::string_view()
-                      : Bytes(X509_EXTENSION_get_data(X509_get_ext(certificate, position)));
+                      : BytesIn(X509_EXTENSION_get_data(X509_get_ext(certificate, position)));
 }
 
 /// Whether they stand for the same holder, whoever signed them.
 bool IsSameHolder(const X509* a, const X509* b) {
-  return Bytes(X509_get_subject_name(a)) == Bytes(X509_get_subject_name(b)) &&
+  return BytesIn(X509_get_subject_name(a)) == BytesIn(X509_get_subject_name(b)) &&
          X509_PUBKEY_eq(X509_get_X509_PUBKEY(a), X509_get_X509_PUBKEY(b)) == 1 &&
          AlternativeNames(a) == AlternativeNames(b);
 }
@@ -180,12 +180,12 @@ class Search {
     std::vector<X509*> issuers;
     for (int i = 0; i < sk_X509_num(list); ++i) {
       X509* const one = sk_X509_value(list, i);
-      if (Bytes(X509_get_subject_name(one)) == Bytes(X509_get_issuer_name(certificate)))
+      if (BytesIn(X509_get_subject_name(one)) == BytesIn(X509_get_issuer_name(certificate)))
         issuers.push_back(one);
     }
-    const std::string_view wanted = Bytes(X509_get0_authority_key_id(certificate));
+    const std::string_view wanted = BytesIn(X509_get0_authority_key_id(certificate));
     std::stable_partition(issuers.begin(), issuers.end(),
-                          [&](X509* one) { return Bytes(X509_get0_subject_key_id(one)) == wanted; });
+                          [&](X509* one) { return BytesIn(X509_get0_subject_key_id(one)) == wanted; });
     return issuers;
   }
 
