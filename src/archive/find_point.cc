@@ -47,7 +47,7 @@ class TimeSearch {
       const apply::TimeFound found = apply::FindTime(stamps, unix_seconds, now);
       const size_t after = found.last ? *found.last + 1 : 0;
       bool has_read = false;
-      for (const size_t i : {after, std::min(found.next, ends.size() - 1)}) {
+      for (const size_t i : {found.last.value_or(after), after, std::min(found.next, ends.size() - 1)}) {
         if (i >= ends.size()) continue;
         KVORUM_ASSIGN_OR_RETURN(const bool is_new, ReadAround(ends[i]));
         has_read = has_read || is_new;

@@ -120,11 +120,14 @@ class BackupRun {
 
   void JumpClock() {
     WriteFor(8);
+    scene_.Let(3 * kSecond);
+    const int64_t quiet = Now() - 1;
     Node& leader = Leader();
     leader.clock().SetWallOffset(dice_.OneIn(1, 2) ? kDay : -kDay);
     WriteFor(1);
     leader.clock().SetWallOffset(0);
     WriteFor(8);
+    CheckRestore({.unix_seconds = quiet}, "");
   }
 
   void HarmObject() {
@@ -213,7 +216,11 @@ class BackupRun {
     const uint64_t kind = dice_.Below(4);
     if (kind == 0) goal.revision = static_cast<int64_t>(1 + dice_.Below(histories_.back().size() + 1));
     if (kind > 1) goal.unix_seconds = Now() - static_cast<int64_t>(dice_.Below(40));
-    const auto values = Restore(goal, dice_.OneIn(1, 3) ? std::to_string(1 + dice_.Below(3)) : "");
+    CheckRestore(goal, dice_.OneIn(1, 3) ? std::to_string(1 + dice_.Below(3)) : "");
+  }
+
+  void CheckRestore(const archive::Goal& goal, const std::string& timeline) {
+    const auto values = Restore(goal, timeline);
     if (!values.ok()) return;
     if (std::ranges::any_of(histories_, [&](const Writes& history) { return Had(history, *values, goal); }))
       return;
