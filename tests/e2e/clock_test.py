@@ -12,7 +12,7 @@ import cluster
 from cluster import wait_until
 
 
-def passing_second():
+def passing_second() -> str:
     """A second in which nothing is written."""
     second = int(time.time()) + 1
     wait_until(lambda: time.time() >= second + 1, "it has passed")

@@ -7,6 +7,7 @@ import json
 import os
 import random
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -334,18 +335,19 @@ def a_single_member_with_a_damaged_log_is_restored_from_its_database():
 
 
 def a_member_whose_files_are_all_damaged_still_finds_the_others():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, *SCRUB]) as members:
         sick = members.start().members[0]
         keys = fill(sick)
         sick.terminate()
         sick.start()  # without the others in its flags
         members.wait_ready()
+        sick.signal(signal.SIGSTOP)
         with open(Path(sick.directory, "member/peers"), "r+b") as file:
             file.write(b"damaged")
         for file in Path(sick.directory, "member/wal").glob("*.wal"):
             flip(file, 20, 0)
-        os.truncate(file_of(sick, "backend/data.mdb"), 8192)
-        members.members[1].client().put("a commit", "meets the damage")
+        damage(sick, "backend/data.mdb", b"peerURLs")
+        sick.signal(signal.SIGCONT)
         await_repair(sick)
         assert sick.client().prefix("fixed/") == keys
 
