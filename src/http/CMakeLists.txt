@@ -8,8 +8,8 @@ kvorum_library(http
     http2/rules.cc http2/sender.cc http2/session.cc http2/stream.cc
     io/byte_stream.cc io/bytes_queue.cc io/connecting.cc io/dialer.cc io/file_reads.cc io/host_lookup.cc
     io/listener.cc io/loop.cc io/output_queue.cc io/poller.cc io/proxy_tunnel.cc io/tcp_address.cc
-    tls/certificate.cc tls/chain.cc tls/constraints.cc tls/context.cc tls/error.cc tls/files.cc tls/names.cc
-    tls/pem.cc tls/stream.cc tls/tickets.cc
+    tls/certificate.cc tls/chain.cc tls/constraints.cc tls/context.cc tls/error.cc tls/expiry.cc tls/files.cc
+    tls/names.cc tls/pem.cc tls/stream.cc tls/tickets.cc
   USES base
   LIBS Boost::headers PkgConfig::NGHTTP2 OpenSSL::SSL
   TESTS

@@ -1,6 +1,7 @@
 kvorum_library(server COLD
   SRCS
     apis.cc
+    certificate_metrics.cc
     initial_cluster.cc
     listeners.cc
     login.cc

@@ -6,10 +6,12 @@
 #include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
 #include "base/cpu_limit.h"
+#include "base/shell_word.h"
 #include "base/status.h"
 #include "fmt/ranges.h"
 #include "health/report_format.h"
 #include "peer/calls.h"
+#include "server/certificate_metrics.h"
 #include "server/initial_cluster.h"
 #include "server/settings.h"
 
@@ -115,6 +117,7 @@ std::vector<Executor*> Server::QuickExecutors() {
 }
 
 void Server::Start(absl::AnyInvocable<void()> ready) {
+  PublishCertificateExpiry(&tls_, &metrics_, platform_.threads().background);
   listeners_.StartInner(apis_->handlers());
   KVORUM_LOG(*host_.logger, kInfo, "now serving peer/client/metrics",
              LogField::Id("local-member-id", member().id().value()),
@@ -144,7 +147,7 @@ void Server::WarnOfPeerUrls() {
              "the cluster has other peer URLs for this member than --initial-advertise-peer-urls",
              {"cluster-has", self->peer_urls}, {"initial-advertise-peer-urls", given},
              {"if-it-has-moved", fmt::format("kvorumctl member update {:x} --peer-urls={}", self->id.value(),
-                                             fmt::join(given, ","))});
+                                             ShellWord(fmt::format("{}", fmt::join(given, ","))))});
 }
 
 void Server::Close() {

@@ -51,6 +51,11 @@ class Server {
   /// Lets running requests end, and closes everything. Takes under two seconds if nothing is going on.
   void Close();
 
+  /// A thread has met damage in the database, and will never go on. Thread-safe; waits for the disk.
+  void ReportFault(const absl::Status& damage) {
+    assembly_->ReportDamage(bootstrap::RepairNote::Cause::kDatabase, damage, /*can_stop=*/false);
+  }
+
   member::Member& member() { return assembly_->member(); }
   bool removed() const { return assembly_->removed(); }
   /// The threads that wait for a disk briefly at most.

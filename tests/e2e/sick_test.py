@@ -119,6 +119,18 @@ def a_leader_whose_disk_hangs_hands_over_and_says_why():
         members.check_same()
 
 
+def a_member_whose_disk_hangs_can_be_stopped():
+    with can_hang(cluster.Cluster(["kvorum"] * 3, flags=QUICK)) as members:
+        sick, other = members.start().followers()
+        with hanging(sick):
+            other.client().put("k", "v")
+            wait_until(lambda: metric(sick, "kvorum_server_stalled") == 1, "it knows")
+            assert sick.terminate() == -signal.SIGTERM
+        sick.start()
+        members.wait_ready()
+        members.check_same()
+
+
 def a_follower_whose_disk_hangs_renews_leases_and_answers():
     with can_hang(cluster.Cluster(["kvorum"] * 3, flags=QUICK)) as members:
         members.start()
@@ -334,8 +346,8 @@ def a_single_member_with_a_damaged_log_is_restored_from_its_database():
         assert members.start().any_client().prefix("fixed/") == keys
 
 
-def a_member_whose_files_are_all_damaged_still_finds_the_others():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, *SCRUB]) as members:
+def loses_all_files(flags, harm_database):
+    with cluster.Cluster(["kvorum"] * 3, flags=flags) as members:
         sick = members.start().members[0]
         keys = fill(sick)
         sick.terminate()
@@ -346,10 +358,17 @@ def a_member_whose_files_are_all_damaged_still_finds_the_others():
             file.write(b"damaged")
         for file in Path(sick.directory, "member/wal").glob("*.wal"):
             flip(file, 20, 0)
-        damage(sick, "backend/data.mdb", b"peerURLs")
+        harm_database(sick)
         sick.signal(signal.SIGCONT)
+        members.wait_ready(members.members[1:])
+        members.members[1].client().put("a commit", "meets the damage")
         await_repair(sick)
         assert sick.client().prefix("fixed/") == keys
+
+
+def a_member_whose_files_are_all_damaged_still_finds_the_others():
+    loses_all_files([*QUICK, *SCRUB], lambda sick: damage(sick, "backend/data.mdb", b"peerURLs"))
+    loses_all_files(QUICK, lambda sick: os.truncate(file_of(sick, "backend/data.mdb"), 8192))
 
 
 def a_member_that_was_left_out_of_a_restore_is_ignored():
@@ -413,7 +432,7 @@ def flipped_bits_give_no_wrong_answer_and_lose_nothing():
             for _ in range(chance.randint(1, 5)):
                 left -= flip_somewhere(sick, chance)
             if at_rest:
-                sick.start()
+                sick.start(members.initial_cluster())  # every file that names the others may be damaged
             load.wait_for(30)
             load.stop()
 
@@ -514,6 +533,7 @@ def a_member_that_has_moved_says_how_to_tell_the_cluster():
 if __name__ == "__main__":
     cluster.run_tests([
         a_leader_whose_disk_hangs_hands_over_and_says_why,
+        a_member_whose_disk_hangs_can_be_stopped,
         a_follower_whose_disk_hangs_renews_leases_and_answers,
         the_watchdog_hears_why_a_member_hangs,
         damage_in_any_file_is_found_and_repaired_in_the_same_process,

@@ -27,7 +27,7 @@ namespace {
 
 /// How long the host names of peer URLs may take to be known.
 constexpr std::chrono::seconds kResolvePatience(30);
-/// How long a damaged member has to hand over and close.
+/// How long a damaged or stalled member has to hand over and close.
 constexpr std::chrono::seconds kClosePatience(5);
 
 class MemberProcess {
@@ -37,6 +37,7 @@ class MemberProcess {
 
   int Run(std::vector<std::string> arguments) {
     ReportBusErrors(&logger_, [this](const absl::Status& damage) {
+      if (server::Server* const server = serving_.load()) return server->ReportFault(damage);
       const bootstrap::Options options = server::BootstrapOptions(config_, &logger_, nullptr);
       if (bootstrap::NoteDamage(options, bootstrap::RepairNote::Cause::kDatabase, damage).ok())
         OnDamage(false);
@@ -99,6 +100,7 @@ class MemberProcess {
     Watchdog watchdog(server->QuickExecutors(), [&member = server->member()] {
       return std::string(health::WhyNotAlive(member.health().Current()));
     });
+    serving_.store(server.get());
     server->Start([this, &watchdog] {
       NotifyReady();
       watchdog.Start();
@@ -109,7 +111,9 @@ class MemberProcess {
     const bool removed = server->removed();
     if (!removed && signal != 0) LogSignal(signal);
     const cluster::Downgrade downgrade = server->member().cluster().downgrade();
+    if (signal != 0 && !server->member().condition().stall.Why().empty()) LimitClose();
     server->Close();
+    serving_.store(nullptr);
     if (signal == 0) restart_.Now(logger_);
     server.reset();
     if (!removed && downgrade.enabled) LeaveForEtcd(config_, downgrade.target_version, logger_);
@@ -121,6 +125,11 @@ class MemberProcess {
   void OnDamage(bool can_stop) {
     if (!can_stop) RestartUnlessStopping();
     AskToRestart();
+    LimitClose();
+  }
+
+  /// Closing needs the disk, and to end without it is as safe as a crash.
+  void LimitClose() {
     std::call_once(close_timer_made_, [this] {
       close_timer_.emplace("close-timer").PostAfter(kClosePatience, [this] { RestartUnlessStopping(); });
     });
@@ -146,6 +155,7 @@ class MemberProcess {
   JsonLogger& logger_;
   const Restart& restart_;
   std::atomic<int> stop_signal_{0};
+  std::atomic<server::Server*> serving_{nullptr};
   bool has_status_ = false;  // with the service manager
   // The service manager takes the member for running, so it has to hear of it until the repair is done.
   std::optional<Watchdog> repair_watchdog_;

@@ -9,6 +9,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
+#include "http/tls/expiry.h"
 #include "http/tls/files.h"
 #include "http/tls/tls.h"
 
@@ -40,12 +41,14 @@ class SslContext final : public TlsContext {
   SSL* NewConnection(const std::string& host, const std::vector<std::string>& protocols,
                      Verification* verification) const;
   Side side() const { return side_; }
+  Expiry expiry() const { return Current().expiry; }
 
  private:
   /// What was made from the files at one time; shared by its connections.
   struct Loaded {
     std::shared_ptr<SSL_CTX> context;
     std::shared_ptr<const RevokedSerials> revoked;
+    Expiry expiry;
   };
 
   /// What tells one state of the files from another.

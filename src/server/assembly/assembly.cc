@@ -139,14 +139,15 @@ void Assembly::OpenScrubber(const bootstrap::Layout& layout, backend::Backend* b
     const absl::StatusOr<bool> more = scrub->Step(bytes);
     return more.ok() ? more : report(more.status());
   };
-  const auto snapshot = [report, env, directory = layout.snap_dir](size_t) -> absl::StatusOr<bool> {
+  const auto small_files = [this, report, env, directory = layout.snap_dir](size_t) -> absl::StatusOr<bool> {
+    peer_memory_->Save();
     KVORUM_RETURN_IF_ERROR(report(snap::Snapshotter(env, directory, &NullLogger(), nullptr).CheckNewest()));
     return false;
   };
   scrubber_ = std::make_unique<maintenance::Scrubber>(
       options_.scrub_interval,
       maintenance::Scrubber::Ports{.executor = platform_.threads().background,
-                                   .steps = {database, log, snapshot},
+                                   .steps = {database, log, small_files},
                                    .last = std::bind_front(&maintenance::SelfCheck::Run, self_check_.get()),
                                    .metrics = owner_.metrics});
 }

@@ -1,0 +1,29 @@
+#include "server/certificate_metrics.h"
+
+#include <string>
+#include <utility>
+
+#include "http/tls/expiry.h"
+
+namespace kvorum::server {
+
+void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor) {
+  constexpr std::chrono::seconds kInterval(5);
+  metrics::Family<metrics::Gauge>& family = metrics->NewGaugeFamily(
+      "kvorum_certificate_expiry_timestamp_seconds",
+      "When the first certificate of a chain, or the first trusted authority, expires.", {"certificate"});
+  bool has_any = false;
+  const auto publish = [&](const std::string& name, http::ExpiryTime end) {
+    if (end) family.With({name}).Set(end->time_since_epoch().count());
+    has_any = has_any || end;
+  };
+  for (const auto& [name, side] : {std::pair("server", &tls->clients), std::pair("peer", &tls->peers)}) {
+    const http::Expiry listening = side->server == nullptr ? http::Expiry() : http::ExpiryOf(*side->server);
+    const http::Expiry dialling = side->client == nullptr ? http::Expiry() : http::ExpiryOf(*side->client);
+    publish(name, http::Earlier(listening.certificate, dialling.certificate));
+    publish(std::string(name) + "-ca", http::Earlier(listening.authority, dialling.authority));
+  }
+  if (has_any) executor->PostAfter(kInterval, [=] { PublishCertificateExpiry(tls, metrics, executor); });
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,13 @@
+#pragma once
+
+#include "base/executor.h"
+#include "base/metrics.h"
+#include "server/member_tls.h"
+
+namespace kvorum::server {
+
+/// Tells when the certificates that are in use expire: now, and from then on every few seconds on `executor`,
+/// which may wait for the disk. Everything is borrowed until the executor has stopped.
+void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor);
+
+}  // namespace kvorum::server
