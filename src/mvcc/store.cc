@@ -178,7 +178,9 @@ absl::StatusOr<StoreImpl::Found> StoreImpl::Search(const RangeOptions& options,
       if (revision.has_value() && !options.count_only) found.revisions.push_back(*revision);
       return found;
     }
-    found.count = index_.Count(options.range, found.at);
+    const bool is_old_page = options.limit > 0 && found.at < found.current;
+    found.count = is_old_page ? counts_.Count(index_, found.generation, options.range, found.at)
+                              : index_.Count(options.range, found.at);
     if (options.count_only) return found;
     want = static_cast<size_t>(options.limit > 0 ? std::min(options.limit, found.count) : found.count);
   }

@@ -11,6 +11,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "mvcc/compactor.h"
+#include "mvcc/count_cache.h"
 #include "mvcc/key_index.h"
 #include "mvcc/store.h"
 #include "mvcc/store_metrics.h"
@@ -157,6 +158,7 @@ class StoreImpl final : public Store, public WatchHistory {
 
   mutable absl::Mutex mutex_;
   KeyIndex index_ ABSL_GUARDED_BY(mutex_);
+  CountCache counts_;
 
   // Written by the writer only; atomic because readers look without its turn. `compacted_` is raised under
   // `mutex_`, so that a walk over the index sees one value.
