@@ -22,6 +22,9 @@ constexpr size_t kChangesPerCall = 20'000;
 /// A large record counts once more for each so many bytes.
 constexpr size_t kBytesPerChange = 4096;
 
+constexpr int64_t kKeysPerUsage = 32 * kKeysPerHold;
+constexpr size_t kLargestPrefixes = 100;
+
 constexpr std::string_view kOpenEnd("\0", 1);
 
 /// The first name behind all that begin with `prefix`; empty: there is none.
@@ -59,7 +62,64 @@ void ForEachPart(const auth::RangeSet& keys, std::string_view from, std::string_
   }
 }
 
+/// Keys come in their order.
+void AddSize(std::string_view prefix, std::string_view key, size_t bytes, KeyTree::Usage* usage) {
+  const auto add = [bytes](KeyTree::Size& size) {
+    ++size.keys;
+    size.bytes += static_cast<int64_t>(bytes);
+  };
+  add(usage->all);
+  const size_t slash = key.find('/', prefix.size());
+  if (slash == std::string_view::npos) return;
+  const std::string_view name = key.substr(0, slash + 1);
+  std::vector<KeyTree::Size>& prefixes = usage->prefixes;
+  add(prefixes.empty() || prefixes.back().name != name
+          ? prefixes.emplace_back(KeyTree::Size{std::string(name)})
+          : prefixes.back());
+}
+
+void KeepLargest(std::vector<KeyTree::Size>* sizes) {
+  if (sizes->size() <= kLargestPrefixes + 2) return;
+  const auto kept_end = sizes->begin() + 1 + kLargestPrefixes;
+  std::ranges::nth_element(sizes->begin() + 1, kept_end, sizes->end() - 1, std::greater(),
+                           &KeyTree::Size::bytes);
+  sizes->erase(kept_end, sizes->end() - 1);
+}
+
 }  // namespace
+
+absl::StatusOr<KeyTree::Usage> KeyTree::Measure(std::string_view prefix, std::string_view from) const {
+  Usage usage;
+  size_t name_bytes = 0;
+  absl::Status status;
+  const auto measure = [&](std::string_view begin, std::string_view end) {
+    for (std::optional<std::string> next(begin); next && status.ok();) {
+      if (usage.all.keys >= kKeysPerUsage || name_bytes >= kNameBytesPerPage) {
+        usage.next = *std::move(next);
+        return false;
+      }
+      const std::string at = *std::move(next);
+      std::vector<std::string> names;
+      next = store_->VisitKeys({at, end}, kKeysPerHold,
+                               [&names](std::string_view key, mvcc::Revision) { names.emplace_back(key); });
+      if (names.empty()) break;
+      // A record's own name could only be used after a check of all its bytes.
+      const absl::StatusOr<mvcc::RangeResult> found =
+          store_->Range({.range = {at, next ? *next : end}, .limit = std::ssize(names), .check_later = true});
+      status = found.status();
+      for (size_t i = 0; found.ok() && i < found->records.size(); ++i) {
+        name_bytes += names[i].size();
+        AddSize(prefix, names[i], found->records[i].size(), &usage);
+      }
+    }
+    return status.ok();
+  };
+  ForEachPart(reach_.keys, std::max(prefix, from), EndOf(prefix), measure);
+  KVORUM_RETURN_IF_ERROR(status);
+  KVORUM_RETURN_IF_ERROR(reach_.permit.Check());
+  KeepLargest(&usage.prefixes);
+  return usage;
+}
 
 int64_t KeyTree::Count(std::string_view from, std::string_view to) const {
   int64_t count = 0;
@@ -122,7 +182,7 @@ absl::StatusOr<KeyTree::Page> KeyTree::Level(std::string_view prefix, std::strin
   return page;
 }
 
-absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most) const {
+absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most, std::string_view prefix) const {
   const int64_t current = store_->current_revision();
   const int64_t begin = std::max<int64_t>({std::min(after, current), store_->compact_revision() - 1, 0}) + 1;
   Changes recent;
@@ -135,7 +195,8 @@ absl::StatusOr<KeyTree::Changes> KeyTree::Recent(int64_t after, size_t most) con
     size_t read = 0;
     const auto visit = [&](const mvcc::Store::ChangeView& change) {
       read += 1 + (change.key.size() + change.value_bytes) / kBytesPerChange;
-      if (!reach_.keys.Contains(change.key, {})) return read < kChangesPerCall;
+      if (!change.key.starts_with(prefix) || !reach_.keys.Contains(change.key, {}))
+        return read < kChangesPerCall;
       piece.push_back({.key = std::string(change.key),
                        .revision = change.revision.main,
                        .created = change.created,

@@ -13,7 +13,7 @@
 
 namespace kvorum::reads {
 
-/// The names of the keys that one caller may read, as a tree and to be searched. It reads the index alone, a
+/// The names of the keys that one caller may read, as a tree and to be searched. It reads a
 /// bounded piece at a time, so that a million keys take no longer to show than a hundred. Made by a ReadView.
 /// Thread-safe.
 class KeyTree {
@@ -48,7 +48,21 @@ class KeyTree {
     bool more = false;            ///< there are others, before these
   };
   /// The last `most` changes after a revision. Errors besides: DataLoss.
-  absl::StatusOr<Changes> Recent(int64_t after, size_t most) const;
+  absl::StatusOr<Changes> Recent(int64_t after, size_t most, std::string_view prefix = "") const;
+
+  struct Size {
+    std::string name;
+    int64_t keys = 0;
+    int64_t bytes = 0;
+  };
+  struct Usage {
+    Size all;
+    std::vector<Size> prefixes;  ///< the largest ones one level down, and the first and the last one
+    std::string next;            ///< as of a Page
+  };
+  /// The sizes of the records of some keys with a prefix, from the key `from` on. Values are not read. While
+  /// keys come and go, a size may be counted for a neighbour. Errors: as Recent.
+  absl::StatusOr<Usage> Measure(std::string_view prefix, std::string_view from) const;
 
   /// Keys with `text` in their name, Latin letters in either case, from the key `from` on.
   absl::StatusOr<Page> Search(std::string_view text, std::string_view from, size_t most) const;

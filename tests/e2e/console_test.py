@@ -7,14 +7,17 @@ import gzip
 import http.client
 import json
 import os
+import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 import secure  # pylint: disable=wrong-import-position
 from browser import OVERHANGING, PATIENCE, Browser, Keys, browser  # pylint: disable=wrong-import-position
+from tool import Tool  # pylint: disable=wrong-import-position
 
 import cluster  # pylint: disable=wrong-import-position
 
@@ -178,6 +181,74 @@ def a_member_joins_by_the_steps_shown(page: Browser, members: cluster.Cluster) -
     page.click("dialog footer .button", "Remove")
     assert cluster.wait_until(lambda: joining.process.poll() is not None, "the removed member ends", PATIENCE)
     members.members.remove(joining)
+
+
+def a_lost_majority_is_explained() -> None:
+    with cluster.Cluster(["kvorum"] * 3) as members:
+        survivor, *lost = members.start().members
+        with browser(survivor) as page:
+            page.open()
+            page.wait("leads", ".summary")
+            for member in lost:
+                member.kill()
+            page.click(".banner a", "What to do")
+            steps = page.wait("1 of 3 voting members answer, and it needs 2", ".lost-majority")
+            assert all(member.peer_url in steps for member in lost) and "m1 has the newest data" in steps, steps
+            assert page.text("tr.down .member-name strong").split() == ["m2", "m3"] and not page.text("tr.down .swatch")
+            page.resize(WIDTHS[0])
+            assert not page.driver.execute_script(OVERHANGING)
+            lost[0].start()
+            cluster.wait_until(lambda: "lost its majority" not in page.text(), "the steps are gone")
+
+
+def a_prefix_is_measured_exported_and_undone() -> None:
+    with cluster.Cluster(["kvorum"]) as members, tempfile.TemporaryDirectory() as downloads:
+        tool = Tool(members.start().members, members.folder)
+        client = members.any_client()
+        pairs = [{"key": f"p{i:04}/k", "value": "v"} for i in range(1500)]
+        pairs += [{"key": f"zoo/{i % 2}/{i}", "value": "x" * (300 + i % 2 * 300)} for i in range(100)]
+        pairs += [{"key": "zoo/bin", "value_base64": "AP8="}, {"key": "zoo/leased", "value": "ä", "ttl": 600}]
+        tool.run("import", "-", text=json.dumps(pairs))
+        exported = [json.loads(line) for line in tool.run("export", "zoo/").splitlines()]
+
+        def downloaded(name: str) -> bytes:
+            path = pathlib.Path(downloads, name)
+            return cluster.wait_until(lambda: path.exists() and path.read_bytes(), f"{name} is there")
+
+        with browser(members.members[0]) as page:
+            page.driver.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": downloads})
+            page.open()
+            assert page.wait("zoo/", ".biggest").split("\n")[0] == "zoo/"
+            page.click(".biggest button", "zoo/")
+            page.wait("102", ".prefix .figures")
+            assert page.wait("zoo/0/", ".prefix .biggest").split("\n")[0] == "zoo/1/"
+            page.click(".prefix .button", "Export")
+            submit = page.find("dialog .button.primary")
+            color = submit.value_of_css_property("background-color")
+            page.point_at(submit)
+            assert submit.value_of_css_property("background-color") == color, "its label can be read under the pointer"
+            submit.click()
+            assert [json.loads(line) for line in downloaded("keys.jsonl").splitlines()] == exported
+
+            tool.run("del", "--prefix", "zoo/")
+            client.put("zoo/new", "1")
+            page.wait("new", ".prefix .versions")
+            page.click(".prefix .version:nth-child(2) .button", "Undo from here")
+            page.wait("103 keys will be changed", "dialog")
+            client.put("zoo/0/0", "theirs")
+            page.click("dialog footer .button", "Undo")
+            page.wait("102 keys were rolled back", ".messages")
+            page.wait("1 key was changed in the meantime", ".messages")
+            exported[0]["value"] = "theirs"
+            assert [json.loads(line) for line in tool.run("export", "zoo/").splitlines()] == exported
+            for width in WIDTHS:
+                page.resize(width)
+                assert not page.driver.execute_script(OVERHANGING), width
+
+            page.go("#/keys/zoo/bin")
+            page.click(".value-head .button", "Download")
+            assert downloaded("bin") == b"\0\xff"
+            page.check_quiet()
 
 
 def members_die(page: Browser, members: cluster.Cluster) -> None:
@@ -406,4 +477,5 @@ def every_text_is_translated() -> None:
 if __name__ == "__main__":
     cluster.run_tests([an_operator_finds_out_and_undoes, users_see_what_is_theirs_until_their_login_ends,
                        keys_and_values_are_text, many_keys_take_no_longer, the_page_is_small_and_strict,
-                       a_certificate_is_a_login_but_not_for_other_sites, every_text_is_translated])
+                       a_certificate_is_a_login_but_not_for_other_sites, every_text_is_translated,
+                       a_lost_majority_is_explained, a_prefix_is_measured_exported_and_undone])

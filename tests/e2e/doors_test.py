@@ -82,6 +82,7 @@ METHODS = {
     "kvorumpb.Console/Session": (ANYBODY, "console/session", *EMPTY),
     "kvorumpb.Console/Level": (USERS, "console/level", *EMPTY),
     "kvorumpb.Console/Search": (USERS, "console/search", {"text": SECRET}, fields("secret")),
+    "kvorumpb.Console/Usage": (USERS, "console/usage", *EMPTY),
     "kvorumpb.Console/Recent": (USERS, "console/recent", *EMPTY),
     "kvorumpb.Console/Watchers": (ROOT, "console/watchers", *EMPTY),
     "kvorumpb.Console/Members": (USERS, "console/members", *EMPTY),

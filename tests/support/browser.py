@@ -79,6 +79,9 @@ class Browser:
     def press(self, *keys: str) -> None:
         webdriver.ActionChains(self.driver).send_keys(*keys).perform()
 
+    def point_at(self, element: Any) -> None:
+        webdriver.ActionChains(self.driver).move_to_element(element).perform()
+
     def resize(self, width: int, height: int = 900) -> None:
         self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
             "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})

@@ -68,6 +68,7 @@ constexpr Entry kEntries[] = {
     {"/v3/console/session", "/kvorumpb.Console/Session"},
     {"/v3/console/level", "/kvorumpb.Console/Level"},
     {"/v3/console/search", "/kvorumpb.Console/Search"},
+    {"/v3/console/usage", "/kvorumpb.Console/Usage"},
     {"/v3/console/recent", "/kvorumpb.Console/Recent"},
     {"/v3/console/watchers", "/kvorumpb.Console/Watchers"},
     {"/v3/console/members", "/kvorumpb.Console/Members"},

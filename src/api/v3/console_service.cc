@@ -132,12 +132,35 @@ void Search(Call call) {
       });
 }
 
+void Usage(Call call) {
+  kvorumpb::UsageRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  ReadTree(
+      std::move(call),
+      [request](const KeyTree& tree) { return tree.Measure(request.prefix(), request.from()); },
+      [](const Call&, const KeyTree::Usage& usage) {
+        kvorumpb::UsageResponse response;
+        for (const KeyTree::Size& size : usage.prefixes) {
+          kvorumpb::PrefixUsage& told = *response.add_prefixes();
+          told.set_name(size.name);
+          told.set_keys(size.keys);
+          told.set_bytes(size.bytes);
+        }
+        response.set_next(usage.next);
+        response.set_keys(usage.all.keys);
+        response.set_bytes(usage.all.bytes);
+        return response;
+      });
+}
+
 void Recent(Call call) {
   kvorumpb::RecentRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   ReadTree(
       std::move(call),
-      [request](const KeyTree& tree) { return tree.Recent(request.after_revision(), Most(request.limit())); },
+      [request](const KeyTree& tree) {
+        return tree.Recent(request.after_revision(), Most(request.limit()), request.prefix());
+      },
       [](const Call& call, const KeyTree::Changes& recent) {
         const member::History* history = call.member().history();
         const bool tells_users = call.core().gate().Admit(call.info(), Audience::kAdministrators).ok();
@@ -183,6 +206,7 @@ void RegisterConsole(Core* core, grpc::Server* server) {
   AddUnary(core, server, "/kvorumpb.Console/Session", &Session);
   AddUnary(core, server, "/kvorumpb.Console/Level", &Level);
   AddUnary(core, server, "/kvorumpb.Console/Search", &Search);
+  AddUnary(core, server, "/kvorumpb.Console/Usage", &Usage);
   AddUnary(core, server, "/kvorumpb.Console/Recent", &Recent);
   AddUnary(core, server, "/kvorumpb.Console/Members", &Members);
 }

@@ -59,6 +59,7 @@ Door DoorOf(std::string_view method) {
       {"/kvorumpb.Console/Session", {kAnybody, kAlways, kvorumpb::SessionRequest::kSerializableFieldNumber}},
       {"/kvorumpb.Console/Level", {kByRequest, kAlways, kvorumpb::LevelRequest::kSerializableFieldNumber}},
       {"/kvorumpb.Console/Search", {kByRequest, kAlways, kvorumpb::SearchRequest::kSerializableFieldNumber}},
+      {"/kvorumpb.Console/Usage", {kByRequest, kAlways, kvorumpb::UsageRequest::kSerializableFieldNumber}},
       {"/kvorumpb.Console/Recent", {kByRequest, kAlways, kvorumpb::RecentRequest::kSerializableFieldNumber}},
       {"/kvorumpb.Console/Watchers", {kAdministrators, kNone}},
       {"/kvorumpb.Console/Members", {kUsers, kNone}},

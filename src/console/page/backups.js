@@ -1,7 +1,7 @@
 // Backups: the archive, and a snapshot to take along.
 
 import { ApiError, fromBase64, toBytes } from './api.js';
-import { button, commandLine, fill, h, icon, say, sayError } from './dom.js';
+import { button, commandLine, download, fill, h, icon, say, sayError } from './dom.js';
 import { clock, duration, shellWord, size } from './format.js';
 import { refreshSession, state } from './live.js';
 import { t } from './text.js';
@@ -18,7 +18,7 @@ export class Backups {
       h('section', {}, h('h2', {}, t('Snapshot')),
         h('p', {}, t('A file with all current keys. You can create a new cluster from it, with Kvorum or with etcd.')),
         state.session.administrator && h('div', { class: 'editor-actions' }, this.download, this.progress),
-        commandLine(`kvorumutl snapshot save backup.db --endpoints ${location.host}`),
+        commandLine(`kvorumutl snapshot save backup.db --endpoints ${shellWord(location.origin)}`),
         commandLine('kvorumutl snapshot restore backup.db --data-dir DIR', t('Create a new cluster from it'))));
     this.render();
     this.timer = setInterval(() => !document.hidden && refreshSession().then(() => this.render(), () => {}), REFRESH_MS);
@@ -85,9 +85,7 @@ export class Backups {
         }
         if (done) break;
       }
-      const link = h('a', { href: URL.createObjectURL(new Blob(pieces)), download: `kvorum-${new Date().toISOString().slice(0, 16).replace(':', '')}.db` });
-      link.click();
-      setTimeout(() => URL.revokeObjectURL(link.href), 60000);
+      download(pieces, `kvorum-${new Date().toISOString().slice(0, 16).replace(':', '')}.db`);
       say(t('The snapshot was saved.'));
     } finally {
       this.loading = null;

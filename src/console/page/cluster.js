@@ -1,9 +1,10 @@
 // The members: who leads, how they are and were, and what can be done with them.
 
 import { call, now } from './api.js';
-import { button, commandLine, fill, h, icon, iconButton, openDialog, openMenu, say, sayError, submitButton, table, tag } from './dom.js';
-import { duration, hexId, number, size } from './format.js';
-import { leader, live, refreshMembers, state } from './live.js';
+import { button, commandLine, fill, h, icon, iconButton, openDialog, openMenu, say, sayError, submitButton, table, tag, visibleText } from './dom.js';
+import { duration, hexId, number, shellWord, size } from './format.js';
+import { hasLostMajority, leader, live, refreshMembers, state } from './live.js';
+import { lostMajority } from './majority.js';
 import { addMember, giveLeadership, removeMember } from './membership.js';
 import { ceiling, plot } from './plots.js';
 import { counted, language, t } from './text.js';
@@ -31,13 +32,14 @@ function behind(member) {
 export class ClusterView {
   constructor() {
     this.sentence = h('p', { class: 'soft' });
+    this.majority = h('div', { hidden: true });
     this.alarms = h('div', { class: 'alarms' });
     this.members = h('div', { class: 'members' });
     this.plots = h('div', { class: 'plots' });
     this.element = h('div', { class: 'page' },
       h('header', {}, h('div', {}, h('h1', {}, t('Cluster')), this.sentence),
         state.session.administrator && h('div', { class: 'actions' }, button(t('Add a member'), () => addMember(), { name: 'plus' }))),
-      this.alarms,
+      this.majority, this.alarms,
       h('section', {}, h('h2', {}, t('Members')), this.members),
       h('section', {}, h('h2', {}, t('The last hour')), this.plots));
     this.onMembers = () => this.render();
@@ -47,6 +49,15 @@ export class ClusterView {
 
   end() {
     live.removeEventListener('members', this.onMembers);
+  }
+
+  /** It stays as it is while somebody reads or selects it. */
+  renderMajority() {
+    const steps = hasLostMajority() ? lostMajority() : null;
+    this.majority.hidden = !steps;
+    this.sentence.hidden = Boolean(steps);
+    this.element.querySelector('header .actions')?.toggleAttribute('hidden', Boolean(steps));
+    if (this.majority.textContent !== (steps?.textContent ?? '')) fill(this.majority, steps);
   }
 
   render() {
@@ -64,6 +75,7 @@ export class ClusterView {
         ? counted(spare, 'The cluster can lose {n} more member.', 'The cluster can lose {n} more members.')
         : t('If one more member fails, writes fail.'),
     ].filter(Boolean).join(language === 'zh' ? '' : ' ');
+    this.renderMajority();
     const notices = [...state.alarms.map(alarmNotice), ...members.flatMap(sicknessNotices)];
     fill(this.alarms, ...notices);
     this.alarms.hidden = notices.length === 0;
@@ -87,8 +99,9 @@ function memberTable(members, leads) {
     const condition = report?.stall?.why ? h('span', { class: ['verb', 'bad'] }, t('stalled')) : report
       ? lag < 10 ? t('up to date') : counted(lag, '{n} entry behind', '{n} entries behind')
       : h('span', { class: ['verb', !member.answers && 'bad'], title: member.error }, member.answers ? t('answers') : t('no answer'));
-    return h('tr', {},
-      h('td', { class: 'member-name' }, h('span', { class: `swatch line-${(i % COLORS) + 1}` }), h('strong', {}, member.name || t('(not started)')), role),
+    return h('tr', { class: !member.answers && 'down' },
+      h('td', { class: 'member-name' }, member.answers ? h('span', { class: `swatch line-${(i % COLORS) + 1}` }) : icon('warning'),
+        h('strong', {}, visibleText(member.name) || t('(not started)')), role),
       h('td', { 'data-label': t('State') }, condition),
       h('td', { 'data-label': t('Database') }, report ? t('{size} of {quota}', { size: size(report.database_bytes), quota: report.quota_bytes > 0 ? size(report.quota_bytes) : '∞' }) : '–'),
       h('td', { 'data-label': t('Version') }, report ? report.version : '–'),
@@ -115,7 +128,7 @@ const isHere = (member) => member.name === state.session.member_name;
 
 /** A member defragments its own database alone: for another one there is the command. */
 function defragment(member) {
-  const command = commandLine(`kvorumctl defrag --endpoints ${(member.clientURLs ?? [''])[0]}`);
+  const command = commandLine(`kvorumctl defrag --endpoints ${shellWord((member.clientURLs ?? [''])[0])}`);
   const { database_bytes: total, database_bytes_in_use: used } = member.report ?? {};
   openDialog(t('Defragment the database of {name}', { name: member.name }), [
     h('p', {}, t('This frees the disk space of deleted and compacted data, about {size}. The member stays available.', { size: size(Number(total ?? 0) - Number(used ?? 0)) })),

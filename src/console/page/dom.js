@@ -61,6 +61,7 @@ const ICONS = {
   edit: 'M3 13l.6-2.8 7-7 2.2 2.2-7 7zM9.4 4.4l2.2 2.2',
   trash: 'M3 4.5h10M6.2 4.5V3h3.6v1.5M4.2 4.5l.6 8.5h6.4l.6-8.5M6.8 7v3.6M9.2 7v3.6',
   undo: 'M5.5 3 2.8 5.8l2.7 2.7M3 5.8h6.3a3.6 3.6 0 0 1 0 7.2H6',
+  download: 'M8 2.5v8M4.8 7.4 8 10.6l3.2-3.2M3 13.5h10',
   warning: 'M8 2.6 14 13H2zM8 6.5v3M8 11.2h.01',
   theme: 'M8 2.5a5.5 5.5 0 1 0 0 11zM8 2.5a5.5 5.5 0 0 1 0 11',
   dot: 'M8 6a2 2 0 1 0 0 4 2 2 0 0 0 0-4z',
@@ -199,6 +200,13 @@ export const submitButton = (label, { danger = false } = {}) =>
 
 export const field = (label, input, hint = null) =>
   h('label', { class: 'field' }, h('span', { class: 'label' }, label), input, hint && h('span', { class: 'hint' }, hint));
+
+/** Gives the browser a file of these texts, bytes or blobs. */
+export function download(pieces, name) {
+  const link = h('a', { href: URL.createObjectURL(new Blob(pieces, { type: 'application/octet-stream' })), download: name });
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60000);
+}
 
 export async function copy(text) {
   try {

@@ -40,14 +40,14 @@ export const hexId = (id) => BigInt.asUintN(64, BigInt(id ?? 0)).toString(16);
 
 /** A word of a command line, as a shell takes it. */
 export function shellWord(text) {
-  if (/^[\w@%+=:,./-]+$/.test(text)) return text;
-  return /[\x00-\x1f\x7f]/.test(text) ? shellBytes(fromText(text)) : `'${text.replaceAll("'", "'\\''")}'`;
+  if (/^(?!=)[\w@%+=:,./-]+$/.test(text)) return text;
+  return /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(text) ? shellBytes(fromText(text)) : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-const shellBytes = (binary) => `$'${binary.replace(/[^\x20-\x7e]|['\\]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)}'`;
+const shellBytes = (binary) => `$'${binary.replace(/[^\x20-\x7e]|['\\!]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)}'`;
 
 /** The same for a key, which may be no text. */
-export function shellKey(key) {
+function shellKey(key) {
   const text = toText(key);
   return text === null ? shellBytes(key) : shellWord(text);
 }
@@ -56,3 +56,6 @@ export function shellKey(key) {
 export function keyCommand(command, ...keys) {
   return ['kvorumctl', command, ...(keys.some((key) => key.startsWith('-')) ? ['--'] : []), ...keys.map(shellKey)].join(' ');
 }
+
+/** The same about names of users, roles and members, which are text. */
+export const nameCommand = (command, ...names) => keyCommand(command, ...names.map(fromText));

@@ -1,7 +1,7 @@
 // One key: its value, what became of it, and how it is changed.
 
-import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, read, toBase64, toText } from './api.js';
-import { button, commandLine, copy, explain, fill, h, icon, iconButton, keyName, nothing, openDialog, openMenu, say, sayError, submitButton, tag, timeAgo, visible, visibleText } from './dom.js';
+import { call, changeIf, deleteOperation, fromBase64, fromText, putOperation, read, toBase64, toBytes, toText } from './api.js';
+import { button, commandLine, copy, download, explain, fill, h, icon, iconButton, keyName, nothing, openDialog, openMenu, say, sayError, submitButton, tag, timeAgo, visible, visibleText } from './dom.js';
 import { hexId, keyCommand, number, size } from './format.js';
 import { copyKey } from './key_actions.js';
 import { isSerializable, leader, live, mayWrite, state } from './live.js';
@@ -35,6 +35,8 @@ function differenceView(before, after) {
   });
   return view;
 }
+
+const fileName = (key) => key.split('/').at(-1).replace(/[^\w.-]+/g, '_').replace(/^\.+/, '') || 'value';
 
 function valueView(value) {
   const shown = value.kind === 'empty' ? t('(empty)') : value.shown;
@@ -144,14 +146,15 @@ export class KeyView {
       [t('Version'), number(record.version)],
       [t('Revision'), number(record.mod_revision)],
       newest?.seconds > 0 && [t('Changed'), timeAgo(newest.seconds)],
-      newest?.user && [t('By'), newest.user],
+      newest?.user && [t('By'), visibleText(newest.user)],
       record.lease && record.lease !== '0' && [t('Lease'), h('a', { href: '#/leases' }, hexId(record.lease))],
     ] : [];
     fill(this.element,
       header,
       record && h('dl', { class: 'facts' }, facts.filter(Boolean).map(([name, text]) => h('div', {}, h('dt', {}, name), h('dd', {}, text)))),
       this.body = h('div', { class: ['key-body', hasChanged && 'changed'] }, record
-        ? [h('div', { class: 'value-head' }, tag(t(value.kind))), valueView(value)]
+        ? [h('div', { class: 'value-head' }, tag(t(value.kind)),
+          button(t('Download'), () => download([toBytes(record.value)], fileName(key)), { name: 'download', kind: 'quiet' })), valueView(value)]
         : h('p', { class: 'notice' }, icon('trash'), h('span', {}, t('This key was deleted, but its history is still there. Choose a value to restore.')))),
       this.history());
     if (hadFocus) (header.querySelector('.actions .button') ?? header.querySelector('.key-name')).focus({ preventScroll: true });

@@ -3,6 +3,7 @@
 import { call, changeIf, fromBase64, fromText, putOperation, rangeOf, read, toBase64, toText } from './api.js';
 import { commandLine, field, h, keyName, openDialog, say, submitButton } from './dom.js';
 import { keyCommand, number } from './format.js';
+import { undoPrefix } from './prefix_actions.js';
 import { counted, t } from './text.js';
 
 const nameInput = (value) => h('input', {
@@ -89,11 +90,8 @@ export async function deletePrefix(prefix, done) {
       }
       done();
       say(counted(response.response_delete_range.deleted ?? 0, '{n} key was deleted.', '{n} keys were deleted.'), {
-        label: t('How to undo'),
-        action: () => openDialog(t('Restore the keys'), [
-          h('p', {}, t('This shows what would change. Add --yes to make the change. It works until the next compaction.')),
-          commandLine(keyCommand(`rollback --to ${revision}`, prefix), t('On the command line')),
-        ]),
+        label: t('Undo…'),
+        action: () => undoPrefix(prefix, Number(answer.header.revision) - 1),
       });
     },
   });

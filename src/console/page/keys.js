@@ -1,4 +1,4 @@
-// The view of keys: the tree or what was searched for on one side, one key or the overview on the other.
+// The view of keys: the tree or what was searched for on one side, a key, a prefix or the overview on the other.
 
 import { call, fromBase64, fromText, toBase64 } from './api.js';
 import { button, explain, fill, foundName, h, icon, iconButton, keyName, nothing, sayError } from './dom.js';
@@ -7,6 +7,7 @@ import { KeyView } from './key.js';
 import { createKey, deletePrefix } from './key_actions.js';
 import { isSerializable, mayWrite, state } from './live.js';
 import { Overview } from './overview.js';
+import { PrefixView } from './prefix.js';
 import { t } from './text.js';
 import { KeyTree } from './tree.js';
 
@@ -16,7 +17,7 @@ const TYPING_MS = 150;
 // A key stands in the address as text where that can be read, and by its bytes where not.
 const isPlain = (character) => character > ' ' && character < '\x7f' && !'%?#"<>`'.includes(character);
 const escaped = (character) => `%${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
-export const address = (key) => `#/keys/${[...key].map((each) => (isPlain(each) ? each : escaped(each))).join('')}`;
+export const address = (key, isPrefix = false) => `#/keys/${isPrefix ? '?' : ''}${[...key].map((each) => (isPlain(each) ? each : escaped(each))).join('')}`;
 export const keyOf = (path) => path.replace(/%([0-9a-f]{2})/gi, (all, hex) => String.fromCharCode(parseInt(hex, 16)));
 
 export class Keys {
@@ -53,20 +54,26 @@ export class Keys {
     return this.detail instanceof KeyView && this.detail.hasEdits();
   }
 
-  go(key) {
-    location.hash = address(key);
+  go(name, isPrefix = false) {
+    location.hash = address(name, isPrefix);
   }
 
-  /** Another address within this view. */
+  /** Another address within this view. That of a prefix begins with "?". */
   show(path) {
-    const key = path === '' ? null : keyOf(path);
-    if (key !== null && this.detail?.key === key) return;
+    const isPrefix = path.startsWith('?');
+    const key = keyOf(isPrefix ? path.slice(1) : path);
+    if (path !== '' && (isPrefix ? this.detail?.prefix : this.detail?.key) === key) return;
     this.detail?.end();
-    this.element.classList.toggle('has-key', key !== null);
-    if (key === null) {
-      this.detail = new Overview((name, isPrefix) => (isPrefix ? this.revealPrefix(name) : this.go(name)));
+    this.element.classList.toggle('has-key', path !== '');
+    const open = (name, asPrefix) => this.go(name, asPrefix);
+    const leave = () => (location.hash = '#/keys/');
+    if (path === '') {
+      this.detail = new Overview(open);
+    } else if (isPrefix) {
+      this.detail = new PrefixView(key, open, leave);
+      this.revealPrefix(key);
     } else {
-      this.detail = new KeyView(key, (name) => this.go(name), () => (location.hash = '#/keys/'));
+      this.detail = new KeyView(key, open, leave);
       this.detail.refresh();
       this.tree.reveal(key).catch(() => {});
     }
@@ -87,7 +94,7 @@ export class Keys {
   choosePrefix(name) {
     this.prefix = name;
     this.bar.hidden = false;
-    fill(this.bar, keyName(name),
+    fill(this.bar, keyName(name), button(t('Details'), () => this.go(name, true), { kind: 'quiet' }),
       mayWrite(name) && button(t('Delete…'), () => deletePrefix(name, () => this.tree.reload()).catch(sayError), { kind: 'quiet danger-text' }));
   }
 

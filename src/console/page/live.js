@@ -108,6 +108,9 @@ export const leader = () => {
   return state.members?.find((member) => member.ID === newest?.leader) ?? null;
 };
 
+/** A leader may still take itself for one then, for an election timeout. */
+export const hasLostMajority = () => state.members !== null && state.members.filter((member) => member.answers && !member.isLearner).length < state.quorum;
+
 let stopped = true;
 
 function repeat(refresh, interval) {

@@ -3,7 +3,7 @@
 import { forgetLogin, login, logIn } from './api.js';
 import { button, field, fill, h, icon, openDialog, openMenu, sayError, submitButton } from './dom.js';
 import { Keys } from './keys.js';
-import { leader, live, refreshSession, start, state, stop } from './live.js';
+import { hasLostMajority, leader, live, refreshSession, start, state, stop } from './live.js';
 import { language, languages, setLanguage, t } from './text.js';
 
 const IDLE_MS = 30 * 60 * 1000; // without a key or a click, then the login is forgotten
@@ -75,7 +75,7 @@ function renderSummary() {
   const members = state.members ?? [];
   const leads = leader();
   const down = members.filter((member) => !member.answers).length;
-  const health = !leads || state.alarms.length > 0 ? 'bad' : down > 0 || members.some(({ report }) => report?.stall?.why) ? 'warning' : 'good';
+  const health = !leads || hasLostMajority() || state.alarms.length > 0 ? 'bad' : down > 0 || members.some(({ report }) => report?.stall?.why) ? 'warning' : 'good';
   const text = members.length === 0 ? '…' : leads ? t('{name} leads', { name: leads.name }) : t('No leader');
   const detail = state.alarms.length > 0 ? t('Alarm') : down > 0
     ? t('{up} of {all} members answer', { up: members.length - down, all: members.length })
@@ -85,8 +85,13 @@ function renderSummary() {
 }
 
 function renderBanner() {
-  banner.hidden = state.reachable && !state.session.v2_open;
+  const isStuck = state.reachable && hasLostMajority() && route().name !== 'cluster';
+  banner.hidden = state.reachable && !state.session.v2_open && !isStuck;
+  banner.classList.toggle('bad', isStuck);
   if (banner.hidden) return fill(banner);
+  if (isStuck) {
+    return fill(banner, icon('warning'), h('span', {}, t('The cluster has lost its majority')), h('a', { href: '#/cluster' }, t('What to do')));
+  }
   if (state.reachable) {
     return fill(banner, icon('warning'),
       h('span', {}, t('The v2 API needs no login: anybody can read and write its keys. Start the members with --enable-v2=false, or enable its own authentication and restrict its role guest.')));
@@ -131,6 +136,12 @@ function fillFrame() {
   renderBanner();
   live.addEventListener('reachable', renderBanner);
   live.addEventListener('session', renderBanner);
+  addEventListener('hashchange', renderBanner);
+  let wasLost = false;
+  live.addEventListener('members', () => {
+    if (wasLost !== hasLostMajority()) renderBanner();
+    wasLost = hasLostMajority();
+  });
   document.querySelector('.frame').prepend(
     h('a', { class: 'skip', href: '#main', on: { click: (event) => { event.preventDefault(); main.focus(); } } }, t('Skip to the content')));
   document.querySelector('.top').append(

@@ -2,7 +2,7 @@
 
 import { call } from './api.js';
 import { button, commandLine, explain, field, fill, h, icon, openDialog, say, submitButton } from './dom.js';
-import { hexId, shellWord } from './format.js';
+import { hexId, nameCommand, shellWord } from './format.js';
 import { live, refreshMembers, state } from './live.js';
 import { counted, t } from './text.js';
 
@@ -45,8 +45,8 @@ export function addMember({ learner = null, replaced = null } = {}) {
     }
     const members = (state.members ?? []).flatMap((member) =>
       (member.peerURLs ?? []).map((each) => `${member.ID === added.ID ? newName : member.name}=${each}`));
-    const client = `${location.protocol}//${host}:2379`;
-    return `kvorum --name ${shellWord(newName)} --data-dir ${shellWord(`${newName}.etcd`)} \\\n  --listen-peer-urls ${peer} --initial-advertise-peer-urls ${peer} \\\n  --listen-client-urls ${client} --advertise-client-urls ${client} \\\n  --initial-cluster ${shellWord(members.join(','))} \\\n  --initial-cluster-state existing`;
+    const client = shellWord(`${location.protocol}//${host}:2379`);
+    return `kvorum --name ${shellWord(newName)} --data-dir ${shellWord(`${newName}.etcd`)} \\\n  --listen-peer-urls ${shellWord(peer)} --initial-advertise-peer-urls ${shellWord(peer)} \\\n  --listen-client-urls ${client} --advertise-client-urls ${client} \\\n  --initial-cluster ${shellWord(members.join(','))} \\\n  --initial-cluster-state existing`;
   };
 
   const promote = async () => {
@@ -70,7 +70,7 @@ export function addMember({ learner = null, replaced = null } = {}) {
       step(t('Add it to the cluster'), added, !added,
         h('p', { class: 'soft' }, t('The new member does not vote until it has caught up, so the cluster is not at risk in the meantime.')),
         field(t('Name'), name), field(t('Peer URL'), url, t('The other members use this URL to reach it.')),
-        commandLine(() => `kvorumctl member add ${shellWord(name.value || 'NAME')} --peer-urls=${shellWord(url.value || 'URL')} --learner`, undefined, [name, url]),
+        commandLine(() => nameCommand(`member add --peer-urls=${shellWord(url.value || 'URL')} --learner`, name.value || 'NAME'), undefined, [name, url]),
         submitButton(t('Add'))),
       step(t('Start it'), isStarted, added && !isStarted,
         commandLine(added ? startCommand() : '', t('On its machine, with an empty data directory')),
@@ -122,7 +122,7 @@ export function giveLeadership(member, leads) {
   const [url] = leads?.clientURLs ?? [];
   openDialog(t('Make {name} the leader?', { name: member.name }), [
     h('p', {}, t('Writes pause for a moment, but none is lost.')),
-    commandLine(`kvorumctl move-leader ${hexId(member.ID)}${url ? ` --endpoints ${url}` : ''}`),
+    commandLine(`kvorumctl move-leader ${hexId(member.ID)}${url ? ` --endpoints ${shellWord(url)}` : ''}`),
     !isHere && url && leads.report && h('p', {}, t('Only the leader can do this:'), ' ', h('a', { href: `${url}/console/#/cluster` }, t('open the console of {name}', { name: leads.name }))),
   ], isHere ? {
     actions: [submitButton(t('Make it the leader'))],

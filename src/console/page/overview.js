@@ -1,36 +1,27 @@
 // What one wants to know first: who leads, which prefixes are the biggest, what changed last.
 
-import { call, fromBase64, toBase64 } from './api.js';
 import { fill, h, icon, keyName, nothing, timeAgo } from './dom.js';
 import { number, size } from './format.js';
-import { isSerializable, leader, live, state } from './live.js';
-import { counted, t } from './text.js';
+import { leader, live, state } from './live.js';
+import { t } from './text.js';
+import { byBytes, measure, prefixItems, Recount } from './usage.js';
 
 const BIGGEST = 6;
 const CHANGES = 12;
-const MOSTLY = 0.8; // of all keys: a prefix that has so many says little, and those below it say more,
+const MOSTLY = 0.8; // of all bytes: a prefix that has so many says little, and those below it say more,
 const LEAST = 0.05; // unless even the biggest of them has fewer than this
 const MOST_LEVELS = 4;
 
-const level = async (prefix) => {
-  const answer = await call('console/level', { serializable: isSerializable(), prefix: toBase64(prefix), limit: '1000' });
-  const prefixes = (answer.entries ?? []).filter((entry) => entry.is_prefix)
-    .map((entry) => ({ name: fromBase64(entry.name), keys: Number(entry.keys) }));
-  return { keys: Number(answer.keys ?? 0), prefixes };
-};
-
-/** The number of keys, and the prefixes that have the most: all of Kubernetes is below "/registry/". */
-async function count() {
-  const { keys, prefixes } = await level('');
-  const bySize = (a, b) => b.keys - a.keys;
-  prefixes.sort(bySize);
-  for (let i = 1; i < MOST_LEVELS && prefixes[0]?.keys > keys * MOSTLY; i += 1) {
-    const below = (await level(prefixes[0].name)).prefixes.sort(bySize);
-    if (below.length === 0 || below[0].keys < keys * LEAST) break;
-    prefixes.splice(0, 1, ...below);
-    prefixes.sort(bySize);
+/** The prefixes that take the most room: all of Kubernetes is below "/registry/". */
+async function count(signal) {
+  const { keys, bytes, prefixes } = await measure('', signal);
+  for (let i = 1; i < MOST_LEVELS && prefixes[0]?.bytes > bytes * MOSTLY; i += 1) {
+    const below = (await measure(prefixes[0].name, signal)).prefixes;
+    if (below.length === 0 || below[0].bytes < bytes * LEAST) break;
+    prefixes.splice(0, 1, ...below.slice(0, BIGGEST));
+    prefixes.sort(byBytes);
   }
-  return { keys, prefixes: prefixes.slice(0, BIGGEST) };
+  return { keys, bytes, prefixes: prefixes.slice(0, BIGGEST) };
 }
 
 export class Overview {
@@ -48,43 +39,29 @@ export class Overview {
     this.onChanges = ({ detail }) => {
       this.renderChanges(detail.isFirst ? 0 : detail.changes.length);
       this.renderFacts();
-      if (!detail.isFirst) this.countSoon();
+      if (!detail.isFirst) this.recount.soon();
     };
     live.addEventListener('members', this.onMembers);
     live.addEventListener('changes', this.onChanges);
     if (state.recent) this.renderChanges(0);
     this.renderFacts();
     this.timer = setInterval(() => this.renderChanges(0), 30000);
-    this.count();
+    this.recount = new Recount((signal) => this.count(signal));
   }
 
   end() {
     live.removeEventListener('members', this.onMembers);
     live.removeEventListener('changes', this.onChanges);
     clearInterval(this.timer);
-    clearTimeout(this.counting);
+    this.recount.end();
   }
 
-  countSoon() {
-    clearTimeout(this.counting);
-    this.counting = setTimeout(() => this.count(), 1000);
-  }
-
-  async count() {
-    try {
-      const { keys: all, prefixes } = await count();
-      this.keys = all;
-      fill(this.biggest, ...prefixes.map(({ name, keys }) => h('li', {},
-        h('button', { type: 'button', on: { click: () => this.open(name, true) }, vars: { share: keys / this.keys } },
-          keyName(name), h('span', { class: 'count' }, counted(keys, '{n} key', '{n} keys'))))));
-      if (prefixes.length === 0) {
-        fill(this.biggest, h('li', { class: 'soft' }, this.keys === 0
-          ? t('There are no keys yet.') : t('No key has a “/” in its name.')));
-      }
-      this.renderFacts();
-    } catch {
-      // What was there stays; the page says that the member does not answer.
-    }
+  async count(signal) {
+    const { keys, bytes, prefixes } = await count(signal);
+    this.keys = keys;
+    fill(this.biggest, prefixes.length > 0 ? prefixItems(prefixes, bytes, (name) => this.open(name, true))
+      : h('li', { class: 'soft' }, keys === 0 ? t('There are no keys yet.') : t('No key has a “/” in its name.')));
+    this.renderFacts();
   }
 
   renderFacts() {

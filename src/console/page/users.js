@@ -2,7 +2,7 @@
 
 import { call, endOf, fromBase64, fromText, toBase64 } from './api.js';
 import { button, commandLine, explain, field, fill, h, icon, iconButton, nothing, openDialog, openMenu, say, submitButton, table, tag } from './dom.js';
-import { shellKey, shellWord } from './format.js';
+import { keyCommand, nameCommand } from './format.js';
 import { refreshSession, state } from './live.js';
 import { t } from './text.js';
 import { rangeText } from './watches.js';
@@ -14,13 +14,13 @@ const passwordInput = () => h('input', { type: 'password', autocomplete: 'new-pa
 
 const ACCESS = { READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') };
 
-/** A range as arguments of kvorumctl. */
-function rangeArguments(range) {
+function revokeCommand(role, range) {
   const key = fromBase64(range.key);
   const end = fromBase64(range.range_end);
-  if (end === '') return shellKey(key);
-  if (end === '\0') return `${key === '\0' ? "''" : shellKey(key)} --from-key`;
-  return end === endOf(key) ? `${shellKey(key)} --prefix` : `${shellKey(key)} ${shellKey(end)}`;
+  const command = (flag, ...keys) => keyCommand(`role revoke-permission${flag}`, fromText(role), ...keys);
+  if (end === '') return command('', key);
+  if (end === '\0') return command(' --from-key', key === '\0' ? '' : key);
+  return end === endOf(key) ? command(' --prefix', key) : command('', key, end);
 }
 
 export class Users {
@@ -124,7 +124,7 @@ export class Users {
     const name = nameInput();
     const password = passwordInput();
     const picker = this.rolePicker([]);
-    this.ask(t('New user'), [field(t('Name'), name), field(t('Password'), password), picker.element, commandLine(() => [`kvorumctl user add ${shellWord(name.value || 'NAME')}`, ...picker.chosen().map((role) => `kvorumctl user grant-role ${shellWord(name.value || 'NAME')} ${shellWord(role)}`)].join('\n'), undefined, [name, picker.element])], t('Create'), async () => {
+    this.ask(t('New user'), [field(t('Name'), name), field(t('Password'), password), picker.element, commandLine(() => [nameCommand('user add', name.value || 'NAME'), ...picker.chosen().map((role) => nameCommand('user grant-role', name.value || 'NAME', role))].join('\n'), undefined, [name, picker.element])], t('Create'), async () => {
       await call('auth/user/add', { name: name.value, password: password.value });
       for (const role of picker.chosen()) await call('auth/user/grant', { user: name.value, role });
     });
@@ -136,7 +136,7 @@ export class Users {
       ...picker.chosen().filter((role) => !user.roles.includes(role)).map((role) => ['grant', role]),
       ...user.roles.filter((role) => !picker.chosen().includes(role)).map((role) => ['revoke', role]),
     ];
-    this.ask(t('Roles of {name}', { name: user.name }), [picker.element, commandLine(() => changes().map(([verb, role]) => `kvorumctl user ${verb}-role ${shellWord(user.name)} ${shellWord(role)}`).join('\n') || `kvorumctl user get ${shellWord(user.name)}`, undefined, [picker.element])], t('Save'), async () => {
+    this.ask(t('Roles of {name}', { name: user.name }), [picker.element, commandLine(() => changes().map(([verb, role]) => nameCommand(`user ${verb}-role`, user.name, role)).join('\n') || nameCommand('user get', user.name), undefined, [picker.element])], t('Save'), async () => {
       for (const [verb, role] of changes()) {
         if (verb === 'grant') await call('auth/user/grant', { user: user.name, role });
         else await call('auth/user/revoke', { name: user.name, role });
@@ -146,23 +146,23 @@ export class Users {
 
   changePassword(user) {
     const password = passwordInput();
-    this.ask(t('New password for {name}', { name: user.name }), [field(t('Password'), password), commandLine(`kvorumctl user passwd ${shellWord(user.name)}`)], t('Save'), async () => {
+    this.ask(t('New password for {name}', { name: user.name }), [field(t('Password'), password), commandLine(nameCommand('user passwd', user.name))], t('Save'), async () => {
       await call('auth/user/changepw', { name: user.name, password: password.value });
       say(t('The password was changed.'));
     });
   }
 
   deleteUser(user) {
-    this.ask(t('Delete {name}?', { name: user.name }), [h('p', {}, t('Clients that use it lose access immediately.')), commandLine(`kvorumctl user delete ${shellWord(user.name)}`)], t('Delete'), () => call('auth/user/delete', { name: user.name }), true);
+    this.ask(t('Delete {name}?', { name: user.name }), [h('p', {}, t('Clients that use it lose access immediately.')), commandLine(nameCommand('user delete', user.name))], t('Delete'), () => call('auth/user/delete', { name: user.name }), true);
   }
 
   createRole() {
     const name = nameInput();
-    this.ask(t('New role'), [field(t('Name'), name), commandLine(() => `kvorumctl role add ${shellWord(name.value || 'NAME')}`, undefined, [name])], t('Create'), () => call('auth/role/add', { name: name.value }));
+    this.ask(t('New role'), [field(t('Name'), name), commandLine(() => nameCommand('role add', name.value || 'NAME'), undefined, [name])], t('Create'), () => call('auth/role/add', { name: name.value }));
   }
 
   deleteRole(role) {
-    this.ask(t('Delete {name}?', { name: role.name }), [h('p', {}, t('Its users lose the access that it gives them.')), commandLine(`kvorumctl role delete ${shellWord(role.name)}`)], t('Delete'), () => call('auth/role/delete', { role: role.name }), true);
+    this.ask(t('Delete {name}?', { name: role.name }), [h('p', {}, t('Its users lose the access that it gives them.')), commandLine(nameCommand('role delete', role.name))], t('Delete'), () => call('auth/role/delete', { role: role.name }), true);
   }
 
   grant(role) {
@@ -171,7 +171,7 @@ export class Users {
     const access = h('select', {}, Object.entries(ACCESS).reverse().map(([name, label]) => h('option', { value: name }, label)));
     this.ask(t('Give {name} access to keys', { name: role.name }), [
       field(t('Name'), key), field(t('Which keys'), kind), field(t('Access'), access),
-      commandLine(() => `kvorumctl role grant-permission ${shellWord(role.name)} ${access.value.toLowerCase()} ${shellWord(key.value)}${kind.value === 'prefix' ? ' --prefix' : ''}`, undefined, [key, kind, access]),
+      commandLine(() => nameCommand(`role grant-permission${kind.value === 'prefix' ? ' --prefix' : ''}`, role.name, access.value.toLowerCase(), key.value), undefined, [key, kind, access]),
     ], t('Save'), () => {
       const name = fromText(key.value);
       const isPrefix = kind.value === 'prefix';
@@ -183,7 +183,7 @@ export class Users {
   }
 
   revoke(role, permission) {
-    this.ask(t('Revoke this permission?'), [h('p', {}, rangeText(permission)), commandLine(`kvorumctl role revoke-permission ${shellWord(role.name)} ${rangeArguments(permission)}`)], t('Revoke'),
+    this.ask(t('Revoke this permission?'), [h('p', {}, rangeText(permission)), commandLine(revokeCommand(role.name, permission))], t('Revoke'),
       () => call('auth/role/revoke', { role: role.name, key: permission.key, range_end: permission.range_end ?? '' }), true);
   }
 }

@@ -4,6 +4,7 @@ import { fromBytes, toBytes, toText, toTextOfBeginning } from './api.js';
 
 const MOST_TEXT = 64 << 10; // shown at first; more takes a browser seconds
 const MOST_BYTES = 4 << 10;
+const DEEPEST_LINE = 16; // of JSON: deeper, the spaces could be a thousand times the value
 const PREVIEW_BYTES = 160;
 const KUBERNETES = 'k8s\0';
 const CONTROLS = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
@@ -54,7 +55,7 @@ export function layOutJson(text) {
   const tokens = text.match(/"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g) ?? [];
   let out = '';
   let depth = 0;
-  const line = () => `\n${'  '.repeat(depth)}`;
+  const line = () => (depth > DEEPEST_LINE ? '' : `\n${'  '.repeat(depth)}`);
   tokens.forEach((token, i) => {
     if (token === '{' || token === '[') {
       depth += 1;

@@ -1,0 +1,42 @@
+// What to do while too few members answer.
+
+import { commandLine, h, icon, visibleText } from './dom.js';
+import { hexId, number, shellWord } from './format.js';
+import { state } from './live.js';
+import { t } from './text.js';
+
+const nameOf = (member) => visibleText(member.name) || hexId(member.ID);
+
+/** Of the members that report, the one whose log is the newest. */
+function newest(voters) {
+  const reach = ({ report }) => [report.log?.last_term ?? report.term, report.log?.last_index ?? report.committed_index].map((n) => Number(n ?? 0));
+  const whole = voters.filter(({ answers, report }) => answers && report && !report.log?.is_refilling && !report.log?.is_waiting);
+  return whole.sort((a, b) => reach(b)[0] - reach(a)[0] || reach(b)[1] - reach(a)[1])[0];
+}
+
+export function lostMajority() {
+  const voters = state.members.filter((member) => !member.isLearner);
+  const missing = voters.filter((member) => !member.answers);
+  const up = voters.length - missing.length;
+  const best = newest(voters);
+  const step = (title, ...content) => h('li', { class: 'current' }, h('h3', {}, title), content);
+  const endpoints = voters.flatMap((member) => (member.clientURLs ?? []).slice(0, 1));
+  return h('section', { class: 'lost-majority', role: 'alert' },
+    h('h2', {}, icon('warning'), t('The cluster has lost its majority')),
+    h('p', {}, t('{up} of {all} voting members answer, and it needs {n}. Writes fail, and so do reads unless they are serializable.',
+      { up: number(up), all: number(voters.length), n: number(state.quorum) })),
+    h('ol', { class: 'steps' },
+      step(t('Start {n} of these members again', { n: state.quorum - up }),
+        h('ul', { class: 'examples' }, missing.map((member) =>
+          h('li', {}, h('strong', {}, nameOf(member)), ' ', visibleText((member.peerURLs ?? []).join(' '))))),
+        h('p', {}, t('Keep their data directories. The cluster then goes on by itself, and you are done.'))),
+      step(t('If they are running, check the network'),
+        h('p', {}, t('This page shows what {name} can reach. The others may have a majority without it.', { name: visibleText(state.session.member_name ?? '') })),
+        commandLine(`kvorumctl endpoint status -w table --endpoints ${shellWord(endpoints.join(','))}`, t('Ask each member'))),
+      step(t('Only if they are lost for good: go on without them'),
+        h('p', {}, t('The last writes may be lost. Stop all members, and make sure that the lost ones never start again.')),
+        h('p', {}, best ? t('{name} has the newest data. Start it once with this flag added, and after that as usual:', { name: nameOf(best) })
+          : t('No member that answers has all of its data. Restore a backup.')),
+        best && commandLine('--force-new-cluster', t('Never leave it in a configuration file')),
+        h('p', {}, t('Then add new members here, each with an empty data directory.')))));
+}
