@@ -4,7 +4,7 @@ kvorum_program(kvorum-bench
   LIBS kvorum_base kvorum_http kvorum_grpc)
 
 # The client library; bench/clients.py compares it with etcd's.
-kvorum_program(client_gets SRCS client_gets.cc LIBS kvorum_client)
+kvorum_program(client_gets SRCS client_gets.cc LIBS kvorum_public_client)
 
 if(KVORUM_TESTS AND NOT KVORUM_SANITIZE)
   add_test(NAME bench.report COMMAND python3 -B -m unittest -q report_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

@@ -25,7 +25,7 @@ if(KVORUM_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wno-subobject-linkage)  # takes a file that another one includes for a header
 endif()
 add_subdirectory(proto EXCLUDE_FROM_ALL)
-foreach(folder base http lock grpc client)
+foreach(folder base http client)
   add_subdirectory(src/${folder} EXCLUDE_FROM_ALL)
 endforeach()
 
@@ -33,6 +33,6 @@ endforeach()
 add_library(kvorum_client_interface INTERFACE)
 target_include_directories(kvorum_client_interface INTERFACE include)
 target_compile_features(kvorum_client_interface INTERFACE cxx_std_20)
-target_link_libraries(kvorum_client_interface INTERFACE $<LINK_ONLY:kvorum_client> absl::any_invocable absl::status
+target_link_libraries(kvorum_client_interface INTERFACE $<LINK_ONLY:kvorum_public_client> absl::any_invocable absl::status
                                                         absl::statusor absl::synchronization)
 add_library(Kvorum::client ALIAS kvorum_client_interface)

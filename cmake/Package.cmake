@@ -16,7 +16,7 @@ add_custom_target(manual ALL DEPENDS ${manual}/man/man1/kvorum.1)
 install(DIRECTORY ${manual}/ DESTINATION ${CMAKE_INSTALL_DATADIR} COMPONENT programs)
 
 set(archive ${PROJECT_BINARY_DIR}/libkvorum-client.a)
-set(parts client lock grpc http base proto)
+set(parts public_client http base hidden_proto)
 list(TRANSFORM parts PREPEND kvorum_)
 set(script "create ${archive}\n")
 foreach(part ${parts})

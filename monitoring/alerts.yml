@@ -124,6 +124,15 @@ groups:
           description: "When none are left, it cannot accept connections. Raise LimitNOFILE, or find the client that leaks connections."
           docs: too-many-open-files
 
+      - alert: KvorumCertificateExpires
+        expr: kvorum_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "After that, connections fail. Replace the file; the member needs no restart."
+          docs: a-certificate-expires
+
       - alert: KvorumArchiveBehind
         expr: kvorum_archive_lag_seconds > 300
         for: 5m

@@ -71,6 +71,8 @@ tests:
       - { series: 'process_max_fds{job="etcd", instance="m1"}', values: "1000x30" }
       - { series: 'kvorum_archive_lag_seconds{job="etcd", instance="m1"}', values: "0+60x30" }
       - { series: 'kvorum_archive_failing{job="etcd", instance="m1"}', values: "1x30" }
+      - { series: 'kvorum_certificate_expiry_timestamp_seconds{job="etcd", instance="m1", certificate="peer"}', values: "900000x30" }
+      - { series: 'kvorum_certificate_expiry_timestamp_seconds{job="etcd", instance="m1", certificate="peer-ca"}', values: "9000000x30" }
       - { series: 'kvorum_server_stalled{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_repairs_total{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_last_repair_timestamp_seconds{job="etcd", instance="m1"}', values: "60x30" }
@@ -81,6 +83,7 @@ tests:
           - { labels: '{alertname="KvorumAlarm"}', value: 1 }
           - { labels: '{alertname="KvorumArchiveBehind"}', value: 1 }
           - { labels: '{alertname="KvorumArchiveFailing"}', value: 1 }
+          - { labels: '{alertname="KvorumCertificateExpires"}', value: 1 }
           - { labels: '{alertname="KvorumDataDamaged"}', value: 1 }
           - { labels: '{alertname="KvorumDatabaseAlmostFull"}', value: 1 }
           - { labels: '{alertname="KvorumDiskSlow"}', value: 1 }

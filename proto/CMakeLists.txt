@@ -1,28 +1,45 @@
 # The wire definitions, as libraries: #include "proto/rpc.pb.h".
 
-# kvorum_proto_library(NAME protos without their ending… [LIBS libraries…])
+# kvorum_proto_library(NAME protos without their ending… [HIDDEN] [LIBS libraries…])
+# HIDDEN messages clash with nobody's: they register no descriptors, and their namespaces are renamed.
 function(kvorum_proto_library name)
-  cmake_parse_arguments(ARG "" "" "LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "HIDDEN" "" "LIBS" ${ARGN})
+  set(folder ${PROJECT_BINARY_DIR}/gen)
+  set(options)
+  if(ARG_HIDDEN)
+    set(folder ${PROJECT_BINARY_DIR}/hidden)
+    set(options lite:)
+  endif()
+  file(MAKE_DIRECTORY ${folder})
   set(sources)
   foreach(proto ${ARG_UNPARSED_ARGUMENTS})
-    set(generated ${PROJECT_BINARY_DIR}/gen/proto/${proto}.pb)
+    set(generated ${folder}/proto/${proto}.pb)
     add_custom_command(
       OUTPUT ${generated}.cc ${generated}.h
-      COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR} --cpp_out=${PROJECT_BINARY_DIR}/gen
+      COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR} --cpp_out=${options}${folder}
               ${CMAKE_CURRENT_SOURCE_DIR}/${proto}.proto
       DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${proto}.proto)
     list(APPEND sources ${generated}.cc)
   endforeach()
   add_library(${name} STATIC ${sources})
   target_compile_options(${name} PRIVATE -w -O1 -g0)
-  target_include_directories(${name} PUBLIC ${PROJECT_BINARY_DIR}/gen)
+  target_include_directories(${name} PUBLIC ${folder})
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_LIBS})
+  if(ARG_HIDDEN)
+    foreach(package authpb etcdserverpb kvorumpb mvccpb)
+      target_compile_definitions(${name} PUBLIC ${package}=kvorum_hidden_${package})
+    endforeach()
+  endif()
   if(KVORUM_SANITIZE)
     target_compile_options(${name} PRIVATE -fno-sanitize=all)  # it is protoc's, and half as quick to compile with them
   endif()
 endfunction()
 
-file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/gen)
+kvorum_proto_library(kvorum_hidden_proto auth history kv rpc HIDDEN)
+if(KVORUM_CLIENT_ONLY)
+  return()
+endif()
+
 kvorum_proto_library(kvorum_proto
   archive auth console health history kv lease membership reflection_v1 reflection_v1alpha rpc v3election v3lock)
 target_precompile_headers(kvorum_proto PRIVATE

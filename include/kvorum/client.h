@@ -61,6 +61,10 @@ struct ClientOptions {
 
   size_t max_request_bytes = size_t{2} << 20;
   size_t max_response_bytes = INT32_MAX;
+
+  /// Watches, leases and locks keep trying while no member serves them. After a few seconds of that, this is
+  /// called with the last error, and with OK when they work again. It runs on the client's thread.
+  std::function<void(const absl::Status& why)> on_interruption = nullptr;
 };
 
 struct KeyValue {
@@ -250,8 +254,8 @@ struct WatchBatch {
 ///
 /// If the connection fails, the watch continues on another member where it stopped: no event is lost or
 /// reported twice. After an error, there are no more calls. The errors are OutOfRange if the next revisions
-/// were compacted (read the keys, then watch from the revision after that), PermissionDenied, and Cancelled
-/// if the client is destroyed before the watch.
+/// were compacted or the cluster was restored (read the keys, then watch from the revision after that),
+/// PermissionDenied, that of a failed login, and Cancelled if the client is destroyed before the watch.
 using OnWatch = absl::AnyInvocable<void(absl::StatusOr<WatchBatch>)>;
 
 /// A running watch. It ends when this is destroyed. After that, the callback is not called again, but a call
@@ -321,7 +325,8 @@ class Client {
   Call<int64_t> Compact(int64_t revision);
 
   /// Reads a range of any length at a single revision, page by page. `on_page` runs for each page on the
-  /// client's thread and returns whether to continue. Returns the revision.
+  /// client's thread and returns whether to continue. A page has fewer keys than `page_size` if their values
+  /// are large. Returns the revision.
   using OnPage = absl::AnyInvocable<bool(std::vector<KeyValue> page)>;
   Call<int64_t> Scan(const KeyRange& keys, OnPage on_page, int64_t page_size = 1000, GetOptions options = {});
 

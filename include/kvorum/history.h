@@ -21,7 +21,7 @@ struct Change {
   std::string user;
 };
 
-/// The last `most` changes to a key, newest first. Members of etcd only know those since its last creation.
+/// The last `most` changes to a key, newest first.
 absl::StatusOr<std::vector<Change>> HistoryOf(Client& client, const std::string& key, size_t most = 100);
 
 /// The revision of the store at a time. Errors: Unimplemented from members of etcd, and OutOfRange if the

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <stop_token>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -25,9 +26,10 @@ namespace kvorum {
 class Lock {
  public:
   /// Waits until the lock is free, without a timeout. If this process dies, the lock is released after `ttl`.
-  /// Others can read `value`; in an election, it is the proposal.
+  /// Others can read `value`; in an election, it is the proposal. The call fails if the lease of that `ttl`
+  /// is lost meanwhile. On `stop`, it leaves the queue and then fails with Cancelled.
   static Call<Lock> Acquire(Client& client, const std::string& name, std::chrono::seconds ttl,
-                            std::string value = "");
+                            std::string value = "", std::stop_token stop = {});
 
   ~Lock();
   Lock(Lock&&) noexcept;
@@ -38,7 +40,7 @@ class Lock {
   int64_t fencing_token() const;  ///< the revision at which this holder joined the queue
   /// A condition for transactions: the lock is still held.
   Condition IsHeld() const;
-  /// Like alive() and OnLost() of Lease.
+  /// Like alive() and OnLost() of Lease. A lock is also lost if somebody deletes its key.
   bool held() const;
   void OnLost(absl::AnyInvocable<void()> lost);
 

@@ -31,6 +31,7 @@ kvorum_library(base
     random.cc
     removed_file.cc
     resident.cc
+    shell_word.cc
     standard_streams.cc
     thread_executor.cc
     utf8.cc

@@ -7,7 +7,6 @@
 #include <optional>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "apply/entry_view.h"
 #include "apply/v2_tree.h"
 #include "backend/lmdb_backend.h"
@@ -15,6 +14,7 @@
 #include "base/status.h"
 #include "bbolt/bbolt.h"
 #include "bootstrap/bootstrap.h"
+#include "bootstrap/etcd_database.h"
 #include "cluster/cluster.h"
 #include "fmt/format.h"
 #include "snap/snapshotter.h"
@@ -44,8 +44,6 @@ constexpr std::string_view kStorageVersionKey = "storageVersion";
 constexpr std::string_view kClusterVersionKey = "clusterVersion";
 constexpr std::string_view kDowngradeKey = "downgrade";
 constexpr std::string_view kConfStateKey = "confState";
-/// A name that every release removes at its start.
-constexpr std::string_view kUnfinishedName = "db.tmp.migrate";
 
 std::optional<Release> Parse(std::string_view text) {
   const size_t dot = text.find('.');
@@ -234,19 +232,7 @@ class Migration {
       cluster->insert_or_assign(std::string(kClusterVersionKey), members.version());
       cluster->erase(std::string(kDowngradeKey));
     }
-    KVORUM_ASSIGN_OR_RETURN(const auto stream, bbolt::FileStream::Create(std::move(view), position));
-    const std::string unfinished = fmt::format("{}/{}", layout_.snap_dir, kUnfinishedName);
-    absl::Cleanup remove = [&] { env_.RemoveFile(unfinished).IgnoreError(); };
-    KVORUM_ASSIGN_OR_RETURN(const auto file, env_.OpenForWriting(unfinished, Env::Create::kTruncate));
-    while (stream->left_bytes() > 0) {
-      KVORUM_ASSIGN_OR_RETURN(const Bytes bytes, stream->Next(size_t{1} << 20));
-      KVORUM_RETURN_IF_ERROR(file->Append(bytes.view()));
-    }
-    KVORUM_RETURN_IF_ERROR(file->Sync());
-    KVORUM_RETURN_IF_ERROR(file->Close());
-    KVORUM_RETURN_IF_ERROR(env_.Rename(unfinished, database_path_));
-    std::move(remove).Cancel();
-    return env_.SyncDirectory(layout_.snap_dir);
+    return WriteEtcdDatabase(env_, database_path_, std::move(view), position);
   }
 
   absl::Status NoteSnapshot(Prepared& prepared, const Cluster& members, backend::AppliedPosition position) {

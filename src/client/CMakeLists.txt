@@ -1,10 +1,20 @@
-kvorum_library(client
-  SRCS client.cc cluster.cc encoder.cc history.cc lease.cc lock.cc queue.cc reopened_stream.cc watch.cc watcher.cc
-  USES base http grpc lock
-  LIBS kvorum_proto)
-target_include_directories(kvorum_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
-if(PROJECT_IS_TOP_LEVEL)
-  # Its users' functions may throw through it. The precompiled headers were made without exceptions.
-  target_compile_options(kvorum_client PRIVATE -fexceptions)
-  set_target_properties(kvorum_client PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+set(sources
+  client.cc cluster.cc encoder.cc etcd_history.cc history.cc lease.cc lock.cc observer.cc pages.cc queue.cc renewer.cc
+  reopened_stream.cc watch.cc watcher.cc)
+
+# For our own programs, which share its messages.
+if(NOT KVORUM_CLIENT_ONLY)
+  kvorum_library(client SRCS ${sources} USES base http grpc lock LIBS kvorum_proto)
+  target_include_directories(kvorum_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
 endif()
+
+# For the programs of others, which may have etcd's messages themselves: the same code on kvorum_hidden_proto, and of grpc/
+# only the client. Their functions may throw through it, and the precompiled headers were made without exceptions.
+set(borrowed grpc/channel.cc grpc/client.cc grpc/client_core.cc grpc/framing.cc grpc/metadata.cc lock/queue_place.cc)
+list(TRANSFORM borrowed PREPEND ${PROJECT_SOURCE_DIR}/src/)
+add_library(kvorum_public_client STATIC ${sources} ${borrowed})
+target_include_directories(kvorum_public_client BEFORE PRIVATE ${PROJECT_BINARY_DIR}/hidden)
+target_include_directories(kvorum_public_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
+target_link_libraries(kvorum_public_client PUBLIC kvorum_base kvorum_http PRIVATE kvorum_hidden_proto)
+target_compile_options(kvorum_public_client PRIVATE -fexceptions)
+kvorum_unite(kvorum_public_client)

@@ -4,6 +4,7 @@
 
 #include "base/status.h"
 #include "client/client_impl.h"
+#include "client/pages.h"
 
 namespace kvorum {
 namespace {
@@ -59,6 +60,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& opt
   cluster.keepalive_timeout = options.keepalive_timeout;
   cluster.max_send_bytes = options.max_request_bytes;
   cluster.max_receive_bytes = options.max_response_bytes;
+  cluster.on_interruption = options.on_interruption;
   return std::unique_ptr<Client>(
       new Client(std::make_shared<Impl>(Cluster::Create(std::move(cluster)), options)));
 }
@@ -105,46 +107,29 @@ Call<int64_t> Client::Compact(int64_t revision) {
 
 namespace {
 
-/// One scan, page after page.
-struct Scanner : std::enable_shared_from_this<Scanner> {
-  std::shared_ptr<Client::Impl> impl;
-  etcdserverpb::RangeRequest request;
-  Client::OnPage on_page;
-  Call<int64_t>::Done done;
-
-  void Next() {
-    impl->Make<int64_t, etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", request, Repeat::kYes,
-                                                     [self = shared_from_this()](auto& response) {
-                                                       self->OnResponse(response);
-                                                       return int64_t{0};
-                                                     })
-        .Then([self = shared_from_this()](const absl::StatusOr<int64_t>& result) {
-          if (!result.ok()) self->done(result.status());
-        });
-  }
-  void OnResponse(etcdserverpb::RangeResponse& response) {
-    if (request.revision() == 0) request.set_revision(response.header().revision());
-    const bool more = response.more();
-    if (more) request.set_key(response.kvs().rbegin()->key() + '\0');
-    const bool go_on = response.kvs().empty() || on_page(impl->encoder.Decode(response).pairs);
-    if (more && go_on) return Next();
-    done(request.revision());
-  }
-};
+void ScanOn(const std::shared_ptr<Client::Impl>& impl, const std::shared_ptr<client::Pages>& pages,
+            Client::OnPage on_page, Call<int64_t>::Done done) {
+  pages->Next([impl, pages, on_page = std::move(on_page),
+               done = std::move(done)](absl::StatusOr<etcdserverpb::RangeResponse> page) mutable {
+    if (!page.ok()) return done(page.status());
+    const bool go_on = page->kvs().empty() || on_page(impl->encoder.Decode(*page).pairs);
+    if (go_on && pages->more()) return ScanOn(impl, pages, std::move(on_page), std::move(done));
+    done(pages->revision());
+  });
+}
 
 }  // namespace
 
 Call<int64_t> Client::Scan(const KeyRange& keys, OnPage on_page, int64_t page_size, GetOptions options) {
-  options.limit = std::max<int64_t>(page_size, 1);
+  page_size = std::max<int64_t>(page_size, 1);
   options.sort_by = SortBy::kKey;
   options.descending = false;
-  auto scanner = std::make_shared<Scanner>();
-  scanner->impl = impl_;
-  scanner->request = impl_->encoder.Range(keys, options);
-  scanner->on_page = std::move(on_page);
-  return Call<int64_t>([scanner](Call<int64_t>::Done done) {
-    scanner->done = std::move(done);
-    scanner->Next();
+  auto pages = std::make_shared<client::Pages>(
+      impl_->cluster, impl_->encoder.Range(keys, options),
+      client::Pages::Options{
+          .call = {.timeout = impl_->timeout}, .first_keys = page_size, .most_keys = page_size});
+  return Call<int64_t>([impl = impl_, pages, on_page = std::move(on_page)](Call<int64_t>::Done done) mutable {
+    ScanOn(impl, pages, std::move(on_page), std::move(done));
   });
 }
 

@@ -28,27 +28,27 @@ class Client::Impl : public std::enable_shared_from_this<Impl> {
         new Client(std::make_shared<Impl>(std::move(cluster), options, Cluster::kShared)));
   }
 
-  MonotonicTime Deadline() const { return SystemClock().Now() + timeout; }
+  /// Tries to, until the timeout.
+  void Revoke(int64_t lease, absl::AnyInvocable<void()> done) const {
+    etcdserverpb::LeaseRevokeRequest request;
+    request.set_id(lease);
+    cluster->Call("/etcdserverpb.Lease/LeaseRevoke", request.SerializeAsString(), {.timeout = timeout},
+                  [done = std::move(done)](const absl::StatusOr<std::string>&) mutable { done(); });
+  }
 
   /// A call of `method` whose response `decode(Response&)` turns into its result.
   template <typename Result, typename Response, typename Request, typename Decode>
   kvorum::Call<Result> Make(std::string method, Request request, client::Repeat repeat, Decode decode) {
-    return kvorum::Call<Result>(
-        [self = shared_from_this(), method = std::move(method), request = std::move(request), repeat,
-         decode = std::move(decode)](typename kvorum::Call<Result>::Done done) mutable {
-          client::Cluster& all = *self->cluster;
-          const MonotonicTime deadline = self->Deadline();
-          all.Call(std::move(method), request.SerializeAsString(), deadline, repeat,
-                   [self = std::move(self), decode = std::move(decode),
-                    done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {
-                     if (!encoded.ok()) return done(encoded.status());
-                     Response response;
-                     if (!response.ParseFromString(*encoded)) {
-                       return done(absl::InternalError("the server's response cannot be read"));
-                     }
-                     done(decode(response));
-                   });
-        });
+    return kvorum::Call<Result>([self = shared_from_this(), method = std::move(method),
+                                 request = std::move(request), repeat, decode = std::move(decode)](
+                                    typename kvorum::Call<Result>::Done done) mutable {
+      self->cluster->template Ask<Response>(
+          std::move(method), request, {.timeout = self->timeout, .repeat = repeat},
+          [decode = std::move(decode), done = std::move(done)](absl::StatusOr<Response> response) mutable {
+            if (!response.ok()) return done(response.status());
+            done(decode(*response));
+          });
+    });
   }
 
   const std::shared_ptr<client::Cluster> cluster;

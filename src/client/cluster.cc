@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <thread>
 #include <utility>
 
-#include "absl/synchronization/notification.h"
-#include "base/random.h"
 #include "grpc/channel.h"
 #include "proto/rpc.pb.h"
 
@@ -16,19 +15,38 @@ namespace {
 constexpr std::chrono::milliseconds kFirstPause(25);
 constexpr std::chrono::milliseconds kLongestPause(1000);
 
-constexpr std::string_view kInvalidToken = "etcdserver: invalid auth token";
-constexpr std::string_view kOldRevision = "etcdserver: revision of auth store is old";
-constexpr std::string_view kNobody = "etcdserver: user name is empty";
-constexpr std::string_view kAuthIsOff = "etcdserver: authentication is not enabled";
+/// An election or a restart takes less, and is not worth a word.
+constexpr std::chrono::seconds kInterruption(3);
+constexpr std::chrono::seconds kProbeInterval(3);
+/// Users and roles may change again between a login and the request.
+constexpr int kMostLogins = 4;
+
+constexpr std::string_view kAuthIsOff = "authentication is not enabled";
+constexpr std::string_view kLearner = "not supported for learner";
+constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
 constexpr char kUncertain[] = "kvorum/may-have-happened";
 
+/// Streams and releases of etcd differ in the code, and in what stands before the text.
 bool Says(const absl::Status& status, std::string_view text) {
-  return std::string_view(status.message().data(), status.message().size()) == text;
+  return std::string_view(status.message().data(), status.message().size()).find(text) !=
+         std::string_view::npos;
 }
 
-/// The member refused it for who asks, before it did anything.
-bool IsForLogin(const absl::Status& status) {
-  return Says(status, kInvalidToken) || Says(status, kOldRevision) || Says(status, kNobody);
+/// Whether another member, or this one later, may do better.
+bool IsPassing(const absl::Status& status) {
+  switch (status.code()) {
+    case absl::StatusCode::kOk:  // of a stream that the server has ended
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDeadlineExceeded:
+    case absl::StatusCode::kCancelled:
+    case absl::StatusCode::kAborted:
+    case absl::StatusCode::kInternal:
+      return true;
+    case absl::StatusCode::kUnknown:
+      return !Says(status, "permission denied");
+    default:
+      return Says(status, kLearner) || Says(status, "too many requests");
+  }
 }
 
 /// After these a member may have taken the request into the log.
@@ -51,6 +69,14 @@ thread_local bool runs_callbacks = false;
 
 bool RunsCallbacks() { return runs_callbacks; }
 
+bool IsTooLong(const absl::Status& status) { return Says(status, "received message larger than max"); }
+
+bool IsForLogin(const absl::Status& status) {
+  return Says(status, "invalid auth token") || Says(status, "revision of auth store is old") ||
+         Says(status, "revision in header is old") || Says(status, "etcdserver: user name is empty") ||
+         Says(status, "auth: user name is empty");
+}
+
 bool MayHaveHappened(const absl::Status& status) { return status.GetPayload(kUncertain).has_value(); }
 
 /// Everything but `loop` is the loop's own.
@@ -69,16 +95,22 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   /// One request until its end, over all its tries. Whatever is dropped at a stop is told so.
   struct Request {
     ~Request() {
-      if (done) done(Marked(Stopped(), sent && repeat == Repeat::kNo));
+      if (done) done(Marked(Stopped(), sent && options.repeat == Repeat::kNo));
+    }
+    void SetDeadline() {
+      const MonotonicTime now = SystemClock().Now();
+      deadline = options.timeout < MonotonicTime::max() - now ? now + options.timeout : MonotonicTime::max();
     }
     std::string method;
     std::string body;
-    MonotonicTime deadline;
-    Repeat repeat;
+    CallOptions options;
     Done done;
+    MonotonicTime deadline{};
     std::chrono::nanoseconds pause = kFirstPause;
-    bool logged_in_again = false;
-    bool sent = false;  ///< by the last try, whose answer did not come
+    int logins = 0;
+    size_t learners = 0;  ///< that have refused it
+    uint64_t moves = 0;   ///< of the client, before the last try
+    bool sent = false;    ///< by the last try, whose answer did not come
   };
   using RequestPtr = std::shared_ptr<Request>;  // shared by the callbacks of its tries
 
@@ -98,16 +130,20 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
 
   void End() {
     stopped_ = true;
-    for (auto& [id, on_stop] : std::exchange(stop_hooks_, {})) on_stop();
+    for (auto& [id, follower] : std::exchange(followers_, {})) follower.on_stop();
     channel_.reset();
+    std::exchange(paused_, {}).clear();
     std::exchange(for_login_, {}).clear();
   }
 
   void Try(const RequestPtr& request) {
     if (stopped_) return;
+    if (request->method == kAuthenticate) return Send(request);
     WithLogin([self = shared_from_this(), request](const absl::Status& login) {
-      if (!login.ok()) return self->Finish(*request, login);
-      self->Send(request);
+      if (login.ok()) return self->Send(request);
+      if (self->stopped_) return;
+      if (request->options.repeat != Repeat::kUntilAnswered || !self->Insist(request, login))
+        Finish(*request, login);
     });
   }
 
@@ -128,27 +164,38 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     WithLogin(std::move(done));
   }
 
-  StopHook AddStopHook(absl::AnyInvocable<void()> on_stop) {
+  FollowerId Follow(Follower follower) {
     if (stopped_) {
-      on_stop();
+      follower.on_stop();
     } else {
-      stop_hooks_.emplace(++last_hook_, std::move(on_stop));
+      followers_.emplace(++last_follower_, std::move(follower));
     }
-    return last_hook_;
+    return last_follower_;
   }
-  void RemoveStopHook(StopHook hook) { stop_hooks_.erase(hook); }
+  void Unfollow(FollowerId follower) {
+    followers_.erase(follower);
+    if (followers_.empty() && paused_.empty() && !is_interrupted_) NoteContact();
+  }
+  size_t followers() const { return followers_.size(); }
 
-  /// The next login asks the server: what there is was refused.
-  void ForgetToken() {
-    if (options.user.empty()) return;
-    token_.clear();
-    auth_is_off_ = false;
+  bool Recover(const absl::Status& status) {
+    const bool for_login = IsForLogin(status);
+    if (stopped_ || (for_login ? options.user.empty() : !IsPassing(status))) return false;
+    for_login ? ForgetToken() : Move();
+    NoteTrouble(status);
+    return true;
   }
-  void TryAnother() {
-    if (channel_ != nullptr) channel_->TryAnother();
+
+  void NoteContact() {
+    if (trouble_timer_ != 0) loop.CancelTimer(std::exchange(trouble_timer_, 0));
+    if (std::exchange(is_interrupted_, false)) options.on_interruption(absl::OkStatus());
   }
-  void SetEndpoints(std::vector<std::string> endpoints) {
-    if (channel_ != nullptr) channel_->SetEndpoints(std::move(endpoints));
+
+  bool IsProbeDue() {
+    const MonotonicTime now = loop.clock().Now();
+    if (now < next_probe_) return false;
+    next_probe_ = now + kProbeInterval;
+    return true;
   }
 
   const ClusterOptions options;
@@ -161,34 +208,87 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     return metadata;
   }
 
+  /// The next login asks the server: what there is was refused.
+  void ForgetToken() {
+    token_.clear();
+    auth_is_off_ = false;
+  }
+
+  /// The member is of no use. Streams go along, so that whatever finds that out does so for all.
+  void Move() {
+    if (options.endpoints.size() < 2 || channel_->connected_to().empty()) return;
+    ++moves_;
+    channel_->TryAnother();
+    loop.Post([self = shared_from_this()] {
+      for (auto& [id, follower] : self->followers_) follower.on_move();
+    });
+  }
+
+  void NoteTrouble(const absl::Status& status) {
+    trouble_ = status.ok() ? absl::UnavailableError("the server has ended the stream") : status;
+    if (!options.on_interruption || is_interrupted_ || trouble_timer_ != 0) return;
+    trouble_timer_ = loop.PostAfter(kInterruption, [this] {
+      trouble_timer_ = 0;
+      is_interrupted_ = true;
+      if (!stopped_) options.on_interruption(trouble_);
+    });
+  }
+
   void Send(const RequestPtr& request) {
     request->sent = true;
+    request->moves = moves_;
+    if (request->options.repeat == Repeat::kUntilAnswered) request->SetDeadline();
     channel_->Unary(
         request->method, request->body, request->deadline,
         [self = shared_from_this(), request](const absl::Status& status, std::string_view response) {
-          if (status.ok()) return self->Finish(*request, std::string(response));
-          self->OnError(request, status);
+          if (!status.ok()) return self->OnError(request, status);
+          if (request->options.repeat == Repeat::kUntilAnswered) self->NoteContact();
+          Finish(*request, std::string(response));
         },
-        Metadata());
+        request->method == kAuthenticate ? http::Headers() : Metadata(), request->options.max_response_bytes);
   }
 
   void OnError(const RequestPtr& request, const absl::Status& status) {
     if (stopped_) return;
-    const bool uncertain = IsUncertain(status);
     request->sent = false;
-    if (IsForLogin(status) && !options.user.empty() && !std::exchange(request->logged_in_again, true)) {
+    const bool for_login = IsForLogin(status) && request->method != kAuthenticate;
+    if (for_login && !options.user.empty() && ++request->logins <= kMostLogins) {
       ForgetToken();
       return Try(request);
     }
-    const bool may_repeat = request->repeat == Repeat::kYes || !uncertain;
-    const MonotonicTime again = loop.clock().Now() + request->pause;
-    if (absl::IsUnavailable(status) && may_repeat && grpc::WasSent(status) && again < request->deadline) {
-      TryAnother();
-      request->pause = std::min<std::chrono::nanoseconds>(2 * request->pause, kLongestPause);
-      loop.PostAt(again, [self = shared_from_this(), request] { self->Try(request); });
+    const bool by_learner = Says(status, kLearner);
+    const bool uncertain = !by_learner && IsUncertain(status);
+    const bool is_away = grpc::WasSent(status) && absl::IsUnavailable(status);
+    if ((by_learner || is_away || absl::IsDeadlineExceeded(status)) && request->moves == moves_) Move();
+    // A member that was restored lets a token from before wait until its log is as long again.
+    if (absl::IsDeadlineExceeded(status) && !options.user.empty()) token_.clear();
+    const Repeat repeat = request->options.repeat;
+    if (repeat == Repeat::kUntilAnswered) {
+      if (for_login || !Insist(request, status)) Finish(*request, status);
       return;
     }
-    Finish(*request, Marked(status, uncertain && request->repeat == Repeat::kNo));
+    const bool may_help = by_learner ? ++request->learners <= 2 * (options.endpoints.size() - 1)
+                                     : is_away && (repeat == Repeat::kYes || !uncertain);
+    if (may_help && loop.clock().Now() + request->pause < request->deadline) return TryLater(request);
+    Finish(*request, Marked(status, uncertain && repeat == Repeat::kNo));
+  }
+
+  /// False if another try is of no use.
+  bool Insist(const RequestPtr& request, const absl::Status& status) {
+    if (!IsPassing(status) || (request->options.is_wanted && !request->options.is_wanted())) return false;
+    request->logins = 0;
+    NoteTrouble(status);
+    TryLater(request);
+    return true;
+  }
+
+  void TryLater(const RequestPtr& request) {
+    paused_.insert(request);
+    loop.PostAfter(request->pause, [this, weak = std::weak_ptr(request)] {
+      const RequestPtr due = weak.lock();
+      if (paused_.erase(due) != 0) Try(due);
+    });
+    request->pause = std::min<std::chrono::nanoseconds>(2 * request->pause, kLongestPause);
   }
 
   static void Finish(Request& request, absl::StatusOr<std::string> result) {
@@ -203,21 +303,20 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
     etcdserverpb::AuthenticateRequest request;
     request.set_name(options.user);
     request.set_password(options.password);
-    channel_->Unary("/etcdserverpb.Auth/Authenticate", request.SerializeAsString(),
-                    loop.clock().Now() + options.dial_timeout,
-                    [self = shared_from_this()](const absl::Status& status, std::string_view response) {
-                      self->OnLogin(status, response);
-                    });
+    const RequestPtr login(new Request{.method = kAuthenticate,
+                                       .body = request.SerializeAsString(),
+                                       .options = {.timeout = options.dial_timeout},
+                                       .done = std::bind_front(&Impl::OnLogin, shared_from_this())});
+    login->SetDeadline();
+    Send(login);
   }
 
-  void OnLogin(const absl::Status& status, std::string_view encoded) {
+  void OnLogin(const absl::StatusOr<std::string>& encoded) {
     etcdserverpb::AuthenticateResponse response;
-    absl::Status result = status;
-    if (status.ok() && response.ParseFromArray(encoded.data(), static_cast<int>(encoded.size()))) {
-      token_ = response.token();
-    }
+    absl::Status result = encoded.status();
+    if (encoded.ok() && response.ParseFromString(*encoded)) token_ = response.token();
     // Who gives a name to a server that asks for none is let in, as by etcd's client.
-    if (Says(status, kAuthIsOff)) {
+    if (Says(result, kAuthIsOff)) {
       auth_is_off_ = true;
       result = absl::OkStatus();
     }
@@ -227,8 +326,14 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   std::string token_;
   bool auth_is_off_ = false;
   bool stopped_ = false;
-  std::map<StopHook, absl::AnyInvocable<void()>> stop_hooks_;
-  StopHook last_hook_ = 0;
+  std::map<FollowerId, Follower> followers_;
+  FollowerId last_follower_ = 0;
+  uint64_t moves_ = 0;
+  MonotonicTime next_probe_{};
+  absl::Status trouble_;
+  Executor::TimerId trouble_timer_ = 0;  // runs until trouble is worth a word
+  bool is_interrupted_ = false;
+  std::set<RequestPtr> paused_;       // between two tries
   std::vector<LoginDone> for_login_;  // a login is under way while there are any
   std::unique_ptr<grpc::Channel> channel_;
 };
@@ -255,13 +360,12 @@ void Cluster::Stop() {
   impl_->loop.Stop();
 }
 
-void Cluster::Call(std::string method, std::string request, MonotonicTime deadline, Repeat repeat,
-                   Done done) {
+void Cluster::Call(std::string method, std::string request, CallOptions options, Done done) {
   Impl::RequestPtr shared(new Impl::Request{.method = std::move(method),
                                             .body = std::move(request),
-                                            .deadline = deadline,
-                                            .repeat = repeat,
+                                            .options = std::move(options),
                                             .done = std::move(done)});
+  shared->SetDeadline();
   impl_->loop.Post([impl = impl_, shared = std::move(shared)] { impl->Try(shared); });
 }
 
@@ -277,23 +381,12 @@ void Cluster::OpenStream(std::string method, grpc::ClientConnection::StreamCallb
   });
 }
 
-void Cluster::TryAnother() {
-  impl_->loop.Post([impl = impl_] {
-    impl->ForgetToken();
-    impl->TryAnother();
-  });
-}
-
-void Cluster::SetEndpoints(std::vector<std::string> endpoints) {
-  impl_->loop.Post([impl = impl_, endpoints = std::move(endpoints)]() mutable {
-    impl->SetEndpoints(std::move(endpoints));
-  });
-}
-
-Cluster::StopHook Cluster::AddStopHook(absl::AnyInvocable<void()> on_stop) {
-  return impl_->AddStopHook(std::move(on_stop));
-}
-void Cluster::RemoveStopHook(StopHook hook) { impl_->RemoveStopHook(hook); }
+Cluster::FollowerId Cluster::Follow(Follower follower) { return impl_->Follow(std::move(follower)); }
+void Cluster::Unfollow(FollowerId follower) { impl_->Unfollow(follower); }
+size_t Cluster::followers() const { return impl_->followers(); }
+bool Cluster::Recover(const absl::Status& status) { return impl_->Recover(status); }
+void Cluster::NoteContact() { impl_->NoteContact(); }
+bool Cluster::IsProbeDue() { return impl_->IsProbeDue(); }
 
 http::Loop& Cluster::loop() { return impl_->loop; }
 Logger& Cluster::logger() const { return *impl_->options.logger; }

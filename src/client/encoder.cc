@@ -155,8 +155,6 @@ etcdserverpb::WatchCreateRequest Encoder::Watch(const KeyRange& keys, const Watc
   etcdserverpb::WatchCreateRequest request;
   SetRange(keys, &request);
   request.set_prev_kv(options.previous);
-  // What is told without events is a place to go on from, which a compaction does not overtake.
-  request.set_progress_notify(true);
   if (options.no_puts) request.add_filters(etcdserverpb::WatchCreateRequest::NOPUT);
   if (options.no_deletes) request.add_filters(etcdserverpb::WatchCreateRequest::NODELETE);
   return request;

@@ -26,6 +26,7 @@ class Encoder {
   DeleteResult Decode(etcdserverpb::DeleteRangeResponse& response) const;
   TxnResult Decode(etcdserverpb::TxnResponse& response) const;
   Event Decode(mvccpb::Event& event) const;
+  KeyValue Decode(mvccpb::KeyValue& pair) const;
   /// A key with the prefix, and without it.
   std::string Key(std::string_view key) const { return prefix_ + std::string(key); }
   bool HasPrefix(std::string_view key) const { return key.starts_with(prefix_); }
@@ -37,7 +38,6 @@ class Encoder {
   void SetRange(const KeyRange& keys, Request* request) const;
   void Set(const Condition& condition, etcdserverpb::Compare* compare) const;
   void Set(const Op& op, etcdserverpb::RequestOp* request) const;
-  KeyValue Decode(mvccpb::KeyValue& pair) const;
 
   const std::string prefix_;
 };

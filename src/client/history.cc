@@ -5,61 +5,14 @@
 
 #include "base/status.h"
 #include "client/client_impl.h"
+#include "client/etcd_history.h"
+#include "client/pages.h"
 #include "proto/history.pb.h"
 
 namespace kvorum {
 namespace {
 
-constexpr int64_t kPageKeys = 500;
 constexpr size_t kMaxBytes = size_t{1} << 20;
-
-/// By points of time, as any member of etcd can be asked: back to where the key was created.
-absl::StatusOr<std::vector<Change>> StepBack(Client& client, const std::string& key, size_t most) {
-  std::vector<Change> changes;
-  for (int64_t revision = 0; changes.size() < most;) {
-    const absl::StatusOr<GetResult> found = client.Get(key, {.revision = revision}).Wait();
-    if (absl::IsOutOfRange(found.status()) && !changes.empty()) break;  // compacted
-    if (!found.ok()) return found.status();
-    if (found->first() == nullptr) break;
-    const KeyValue& pair = *found->first();
-    changes.push_back(
-        {.event = {.type = Event::Type::kPut, .pair = pair, .previous = {}}, .time = {}, .user = {}});
-    if (pair.version <= 1) break;
-    revision = pair.mod_revision - 1;
-  }
-  return changes;
-}
-
-/// The keys of a range as they were at one revision, one after the other.
-class Pairs {
- public:
-  Pairs(Client& client, const KeyRange& keys, int64_t revision)
-      : client_(client), begin_(keys.begin()), end_(keys.end()), revision_(revision) {}
-
-  /// Null at the end.
-  absl::StatusOr<const KeyValue*> Next() {
-    if (at_ == page_.pairs.size() && (page_.more || !begun_)) {
-      begun_ = true;
-      const KeyRange range = end_.empty() ? KeyRange::Key(begin_) : KeyRange::Between(begin_, end_);
-      KVORUM_ASSIGN_OR_RETURN(page_, client_.Get(range, {.revision = revision_, .limit = kPageKeys}).Wait());
-      if (revision_ == 0) revision_ = page_.revision;
-      if (!page_.pairs.empty()) begin_ = page_.pairs.back().key + '\0';
-      at_ = 0;
-    }
-    return at_ == page_.pairs.size() ? nullptr : &page_.pairs[at_++];
-  }
-  /// REQUIRES: Next was OK
-  int64_t revision() const { return revision_; }
-
- private:
-  Client& client_;
-  std::string begin_;
-  const std::string end_;
-  int64_t revision_;
-  GetResult page_;
-  size_t at_ = 0;
-  bool begun_ = false;
-};
 
 /// Writes changes that hold only if nobody was quicker.
 class Restorer {
@@ -161,7 +114,7 @@ absl::StatusOr<std::vector<Change>> HistoryOf(Client& client, const std::string&
         "/kvorumpb.History/Changes", std::move(request), client::Repeat::kYes,
         [](auto& response) { return std::move(response); });
     absl::StatusOr<kvorumpb::ChangesResponse> response = std::move(asked).Wait();
-    if (absl::IsUnimplemented(response.status())) return StepBack(client, key, most);
+    if (absl::IsUnimplemented(response.status())) return client::HistoryOnEtcd(client, key, most);
     if (!response.ok()) return response.status();
     for (kvorumpb::Change& told : *response->mutable_changes()) {
       Change change{.event = impl->encoder.Decode(*told.mutable_event()), .time = {}, .user = told.user()};
@@ -191,23 +144,24 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
   if (revision <= 0) return absl::InvalidArgumentError("a rollback needs a revision to go back to");
   RollbackResult result;
   Restorer restorer(client, options, &result);
-  Pairs now_pairs(client, keys, options.as_of);
-  Pairs then_pairs(client, keys, revision);
-  KVORUM_ASSIGN_OR_RETURN(const KeyValue* then, then_pairs.Next());
-  KVORUM_ASSIGN_OR_RETURN(const KeyValue* now, now_pairs.Next());
+  const Client::Impl& impl = *client.impl();
+  const auto pairs_at = [&](int64_t at) {
+    return client::PairReader(
+        std::make_shared<client::Pages>(impl.cluster, impl.encoder.Range(keys, {.revision = at}),
+                                        client::Pages::Options{.call = {.timeout = impl.timeout}}));
+  };
+  const auto decode = [&impl](mvccpb::KeyValue* pair) {
+    return pair == nullptr ? nullptr : std::make_unique<KeyValue>(impl.encoder.Decode(*pair));
+  };
+  client::PairReader then_pairs = pairs_at(revision);
+  client::PairReader now_pairs = pairs_at(options.as_of);
+  KVORUM_RETURN_IF_ERROR(
+      client::ForEachOfBoth(then_pairs, now_pairs, [&](mvccpb::KeyValue* then, mvccpb::KeyValue* now) {
+        const bool is_same = then != nullptr && now != nullptr && now->value() == then->value() &&
+                             now->lease() == then->lease();
+        return is_same ? absl::OkStatus() : restorer.Add(decode(now).get(), decode(then).get());
+      }));
   result.as_of = now_pairs.revision();
-  while (now != nullptr || then != nullptr) {
-    const int order = now == nullptr ? 1 : then == nullptr ? -1 : now->key.compare(then->key);
-    if (order != 0 || now->value != then->value || now->lease != then->lease) {
-      KVORUM_RETURN_IF_ERROR(restorer.Add(order <= 0 ? now : nullptr, order >= 0 ? then : nullptr));
-    }
-    if (order <= 0) {
-      KVORUM_ASSIGN_OR_RETURN(now, now_pairs.Next());
-    }
-    if (order >= 0) {
-      KVORUM_ASSIGN_OR_RETURN(then, then_pairs.Next());
-    }
-  }
   KVORUM_RETURN_IF_ERROR(restorer.Flush());
   return result;
 }

@@ -1,16 +1,18 @@
 #include "kvorum/lock.h"
 
+#include <optional>
 #include <utility>
 
 #include "base/alive.h"
 #include "client/client_impl.h"
-#include "client/reopened_stream.h"
+#include "client/loss.h"
+#include "client/observer.h"
 #include "lock/queue_place.h"
 
 namespace kvorum {
 namespace {
 
-/// The requests of one place in a queue. They wait for as long as the place does; so each may take its time.
+/// The requests of one place in a queue. They go on for as long as the place waits.
 class ClientKeyCalls final : public lock::KeyCalls {
  public:
   explicit ClientKeyCalls(std::shared_ptr<Client::Impl> client) : client_(std::move(client)) {}
@@ -30,22 +32,20 @@ class ClientKeyCalls final : public lock::KeyCalls {
   void Watch(const etcdserverpb::WatchCreateRequest& request,
              Done<etcdserverpb::WatchResponse> told) override {
     Cancel();
-    etcdserverpb::WatchRequest wanted;
-    *wanted.mutable_create_request() = request;
-    auto shared = std::make_shared<Done<etcdserverpb::WatchResponse>>(std::move(told));
-    client::ReopenedStream::Callbacks callbacks;
-    callbacks.on_open = [wanted] { return wanted.SerializeAsString(); };
-    callbacks.on_message = [shared](std::string_view message) {
-      etcdserverpb::WatchResponse response;
-      if (response.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
-        (*shared)(std::move(response));
-      }
+    const auto shared = std::make_shared<Done<etcdserverpb::WatchResponse>>(std::move(told));
+    client::Watcher::Callbacks callbacks;
+    callbacks.on_response = [shared](etcdserverpb::WatchResponse& response) {
+      (*shared)(std::move(response));
     };
-    callbacks.on_break = [](const absl::Status&) { return true; };
-    callbacks.on_stop = [shared](const absl::Status& status) { (*shared)(status); };
-    watch_ = std::make_shared<client::ReopenedStream>(client_->cluster, "/etcdserverpb.Watch/Watch",
-                                                      std::move(callbacks));
-    watch_->Open();
+    callbacks.on_error = [shared](const absl::Status& status) {
+      if (!absl::IsOutOfRange(status)) return (*shared)(status);
+      // After a restore, as after a compaction, the queue is looked at again.
+      etcdserverpb::WatchResponse compacted;
+      compacted.set_canceled(true);
+      compacted.set_compact_revision(1);
+      (*shared)(std::move(compacted));
+    };
+    watch_ = client::Watcher::Start(client_->cluster, request, std::move(callbacks));
   }
   void Cancel() override {
     ++call_;
@@ -54,35 +54,98 @@ class ClientKeyCalls final : public lock::KeyCalls {
 
  private:
   template <typename Request, typename Response>
-  void Start(std::string_view method, const Request& request, Done<Response> done) {
+  void Start(std::string method, const Request& request, Done<Response> done) {
     Cancel();
-    client_->cluster->Call(std::string(method), request.SerializeAsString(), client_->Deadline(),
-                           client::Repeat::kYes,
-                           [call = call_, alive = alive_.handle(), current = &call_,
-                            done = std::move(done)](const absl::StatusOr<std::string>& encoded) mutable {
-                             if (!alive || call != *current) return;
-                             if (!encoded.ok()) return done(encoded.status());
-                             Response response;
-                             if (!response.ParseFromString(*encoded)) {
-                               return done(absl::InternalError("the server's response cannot be read"));
-                             }
-                             done(std::move(response));
-                           });
+    const auto is_wanted = [this, call = call_, alive = alive_.handle()] { return alive && call == call_; };
+    client_->cluster->Ask<Response>(
+        std::move(method), request,
+        {.timeout = client_->timeout, .repeat = client::Repeat::kUntilAnswered, .is_wanted = is_wanted},
+        [is_wanted, done = std::move(done)](absl::StatusOr<Response> response) mutable {
+          if (is_wanted()) done(std::move(response));
+        });
   }
 
   const std::shared_ptr<Client::Impl> client_;
   uint64_t call_ = 0;
-  std::shared_ptr<client::ReopenedStream> watch_;
+  std::shared_ptr<client::Watcher> watch_;
   Alive alive_;
 };
+
+/// From the grant of the lease until its turn has come. On the client's thread. Kept by its place.
+class Waiter : public std::enable_shared_from_this<Waiter> {
+ public:
+  struct Turn {
+    Lease lease;
+    std::shared_ptr<lock::QueuePlace> place;
+  };
+  using Done = absl::AnyInvocable<void(absl::StatusOr<Turn>)>;
+
+  Waiter(std::shared_ptr<Client::Impl> client, Lease lease, Done done)
+      : client_(std::move(client)), lease_(std::move(lease)), done_(std::move(done)) {}
+
+  void Enter(std::string name, std::string value, const std::stop_token& stop) {
+    place_ = std::make_shared<lock::QueuePlace>(
+        std::make_unique<ClientKeyCalls>(client_),
+        lock::QueuePlace::Wanted{
+            .name = std::move(name), .lease = lease_.id(), .value = std::move(value), .lost_error = kLost});
+    lease_.OnLost([weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->Finish(absl::UnknownError(kLost));
+    });
+    on_stop_.emplace(stop, [cluster = client_->cluster, weak = weak_from_this()] {
+      cluster->loop().Post([weak] {
+        if (const auto self = weak.lock()) self->Stop();
+      });
+    });
+    place_->Enter([self = shared_from_this()](const absl::Status& status) { self->Finish(status); });
+  }
+
+ private:
+  static constexpr char kLost[] = "the lease ended";
+
+  void Finish(const absl::Status& status) {
+    if (!done_) return;
+    Done done = std::exchange(done_, nullptr);
+    if (status.ok()) return done(Turn{std::move(lease_), place_});
+    place_->Leave();
+    done(status);
+  }
+
+  /// The caller hears of it when its key has gone, with the lease.
+  void Stop() {
+    if (!done_) return;
+    place_->Leave();
+    client_->Revoke(lease_.id(), [done = std::exchange(done_, nullptr)]() mutable {
+      done(absl::CancelledError("context canceled"));
+    });
+    lease_.Release();
+  }
+
+  const std::shared_ptr<Client::Impl> client_;
+  Lease lease_;
+  Done done_;
+  std::shared_ptr<lock::QueuePlace> place_;
+  std::optional<std::stop_callback<std::function<void()>>> on_stop_;
+};
+
+/// Most locks are given back sooner, and need no watch.
+constexpr std::chrono::milliseconds kUnobservedTime(100);
 
 }  // namespace
 
 class Lock::Impl {
  public:
   Impl(std::shared_ptr<Client::Impl> client, Lease lease, std::shared_ptr<lock::QueuePlace> place)
-      : client_(std::move(client)), lease_(std::move(lease)), place_(std::move(place)), key_(place_->key()) {}
+      : client_(std::move(client)),
+        lease_(std::move(lease)),
+        place_(std::move(place)),
+        key_(place_->key()),
+        loss_(std::make_shared<client::Loss>(client_->cluster)) {
+    lease_.OnLost([loss = loss_] { loss->Tell(); });
+    ObserveKey();
+  }
   ~Impl() {
+    loss_->Dismiss();
+    observer_->End();
     // The lease's end would do it too; this is one step less for who waits.
     client_->cluster->loop().Post([place = std::move(place_)] { place->Release(); });
   }
@@ -90,13 +153,33 @@ class Lock::Impl {
   const std::string& key() const { return key_; }
   int64_t revision() const { return place_->revision(); }
   const Encoder& encoder() const { return client_->encoder; }
-  Lease& lease() { return lease_; }
+  const Lease& lease() const { return lease_; }
+  client::Loss& loss() const { return *loss_; }
 
  private:
+  /// Somebody may delete it while the lease lives.
+  void ObserveKey() {
+    etcdserverpb::RangeRequest request;
+    request.set_key(key_);
+    client::Observer::Callbacks callbacks;
+    callbacks.on_state = [loss = loss_,
+                          made = revision()](const absl::StatusOr<etcdserverpb::RangeResponse>& state) {
+      const bool is_there = state.ok() && !state->kvs().empty() && state->kvs(0).create_revision() == made;
+      if (!is_there && !absl::IsCancelled(state.status())) loss->Tell();
+    };
+    observer_ =
+        std::make_shared<client::Observer>(client_->cluster, request, client_->timeout, std::move(callbacks));
+    client_->cluster->loop().PostAfter(kUnobservedTime, [weak = std::weak_ptr(observer_)] {
+      if (const auto observer = weak.lock()) observer->Begin();
+    });
+  }
+
   const std::shared_ptr<Client::Impl> client_;
   Lease lease_;
   std::shared_ptr<lock::QueuePlace> place_;
   const std::string key_;
+  const std::shared_ptr<client::Loss> loss_;
+  std::shared_ptr<client::Observer> observer_;
 };
 
 Lock::Lock(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -107,29 +190,23 @@ Lock& Lock::operator=(Lock&&) noexcept = default;
 const std::string& Lock::key() const { return impl_->key(); }
 int64_t Lock::lease() const { return impl_->lease().id(); }
 int64_t Lock::fencing_token() const { return impl_->revision(); }
-bool Lock::held() const { return impl_->lease().alive(); }
-void Lock::OnLost(absl::AnyInvocable<void()> lost) { impl_->lease().OnLost(std::move(lost)); }
+bool Lock::held() const { return impl_->lease().alive() && !impl_->loss().has_happened(); }
+void Lock::OnLost(absl::AnyInvocable<void()> lost) { impl_->loss().Notify(std::move(lost)); }
 Condition Lock::IsHeld() const { return CreateRevision(impl_->encoder().Bare(key())) == fencing_token(); }
 
-Call<Lock> Lock::Acquire(Client& client, const std::string& name, std::chrono::seconds ttl,
-                         std::string value) {
-  auto grant = std::make_shared<Call<Lease>>(client.GrantLease(ttl));
+Call<Lock> Lock::Acquire(Client& client, const std::string& name, std::chrono::seconds ttl, std::string value,
+                         std::stop_token stop) {
   return Call<Lock>([impl = client.impl(), name = client.impl()->encoder.Key(name), value = std::move(value),
-                     grant](Call<Lock>::Done done) mutable {
-    std::move(*grant).Then([impl, name = std::move(name), value = std::move(value),
-                            done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
+                     stop = std::move(stop), grant = client.GrantLease(ttl)](Call<Lock>::Done done) mutable {
+    std::move(grant).Then([impl, name = std::move(name), value = std::move(value), stop = std::move(stop),
+                           done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
       if (!lease.ok()) return done(lease.status());
-      auto place = std::make_shared<lock::QueuePlace>(
-          std::make_unique<ClientKeyCalls>(impl), lock::QueuePlace::Wanted{.name = std::move(name),
-                                                                           .lease = lease->id(),
-                                                                           .value = std::move(value),
-                                                                           .lost_error = "the lease ended"});
-      lock::QueuePlace& entering = *place;
-      entering.Enter([impl, place = std::move(place), lease = *std::move(lease),
-                      done = std::move(done)](const absl::Status& status) mutable {
-        if (!status.ok()) return done(status);
-        done(Lock(std::make_unique<Impl>(impl, std::move(lease), std::move(place))));
-      });
+      auto on_turn = [impl, done = std::move(done)](absl::StatusOr<Waiter::Turn> turn) mutable {
+        if (!turn.ok()) return done(turn.status());
+        done(Lock(std::make_unique<Impl>(impl, std::move(turn->lease), std::move(turn->place))));
+      };
+      std::make_shared<Waiter>(impl, *std::move(lease), std::move(on_turn))
+          ->Enter(std::move(name), std::move(value), stop);
     });
   });
 }

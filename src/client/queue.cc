@@ -45,7 +45,7 @@ class Popping : public std::enable_shared_from_this<Popping> {
   void WaitForOne(int64_t revision) {
     WaitForEvent(client_, values_, {.start_revision = revision + 1, .no_deletes = true},
                  [self = shared_from_this()](const absl::StatusOr<std::monostate>& event) {
-                   if (!event.ok()) return self->done_(event.status());
+                   if (!event.ok() && !absl::IsOutOfRange(event.status())) return self->done_(event.status());
                    self->Look();
                  });
   }
@@ -86,6 +86,21 @@ void Push(Client& client, const std::string& name, const std::string& value, Don
       });
 }
 
+/// `made`: the revision at which the barrier was put up; 0 at the first look.
+void AwaitRelease(Client& client, const std::string& name, int64_t made, Done done) {
+  client.Get(name).Then([&client, name, made,
+                         done = std::move(done)](const absl::StatusOr<GetResult>& held) mutable {
+    if (!held.ok()) return done(held.status());
+    const int64_t now = held->pairs.empty() ? 0 : held->pairs[0].create_revision;
+    if (now == 0 || (made != 0 && now != made)) return done(std::monostate());
+    WaitForEvent(
+        client, name, {.start_revision = held->revision + 1, .no_puts = true},
+        [&client, name, now, done = std::move(done)](const absl::StatusOr<std::monostate>& event) mutable {
+          absl::IsOutOfRange(event.status()) ? AwaitRelease(client, name, now, std::move(done)) : done(event);
+        });
+  });
+}
+
 }  // namespace
 
 Call<std::monostate> Queue::Push(std::string value) {
@@ -120,14 +135,8 @@ Call<std::monostate> Barrier::Release() {
 }
 
 Call<std::monostate> Barrier::Wait() {
-  return Call<std::monostate>([&client = client_, name = name_](Done done) {
-    client.Get(name).Then([&client, name,
-                           done = std::move(done)](const absl::StatusOr<GetResult>& held) mutable {
-      if (!held.ok()) return done(held.status());
-      if (held->pairs.empty()) return done(std::monostate());
-      WaitForEvent(client, name, {.start_revision = held->revision + 1, .no_puts = true}, std::move(done));
-    });
-  });
+  return Call<std::monostate>(
+      [&client = client_, name = name_](Done done) { AwaitRelease(client, name, 0, std::move(done)); });
 }
 
 }  // namespace kvorum

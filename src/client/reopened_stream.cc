@@ -11,23 +11,28 @@ constexpr std::chrono::milliseconds kLongestPause(1000);
 
 }  // namespace
 
+void ReopenedStream::Begin() {
+  Cluster::Follower follower;
+  follower.on_move = [weak = weak_from_this()] {
+    if (const auto self = weak.lock(); self != nullptr && self->stream_ != nullptr) self->Reopen();
+  };
+  follower.on_stop = [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->Fail(absl::CancelledError("the client was closed"));
+  };
+  follower_ = cluster_->Follow(std::move(follower));
+  Open();
+}
+
 void ReopenedStream::Open() {
-  if (stop_hook_ == 0) {
-    stop_hook_ = cluster_->AddStopHook([weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->OnStop();
-    });
-  }
   if (ended_) return;
-  const uint64_t attempt = ++attempt_;
+  const uint64_t attempt = attempt_;
+  opened_ = SystemClock().Now();
   grpc::ClientConnection::StreamCallbacks callbacks;
   callbacks.on_message = [weak = weak_from_this(), attempt](std::string_view message) {
-    const auto self = weak.lock();
-    if (self == nullptr || self->ended_ || attempt != self->attempt_) return;
-    self->pause_ = {};
-    self->callbacks_.on_message(message);
+    if (const auto self = weak.lock()) self->OnMessage(attempt, message);
   };
   callbacks.on_end = [weak = weak_from_this(), attempt](const absl::Status& status) {
-    if (const auto self = weak.lock()) self->OnBreak(attempt, status);
+    if (const auto self = weak.lock(); self != nullptr && attempt == self->attempt_) self->Break(status);
   };
   cluster_->OpenStream(method_, std::move(callbacks),
                        [weak = weak_from_this(),
@@ -38,24 +43,36 @@ void ReopenedStream::Open() {
 
 void ReopenedStream::OnOpen(uint64_t attempt,
                             absl::StatusOr<std::unique_ptr<grpc::ClientConnection::Stream>> stream) {
-  if (ended_ || attempt != attempt_) return;
-  if (!stream.ok()) return OnBreak(attempt, stream.status());
+  if (attempt != attempt_) return;
+  if (!stream.ok()) return Break(stream.status());
   stream_ = *std::move(stream);
-  if (const std::string first = callbacks_.on_open(); !first.empty()) stream_->Send(first);
+  stream_->Send(callbacks_.on_open());
 }
 
-void ReopenedStream::OnBreak(uint64_t attempt, const absl::Status& status) {
-  if (ended_ || attempt != attempt_) return;
-  ++attempt_;
-  // The stream that ends may be on the stack.
-  cluster_->loop().Post([old = std::shared_ptr<grpc::ClientConnection::Stream>(std::move(stream_))] {});
-  if (!callbacks_.on_break(status) || ended_) return;
-  cluster_->TryAnother();
+void ReopenedStream::OnMessage(uint64_t attempt, std::string_view message) {
+  if (attempt != attempt_) return;
+  callbacks_.on_message(message);
+  if (attempt == attempt_) cluster_->NoteContact();
+}
+
+void ReopenedStream::Break(const absl::Status& status) {
+  if (!ended_) cluster_->Recover(status) ? Reopen() : Fail(status);
+}
+
+void ReopenedStream::Reopen() {
+  Drop();
+  if (SystemClock().Now() - opened_ > kLongestPause) pause_ = {};
   const auto pause =
       std::exchange(pause_, std::clamp<std::chrono::nanoseconds>(2 * pause_, kFirstPause, kLongestPause));
-  cluster_->loop().PostAfter(pause, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->Open();
+  cluster_->loop().PostAfter(pause, [weak = weak_from_this(), attempt = attempt_] {
+    if (const auto self = weak.lock(); self != nullptr && attempt == self->attempt_) self->Open();
   });
+}
+
+void ReopenedStream::Drop() {
+  ++attempt_;
+  // It may be on the stack.
+  if (stream_ != nullptr) cluster_->loop().Post([old = std::move(stream_)] {});
 }
 
 void ReopenedStream::Send(std::string_view message) {
@@ -64,14 +81,15 @@ void ReopenedStream::Send(std::string_view message) {
 
 void ReopenedStream::End() {
   if (std::exchange(ended_, true)) return;
-  cluster_->RemoveStopHook(stop_hook_);
+  ++attempt_;
+  cluster_->Unfollow(follower_);
   stream_.reset();
 }
 
-void ReopenedStream::OnStop() {
+void ReopenedStream::Fail(const absl::Status& status) {
   if (ended_) return;
   End();
-  if (callbacks_.on_stop) callbacks_.on_stop(absl::CancelledError("the client was closed"));
+  callbacks_.on_end(status);
 }
 
 }  // namespace kvorum::client

@@ -4,21 +4,6 @@
 #include "client/watcher.h"
 
 namespace kvorum {
-namespace {
-
-/// Why the server ended a watch: "rpc error: code = PermissionDenied desc = …".
-absl::Status RefusalOf(const etcdserverpb::WatchResponse& response) {
-  if (response.compact_revision() != 0) {
-    return absl::OutOfRangeError(
-        "etcdserver: mvcc: required revision has been compacted: watch from revision " +
-        std::to_string(response.compact_revision()) + " on");
-  }
-  const std::string& reason = response.cancel_reason();
-  if (reason.find("ermission") != std::string::npos) return absl::PermissionDeniedError(reason);
-  return absl::FailedPreconditionError(reason.empty() ? "the server ended the watch" : reason);
-}
-
-}  // namespace
 
 class Watch::Impl {
  public:
@@ -44,7 +29,7 @@ Watch Client::StartWatch(const KeyRange& keys, OnWatch on_watch, WatchOptions op
   client::Watcher::Callbacks callbacks;
   callbacks.on_error = [told](const absl::Status& status) { (*told)(status); };
   callbacks.on_response = [told, impl = impl_](etcdserverpb::WatchResponse& response) {
-    if (response.canceled() || response.compact_revision() != 0) return (*told)(RefusalOf(response));
+    if (absl::Status refusal = client::RefusalOf(response); !refusal.ok()) return (*told)(std::move(refusal));
     if (response.events().empty()) return;
     WatchBatch batch{.events = {}, .revision = response.events().rbegin()->kv().mod_revision()};
     for (mvccpb::Event& event : *response.mutable_events()) {
@@ -52,9 +37,8 @@ Watch Client::StartWatch(const KeyRange& keys, OnWatch on_watch, WatchOptions op
     }
     (*told)(std::move(batch));
   };
-  auto watcher = std::make_shared<client::Watcher>(impl_->cluster, std::move(request), std::move(callbacks));
-  impl_->cluster->loop().Post([watcher] { watcher->Begin(); });
-  return Watch(std::make_shared<Watch::Impl>(std::move(watcher)));
+  return Watch(std::make_shared<Watch::Impl>(
+      client::Watcher::Start(impl_->cluster, std::move(request), std::move(callbacks))));
 }
 
 }  // namespace kvorum

@@ -1,21 +1,62 @@
 #include "client/watcher.h"
 
 #include <algorithm>
+#include <bit>
+
+#include "fmt/format.h"
 
 namespace kvorum::client {
+namespace {
+
+constexpr std::chrono::milliseconds kTick(1000);
+/// With many watches, ticks are slower, so that a client asks a hundred times a second at most.
+constexpr std::chrono::milliseconds kTickPerStream(10);
+constexpr int kLongestBackOffTicks = 8;
+constexpr int kTicksBeforeProbe = 2;
+constexpr std::chrono::seconds kProbeTimeout(3);
+/// Of the answer to a progress request.
+constexpr int64_t kAllWatches = -1;
+
+}  // namespace
+
+absl::Status RefusalOf(const etcdserverpb::WatchResponse& response) {
+  if (response.compact_revision() != 0) {
+    return absl::OutOfRangeError(
+        fmt::format("etcdserver: mvcc: required revision has been compacted: watch from revision {} on",
+                    response.compact_revision()));
+  }
+  if (!response.canceled()) return absl::OkStatus();
+  // "rpc error: code = PermissionDenied desc = …"
+  const std::string& reason = response.cancel_reason();
+  if (reason.find("ermission") != std::string::npos) return absl::PermissionDeniedError(reason);
+  if (reason.find("code = Unavailable") != std::string::npos) return absl::UnavailableError(reason);
+  return absl::FailedPreconditionError(reason.empty() ? "the server ended the watch" : reason);
+}
+
+std::shared_ptr<Watcher> Watcher::Start(std::shared_ptr<Cluster> cluster,
+                                        etcdserverpb::WatchCreateRequest request, Callbacks callbacks) {
+  auto watcher = std::make_shared<Watcher>(std::move(cluster), std::move(request), std::move(callbacks));
+  watcher->cluster_->loop().Post([watcher] { watcher->Begin(); });
+  return watcher;
+}
 
 void Watcher::Begin() {
   if (ended_) return;
   ReopenedStream::Callbacks callbacks;
-  callbacks.on_open = [this] { return CreateRequest(); };
-  callbacks.on_message = [this](std::string_view message) { OnMessage(message); };
-  callbacks.on_break = [this](const absl::Status& status) { return OnBreak(status); };
-  callbacks.on_stop = [this](const absl::Status& status) { Fail(status); };
+  callbacks.on_open = [this] { return OnOpen(); };
+  callbacks.on_message = [this](std::string_view message) { shared_from_this()->OnMessage(message); };
+  callbacks.on_end = [this](const absl::Status& status) { shared_from_this()->Fail(status); };
   stream_ = std::make_shared<ReopenedStream>(cluster_, "/etcdserverpb.Watch/Watch", std::move(callbacks));
-  stream_->Open();
+  stream_->Begin();
+  TickLater();
 }
 
 void Watcher::RequestProgress() {
+  is_progress_wanted_ = true;
+  SendProgressRequest();
+}
+
+void Watcher::SendProgressRequest() {
   etcdserverpb::WatchRequest request;
   request.mutable_progress_request();
   if (stream_ != nullptr) stream_->Send(request.SerializeAsString());
@@ -28,7 +69,9 @@ void Watcher::End() {
   });
 }
 
-std::string Watcher::CreateRequest() const {
+std::string Watcher::OnOpen() {
+  quiet_ticks_ = unanswered_ticks_ = 0;
+  if (newest_ != 0) Probe();
   etcdserverpb::WatchRequest request;
   *request.mutable_create_request() = request_;
   request.mutable_create_request()->set_start_revision(next_);
@@ -40,41 +83,100 @@ void Watcher::OnMessage(std::string_view message) {
   if (!response.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
     return Fail(absl::InternalError("the server's response cannot be read"));
   }
-  if (response.canceled() || response.compact_revision() != 0) {
-    if (!ended_.exchange(true)) callbacks_.on_response(response);
-    return stream_->End();
-  }
-  const int64_t told = response.header().revision();
-  if (response.created()) {
-    // From here on, also on the next member: what happens meanwhile belongs to it.
-    if (next_ == 0) next_ = told + 1;
-    return;
-  }
-  const bool progress = response.events().empty();
-  // A member that is asked again may begin with what was told.
-  auto* events = response.mutable_events();
-  const auto first = std::find_if(events->begin(), events->end(), [&](const mvccpb::Event& event) {
-    return event.kv().mod_revision() >= next_;
-  });
-  events->erase(events->begin(), first);
-  // Beside events the header says nothing: etcd puts its newest revision there while older events are to
-  // come.
-  if (!events->empty()) next_ = events->rbegin()->kv().mod_revision() + 1;
-  if (progress) next_ = std::max(next_, told + 1);
-  if ((progress || !events->empty()) && !ended_) callbacks_.on_response(response);
+  if (ended_ || !IsSameHistory(response.header(), 0)) return;
+  unanswered_ticks_ = 0;
+  if (!RefusalOf(response).ok()) return OnCanceled(response);
+  if (!response.created()) return response.events().empty() ? OnProgress(response) : OnEvents(response);
+  was_refused_ = false;
+  // From here on, also on the next member: what happens meanwhile belongs to it.
+  if (next_ == 0) next_ = response.header().revision() + 1;
 }
 
-/// The stream's own ends are a matter of the member that it went to.
-bool Watcher::OnBreak(const absl::Status& status) {
-  switch (status.code()) {
-    case absl::StatusCode::kPermissionDenied:
-    case absl::StatusCode::kInvalidArgument:
-    case absl::StatusCode::kUnimplemented:
-      Fail(status);
-      return false;
-    default:
-      return !ended_;
+void Watcher::OnCanceled(etcdserverpb::WatchResponse& response) {
+  if (response.compact_revision() != 0 && progress_ >= std::max(next_, response.compact_revision() - 1)) {
+    next_ = std::exchange(progress_, 0) + 1;
+    return stream_->Reopen();
   }
+  absl::Status refusal = RefusalOf(response);
+  // So etcd 3.4 calls a token that has ended.
+  if (absl::IsPermissionDenied(refusal) && !std::exchange(was_refused_, true))
+    refusal = absl::UnauthenticatedError("etcdserver: invalid auth token");
+  if (cluster_->Recover(refusal)) return stream_->Reopen();
+  if (!ended_.exchange(true)) callbacks_.on_response(response);
+  stream_->End();
+}
+
+void Watcher::OnProgress(etcdserverpb::WatchResponse& response) {
+  next_ = std::max(next_, std::min(progress_, response.header().revision()) + 1);
+  progress_ = std::max(progress_, response.header().revision());
+  if (response.watch_id() != kAllWatches || std::exchange(is_progress_wanted_, false))
+    callbacks_.on_response(response);
+}
+
+void Watcher::OnEvents(etcdserverpb::WatchResponse& response) {
+  quiet_ticks_ = 0;
+  // A member that is asked again may begin with what was told.
+  auto* events = response.mutable_events();
+  events->erase(events->begin(), std::ranges::find_if(*events, [this](const mvccpb::Event& event) {
+                  return event.kv().mod_revision() > told_;
+                }));
+  if (events->empty()) return;
+  // Beside events the header says nothing: etcd puts its newest revision there while older events are to
+  // come.
+  told_ = events->rbegin()->kv().mod_revision();
+  next_ = told_ + 1;
+  progress_ = 0;
+  callbacks_.on_response(response);
+}
+
+void Watcher::TickLater() {
+  const auto tick = std::max(kTick, kTickPerStream * static_cast<int64_t>(cluster_->followers()));
+  cluster_->loop().PostAfter(tick, [weak = weak_from_this()] {
+    if (const auto self = weak.lock(); self != nullptr && !self->ended_) self->Tick();
+  });
+}
+
+void Watcher::Tick() {
+  // etcd does not answer before the store has reached the watch's start, and its proxy never does.
+  const auto unanswered = static_cast<unsigned>(++unanswered_ticks_);
+  if (std::has_single_bit(unanswered) || unanswered % kLongestBackOffTicks == 0) SendProgressRequest();
+  if (++quiet_ticks_ >= kTicksBeforeProbe && !is_probing_ && cluster_->IsProbeDue()) Probe();
+  TickLater();
+}
+
+void Watcher::Probe() {
+  if (std::exchange(is_probing_, true)) return;
+  etcdserverpb::RangeRequest request;
+  request.set_key(request_.key().empty() ? std::string(1, '\0') : request_.key());
+  request.set_count_only(true);
+  const auto is_wanted = [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    return self != nullptr && !self->ended_;
+  };
+  cluster_->Ask<etcdserverpb::RangeResponse>(
+      "/etcdserverpb.KV/Range", request,
+      {.timeout = kProbeTimeout, .repeat = Repeat::kUntilAnswered, .is_wanted = is_wanted},
+      [weak = weak_from_this(), least = newest_](const absl::StatusOr<etcdserverpb::RangeResponse>& found) {
+        const auto self = weak.lock();
+        if (self == nullptr) return;
+        self->is_probing_ = false;
+        if (found.ok()) self->IsSameHistory(found->header(), least);
+      });
+}
+
+bool Watcher::IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t least) {
+  if (cluster_id_ == 0) cluster_id_ = header.cluster_id();
+  std::string change;
+  if (header.cluster_id() != 0 && header.cluster_id() != cluster_id_) {
+    change = fmt::format("its ID was {:x} and is {:x}", cluster_id_, header.cluster_id());
+  } else if (header.revision() < least) {
+    change = fmt::format("its revision was {} and is {}", least, header.revision());
+  }
+  newest_ = std::max(newest_, header.revision());
+  if (change.empty()) return true;
+  Fail(absl::OutOfRangeError(
+      fmt::format("the cluster was restored or replaced: {}; read the keys again", change)));
+  return false;
 }
 
 void Watcher::Fail(const absl::Status& status) {

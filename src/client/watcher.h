@@ -13,41 +13,72 @@
 namespace kvorum::client {
 
 /// A watch in etcd's messages, which goes on at another member where one fails: no event comes twice, and
-/// none is missing. On the cluster's thread, but for End. Shared with the callbacks under way.
+/// none is missing. On the cluster's thread, but for Start and End. Shared with the callbacks under way.
+///
+/// While no events come, it asks how far the store is, so that a compaction of other keys' history does not
+/// overtake the revision from which it would go on. And it reads its key now and then, to find out if the
+/// member is frozen or stalled, or the cluster was restored.
 class Watcher : public std::enable_shared_from_this<Watcher> {
  public:
   struct Callbacks {
     /// For each response with events or progress, and as the last call for one that says why the server ended
     /// the watch (`canceled`): a revision that was compacted, or a permission.
     absl::AnyInvocable<void(etcdserverpb::WatchResponse& response)> on_response;
-    /// The last call, where no server takes the watch, or the client is closed (Cancelled).
+    /// The last call, where no server takes the watch, the cluster has been restored to an earlier state
+    /// (OutOfRange), or the client is closed (Cancelled).
     absl::AnyInvocable<void(const absl::Status& status)> on_error;
   };
-  /// `request`: its start revision is where the watch begins, 0 for now.
+  /// `request`: its start revision is where the watch begins, 0 for now. The caller has to End it.
+  static std::shared_ptr<Watcher> Start(std::shared_ptr<Cluster> cluster,
+                                        etcdserverpb::WatchCreateRequest request, Callbacks callbacks);
   Watcher(std::shared_ptr<Cluster> cluster, etcdserverpb::WatchCreateRequest request, Callbacks callbacks)
       : cluster_(std::move(cluster)),
         request_(std::move(request)),
-        next_(request_.start_revision()),
-        callbacks_(std::move(callbacks)) {}
+        callbacks_(std::move(callbacks)),
+        next_(request_.start_revision()) {}
 
-  void Begin();
   /// Asks the server how far it is: a response without events.
   void RequestProgress();
-  /// No callback comes any more, but for one that runs. On any thread.
+  /// No callback comes any more, but for one that runs.
   void End();
 
  private:
-  std::string CreateRequest() const;
+  void Begin();
+  std::string OnOpen();
   void OnMessage(std::string_view message);
-  bool OnBreak(const absl::Status& status);
+  void OnCanceled(etcdserverpb::WatchResponse& response);
+  void OnProgress(etcdserverpb::WatchResponse& response);
+  void OnEvents(etcdserverpb::WatchResponse& response);
+  void TickLater();
+  void Tick();
+  void SendProgressRequest();
+  void Probe();
+  /// Fails the watch if it is not. `least`: a revision that the cluster had before it answered.
+  bool IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t least);
   void Fail(const absl::Status& status);
 
   const std::shared_ptr<Cluster> cluster_;
   const etcdserverpb::WatchCreateRequest request_;
-  int64_t next_;  // the first revision whose events are still to be told; 0: from now on
   Callbacks callbacks_;
   std::atomic<bool> ended_{false};
   std::shared_ptr<ReopenedStream> stream_;
+
+  int64_t next_;      // where the next stream begins; 0: from now on
+  int64_t told_ = 0;  // the revision of the last event
+  /// Up to here there are no more events, the server has said once. Old releases of etcd may say so too
+  /// early, so it counts only when it is said again, or when a compaction leaves no choice.
+  int64_t progress_ = 0;
+  uint64_t cluster_id_ = 0;
+  int64_t newest_ = 0;  // revision that a member was seen to have
+
+  int quiet_ticks_ = 0;
+  int unanswered_ticks_ = 0;  // since the last response of any kind
+  bool is_progress_wanted_ = false;
+  bool is_probing_ = false;
+  bool was_refused_ = false;
 };
+
+/// The error that a `canceled` response stands for; OutOfRange for a compaction. Else OK.
+absl::Status RefusalOf(const etcdserverpb::WatchResponse& response);
 
 }  // namespace kvorum::client

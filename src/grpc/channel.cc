@@ -4,6 +4,7 @@
 #include <list>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/strings/ascii.h"
 #include "base/random.h"
 #include "fmt/format.h"
 #include "grpc/metadata.h"
@@ -34,12 +35,15 @@ Target ParseEndpoint(std::string_view endpoint, bool tls_by_default) {
   if (http::ConsumePrefix(&endpoint, "unixs:")) return {fmt::format("unix:{}", endpoint), true};
   if (endpoint.starts_with("unix:")) return {std::string(endpoint), tls_by_default};
   bool tls = tls_by_default;
-  if (http::ConsumePrefix(&endpoint, "https://")) {
-    tls = true;
-  } else if (http::ConsumePrefix(&endpoint, "http://")) {
-    tls = false;
+  if (const size_t end = endpoint.find("://"); end != std::string_view::npos) {
+    const std::string scheme = absl::AsciiStrToLower(std::string(endpoint.substr(0, end)));
+    if (scheme != "http" && scheme != "https") return {std::string(endpoint), tls};
+    tls = scheme == "https";
+    endpoint.remove_prefix(end + 3);
   }
-  return {std::string(endpoint.substr(0, endpoint.find('/'))), tls};
+  endpoint = endpoint.substr(0, endpoint.find_first_of("/?#"));
+  endpoint.remove_prefix(endpoint.rfind('@') + 1);
+  return {fmt::format("{}{}", endpoint.starts_with(':') ? "localhost" : "", endpoint), tls};
 }
 
 }  // namespace
@@ -60,7 +64,7 @@ class Channel::Impl final : public std::enable_shared_from_this<Impl> {
   void Stop();
   void SetEndpoints(std::vector<std::string> endpoints);
   CallId Unary(std::string_view method, std::string_view request, MonotonicTime deadline,
-               ClientConnection::UnaryDone done, const http::Headers& metadata);
+               ClientConnection::UnaryDone done, const http::Headers& metadata, size_t max_response_bytes);
   void Cancel(CallId call);
   std::unique_ptr<ClientConnection::Stream> OpenStream(std::string_view method,
                                                        ClientConnection::StreamCallbacks callbacks,
@@ -81,6 +85,7 @@ class Channel::Impl final : public std::enable_shared_from_this<Impl> {
     // Of a unary call.
     std::string request;
     ClientConnection::UnaryDone done;
+    size_t max_response_bytes = SIZE_MAX;
     bool repeated = false;
     // Of a stream.
     LateStream* stream = nullptr;
@@ -394,9 +399,10 @@ void Channel::Impl::SweepLater() {
 
 Channel::CallId Channel::Impl::Unary(std::string_view method, std::string_view request,
                                      MonotonicTime deadline, ClientConnection::UnaryDone done,
-                                     const http::Headers& metadata) {
+                                     const http::Headers& metadata, size_t max_response_bytes) {
   Waiting call{.method = std::string(method), .metadata = metadata, .deadline = deadline};
   call.request = request;
+  call.max_response_bytes = max_response_bytes;
   call.done = std::move(done);
   return Connected() ? SendUnary(std::move(call)) : Wait(std::move(call))->id;
 }
@@ -468,8 +474,8 @@ Channel::CallId Channel::Impl::SendUnary(Waiting call) {
     }
     kept->done(status, response);
   };
-  const auto id =
-      connection_->Unary(sent.method, sent.request, std::move(done), sent.metadata, sent.deadline);
+  const auto id = connection_->Unary(sent.method, sent.request, std::move(done), sent.metadata, sent.deadline,
+                                     sent.max_response_bytes);
   const CallId name = uint64_t{generation_} << 32 | static_cast<uint32_t>(id);
   if (sent.id == 0) {
     sent.id = name;
@@ -518,8 +524,9 @@ Channel::~Channel() { impl_->Stop(); }
 void Channel::SetEndpoints(std::vector<std::string> endpoints) { impl_->SetEndpoints(std::move(endpoints)); }
 
 Channel::CallId Channel::Unary(std::string_view method, std::string_view request, MonotonicTime deadline,
-                               ClientConnection::UnaryDone done, const http::Headers& metadata) {
-  return impl_->Unary(method, request, deadline, std::move(done), metadata);
+                               ClientConnection::UnaryDone done, const http::Headers& metadata,
+                               size_t max_response_bytes) {
+  return impl_->Unary(method, request, deadline, std::move(done), metadata, max_response_bytes);
 }
 
 void Channel::Cancel(CallId call) { impl_->Cancel(call); }

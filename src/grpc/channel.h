@@ -14,8 +14,8 @@
 namespace kvorum::grpc {
 
 struct ChannelOptions {
-  /// "127.0.0.1:2379", "http://…", "https://…", "unix:path"; those without a scheme use TLS where `tls` is
-  /// set.
+  /// "127.0.0.1:2379", ":2379", "http://…", "https://…", "unix:path"; those without a scheme use TLS where
+  /// `tls` is set.
   std::vector<std::string> endpoints;
   std::shared_ptr<const http::TlsContext> tls;  ///< for https; null: the system's authorities
   std::chrono::nanoseconds dial_timeout = std::chrono::seconds(5);
@@ -55,7 +55,8 @@ class Channel {
   /// A call without a deadline (MonotonicTime::max()) waits for a connection as long as a stream does. A call
   /// that a server may have begun is not repeated; one that is IsUntouched is made once more.
   CallId Unary(std::string_view method, std::string_view request, MonotonicTime deadline,
-               ClientConnection::UnaryDone done, const http::Headers& metadata = {});
+               ClientConnection::UnaryDone done, const http::Headers& metadata = {},
+               size_t max_response_bytes = SIZE_MAX);
   /// The call's `done` will not be called. Does nothing where it was.
   void Cancel(CallId call);
 

@@ -23,8 +23,8 @@ class Connection final : public ClientConnection {
   void Close(const absl::Status& reason) override { core_->Close(reason); }
   void CloseWhenIdle() override { core_->CloseWhenIdle(); }
   CallId Unary(std::string_view method, std::string_view request, UnaryDone done,
-               const http::Headers& metadata, MonotonicTime deadline) override {
-    return core_->Unary(method, request, std::move(done), metadata, deadline);
+               const http::Headers& metadata, MonotonicTime deadline, size_t max_response_bytes) override {
+    return core_->Unary(method, request, std::move(done), metadata, deadline, max_response_bytes);
   }
   void Cancel(CallId call) override { core_->CancelUnary(call); }
   void UnaryInPieces(std::string_view method, std::string_view request, UnaryPiece on_piece,

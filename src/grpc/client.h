@@ -67,8 +67,10 @@ class ClientConnection {
   using UnaryDone = absl::AnyInvocable<void(const absl::Status& status, std::string_view response)>;
   /// `done` is called once, not inside this call. A deadline goes along as grpc-timeout and is kept here too:
   /// DeadlineExceeded. Metadata names ending with "-bin" have their values in plain bytes.
+  /// `max_response_bytes` lowers `max_receive_bytes` for this call.
   virtual CallId Unary(std::string_view method, std::string_view request, UnaryDone done,
-                       const http::Headers& metadata = {}, MonotonicTime deadline = MonotonicTime::max()) = 0;
+                       const http::Headers& metadata = {}, MonotonicTime deadline = MonotonicTime::max(),
+                       size_t max_response_bytes = SIZE_MAX) = 0;
   /// The call's `done` will not be called. Does nothing where it was.
   virtual void Cancel(CallId call) = 0;
 

@@ -129,7 +129,7 @@ struct ClientCore::ClientCall final : Stream {
   bool held_back = false;        // the user takes nothing for now
   bool over_high_water = false;  // of the queue
   bool writable_due = false;     // in the list for on_writable
-  const size_t max_receive_bytes;
+  size_t max_receive_bytes;
   MonotonicTime deadline = MonotonicTime::max();
   Executor::TimerId timer = 0;  // of the deadline
   ClientCall* previous = nullptr;
@@ -381,8 +381,13 @@ void ClientCore::OnDeadline(ClientCall* call) {
 
 ClientConnection::CallId ClientCore::Unary(std::string_view method, std::string_view request,
                                            ClientConnection::UnaryDone done, const http::Headers& metadata,
-                                           MonotonicTime deadline) {
-  return StartUnary(method, request, std::make_unique<ClientCall>(this, std::move(done)), metadata, deadline);
+                                           MonotonicTime deadline, size_t max_response_bytes) {
+  auto call = std::make_unique<ClientCall>(this, std::move(done));
+  if (max_response_bytes < call->max_receive_bytes) {
+    call->max_receive_bytes = max_response_bytes;
+    call->reader = MessageReader(max_response_bytes, "");
+  }
+  return StartUnary(method, request, std::move(call), metadata, deadline);
 }
 
 ClientCore::ClientCall* ClientCore::FindCall(ClientConnection::CallId id) const {

@@ -30,7 +30,7 @@ class ClientCore final : public http::Http2Client {
 
   ClientConnection::CallId Unary(std::string_view method, std::string_view request,
                                  ClientConnection::UnaryDone done, const http::Headers& metadata,
-                                 MonotonicTime deadline);
+                                 MonotonicTime deadline, size_t max_response_bytes);
   void CancelUnary(ClientConnection::CallId id);
   void UnaryInPieces(std::string_view method, std::string_view request, ClientConnection::UnaryPiece on_piece,
                      ClientConnection::UnaryDone done);

@@ -6,9 +6,9 @@ target_compile_definitions(e2e_test PRIVATE KVORUM_E2E_SCRIPTS="${CMAKE_CURRENT_
                                             KVORUM_E2E_CLIENTS="${CMAKE_CURRENT_SOURCE_DIR}/clients")
 
 # The C++ client library.
-kvorum_test(client_library_test SRCS client_library_test.cc LIBS kvorum_test_support kvorum_client)
+kvorum_test(client_library_test SRCS client_library_test.cc LIBS kvorum_test_support kvorum_public_client)
 
-kvorum_program(client_under_faults SRCS client_under_faults.cc LIBS kvorum_client)
+kvorum_program(client_under_faults SRCS client_under_faults.cc LIBS kvorum_public_client)
 kvorum_cluster_tests(client_faults ${CMAKE_CURRENT_SOURCE_DIR}/client_faults_test.py)
 
 # Watches and leases through `kvorum grpc-proxy`.
@@ -62,6 +62,11 @@ if(NOT KVORUM_SANITIZE)
 endif()
 
 kvorum_cluster_tests(kvorumctl ${CMAKE_CURRENT_SOURCE_DIR}/kvorumctl_test.py)
+kvorum_cluster_tests(transfer ${CMAKE_CURRENT_SOURCE_DIR}/transfer_test.py)
+kvorum_cluster_tests(shells ${CMAKE_CURRENT_SOURCE_DIR}/shells_test.py SKIPS)
+
+# For endurance_test.py, which tests/interop runs.
+kvorum_program(client_that_waits UNSANITIZED SRCS client_that_waits.cc LIBS kvorum_public_client)
 
 # The console, in a browser.
 kvorum_cluster_tests(console ${CMAKE_CURRENT_SOURCE_DIR}/console_test.py)

@@ -7,6 +7,8 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from tool import alone  # pylint: disable=wrong-import-position
+
 import cluster  # pylint: disable=wrong-import-position
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
@@ -82,6 +84,39 @@ def pkg_config_knows_it() -> None:
         assert subprocess.run([program, "127.0.0.1"], capture_output=True, timeout=60, check=False).returncode == 1
 
 
+OWN_MESSAGES = """
+#include "kvorum/client.h"
+#include "proto/rpc.pb.h"
+int main(int, char** argv) {
+  etcdserverpb::PutRequest own;
+  own.set_key("key");
+  const auto client = kvorum::Client::Connect({.endpoints = {argv[1]}});
+  return client.ok() && (*client)->Put(own.key(), own.DebugString()).Wait().ok() ? 0 : 1;
+}
+"""
+
+
+def other_programs_link_it() -> None:
+    """One that has etcd's messages itself, and those that were written for the first release."""
+    with alone() as tool:
+        folder = tool.folder
+        run("cmake", "--install", BUILD, "--prefix", folder, "--component", "library")
+        (found,) = [root for root, _, files in os.walk(folder) if "kvorum-client.pc" in files]
+        flags = run("pkg-config", "--cflags", "--libs", f"--define-variable=prefix={folder}", "kvorum-client",
+                    PKG_CONFIG_PATH=found).split()
+        messages = [f"-I{BUILD}/gen", "-Wl,--whole-archive", f"{BUILD}/proto/libkvorum_proto.a", "-Wl,--no-whole-archive"]
+        sources = [(OWN_MESSAGES, messages)]
+        # The others are the same as today's.
+        for path in run("git", "-C", ROOT, "diff", "--name-only", "--diff-filter=MD", "23b5a82", "examples/*.cc").split():
+            sources.append((run("git", "-C", ROOT, "show", f"23b5a82:{path}"), []))
+        for source, more in sources:
+            with open(f"{folder}/program.cc", "w", encoding="utf-8") as file:
+                file.write(source)
+            run("c++", "-std=c++20", f"{folder}/program.cc", "-o", f"{folder}/program", *more, *flags)
+            run(f"{folder}/program", tool.endpoints)
+        assert 'key: "key"' in tool.run("get", "key")
+
+
 FETCHING = """
 cmake_minimum_required(VERSION 3.25)
 project(app LANGUAGES CXX)
@@ -108,4 +143,5 @@ def it_is_fetched_from_git_without_the_server() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([programs_are_built_and_run, pkg_config_knows_it, it_is_fetched_from_git_without_the_server])
+    cluster.run_tests([programs_are_built_and_run, pkg_config_knows_it, other_programs_link_it,
+                       it_is_fetched_from_git_without_the_server])

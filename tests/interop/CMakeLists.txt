@@ -40,6 +40,11 @@ elseif(KVORUM_GO)
       kvorum_cluster_tests(etcd_${release}_entries ${CMAKE_CURRENT_SOURCE_DIR}/etcd_entries_test.py ETCD ${release})
       kvorum_cluster_tests(etcd_users ${CMAKE_CURRENT_SOURCE_DIR}/etcd_users_test.py ETCD ${release})
       kvorum_cluster_tests(user_clients ${CMAKE_CURRENT_SOURCE_DIR}/user_clients_test.py ETCD ${release})
+      add_test(NAME etcdutl_release.${release}
+               COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/etcd_release.py ${release} etcdutl)
+      set_tests_properties(etcdutl_release.${release} PROPERTIES TIMEOUT 900 FIXTURES_SETUP etcdutl_${release})
+      kvorum_cluster_tests(etcdutl ${CMAKE_CURRENT_SOURCE_DIR}/etcdutl_test.py ETCD ${release})
+      set_property(TEST etcdutl.hashes_are_etcdutls APPEND PROPERTY FIXTURES_REQUIRED etcdutl_${release})
       # kvorumctl beside its etcdctl, a test for each script.
       add_test(NAME etcdctl_release.${release}
                COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/etcd_release.py ${release} etcdctl)
@@ -77,10 +82,12 @@ else()
   message(STATUS "No Go: clusters with etcd 3.5, 3.6 and 3.7 are not tested, and h2spec is not run")
 endif()
 
-# Which certificates are taken: the tables are held to etcd where it is there.
+# Which certificates are taken, and what long commands outlast: held to the newest etcd where it is there.
 if(KVORUM_GO AND NOT KVORUM_SANITIZE)
   kvorum_cluster_tests(tls_chains ${CMAKE_SOURCE_DIR}/tests/e2e/tls_chains_test.py ETCD 3.7)
+  kvorum_cluster_tests(endurance ${CMAKE_SOURCE_DIR}/tests/e2e/endurance_test.py ETCD 3.7)
 else()
+  kvorum_cluster_tests(endurance ${CMAKE_SOURCE_DIR}/tests/e2e/endurance_test.py)
   kvorum_cluster_tests(tls_chains ${CMAKE_SOURCE_DIR}/tests/e2e/tls_chains_test.py SANITIZED)
 endif()
 

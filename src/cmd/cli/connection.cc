@@ -1,10 +1,10 @@
 #include "cmd/cli/connection.h"
 
 #include "absl/strings/str_join.h"
-#include "absl/synchronization/notification.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
 #include "cmd/cli/exit.h"
+#include "cmd/cli/terminal.h"
 #include "fmt/format.h"
 #include "grpc/channel.h"
 
@@ -16,10 +16,19 @@ std::string_view NameOf(absl::StatusCode code) {
   return code == absl::StatusCode::kResourceExhausted ? "ResourceExhausted" : "Internal";
 }
 
+client::ClusterOptions WithNotices(client::ClusterOptions options) {
+  options.on_interruption = [endpoints = absl::StrJoin(options.endpoints, ", ")](const absl::Status& why) {
+    PrintNotice(why.ok() ? fmt::format("{} answers again\n", endpoints)
+                         : fmt::format("Warning: {} does not serve; still trying ({})\n", endpoints,
+                                       std::string(why.message())));
+  };
+  return options;
+}
+
 }  // namespace
 
 Connection::Connection(Settings settings)
-    : settings_(std::move(settings)), cluster_(client::Cluster::Create(settings_.cluster)) {}
+    : settings_(std::move(settings)), cluster_(client::Cluster::Create(WithNotices(settings_.cluster))) {}
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Settings& settings) {
   std::unique_ptr<Connection> connection(new Connection(settings));
@@ -37,24 +46,21 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::OpenTo(Settings settings
   return Open(settings);
 }
 
-absl::StatusOr<std::string> Connection::Call(std::string method, const google::protobuf::MessageLite& request,
-                                             Within within, client::Repeat repeat) {
-  const MonotonicTime deadline = within == Within::kCommandTimeout
-                                     ? SystemClock().Now() + settings_.command_timeout
-                                     : MonotonicTime::max();
-  absl::Notification ended;
-  absl::StatusOr<std::string> result;
-  cluster_->Call(std::move(method), request.SerializeAsString(), deadline, repeat,
-                 [&](absl::StatusOr<std::string> response) {
-                   result = std::move(response);
-                   ended.Notify();
-                 });
-  ended.WaitForNotification();
-  if (!result.ok()) return Explain(result.status());
-  return result;
+client::CallOptions Connection::OptionsFor(Within within, client::Repeat repeat) const {
+  client::CallOptions options{.repeat = within == Within::kAnyTime ? client::Repeat::kUntilAnswered : repeat};
+  if (within != Within::kItsTime) options.timeout = settings_.command_timeout;
+  return options;
+}
+
+client::PairReader Connection::ReadPairs(etcdserverpb::RangeRequest range, Within within) {
+  return client::PairReader(std::make_shared<client::Pages>(
+                                cluster_, std::move(range),
+                                client::Pages::Options{.call = OptionsFor(within, client::Repeat::kYes)}),
+                            [this](const absl::Status& status) { return Explain(status); });
 }
 
 absl::Status Connection::Explain(const absl::Status& status) const {
+  if (HasExitStatus(status)) return status;
   std::string text(status.message());
   // What the client itself refuses, in the words of Go's.
   if (text.starts_with("grpc: ")) {

@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/cluster.h"
+#include "client/pages.h"
 #include "cmd/cli/settings.h"
 #include "google/protobuf/message_lite.h"
 
@@ -16,10 +17,11 @@ namespace kvorum::cli {
 enum class Within : uint8_t {
   kCommandTimeout,  ///< --command-timeout
   kItsTime,         ///< as long as a member works on it
+  kAnyTime,         ///< it is repeated until the cluster answers, also if it is a write
 };
 
 /// Calls that wait for their end, to a cluster or to one member. Errors are cli::ExitWith's, in the words of
-/// etcdctl, and say besides who was asked.
+/// etcdctl, and say besides who was asked. While something keeps trying, it says so on standard error.
 class Connection {
  public:
   /// Logs in where a user is given. Errors: kExitBadConnection.
@@ -31,13 +33,17 @@ class Connection {
   template <typename Response>
   absl::StatusOr<Response> Read(std::string method, const google::protobuf::MessageLite& request,
                                 Within within = Within::kCommandTimeout) {
-    return Parse<Response>(Call(std::move(method), request, within, client::Repeat::kYes));
+    return Call<Response>(std::move(method), request, OptionsFor(within, client::Repeat::kYes));
   }
   template <typename Response>
   absl::StatusOr<Response> Write(std::string method, const google::protobuf::MessageLite& request,
                                  Within within = Within::kCommandTimeout) {
-    return Parse<Response>(Call(std::move(method), request, within, client::Repeat::kNo));
+    return Call<Response>(std::move(method), request, OptionsFor(within, client::Repeat::kNo));
   }
+  /// The keys of a range as they were at one revision. The connection outlives the reader.
+  client::PairReader ReadPairs(etcdserverpb::RangeRequest range, Within within = Within::kCommandTimeout);
+
+  client::CallOptions OptionsFor(Within within, client::Repeat repeat) const;
 
   /// What a call's error is to be said as.
   absl::Status Explain(const absl::Status& status) const;
@@ -48,15 +54,12 @@ class Connection {
  private:
   explicit Connection(Settings settings);
 
-  absl::StatusOr<std::string> Call(std::string method, const google::protobuf::MessageLite& request,
-                                   Within within, client::Repeat repeat);
   template <typename Response>
-  static absl::StatusOr<Response> Parse(absl::StatusOr<std::string> encoded) {
-    if (!encoded.ok()) return std::move(encoded).status();
-    Response response;
-    if (!response.ParseFromString(*encoded)) {
-      return absl::InternalError("the server's response cannot be read");
-    }
+  absl::StatusOr<Response> Call(std::string method, const google::protobuf::MessageLite& request,
+                                client::CallOptions options) {
+    absl::StatusOr<Response> response =
+        cluster_->Await<Response>(std::move(method), request, std::move(options));
+    if (!response.ok()) response = Explain(response.status());
     return response;
   }
 

@@ -25,6 +25,14 @@ int ExitStatusOf(const absl::Status& status) {
   return own.has_value() ? std::atoi(std::string(*own).c_str()) : kExitError;
 }
 
+bool HasExitStatus(const absl::Status& status) { return status.GetPayload(kStatus).has_value(); }
+
+absl::Status WithAdvice(const absl::Status& status, std::string_view advice) {
+  const std::string before = AdviceOf(status);
+  return ExitWith(ExitStatusOf(status), std::string(status.message()),
+                  fmt::format("{}{}{}", before, before.empty() ? "" : "\n", advice));
+}
+
 std::string AdviceOf(const absl::Status& status) {
   const auto advice = status.GetPayload(kAdvice);
   return advice.has_value() ? std::string(*advice) : "";

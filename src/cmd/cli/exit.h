@@ -23,6 +23,10 @@ absl::Status ExitWith(int status, std::string_view text, std::string_view advice
 
 /// 0 for OK, kExitError for errors that are not of ExitWith.
 int ExitStatusOf(const absl::Status& status);
+/// Whether it is of ExitWith.
+bool HasExitStatus(const absl::Status& status);
+/// The same error, with one more line of advice.
+absl::Status WithAdvice(const absl::Status& status, std::string_view advice);
 std::string AdviceOf(const absl::Status& status);
 /// What goes to standard error for it.
 std::string ErrorText(const absl::Status& status);

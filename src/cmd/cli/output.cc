@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numeric>
 
 #include "absl/strings/ascii.h"
 #include "fmt/format.h"
@@ -30,9 +31,23 @@ std::string HumanBytes(uint64_t bytes) {
 
 namespace {
 
-/// How many characters a terminal shows, where each is one cell wide.
+/// How many cells of a terminal it takes. Chinese characters take two, which fmt knows when it pads.
 size_t Width(std::string_view text) {
-  return static_cast<size_t>(std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; }));
+  const size_t padded = 2 * text.size() + 1;
+  return padded - (fmt::formatted_size("{:<{}}", text, padded) - text.size());
+}
+
+std::string Blocks(const std::vector<std::string>& names, const std::vector<std::vector<std::string>>& rows) {
+  const size_t width = std::ranges::max(names, {}, &std::string::size).size();
+  std::string text;
+  for (const std::vector<std::string>& row : rows) {
+    if (!text.empty()) text += '\n';
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (!row[i].empty())
+        text += fmt::format("{:<{}}  {}\n", absl::AsciiStrToUpper(names[i]), width, row[i]);
+    }
+  }
+  return text;
 }
 
 /// What a table is drawn with.
@@ -59,13 +74,15 @@ std::string Rule(const std::vector<size_t>& widths, std::string_view line,
 }  // namespace
 
 std::string TableText(const std::vector<std::string>& names,
-                      const std::vector<std::vector<std::string>>& rows, Border border) {
+                      const std::vector<std::vector<std::string>>& rows, Border border, size_t max_width) {
   const Drawing& drawing = border == Border::kAscii ? kAscii : kLines;
   std::vector<size_t> widths;
   for (size_t i = 0; i < names.size(); ++i) {
     widths.push_back(Width(names[i]));
     for (const std::vector<std::string>& row : rows) widths[i] = std::max(widths[i], Width(row[i]));
   }
+  if (max_width != 0 && std::accumulate(widths.begin(), widths.end(), 3 * widths.size() + 1) > max_width)
+    return Blocks(names, rows);
   std::string text = Rule(widths, drawing.line, drawing.top) + std::string(drawing.bar);
   for (size_t i = 0; i < names.size(); ++i) {
     const size_t space = widths[i] - Width(names[i]);

@@ -21,8 +21,9 @@ enum class Border : uint8_t {
   kAscii,  ///< as of etcd's tools up to 3.6
   kLines,  ///< as of those of 3.7
 };
-/// A table with a head of upper-case names, cells to the right.
+/// A table with a head of upper-case names, cells to the right. If it would be wider than `max_width`, unless
+/// that is 0, each row is a block instead, with a line for each cell.
 std::string TableText(const std::vector<std::string>& names,
-                      const std::vector<std::vector<std::string>>& rows, Border border);
+                      const std::vector<std::vector<std::string>>& rows, Border border, size_t max_width = 0);
 
 }  // namespace kvorum::cli

@@ -33,5 +33,13 @@ TEST(CliOutput, DrawsTables) {
             "└────────┘\n");
 }
 
+TEST(CliOutput, FitsTablesIntoATerminal) {
+  const std::vector<std::vector<std::string>> rows = {{"节点", "a long address"}, {"b", ""}};
+  EXPECT_EQ(TableText({"name", "address"}, rows, Border::kAscii, 24),
+            "NAME     节点\nADDRESS  a long address\n\nNAME     b\n");
+  EXPECT_NE(TableText({"name", "address"}, rows, Border::kAscii, 25).find("| 节点 | a long address |"),
+            std::string::npos);
+}
+
 }  // namespace
 }  // namespace kvorum::cli

@@ -1,22 +1,24 @@
 #pragma once
 
-#include <istream>
+#include <cstdint>
+#include <optional>
 #include <string>
-
-#include "absl/functional/function_ref.h"
-#include "absl/status/status.h"
 
 namespace kvorum::cli {
 
-// Keys in files: `{"key":"a","value":"1"}`, a line for each, or a YAML list of the same. What is no UTF-8
-// stands in base64 as "key_base64" and "value_base64".
+/// A key in a file (docs/formats.md, "Exported keys").
+struct Pair {
+  std::string key;
+  std::string value;
+  int64_t lease = 0;
+  std::optional<int64_t> ttl{};  ///< the seconds that the lease was granted for; 0: it had ended
 
-std::string PairJson(const std::string& key, const std::string& value);
-std::string PairYaml(const std::string& key, const std::string& value);
+  bool operator==(const Pair&) const = default;
+};
 
-/// Reads either form, whichever the text begins as. JSON is read a line at a time. Errors: kExitInvalidInput
-/// with the line; those of `on_pair`.
-absl::Status ReadPairs(std::istream& in,
-                       absl::FunctionRef<absl::Status(std::string key, std::string value)> on_pair);
+/// One line.
+std::string PairJson(const Pair& pair);
+/// One item of a list.
+std::string PairYaml(const Pair& pair);
 
 }  // namespace kvorum::cli

@@ -7,6 +7,7 @@
 #include "base/hex.h"
 #include "base/utf8.h"
 #include "base/wire.h"
+#include "cmd/cli/code_point.h"
 #include "fmt/format.h"
 
 namespace kvorum::cli {
@@ -101,7 +102,11 @@ class Indented {
     rest_.remove_prefix(1);
     SkipSpace();
   }
-  void NewLine(int depth) { text_ += "\n" + std::string(static_cast<size_t>(depth) * 2, ' '); }
+  /// What is nested deeper stays on its line, or the spaces could be a thousand times the value.
+  void NewLine(int depth) {
+    constexpr int kDeepestLine = 16;
+    if (depth <= kDeepestLine) text_ += "\n" + std::string(static_cast<size_t>(depth) * 2, ' ');
+  }
   void Add(std::string_view color, std::string_view piece) {
     const std::string shown = Escaped(piece, Lines::kEscaped);
     text_ += colors_ == Colors::kYes ? fmt::format("\x1b[{}m{}\x1b[0m", color, shown) : shown;
@@ -207,6 +212,19 @@ std::optional<std::string> KubernetesObject(std::string_view value) {
 }  // namespace
 
 std::string ReadableKey(std::string_view key) { return Escaped(key, Lines::kEscaped); }
+
+std::string ReadableText(std::string_view text) { return Escaped(text, Lines::kKept); }
+
+std::string ReadableJson(std::string_view json) {
+  std::string out;
+  while (!json.empty()) {
+    const auto [code, length] = FirstCodePoint(json);
+    code == 0x7f || IsHidden(json.substr(0, length)) ? out += fmt::format("\\u{:04x}", code)
+                                                     : out += json.substr(0, length);
+    json.remove_prefix(length);
+  }
+  return out;
+}
 
 std::string ReadableValue(std::string_view value, Colors colors) {
   if (const std::optional<std::string> object = KubernetesObject(value)) return *object;

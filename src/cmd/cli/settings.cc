@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/strip.h"
 #include "base/status.h"
+#include "cmd/cli/contexts.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/terminal.h"
 #include "config/go_text.h"
@@ -27,7 +27,7 @@ std::string VariableOf(std::string_view flag) {
   return name;
 }
 
-/// The value of each flag: the command line's, the environment's, the default.
+/// The value of each flag: the command line's, the context's, the environment's, the default.
 class Values {
  public:
   Values(const Arguments& arguments, const Environment& environment, Logger& logger)
@@ -40,18 +40,37 @@ class Values {
     }
   }
 
-  std::string Text(std::string_view flag) {
-    const auto variable = variables_.find(VariableOf(flag));
-    if (variable == variables_.end()) return arguments_.Text(flag);
-    std::string value = variable->second;
-    const std::string name = variable->first;
-    variables_.erase(variable);
-    if (!arguments_.IsGiven(flag)) return value;
-    if (value != arguments_.Text(flag)) {
-      KVORUM_LOG(logger_, kWarn, "the flag overrides the environment variable",
-                 {"environment-variable", name});
+  /// The current context is only for those who name no cluster: another one must not get its credentials.
+  absl::Status ChooseContext(const Contexts& contexts) {
+    std::string name = Text("context");
+    const auto is_set = [this](std::string_view flag) {
+      return arguments_.IsGiven(flag) || variables_.contains(VariableOf(flag));
+    };
+    if (name.empty() && !is_set("endpoints") && !is_set("discovery-srv")) {
+      KVORUM_ASSIGN_OR_RETURN(name, contexts.Current());
     }
-    return arguments_.Text(flag);
+    if (name.empty()) return absl::OkStatus();
+    KVORUM_ASSIGN_OR_RETURN(context_, contexts.Read(name));
+    if (arguments_.IsGiven("endpoints")) context_.erase("discovery-srv");
+    context_.emplace("discovery-srv", "");
+    if (!arguments_.IsGiven("user")) return absl::OkStatus();
+    context_.erase("password");
+    context_.erase("auth-jwt-token");
+    return absl::OkStatus();
+  }
+
+  std::string Text(std::string_view flag) {
+    const auto variable = variables_.extract(VariableOf(flag));
+    const auto saved = context_.find(flag);
+    const bool is_saved = !arguments_.IsGiven(flag) && saved != context_.end();
+    if (!is_saved && !arguments_.IsGiven(flag) && !variable.empty()) return variable.mapped();
+    const std::string& text = is_saved ? saved->second : arguments_.Text(flag);
+    if (!variable.empty() && variable.mapped() != text) {
+      KVORUM_LOG(logger_, kWarn,
+                 fmt::format("the {} overrides the environment variable", is_saved ? "context" : "flag"),
+                 {"environment-variable", variable.key()});
+    }
+    return text;
   }
 
   bool IsOn(std::string_view flag) {
@@ -112,6 +131,7 @@ class Values {
 
   const Arguments& arguments_;
   Logger& logger_;
+  Contexts::Flags context_;
   std::map<std::string, std::string> variables_;  // that were not asked for yet
 };
 
@@ -130,9 +150,7 @@ absl::StatusOr<std::vector<std::string>> Endpoints(const std::string& listed,
     }
   }
   if (!endpoints.empty()) return endpoints;
-  for (const std::string& endpoint : SplitList(listed)) {
-    endpoints.emplace_back(absl::StripAsciiWhitespace(endpoint));
-  }
+  endpoints = EndpointsIn(listed);
   if (endpoints.empty()) return ExitWith(kExitBadArguments, "no endpoints are given");
   return endpoints;
 }
@@ -163,6 +181,7 @@ const std::vector<CommandFlag>& GlobalFlags() {
        .default_value = "127.0.0.1:2379",
        .help = "Endpoints of the members, separated by commas",
        .is_list = true},
+      {"context", "", "Use the flags that `context set` has saved under this name"},
       {"write-out", "simple", "Output format: simple, fields, json, table, protobuf", false, 'w'},
       {"hex", "false", "Print keys, values and IDs in hexadecimal", true},
       {"dial-timeout", "2s", "Timeout for connecting"},
@@ -187,15 +206,35 @@ const std::vector<CommandFlag>& GlobalFlags() {
   return flags;
 }
 
+std::vector<std::string> EndpointsIn(std::string_view list) {
+  std::vector<std::string> endpoints;
+  for (const std::string& part : SplitList(list)) {
+    // Quotes are CSV's to etcdctl, and come from files of variables that no shell has read.
+    constexpr std::string_view kAround = " \t\r\n\"'";
+    const size_t begin = part.find_first_not_of(kAround);
+    if (begin != std::string::npos)
+      endpoints.push_back(part.substr(begin, part.find_last_not_of(kAround) + 1 - begin));
+  }
+  return endpoints;
+}
+
 Environment ProcessEnvironment() {
   Environment lines;
   for (char** line = environ; *line != nullptr; ++line) lines.emplace_back(*line);
   return lines;
 }
 
+size_t MaxRequestBytes(const Arguments& arguments, const Environment& environment) {
+  Values values(arguments, environment, NullLogger());
+  values.ChooseContext(Contexts(environment)).IgnoreError();  // ReadSettings tells
+  const int64_t bytes = values.Integer("max-request-bytes").value_or(0);
+  return bytes > 0 ? static_cast<size_t>(bytes) : client::ClusterOptions().max_send_bytes;
+}
+
 absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environment& environment,
                                       Logger& logger) {
   Values values(arguments, environment, logger);
+  KVORUM_RETURN_IF_ERROR(values.ChooseContext(Contexts(environment)));
   Settings settings;
   client::ClusterOptions& cluster = settings.cluster;
 
@@ -208,8 +247,8 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
   KVORUM_ASSIGN_OR_RETURN(cluster.keepalive_timeout, values.Duration("keepalive-timeout"));
   KVORUM_ASSIGN_OR_RETURN(settings.command_timeout, values.Duration("command-timeout"));
   settings.command_timeout_given = arguments.IsGiven("command-timeout");
-  KVORUM_ASSIGN_OR_RETURN(const int64_t request_bytes, values.Integer("max-request-bytes"));
-  if (request_bytes > 0) cluster.max_send_bytes = static_cast<size_t>(request_bytes);
+  KVORUM_RETURN_IF_ERROR(values.Integer("max-request-bytes").status());
+  cluster.max_send_bytes = MaxRequestBytes(arguments, environment);
   KVORUM_ASSIGN_OR_RETURN(const int64_t response_bytes, values.Integer("max-recv-bytes"));
   if (response_bytes > 0) cluster.max_receive_bytes = static_cast<size_t>(response_bytes);
 

@@ -16,11 +16,14 @@ namespace kvorum::cli {
 /// etcdctl's flags for every command (docs/reference/ctl.md, "Flags for every command").
 const std::vector<CommandFlag>& GlobalFlags();
 
+/// Those between the commas.
+std::vector<std::string> EndpointsIn(std::string_view list);
+
 /// The environment, as "NAME=VALUE" lines.
 using Environment = std::vector<std::string>;
 Environment ProcessEnvironment();
 
-/// What the global flags say, and where one is not given, ETCDCTL_ENDPOINTS and so on.
+/// What the global flags say, and where one is not given, the context, or ETCDCTL_ENDPOINTS and so on.
 struct Settings {
   client::ClusterOptions cluster;
   std::chrono::nanoseconds command_timeout{0};
@@ -28,6 +31,9 @@ struct Settings {
   std::string write_out;
   bool hex = false;
 };
+
+/// That one setting, for input that is read before a password is.
+size_t MaxRequestBytes(const Arguments& arguments, const Environment& environment);
 
 /// Asks for a password where a user has none. A variable that a flag contradicts, and one that nobody knows,
 /// are logged; the flag counts. Errors: cli::ExitWith, with the name of the flag or file.

@@ -5,31 +5,40 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     check_commands.cc
     commands.cc
     completion.cc
-    doctor_commands.cc
+    context_commands.cc
+    diff_command.cc
+    differences.cc
+    doctor_command.cc
     edit_commands.cc
     endpoint_commands.cc
     endpoints.cc
+    export_command.cc
     findings.cc
     go_json.cc
     help.cc
     history_commands.cc
+    import_command.cc
+    importer.cc
     key_commands.cc
     key_output.cc
     key_requests.cc
     key_tree.cc
     lease_commands.cc
+    list_command.cc
     lock_commands.cc
     maintenance_commands.cc
     member_commands.cc
+    members.cc
     metrics.cc
     mirror_command.cc
     open_accounts.cc
     pager.cc
+    patients.cc
     process.cc
     role_commands.cc
     session.cc
     snapshot_command.cc
-    transfer_commands.cc
+    top_command.cc
     txn_command.cc
     txn_text.cc
     user_commands.cc
@@ -37,6 +46,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   USES base config http grpc lock health client cmd_cli
   LIBS kvorum_proto OpenSSL::SSL OpenSSL::Crypto
   TESTS
+    differences_test.cc
     findings_test.cc
     key_tree_test.cc
     txn_text_test.cc

@@ -3,20 +3,22 @@
 #include <cstdint>
 #include <string>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "cmd/cli/connection.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl {
 
+inline constexpr size_t kMaxBatchBytes = size_t{1} << 20;
+
 /// Writes many keys by few transactions: each has at most `max_ops` operations and a megabyte, but for a
 /// value that is larger alone. What is in one happens at once; a key may be written once between two flushes.
 class Batch {
  public:
-  Batch(cli::Connection& to, size_t max_ops) : to_(to), max_ops_(max_ops) {}
+  Batch(cli::Connection& to, size_t max_ops, cli::Within within = cli::Within::kCommandTimeout)
+      : to_(to), max_ops_(max_ops), within_(within), guards_(within == cli::Within::kAnyTime) {}
 
-  absl::Status Put(std::string key, std::string value, int64_t lease = 0);
+  absl::Status Put(std::string key, std::string value);
   absl::Status Delete(std::string key);
   /// Writes what waits. To be called at the end, too.
   absl::Status Flush();
@@ -25,17 +27,18 @@ class Batch {
 
  private:
   absl::Status MakeRoomFor(size_t bytes);
+  void SetGuards();
 
   cli::Connection& to_;
   const size_t max_ops_;
+  const cli::Within within_;
+  bool guards_;
+  int64_t revision_ = 0;  // of the last response
   etcdserverpb::TxnRequest request_;
   size_t bytes_ = 0;
   uint64_t written_ = 0;
 };
 
-/// The keys of a range as they were at one revision, a page at a time. Errors of `on_pair` end it.
-absl::StatusOr<int64_t> ForEachPair(cli::Connection& from, etcdserverpb::RangeRequest range,
-                                    absl::FunctionRef<absl::Status(mvccpb::KeyValue& pair)> on_pair);
 /// The range of all keys with a prefix.
 etcdserverpb::RangeRequest PrefixRange(const std::string& prefix);
 

@@ -1,9 +1,5 @@
 #include "cmd/kvorumctl/certificate_end.h"
 
-#include <sys/socket.h>
-#include <sys/time.h>
-
-#include <ctime>
 #include <memory>
 
 #include "base/free_with.h"
@@ -14,18 +10,15 @@
 namespace kvorum::ctl {
 namespace {
 
-constexpr time_t kTimeout = 5;  // seconds
-
-std::optional<SystemTime> EndOf(const X509* certificate) {
-  std::tm end{};
-  if (certificate == nullptr || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1)
-    return std::nullopt;
-  return std::chrono::system_clock::from_time_t(timegm(&end));
-}
+constexpr int kTimeout = 3;  // seconds
+constexpr std::string_view kSecureScheme = "https://";
 
 }  // namespace
 
-std::optional<SystemTime> ServerCertificateEnd(const std::string& address) {
+http::ExpiryTime ServerCertificateEnd(const std::string& url) {
+  if (!url.starts_with(kSecureScheme)) return std::nullopt;
+  const std::string address =
+      url.substr(kSecureScheme.size(), url.find('/', kSecureScheme.size()) - kSecureScheme.size());
   const std::unique_ptr<SSL_CTX, FreeWith<SSL_CTX_free>> context(SSL_CTX_new(TLS_client_method()));
   // It is only looked at; nothing is said to the server.
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_NONE, nullptr);
@@ -34,14 +27,10 @@ std::optional<SystemTime> ServerCertificateEnd(const std::string& address) {
     return std::nullopt;
   SSL* ssl = nullptr;
   BIO_get_ssl(connection.get(), &ssl);
-  BIO* plain = BIO_next(connection.get());
-  if (ssl == nullptr || plain == nullptr || BIO_do_connect(plain) != 1) return std::nullopt;
-  const timeval timeout{.tv_sec = kTimeout, .tv_usec = 0};
-  const auto socket = static_cast<int>(BIO_get_fd(plain, nullptr));
-  setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
-  BIO_do_handshake(connection.get());  // a server that wants our certificate has shown its own before
-  const std::unique_ptr<X509, FreeWith<X509_free>> certificate(SSL_get1_peer_certificate(ssl));
-  return EndOf(certificate.get());
+  if (ssl == nullptr) return std::nullopt;
+  // A server that wants our certificate has shown its own before.
+  BIO_do_connect_retry(connection.get(), kTimeout, /*nap_milliseconds=*/10);
+  return http::ExpiryOfChain(nullptr, SSL_get_peer_cert_chain(ssl));
 }
 
 }  // namespace kvorum::ctl

@@ -110,8 +110,8 @@ class Writers : public std::enable_shared_from_this<Writers> {
     request.set_key(std::move(key));
     request.set_value(std::string(plan_.value_bytes, '\0'));
     const MonotonicTime begin = cluster_->loop().clock().Now();
-    cluster_->Call("/etcdserverpb.KV/Put", request.SerializeAsString(), begin + kCleanUpTimeout,
-                   client::Repeat::kNo,
+    cluster_->Call("/etcdserverpb.KV/Put", request.SerializeAsString(),
+                   {.timeout = kCleanUpTimeout, .repeat = client::Repeat::kNo},
                    [self = shared_from_this(), begin](const absl::StatusOr<std::string>& result) {
                      if (!result.ok()) ++self->errors_[std::string(result.status().message())];
                      const double took =

@@ -12,6 +12,13 @@ namespace kvorum::ctl {
 
 enum class Group : uint8_t { kKeys, kCluster, kConcurrency, kUsers, kUtility };
 
+/// What a command does with --write-out.
+enum class Output : uint8_t {
+  kOfEtcdctl,  ///< what etcdctl does; where that is nothing, a warning says so
+  kText,       ///< simple or json; others are refused
+  kTable,      ///< the same, and table for simple
+};
+
 /// One command of the program.
 struct Command {
   std::string_view name;   ///< "get", "lease grant"
@@ -21,6 +28,8 @@ struct Command {
   Group group = Group::kUtility;
   std::vector<CommandFlag> flags;  ///< besides cli::GlobalFlags
   bool is_long = false;            ///< what it prints may be more than a terminal shows
+  Output output = Output::kOfEtcdctl;
+  int error_status = cli::kExitError;  ///< in place of that one, where 1 is an answer
   absl::Status (*run)(Session& session) = nullptr;
 };
 
@@ -40,8 +49,13 @@ std::vector<Command> RoleCommands();
 std::vector<Command> MirrorCommands();
 std::vector<Command> CheckCommands();
 std::vector<Command> EditCommands();
-std::vector<Command> TransferCommands();
+std::vector<Command> ListCommands();
+std::vector<Command> ExportCommands();
+std::vector<Command> ImportCommands();
+std::vector<Command> DiffCommands();
 std::vector<Command> HistoryCommands();
 std::vector<Command> DoctorCommands();
+std::vector<Command> TopCommands();
+std::vector<Command> ContextCommands();
 
 }  // namespace kvorum::ctl

@@ -1,6 +1,7 @@
 #include "cmd/kvorumctl/commands.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <ostream>
 #include <set>
@@ -9,6 +10,8 @@
 #include "base/standard_streams.h"
 #include "base/status.h"
 #include "base/version.h"
+#include "cmd/cli/command_name.h"
+#include "cmd/cli/completion.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/completion.h"
 #include "cmd/kvorumctl/help.h"
@@ -22,33 +25,6 @@ namespace {
 using Words = std::span<const std::string>;
 
 std::string_view FirstWord(std::string_view name) { return name.substr(0, name.find(' ')); }
-
-/// Whether the word behind this flag is its value: so it is for flags that no command knows as a switch.
-bool TakesNext(const std::string& word) {
-  if (word.find('=') != std::string::npos || (word.size() > 2 && word[1] != '-')) return false;
-  const auto is_it = [&](const CommandFlag& flag) {
-    return flag.is_switch && (word[1] == '-' ? word.substr(2) == flag.name : word[1] == flag.shorthand);
-  };
-  if (word == "-h" || word == "--help" || std::ranges::any_of(cli::GlobalFlags(), is_it)) return false;
-  return std::ranges::none_of(
-      Commands(), [&](const Command& command) { return std::ranges::any_of(command.flags, is_it); });
-}
-
-/// Takes the next word of a command's name out of `*words`; flags may stand before it.
-std::string TakeName(std::vector<std::string>* words) {
-  for (size_t i = 0; i < words->size(); ++i) {
-    const std::string& word = (*words)[i];
-    if (word == "--") break;
-    if (word.size() > 1 && word[0] == '-') {
-      if (TakesNext(word)) ++i;
-      continue;
-    }
-    std::string name = word;
-    words->erase(words->begin() + static_cast<ptrdiff_t>(i));
-    return name;
-  }
-  return "";
-}
 
 /// The one name that is `word`, or else the one that begins with it.
 std::string Match(const std::set<std::string>& names, const std::string& word) {
@@ -120,46 +96,90 @@ absl::Status RunOwn(const Command& command, const Arguments& arguments, std::str
     return cli::ExitWith(cli::kExitError,
                          fmt::format("accepts 1 arg(s), received {}", arguments.rest().size()));
   }
-  KVORUM_ASSIGN_OR_RETURN(const std::string script, CompletionScript(program, arguments.rest()[0]));
+  KVORUM_ASSIGN_OR_RETURN(const std::string script, cli::CompletionScript(program, arguments.rest()[0]));
   out << script;
   return absl::OkStatus();
 }
 
-/// The command that the words name, which are taken out; null where they name a group, or nothing.
-struct Found {
-  const Command* command = nullptr;
-  std::string group;
-};
-absl::StatusOr<Found> Find(std::string_view program, std::vector<std::string>* words) {
-  const std::string first = TakeName(words);
+absl::Status RunFound(const Command& command, const Arguments& arguments, std::ostream& out, Logger& logger) {
+  const std::string& format = arguments.Text("write-out");
+  const bool is_known =
+      format == "simple" || format == "json" || (format == "table" && command.output == Output::kTable);
+  if (command.output != Output::kOfEtcdctl && !is_known)
+    return cli::ExitWith(cli::kExitBadFeature, fmt::format("{} not supported as output format", format));
+  Pager pager(&out);
+  std::ostream paged(&pager);
+  Session session(arguments, command.is_long && cli::TerminalHeight() > 0 ? paged : out, logger);
+  absl::Status status = command.run(session);
+  pager.Finish();
+  if (status.ok() && command.output == Output::kOfEtcdctl && format != "simple" && !session.has_shown())
+    cli::PrintNotice(fmt::format("Warning: as in etcdctl, {} does not print {}\n", command.name, format));
+  return status;
+}
+
+absl::Status ParseAndRun(const Command& command, Words words, std::string_view program, std::ostream& out,
+                         Logger& logger) {
+  std::vector<CommandFlag> flags = command.flags;
+  flags.insert(flags.end(), cli::GlobalFlags().begin(), cli::GlobalFlags().end());
+  const absl::StatusOr<Arguments> arguments = Arguments::Parse(flags, words);
+  if (!arguments.ok())
+    return cli::ExitWith(cli::kExitError, std::string(arguments.status().message()),
+                         CommandHelp(program, command));
+  if (arguments->help()) {
+    out << CommandHelp(program, command);
+    return absl::OkStatus();
+  }
+  return command.run == nullptr ? RunOwn(command, *arguments, program, out)
+                                : RunFound(command, *arguments, out, logger);
+}
+
+}  // namespace
+
+const std::vector<CommandFlag>& AllFlags() {
+  static const auto& flags = *new std::vector<CommandFlag>([] {
+    std::vector<CommandFlag> all = cli::GlobalFlags();
+    for (const Command& command : Commands())
+      all.insert(all.end(), command.flags.begin(), command.flags.end());
+    return all;
+  }());
+  return flags;
+}
+
+absl::StatusOr<Found> FindCommand(std::string_view program, std::vector<std::string>* words) {
+  const std::string first = cli::TakeCommandName(words, AllFlags());
   if (first.empty()) return Found{};
   std::set<std::string> names = {"help"};
   for (const Command& command : Commands()) names.emplace(FirstWord(command.name));
   std::string name = Match(names, first);
   if (name.empty()) return Unknown(program, first, names);
-  if (name == "help") return Find(program, words);
+  if (name == "help") {
+    words->insert(words->begin(), "--help");
+    return FindCommand(program, words);
+  }
   std::set<std::string> seconds;
   for (const Command& command : Commands()) {
     if (command.name == name) return Found{&command, ""};
     if (FirstWord(command.name) == name) seconds.emplace(command.name.substr(name.size() + 1));
   }
-  const std::string second = TakeName(words);
-  const std::string match = second.empty() ? "" : Match(seconds, second);
-  if (match.empty()) return Found{nullptr, name};
-  const std::string whole = name + " " + match;
-  return Found{&*std::ranges::find(Commands(), whole, &Command::name), ""};
+  const std::string second = cli::TakeCommandName(words, AllFlags());
+  if (second.empty()) return Found{nullptr, name};
+  const std::string match = Match(seconds, second);
+  if (!match.empty()) return Found{&*std::ranges::find(Commands(), name + " " + match, &Command::name), ""};
+  const absl::Status unknown = Unknown(fmt::format("{} {}", program, name), second, seconds);
+  const bool has_moved = name == "snapshot" && (second == "restore" || second == "status");
+  return has_moved ? cli::WithAdvice(unknown, fmt::format("That is done by `kvorumutl snapshot {}`.", second))
+                   : unknown;
 }
-
-}  // namespace
 
 const std::vector<Command>& Commands() {
   static const auto& commands = *new std::vector<Command>([] {
     std::vector<Command> all;
     for (std::vector<Command> (*list)() :
-         {&KeyCommands, &TxnCommands, &WatchCommands, &LeaseCommands, &EditCommands, &TransferCommands,
-          &HistoryCommands, &MemberCommands, &EndpointCommands, &MaintenanceCommands, &SnapshotCommands,
-          &DoctorCommands, &LockCommands, &UserCommands, &RoleCommands, &CheckCommands, &MirrorCommands,
-          &OwnCommands}) {
+         {&KeyCommands,    &TxnCommands,      &WatchCommands,       &LeaseCommands,    &ListCommands,
+          &EditCommands,   &ExportCommands,   &ImportCommands,      &DiffCommands,     &HistoryCommands,
+          &MemberCommands, &EndpointCommands, &MaintenanceCommands, &SnapshotCommands, &DoctorCommands,
+          &TopCommands,    &LockCommands,     &UserCommands,        &RoleCommands,     &CheckCommands,
+          &MirrorCommands, &ContextCommands,  &OwnCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;
@@ -171,35 +191,23 @@ absl::Status RunCommand(Words words, std::ostream& out, Logger& logger) {
   const std::string program = words.empty() ? "kvorumctl" : words[0].substr(words[0].rfind('/') + 1);
   std::vector<std::string> rest(words.begin() + (words.empty() ? 0 : 1), words.end());
   if (!rest.empty() && rest[0] == "__complete") {
-    for (const std::string& name : Complete(std::span(rest).subspan(1), logger)) out << name << '\n';
+    cli::AnswerCompletion(std::span(rest).subspan(1), std::bind_front(&Complete, std::ref(logger)), out);
     return absl::OkStatus();
   }
-  const bool asked_for_help = !rest.empty() && rest[0] == "help";
-  KVORUM_ASSIGN_OR_RETURN(const Found found, Find(program, &rest));
-  if (found.command == nullptr) {
-    // The flags that stand there may be wrong; a group's name says enough.
+  KVORUM_ASSIGN_OR_RETURN(const Found found, FindCommand(program, &rest));
+  absl::Status status;
+  if (found.command != nullptr) {
+    status = ParseAndRun(*found.command, rest, program, out, logger);
+  } else if (const absl::Status flags = Arguments::Parse(AllFlags(), rest).status(); !flags.ok()) {
+    return cli::ExitWith(cli::kExitError, std::string(flags.message()),
+                         fmt::format("Run '{} --help' for usage.", program));
+  } else {
     out << (found.group.empty() ? Overview(program) : GroupHelp(program, found.group));
-    return absl::OkStatus();
   }
-  const Command& command = *found.command;
-  std::vector<CommandFlag> flags = command.flags;
-  flags.insert(flags.end(), cli::GlobalFlags().begin(), cli::GlobalFlags().end());
-  const absl::StatusOr<Arguments> arguments = Arguments::Parse(flags, rest);
-  if (!arguments.ok()) {
-    return cli::ExitWith(cli::kExitError, std::string(arguments.status().message()),
-                         CommandHelp(program, command));
-  }
-  if (arguments->help() || asked_for_help) {
-    out << CommandHelp(program, command);
-    return absl::OkStatus();
-  }
-  if (command.run == nullptr) return RunOwn(command, *arguments, program, out);
-  Pager pager(&out);
-  std::ostream paged(&pager);
-  Session session(*arguments, command.is_long && cli::TerminalHeight() > 0 ? paged : out, logger);
-  absl::Status status = command.run(session);
-  pager.Finish();
-  return status;
+  if (!out.flush()) status = OutputError();
+  const bool is_error = cli::ExitStatusOf(status) == cli::kExitError && !status.message().empty();
+  if (!is_error || found.command == nullptr) return status;
+  return cli::ExitWith(found.command->error_status, std::string(status.message()), cli::AdviceOf(status));
 }
 
 }  // namespace kvorum::ctl

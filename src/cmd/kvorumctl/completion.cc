@@ -1,161 +1,115 @@
 #include "cmd/kvorumctl/completion.h"
 
-#include <iostream>
 #include <set>
 #include <sstream>
 
-#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "base/status.h"
-#include "cmd/cli/exit.h"
-#include "cmd/kvorumctl/batch.h"
+#include "cmd/cli/command_name.h"
+#include "cmd/cli/contexts.h"
 #include "cmd/kvorumctl/commands.h"
+#include "cmd/kvorumctl/list_command.h"
 #include "fmt/format.h"
 
 namespace kvorum::ctl {
 namespace {
 
-constexpr int64_t kMostKeys = 200;
+using Candidates = std::vector<std::string>;
 
-constexpr std::string_view kBash = R"(_NAME_complete() {
-  local IFS=$'\n'
-  COMPREPLY=($("PROGRAM" __complete "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))
-  [[ ${#COMPREPLY[@]} == 1 && $COMPREPLY == */ ]] && compopt -o nospace
-}
-complete -o default -F _NAME_complete PROGRAM
-)";
-constexpr std::string_view kZsh = R"(#compdef PROGRAM
-_NAME_complete() {
-  local -a found
-  found=("${(@f)$("PROGRAM" __complete "${(@)words[2,CURRENT]}" 2>/dev/null)}")
-  compadd -Q -S '' -- $found
-}
-compdef _NAME_complete PROGRAM
-)";
-constexpr std::string_view kFish =
-    R"(complete -c PROGRAM -f -a '(PROGRAM __complete (commandline -opc)[2..-1] (commandline -ct) 2>/dev/null)'
-)";
-constexpr std::string_view kPowershell =
-    R"(Register-ArgumentCompleter -Native -CommandName PROGRAM -ScriptBlock {
-  param($word, $line, $position)
-  $words = $line.CommandElements | Select-Object -Skip 1 | ForEach-Object { "$_" }
-  if (-not $word) { $words = @($words) + '' }
-  PROGRAM __complete $words 2>$null | ForEach-Object { [System.Management.Automation.CompletionResult]::new($_) }
-}
-)";
+constexpr size_t kMostKeys = 200;
 
-/// Up to the next slash behind what is there: a tree is walked a level at a time.
-std::string NextLevel(const std::string& key, const std::string& typed) {
-  const size_t slash = key.find('/', typed.size());
-  return slash == std::string::npos ? key : key.substr(0, slash + 1);
+absl::StatusOr<Candidates> KeysFor(Session& session, const std::string& typed) {
+  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
+  Candidates names;
+  KVORUM_RETURN_IF_ERROR(ForEachName(*connection, typed, 1, [&names](const std::string& name, bool) {
+    names.push_back(name);
+    return names.size() < kMostKeys;
+  }));
+  // The shell would put in what these have in common, which the others may not have.
+  if (names.size() == kMostKeys) names.push_back(typed.empty() ? "…" : typed);
+  return names;
 }
 
-absl::StatusOr<std::set<std::string>> Names(Session& session, std::string_view usage,
-                                            const std::string& typed) {
-  std::set<std::string> names;
-  if (usage.starts_with("KEY") || usage.starts_with("[PREFIX") || usage.starts_with("FROM")) {
-    etcdserverpb::RangeRequest range = PrefixRange(typed);
-    range.set_keys_only(true);
-    range.set_serializable(true);
-    range.set_limit(kMostKeys);
-    KVORUM_ASSIGN_OR_RETURN(const auto found,
-                            session.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
-    for (const mvccpb::KeyValue& pair : found.kvs()) names.insert(NextLevel(pair.key(), typed));
-  } else if (usage.starts_with("MEMBER")) {
-    KVORUM_ASSIGN_OR_RETURN(
-        const auto found, session.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
+absl::StatusOr<Candidates> MembersFor(Session& session, const std::string& typed) {
+  KVORUM_ASSIGN_OR_RETURN(const auto found,
+                          session.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
                                                                          etcdserverpb::MemberListRequest()));
-    for (const auto& member : found.members()) names.insert(fmt::format("{:x}", member.id()));
-  } else if (usage.starts_with("LEASE")) {
-    KVORUM_ASSIGN_OR_RETURN(const auto found,
-                            session.Read<etcdserverpb::LeaseLeasesResponse>(
-                                "/etcdserverpb.Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest()));
-    for (const auto& lease : found.leases()) names.insert(fmt::format("{:016x}", lease.id()));
-  } else if (usage.starts_with("NAME")) {
-    KVORUM_ASSIGN_OR_RETURN(const auto found,
-                            session.Read<etcdserverpb::AuthUserListResponse>(
-                                "/etcdserverpb.Auth/UserList", etcdserverpb::AuthUserListRequest()));
-    names.insert(found.users().begin(), found.users().end());
-  } else if (usage.starts_with("ROLE")) {
-    KVORUM_ASSIGN_OR_RETURN(const auto found,
-                            session.Read<etcdserverpb::AuthRoleListResponse>(
-                                "/etcdserverpb.Auth/RoleList", etcdserverpb::AuthRoleListRequest()));
-    names.insert(found.roles().begin(), found.roles().end());
+  Candidates names;
+  for (const auto& member : found.members()) {
+    const bool by_name = !member.name().empty() && member.name().starts_with(typed);
+    names.push_back(by_name ? member.name() : fmt::format("{:x}", member.id()));
   }
   return names;
 }
 
-/// The command that the words name, and how many words its name has.
-const Command* Find(std::span<const std::string> words, size_t* length) {
-  for (const size_t count : {2, 1}) {
-    if (words.size() < count) continue;
-    const std::string name = count == 2 ? words[0] + " " + words[1] : words[0];
-    for (const Command& command : Commands()) {
-      if (command.name != name) continue;
-      *length = count;
-      return &command;
-    }
+/// `kind` is the word of the command's usage that is being typed.
+absl::StatusOr<Candidates> ArgumentsFor(Session& session, std::string_view kind, const std::string& typed) {
+  for (const std::string_view of_keys : {"KEY", "PREFIX", "[PREFIX]", "FROM", "TO"}) {
+    if (kind == of_keys) return KeysFor(session, typed);
   }
-  return nullptr;
+  if (kind == "MEMBER") return MembersFor(session, typed);
+  if (kind == "CONTEXT") return cli::Contexts(cli::ProcessEnvironment()).Names();
+  Candidates names;
+  if (kind == "LEASE") {
+    KVORUM_ASSIGN_OR_RETURN(const auto found,
+                            session.Read<etcdserverpb::LeaseLeasesResponse>(
+                                "/etcdserverpb.Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest()));
+    for (const auto& lease : found.leases()) names.push_back(fmt::format("{:016x}", lease.id()));
+  } else if (kind == "NAME") {
+    KVORUM_ASSIGN_OR_RETURN(const auto found,
+                            session.Read<etcdserverpb::AuthUserListResponse>(
+                                "/etcdserverpb.Auth/UserList", etcdserverpb::AuthUserListRequest()));
+    names.assign(found.users().begin(), found.users().end());
+  } else if (kind == "ROLE") {
+    KVORUM_ASSIGN_OR_RETURN(const auto found,
+                            session.Read<etcdserverpb::AuthRoleListResponse>(
+                                "/etcdserverpb.Auth/RoleList", etcdserverpb::AuthRoleListRequest()));
+    names.assign(found.roles().begin(), found.roles().end());
+  }
+  return names;
+}
+
+/// The next words of the commands of a group, or the first ones of all.
+Candidates CommandsIn(const std::string& group) {
+  const std::string begin = group.empty() ? "" : group + " ";
+  std::set<std::string> names;
+  for (const Command& command : Commands()) {
+    if (!command.name.starts_with(begin)) continue;
+    const std::string_view rest = command.name.substr(begin.size());
+    names.emplace(rest.substr(0, rest.find(' ')));
+  }
+  return {names.begin(), names.end()};
 }
 
 }  // namespace
 
-absl::StatusOr<std::string> CompletionScript(std::string_view program, std::string_view shell) {
-  static constexpr std::pair<std::string_view, std::string_view> kScripts[] = {
-      {"bash", kBash}, {"zsh", kZsh}, {"fish", kFish}, {"powershell", kPowershell}};
-  for (const auto& [name, script] : kScripts) {
-    if (name != shell) continue;
-    const std::string function = absl::StrReplaceAll(std::string(program), {{"-", "_"}, {".", "_"}});
-    return absl::StrReplaceAll(std::string(script), {{"NAME", function}, {"PROGRAM", std::string(program)}});
+Candidates Complete(Logger& logger, std::vector<std::string> before, const std::string& typed) {
+  if (!before.empty() && cli::TakesValue(before.back(), AllFlags()))
+    return before.back() == "--context" ? cli::Contexts(cli::ProcessEnvironment()).Names() : Candidates();
+  const absl::StatusOr<Found> found = FindCommand("", &before);
+  if (!found.ok()) return {};
+  std::vector<CommandFlag> flags = cli::GlobalFlags();
+  if (found->command != nullptr)
+    flags.insert(flags.end(), found->command->flags.begin(), found->command->flags.end());
+  before.insert(before.begin(), "--command-timeout=1s");  // a shell waits for this
+  const absl::StatusOr<Arguments> arguments = Arguments::Parse(flags, before);
+  if (!arguments.ok()) return {};
+  const bool takes_flags = !arguments->before_dashes();
+  Candidates names;
+  if (takes_flags && typed.starts_with('-')) {
+    for (const CommandFlag& flag : flags) names.push_back(fmt::format("--{}", flag.name));
+    return names;
   }
-  return cli::ExitWith(cli::kExitError,
-                       fmt::format("invalid argument \"{}\" for \"{} completion\"", shell, program),
-                       "Supported shells are bash, zsh, fish and powershell.");
-}
-
-std::vector<std::string> Complete(std::span<const std::string> words, Logger& logger) {
-  std::vector<std::string> found;
-  const std::string typed = words.empty() ? "" : words.back();
-  const std::span<const std::string> before = words.first(words.empty() ? 0 : words.size() - 1);
-  const auto offer = [&](std::string name) {
-    if (name.starts_with(typed)) found.push_back(std::move(name));
-  };
-  size_t length = 0;
-  const Command* command = Find(before, &length);
-  if (typed.starts_with('-')) {
-    for (const CommandFlag& flag : cli::GlobalFlags()) offer(fmt::format("--{}", flag.name));
-    if (command != nullptr) {
-      for (const CommandFlag& flag : command->flags) offer(fmt::format("--{}", flag.name));
-    }
-    return found;
-  }
-  if (command == nullptr) {
-    std::set<std::string> names;
-    for (const Command& one : Commands()) {
-      const size_t space = one.name.find(' ');
-      if (before.empty()) {
-        names.emplace(one.name.substr(0, space));
-      } else if (before.size() == 1 && one.name.substr(0, space) == before[0] &&
-                 space != std::string_view::npos) {
-        names.emplace(one.name.substr(space + 1));
-      }
-    }
-    for (const std::string& name : names) offer(name);
-    return found;
-  }
-  std::vector<CommandFlag> flags = command->flags;
-  flags.insert(flags.end(), cli::GlobalFlags().begin(), cli::GlobalFlags().end());
-  std::vector<std::string> line(before.begin() + static_cast<ptrdiff_t>(length), before.end());
-  // A shell waits for this.
-  line.insert(line.begin(), "--command-timeout=1s");
-  const absl::StatusOr<Arguments> arguments = Arguments::Parse(flags, line);
-  if (!arguments.ok()) return found;
+  if (found->command == nullptr) return CommandsIn(found->group);
+  const std::vector<std::string> kinds = absl::StrSplit(std::string(found->command->usage), ' ');
+  const size_t at = arguments->rest().size();
+  if (at >= kinds.size() || (kinds[at] == "NAME" && found->command->group != Group::kUsers)) return {};
   std::ostringstream nowhere;
   Session session(*arguments, nowhere, logger);
-  const absl::StatusOr<std::set<std::string>> names = Names(session, command->usage, typed);
-  if (!names.ok()) return found;
-  for (const std::string& name : *names) offer(name);
-  return found;
+  names = ArgumentsFor(session, kinds[at], typed).value_or(names);
+  // A key "--prefix" would be a flag.
+  if (takes_flags) std::erase_if(names, [](const std::string& name) { return name.starts_with('-'); });
+  return names;
 }
 
 }  // namespace kvorum::ctl

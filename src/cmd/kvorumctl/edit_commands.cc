@@ -54,13 +54,13 @@ absl::Status Edit(Session& session) {
                           session.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
   const std::string old = found.kvs().empty() ? "" : found.kvs(0).value();
   KVORUM_ASSIGN_OR_RETURN(const std::string path, WriteTemporary(old));
-  KVORUM_RETURN_IF_ERROR(RunProgram({"sh", "-c", Editor() + " \"$1\"", "sh", path}, {}, true));
+  KVORUM_RETURN_IF_ERROR(RunProgram({"sh", "-c", Editor() + " \"$1\"", "sh", path}, {.with_input = true}));
   KVORUM_ASSIGN_OR_RETURN(std::string text, PosixEnv().ReadFile(path));
   // Editors end a last line that had no end.
   if (!old.ends_with('\n') && text.ends_with('\n')) text.pop_back();
   if (text == old) {
     PosixEnv().RemoveFile(path).IgnoreError();
-    session.out << "not changed\n";
+    session.Say("not changed", cli::JsonObject().Add("changed", false));
     return absl::OkStatus();
   }
 
@@ -78,7 +78,7 @@ absl::Status Edit(Session& session) {
                          fmt::format("Your text is in {}", path));
   }
   PosixEnv().RemoveFile(path).IgnoreError();
-  session.out << "OK\n";
+  session.Say("OK", cli::JsonObject().Add("changed", true));
   return absl::OkStatus();
 }
 
@@ -99,9 +99,15 @@ etcdserverpb::RangeRequest SourceOf(Session& session, const std::string& from) {
   return range;
 }
 
-absl::Status SayCount(Session& session, const Names& names, uint64_t count, const char* done) {
+absl::Status SayCount(Session& session, const Names& names, const absl::Status& status, uint64_t count,
+                      const char* done) {
+  if (!status.ok()) {
+    return cli::WithAdvice(
+        status, fmt::format("{} keys were {} before that. Run the command again for the rest.", count, done));
+  }
   if (count == 0) return cli::ExitWith(cli::kExitError, fmt::format("{} does not exist", Quoted(names.from)));
-  fmt::print(session.out, "{} {}\n", done, count == 1 ? "1 key" : fmt::format("{} keys", count));
+  session.Say(fmt::format("{} {} {}", done, count, count == 1 ? "key" : "keys"),
+              cli::JsonObject().Add(done, count));
   return absl::OkStatus();
 }
 
@@ -110,12 +116,18 @@ absl::Status Copy(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   KVORUM_ASSIGN_OR_RETURN(const int64_t max_ops, IntegerOf(session.arguments(), "max-txn-ops"));
   Batch batch(*connection, static_cast<size_t>(std::max<int64_t>(max_ops, 1)));
-  const auto copied = ForEachPair(*connection, SourceOf(session, names.from), [&](mvccpb::KeyValue& pair) {
-    return batch.Put(names.to + pair.key().substr(names.from.size()), std::move(*pair.mutable_value()));
-  });
-  KVORUM_RETURN_IF_ERROR(copied.status());
-  KVORUM_RETURN_IF_ERROR(batch.Flush());
-  return SayCount(session, names, batch.written(), "copied");
+  uint64_t leased = 0;
+  CatchInterrupts();
+  absl::Status status = connection->ReadPairs(SourceOf(session, names.from))
+                            .ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
+                              KVORUM_RETURN_IF_ERROR(CheckInterrupt());
+                              if (pair.lease() != 0) ++leased;
+                              return batch.Put(names.to + pair.key().substr(names.from.size()),
+                                               std::move(*pair.mutable_value()));
+                            });
+  if (status.ok()) status = batch.Flush();
+  if (leased > 0) cli::PrintNotice(fmt::format("{} keys have a lease, but their copies have none\n", leased));
+  return SayCount(session, names, status, batch.written(), "copied");
 }
 
 /// Each key moves in one step, where nobody changed it meanwhile; so several may be moved when one is not.
@@ -128,28 +140,29 @@ absl::Status Move(Session& session) {
   if (names.from == names.to) return BadArguments("both names are the same");
   uint64_t moved = 0;
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  const auto all =
-      ForEachPair(*connection, SourceOf(session, names.from), [&](mvccpb::KeyValue& pair) -> absl::Status {
-        etcdserverpb::TxnRequest txn;
-        ExpectUnchanged(pair.key(), pair.mod_revision(), &txn);
-        etcdserverpb::PutRequest* put = txn.add_success()->mutable_request_put();
-        put->set_key(names.to + pair.key().substr(names.from.size()));
-        put->set_value(pair.value());
-        put->set_lease(pair.lease());
-        txn.add_success()->mutable_request_delete_range()->set_key(pair.key());
-        KVORUM_ASSIGN_OR_RETURN(const auto response,
-                                connection->Write<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", txn));
-        if (!response.succeeded()) {
-          return cli::ExitWith(
-              cli::kExitError,
-              fmt::format("{} was changed in the meantime, so it was not moved", Quoted(pair.key())),
-              fmt::format("{} keys were moved before that. Run the command again for the rest.", moved));
-        }
-        ++moved;
-        return absl::OkStatus();
-      });
-  KVORUM_RETURN_IF_ERROR(all.status());
-  return SayCount(session, names, moved, "moved");
+  CatchInterrupts();
+  const absl::Status status =
+      connection->ReadPairs(SourceOf(session, names.from))
+          .ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
+            KVORUM_RETURN_IF_ERROR(CheckInterrupt());
+            etcdserverpb::TxnRequest txn;
+            ExpectUnchanged(pair.key(), pair.mod_revision(), &txn);
+            etcdserverpb::PutRequest* put = txn.add_success()->mutable_request_put();
+            put->set_key(names.to + pair.key().substr(names.from.size()));
+            put->set_value(pair.value());
+            put->set_lease(pair.lease());
+            txn.add_success()->mutable_request_delete_range()->set_key(pair.key());
+            KVORUM_ASSIGN_OR_RETURN(const auto response, connection->Write<etcdserverpb::TxnResponse>(
+                                                             "/etcdserverpb.KV/Txn", txn));
+            if (!response.succeeded()) {
+              return cli::ExitWith(
+                  cli::kExitError,
+                  fmt::format("{} was changed in the meantime, so it was not moved", Quoted(pair.key())));
+            }
+            ++moved;
+            return absl::OkStatus();
+          });
+  return SayCount(session, names, status, moved, "moved");
 }
 
 }  // namespace
@@ -163,6 +176,7 @@ std::vector<Command> EditCommands() {
        .example = "edit config/nginx.conf",
        .group = Group::kKeys,
        .flags = {},
+       .output = Output::kText,
        .run = &Edit},
       {.name = "cp",
        .usage = "FROM TO",
@@ -170,6 +184,7 @@ std::vector<Command> EditCommands() {
        .example = "cp --prefix config/ backup/config/",
        .group = Group::kKeys,
        .flags = {prefix, {"max-txn-ops", "128", "Maximum number of keys per transaction"}},
+       .output = Output::kText,
        .run = &Copy},
       {.name = "mv",
        .usage = "FROM TO",
@@ -177,6 +192,7 @@ std::vector<Command> EditCommands() {
        .example = "mv --prefix config/ old/",
        .group = Group::kKeys,
        .flags = {prefix},
+       .output = Output::kText,
        .run = &Move},
   };
 }

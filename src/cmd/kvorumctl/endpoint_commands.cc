@@ -4,7 +4,6 @@
 #include "absl/strings/str_join.h"
 #include "base/clock.h"
 #include "base/go_json.h"
-#include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/endpoints.h"
@@ -15,16 +14,10 @@
 namespace kvorum::ctl {
 namespace {
 
-using Rows = std::vector<std::vector<std::string>>;
-
 std::string JsonString(std::string_view text) {
   std::string json;
   AppendJsonString(json, text);
   return json;
-}
-
-void PrintRows(Session& session, const Rows& rows) {
-  for (const std::vector<std::string>& row : rows) session.out << absl::StrJoin(row, ", ") << '\n';
 }
 
 /// `[{"NAME":…},…]`.
@@ -46,8 +39,8 @@ template <typename Response>
 std::vector<Answer<Response>> Answered(std::vector<Answer<Response>> answers, std::string_view what) {
   std::erase_if(answers, [&](const Answer<Response>& answer) {
     if (answer.response.ok()) return false;
-    PrintError(fmt::format("Failed to get the {} of endpoint {} ({})\n", what, answer.endpoint,
-                           std::string(answer.response.status().message())));
+    cli::PrintNotice(fmt::format("Failed to get the {} of endpoint {} ({})\n", what, answer.endpoint,
+                                 std::string(answer.response.status().message())));
     return true;
   });
   return answers;
@@ -117,9 +110,9 @@ absl::Status ShowHealth(Session& session) {
     for (const Health& health : all) {
       if (health.error.empty()) {
         fmt::print(session.out, "{} is healthy: successfully committed proposal: took = {}\n",
-                   health.endpoint, health.took);
+                   cli::Shown(health.endpoint), health.took);
       } else {
-        PrintError(
+        cli::PrintNotice(
             fmt::format("{} is unhealthy: failed to commit proposal: {}\n", health.endpoint, health.error));
       }
     }
@@ -127,7 +120,7 @@ absl::Status ShowHealth(Session& session) {
   const auto fields = [&] {
     for (const Health& health : all) {
       fmt::print(session.out, "\"Endpoint\" : {}\n\"Health\" : {}\n\"Took\" : {}\n\"Error\" : {}\n\n",
-                 Quoted(health.endpoint), health.error.empty(), health.took, health.error);
+                 Quoted(health.endpoint), health.error.empty(), health.took, cli::Shown(health.error));
     }
   };
   const auto table = [&] {
@@ -135,7 +128,7 @@ absl::Status ShowHealth(Session& session) {
     for (const Health& health : all) {
       rows.push_back({health.endpoint, health.error.empty() ? "true" : "false", health.took, health.error});
     }
-    return cli::TableText({"endpoint", "health", "took", "error"}, rows, cli::Border::kLines);
+    return Table({"endpoint", "health", "took", "error"}, rows);
   };
   const auto json = [&] {
     return JsonList(all, [](const Health& health) {
@@ -188,7 +181,7 @@ void PrintStatusFields(Session& session, const std::string& endpoint,
       "\"Errors\" : [{}]\n\"Endpoint\" : {}\n\"DowngradeTargetVersion\" : {}\n\"DowngradeEnabled\" : {}\n\n",
       Quoted(status.version()), Quoted(status.storageversion()), status.dbsize(), status.dbsizeinuse(),
       status.dbsizequota(), status.leader(), status.islearner(), status.raftindex(),
-      status.raftappliedindex(), absl::StrJoin(status.errors(), " "), Quoted(endpoint),
+      status.raftappliedindex(), cli::Shown(absl::StrJoin(status.errors(), " ")), Quoted(endpoint),
       Quoted(status.downgradeinfo().targetversion()), status.downgradeinfo().enabled());
 }
 
@@ -207,11 +200,10 @@ absl::Status ShowStatus(Session& session) {
     for (const StatusAnswer& answer : all) PrintStatusFields(session, answer.endpoint, *answer.response);
   };
   const auto table = [&] {
-    return cli::TableText(
-        {"endpoint", "ID", "version", "storage version", "db size", "in use", "percentage not in use",
-         "quota", "is leader", "is learner", "raft term", "raft index", "raft applied index", "errors",
-         "downgrade target version", "downgrade enabled"},
-        rows, cli::Border::kLines);
+    return Table({"endpoint", "ID", "version", "storage version", "db size", "in use",
+                  "percentage not in use", "quota", "is leader", "is learner", "raft term", "raft index",
+                  "raft applied index", "errors", "downgrade target version", "downgrade enabled"},
+                 rows);
   };
   const auto json = [&] {
     return JsonList(all, [](const StatusAnswer& answer) {
@@ -224,7 +216,7 @@ absl::Status ShowStatus(Session& session) {
   }
   KVORUM_RETURN_IF_ERROR(session.Show(
       etcdserverpb::StatusResponse(),
-      {.simple = [&] { PrintRows(session, rows); }, .fields = fields, .table = table, .json = json}));
+      {.simple = [&] { session.out << Lines(rows); }, .fields = fields, .table = table, .json = json}));
   return all.size() == endpoints.size() ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
 
@@ -268,15 +260,14 @@ absl::Status ShowHash(Session& session) {
   if (session.format() == cli::Format::kProtobuf) {
     return cli::ExitWith(cli::kExitBadFeature, "protobuf not supported as output format");
   }
-  KVORUM_RETURN_IF_ERROR(session.Show(
-      etcdserverpb::HashKVResponse(),
-      {.simple = [&] { PrintRows(session, rows); },
-       .fields = fields,
-       .table =
-           [&] {
-             return cli::TableText({"endpoint", "hash", "hash_revision"}, rows, cli::Border::kLines);
-           },
-       .json = json}));
+  KVORUM_RETURN_IF_ERROR(session.Show(etcdserverpb::HashKVResponse(),
+                                      {.simple = [&] { session.out << Lines(rows); },
+                                       .fields = fields,
+                                       .table =
+                                           [&] {
+                                             return Table({"endpoint", "hash", "hash_revision"}, rows);
+                                           },
+                                       .json = json}));
   return failure;
 }
 

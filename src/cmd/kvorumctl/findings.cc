@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_join.h"
+#include "base/shell_word.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/time_text.h"
@@ -30,6 +31,12 @@ constexpr hours kVerySoon(24 * 7);
 std::string NameOf(const Patient& patient) {
   return patient.member.name().empty() ? patient.endpoint
                                        : fmt::format("{} ({})", patient.member.name(), patient.endpoint);
+}
+
+/// etcd before 3.6 has it only among its metrics. 0: not known.
+int64_t QuotaOf(const Patient& patient) {
+  if (patient.status.dbsizequota() > 0 || !patient.metrics) return patient.status.dbsizequota();
+  return static_cast<int64_t>(patient.metrics->Sum("etcd_server_quota_backend_bytes"));
 }
 
 /// The cluster as it looks from here, with the members in the same order.
@@ -110,14 +117,22 @@ class Examination {
     }
   }
 
+  void OldVersions(const History& history) {
+    Add(Severity::kWarning,
+        fmt::format("history fills the quota: about {} are old versions of keys",
+                    cli::HumanBytes(static_cast<uint64_t>(history.bytes))),
+        fmt::format("Deleting keys will not help. Run `compaction {}`, and set --auto-compaction-retention "
+                    "so that it does not happen again.",
+                    history.revision));
+  }
+
   void Member(const Patient& patient, uint64_t entries_behind) {
     const etcdserverpb::StatusResponse& status = patient.status;
     const auto size = [](int64_t bytes) { return cli::HumanBytes(static_cast<uint64_t>(bytes)); };
-    if (status.dbsizequota() > 0 &&
-        static_cast<double>(status.dbsizeinuse()) > kFullShare * static_cast<double>(status.dbsizequota())) {
+    if (IsNearlyFull(patient)) {
       Add(Severity::kWarning,
           fmt::format("{} uses {} of its quota of {}", NameOf(patient), size(status.dbsizeinuse()),
-                      size(status.dbsizequota())),
+                      size(QuotaOf(patient))),
           "Delete keys and compact, or raise --quota-backend-bytes. When the quota is used up, writes are "
           "refused.");
     }
@@ -126,7 +141,7 @@ class Examination {
       Add(Severity::kWarning,
           fmt::format("the database of {} takes {}, but only {} are in use", NameOf(patient),
                       size(status.dbsize()), size(status.dbsizeinuse())),
-          fmt::format("defrag --endpoints {}", patient.endpoint));
+          fmt::format("defrag --endpoints {}", ShellWord(patient.endpoint)));
     }
     if (entries_behind > kFarBehind) {
       Add(Severity::kWarning, fmt::format("{} is {} entries behind", NameOf(patient), entries_behind),
@@ -143,7 +158,10 @@ class Examination {
         Add(Severity::kWarning, fmt::format("{} reports: {}", NameOf(patient), error), "Check its log.");
       }
     }
-    Certificate(patient);
+    for (const Certificate& certificate : patient.certificates) {
+      if (std::optional<Finding> finding = Examine(certificate, NameOf(patient)))
+        findings_.push_back(*std::move(finding));
+    }
     if (patient.metrics) Machine(patient, *patient.metrics);
     if (patient.metrics) Archive(patient, *patient.metrics);
   }
@@ -154,16 +172,6 @@ class Examination {
   }
 
  private:
-  void Certificate(const Patient& patient) {
-    if (!patient.certificate_left || *patient.certificate_left > kSoon) return;
-    const auto days = std::chrono::duration_cast<hours>(*patient.certificate_left).count() / 24;
-    const bool over = *patient.certificate_left < std::chrono::seconds(0);
-    Add(*patient.certificate_left < kVerySoon ? Severity::kCritical : Severity::kWarning,
-        over ? fmt::format("the certificate of {} has expired", NameOf(patient))
-             : fmt::format("the certificate of {} expires in {} days", NameOf(patient), days),
-        "Replace the certificate file. The member reloads it without a restart.");
-  }
-
   void Machine(const Patient& patient, const Metrics& metrics) {
     const auto slowest = [&metrics](const std::string& name) {
       return metrics.Sum(name + "_count") < kEnough ? std::nullopt : metrics.Quantile(name, 0.99);
@@ -253,12 +261,30 @@ class Examination {
 
 }  // namespace
 
+bool IsNearlyFull(const Patient& patient) {
+  const auto quota = static_cast<double>(QuotaOf(patient));
+  return quota > 0 && static_cast<double>(patient.status.dbsizeinuse()) > kFullShare * quota;
+}
+
+std::optional<Finding> Examine(const Certificate& certificate, std::string_view whose) {
+  if (certificate.left > kSoon) return std::nullopt;
+  const auto days = std::chrono::duration_cast<hours>(certificate.left).count() / 24;
+  const std::string when = certificate.left.count() < 0 ? "has expired"
+                           : days == 0                  ? "expires within a day"
+                                                        : fmt::format("expires in {} days", days);
+  return Finding{certificate.left < kVerySoon ? Severity::kCritical : Severity::kWarning,
+                 fmt::format("{} of {} {}", certificate.what, whose, when),
+                 "Replace it in its file. Members of Kvorum reload it without a restart."};
+}
+
 std::vector<Finding> Examine(const std::vector<Patient>& patients,
-                             const std::vector<etcdserverpb::AlarmMember>& alarms) {
+                             const std::vector<etcdserverpb::AlarmMember>& alarms,
+                             const std::optional<History>& history) {
   const health::ClusterHealth health = HealthOf(patients);
   Examination examination(patients, health);
   examination.Quorum();
   examination.Alarms(alarms);
+  if (history) examination.OldVersions(*history);
   for (size_t i = 0; i < patients.size(); ++i) {
     if (health.members[i].answers) examination.Member(patients[i], health.EntriesBehind(health.members[i]));
   }

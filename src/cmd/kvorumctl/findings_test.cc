@@ -50,8 +50,8 @@ TEST(KvorumctlFindings, ComeWorstFirst) {
 
 TEST(KvorumctlFindings, KnowWhatWearsOut) {
   std::vector<Patient> patients = Healthy(3);
-  patients[0].certificate_left = std::chrono::hours(24 * 20);
-  patients[1].certificate_left = -std::chrono::hours(1);
+  patients[0].certificates = {{"the certificate", std::chrono::hours(24 * 20)}};
+  patients[1].certificates = {{"the certificate", -std::chrono::hours(1)}};
   patients[2].status.set_dbsize(1'000'000'000);
   patients[2].status.set_dbsizeinuse(300'000'000);
   patients[2].status.set_dbsizequota(2'000'000'000);

@@ -9,6 +9,7 @@
 #include "cmd/cli/terminal.h"
 #include "cmd/cli/time_text.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/differences.h"
 #include "cmd/kvorumctl/point.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
@@ -26,7 +27,23 @@ std::string Short(const std::string& value) {
                      value.size());
 }
 
-absl::Status History(Session& session) {
+void PrintChange(Session& session, const Change& change, bool without_value) {
+  const KeyValue& pair = change.event.pair;
+  const bool deleted = change.event.type == Event::Type::kDelete;
+  const char* const verb = deleted ? "deleted" : pair.version == 1 ? "created" : "changed";
+  cli::JsonObject object;
+  object.Add("revision", pair.mod_revision).Text("change", verb);
+  if (change.time) object.Add("unix_seconds", std::chrono::system_clock::to_time_t(*change.time));
+  if (!change.user.empty()) object.Text("user", change.user);
+  if (!deleted && session.json()) object.Text("value", pair.value);
+  session.Say(
+      fmt::format("{:>10}  {:19}  {}{}{}", pair.mod_revision, change.time ? cli::TimeText(*change.time) : "-",
+                  change.user.empty() ? "" : cli::Shown(change.user) + "  ", verb,
+                  deleted || without_value ? "" : "  " + Short(pair.value)),
+      object);
+}
+
+absl::Status ShowHistory(Session& session) {
   if (session.words().size() != 1) return BadArguments("history takes one key");
   KVORUM_ASSIGN_OR_RETURN(const int64_t limit, IntegerOf(session.arguments(), "limit"));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
@@ -35,17 +52,51 @@ absl::Status History(Session& session) {
       HistoryOf(*client, session.words()[0], limit <= 0 ? SIZE_MAX : static_cast<size_t>(limit));
   if (!changes.ok()) return connection->Explain(changes.status());
   if (changes->empty()) return cli::ExitWith(cli::kExitError, "there is no history of this key");
-  for (const Change& change : *changes) {
-    const KeyValue& pair = change.event.pair;
-    const bool deleted = change.event.type == Event::Type::kDelete;
-    fmt::print(session.out, "{:>10}  {:19}  {}{}{}\n", pair.mod_revision,
-               change.time ? cli::TimeText(*change.time) : "-", change.user.empty() ? "" : change.user + "  ",
-               deleted             ? "deleted"
-               : pair.version == 1 ? "created  "
-                                   : "changed  ",
-               deleted ? "" : Short(pair.value));
+  for (size_t i = 0; i < changes->size(); ++i) {
+    const Change& change = (*changes)[i];
+    const Event* const earlier = i + 1 < changes->size() ? &(*changes)[i + 1].event : nullptr;
+    const bool compares = session.IsOn("lines") && earlier != nullptr && change.event.pair.version > 1;
+    const auto lines =
+        compares ? LineDifferences(earlier->pair.value, change.event.pair.value) : std::nullopt;
+    PrintChange(session, change, lines.has_value());
+    if (lines && !session.json()) session.out << Colored(*lines);
   }
   return absl::OkStatus();
+}
+
+void PrintPlanned(Session& session, const KeyValue* now, const KeyValue* then) {
+  cli::JsonObject object;
+  object.Text("key", (now != nullptr ? now : then)->key);
+  std::string text;
+  for (const auto& [sign, name, pair] : {std::tuple('-', "before", now), std::tuple('+', "after", then)}) {
+    if (pair == nullptr) continue;
+    if (session.json()) object.Text(name, pair->value);
+    text += fmt::format("{} {}: {}{}\n", sign, cli::ReadableKey(pair->key), Short(pair->value),
+                        pair->lease == 0 ? "" : fmt::format("  (lease {:016x})", pair->lease));
+  }
+  session.json() ? session.PrintJson(object.text()) : static_cast<void>(session.out << Colored(text));
+}
+
+absl::Status PrintRolledBack(Session& session, const RollbackResult& result, int64_t revision, bool dry_run) {
+  session.Say(
+      fmt::format("{} keys {} rolled back to revision {}{}", result.changed, dry_run ? "would be" : "were",
+                  revision, dry_run && result.changed > 0 ? "; to do it, add --yes" : ""),
+      cli::JsonObject()
+          .Add("changed", result.changed)
+          .Add("revision", revision)
+          .Add("as_of", result.as_of)
+          .Add("dry_run", dry_run));
+  if (dry_run && result.changed > 0) {
+    session.out.flush();
+    cli::PrintNotice(fmt::format("to leave alone what changes from now on: --to {} --as-of {} --yes\n",
+                                 revision, result.as_of));
+  }
+  if (result.conflicts.empty()) return absl::OkStatus();
+  for (const std::string& key : result.conflicts)
+    session.Say("! " + cli::ReadableKey(key), cli::JsonObject().Text("key", key).Add("conflict", true));
+  return cli::ExitWith(
+      cli::kExitError,
+      fmt::format("{} keys were changed in the meantime and not rolled back", result.conflicts.size()));
 }
 
 absl::Status Roll(Session& session) {
@@ -64,40 +115,19 @@ absl::Status Roll(Session& session) {
                           .as_of = as_of};
   uint64_t seen = 0;
   cli::Progress progress("rolled back", cli::Progress::Unit::kKeys);
-  const bool colored = cli::IsTerminal(1);
-  const auto print = [&](char sign, const KeyValue& pair) {
-    const std::string line = fmt::format("{} {}: {}{}", sign, cli::ReadableKey(pair.key), Short(pair.value),
-                                         pair.lease == 0 ? "" : fmt::format("  (lease {:016x})", pair.lease));
-    colored ? fmt::print(session.out, "\x1b[{}m{}\x1b[0m\n", sign == '-' ? 31 : 32, line)
-            : fmt::print(session.out, "{}\n", line);
-  };
   options.on_change = [&](const KeyValue* now, const KeyValue* then) {
     progress.Set(++seen, 0);
-    if (!options.dry_run) return;
-    if (now != nullptr) print('-', *now);
-    if (then != nullptr) print('+', *then);
+    if (options.dry_run) PrintPlanned(session, now, then);
   };
   options.on_left_out = [&](const KeyValue& then) {
-    fmt::print(session.out, "~ {}: left out, because its lease has ended\n", cli::ReadableKey(then.key));
+    session.Say(fmt::format("~ {}: left out, because its lease has ended", cli::ReadableKey(then.key)),
+                cli::JsonObject().Text("key", then.key).Add("left_out", true));
   };
   const absl::StatusOr<RollbackResult> result = Rollback(*client, keys, revision, options);
-  if (!result.ok()) return connection->Explain(result.status());
-  if (options.dry_run) {
-    fmt::print(session.out, "{} keys would be rolled back to revision {}{}\n", result->changed, revision,
-               result->changed > 0 ? "; to do it, add --yes" : "");
-    if (result->changed > 0) {
-      session.out.flush();
-      fmt::print(stderr, "to leave alone what changes from now on: --to {} --as-of {} --yes\n", revision,
-                 result->as_of);
-    }
-    return absl::OkStatus();
-  }
-  fmt::print(session.out, "{} keys were rolled back to revision {}\n", result->changed, revision);
-  if (result->conflicts.empty()) return absl::OkStatus();
-  for (const std::string& key : result->conflicts) fmt::print(session.out, "! {}\n", cli::ReadableKey(key));
-  return cli::ExitWith(
-      cli::kExitError,
-      fmt::format("{} keys were changed in the meantime and not rolled back", result->conflicts.size()));
+  if (result.ok()) return PrintRolledBack(session, *result, revision, options.dry_run);
+  const absl::Status error = connection->Explain(result.status());
+  if (options.dry_run || seen == 0) return error;
+  return cli::WithAdvice(error, "Some keys may have been rolled back. Run the command again for the rest.");
 }
 
 }  // namespace
@@ -136,9 +166,11 @@ std::vector<Command> HistoryCommands() {
        .summary = "Shows the changes to a key, newest first: revision, time, user and value",
        .example = "history config/nginx",
        .group = Group::kKeys,
-       .flags = {{"limit", "100", "Maximum number of changes to show (0: all)"}},
+       .flags = {{"limit", "100", "Maximum number of changes to show (0: all)"},
+                 {"lines", "false", "Show the lines that each change has added and removed", true}},
        .is_long = true,
-       .run = &History},
+       .output = Output::kText,
+       .run = &ShowHistory},
       {.name = "rollback",
        .usage = "PREFIX",
        .summary = "Restores keys to an earlier state, except those that others change in the meantime",
@@ -150,6 +182,7 @@ std::vector<Command> HistoryCommands() {
                   "The revision that a preview has named: keys that have changed since are left alone"},
                  {"exact", "false", "Only this key, not all keys that begin with it", true},
                  {"max-txn-ops", "64", "Maximum number of keys per transaction"}},
+       .output = Output::kText,
        .run = &Roll},
   };
 }

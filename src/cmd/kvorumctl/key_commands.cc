@@ -1,15 +1,13 @@
 #include <charconv>
 #include <ostream>
 
-#include "absl/strings/escaping.h"
-#include "base/go_json.h"
 #include "base/status.h"
-#include "base/utf8.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/key_output.h"
 #include "cmd/kvorumctl/key_requests.h"
 #include "cmd/kvorumctl/key_tree.h"
+#include "config/go_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 
@@ -55,22 +53,12 @@ absl::StatusOr<RangeResponse> ReadStream(cli::Connection& connection,
 
 /// `{"key":"a","value":"text"}`, a line for each pair; what is no text stands in base64 under another name.
 void PrintTextJson(Session& session, const RangeResponse& response) {
-  const auto field = [](std::string& line, const char* name, const std::string& bytes) {
-    if (IsUtf8(bytes)) {
-      line += fmt::format("\"{}\":", name);
-      AppendJsonString(line, bytes);
-    } else {
-      line += fmt::format("\"{}_base64\":\"{}\"", name, absl::Base64Escape(bytes));
-    }
-  };
   for (const mvccpb::KeyValue& pair : response.kvs()) {
-    std::string line = "{";
-    field(line, "key", pair.key());
-    line += ",";
-    field(line, "value", pair.value());
-    fmt::print(session.out, "{},\"create_revision\":{},\"mod_revision\":{},\"version\":{}{}}}\n", line,
-               pair.create_revision(), pair.mod_revision(), pair.version(),
-               pair.lease() == 0 ? "" : fmt::format(",\"lease\":\"{:x}\"", pair.lease()));
+    cli::JsonObject object;
+    object.Text("key", pair.key()).Text("value", pair.value()).Add("create_revision", pair.create_revision());
+    object.Add("mod_revision", pair.mod_revision()).Add("version", pair.version());
+    if (pair.lease() != 0) object.Text("lease", fmt::format("{:x}", pair.lease()));
+    session.PrintJson(object.text());
   }
 }
 
@@ -91,6 +79,9 @@ absl::Status PrintAs(Session& session, const std::string& output, const RangeRes
 
 absl::Status Get(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const etcdserverpb::RangeRequest request, GetRequest(session.arguments()));
+  if (!session.Text("output").empty() && session.Text("write-out") != "simple" &&
+      session.Text("write-out") != session.Text("output"))
+    return BadArguments("--output and --write-out contradict each other");
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   KVORUM_ASSIGN_OR_RETURN(const RangeResponse response,
                           session.IsOn("stream")
@@ -109,11 +100,44 @@ absl::Status Get(Session& session) {
                                  .fields = [&] { PrintFields(session, response); }});
 }
 
+/// The lease for --ttl: "30" or "5m".
+absl::StatusOr<int64_t> GrantFor(Session& session) {
+  const Arguments& arguments = session.arguments();
+  if (arguments.IsGiven("lease") || arguments.IsOn("ignore-lease"))
+    return BadArguments("--ttl cannot be used with --lease or --ignore-lease");
+  const std::string& text = arguments.Text("ttl");
+  const auto ttl =
+      config::ParseDuration(text.find_first_not_of("0123456789") == std::string::npos ? text + "s" : text);
+  if (!ttl || ttl->count() <= 0)
+    return BadArguments("--ttl takes seconds or a duration above 0, such as 30 or 5m");
+  etcdserverpb::LeaseGrantRequest request;
+  request.set_ttl(std::chrono::ceil<std::chrono::seconds>(*ttl).count());
+  KVORUM_ASSIGN_OR_RETURN(const auto lease, session.Write<etcdserverpb::LeaseGrantResponse>(
+                                                "/etcdserverpb.Lease/LeaseGrant", request));
+  if (lease.ttl() > request.ttl())
+    cli::PrintNotice(fmt::format("Warning: the shortest TTL of this cluster is {}s\n", lease.ttl()));
+  return lease.id();
+}
+
 absl::Status Put(Session& session) {
-  KVORUM_ASSIGN_OR_RETURN(const etcdserverpb::PutRequest request, PutRequest(session.arguments(), true));
-  KVORUM_ASSIGN_OR_RETURN(const auto response,
-                          session.Write<etcdserverpb::PutResponse>("/etcdserverpb.KV/Put", request));
-  return ShowKeys(session, response);
+  KVORUM_ASSIGN_OR_RETURN(etcdserverpb::PutRequest request, PutRequest(session.arguments(), true));
+  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
+  const bool has_ttl = session.arguments().IsGiven("ttl");
+  if (has_ttl) {
+    KVORUM_ASSIGN_OR_RETURN(const int64_t lease, GrantFor(session));
+    request.set_lease(lease);
+  }
+  const auto response = connection->cluster()->Await<etcdserverpb::PutResponse>(
+      "/etcdserverpb.KV/Put", request,
+      connection->OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kNo));
+  if (response.ok()) return ShowKeys(session, *response);
+  if (has_ttl && !client::MayHaveHappened(response.status())) {
+    etcdserverpb::LeaseRevokeRequest unused;
+    unused.set_id(request.lease());
+    connection->Write<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", unused)
+        .IgnoreError();
+  }
+  return connection->Explain(response.status());
 }
 
 absl::Status Delete(Session& session) {
@@ -144,6 +168,8 @@ absl::Status Compact(Session& session) {
 }  // namespace
 
 std::vector<Command> KeyCommands() {
+  std::vector<CommandFlag> put_flags = PutFlags();
+  put_flags.push_back({"ttl", "", "Delete the key after so many seconds, or a duration such as 5m"});
   return {
       {.name = "get",
        .usage = "KEY [END]",
@@ -158,7 +184,7 @@ std::vector<Command> KeyCommands() {
        .summary = "Writes a key; reads the value from standard input if VALUE is missing",
        .example = "put config/color blue",
        .group = Group::kKeys,
-       .flags = PutFlags(),
+       .flags = std::move(put_flags),
        .run = &Put},
       {.name = "del",
        .usage = "KEY [END]",

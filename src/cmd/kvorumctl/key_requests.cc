@@ -1,14 +1,15 @@
 #include "cmd/kvorumctl/key_requests.h"
 
+#include <array>
+#include <cerrno>
 #include <chrono>
+#include <cstring>
 #include <iostream>
-#include <iterator>
 #include <string>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "base/prefix.h"
-#include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/session.h"
@@ -89,6 +90,24 @@ absl::Status SetRevisions(const Arguments& arguments, RangeRequest* request) {
                  &RangeRequest::set_min_mod_revision, &RangeRequest::set_max_mod_revision);
 }
 
+/// All of standard input, unless no request can hold it.
+absl::StatusOr<std::string> ReadValue(const Arguments& arguments) {
+  const size_t max_bytes = cli::MaxRequestBytes(arguments, cli::ProcessEnvironment());
+  std::string value;
+  for (std::array<char, 64 << 10> piece{};
+       std::cin.read(piece.data(), piece.size()) || std::cin.gcount() > 0;) {
+    value.append(piece.data(), static_cast<size_t>(std::cin.gcount()));
+    if (value.size() > max_bytes) {
+      return cli::ExitWith(
+          cli::kExitError,
+          fmt::format("standard input has more than the {} bytes of --max-request-bytes", max_bytes));
+    }
+  }
+  if (std::cin.bad())
+    return cli::ExitWith(cli::kExitError, fmt::format("read standard input: {}", strerror(errno)));
+  return value;
+}
+
 }  // namespace
 
 absl::StatusOr<bool> IsSerializable(const std::string& consistency) {
@@ -166,7 +185,7 @@ absl::StatusOr<etcdserverpb::PutRequest> PutRequest(const Arguments& arguments, 
   } else if (words.size() > 1) {
     request.set_value(words[1]);
   } else if (may_read) {
-    request.set_value(std::string(std::istreambuf_iterator<char>(std::cin), {}));
+    KVORUM_ASSIGN_OR_RETURN(*request.mutable_value(), ReadValue(arguments));
     if (request.value().empty()) return BadArguments(kUsage);
   } else {
     return BadArguments(kUsage);
@@ -195,7 +214,7 @@ absl::StatusOr<etcdserverpb::DeleteRangeRequest> DeleteRequest(const Arguments& 
   KVORUM_RETURN_IF_ERROR(SetRange(arguments, &request));
   request.set_prev_kv(arguments.IsOn("prev-kv"));
   if (arguments.rest().size() > 1 && !arguments.IsOn("range")) {
-    PrintError(fmt::format(
+    cli::PrintNotice(fmt::format(
         "Warning: Keys between {} and {} will be deleted. Please interrupt the command within next "
         "2 seconds to cancel. You can provide `--range` flag to avoid the delay.\n",
         Quoted(arguments.rest()[0]), Quoted(arguments.rest()[1])));

@@ -4,7 +4,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "base/status.h"
-#include "client/reopened_stream.h"
+#include "client/renewer.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/go_json.h"
@@ -15,6 +15,8 @@ namespace kvorum::ctl {
 namespace {
 
 using etcdserverpb::LeaseKeepAliveResponse;
+
+constexpr std::chrono::seconds kFirstRenewalPatience(60);
 
 absl::StatusOr<int64_t> LeaseOf(Session& session, std::string_view usage) {
   if (session.words().size() != 1) return BadArguments(usage);
@@ -96,7 +98,7 @@ absl::Status TimeToLive(Session& session) {
     fmt::print(session.out, "lease {:016x} granted with TTL({}s), remaining({}s)", response->id(),
                response->grantedttl(), response->ttl());
     if (session.IsOn("keys"))
-      fmt::print(session.out, ", attached keys([{}])", absl::StrJoin(response->keys(), " "));
+      fmt::print(session.out, ", attached keys([{}])", cli::Shown(absl::StrJoin(response->keys(), " ")));
     session.out << '\n';
   };
   const auto fields = [&] {
@@ -161,81 +163,35 @@ absl::Status ShowRenewal(Session& session, const LeaseKeepAliveResponse& respons
                                      }});
 }
 
-/// Renews a lease, once or as long as it lives, and hands each answer over. On the connection's thread.
-class Renewing : public std::enable_shared_from_this<Renewing> {
- public:
-  /// Whether it goes on.
-  using OnAnswer = std::function<bool(const LeaseKeepAliveResponse& response)>;
-  Renewing(cli::Connection& connection, int64_t id, OnAnswer on_answer)
-      : cluster_(connection.cluster()), on_answer_(std::move(on_answer)) {
-    request_.set_id(id);
-  }
-
-  /// Returns when an answer ends it; with an error where no server takes it.
-  absl::Status Run() {
-    cluster_->loop().Post([self = shared_from_this()] { self->Open(); });
-    absl::Status status = ended_.Wait();
-    cluster_->Stop();
-    return status;
-  }
-
- private:
-  void Open() {
-    client::ReopenedStream::Callbacks callbacks;
-    callbacks.on_open = [this] { return request_.SerializeAsString(); };
-    callbacks.on_message = [this](std::string_view message) { OnMessage(message); };
-    callbacks.on_break = [this](const absl::Status& status) {
-      if (absl::IsUnavailable(status) || absl::IsCancelled(status) || status.ok()) return true;
-      End(status);
-      return false;
-    };
-    stream_ = std::make_shared<client::ReopenedStream>(cluster_, "/etcdserverpb.Lease/LeaseKeepAlive",
-                                                       std::move(callbacks));
-    stream_->Open();
-  }
-
-  void OnMessage(std::string_view message) {
-    LeaseKeepAliveResponse response;
-    if (ended_.IsSet() || !response.ParseFromArray(message.data(), static_cast<int>(message.size()))) return;
-    if (!on_answer_(response)) return End(absl::OkStatus());
-    cluster_->loop().PostAfter(std::chrono::seconds(response.ttl()) / 3, [self = shared_from_this()] {
-      if (!self->ended_.IsSet()) self->stream_->Send(self->request_.SerializeAsString());
-    });
-  }
-
-  void End(const absl::Status& status) {
-    stream_->End();
-    ended_.Set(status);
-  }
-
-  const std::shared_ptr<client::Cluster> cluster_;
-  etcdserverpb::LeaseKeepAliveRequest request_;
-  const OnAnswer on_answer_;
-  std::shared_ptr<client::ReopenedStream> stream_;
-  cli::Ending ended_;
-};
-
 absl::Status KeepAlive(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const int64_t id,
                           LeaseOf(session, "lease keep-alive command needs lease ID as argument"));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const bool once = session.IsOn("once");
-  absl::Status shown;
-  bool over = false;
-  const absl::Status renewed =
-      std::make_shared<Renewing>(*connection, id, [&](const LeaseKeepAliveResponse& response) {
-        over = response.ttl() <= 0;
-        if (!over) shown = ShowRenewal(session, response);
-        session.out.flush();
-        return !over && !once && shown.ok();
-      })->Run();
-  if (!renewed.ok()) return AsConnectionError(connection->Explain(renewed));
-  if (!shown.ok() || !over) return shown;
-  if (once) return cli::ExitWith(cli::kExitBadConnection, "etcdserver: requested lease not found");
-  if (session.format() == cli::Format::kSimple) {
-    fmt::print(session.out, "lease {:016x} expired or revoked.\n", id);
-  }
-  return absl::OkStatus();
+  cli::Ending end;
+  client::Renewer::Callbacks callbacks;
+  callbacks.on_renewed = [&](const LeaseKeepAliveResponse& response) {
+    if (end.IsSet()) return;
+    absl::Status shown = ShowRenewal(session, response);
+    shown.Update(session.Flush());
+    if (once || !shown.ok()) end.Set(shown);
+  };
+  callbacks.on_lost = [&](const absl::Status& why) {
+    if (!absl::IsNotFound(why) || once) return end.Set(AsConnectionError(why));
+    const bool is_simple = session.format() == cli::Format::kSimple;
+    if (is_simple) fmt::print(session.out, "lease {:016x} expired or revoked.\n", id);
+    end.Set(is_simple ? cli::ExitWith(cli::kExitBadConnection, "") : AsConnectionError(why));
+  };
+  // Nobody knows how much time it has left before the first answer.
+  const auto patience = once ? connection->settings().command_timeout
+                             : std::max<std::chrono::nanoseconds>(connection->settings().command_timeout,
+                                                                  kFirstRenewalPatience);
+  const auto renewer =
+      client::Renewer::Start(connection->cluster(), id, SystemClock().Now() + patience, std::move(callbacks));
+  absl::Status status = end.Wait();
+  renewer->End();
+  connection->cluster()->Stop();
+  return status;
 }
 
 }  // namespace

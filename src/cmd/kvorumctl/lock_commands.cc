@@ -1,13 +1,17 @@
+#include <csignal>
+#include <stop_token>
 #include <thread>
 
+#include "absl/strings/match.h"
+#include "absl/synchronization/mutex.h"
 #include "base/status.h"
-#include "client/client_impl.h"
-#include "client/watcher.h"
+#include "client/observer.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/key_output.h"
 #include "cmd/kvorumctl/point.h"
 #include "cmd/kvorumctl/process.h"
+#include "config/go_text.h"
 #include "fmt/format.h"
 #include "kvorum/lock.h"
 #include "lock/queue_place.h"
@@ -17,63 +21,133 @@ namespace {
 
 constexpr std::chrono::seconds kElectionTtl(60);
 
-/// A place in a queue, and what ends it: a signal, or the lease's end.
-class Holding {
+/// A place in a queue, and what ends it: a signal, the end of a program, or its loss. Shared with the threads
+/// that tell of these.
+class Holding : public std::enable_shared_from_this<Holding> {
  public:
-  /// `lost`: what is said where the lease ends first.
-  Holding(Session& session, cli::Connection& connection, const Signals& signals, const char* lost)
-      : session_(session), lost_(lost), client_(ClientOf(connection)) {
-    // The process ends with the command; until then this thread waits.
-    std::thread([turn = turn_, over = over_, signals] {
-      signals.Wait();
-      turn->Set(cli::ExitWith(cli::kExitError, "context canceled"));
-      over->Set(absl::OkStatus());
-    }).detach();
-  }
+  Holding(Session& session, cli::Connection& connection) : session_(session), client_(ClientOf(connection)) {}
 
-  /// Waits for its turn.
-  absl::Status Acquire(const std::string& name, std::chrono::seconds ttl, const std::string& value) {
-    Lock::Acquire(*client_, name, ttl, value).Then([this](absl::StatusOr<Lock> lock) {
-      if (!lock.ok()) return turn_->Set(cli::ExitWith(cli::kExitError, std::string(lock.status().message())));
-      lock_ = std::make_unique<Lock>(*std::move(lock));
-      lock_->OnLost([over = over_, lost = lost_] { over->Set(cli::ExitWith(cli::kExitError, lost)); });
-      turn_->Set(absl::OkStatus());
-    });
-    return turn_->Wait();
+  /// Waits for its turn. `lost`: what is said if it is lost later.
+  absl::Status Acquire(const Signals& signals, std::chrono::seconds ttl, const std::string& value,
+                       const char* lost) {
+    signals.Handle(std::bind_front(&Holding::OnSignal, shared_from_this()));
+    absl::StatusOr<Lock> lock =
+        Lock::Acquire(*client_, session_.words()[0], ttl, value, stop_.get_token()).Wait();
+    if (!lock.ok()) return cli::ExitWith(cli::kExitError, std::string(lock.status().message()));
+    lock_ = std::make_unique<Lock>(*std::move(lock));
+    lock_->OnLost(
+        [self = shared_from_this(), lost] { self->over_.Set(cli::ExitWith(cli::kExitError, lost)); });
+    return absl::OkStatus();
   }
 
   /// Prints the key as `get` does, and holds it until something ends that.
   absl::Status Hold() {
-    etcdserverpb::RangeRequest request;
-    request.set_key(lock_->key());
-    KVORUM_ASSIGN_OR_RETURN(const auto response,
-                            session_.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", request));
-    if (response.kvs().empty()) return cli::ExitWith(cli::kExitError, "lock lost on init");
-    KVORUM_RETURN_IF_ERROR(ShowKeys(session_, response));
-    session_.out.flush();
-    KVORUM_RETURN_IF_ERROR(over_->Wait());
-    Release();
+    absl::Status status = PrintKey();
+    if (status.ok()) status = over_.Wait();
+    status.Update(Release());
+    return status;
+  }
+
+  /// Holds it while a program runs. With `patience`, a loss ends the program: SIGTERM, and after so long
+  /// SIGKILL.
+  absl::Status Run(const std::vector<std::string>& words, std::optional<std::chrono::nanoseconds> patience) {
+    absl::Status status = Start(words, patience.has_value());
+    if (status.ok()) status = Await(patience);
+    // The watch of its key may not have told yet.
+    const absl::StatusOr<etcdserverpb::RangeResponse> key = ReadKey();
+    const bool is_lost = !lock_->held() || (key.ok() && key->kvs().empty());
+    const absl::Status released = Release();
+    if (!released.ok()) cli::PrintNotice(fmt::format("Warning: {}\n", std::string(released.message())));
+    if (!is_lost) return status;
+    return cli::ExitWith(
+        std::max<int>(cli::ExitStatusOf(status), cli::kExitError),
+        fmt::format("the lock was lost{}{}", status.ok() ? "" : "; ", std::string(status.message())));
+  }
+
+ private:
+  void OnSignal(Signals::Signal signal) {
+    const absl::MutexLock lock(&mutex_);
+    if (program_ == 0) {
+      stop_.request_stop();
+      over_.Set(absl::OkStatus());
+    } else if (program_ < 0 || !signal.by_terminal) {
+      kill(program_, signal.number);
+    }
+  }
+
+  absl::Status Start(const std::vector<std::string>& words, bool own_group) {
+    const absl::MutexLock lock(&mutex_);
+    if (over_.IsSet()) return cli::ExitWith(cli::kExitError, "context canceled");
+    KVORUM_ASSIGN_OR_RETURN(
+        const pid_t program,
+        StartProgram(words, {.variables = {"ETCD_LOCK_KEY=" + lock_->key(),
+                                           fmt::format("ETCD_LOCK_REV={}", lock_->fencing_token())},
+                             .own_group = own_group}));
+    program_ = own_group ? -program : program;
+    std::thread([self = shared_from_this(), program] {
+      self->exit_.Set(AwaitProgram(program));
+      self->over_.Set(absl::OkStatus());
+    }).detach();
     return absl::OkStatus();
   }
 
-  /// Gives it back, before the program ends: with its lease the key goes.
-  void Release() {
-    etcdserverpb::LeaseRevokeRequest request;
-    request.set_id(lock_->lease());
-    session_.Write<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", request)
-        .status()
-        .IgnoreError();
+  absl::Status Await(std::optional<std::chrono::nanoseconds> patience) {
+    if (!over_.Wait().ok()) {
+      cli::PrintNotice(
+          fmt::format("Warning: the lock is lost, and another may hold it; {}\n",
+                      patience ? "stopping the program" : "the program runs on (see --stop-when-lost)"));
+      if (patience) StopGroup(*patience);
+    }
+    absl::Status status = exit_.Wait();
+    const absl::MutexLock lock(&mutex_);
+    program_ = 0;
+    return status;
   }
 
-  const Lock& lock() const { return *lock_; }
+  /// What the program has started may outlive it.
+  void StopGroup(std::chrono::nanoseconds patience) {
+    const auto send = [this](int number) {
+      const absl::MutexLock lock(&mutex_);
+      return kill(program_, number) == 0;
+    };
+    const MonotonicTime end = SystemClock().Now() + patience;
+    bool runs = send(SIGTERM);
+    for (; runs && SystemClock().Now() < end; runs = send(0)) cli::Pause(std::chrono::milliseconds(20));
+    if (runs) send(SIGKILL);
+  }
 
- private:
+  absl::StatusOr<etcdserverpb::RangeResponse> ReadKey() {
+    etcdserverpb::RangeRequest request;
+    request.set_key(lock_->key());
+    return session_.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", request);
+  }
+
+  absl::Status PrintKey() {
+    KVORUM_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse response, ReadKey());
+    if (response.kvs().empty()) return cli::ExitWith(cli::kExitError, "lock lost on init");
+    KVORUM_RETURN_IF_ERROR(ShowKeys(session_, response));
+    return session_.Flush();
+  }
+
+  /// Before the process ends: with its lease the key goes. That can be repeated like a read.
+  absl::Status Release() {
+    etcdserverpb::LeaseRevokeRequest request;
+    request.set_id(lock_->lease());
+    const absl::Status status =
+        session_.Read<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", request).status();
+    if (status.ok() || absl::StrContains(status.message(), "lease not found")) return absl::OkStatus();
+    return cli::ExitWith(cli::kExitError, fmt::format("others have to wait until the lease ends: {}",
+                                                      std::string(status.message())));
+  }
+
   Session& session_;
-  const char* const lost_;
-  const std::shared_ptr<cli::Ending> turn_ = std::make_shared<cli::Ending>();
-  const std::shared_ptr<cli::Ending> over_ = std::make_shared<cli::Ending>();
-  std::unique_ptr<Client> client_;
+  const std::unique_ptr<Client> client_;
   std::unique_ptr<Lock> lock_;
+  std::stop_source stop_;
+  cli::Ending over_;  // OK unless it was lost first
+  cli::Ending exit_;  // of the program
+  absl::Mutex mutex_;
+  pid_t program_ ABSL_GUARDED_BY(mutex_) = 0;  // as kill() takes it: negative for a group
 };
 
 absl::Status LockCommand(Session& session) {
@@ -81,70 +155,64 @@ absl::Status LockCommand(Session& session) {
   if (words.empty())
     return BadArguments("lock takes a lock name argument and an optional command to execute");
   KVORUM_ASSIGN_OR_RETURN(const int64_t ttl, IntegerOf(session.arguments(), "ttl"));
+  const bool stops = session.IsOn("stop-when-lost");
+  const std::optional<std::chrono::nanoseconds> patience = config::ParseDuration(session.Text("kill-after"));
+  if (!patience || patience->count() < 0) return BadArguments("--kill-after takes a duration, such as 10s");
+  if (session.arguments().IsGiven("kill-after") && !stops)
+    return BadArguments("--kill-after needs --stop-when-lost");
+  KVORUM_RETURN_IF_ERROR(session.Configure().status());  // Ctrl-C ends the question for a password
   const Signals signals;
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  Holding holding(session, *connection, signals, "session expired");
-  KVORUM_RETURN_IF_ERROR(holding.Acquire(words[0], std::chrono::seconds(ttl), ""));
-  if (words.size() == 1) return holding.Hold();
-  absl::Status ended = RunProgram({words.begin() + 1, words.end()},
-                                  {"ETCD_LOCK_KEY=" + holding.lock().key(),
-                                   fmt::format("ETCD_LOCK_REV={}", holding.lock().fencing_token())});
-  holding.Release();
-  return ended;
+  const auto holding = std::make_shared<Holding>(session, *connection);
+  KVORUM_RETURN_IF_ERROR(holding->Acquire(signals, std::chrono::seconds(ttl), "", "session expired"));
+  if (words.size() == 1) return holding->Hold();
+  return holding->Run({words.begin() + 1, words.end()}, stops ? patience : std::nullopt);
 }
 
-absl::Status Campaign(Session& session) {
-  const Signals signals;
-  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  Holding holding(session, *connection, signals, "elect: session expired");
-  KVORUM_RETURN_IF_ERROR(holding.Acquire(session.words()[0], kElectionTtl, session.words()[1]));
-  return holding.Hold();
+absl::Status Campaign(Session& session, cli::Connection& connection, const Signals& signals) {
+  const auto holding = std::make_shared<Holding>(session, connection);
+  KVORUM_RETURN_IF_ERROR(
+      holding->Acquire(signals, kElectionTtl, session.words()[1], "elect: session expired"));
+  return holding->Hold();
 }
 
 /// Shows each leader, and each of its proposals, until a signal.
-absl::Status Observe(Session& session) {
-  const Signals signals;
-  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  const std::string prefix = session.words()[0] + "/";
-  const etcdserverpb::RangeRequest oldest = lock::OldestUnder(prefix);
-  KVORUM_ASSIGN_OR_RETURN(const auto first,
-                          session.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", oldest));
-  struct Shown {
-    std::string key;
-    int64_t revision = 0;
-  };
-  const auto shown = std::make_shared<Shown>();
-  const auto show = [&session, shown](const etcdserverpb::RangeResponse& response) {
-    if (response.kvs().empty()) return;
+absl::Status Observe(Session& session, cli::Connection& connection, const Signals& signals) {
+  const etcdserverpb::RangeRequest oldest = lock::OldestUnder(session.words()[0] + "/");
+  // A wrong endpoint is an error, not a wait.
+  KVORUM_RETURN_IF_ERROR(
+      connection.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", oldest).status());
+  const auto end = std::make_shared<cli::Ending>();
+  mvccpb::KeyValue shown;
+  const auto show = [&](const etcdserverpb::RangeResponse& response) {
     const mvccpb::KeyValue& leader = response.kvs(0);
-    if (leader.key() == shown->key && leader.mod_revision() == shown->revision) return;
-    *shown = {leader.key(), leader.mod_revision()};
-    ShowKeys(session, response).IgnoreError();
-    session.out.flush();
+    const bool is_same = leader.key() == shown.key() && leader.create_revision() == shown.create_revision();
+    if (is_same && leader.mod_revision() <= shown.mod_revision()) return;
+    shown = leader;
+    absl::Status status = ShowKeys(session, response);
+    status.Update(session.Flush());
+    if (!status.ok()) end->Set(status);
   };
-  show(first);
-  // Whatever changes in the queue, the oldest key is looked at again.
-  etcdserverpb::WatchCreateRequest watch;
-  watch.set_key(oldest.key());
-  watch.set_range_end(oldest.range_end());
-  watch.set_start_revision(first.header().revision() + 1);
-  client::Watcher::Callbacks callbacks;
-  callbacks.on_response = [connection, oldest, show](etcdserverpb::WatchResponse&) {
-    connection->cluster()->Call("/etcdserverpb.KV/Range", oldest.SerializeAsString(),
-                                SystemClock().Now() + connection->settings().command_timeout,
-                                client::Repeat::kYes, [show](const absl::StatusOr<std::string>& encoded) {
-                                  etcdserverpb::RangeResponse response;
-                                  if (encoded.ok() && response.ParseFromString(*encoded)) show(response);
-                                });
+  client::Observer::Callbacks callbacks;
+  callbacks.on_state = [&](const absl::StatusOr<etcdserverpb::RangeResponse>& state) {
+    if (!state.ok()) return end->Set(connection.Explain(state.status()));
+    if (!state->kvs().empty()) show(*state);
   };
-  callbacks.on_error = [](const absl::Status&) {};
-  const auto watcher =
-      std::make_shared<client::Watcher>(connection->cluster(), std::move(watch), std::move(callbacks));
-  connection->cluster()->loop().Post([watcher] { watcher->Begin(); });
-  signals.Wait();
-  watcher->End();
-  connection->cluster()->Stop();
-  return absl::OkStatus();
+  callbacks.on_event = [&](const etcdserverpb::ResponseHeader& header, const mvccpb::Event& event) {
+    if (event.kv().key() != shown.key() || event.kv().create_revision() != shown.create_revision()) return;
+    etcdserverpb::RangeResponse proposal;
+    *proposal.mutable_header() = header;
+    *proposal.add_kvs() = event.kv();
+    show(proposal);
+  };
+  const auto observer = std::make_shared<client::Observer>(
+      connection.cluster(), oldest, connection.settings().command_timeout, std::move(callbacks));
+  observer->Begin();
+  signals.Handle([end](Signals::Signal) { end->Set(absl::OkStatus()); });
+  absl::Status status = end->Wait();
+  observer->End();
+  connection.cluster()->Stop();
+  return status;
 }
 
 absl::Status Elect(Session& session) {
@@ -155,7 +223,10 @@ absl::Status Elect(Session& session) {
   }
   if (words == 1 && !listens) return BadArguments("no proposal argument but -l not set");
   if (words == 2 && listens) return BadArguments("proposal given but -l is set");
-  return listens ? Observe(session) : Campaign(session);
+  KVORUM_RETURN_IF_ERROR(session.Configure().status());
+  const Signals signals;
+  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
+  return listens ? Observe(session, *connection, signals) : Campaign(session, *connection, signals);
 }
 
 }  // namespace
@@ -167,7 +238,10 @@ std::vector<Command> LockCommands() {
        .summary = "Holds a lock until the program ends, or until you interrupt the command",
        .example = "lock nightly -- backup --all",
        .group = Group::kConcurrency,
-       .flags = {{"ttl", "10", "Seconds until the lock is released if this process dies"}},
+       .flags = {{"ttl", "10", "Seconds until the lock is released if this process dies"},
+                 {"stop-when-lost", "false",
+                  "If the lock is lost, send SIGTERM to the program and to all it has started", true},
+                 {"kill-after", "5s", "How long after that SIGKILL follows"}},
        .run = &LockCommand},
       {.name = "elect",
        .usage = "NAME [PROPOSAL]",

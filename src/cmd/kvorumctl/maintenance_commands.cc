@@ -2,10 +2,10 @@
 
 #include "absl/strings/str_join.h"
 #include "base/clock.h"
-#include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/endpoints.h"
+#include "cmd/kvorumctl/members.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 
@@ -69,12 +69,13 @@ absl::Status Defragment(Session& session) {
         "/etcdserverpb.Maintenance/Defragment", etcdserverpb::DefragmentRequest());
     const std::string took = FormatDuration(SystemClock().Now() - begin);
     if (response.ok()) {
-      fmt::print(session.out, "Finished defragmenting etcd member[{}]. took {}\n", endpoint, took);
+      fmt::print(session.out, "Finished defragmenting etcd member[{}]. took {}\n", cli::Shown(endpoint),
+                 took);
       session.out.flush();
     } else {
       failed = true;
-      PrintError(fmt::format("Failed to defragment etcd member[{}]. took {}. ({})\n", endpoint, took,
-                             std::string(response.status().message())));
+      cli::PrintNotice(fmt::format("Failed to defragment etcd member[{}]. took {}. ({})\n", endpoint, took,
+                                   std::string(response.status().message())));
     }
   }
   return failed ? cli::ExitWith(cli::kExitError, "") : absl::OkStatus();
@@ -82,7 +83,7 @@ absl::Status Defragment(Session& session) {
 
 absl::Status MoveLeader(Session& session) {
   if (session.words().size() != 1) return BadArguments("move-leader command needs 1 argument");
-  KVORUM_ASSIGN_OR_RETURN(const uint64_t target, IdFrom(IdOf::kMember, session.words()[0], "{}"));
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t target, MemberFrom(session, session.words()[0], "{}"));
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   for (const std::string& endpoint : settings->cluster.endpoints) {
     KVORUM_ASSIGN_OR_RETURN(const auto status, StatusOf(session, endpoint));

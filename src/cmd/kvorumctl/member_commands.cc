@@ -3,10 +3,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/shell_word.h"
 #include "base/status.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/go_json.h"
 #include "cmd/kvorumctl/key_requests.h"
+#include "cmd/kvorumctl/members.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 
@@ -15,7 +17,7 @@ namespace {
 
 absl::StatusOr<uint64_t> MemberOf(Session& session) {
   if (session.words().size() != 1) return BadArguments("member ID is not provided");
-  return IdFrom(IdOf::kMember, session.words()[0], "bad member ID arg ({}), expecting ID in Hex");
+  return MemberFrom(session, session.words()[0], "bad member ID arg ({}), expecting ID in Hex");
 }
 
 template <typename Request>
@@ -29,6 +31,12 @@ absl::Status ShowChange(Session& session, const Response& response, const std::s
   return session.Show(response,
                       {.simple = [&] { session.out << simple; },
                        .json = [&] { return GoJson(response, session.hex() ? Ids::kHex : Ids::kNumbers); }});
+}
+
+/// In double quotes as etcdctl has it, if a shell takes that for the same text.
+std::string SettingText(const std::string& text) {
+  std::string quoted = Quoted(text);
+  return quoted.find_first_of("\\$`!") == std::string::npos ? quoted : ShellWord(text);
 }
 
 absl::Status Add(Session& session) {
@@ -61,8 +69,8 @@ absl::Status Add(Session& session) {
                                 "ETCD_NAME={}\nETCD_INITIAL_CLUSTER={}\nETCD_INITIAL_ADVERTISE_PEER_URLS={}\n"
                                 "ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
                                 response.member().id(), response.member().islearner() ? " as learner " : " ",
-                                response.header().cluster_id(), Quoted(words[0]),
-                                Quoted(absl::StrJoin(cluster, ",")), Quoted(urls)));
+                                response.header().cluster_id(), SettingText(words[0]),
+                                SettingText(absl::StrJoin(cluster, ",")), SettingText(urls)));
 }
 
 absl::Status Remove(Session& session) {
@@ -106,15 +114,13 @@ absl::Status List(Session& session) {
   request.set_linearizable(!serializable);
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Read<etcdserverpb::MemberListResponse>(
                                                    "/etcdserverpb.Cluster/MemberList", request));
-  std::vector<std::vector<std::string>> rows;
+  Rows rows;
   for (const etcdserverpb::Member& member : response.members()) {
     rows.push_back({fmt::format("{:x}", member.id()), member.name().empty() ? "unstarted" : "started",
                     member.name(), absl::StrJoin(member.peerurls(), ","),
                     absl::StrJoin(member.clienturls(), ","), member.islearner() ? "true" : "false"});
   }
-  const auto simple = [&] {
-    for (const std::vector<std::string>& row : rows) session.out << absl::StrJoin(row, ", ") << '\n';
-  };
+  const auto simple = [&] { session.out << Lines(rows); };
   const auto fields = [&] {
     session.PrintFields(response.header());
     for (const etcdserverpb::Member& member : response.members()) {
@@ -127,16 +133,15 @@ absl::Status List(Session& session) {
       fmt::print(session.out, "\"IsLearner\" : {}\n\n", member.islearner());
     }
   };
-  return session.Show(response,
-                      {.simple = simple,
-                       .fields = fields,
-                       .table =
-                           [&] {
-                             return cli::TableText(
-                                 {"ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"}, rows,
-                                 cli::Border::kLines);
-                           },
-                       .json = [&] { return GoJson(response, session.hex() ? Ids::kHex : Ids::kNumbers); }});
+  return session.Show(
+      response,
+      {.simple = simple,
+       .fields = fields,
+       .table =
+           [&] {
+             return Table({"ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"}, rows);
+           },
+       .json = [&] { return GoJson(response, session.hex() ? Ids::kHex : Ids::kNumbers); }});
 }
 
 }  // namespace
@@ -162,7 +167,7 @@ std::vector<Command> MemberCommands() {
        .run = &Add},
       {.name = "member remove",
        .usage = "MEMBER",
-       .summary = "Removes a member",
+       .summary = "Removes a member, by its name or ID",
        .example = "member remove 8211f1d0f64f3269",
        .group = Group::kCluster,
        .flags = {},
@@ -177,7 +182,7 @@ std::vector<Command> MemberCommands() {
       {.name = "member promote",
        .usage = "MEMBER",
        .summary = "Turns a learner into a voting member",
-       .example = "member promote 8211f1d0f64f3269",
+       .example = "member promote c",
        .group = Group::kCluster,
        .flags = {},
        .run = &Promote},

@@ -1,6 +1,7 @@
 #include <atomic>
 #include <chrono>
 #include <iostream>
+#include <map>
 
 #include "base/status.h"
 #include "client/watcher.h"
@@ -19,7 +20,8 @@ constexpr std::chrono::seconds kReportInterval(30);
 absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, const cli::Settings& source) {
   cli::Settings settings = source;
   client::ClusterOptions& cluster = settings.cluster;
-  cluster.endpoints = {session.words()[0]};
+  cluster.endpoints = cli::EndpointsIn(session.words()[0]);
+  if (cluster.endpoints.empty()) return BadArguments("no destination is given");
   cluster.tls = nullptr;
   cluster.token.clear();
   cluster.user = session.Text("dest-user");
@@ -44,24 +46,27 @@ absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, c
   return cli::Connection::Open(settings);
 }
 
-/// Copies what there is, then each change, until something fails. On the thread of the source's connection
-/// once it watches: where the other cluster is slow, the source waits.
+/// Copies what there is, then each change, until something fails for good. On the thread of the source's
+/// connection once it watches: where the other cluster is slow or away, the source waits.
 class Mirror {
  public:
   Mirror(cli::Connection& from, cli::Connection& to, std::string prefix, std::string new_prefix,
          size_t max_ops)
-      : from_(from), batch_(to, max_ops), prefix_(std::move(prefix)), new_prefix_(std::move(new_prefix)) {}
+      : from_(from),
+        batch_(to, max_ops, cli::Within::kAnyTime),
+        prefix_(std::move(prefix)),
+        new_prefix_(std::move(new_prefix)) {}
 
   /// `revision`: from where on changes are copied; 0: all that there is, first.
   absl::Status Run(int64_t revision) {
     if (revision == 0) {
-      KVORUM_ASSIGN_OR_RETURN(const int64_t copied,
-                              ForEachPair(from_, PrefixRange(prefix_), [&](mvccpb::KeyValue& pair) {
-                                return batch_.Put(Renamed(pair.key()), std::move(*pair.mutable_value()));
-                              }));
+      client::PairReader pairs = from_.ReadPairs(PrefixRange(prefix_), cli::Within::kAnyTime);
+      KVORUM_RETURN_IF_ERROR(pairs.ForEach([&](mvccpb::KeyValue& pair) {
+        return batch_.Put(Renamed(pair.key()), std::move(*pair.mutable_value()));
+      }));
       KVORUM_RETURN_IF_ERROR(batch_.Flush());
       written_ = batch_.written();
-      revision = copied + 1;
+      revision = pairs.revision() + 1;
     }
     const etcdserverpb::RangeRequest range = PrefixRange(prefix_);
     etcdserverpb::WatchCreateRequest request;
@@ -71,9 +76,7 @@ class Mirror {
     client::Watcher::Callbacks callbacks;
     callbacks.on_response = [this](etcdserverpb::WatchResponse& response) { End(OnResponse(response)); };
     callbacks.on_error = [this](const absl::Status& status) { End(from_.Explain(status)); };
-    const auto watcher =
-        std::make_shared<client::Watcher>(from_.cluster(), std::move(request), std::move(callbacks));
-    from_.cluster()->loop().Post([watcher] { watcher->Begin(); });
+    const auto watcher = client::Watcher::Start(from_.cluster(), std::move(request), std::move(callbacks));
     while (!ended_.WaitFor(kReportInterval)) {
       std::cout << written_ << std::endl;  // NOLINT(performance-avoid-endl): is read now
     }
@@ -86,23 +89,35 @@ class Mirror {
   std::string Renamed(const std::string& key) const { return new_prefix_ + key.substr(prefix_.size()); }
 
   absl::Status OnResponse(etcdserverpb::WatchResponse& response) {
+    if (ended_.IsSet()) return absl::OkStatus();
     if (response.compact_revision() != 0) {
-      return cli::ExitWith(cli::kExitError, "etcdserver: mvcc: required revision has been compacted");
+      return cli::ExitWith(cli::kExitError, "etcdserver: mvcc: required revision has been compacted",
+                           "The copy lacks changes. Delete it, and start the mirror again.");
     }
-    if (response.canceled()) return cli::ExitWith(cli::kExitError, response.cancel_reason());
-    int64_t revision = 0;
-    for (mvccpb::Event& event : *response.mutable_events()) {
-      // What happened at once happens at once there, too; a key may come again in the next revision.
-      if (revision != event.kv().mod_revision()) KVORUM_RETURN_IF_ERROR(batch_.Flush());
-      revision = event.kv().mod_revision();
-      std::string key = Renamed(event.kv().key());
-      KVORUM_RETURN_IF_ERROR(event.type() == mvccpb::Event::PUT
-                                 ? batch_.Put(std::move(key), std::move(*event.mutable_kv()->mutable_value()))
-                                 : batch_.Delete(std::move(key)));
+    if (response.canceled()) return from_.Explain(client::RefusalOf(response));
+    // What happened at once happens at once there, too. A transaction may delete a key and put it again, but
+    // may not name it twice.
+    std::map<std::string, int> last_of_key;
+    for (int first = 0, end = 0; first < response.events_size(); first = end) {
+      const int64_t revision = response.events(first).kv().mod_revision();
+      last_of_key.clear();
+      for (; end < response.events_size() && response.events(end).kv().mod_revision() == revision; ++end)
+        last_of_key[response.events(end).kv().key()] = end;
+      for (int i = first; i < end; ++i) {
+        if (last_of_key[response.events(i).kv().key()] == i)
+          KVORUM_RETURN_IF_ERROR(Copy(*response.mutable_events(i)));
+      }
+      KVORUM_RETURN_IF_ERROR(batch_.Flush());
     }
-    KVORUM_RETURN_IF_ERROR(batch_.Flush());
     written_ = batch_.written();
     return absl::OkStatus();
+  }
+
+  absl::Status Copy(mvccpb::Event& event) {
+    std::string key = Renamed(event.kv().key());
+    return event.type() == mvccpb::Event::PUT
+               ? batch_.Put(std::move(key), std::move(*event.mutable_kv()->mutable_value()))
+               : batch_.Delete(std::move(key));
   }
 
   void End(absl::Status status) {
@@ -125,15 +140,13 @@ absl::Status MakeMirror(Session& session) {
     return BadArguments("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
   }
   KVORUM_ASSIGN_OR_RETURN(const int64_t revision, IntegerOf(session.arguments(), "rev"));
-  KVORUM_ASSIGN_OR_RETURN(const int64_t max_ops, IntegerOf(session.arguments(), "max-txn-ops"));
-  if (max_ops < 1) return BadArguments("--max-txn-ops must be at least 1");
+  KVORUM_ASSIGN_OR_RETURN(const size_t max_ops, CountOf(session.arguments(), "max-txn-ops"));
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   KVORUM_ASSIGN_OR_RETURN(const auto to, Destination(session, *settings));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * from, session.Connect());
   std::string new_prefix = session.Text("dest-prefix");
   if (new_prefix.empty() && !bare) new_prefix = prefix;
-  return Mirror(*from, *to, prefix, new_prefix, static_cast<size_t>(max_ops))
-      .Run(std::max<int64_t>(revision, 0));
+  return Mirror(*from, *to, prefix, new_prefix, max_ops).Run(std::max<int64_t>(revision, 0));
 }
 
 }  // namespace

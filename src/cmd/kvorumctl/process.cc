@@ -8,6 +8,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <atomic>
+#include <thread>
+
 #include "cmd/cli/exit.h"
 #include "cmd/kvorumctl/session.h"
 #include "fmt/format.h"
@@ -22,30 +26,46 @@ std::vector<char*> Pointers(const std::vector<std::string>& texts) {
   return pointers;
 }
 
-sigset_t Ends() {
+/// As in Go, SIGINT and SIGTERM count even if they were ignored; under nohup, SIGHUP does not.
+std::vector<int> Ends() {
+  std::vector<int> numbers = {SIGINT, SIGTERM};
+  for (const int number : {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}) {
+    struct sigaction now {};
+    if (sigaction(number, nullptr, &now) == 0 && now.sa_handler != SIG_IGN) numbers.push_back(number);
+  }
+  return numbers;
+}
+
+sigset_t SetOf(const std::vector<int>& numbers) {
   sigset_t set;
   sigemptyset(&set);
-  sigaddset(&set, SIGINT);
-  sigaddset(&set, SIGTERM);
+  for (const int number : numbers) sigaddset(&set, number);
   return set;
 }
 
+std::atomic<bool> is_interrupted{false};
+
 }  // namespace
 
-absl::Status RunProgram(const std::vector<std::string>& words, const std::vector<std::string>& variables,
-                        bool with_input) {
-  std::vector<std::string> environment = cli::ProcessEnvironment();
-  environment.insert(environment.end(), variables.begin(), variables.end());
+absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const ProgramOptions& options) {
+  // Ours replace those of the same name: a lock may be taken inside of another.
+  std::vector<std::string> environment = options.variables;
+  for (std::string& variable : cli::ProcessEnvironment()) {
+    const std::string name = variable.substr(0, variable.find('=') + 1);
+    const auto has_name = [&name](const std::string& own) { return own.starts_with(name); };
+    if (std::ranges::none_of(options.variables, has_name)) environment.push_back(std::move(variable));
+  }
 
+  signal(SIGCHLD, SIG_DFL);  // if it is ignored, no exit status is kept
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
-  if (!with_input) posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  if (!options.with_input) posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
-  sigset_t none;  // what we wait for, it may die of
-  sigemptyset(&none);
+  const sigset_t none = SetOf({});  // what we wait for, it may die of
   posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+  posix_spawnattr_setflags(&attributes,
+                           POSIX_SPAWN_SETSIGMASK | (options.own_group ? POSIX_SPAWN_SETPGROUP : 0));
   pid_t child = 0;
   const int error = posix_spawnp(&child, words[0].c_str(), &actions, &attributes, Pointers(words).data(),
                                  Pointers(environment).data());
@@ -57,9 +77,18 @@ absl::Status RunProgram(const std::vector<std::string>& words, const std::vector
   }
   if (error != 0)
     return cli::ExitWith(cli::kExitError, fmt::format("fork/exec {}: {}", words[0], strerror(error)));
+  return child;
+}
 
+absl::Status RunProgram(const std::vector<std::string>& words, const ProgramOptions& options) {
+  const absl::StatusOr<pid_t> program = StartProgram(words, options);
+  return program.ok() ? AwaitProgram(*program) : program.status();
+}
+
+absl::Status AwaitProgram(pid_t program) {
   int status = 0;
-  while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
+  while (waitpid(program, &status, 0) < 0) {
+    if (errno != EINTR) return cli::ExitWith(cli::kExitError, fmt::format("wait: {}", strerror(errno)));
   }
   if (WIFSIGNALED(status)) {
     return cli::ExitWith(255, fmt::format("signal: {}", strsignal(WTERMSIG(status))));
@@ -69,14 +98,29 @@ absl::Status RunProgram(const std::vector<std::string>& words, const std::vector
 }
 
 Signals::Signals() {
-  const sigset_t ends = Ends();
+  const sigset_t ends = SetOf(Ends());
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
 }
 
-void Signals::Wait() const {
-  const sigset_t ends = Ends();
-  int signal = 0;
-  sigwait(&ends, &signal);
+void Signals::Handle(std::function<void(Signal)> on_signal) const {
+  std::thread([on_signal = std::move(on_signal), ends = SetOf(Ends())] {
+    for (siginfo_t info;;) {
+      // When a terminal hangs up, only the leader of its session may be told.
+      if (sigwaitinfo(&ends, &info) > 0)
+        on_signal({info.si_signo, info.si_code == SI_KERNEL && info.si_signo != SIGHUP});
+    }
+  }).detach();
+}
+
+void CatchInterrupts() {
+  struct sigaction action {};
+  action.sa_handler = [](int) { is_interrupted = true; };
+  action.sa_flags = static_cast<int>(SA_RESTART | SA_RESETHAND);
+  for (const int number : Ends()) sigaction(number, &action, nullptr);
+}
+
+absl::Status CheckInterrupt() {
+  return is_interrupted ? cli::ExitWith(cli::kExitInterrupted, "interrupted") : absl::OkStatus();
 }
 
 }  // namespace kvorum::ctl

@@ -20,18 +20,18 @@ void PrintRange(Session& session, const Permission& permission) {
   const std::string& key = permission.key();
   const std::string& end = permission.range_end();
   if (end.empty()) {
-    fmt::print(session.out, "\t{}\n", key);
+    fmt::print(session.out, "\t{}\n", cli::Shown(key));
     return;
   }
-  end == kOpenEnd ? fmt::print(session.out, "\t[{}, <open ended>", key)
-                  : fmt::print(session.out, "\t[{}, {})", key, end);
-  if (!key.empty() && PrefixEnd(key) == end) fmt::print(session.out, " (prefix {})", key);
+  end == kOpenEnd ? fmt::print(session.out, "\t[{}, <open ended>", cli::Shown(key))
+                  : fmt::print(session.out, "\t[{}, {})", cli::Shown(key), cli::Shown(end));
+  if (!key.empty() && PrefixEnd(key) == end) fmt::print(session.out, " (prefix {})", cli::Shown(key));
   session.out << '\n';
 }
 
 void PrintSimple(Session& session, const std::string& role,
                  const etcdserverpb::AuthRoleGetResponse& response) {
-  fmt::print(session.out, "Role {}\n", role);
+  fmt::print(session.out, "Role {}\n", cli::Shown(role));
   if (role == "root" && response.perm().empty()) {
     session.out << "KV Read:\n\t[, <open ended>\nKV Write:\n\t[, <open ended>\n";
     return;
@@ -75,7 +75,7 @@ absl::Status List(Session& session) {
                           session.Read<etcdserverpb::AuthRoleListResponse>(
                               "/etcdserverpb.Auth/RoleList", etcdserverpb::AuthRoleListRequest(), kItsTime));
   const auto simple = [&] {
-    for (const std::string& role : response.roles()) session.out << role << '\n';
+    for (const std::string& role : response.roles()) session.out << cli::Shown(role) << '\n';
   };
   const auto fields = [&] {
     session.PrintFields(response.header());

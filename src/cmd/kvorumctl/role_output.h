@@ -11,7 +11,7 @@ namespace kvorum::ctl {
 /// Prints a line, or with -w fields the header.
 template <typename Response>
 absl::Status ShowChange(Session& session, const Response& response, const std::string& line) {
-  return session.Show(response, {.simple = [&] { session.out << line << '\n'; },
+  return session.Show(response, {.simple = [&] { session.out << cli::Shown(line) << '\n'; },
                                  .fields = [&] { session.PrintFields(response.header()); }});
 }
 

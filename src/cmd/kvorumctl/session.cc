@@ -1,7 +1,10 @@
 #include "cmd/kvorumctl/session.h"
 
-#include <ostream>
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
 
+#include "absl/strings/str_join.h"
 #include "base/hex.h"
 #include "base/status.h"
 #include "cmd/cli/readable.h"
@@ -23,7 +26,7 @@ std::string HexText(std::string_view bytes) {
 
 }  // namespace
 
-std::string Quoted(std::string_view text) { return config::Quoted(text); }
+std::string Quoted(std::string_view text) { return cli::ReadableJson(config::Quoted(text)); }
 
 absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view flag) {
   const std::string& text = arguments.Text(flag);
@@ -33,6 +36,27 @@ absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view f
   return absl::InvalidArgumentError(fmt::format(
       "invalid argument \"{}\" for \"--{}\" flag: strconv.ParseInt: parsing \"{}\": {}", text, flag, text,
       error == config::NumberError::kRange ? "value out of range" : "invalid syntax"));
+}
+
+absl::StatusOr<size_t> CountOf(const Arguments& arguments, std::string_view flag) {
+  KVORUM_ASSIGN_OR_RETURN(const int64_t count, IntegerOf(arguments, flag));
+  if (count < 1) return BadArguments(fmt::format("--{} must be at least 1", flag));
+  return static_cast<size_t>(count);
+}
+
+absl::Status OutputError() {
+  return cli::ExitWith(cli::kExitError, fmt::format("write standard output: {}", strerror(errno)));
+}
+
+std::string Table(const std::vector<std::string>& names, Rows rows) {
+  for (std::vector<std::string>& row : rows) std::ranges::transform(row, row.begin(), &cli::Shown);
+  return cli::TableText(names, rows, cli::Border::kLines, static_cast<size_t>(cli::TerminalWidth()));
+}
+
+std::string Lines(const Rows& rows) {
+  std::string text;
+  for (const std::vector<std::string>& row : rows) text += cli::Shown(absl::StrJoin(row, ", ")) + '\n';
+  return text;
 }
 
 absl::StatusOr<uint64_t> IdFrom(IdOf what, const std::string& text, std::string_view error) {
@@ -68,6 +92,7 @@ absl::Status Session::Show(const google::protobuf::Message& response, const Show
   const auto unsupported = [](std::string_view name) {
     return cli::ExitWith(cli::kExitBadFeature, fmt::format("{} not supported as output format", name));
   };
+  has_shown_ = true;
   switch (format_) {
     case cli::Format::kSimple:
       shown.simple();
@@ -81,13 +106,22 @@ absl::Status Session::Show(const google::protobuf::Message& response, const Show
       out << shown.table();
       break;
     case cli::Format::kJson:
-      out << (shown.json ? shown.json() : GoJson(response)) << '\n';
+      PrintJson(shown.json ? shown.json() : GoJson(response));
       break;
     case cli::Format::kProtobuf:
-      out << response.SerializeAsString();
+      out << cli::Shown(response.SerializeAsString());
       break;
   }
   return absl::OkStatus();
+}
+
+void Session::Say(std::string_view text, const cli::JsonObject& object) {
+  json() ? PrintJson(object.text()) : static_cast<void>(out << text << '\n');
+}
+
+void Session::PrintJson(std::string_view json) {
+  static const bool is_terminal = cli::IsTerminal(1);
+  out << (is_terminal ? cli::ReadableJson(json) : json) << '\n';
 }
 
 void Session::PrintPair(const mvccpb::KeyValue& pair, bool value_only) {
@@ -98,7 +132,7 @@ void Session::PrintPair(const mvccpb::KeyValue& pair, bool value_only) {
   }
   // A terminal is for people: it gets no control characters of what somebody stored.
   const bool readable = cli::IsTerminal(1);
-  if (!value_only) out << (readable ? cli::ReadableKey(pair.key()) : pair.key()) << '\n';
+  if (!value_only) out << cli::Shown(pair.key()) << '\n';
   out << (readable ? cli::ReadableValue(pair.value(), cli::Colors::kYes) : pair.value()) << '\n';
 }
 

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <functional>
-#include <iosfwd>
 #include <memory>
 #include <optional>
+#include <ostream>
 #include <string>
 #include <vector>
 
@@ -13,7 +13,9 @@
 #include "base/log.h"
 #include "cmd/cli/connection.h"
 #include "cmd/cli/exit.h"
+#include "cmd/cli/json_object.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/terminal.h"
 #include "google/protobuf/message.h"
 #include "proto/rpc.pb.h"
 
@@ -26,6 +28,15 @@ struct Shown {
   std::function<std::string()> table = nullptr;
   std::function<std::string()> json = nullptr;  ///< null: the message as Go's encoder writes it
 };
+
+/// Standard output cannot be written.
+absl::Status OutputError();
+
+using Rows = std::vector<std::vector<std::string>>;
+/// For standard output: on a terminal it fits, and its cells are cli::Shown.
+std::string Table(const std::vector<std::string>& names, Rows rows);
+/// The same as lines with commas.
+std::string Lines(const Rows& rows);
 
 /// One run of a command: its arguments, the cluster, and where its output goes.
 class Session {
@@ -71,8 +82,17 @@ class Session {
 
   cli::Format format() const { return format_; }
   bool hex() const { return settings_->hex; }
+  bool json() const { return format_ == cli::Format::kJson; }
   /// Prints the response in the format that is wanted.
   absl::Status Show(const google::protobuf::Message& response, const Shown& shown);
+
+  bool has_shown() const { return has_shown_; }
+  /// Prints a line: the text, or with -w json the object.
+  void Say(std::string_view text, const cli::JsonObject& object);
+  /// A line of JSON. Its strings may have characters that only a terminal gives a meaning.
+  void PrintJson(std::string_view json);
+  /// Flushes. Errors: OutputError.
+  absl::Status Flush() { return out.flush() ? absl::OkStatus() : OutputError(); }
 
   /// A pair as `get` prints it: the key, unless only values are wanted, and the value.
   void PrintPair(const mvccpb::KeyValue& pair, bool value_only = false);
@@ -92,6 +112,7 @@ class Session {
   std::optional<cli::Settings> settings_;
   std::unique_ptr<cli::Connection> connection_;
   cli::Format format_ = cli::Format::kSimple;
+  bool has_shown_ = false;
 };
 
 inline absl::Status BadArguments(std::string_view text) {
@@ -100,6 +121,9 @@ inline absl::Status BadArguments(std::string_view text) {
 
 /// The number that the flag says, in Go's notations. Errors: InvalidArgument.
 absl::StatusOr<int64_t> IntegerOf(const Arguments& arguments, std::string_view flag);
+
+/// The same for a flag that is at least 1. Errors: kExitBadArguments, too.
+absl::StatusOr<size_t> CountOf(const Arguments& arguments, std::string_view flag);
 
 /// What an id is of, which says how large it may be.
 enum class IdOf : uint8_t { kMember, kLease };

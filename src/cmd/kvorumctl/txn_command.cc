@@ -1,4 +1,3 @@
-#include <iostream>
 #include <string>
 
 #include "absl/strings/strip.h"
@@ -13,11 +12,16 @@ namespace {
 /// The lines up to an empty one, each turned into a message of the transaction.
 template <typename Message>
 absl::Status ReadPart(absl::StatusOr<Message> (*parse)(std::string_view line),
-                      google::protobuf::RepeatedPtrField<Message>* part) {
-  for (std::string line; std::getline(std::cin, line);) {
-    const absl::string_view text = absl::StripAsciiWhitespace(line);
+                      google::protobuf::RepeatedPtrField<Message>* part, size_t max_bytes) {
+  for (size_t bytes = 0;;) {
+    bool has_end = false;
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> line, cli::ReadInputLine(max_bytes, &has_end));
     // A last line that does not end may be half of one.
-    if (std::cin.eof()) break;
+    if (!line || !has_end) break;
+    bytes += line->size();
+    if (bytes > max_bytes)
+      return cli::ExitWith(cli::kExitInvalidInput, "the transaction is longer than any request");
+    const absl::string_view text = absl::StripAsciiWhitespace(*line);
     if (text.empty()) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(*part->Add(), parse(std::string_view(text.data(), text.size())));
   }
@@ -46,18 +50,19 @@ void PrintFields(Session& session, const etcdserverpb::TxnResponse& response) {
 
 absl::Status Txn(Session& session) {
   if (!session.words().empty()) return BadArguments("txn command does not accept argument");
-  KVORUM_RETURN_IF_ERROR(session.Configure().status());
+  KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
+  const size_t max_bytes = 4 * settings->cluster.max_send_bytes;  // each byte may be escaped
   const auto prompt = [&](const char* text) {
     if (session.IsOn("interactive"))
       session.out << text << std::endl;  // NOLINT(performance-avoid-endl): is read now
   };
   etcdserverpb::TxnRequest request;
   prompt("compares:");
-  KVORUM_RETURN_IF_ERROR(ReadPart(&CompareFrom, request.mutable_compare()));
+  KVORUM_RETURN_IF_ERROR(ReadPart(&CompareFrom, request.mutable_compare(), max_bytes));
   prompt("success requests (get, put, del):");
-  KVORUM_RETURN_IF_ERROR(ReadPart(&OperationFrom, request.mutable_success()));
+  KVORUM_RETURN_IF_ERROR(ReadPart(&OperationFrom, request.mutable_success(), max_bytes));
   prompt("failure requests (get, put, del):");
-  KVORUM_RETURN_IF_ERROR(ReadPart(&OperationFrom, request.mutable_failure()));
+  KVORUM_RETURN_IF_ERROR(ReadPart(&OperationFrom, request.mutable_failure(), max_bytes));
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::TxnResponse>(
                                                    "/etcdserverpb.KV/Txn", request, cli::Within::kItsTime));
   return session.Show(response, {.simple = [&] { PrintSimple(session, response); },

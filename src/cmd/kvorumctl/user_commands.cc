@@ -1,6 +1,6 @@
-#include <iostream>
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "base/status.h"
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/command.h"
@@ -65,12 +65,15 @@ absl::Status ShowAuth(Session& session) {
                       }});
 }
 
-/// Asked for twice on a terminal, or with --interactive=false one word of standard input.
+/// Asked for twice on a terminal, or with --interactive=false a line of standard input.
 absl::StatusOr<std::string> NewPassword(Session& session, const std::string& user) {
   if (!session.IsOn("interactive")) {
-    std::string password;
-    std::cin >> password;
-    return password;
+    while (true) {
+      KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> line,
+                              cli::ReadInputLine(cli::kMaxPasswordBytes));
+      const absl::string_view password = absl::StripAsciiWhitespace(line ? *line : absl::string_view());
+      if (!line || !password.empty()) return std::string(password);
+    }
   }
   const auto ask = [&](const std::string& prompt) -> absl::StatusOr<std::string> {
     absl::StatusOr<std::string> password = cli::AskPassword(prompt);
@@ -125,12 +128,13 @@ absl::Status GetUser(Session& session) {
                                                    "/etcdserverpb.Auth/UserGet", request, kItsTime));
   if (!session.IsOn("detail")) {
     return session.Show(response, {.simple = [&] {
-                          fmt::print(session.out, "User: {}\nRoles:", request.name());
-                          for (const std::string& role : response.roles()) session.out << ' ' << role;
+                          fmt::print(session.out, "User: {}\nRoles:", cli::Shown(request.name()));
+                          for (const std::string& role : response.roles())
+                            session.out << ' ' << cli::Shown(role);
                           session.out << '\n';
                         }});
   }
-  fmt::print(session.out, "User: {}\n", request.name());
+  fmt::print(session.out, "User: {}\n", cli::Shown(request.name()));
   for (const std::string& role : response.roles()) {
     session.out << '\n';
     KVORUM_RETURN_IF_ERROR(ShowRole(session, role));
@@ -144,7 +148,8 @@ absl::Status ListUsers(Session& session) {
                           session.Read<etcdserverpb::AuthUserListResponse>(
                               "/etcdserverpb.Auth/UserList", etcdserverpb::AuthUserListRequest(), kItsTime));
   return session.Show(response, {.simple = [&] {
-                        for (const std::string& user : response.users()) session.out << user << '\n';
+                        for (const std::string& user : response.users())
+                          session.out << cli::Shown(user) << '\n';
                       }});
 }
 

@@ -1,9 +1,11 @@
+#include <poll.h>
+#include <unistd.h>
+
 #include <cstdlib>
 #include <iostream>
 
 #include "absl/strings/str_join.h"
 #include "base/prefix.h"
-#include "base/standard_streams.h"
 #include "base/status.h"
 #include "client/watcher.h"
 #include "cmd/cli/ending.h"
@@ -19,6 +21,7 @@ namespace {
 
 using etcdserverpb::WatchResponse;
 
+constexpr int kInputPollMilliseconds = 100;
 constexpr std::string_view kBadNumber = "bad number of arguments";
 
 const std::vector<CommandFlag>& Flags() {
@@ -116,14 +119,15 @@ void PrintFields(Session& session, const WatchResponse& response) {
 absl::Status RunForEach(const std::vector<std::string>& program, const WatchResponse& response) {
   for (const mvccpb::Event& event : response.events()) {
     const absl::Status ended = RunProgram(
-        program,
-        {fmt::format("ETCD_WATCH_REVISION={}", response.header().revision()),
-         fmt::format("ETCD_WATCH_EVENT_TYPE=\"{}\"", mvccpb::Event::EventType_Name(event.type())),
-         "ETCD_WATCH_KEY=" + Quoted(event.kv().key()), "ETCD_WATCH_VALUE=" + Quoted(event.kv().value())});
+        program, {.variables = {fmt::format("ETCD_WATCH_REVISION={}", response.header().revision()),
+                                fmt::format("ETCD_WATCH_EVENT_TYPE=\"{}\"",
+                                            mvccpb::Event::EventType_Name(event.type())),
+                                "ETCD_WATCH_KEY=" + Quoted(event.kv().key()),
+                                "ETCD_WATCH_VALUE=" + Quoted(event.kv().value())}});
     if (ended.ok()) continue;
     std::vector<std::string> words;
     for (const std::string& word : program) words.push_back(Quoted(word));
-    PrintError(
+    cli::PrintNotice(
         fmt::format("command [{}] error ({})\n", absl::StrJoin(words, " "), std::string(ended.message())));
     return cli::ExitWith(cli::kExitError, "");
   }
@@ -137,14 +141,14 @@ absl::Status Print(Session& session, const WatchResponse& response) {
                                    ? "etcdserver: mvcc: required revision has been compacted"
                                    : response.cancel_reason();
     session.out.flush();
-    PrintError(fmt::format("watch was canceled ({})\n", reason));
+    cli::PrintNotice(fmt::format("watch was canceled ({})\n", reason));
   } else if (response.events().empty()) {
     session.out << "progress notify: " << response.header().revision() << '\n';
   }
   KVORUM_RETURN_IF_ERROR(session.Show(response, {.simple = [&] { PrintSimple(session, response); },
                                                  .fields = [&] { PrintFields(session, response); },
                                                  .json = [&] { return Json(response); }}));
-  session.out.flush();
+  KVORUM_RETURN_IF_ERROR(session.Flush());
   return over ? cli::ExitWith(cli::kExitInterrupted, "watch is canceled by the server") : absl::OkStatus();
 }
 
@@ -154,6 +158,7 @@ std::shared_ptr<client::Watcher> Start(Session& session, cli::Connection& connec
                                        const std::shared_ptr<cli::Ending>& end) {
   client::Watcher::Callbacks callbacks;
   callbacks.on_response = [&session, end, program = std::move(wanted.program)](WatchResponse& response) {
+    if (end->IsSet()) return;
     absl::Status status = Print(session, response);
     if (status.ok() && !program.empty()) status = RunForEach(program, response);
     if (!status.ok()) end->Set(std::move(status));
@@ -161,48 +166,51 @@ std::shared_ptr<client::Watcher> Start(Session& session, cli::Connection& connec
   callbacks.on_error = [&connection, end](const absl::Status& status) {
     end->Set(connection.Explain(status));
   };
-  auto watcher = std::make_shared<client::Watcher>(connection.cluster(), std::move(wanted.request),
-                                                   std::move(callbacks));
-  connection.cluster()->loop().Post([watcher] { watcher->Begin(); });
-  return watcher;
+  return client::Watcher::Start(connection.cluster(), std::move(wanted.request), std::move(callbacks));
+}
+
+using Watchers = std::vector<std::shared_ptr<client::Watcher>>;
+
+absl::Status TakeLine(Session& session, cli::Connection& connection, const std::string& line,
+                      const std::shared_ptr<cli::Ending>& end, Watchers* watchers) {
+  const absl::StatusOr<std::vector<std::string>> words = WordsOf(line);
+  if (!words.ok() || words->empty()) {
+    cli::PrintNotice(fmt::format("Invalid command: {} (watch and progress supported)\n", line));
+  } else if (words->front() == "progress") {
+    connection.cluster()->loop().Post([all = *watchers] {
+      for (const auto& watcher : all) watcher->RequestProgress();
+    });
+  } else if (words->front() != "watch") {
+    cli::PrintNotice(fmt::format("Invalid command {} (only support watch)\n", line));
+  } else if (words->size() < 2 && *Variable("ETCDCTL_WATCH_KEY") == '\0') {
+    cli::PrintNotice(fmt::format("Invalid command {} (command type or key is not provided)\n", line));
+  } else {
+    const absl::StatusOr<Arguments> arguments = Arguments::Parse(Flags(), std::span(*words).subspan(1));
+    absl::StatusOr<Wanted> wanted = arguments.ok() ? WantedFrom(*arguments) : arguments.status();
+    if (!wanted.ok()) return BadArguments(std::string(wanted.status().message()));
+    watchers->push_back(Start(session, connection, *std::move(wanted), end));
+  }
+  return absl::OkStatus();
 }
 
 /// Lines from standard input, until it ends or a watch does.
 absl::Status Interact(Session& session, cli::Connection& connection) {
-  std::vector<std::shared_ptr<client::Watcher>> watchers;
+  Watchers watchers;
   const auto end = std::make_shared<cli::Ending>();
-  absl::Status result = cli::ExitWith(cli::kExitInvalidInput, "error reading watch request line: EOF");
-  for (std::string line; std::getline(std::cin, line) && !end->IsSet();) {
-    const absl::StatusOr<std::vector<std::string>> words = WordsOf(line);
-    if (!words.ok() || words->empty()) {
-      PrintError(fmt::format("Invalid command: {} (watch and progress supported)\n", line));
-      continue;
+  while (!end->IsSet()) {
+    pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+    if (std::cin.rdbuf()->in_avail() == 0 && poll(&input, 1, kInputPollMilliseconds) <= 0) continue;
+    const auto line = cli::ReadInputLine(connection.settings().cluster.max_send_bytes);
+    absl::Status status = line.status();
+    if (line.ok()) {
+      status = *line ? TakeLine(session, connection, **line, end, &watchers)
+                     : cli::ExitWith(cli::kExitInvalidInput, "error reading watch request line: EOF");
     }
-    if (words->front() == "progress") {
-      connection.cluster()->loop().Post([watchers] {
-        for (const auto& watcher : watchers) watcher->RequestProgress();
-      });
-      continue;
-    }
-    if (words->front() != "watch") {
-      PrintError(fmt::format("Invalid command {} (only support watch)\n", line));
-      continue;
-    }
-    if (words->size() < 2 && *Variable("ETCDCTL_WATCH_KEY") == '\0') {
-      PrintError(fmt::format("Invalid command {} (command type or key is not provided)\n", line));
-      continue;
-    }
-    const absl::StatusOr<Arguments> arguments = Arguments::Parse(Flags(), std::span(*words).subspan(1));
-    absl::StatusOr<Wanted> wanted = arguments.ok() ? WantedFrom(*arguments) : arguments.status();
-    if (!wanted.ok()) {
-      result = BadArguments(std::string(wanted.status().message()));
-      break;
-    }
-    watchers.push_back(Start(session, connection, *std::move(wanted), end));
+    if (!status.ok()) end->Set(status);
   }
   for (const auto& watcher : watchers) watcher->End();
   connection.cluster()->Stop();
-  return end->IsSet() ? end->Wait() : result;
+  return end->Wait();
 }
 
 absl::Status Watch(Session& session) {

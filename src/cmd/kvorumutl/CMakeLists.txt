@@ -2,7 +2,9 @@ kvorum_library(cmd_kvorumutl COLD
   SRCS
     archive_commands.cc
     commands.cc
+    defragment.cc
     point.cc
+    run.cc
     reading.cc
     restore.cc
     snapshot_file.cc

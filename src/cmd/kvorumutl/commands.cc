@@ -11,12 +11,17 @@
 #include "base/utf8.h"
 #include "base/version.h"
 #include "bootstrap/migrate.h"
+#include "cmd/cli/completion.h"
+#include "cmd/cli/ending.h"
 #include "cmd/cli/exit.h"
+#include "cmd/cli/json_object.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/settings.h"
 #include "cmd/cli/snapshot.h"
+#include "cmd/cli/terminal.h"
 #include "cmd/cli/time_text.h"
 #include "cmd/kvorumutl/archive_commands.h"
+#include "cmd/kvorumutl/defragment.h"
 #include "cmd/kvorumutl/reading.h"
 #include "cmd/kvorumutl/restore.h"
 #include "cmd/kvorumutl/snapshot_file.h"
@@ -26,12 +31,14 @@
 namespace kvorum::utl {
 namespace {
 
-using Words = std::span<const std::string>;
-
 constexpr CommandFlag kWriteOut = {.name = "write-out",
                                    .default_value = "simple",
                                    .help = "set the output format (fields, json, protobuf, simple, table)",
                                    .shorthand = 'w'};
+constexpr CommandFlag kTimeout = {
+    .name = "timeout",
+    .default_value = "10s",
+    .help = "How long to wait for a data directory that is in use (0: without end)"};
 constexpr CommandFlag kWalDir = {.name = "wal-dir",
                                  .default_value = "",
                                  .help = "Path to the WAL directory (use --data-dir if none given)"};
@@ -46,43 +53,55 @@ int Fail(const Context& with, const absl::Status& status, int exit_status = cli:
   return Fail(with, text, exit_status);
 }
 
-int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
-  if (arguments.rest().size() != 1) {
-    return Fail(with, "snapshot status requires exactly one argument", cli::kExitBadArguments);
-  }
+struct Figure {
+  std::string column;
+  std::string field;
+  std::string json_name;
+  std::string value;
+  std::string for_people{};  ///< if that differs
+  bool is_text = false;
+};
+
+/// Prints the figures that `measure` gives of the one file, in the format of --write-out.
+int PrintFigures(const Arguments& arguments, const Context& with, cli::Border border,
+                 absl::FunctionRef<absl::StatusOr<std::vector<Figure>>()> measure) {
   const std::optional<cli::Format> format = cli::FormatFrom(arguments.Text(kWriteOut.name));
   if (!format) return Fail(with, "unsupported output format", cli::kExitBadFeature);
-  if (*format == cli::Format::kProtobuf) {
+  if (*format == cli::Format::kProtobuf)
     return Fail(with, "protobuf not supported as output format", cli::kExitBadFeature);
+  const absl::StatusOr<std::vector<Figure>> figures = measure();
+  if (!figures.ok()) return Fail(with, figures.status());
+  std::vector<std::string> columns;
+  std::vector<std::string> row;
+  std::string fields;
+  cli::JsonObject json;
+  for (const Figure& figure : *figures) {
+    columns.push_back(figure.column);
+    row.push_back(cli::Shown(figure.for_people.empty() ? figure.value : figure.for_people));
+    fields += fmt::format("\"{}\" : {}\n", figure.field, cli::Shown(figure.value));
+    figure.is_text ? json.Text(figure.json_name, figure.value) : json.Raw(figure.json_name, figure.value);
   }
-  const absl::Status whole = CheckSumIfAny(with.env, arguments.rest()[0], with.logger);
-  if (!whole.ok()) return Fail(with, whole);
-  const absl::StatusOr<SnapshotStatus> read = ReadSnapshotStatus(arguments.rest()[0]);
-  if (!read.ok()) return Fail(with, read.status());
-  const std::vector<std::string> row = {fmt::format("{:x}", read->hash), fmt::format("{}", read->revision),
-                                        fmt::format("{}", read->total_keys),
-                                        cli::HumanBytes(read->total_bytes), read->version};
-  switch (*format) {
-    case cli::Format::kFields:
-      with.out << fmt::format(
-          "\"Hash\" : {}\n\"Revision\" : {}\n\"Keys\" : {}\n\"Size\" : {}\n\"Version\" : {}\n", read->hash,
-          read->revision, read->total_keys, read->total_bytes, read->version);
-      break;
-    case cli::Format::kJson:
-      with.out << fmt::format(
-          "{{\"hash\":{},\"revision\":{},\"totalKey\":{},\"totalSize\":{},\"version\":\"{}\"}}\n", read->hash,
-          read->revision, read->total_keys, read->total_bytes, read->version);
-      break;
-    case cli::Format::kTable:
-      with.out << cli::TableText({"hash", "revision", "total keys", "total size", "version"}, {row},
-                                 cli::Border::kAscii);
-      break;
-    case cli::Format::kSimple:
-    case cli::Format::kProtobuf:
-      with.out << fmt::format("{}, {}, {}, {}, {}\n", row[0], row[1], row[2], row[3], row[4]);
-      break;
-  }
+  if (*format == cli::Format::kFields) with.out << fields;
+  if (*format == cli::Format::kJson) with.out << json.text() << '\n';
+  if (*format == cli::Format::kTable) with.out << cli::TableText(columns, {row}, border);
+  if (*format == cli::Format::kSimple) with.out << fmt::format("{}\n", fmt::join(row, ", "));
   return 0;
+}
+
+int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
+  if (arguments.rest().size() != 1)
+    return Fail(with, "snapshot status requires exactly one argument", cli::kExitBadArguments);
+  return PrintFigures(arguments, with, cli::Border::kAscii, [&]() -> absl::StatusOr<std::vector<Figure>> {
+    KVORUM_RETURN_IF_ERROR(CheckSumIfAny(with.env, arguments.rest()[0], with.logger));
+    KVORUM_ASSIGN_OR_RETURN(const SnapshotStatus read, ReadSnapshotStatus(arguments.rest()[0]));
+    return std::vector<Figure>{
+        {"hash", "Hash", "hash", std::to_string(read.hash), fmt::format("{:x}", read.hash)},
+        {"revision", "Revision", "revision", std::to_string(read.revision)},
+        {"total keys", "Keys", "totalKey", std::to_string(read.total_keys)},
+        {"total size", "Size", "totalSize", std::to_string(read.total_bytes),
+         cli::HumanBytes(read.total_bytes)},
+        {"version", "Version", "version", read.version, "", true}};
+  });
 }
 
 /// What `snapshot restore` and `restore` have in common: the new member, and what becomes of the revisions.
@@ -260,18 +279,60 @@ int SnapshotSaveCommand(const Arguments& arguments, const Context& with) {
   return cli::ExitStatusOf(saved);
 }
 
+int HashCommand(const Arguments& arguments, const Context& with) {
+  if (arguments.rest().size() != 1)
+    return Fail(with, fmt::format("accepts 1 arg(s), received {}", arguments.rest().size()), cli::kExitError);
+  return PrintFigures(arguments, with, cli::Border::kLines, [&]() -> absl::StatusOr<std::vector<Figure>> {
+    KVORUM_ASSIGN_OR_RETURN(const int64_t revision, NumberOf(arguments, "rev"));
+    KVORUM_ASSIGN_OR_RETURN(const mvcc::HashResult hash, HashKeys(SourceOf(arguments), revision, with));
+    return std::vector<Figure>{
+        {"hash", "Hash", "hash", std::to_string(hash.hash)},
+        {"hash revision", "Hash revision", "hashRevision", std::to_string(hash.revision)},
+        {"compact revision", "Compact revision", "compactRevision", std::to_string(hash.compact_revision)}};
+  });
+}
+
+/// Does `work` on a data directory, again while that is in use, until --timeout.
+int WhenFree(const Arguments& arguments, const Context& with, absl::FunctionRef<absl::Status()> work) {
+  const std::optional<std::chrono::nanoseconds> timeout =
+      config::ParseDuration(arguments.Text(kTimeout.name));
+  if (!timeout) return Fail(with, "--timeout takes a duration, such as 10s", cli::kExitError);
+  const MonotonicTime begin = SystemClock().Now();
+  absl::Status status = work();
+  while (absl::IsUnavailable(status) && (timeout->count() == 0 || SystemClock().Now() - begin < *timeout)) {
+    cli::Pause(std::chrono::milliseconds(100));
+    status = work();
+  }
+  return status.ok() ? 0 : Fail(with, status);
+}
+
+int DefragmentCommand(const Arguments& arguments, const Context& with) {
+  const std::string& directory = arguments.Text("data-dir");
+  if (directory.empty()) return Fail(with, "required flag(s) \"data-dir\" not set", cli::kExitError);
+  return WhenFree(arguments, with, [&] { return Defragment(directory, with.env, with.logger); });
+}
+
+int CompletionCommand(const Arguments& arguments, const Context& with) {
+  const absl::StatusOr<std::string> script =
+      cli::CompletionScript("kvorumutl", fmt::format("{}", fmt::join(arguments.rest(), " ")));
+  script.ok() ? with.out << *script : with.error << cli::ErrorText(script.status());
+  return cli::ExitStatusOf(script.status());
+}
+
 int MigrateCommand(const Arguments& arguments, const Context& with) {
   bootstrap::MigrateOptions options;
   options.data_dir = arguments.Text("data-dir");
   if (options.data_dir.empty()) return Fail(with, "required flag(s) \"data-dir\" not set", cli::kExitError);
-  if (arguments.Text("to").empty()) return Fail(with, "required flag(s) \"to\" not set", cli::kExitError);
+  if (arguments.IsGiven("to") && arguments.IsGiven("target-version"))
+    return Fail(with, "--to and --target-version are the same: use one", cli::kExitBadArguments);
+  const std::string& release = arguments.Text(arguments.IsGiven("to") ? "to" : "target-version");
+  if (release.empty()) return Fail(with, "required flag(s) \"to\" not set", cli::kExitError);
   options.wal_dir = arguments.Text("wal-dir");
   options.force = arguments.IsOn("force");
-  const absl::StatusOr<bootstrap::Release> target = bootstrap::ReleaseFrom(arguments.Text("to"));
+  const absl::StatusOr<bootstrap::Release> target = bootstrap::ReleaseFrom(release);
   if (!target.ok()) return Fail(with, target.status(), cli::kExitBadArguments);
   options.target = *target;
-  const absl::Status migrated = bootstrap::Migrate(options, with.env, with.logger);
-  return migrated.ok() ? 0 : Fail(with, migrated);
+  return WhenFree(arguments, with, [&] { return bootstrap::Migrate(options, with.env, with.logger); });
 }
 
 int VersionCommand(const Arguments& /*arguments*/, const Context& with) {
@@ -279,6 +340,12 @@ int VersionCommand(const Arguments& /*arguments*/, const Context& with) {
            << "API version: " << kApiVersion.substr(0, kApiVersion.rfind('.')) << '\n'
            << "Kvorum version: " << kKvorumVersion << '\n';
   return 0;
+}
+
+/// With the flags that etcdutl takes for all of its commands.
+std::vector<CommandFlag> OfEtcdutl(std::vector<CommandFlag> flags) {
+  flags.insert(flags.end(), {kWriteOut, kTimeout});
+  return flags;
 }
 
 /// The flags that say which member is made, and `more`.
@@ -323,14 +390,14 @@ const std::vector<Command>& Commands() {
       {{"snapshot", "status"},
        "<filename>",
        "Shows the hash, revision, number of keys, size and storage version of a snapshot file",
-       {kWriteOut},
+       OfEtcdutl({}),
        &SnapshotStatusCommand},
       {{"snapshot", "restore"},
        "<filename> --data-dir {output dir} [options]",
        "Creates the data directory for a member of a new cluster from a snapshot file",
-       NewMemberFlags(
+       OfEtcdutl(NewMemberFlags(
            {{"skip-hash-check", "false",
-             "Ignore the snapshot's integrity hash (required if copied from a data directory)", true}}),
+             "Ignore the snapshot's integrity hash (required if copied from a data directory)", true}})),
        &SnapshotRestoreCommand},
       {{"restore"},
        "<archive | data directory | snapshot file> [--to-time {time} | --to-revision {n} | --to-index {n}] "
@@ -376,77 +443,32 @@ const std::vector<Command>& Commands() {
        "--data-dir {dir} --to etcd-{X.Y}",
        "Converts the data directory of a stopped Kvorum member, so that etcd of the given release can start "
        "from it",
-       {{"data-dir", "", "Path to the data directory"},
-        kWalDir,
-        {"to", "", "Release of etcd, from etcd-3.4 to etcd-3.7"},
-        {"force", "false", "Lower the cluster version even if there are other members. Migrate those as well",
-         true}},
+       OfEtcdutl(
+           {{"data-dir", "", "Path to the data directory"},
+            kWalDir,
+            {"to", "", "Release of etcd, from etcd-3.4 to etcd-3.7"},
+            {"target-version", "", "The same, as etcdutl takes it: 3.6"},
+            {"force", "false",
+             "Lower the cluster version even if there are other members. Migrate those as well", true}}),
        &MigrateCommand},
-      {{"version"}, "", "Prints the version", {}, &VersionCommand},
+      {{"defrag"},
+       "--data-dir {dir}",
+       "Frees the unused disk space in the database of a stopped member",
+       OfEtcdutl({{"data-dir", "", "Path to the data directory"}}),
+       &DefragmentCommand},
+      {{"hashkv"},
+       "<snapshot file | data directory | archive>",
+       "Shows a hash of the keys and their history, as `kvorumctl endpoint hashkv` does",
+       OfEtcdutl(SourceFlags({{"rev", "0", "Hash the keys up to this revision"}})),
+       &HashCommand},
+      {{"completion"},
+       "bash|zsh|fish|powershell",
+       "Prints a shell script that completes commands and flags",
+       OfEtcdutl({}),
+       &CompletionCommand},
+      {{"version"}, "", "Prints the version", OfEtcdutl({}), &VersionCommand},
   };
   return commands;
-}
-
-namespace {
-
-std::string NameOf(const Command& command) {
-  std::string name = "kvorumutl";
-  for (const std::string_view word : command.name) name.append(" ").append(word);
-  return name;
-}
-
-std::string Help(const Command& command) {
-  std::string text = fmt::format("{}\n\nUsage:\n  {} {}\n", command.summary, NameOf(command), command.usage);
-  if (!command.flags.empty()) text += "\nFlags:\n";
-  for (const CommandFlag& flag : command.flags) {
-    const std::string shorthand = flag.shorthand == 0 ? "    " : fmt::format("-{}, ", flag.shorthand);
-    text += fmt::format(
-        "  {}--{}={}\n          {}\n", shorthand, flag.name,
-        flag.is_switch ? std::string(flag.default_value) : fmt::format("\"{}\"", flag.default_value),
-        flag.help);
-  }
-  return text;
-}
-
-std::string Overview() {
-  std::string text = "Works on snapshots, archives and the data directories of stopped members.\n\nUsage:\n";
-  for (const Command& command : Commands()) {
-    text += fmt::format("  {} {}\n          {}\n", NameOf(command), command.usage, command.summary);
-  }
-  return text;
-}
-
-const Command* Find(Words words, Words* rest) {
-  for (const Command& command : Commands()) {
-    if (words.size() >= command.name.size() &&
-        std::equal(command.name.begin(), command.name.end(), words.begin())) {
-      *rest = words.subspan(command.name.size());
-      return &command;
-    }
-  }
-  return nullptr;
-}
-
-}  // namespace
-
-int RunCommand(Words words, const Context& with) {
-  Words rest;
-  const Command* command = Find(words, &rest);
-  if (command == nullptr) {
-    if (words.empty() || words[0] == "help" || words[0] == "-h" || words[0] == "--help") {
-      with.out << Overview();
-      return 0;
-    }
-    with.error << Overview() << '\n';
-    return Fail(with, fmt::format("unknown command \"{}\" for \"kvorumutl\"", words[0]), cli::kExitError);
-  }
-  const absl::StatusOr<Arguments> arguments = Arguments::Parse(command->flags, rest);
-  if (!arguments.ok()) return Fail(with, arguments.status());
-  if (arguments->help()) {
-    with.out << Help(*command);
-    return 0;
-  }
-  return command->run(*arguments, with);
 }
 
 }  // namespace kvorum::utl

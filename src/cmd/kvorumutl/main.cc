@@ -11,6 +11,7 @@
 #include "base/json_logger.h"
 #include "base/standard_streams.h"
 #include "cmd/cli/exit.h"
+#include "cmd/cli/terminal.h"
 #include "cmd/kvorumutl/commands.h"
 
 // Read by jemalloc. A restore takes as much memory again as it has just given back; the system would clear it
@@ -32,6 +33,6 @@ int main(int argc, char** argv) {
     error << "Error: write standard output: " << strerror(errno) << '\n';
     status = kvorum::cli::kExitError;
   }
-  kvorum::PrintError(error.str());
+  kvorum::cli::PrintNotice(error.str());
   return status;
 }

@@ -28,7 +28,8 @@ constexpr size_t kShownBytes = 100;
 
 using Use = absl::FunctionRef<absl::Status(backend::ReadView&, const Reached&)>;
 
-absl::Status WithView(const Source& source, const Wanted& wanted, const Context& with, Use use) {
+absl::Status WithDatabase(const Source& source, const Wanted& wanted, const Context& with,
+                          absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use) {
   const char* const temporary = std::getenv("TMPDIR");
   std::string directory =
       fmt::format("{}/kvorumutl-XXXXXX", temporary == nullptr || *temporary == 0 ? "/tmp" : temporary);
@@ -39,8 +40,14 @@ absl::Status WithView(const Source& source, const Wanted& wanted, const Context&
                       [&](backend::Backend& database, const Reached& reached) {
                         // It has every secret, and a closed pipe ends the process while it prints.
                         KVORUM_RETURN_IF_ERROR(with.env.RemoveTree(directory));
-                        return use(*database.NewReadView(), reached);
+                        return use(database, reached);
                       });
+}
+
+absl::Status WithView(const Source& source, const Wanted& wanted, const Context& with, Use use) {
+  return WithDatabase(source, wanted, with, [&](backend::Backend& database, const Reached& reached) {
+    return use(*database.NewReadView(), reached);
+  });
 }
 
 /// In the order of their revisions, from `first` on, while `visit` returns true.
@@ -147,11 +154,22 @@ absl::Status ExportKeys(const Source& source, const archive::Goal& goal, const s
         with.error << fmt::format("~ {}: left out, because it had a lease; --with-leased takes it\n",
                                   cli::ReadableKey(key));
       } else {
-        with.out << cli::PairJson(std::string(key), std::string(record.value));
+        with.out << cli::PairJson({std::string(key), std::string(record.value)});
       }
     }
     return absl::OkStatus();
   });
+}
+
+absl::StatusOr<mvcc::HashResult> HashKeys(const Source& source, int64_t revision, const Context& with) {
+  mvcc::HashResult hash;
+  KVORUM_RETURN_IF_ERROR(
+      WithDatabase(source, {}, with, [&](backend::Backend& database, const Reached&) -> absl::Status {
+        KVORUM_ASSIGN_OR_RETURN(const auto store, mvcc::Store::Open({.backend = &database}));
+        KVORUM_ASSIGN_OR_RETURN(hash, store->Hash(revision));
+        return absl::OkStatus();
+      }));
+  return hash;
 }
 
 absl::Status PrintChanges(const Source& source, const archive::Goal& first, const archive::Goal& last,

@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "cmd/kvorumutl/commands.h"
 #include "cmd/kvorumutl/point.h"
+#include "mvcc/store.h"
 
 namespace kvorum::utl {
 
@@ -21,6 +22,8 @@ enum class Leased : uint8_t { kLeaveOut, kTake };
 /// Prints what `kvorumctl import` takes, and names what it leaves out.
 absl::Status ExportKeys(const Source& source, const archive::Goal& goal, const std::string& prefix,
                         Leased leased, const Context& with);
+/// What a member with these data would answer to HashKV.
+absl::StatusOr<mvcc::HashResult> HashKeys(const Source& source, int64_t revision, const Context& with);
 /// Prints a line for each change from `first` to `last`: both by revision, or both by time. `last` may be
 /// empty, or lie behind the end. Errors: OutOfRange if the history does not reach back so far.
 absl::Status PrintChanges(const Source& source, const archive::Goal& first, const archive::Goal& last,

@@ -3,7 +3,7 @@
 #include <iostream>
 
 #include "base/status.h"
-#include "cmd/kvorumctl/completion.h"
+#include "cmd/cli/completion.h"
 #include "cmd/manual/completions.h"
 #include "cmd/manual/pages.h"
 #include "fmt/format.h"
@@ -19,7 +19,7 @@ void Write(const std::filesystem::path& path, std::string_view text) {
 
 /// zsh reads a script the first time that it is asked, and then wants an answer at once.
 std::string KvorumctlZshScript() {
-  return *ctl::CompletionScript("kvorumctl", "zsh") +
+  return *cli::CompletionScript("kvorumctl", "zsh") +
          "[[ $funcstack[1] != _kvorumctl ]] || _kvorumctl_complete \"$@\"\n";
 }
 
@@ -34,13 +34,13 @@ void WriteAll(const std::filesystem::path& folder) {
   const std::filesystem::path fish = folder / "fish/vendor_completions.d";
   Write(bash / "kvorum", BashScript("kvorum", KvorumCommands()));
   Write(bash / "kvorumutl", BashScript("kvorumutl", KvorumutlCommands()));
-  Write(bash / "kvorumctl", *ctl::CompletionScript("kvorumctl", "bash"));
+  Write(bash / "kvorumctl", *cli::CompletionScript("kvorumctl", "bash"));
   Write(zsh / "_kvorum", ZshScript("kvorum", KvorumCommands()));
   Write(zsh / "_kvorumutl", ZshScript("kvorumutl", KvorumutlCommands()));
   Write(zsh / "_kvorumctl", KvorumctlZshScript());
   Write(fish / "kvorum.fish", FishScript("kvorum", KvorumCommands()));
   Write(fish / "kvorumutl.fish", FishScript("kvorumutl", KvorumutlCommands()));
-  Write(fish / "kvorumctl.fish", *ctl::CompletionScript("kvorumctl", "fish"));
+  Write(fish / "kvorumctl.fish", *cli::CompletionScript("kvorumctl", "fish"));
 }
 
 }  // namespace

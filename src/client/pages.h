@@ -1,0 +1,74 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "client/cluster.h"
+#include "proto/rpc.pb.h"
+
+namespace kvorum::client {
+
+/// A range as it was at one revision, in pages of a few megabytes at most, or of one key. The protocol limits
+/// only the number of keys, so that is chosen by the last page, and a response that is still too long is
+/// dropped unread. One page at a time. Shared with the callbacks under way.
+class Pages : public std::enable_shared_from_this<Pages> {
+ public:
+  struct Options {
+    CallOptions call;
+    int64_t first_keys = 4;
+    int64_t most_keys = 1000;
+  };
+  Pages(std::shared_ptr<Cluster> cluster, etcdserverpb::RangeRequest range, Options options);
+
+  using Done = absl::AnyInvocable<void(absl::StatusOr<etcdserverpb::RangeResponse> page)>;
+  /// REQUIRES: more()
+  void Next(Done done);
+  /// The next page begins at `key` or later.
+  void SkipTo(const std::string& key);
+
+  bool more() const { return more_; }
+  /// REQUIRES: a page has come
+  int64_t revision() const { return request_.revision(); }
+
+ private:
+  void Take(const etcdserverpb::RangeResponse& page);
+
+  const std::shared_ptr<Cluster> cluster_;
+  const Options options_;
+  etcdserverpb::RangeRequest request_;
+  bool more_ = true;
+};
+
+/// The keys of Pages one after the other, for a thread that waits.
+class PairReader {
+ public:
+  /// Errors pass through `explain`, if there is one.
+  explicit PairReader(std::shared_ptr<Pages> pages,
+                      std::function<absl::Status(const absl::Status&)> explain = nullptr)
+      : pages_(std::move(pages)), explain_(std::move(explain)) {}
+
+  /// Null at the end. The pair lives until the next call.
+  absl::StatusOr<mvccpb::KeyValue*> Next();
+  /// Leaves out the other keys that begin with `prefix`.
+  void SkipPrefix(const std::string& prefix);
+  /// An error of `visit` ends it.
+  absl::Status ForEach(absl::FunctionRef<absl::Status(mvccpb::KeyValue& pair)> visit);
+
+  /// REQUIRES: Next was OK
+  int64_t revision() const { return pages_->revision(); }
+
+ private:
+  const std::shared_ptr<Pages> pages_;
+  const std::function<absl::Status(const absl::Status&)> explain_;
+  etcdserverpb::RangeResponse page_;
+  int at_ = 0;
+};
+
+/// Calls `visit` for each key that either has, in order, with null for the one that does not have it.
+absl::Status ForEachOfBoth(PairReader& a, PairReader& b,
+                           absl::FunctionRef<absl::Status(mvccpb::KeyValue* a, mvccpb::KeyValue* b)> visit);
+
+}  // namespace kvorum::client

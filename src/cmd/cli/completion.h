@@ -1,0 +1,25 @@
+#pragma once
+
+#include <iosfwd>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+
+namespace kvorum::cli {
+
+/// What makes a shell run `PROGRAM __complete` when Tab is pressed. Errors: kExitError for other shells.
+absl::StatusOr<std::string> CompletionScript(std::string_view program, std::string_view shell);
+
+/// What the word that is being typed may become, behind the words before it. Those that do not begin with it
+/// are dropped.
+using FindCandidates =
+    absl::FunctionRef<std::vector<std::string>(std::vector<std::string> before, const std::string& typed)>;
+
+/// Answers `PROGRAM __complete ARGUMENTS…` with a line for each candidate that the shell can insert safely.
+void AnswerCompletion(std::span<const std::string> arguments, FindCandidates find, std::ostream& out);
+
+}  // namespace kvorum::cli

@@ -1,0 +1,207 @@
+#include "cmd/cli/pair_builder.h"
+
+#include <algorithm>
+#include <charconv>
+#include <span>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "base/status.h"
+#include "cmd/cli/exit.h"
+#include "config/go_text.h"
+#include "fmt/format.h"
+
+namespace kvorum::cli {
+namespace {
+
+using Kind = Token::Kind;
+
+constexpr size_t kMaxFrames = 16;
+constexpr size_t kShownNameBytes = 60;
+constexpr int64_t kMaxTtl = 9'000'000'000;
+constexpr std::string_view kOfPairs[] = {"key", "value", "key_base64",      "value_base64", "lease",
+                                         "ttl", "flags", "create_revision", "mod_revision", "version"};
+/// Of the whole output of `etcdctl get -w json`.
+constexpr std::string_view kOfResponses[] = {"header", "kvs", "count", "more"};
+
+bool IsAmong(std::span<const std::string_view> names, std::string_view name) {
+  return std::ranges::find(names, name) != names.end();
+}
+
+bool IsBase64(const std::string& text) {
+  std::string bytes;
+  return absl::Base64Unescape(text, &bytes) && absl::Base64Escape(bytes) == text;
+}
+
+absl::Status Invalid(const Token& token, std::string_view name, std::string_view what) {
+  return InvalidLine(token.line, fmt::format("\"{}\" {}", name, what));
+}
+
+absl::StatusOr<std::string> BytesOf(Token token, std::string_view name, bool is_base64) {
+  if (token.kind != Kind::kString && token.kind != Kind::kPlain)
+    return Invalid(token, name, "is not a string");
+  if (!is_base64) return std::move(token.text);
+  std::string bytes;
+  if (!absl::Base64Unescape(token.text, &bytes)) return Invalid(token, name, "is not valid base64");
+  return bytes;
+}
+
+std::optional<int64_t> NumberOf(const Token& token, int base) {
+  int64_t number = 0;
+  const char* const end = token.text.data() + token.text.size();
+  const auto [stop, error] = std::from_chars(token.text.data(), end, number, base);
+  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+}
+
+}  // namespace
+
+absl::Status PairBuilder::Take(Token token) {
+  using enum Frame::Role;
+  if (token.kind == Kind::kEnd) return Close();
+  const Frame::Role role = frames_.empty() ? kPairs : frames_.back().role;
+  const bool opens = token.kind == Kind::kMap || token.kind == Kind::kList;
+  if (role == kIgnored) return opens ? Open(token, kIgnored) : absl::OkStatus();
+  if (role == kPair || role == kMerged)
+    return frames_.back().name ? TakeValue(std::move(token)) : TakeName(token);
+  if (token.kind == Kind::kMap) return Open(token, role == kMerges ? kMerged : kPair);
+  if (frames_.empty() && token.kind == Kind::kList) return Open(token, kPairs);
+  if (frames_.empty() && token.kind == Kind::kNull && token.text.empty()) return absl::OkStatus();  // `---`
+  return InvalidLine(token.line, frames_.empty()
+                                     ? "the file has neither JSON objects nor a YAML list of pairs"
+                                     : R"(not a pair of "key" and "value")");
+}
+
+absl::Status PairBuilder::TakeName(const Token& token) {
+  Frame& frame = frames_.back();
+  const std::string name = absl::AsciiStrToLower(token.text);
+  const bool is_known = IsAmong(kOfPairs, name) || (frames_.size() == 1 && IsAmong(kOfResponses, name)) ||
+                        (name == "<<" && token.kind == Kind::kPlain);
+  if (!is_known) {
+    return InvalidLine(token.line, fmt::format(R"(unknown field {}: a pair has "key" and "value")",
+                                               config::Quoted(token.text.substr(0, kShownNameBytes))));
+  }
+  if (frame.fields.contains(name)) return Invalid(token, name, "is given twice");
+  frame.name = name;
+  return absl::OkStatus();
+}
+
+absl::Status PairBuilder::TakeValue(Token token) {
+  using enum Frame::Role;
+  Frame& frame = frames_.back();
+  const std::string name = *std::exchange(frame.name, std::nullopt);
+  const Token& value =
+      frame.fields.emplace(name, Field{std::move(token), frame.fields.size()}).first->second.value;
+  const bool is_map = value.kind == Kind::kMap;
+  const bool is_list = value.kind == Kind::kList;
+  if (name == "header" && is_map) return Open(value, kIgnored);
+  if (name == "kvs") return is_list ? Open(value, kPairs) : Invalid(value, name, "is not a list");
+  if (name == "<<")
+    return is_map || is_list ? Open(value, is_map ? kMerged : kMerges) : Invalid(value, name, "is not a map");
+  return is_map || is_list ? Invalid(value, name, "is not a string") : absl::OkStatus();
+}
+
+absl::Status PairBuilder::Open(const Token& token, Frame::Role role) {
+  if (frames_.size() == kMaxFrames) return InvalidLine(token.line, "nested too deeply");
+  const bool is_of_etcd = !frames_.empty() && (role == Frame::Role::kPairs || frames_.back().is_of_etcd);
+  frames_.push_back({.role = role, .line = token.line, .is_of_etcd = is_of_etcd});
+  return absl::OkStatus();
+}
+
+absl::Status PairBuilder::Close() {
+  using enum Frame::Role;
+  Frame frame = std::move(frames_.back());
+  frames_.pop_back();
+  frame.fields.merge(frame.merged);
+  frame.fields.erase("<<");
+  if (frame.role == kMerged || frame.role == kMerges) frames_.back().merged.merge(frame.fields);
+  if (frame.role != kPair) return absl::OkStatus();
+  const auto of_response = [](const auto& field) { return IsAmong(kOfResponses, field.first); };
+  if (const auto odd = std::ranges::find_if(frame.fields, of_response); odd != frame.fields.end()) {
+    const bool is_response = std::ranges::all_of(frame.fields, of_response) &&
+                             (frame.fields.contains("kvs") || !frame.fields.contains("count"));
+    return is_response ? absl::OkStatus()
+                       : Invalid(odd->second.value, odd->first, R"(stands without "kvs", or in a pair)");
+  }
+  KVORUM_ASSIGN_OR_RETURN(Pair pair, PairOf(frame));
+  ++pairs_;
+  return on_pair_(std::move(pair), frame.line);
+}
+
+/// A pair of `etcdctl get -w json` has the fields of `get -o json`, but in base64 and in another order.
+absl::StatusOr<bool> PairBuilder::IsOfEtcdctl(const Frame& frame) const {
+  const Fields& fields = frame.fields;
+  if (frame.is_of_etcd || options_.encoding != PairOptions::Encoding::kByForm)
+    return frame.is_of_etcd || options_.encoding == PairOptions::Encoding::kBase64;
+  const auto key = fields.find("key");
+  const auto value = fields.find("value");
+  const bool has_revision =
+      fields.contains("create_revision") || fields.contains("mod_revision") || fields.contains("version");
+  if (!has_revision || fields.contains("value_base64") || key == fields.end() ||
+      !IsBase64(key->second.value.text))
+    return false;
+  if (value == fields.end()) return true;
+  if (!IsBase64(value->second.value.text)) return false;
+  const auto is_at = [&fields](std::string_view name, size_t position) {
+    const auto field = fields.find(name);
+    return field != fields.end() && field->second.position == position;
+  };
+  if (is_at("key", 0) && is_at("value", 1) && is_at("create_revision", 2)) return false;
+  if (is_at("key", 0) && is_at("create_revision", 1) && is_at("value", 4)) return true;
+  return InvalidLine(frame.line, "this pair may be text or base64: say which with --encoding");
+}
+
+absl::StatusOr<Pair> PairBuilder::PairOf(Frame& frame) {
+  Fields& fields = frame.fields;
+  const bool is_of_consul = fields.contains("flags");
+  if (is_of_consul && fields["flags"].value.text != "0" && !options_.ignore_flags)
+    return Invalid(fields["flags"].value, "flags", "of Consul cannot be stored: --ignore-flags drops them");
+  KVORUM_ASSIGN_OR_RETURN(const bool is_of_etcd, is_of_consul ? false : IsOfEtcdctl(frame));
+  const auto take = [&](const std::string& name, bool is_base64) -> absl::StatusOr<std::string> {
+    const auto plain = fields.find(name);
+    const auto encoded = fields.find(name + "_base64");
+    if (plain == fields.end() && encoded == fields.end())
+      return Invalid({.line = frame.line}, name, "is missing");
+    if (plain == fields.end()) return BytesOf(std::move(encoded->second.value), encoded->first, true);
+    if (encoded != fields.end()) return Invalid(encoded->second.value, name, "is given twice");
+    return BytesOf(std::move(plain->second.value), name, is_base64);
+  };
+  Pair pair;
+  KVORUM_ASSIGN_OR_RETURN(pair.key, take("key", is_of_etcd));
+  if (pair.key.empty()) return InvalidLine(frame.line, "the key is empty");
+  if (is_of_etcd && !fields.contains("value") && !fields.contains("value_base64")) {
+    ++without_value_;  // so etcdctl writes an empty one
+  } else {
+    KVORUM_ASSIGN_OR_RETURN(pair.value, take("value", is_of_etcd || is_of_consul));
+  }
+  if (const size_t bytes = pair.key.size() + pair.value.size(); bytes > options_.max_bytes) {
+    return InvalidLine(frame.line,
+                       fmt::format("this pair has {} bytes, more than --max-request-bytes allows", bytes));
+  }
+  if (!options_.ignore_leases) KVORUM_RETURN_IF_ERROR(SetLease(fields, is_of_etcd, &pair));
+  return pair;
+}
+
+absl::Status PairBuilder::SetLease(const Fields& fields, bool is_of_etcd, Pair* pair) const {
+  if (const auto lease = fields.find("lease"); lease != fields.end()) {
+    const Token& token = lease->second.value;
+    const std::optional<int64_t> id = NumberOf(token, is_of_etcd || token.kind == Kind::kLiteral ? 10 : 16);
+    if (!id) return Invalid(token, "lease", "is not the ID of a lease");
+    pair->lease = *id;
+  }
+  const auto ttl = fields.find("ttl");
+  if (ttl == fields.end()) return absl::OkStatus();
+  pair->ttl = NumberOf(ttl->second.value, 10);
+  const bool is_valid = pair->ttl >= (pair->lease == 0 ? 1 : 0) && pair->ttl <= kMaxTtl;
+  return is_valid ? absl::OkStatus()
+                  : Invalid(ttl->second.value, "ttl", "is not a number of seconds above 0");
+}
+
+absl::Status PairBuilder::Finish() const {
+  if (pairs_ == 0 || without_value_ < pairs_) return absl::OkStatus();
+  return ExitWith(kExitInvalidInput,
+                  "no key in the file has a value: it may have been written with --keys-only",
+                  R"(If they are all to be empty, give one of them "value":"".)");
+}
+
+}  // namespace kvorum::cli

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cmd/cli/pair_reader.h"
+
+namespace kvorum::cli {
+
+/// A step through a file, in JSON or YAML alike. In a map, names and values take turns.
+struct Token {
+  enum class Kind : uint8_t {
+    kMap,
+    kList,
+    kEnd,
+    kString,
+    kPlain,    ///< YAML without quotes: text or a number, as the field has it
+    kLiteral,  ///< a number or bool of JSON
+    kNull,
+  };
+  Kind kind = Kind::kNull;
+  std::string text{};
+  int64_t line = 0;
+};
+
+/// Makes pairs of tokens, and knows the forms that they come in. Errors: InvalidLine; those of `on_pair`.
+class PairBuilder {
+ public:
+  /// Borrows both.
+  PairBuilder(const PairOptions& options, OnPair on_pair) : options_(options), on_pair_(on_pair) {}
+
+  absl::Status Take(Token token);
+  /// At the end of the file.
+  absl::Status Finish() const;
+
+  uint64_t pairs() const { return pairs_; }
+
+ private:
+  struct Field {
+    Token value;
+    size_t position = 0;  ///< in its map
+  };
+  using Fields = std::map<std::string, Field, std::less<>>;
+  struct Frame {
+    enum class Role : uint8_t { kPairs, kPair, kMerges, kMerged, kIgnored };
+    Role role = Role::kPairs;
+    int64_t line = 0;
+    bool is_of_etcd = false;            ///< inside of "kvs"
+    std::optional<std::string> name{};  ///< whose value comes next
+    Fields fields{};
+    Fields merged{};  ///< YAML's `<<`
+  };
+
+  absl::Status TakeName(const Token& token);
+  absl::Status TakeValue(Token token);
+  absl::Status Open(const Token& token, Frame::Role role);
+  absl::Status Close();
+  absl::StatusOr<bool> IsOfEtcdctl(const Frame& frame) const;
+  absl::StatusOr<Pair> PairOf(Frame& frame);
+  absl::Status SetLease(const Fields& fields, bool is_of_etcd, Pair* pair) const;
+
+  const PairOptions& options_;
+  const OnPair on_pair_;
+  std::vector<Frame> frames_;
+  uint64_t pairs_ = 0;
+  uint64_t without_value_ = 0;
+};
+
+}  // namespace kvorum::cli

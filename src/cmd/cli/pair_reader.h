@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "cmd/cli/pair_text.h"
+#include "cmd/cli/text_reader.h"
+
+namespace kvorum::cli {
+
+struct PairOptions {
+  /// Of "key" and "value", where the file does not say.
+  enum class Encoding : uint8_t { kByForm, kText, kBase64 };
+  Encoding encoding = Encoding::kByForm;
+  bool ignore_leases = false;
+  bool ignore_flags = false;
+  size_t max_bytes = size_t{2} << 20;  ///< of a key with its value
+};
+
+using OnPair = absl::FunctionRef<absl::Status(Pair pair, int64_t line)>;
+
+/// Reads a file of keys in any of the forms of docs/formats.md, "Exported keys". It holds one pair at a time.
+/// Errors: kExitInvalidInput with the line; those of `read` and `on_pair`.
+absl::Status ReadPairs(ReadBytes read, const PairOptions& options, OnPair on_pair);
+
+}  // namespace kvorum::cli

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+
+namespace kvorum::cli {
+
+/// Gives the next bytes of a file, which live until the next call; empty at the end.
+using ReadBytes = absl::FunctionRef<absl::StatusOr<std::string_view>()>;
+
+/// kExitInvalidInput, "line 3: CAUSE".
+absl::Status InvalidLine(int64_t line, std::string_view cause);
+
+/// Reads a file in UTF-8 or UTF-16, with or without a byte order mark and with any line ends, as UTF-8.
+class TextReader {
+ public:
+  /// `read` is borrowed.
+  explicit TextReader(ReadBytes read) : read_(read) {}
+
+  /// A line with its end, or a part of a long one; it lives until the next call. Empty at the end. Errors:
+  /// InvalidLine for what is no text; those of `read`.
+  absl::StatusOr<std::string_view> Next();
+  /// What Next will give, as far as it is decoded, which is `bytes` at least unless the file ends before.
+  absl::StatusOr<std::string_view> Peek(size_t bytes);
+  /// Of what Next gave last.
+  int64_t line() const { return line_; }
+
+ private:
+  enum class Encoding : uint8_t { kUnknown, kUtf8, kUtf16Little, kUtf16Big };
+
+  absl::Status Detect();
+  void DecodeUtf8();
+  void DecodeUtf16();
+
+  const ReadBytes read_;
+  Encoding encoding_ = Encoding::kUnknown;
+  bool has_ended_ = false;
+  std::string raw_;   // not decoded yet
+  std::string text_;  // ends between two characters
+  size_t at_ = 0;
+  int64_t line_ = 1;
+  char last_ = 0;  // that Next gave
+};
+
+}  // namespace kvorum::cli

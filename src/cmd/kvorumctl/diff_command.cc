@@ -1,0 +1,90 @@
+#include "base/status.h"
+#include "cmd/cli/readable.h"
+#include "cmd/kvorumctl/batch.h"
+#include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/differences.h"
+#include "cmd/kvorumctl/point.h"
+#include "fmt/format.h"
+
+namespace kvorum::ctl {
+namespace {
+
+/// One of them may be null.
+void PrintDifference(Session& session, const mvccpb::KeyValue* before, const mvccpb::KeyValue* after,
+                     bool by_line) {
+  const std::string& key = (before != nullptr ? before : after)->key();
+  if (session.json()) {
+    cli::JsonObject object;
+    object.Text("key", key);
+    if (before != nullptr) object.Text("before", before->value());
+    if (after != nullptr) object.Text("after", after->value());
+    return session.PrintJson(object.text());
+  }
+  const std::string name = cli::ReadableKey(key);
+  if (by_line && before != nullptr && after != nullptr) {
+    if (const std::optional<std::string> lines = LineDifferences(before->value(), after->value())) {
+      session.out << "~ " << name << '\n' << Colored(*lines);
+      return;
+    }
+  }
+  for (const auto& [sign, pair] : {std::pair('-', before), std::pair('+', after)}) {
+    if (pair != nullptr)
+      session.out << Colored(fmt::format("{} {}: {}\n", sign, name, cli::ReadableKey(pair->value())));
+  }
+}
+
+absl::Status Diff(Session& session) {
+  if (session.words().size() > 1) return BadArguments("diff takes one prefix, or none for all keys");
+  const std::vector<std::string> others = cli::EndpointsIn(session.Text("with"));
+  if (others.empty() && session.Text("from") == "0")
+    return BadArguments("nothing to compare with: use --from REVISION, --from TIME or --with ENDPOINT");
+  KVORUM_ASSIGN_OR_RETURN(cli::Connection * first, session.Connect());
+  std::unique_ptr<cli::Connection> other;
+  if (!others.empty()) {
+    cli::Settings settings = first->settings();
+    settings.cluster.endpoints = others;
+    KVORUM_ASSIGN_OR_RETURN(other, cli::Connection::Open(settings));
+  }
+  cli::Connection& second = other == nullptr ? *first : *other;
+  etcdserverpb::RangeRequest range = PrefixRange(session.words().empty() ? "" : session.words()[0]);
+  KVORUM_ASSIGN_OR_RETURN(const int64_t from, RevisionFrom(*first, session.Text("from")));
+  range.set_revision(from);
+  client::PairReader old_pairs = first->ReadPairs(range);
+  KVORUM_ASSIGN_OR_RETURN(const int64_t to, RevisionFrom(second, session.Text("to")));
+  range.set_revision(to);
+  client::PairReader new_pairs = second.ReadPairs(range);
+
+  const bool by_line = session.arguments().IsGiven("lines") ? session.IsOn("lines") : cli::IsTerminal(1);
+  bool differs = false;
+  KVORUM_RETURN_IF_ERROR(
+      client::ForEachOfBoth(old_pairs, new_pairs, [&](const auto* before, const auto* after) {
+        if (before == nullptr || after == nullptr || before->value() != after->value()) {
+          differs = true;
+          PrintDifference(session, before, after, by_line);
+        }
+        return absl::OkStatus();
+      }));
+  return differs ? cli::ExitWith(cli::kExitError, "") : absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<Command> DiffCommands() {
+  return {{.name = "diff",
+           .usage = "[PREFIX]",
+           .summary = "Compares keys with an earlier state or another cluster; exits with 1 if they differ, "
+                      "and more on errors",
+           .example = "diff config/ --from 1200",
+           .group = Group::kKeys,
+           .flags = {{"from", "0", "Earlier revision, or a time: 10:30, 15m ago"},
+                     {"to", "0", "Later revision or time (0: now)"},
+                     {"with", "", "Endpoints of the other cluster"},
+                     {"lines", "false",
+                      "Show only the lines of a value that differ; the default on a terminal", true}},
+           .is_long = true,
+           .output = Output::kText,
+           .error_status = cli::kExitBadConnection,
+           .run = &Diff}};
+}
+
+}  // namespace kvorum::ctl

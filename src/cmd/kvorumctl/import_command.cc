@@ -1,0 +1,125 @@
+#include <map>
+
+#include "base/status.h"
+#include "cmd/cli/input_file.h"
+#include "cmd/cli/pair_reader.h"
+#include "cmd/cli/progress.h"
+#include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/importer.h"
+#include "cmd/kvorumctl/process.h"
+#include "fmt/format.h"
+
+namespace kvorum::ctl {
+namespace {
+
+absl::StatusOr<cli::PairOptions> PairOptionsOf(Session& session) {
+  using enum cli::PairOptions::Encoding;
+  const std::string& encoding = session.Text("encoding");
+  if (!encoding.empty() && encoding != "text" && encoding != "base64")
+    return BadArguments(fmt::format("unknown encoding {}: use text or base64", Quoted(encoding)));
+  KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
+  return cli::PairOptions{.encoding = encoding.empty()     ? kByForm
+                                      : encoding == "text" ? kText
+                                                           : kBase64,
+                          .ignore_leases = session.IsOn("ignore-leases"),
+                          .ignore_flags = session.IsOn("ignore-flags"),
+                          .max_bytes = settings->cluster.max_send_bytes};
+}
+
+/// Reads the whole file, and gives the number of its pairs.
+absl::StatusOr<uint64_t> CheckFile(cli::InputFile& file, const cli::PairOptions& options,
+                                   Importer& importer) {
+  uint64_t pairs = 0;
+  KVORUM_RETURN_IF_ERROR(cli::ReadPairs(
+      [&file] { return file.Read(); }, options,
+      [&](const cli::Pair& pair, int64_t line) -> absl::Status {
+        ++pairs;
+        if (pair.lease == 0 || pair.ttl) return absl::OkStatus();
+        KVORUM_ASSIGN_OR_RETURN(const bool lives, importer.Lives(pair.lease));
+        if (lives) return absl::OkStatus();
+        return cli::WithAdvice(
+            cli::InvalidLine(
+                line, fmt::format("there is no lease {:x}, and the file has no \"ttl\" for it", pair.lease)),
+            "--ignore-leases makes such keys permanent.");
+      }));
+  KVORUM_RETURN_IF_ERROR(file.Rewind());
+  return pairs;
+}
+
+absl::Status WriteFile(cli::InputFile& file, const cli::PairOptions& options, Importer& importer) {
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t pairs, CheckFile(file, options, importer));
+  CatchInterrupts();
+  cli::Progress progress("imported", cli::Progress::Unit::kKeys);
+  uint64_t taken = 0;
+  KVORUM_RETURN_IF_ERROR(cli::ReadPairs([&file] { return file.Read(); }, options,
+                                        [&](cli::Pair pair, int64_t) -> absl::Status {
+                                          KVORUM_RETURN_IF_ERROR(CheckInterrupt());
+                                          progress.Set(taken++, pairs);
+                                          return importer.Add(std::move(pair));
+                                        }));
+  KVORUM_RETURN_IF_ERROR(CheckInterrupt());
+  return importer.Flush();
+}
+
+void TellOfLeases(const Importer& importer, bool dry_run) {
+  if (importer.granted_leases() > 0) {
+    cli::PrintNotice(fmt::format("{} leases {} granted: their keys end unless they are renewed\n",
+                                 importer.granted_leases(), dry_run ? "would be" : "were"));
+  }
+  if (importer.counts().kept_leases > 0) {
+    cli::PrintNotice(
+        fmt::format("{} keys keep the lease that they have; --ignore-leases makes them permanent\n",
+                    importer.counts().kept_leases));
+  }
+}
+
+absl::Status Import(Session& session) {
+  if (session.words().size() != 1) return BadArguments("import takes one file, or - for standard input");
+  KVORUM_ASSIGN_OR_RETURN(const size_t max_ops, CountOf(session.arguments(), "max-txn-ops"));
+  KVORUM_ASSIGN_OR_RETURN(const cli::PairOptions options, PairOptionsOf(session));
+  KVORUM_ASSIGN_OR_RETURN(cli::InputFile file, cli::InputFile::Open(session.words()[0]));
+  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
+  const bool dry_run = session.IsOn("dry-run");
+  Importer importer(session, *connection,
+                    {.max_ops = max_ops, .dry_run = dry_run, .ignore_leases = options.ignore_leases});
+  const absl::Status status = WriteFile(file, options, importer);
+  TellOfLeases(importer, dry_run);
+  const Importer::Counts& counts = importer.counts();
+  if (!status.ok()) {
+    return cli::WithAdvice(
+        status,
+        fmt::format(
+            "{} keys were written before that{}.", dry_run ? 0 : counts.written,
+            counts.uncertain == 0 ? "" : fmt::format(", and {} more may have been", counts.uncertain)));
+  }
+  session.Say(
+      fmt::format("{} {} keys, {} are the same{}", dry_run ? "would write" : "wrote", counts.written,
+                  counts.same, counts.left_out == 0 ? "" : fmt::format(", {} are left out", counts.left_out)),
+      cli::JsonObject()
+          .Add("written", counts.written)
+          .Add("same", counts.same)
+          .Add("left_out", counts.left_out)
+          .Add("dry_run", dry_run));
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<Command> ImportCommands() {
+  return {{.name = "import",
+           .usage = "FILE",
+           .summary =
+               "Checks a file of `export`, `etcdctl get -w json` or `consul kv export`, and writes its keys",
+           .example = "import --dry-run config.jsonl",
+           .group = Group::kKeys,
+           .flags = {{"dry-run", "false", "Only show what would be written", true},
+                     {"max-txn-ops", "128", "Maximum number of keys per transaction"},
+                     {"encoding", "",
+                      "text or base64: how keys and values are written, if the file does not show it"},
+                     {"ignore-leases", "false", "Make all keys of the file permanent", true},
+                     {"ignore-flags", "false", "Drop the flags that keys have in Consul", true}},
+           .output = Output::kText,
+           .run = &Import}};
+}
+
+}  // namespace kvorum::ctl

@@ -1,0 +1,146 @@
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_join.h"
+#include "absl/synchronization/mutex.h"
+#include "base/status.h"
+#include "client/watcher.h"
+#include "cmd/cli/ending.h"
+#include "cmd/cli/readable.h"
+#include "cmd/kvorumctl/batch.h"
+#include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/patients.h"
+#include "fmt/format.h"
+#include "fmt/ostream.h"
+
+namespace kvorum::ctl {
+namespace {
+
+/// Counts events by prefix.
+class HotPrefixes {
+ public:
+  explicit HotPrefixes(cli::Connection& connection) {
+    const etcdserverpb::RangeRequest range = PrefixRange("");
+    etcdserverpb::WatchCreateRequest request;
+    request.set_key(range.key());
+    request.set_range_end(range.range_end());
+    client::Watcher::Callbacks callbacks;
+    callbacks.on_response = [counts = counts_](const etcdserverpb::WatchResponse& response) {
+      const absl::MutexLock lock(&counts->mutex);
+      counts->status.Update(client::RefusalOf(response));
+      for (const mvccpb::Event& event : response.events()) ++counts->events[PrefixOf(event.kv().key())];
+    };
+    callbacks.on_error = [counts = counts_](const absl::Status& status) {
+      const absl::MutexLock lock(&counts->mutex);
+      counts->status = status;
+    };
+    watcher_ = client::Watcher::Start(connection.cluster(), std::move(request), std::move(callbacks));
+  }
+  ~HotPrefixes() { watcher_->End(); }
+  HotPrefixes(const HotPrefixes&) = delete;
+  HotPrefixes& operator=(const HotPrefixes&) = delete;
+
+  /// Those since the last call. Errors: why the watch has ended.
+  absl::StatusOr<Ranking> Take() {
+    const absl::MutexLock lock(&counts_->mutex);
+    KVORUM_RETURN_IF_ERROR(counts_->status);
+    return Highest(std::exchange(counts_->events, {}), 10);
+  }
+
+ private:
+  struct Counts {
+    absl::Mutex mutex;
+    std::map<std::string, uint64_t> events;
+    absl::Status status;
+  };
+  const std::shared_ptr<Counts> counts_ = std::make_shared<Counts>();
+  std::shared_ptr<client::Watcher> watcher_;
+};
+
+/// Prints the members' rates since the last look.
+void PrintMembers(Session& session, const std::vector<Patient>& all, const std::vector<Patient>& earlier,
+                  double seconds) {
+  static constexpr std::pair<const char*, const char*> kRates[] = {
+      {"puts_per_second", "etcd_mvcc_put_total"},
+      {"deletes_per_second", "etcd_mvcc_delete_total"},
+      {"reads_per_second", "etcd_mvcc_range_total"},
+      {"txns_per_second", "etcd_mvcc_txn_total"}};
+  Rows rows;
+  for (const Patient& now : all) {
+    const auto before = std::ranges::find(earlier, now.endpoint, &Patient::endpoint);
+    const bool is_known = now.metrics && before != earlier.end() && before->metrics;
+    const char* const role = !now.error.empty()                                       ? "down"
+                             : now.status.leader() == now.status.header().member_id() ? "leader"
+                                                                                      : "";
+    std::vector<std::string>& row = rows.emplace_back(std::vector<std::string>{now.member.name(), role});
+    cli::JsonObject object;
+    object.Text("member", now.member.name()).Text("role", role).Add("database_bytes", now.status.dbsize());
+    for (const auto& [field, metric] : kRates) {
+      row.push_back(
+          is_known
+              ? fmt::format("{:.0f}",
+                            std::max(now.metrics->Sum(metric) - before->metrics->Sum(metric), 0.0) / seconds)
+              : "-");
+      if (is_known) object.Raw(field, row.back());
+    }
+    const auto slow =
+        is_known ? now.metrics->Quantile("etcd_disk_wal_fsync_duration_seconds", 0.99, &*before->metrics)
+                 : std::nullopt;
+    row.push_back(slow ? fmt::format("< {:.0f} ms", *slow * 1000) : "-");
+    row.push_back(cli::HumanBytes(static_cast<uint64_t>(now.status.dbsize())));
+    if (session.json()) session.PrintJson(object.text());
+  }
+  if (session.json()) return;
+  if (cli::IsTerminal(1)) session.out << "\x1b[H\x1b[J";
+  session.out << Table(
+      {"member", "role", "puts/s", "deletes/s", "reads/s", "txns/s", "log flush", "database"},
+      std::move(rows));
+}
+
+absl::Status Top(Session& session) {
+  KVORUM_ASSIGN_OR_RETURN(const int64_t count, IntegerOf(session.arguments(), "count"));
+  KVORUM_ASSIGN_OR_RETURN(const int64_t interval, IntegerOf(session.arguments(), "interval"));
+  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
+  std::unique_ptr<HotPrefixes> prefixes;
+  if (session.IsOn("prefixes")) prefixes = std::make_unique<HotPrefixes>(*connection);
+  const std::chrono::seconds pause(std::max<int64_t>(interval, 1));
+  KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> before, LookAtAll(session));
+  MonotonicTime last = SystemClock().Now();
+  for (int64_t i = 0; count == 0 || i < count; ++i) {
+    cli::Pause(pause);
+    KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> now, LookAtAll(session));
+    const MonotonicTime time = SystemClock().Now();
+    const double seconds = std::chrono::duration<double>(time - std::exchange(last, time)).count();
+    PrintMembers(session, now, before, seconds);
+    KVORUM_ASSIGN_OR_RETURN(const Ranking hottest, prefixes == nullptr ? Ranking() : prefixes->Take());
+    for (const auto& [prefix, events] : hottest) {
+      const std::string rate = fmt::format("{:.0f}", static_cast<double>(events) / seconds);
+      session.Say(fmt::format("{:>8} changes/s  {}", rate, cli::ReadableKey(prefix)),
+                  cli::JsonObject().Text("prefix", prefix).Raw("changes_per_second", rate));
+    }
+    KVORUM_RETURN_IF_ERROR(session.Flush());
+    before = std::move(now);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<Command> TopCommands() {
+  return {
+      {.name = "top",
+       .usage = "",
+       .summary = "Shows the load of each member and keeps updating it",
+       .example = "top --prefixes",
+       .group = Group::kCluster,
+       .flags =
+           {{"interval", "2", "Seconds between updates"},
+            {"count", "0", "Stop after this many updates (0: never)"},
+            {"prefixes", "false",
+             "Also show the prefixes with the most changes; this makes the cluster send every change here",
+             true}},
+       .output = Output::kTable,
+       .run = &Top}};
+}
+
+}  // namespace kvorum::ctl

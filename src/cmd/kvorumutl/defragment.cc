@@ -1,0 +1,72 @@
+#include "cmd/kvorumutl/defragment.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "backend/backend_format.h"
+#include "backend/lmdb_backend.h"
+#include "base/status.h"
+#include "bbolt/bbolt.h"
+#include "bootstrap/bootstrap.h"
+#include "bootstrap/etcd_database.h"
+#include "cmd/kvorumutl/wait.h"
+#include "fmt/format.h"
+#include "snap/snapshotter.h"
+
+namespace kvorum::utl {
+namespace {
+
+absl::Status DefragmentEtcds(const std::string& path, Env& env, Logger& logger) {
+  // As etcd locks it.
+  const int descriptor = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const absl::Cleanup unlock = [descriptor] { close(descriptor); };
+  if (descriptor >= 0 && flock(descriptor, LOCK_EX | LOCK_NB) != 0)
+    return absl::UnavailableError(fmt::format("{} is in use by another process", path));
+  flock(descriptor, LOCK_SH);  // keeps etcd out, and lets the reader in
+  KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<backend::ReadView> view, bbolt::OpenFile(path, &logger));
+  KVORUM_ASSIGN_OR_RETURN(const backend::AppliedPosition position, bbolt::PositionOf(*view));
+  return bootstrap::WriteEtcdDatabase(env, path, std::move(view), position);
+}
+
+absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, Logger& logger) {
+  KVORUM_ASSIGN_OR_RETURN(const auto database,
+                          backend::OpenLmdbBackend({.directory = directory,
+                                                    .map_size_bytes = backend::LmdbOptions::MapSizeFor(bytes),
+                                                    .logger = &logger}));
+  absl::Status status = WaitFor([&](Done done) { database->Defragment(std::move(done)); });
+  status.Update(database->Close());
+  return status;
+}
+
+}  // namespace
+
+absl::Status Defragment(const std::string& data_dir, Env& env, Logger& logger) {
+  const bootstrap::Layout layout = bootstrap::LayoutOf(data_dir, "");
+  const std::string of_etcd = fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName);
+  const bool is_etcds = env.Exists(of_etcd);
+  const std::string path = is_etcds ? of_etcd : fmt::format("{}/{}", layout.backend_dir, backend::kDataFile);
+  struct stat before {};
+  if (stat(path.c_str(), &before) != 0)
+    return absl::NotFoundError(fmt::format("{} is not a data directory: it has no database", data_dir));
+  // Root may run this for a member that runs as somebody else.
+  const absl::Cleanup keep_owner = [&] {
+    for (const std::string& folder : {layout.member_dir, ParentDirectory(path)}) {
+      for (const std::string& name : env.ListDirectory(folder).value_or(std::vector<std::string>())) {
+        const std::string file = fmt::format("{}/{}", folder, name);
+        struct stat now {};
+        if (lstat(file.c_str(), &now) == 0 && S_ISREG(now.st_mode) && now.st_uid == 0 && now.st_nlink == 1)
+          std::ignore = lchown(file.c_str(), before.st_uid, before.st_gid);
+      }
+    }
+  };
+  KVORUM_ASSIGN_OR_RETURN(const auto lock, bootstrap::TakeLock(env, layout));
+  return is_etcds ? DefragmentEtcds(path, env, logger)
+                  : DefragmentOurs(layout.backend_dir, static_cast<uint64_t>(before.st_size), logger);
+}
+
+}  // namespace kvorum::utl

@@ -1,0 +1,108 @@
+#include <algorithm>
+#include <ostream>
+#include <set>
+
+#include "cmd/cli/command_name.h"
+#include "cmd/cli/completion.h"
+#include "cmd/cli/exit.h"
+#include "cmd/kvorumutl/commands.h"
+#include "fmt/format.h"
+
+namespace kvorum::utl {
+namespace {
+
+std::string NameOf(const Command& command) {
+  std::string name = "kvorumutl";
+  for (const std::string_view word : command.name) name.append(" ").append(word);
+  return name;
+}
+
+std::string Help(const Command& command) {
+  std::string text = fmt::format("{}\n\nUsage:\n  {} {}\n", command.summary, NameOf(command), command.usage);
+  if (!command.flags.empty()) text += "\nFlags:\n";
+  for (const CommandFlag& flag : command.flags) {
+    const std::string shorthand = flag.shorthand == 0 ? "    " : fmt::format("-{}, ", flag.shorthand);
+    text += fmt::format(
+        "  {}--{}={}\n          {}\n", shorthand, flag.name,
+        flag.is_switch ? std::string(flag.default_value) : fmt::format("\"{}\"", flag.default_value),
+        flag.help);
+  }
+  return text;
+}
+
+std::string Overview() {
+  std::string text = "Works on snapshots, archives and the data directories of stopped members.\n\nUsage:\n";
+  for (const Command& command : Commands()) {
+    text += fmt::format("  {} {}\n          {}\n", NameOf(command), command.usage, command.summary);
+  }
+  return text;
+}
+
+/// The words that may follow those of `name`.
+std::set<std::string> NextWords(const std::vector<std::string>& name) {
+  std::set<std::string> next;
+  for (const Command& command : Commands()) {
+    if (command.name.size() > name.size() && std::equal(name.begin(), name.end(), command.name.begin()))
+      next.emplace(command.name[name.size()]);
+  }
+  return next;
+}
+
+/// Takes the words of a command's name out of `*words`, as long as they may lead to one. Null if they do not.
+const Command* TakeCommand(std::vector<std::string>* words, std::vector<std::string>* name) {
+  std::vector<CommandFlag> flags;
+  for (const Command& command : Commands())
+    flags.insert(flags.end(), command.flags.begin(), command.flags.end());
+  while (!NextWords(*name).empty()) {
+    std::string word = cli::TakeCommandName(words, flags);
+    if (word.empty()) return nullptr;
+    word == "help" && name->empty() ? static_cast<void>(words->insert(words->begin(), "--help"))
+                                    : name->push_back(std::move(word));
+  }
+  const auto found = std::ranges::find_if(
+      Commands(), [&](const Command& command) { return std::ranges::equal(command.name, *name); });
+  return found == Commands().end() ? nullptr : &*found;
+}
+
+std::vector<std::string> CompleteCommand(std::vector<std::string> before, const std::string& typed) {
+  std::vector<std::string> name;
+  const Command* const command = TakeCommand(&before, &name);
+  const std::set<std::string> next = NextWords(name);
+  std::vector<std::string> candidates(next.begin(), next.end());
+  if (command != nullptr && typed.starts_with('-')) {
+    for (const CommandFlag& flag : command->flags) candidates.push_back(fmt::format("--{}", flag.name));
+  }
+  return candidates;
+}
+
+}  // namespace
+
+int RunCommand(std::span<const std::string> words, const Context& with) {
+  if (!words.empty() && words[0] == "__complete") {
+    cli::AnswerCompletion(words.subspan(1), &CompleteCommand, with.out);
+    return 0;
+  }
+  std::vector<std::string> rest(words.begin(), words.end());
+  std::vector<std::string> name;
+  const Command* const command = TakeCommand(&rest, &name);
+  if (command == nullptr) {
+    const bool wants_help = std::ranges::count(rest, "--help") + std::ranges::count(rest, "-h") > 0;
+    if (words.empty() || (wants_help && !NextWords(name).empty())) {
+      with.out << Overview();
+      return 0;
+    }
+    with.error << fmt::format("{}\nError: unknown command \"{}\" for \"kvorumutl\"\n", Overview(),
+                              fmt::join(name.empty() ? rest : name, " "));
+    return cli::kExitError;
+  }
+  const absl::StatusOr<Arguments> arguments = Arguments::Parse(command->flags, rest);
+  if (!arguments.ok()) {
+    with.error << cli::ErrorText(arguments.status());
+    return cli::kExitError;
+  }
+  if (!arguments->help()) return command->run(*arguments, with);
+  with.out << Help(*command);
+  return 0;
+}
+
+}  // namespace kvorum::utl
