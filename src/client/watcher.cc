@@ -12,7 +12,8 @@ constexpr std::chrono::milliseconds kTick(1000);
 /// With many watches, ticks are slower, so that a client asks a hundred times a second at most.
 constexpr std::chrono::milliseconds kTickPerStream(10);
 constexpr int kLongestBackOffTicks = 8;
-constexpr int kTicksBeforeProbe = 2;
+/// Old releases of etcd tell their progress while they still owe a backlog, or the news of a compaction.
+constexpr int kTicksToSettle = 2;
 constexpr std::chrono::seconds kProbeTimeout(3);
 /// Of the answer to a progress request.
 constexpr int64_t kAllWatches = -1;
@@ -71,7 +72,9 @@ void Watcher::End() {
 
 std::string Watcher::OnOpen() {
   quiet_ticks_ = unanswered_ticks_ = 0;
+  is_created_ = false;
   if (newest_ != 0) Probe();
+  if (last_put_) CheckLastPut();
   etcdserverpb::WatchRequest request;
   *request.mutable_create_request() = request_;
   request.mutable_create_request()->set_start_revision(next_);
@@ -88,6 +91,8 @@ void Watcher::OnMessage(std::string_view message) {
   if (!RefusalOf(response).ok()) return OnCanceled(response);
   if (!response.created()) return response.events().empty() ? OnProgress(response) : OnEvents(response);
   was_refused_ = false;
+  is_created_ = true;
+  quiet_ticks_ = 0;
   // From here on, also on the next member: what happens meanwhile belongs to it.
   if (next_ == 0) next_ = response.header().revision() + 1;
 }
@@ -107,8 +112,10 @@ void Watcher::OnCanceled(etcdserverpb::WatchResponse& response) {
 }
 
 void Watcher::OnProgress(etcdserverpb::WatchResponse& response) {
-  next_ = std::max(next_, std::min(progress_, response.header().revision()) + 1);
-  progress_ = std::max(progress_, response.header().revision());
+  if (IsSettled()) {
+    next_ = std::max(next_, std::min(progress_, response.header().revision()) + 1);
+    progress_ = std::max(progress_, response.header().revision());
+  }
   if (response.watch_id() != kAllWatches || std::exchange(is_progress_wanted_, false))
     callbacks_.on_response(response);
 }
@@ -126,6 +133,9 @@ void Watcher::OnEvents(etcdserverpb::WatchResponse& response) {
   told_ = events->rbegin()->kv().mod_revision();
   next_ = told_ + 1;
   progress_ = 0;
+  if (const mvccpb::Event& last = *events->rbegin();
+      last.type() == mvccpb::Event::PUT && request_.filters().empty())
+    last_put_ = Put::Of(last.kv());
   callbacks_.on_response(response);
 }
 
@@ -137,11 +147,46 @@ void Watcher::TickLater() {
 }
 
 void Watcher::Tick() {
-  // etcd does not answer before the store has reached the watch's start, and its proxy never does.
-  const auto unanswered = static_cast<unsigned>(++unanswered_ticks_);
-  if (std::has_single_bit(unanswered) || unanswered % kLongestBackOffTicks == 0) SendProgressRequest();
-  if (++quiet_ticks_ >= kTicksBeforeProbe && !is_probing_ && cluster_->IsProbeDue()) Probe();
+  ++quiet_ticks_;
+  if (IsSettled()) {
+    // etcd does not answer before the store has reached the watch's start, and its proxy never does.
+    const auto unanswered = static_cast<unsigned>(++unanswered_ticks_);
+    if (std::has_single_bit(unanswered) || unanswered % kLongestBackOffTicks == 0) SendProgressRequest();
+  }
+  if (quiet_ticks_ >= kTicksToSettle && !is_probing_ && cluster_->IsProbeDue()) Probe();
   TickLater();
+}
+
+bool Watcher::IsSettled() const { return is_created_ && quiet_ticks_ >= kTicksToSettle; }
+
+CallOptions Watcher::ProbeOptions() {
+  return {.timeout = kProbeTimeout, .repeat = Repeat::kUntilAnswered, .is_wanted = [weak = weak_from_this()] {
+            const auto self = weak.lock();
+            return self != nullptr && !self->ended_;
+          }};
+}
+
+Watcher::Put Watcher::Put::Of(const mvccpb::KeyValue& pair) {
+  return {.key = pair.key(),
+          .revision = pair.mod_revision(),
+          .value_hash = std::hash<std::string>()(pair.value())};
+}
+
+/// A cluster that was restored may have come as far again, by other changes.
+void Watcher::CheckLastPut() {
+  etcdserverpb::RangeRequest request;
+  request.set_key(last_put_->key);
+  request.set_revision(last_put_->revision);
+  cluster_->Ask<etcdserverpb::RangeResponse>(
+      "/etcdserverpb.KV/Range", request, ProbeOptions(),
+      [weak = weak_from_this(), put = *std::exchange(last_put_, std::nullopt)](
+          const absl::StatusOr<etcdserverpb::RangeResponse>& found) {
+        const auto self = weak.lock();
+        if (self == nullptr || !found.ok()) return;
+        if (found->kvs().empty() || Put::Of(found->kvs(0)) != put)
+          return self->FailAsRestored(fmt::format("revision {} is another change now", put.revision));
+        if (!self->last_put_) self->last_put_ = put;
+      });
 }
 
 void Watcher::Probe() {
@@ -149,13 +194,8 @@ void Watcher::Probe() {
   etcdserverpb::RangeRequest request;
   request.set_key(request_.key().empty() ? std::string(1, '\0') : request_.key());
   request.set_count_only(true);
-  const auto is_wanted = [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    return self != nullptr && !self->ended_;
-  };
   cluster_->Ask<etcdserverpb::RangeResponse>(
-      "/etcdserverpb.KV/Range", request,
-      {.timeout = kProbeTimeout, .repeat = Repeat::kUntilAnswered, .is_wanted = is_wanted},
+      "/etcdserverpb.KV/Range", request, ProbeOptions(),
       [weak = weak_from_this(), least = newest_](const absl::StatusOr<etcdserverpb::RangeResponse>& found) {
         const auto self = weak.lock();
         if (self == nullptr) return;
@@ -173,10 +213,13 @@ bool Watcher::IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t 
     change = fmt::format("its revision was {} and is {}", least, header.revision());
   }
   newest_ = std::max(newest_, header.revision());
-  if (change.empty()) return true;
+  if (!change.empty()) FailAsRestored(change);
+  return change.empty();
+}
+
+void Watcher::FailAsRestored(std::string_view sign) {
   Fail(absl::OutOfRangeError(
-      fmt::format("the cluster was restored or replaced: {}; read the keys again", change)));
-  return false;
+      fmt::format("the cluster was restored or replaced: {}; read the keys again", sign)));
 }
 
 void Watcher::Fail(const absl::Status& status) {

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "absl/functional/any_invocable.h"
@@ -43,6 +44,14 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   void End();
 
  private:
+  struct Put {
+    static Put Of(const mvccpb::KeyValue& pair);
+    std::string key;
+    int64_t revision = 0;
+    size_t value_hash = 0;
+    bool operator==(const Put&) const = default;
+  };
+
   void Begin();
   std::string OnOpen();
   void OnMessage(std::string_view message);
@@ -52,9 +61,13 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   void TickLater();
   void Tick();
   void SendProgressRequest();
+  bool IsSettled() const;
+  CallOptions ProbeOptions();
   void Probe();
+  void CheckLastPut();
   /// Fails the watch if it is not. `least`: a revision that the cluster had before it answered.
   bool IsSameHistory(const etcdserverpb::ResponseHeader& header, int64_t least);
+  void FailAsRestored(std::string_view sign);
   void Fail(const absl::Status& status);
 
   const std::shared_ptr<Cluster> cluster_;
@@ -68,11 +81,13 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   /// Up to here there are no more events, the server has said once. Old releases of etcd may say so too
   /// early, so it counts only when it is said again, or when a compaction leaves no choice.
   int64_t progress_ = 0;
+  std::optional<Put> last_put_;  // that was told; nothing while it is being checked
   uint64_t cluster_id_ = 0;
   int64_t newest_ = 0;  // revision that a member was seen to have
 
   int quiet_ticks_ = 0;
   int unanswered_ticks_ = 0;  // since the last response of any kind
+  bool is_created_ = false;
   bool is_progress_wanted_ = false;
   bool is_probing_ = false;
   bool was_refused_ = false;

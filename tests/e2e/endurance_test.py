@@ -165,6 +165,7 @@ def restarts(scene, check):
 
 
 def compactions(scene, check):
+    check()  # the mirror's watch has caught up
     scene.ctl("put", "other", "1")
     revision = re.search(r'"revision":(\d+)', scene.ctl("put", "other", "2", "-w", "json"))[1]
     scene.ctl("compaction", revision)
@@ -313,7 +314,26 @@ def what_cannot_go_on_ends_with_an_error():
             fail(watching, "authentication failed")
 
 
+def a_restore_is_noticed_although_the_revision_has_caught_up():
+    for kind in ("kvorum", "etcd"):
+        with staged(kind, 1, ttl=60) as scene:
+            member = scene.members.members[0]
+            restart(scene, lambda member=member: shutil.copytree(member.directory, member.directory + ".old"))
+            scene.write(3)
+            watch = scene.command("watch", "--prefix", "w/", "--rev=1")
+            watch.wait_for(scene.keys[-1])
+            scene.signal(signal.SIGSTOP)
+            member.kill()
+            shutil.rmtree(member.directory)
+            os.rename(member.directory + ".old", member.directory)
+            member.start()
+            scene.write(20)
+            scene.signal(signal.SIGCONT)
+            assert watch.wait() != 0 and "is another change now" in watch.said(), watch.said()
+
+
 if __name__ == "__main__":
     cluster.run_tests([all_outlast_restarts, all_outlast_compactions, all_outlast_ended_tokens,
                        all_outlast_frozen_members_of_kvorum, all_outlast_frozen_members_of_etcd, all_avoid_a_learner,
-                       all_catch_up_with_a_backlog, what_cannot_go_on_ends_with_an_error])
+                       all_catch_up_with_a_backlog, what_cannot_go_on_ends_with_an_error,
+                       a_restore_is_noticed_although_the_revision_has_caught_up])

@@ -323,7 +323,7 @@ def a_lost_lock_is_told_at_once() -> None:
                 holder.wait_for("the lock is lost")
                 open(f"{tool.folder}/end", "wb").close()
                 assert holder.wait() == 1, "although the program has ended well"
-            stubborn = "(trap '' TERM; echo held; exec sleep 600) & echo $! > child; wait"
+            stubborn = """(setsid sh -c 'trap "" TERM; echo $$ > child; echo held; exec sleep 600' &); sleep 600"""
             with tool.running("lock", "--stop-when-lost", "--kill-after=200ms", "job", "--", "sh", "-c", stubborn) as holder:
                 holder.wait_for("held")
                 tool.run(*lose(tool.run("ls", "job/").strip()))

@@ -60,6 +60,10 @@ def nothing_is_written_before_the_file_is_checked():
         assert "TMPDIR" in tool.run("import", "-", text=good, status=1, TMPDIR="/nowhere")
         assert not stored(tool)
         assert tool.run("import", "-", text=good) == "wrote 6000 keys, 0 are the same\n"
+        assert tool.run("import", "-", text=lines([("k/7", "earlier")]) + good) == "wrote 0 keys, 6000 are the same\n"
+        whole = tool.run("get", "k/0", "-w", "json")
+        for flags in ("--keys-only -o json", "--keys-only -w json", "--limit=1 -w json"):
+            tool.run("import", "-", text=whole + tool.run("get", "--prefix", "k/11", *flags.split()), status=3)
 
 
 def leases_are_carried_or_named():

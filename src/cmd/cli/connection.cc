@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_join.h"
 #include "base/status.h"
+#include "base/thread_executor.h"
 #include "cmd/cli/ending.h"
 #include "cmd/cli/exit.h"
 #include "cmd/cli/terminal.h"
@@ -18,9 +19,11 @@ std::string_view NameOf(absl::StatusCode code) {
 
 client::ClusterOptions WithNotices(client::ClusterOptions options) {
   options.on_interruption = [endpoints = absl::StrJoin(options.endpoints, ", ")](const absl::Status& why) {
-    PrintNotice(why.ok() ? fmt::format("{} answers again\n", endpoints)
-                         : fmt::format("Warning: {} does not serve; still trying ({})\n", endpoints,
-                                       std::string(why.message())));
+    // A pipe that nobody reads must not hold up renewals. Nor the end of the process, so it is never joined.
+    static auto* const printer = new ThreadExecutor("notices");
+    printer->Post([text = why.ok() ? fmt::format("{} answers again\n", endpoints)
+                                   : fmt::format("Warning: {} does not serve; still trying ({})\n", endpoints,
+                                                 std::string(why.message()))] { PrintNotice(text); });
   };
   return options;
 }

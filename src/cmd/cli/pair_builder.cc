@@ -120,11 +120,15 @@ absl::Status PairBuilder::Close() {
   if (const auto odd = std::ranges::find_if(frame.fields, of_response); odd != frame.fields.end()) {
     const bool is_response = std::ranges::all_of(frame.fields, of_response) &&
                              (frame.fields.contains("kvs") || !frame.fields.contains("count"));
-    return is_response ? absl::OkStatus()
-                       : Invalid(odd->second.value, odd->first, R"(stands without "kvs", or in a pair)");
+    if (!is_response) return Invalid(odd->second.value, odd->first, R"(stands without "kvs", or in a pair)");
+    if (const auto more = frame.fields.find("more");
+        more != frame.fields.end() && more->second.value.text == "true")
+      return Invalid(more->second.value, "more", "says that keys are missing: get them without --limit");
+    return Finish();
   }
   KVORUM_ASSIGN_OR_RETURN(Pair pair, PairOf(frame));
   ++pairs_;
+  ++recent_pairs_;
   return on_pair_(std::move(pair), frame.line);
 }
 
@@ -185,7 +189,8 @@ absl::StatusOr<Pair> PairBuilder::PairOf(Frame& frame) {
 absl::Status PairBuilder::SetLease(const Fields& fields, bool is_of_etcd, Pair* pair) const {
   if (const auto lease = fields.find("lease"); lease != fields.end()) {
     const Token& token = lease->second.value;
-    const std::optional<int64_t> id = NumberOf(token, is_of_etcd || token.kind == Kind::kLiteral ? 10 : 16);
+    const bool is_number = is_of_etcd || (token.kind != Kind::kString && NumberOf(token, 10));
+    const std::optional<int64_t> id = NumberOf(token, is_number ? 10 : 16);
     if (!id) return Invalid(token, "lease", "is not the ID of a lease");
     pair->lease = *id;
   }
@@ -197,10 +202,11 @@ absl::Status PairBuilder::SetLease(const Fields& fields, bool is_of_etcd, Pair* 
                   : Invalid(ttl->second.value, "ttl", "is not a number of seconds above 0");
 }
 
-absl::Status PairBuilder::Finish() const {
-  if (pairs_ == 0 || without_value_ < pairs_) return absl::OkStatus();
+absl::Status PairBuilder::Finish() {
+  const uint64_t pairs = std::exchange(recent_pairs_, 0);
+  if (std::exchange(without_value_, 0) < pairs || pairs == 0) return absl::OkStatus();
   return ExitWith(kExitInvalidInput,
-                  "no key in the file has a value: it may have been written with --keys-only",
+                  "no key of a response has a value: it may have been written with --keys-only",
                   R"(If they are all to be empty, give one of them "value":"".)");
 }
 

@@ -34,8 +34,8 @@ class PairBuilder {
   PairBuilder(const PairOptions& options, OnPair on_pair) : options_(options), on_pair_(on_pair) {}
 
   absl::Status Take(Token token);
-  /// At the end of the file.
-  absl::Status Finish() const;
+  /// At the end of the file; Take calls it at the end of each response of etcdctl.
+  absl::Status Finish();
 
   uint64_t pairs() const { return pairs_; }
 
@@ -67,7 +67,8 @@ class PairBuilder {
   const OnPair on_pair_;
   std::vector<Frame> frames_;
   uint64_t pairs_ = 0;
-  uint64_t without_value_ = 0;
+  uint64_t recent_pairs_ = 0;   // since Finish
+  uint64_t without_value_ = 0;  // of these
 };
 
 }  // namespace kvorum::cli

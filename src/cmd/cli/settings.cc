@@ -43,6 +43,8 @@ class Values {
   /// The current context is only for those who name no cluster: another one must not get its credentials.
   absl::Status ChooseContext(const Contexts& contexts) {
     std::string name = Text("context");
+    if (name.empty() && arguments_.IsGiven("context"))
+      return ExitWith(kExitBadArguments, "--context is empty");
     const auto is_set = [this](std::string_view flag) {
       return arguments_.IsGiven(flag) || variables_.contains(VariableOf(flag));
     };
@@ -53,10 +55,16 @@ class Values {
     KVORUM_ASSIGN_OR_RETURN(context_, contexts.Read(name));
     if (arguments_.IsGiven("endpoints")) context_.erase("discovery-srv");
     context_.emplace("discovery-srv", "");
+    if (context_.contains("user") && context_["user"].find(':') != std::string::npos)
+      context_.emplace("password", "");
     if (!arguments_.IsGiven("user")) return absl::OkStatus();
     context_.erase("password");
     context_.erase("auth-jwt-token");
     return absl::OkStatus();
+  }
+
+  bool HasLoginOfContext() const {
+    return !arguments_.IsGiven("user") && (context_.contains("user") || context_.contains("auth-jwt-token"));
   }
 
   std::string Text(std::string_view flag) {
@@ -236,6 +244,7 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
   Values values(arguments, environment, logger);
   KVORUM_RETURN_IF_ERROR(values.ChooseContext(Contexts(environment)));
   Settings settings;
+  settings.has_login_of_context = values.HasLoginOfContext();
   client::ClusterOptions& cluster = settings.cluster;
 
   const discovery::SrvQuery query{.domain = values.Text("discovery-srv"),

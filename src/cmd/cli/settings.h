@@ -30,6 +30,7 @@ struct Settings {
   bool command_timeout_given = false;
   std::string write_out;
   bool hex = false;
+  bool has_login_of_context = false;  ///< which is for that cluster alone
 };
 
 /// That one setting, for input that is read before a password is.

@@ -5,8 +5,18 @@
 #include "absl/strings/match.h"
 #include "base/prefix.h"
 #include "base/status.h"
+#include "cmd/cli/exit.h"
 
 namespace kvorum::ctl {
+namespace {
+
+constexpr std::chrono::hours kGhostLife(1);
+
+const std::string& KeyOf(const etcdserverpb::RequestOp& op) {
+  return op.has_request_put() ? op.request_put().key() : op.request_delete_range().key();
+}
+
+}  // namespace
 
 absl::Status Batch::MakeRoomFor(size_t bytes) {
   const bool full =
@@ -36,25 +46,57 @@ void Batch::SetGuards() {
   if (!guards_) return;
   for (const etcdserverpb::RequestOp& op : request_.success()) {
     etcdserverpb::Compare& compare = *request_.add_compare();
-    compare.set_key(op.has_request_put() ? op.request_put().key() : op.request_delete_range().key());
+    compare.set_key(KeyOf(op));
     compare.set_target(etcdserverpb::Compare::MOD);
     compare.set_result(etcdserverpb::Compare::LESS);
     compare.set_mod_revision(revision_ + 1);
   }
 }
 
+void Batch::NoteGhosts(bool is_repeated) {
+  if (!is_repeated && ghosts_.empty()) return;
+  for (const etcdserverpb::RequestOp& op : request_.success()) {
+    const auto ghost = ghosts_.find(KeyOf(op));
+    if (is_repeated && op.has_request_put()) {
+      ghosts_[KeyOf(op)] = {.until = SystemClock().Now() + kGhostLife};
+    } else if (ghost != ghosts_.end()) {
+      ghost->second.is_deleted = !op.has_request_put();
+    }
+  }
+}
+
+absl::Status Batch::DeleteGhosts() {
+  std::erase_if(ghosts_, [now = SystemClock().Now()](const auto& ghost) { return ghost.second.until < now; });
+  const uint64_t before = written_;
+  for (const auto& [key, ghost] : ghosts_) {
+    if (ghost.is_deleted) KVORUM_RETURN_IF_ERROR(Delete(key));
+  }
+  absl::Status status = Flush();
+  written_ = before;
+  return status;
+}
+
 absl::Status Batch::Flush() {
   if (request_.success_size() == 0) return absl::OkStatus();
+  bool is_repeated = false;
   for (bool is_written = false; !is_written;) {
     SetGuards();
-    const auto response = to_.Write<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", request_, within_);
+    client::CallOptions call = to_.OptionsFor(within_, client::Repeat::kNo);
+    call.is_wanted = [&is_repeated] { return is_repeated = true; };
+    const auto response =
+        to_.cluster()->Await<etcdserverpb::TxnResponse>("/etcdserverpb.KV/Txn", request_, call);
     // A user may be allowed to write keys, but not to read them.
     if (absl::StrContains(response.status().message(), "permission denied") && std::exchange(guards_, false))
       continue;
-    if (!response.ok()) return response.status();
+    if (!response.ok()) return to_.Explain(response.status());
+    if (response->header().revision() < revision_) {
+      return cli::ExitWith(cli::kExitError, "the destination was restored or replaced, and lacks changes",
+                           "Delete the copy, and begin again.");
+    }
     revision_ = response->header().revision();
     is_written = response->succeeded();
   }
+  NoteGhosts(is_repeated);
   written_ += static_cast<uint64_t>(request_.success_size());
   request_.Clear();
   bytes_ = 0;

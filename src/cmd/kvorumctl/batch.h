@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "absl/status/status.h"
@@ -22,12 +23,21 @@ class Batch {
   absl::Status Delete(std::string key);
   /// Writes what waits. To be called at the end, too.
   absl::Status Flush();
+  /// A put that had to be repeated may still be applied after the key was deleted, and no guard can see that.
+  /// This deletes such keys again. To be called now and then, after a flush.
+  absl::Status DeleteGhosts();
 
   uint64_t written() const { return written_; }
 
  private:
   absl::Status MakeRoomFor(size_t bytes);
   void SetGuards();
+  void NoteGhosts(bool is_repeated);
+
+  struct Ghost {
+    MonotonicTime until{};
+    bool is_deleted = false;
+  };
 
   cli::Connection& to_;
   const size_t max_ops_;
@@ -35,6 +45,7 @@ class Batch {
   bool guards_;
   int64_t revision_ = 0;  // of the last response
   etcdserverpb::TxnRequest request_;
+  std::map<std::string, Ghost> ghosts_;
   size_t bytes_ = 0;
   uint64_t written_ = 0;
 };

@@ -1,4 +1,5 @@
 #include "base/status.h"
+#include "cmd/cli/contexts.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
@@ -33,6 +34,20 @@ void PrintDifference(Session& session, const mvccpb::KeyValue* before, const mvc
   }
 }
 
+/// `with`: a context, or endpoints that are reached like the first cluster.
+absl::StatusOr<cli::Settings> SettingsOfOther(const std::string& with, cli::Settings first) {
+  cli::Environment environment = cli::ProcessEnvironment();
+  if (std::ranges::count(cli::Contexts(environment).Names(), with) != 0) {
+    std::erase_if(environment, [](const std::string& line) { return line.starts_with("ETCDCTL_"); });
+    const std::vector<std::string> words = {"--context", with};
+    KVORUM_ASSIGN_OR_RETURN(const Arguments arguments, Arguments::Parse(cli::GlobalFlags(), words));
+    return cli::ReadSettings(arguments, environment, NullLogger());
+  }
+  first.cluster.endpoints = cli::EndpointsIn(with);
+  if (first.has_login_of_context) first.cluster.user = first.cluster.password = first.cluster.token = "";
+  return first;
+}
+
 absl::Status Diff(Session& session) {
   if (session.words().size() > 1) return BadArguments("diff takes one prefix, or none for all keys");
   const std::vector<std::string> others = cli::EndpointsIn(session.Text("with"));
@@ -41,8 +56,8 @@ absl::Status Diff(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * first, session.Connect());
   std::unique_ptr<cli::Connection> other;
   if (!others.empty()) {
-    cli::Settings settings = first->settings();
-    settings.cluster.endpoints = others;
+    KVORUM_ASSIGN_OR_RETURN(const cli::Settings settings,
+                            SettingsOfOther(session.Text("with"), first->settings()));
     KVORUM_ASSIGN_OR_RETURN(other, cli::Connection::Open(settings));
   }
   cli::Connection& second = other == nullptr ? *first : *other;
@@ -78,7 +93,7 @@ std::vector<Command> DiffCommands() {
            .group = Group::kKeys,
            .flags = {{"from", "0", "Earlier revision, or a time: 10:30, 15m ago"},
                      {"to", "0", "Later revision or time (0: now)"},
-                     {"with", "", "Endpoints of the other cluster"},
+                     {"with", "", "Endpoints or context of the other cluster"},
                      {"lines", "false",
                       "Show only the lines of a value that differ; the default on a terminal", true}},
            .is_long = true,

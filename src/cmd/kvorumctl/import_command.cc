@@ -1,5 +1,5 @@
-#include <map>
-
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "base/status.h"
 #include "cmd/cli/input_file.h"
 #include "cmd/cli/pair_reader.h"
@@ -26,14 +26,22 @@ absl::StatusOr<cli::PairOptions> PairOptionsOf(Session& session) {
                           .max_bytes = settings->cluster.max_send_bytes};
 }
 
-/// Reads the whole file, and gives the number of its pairs.
-absl::StatusOr<uint64_t> CheckFile(cli::InputFile& file, const cli::PairOptions& options,
-                                   Importer& importer) {
+struct Contents {
   uint64_t pairs = 0;
+  /// For each key that may come twice, the number of its last pair.
+  absl::flat_hash_map<std::string, uint64_t> last_pairs;
+};
+
+absl::StatusOr<Contents> CheckFile(cli::InputFile& file, const cli::PairOptions& options,
+                                   Importer& importer) {
+  Contents contents;
+  absl::flat_hash_set<size_t> hashes;
   KVORUM_RETURN_IF_ERROR(cli::ReadPairs(
       [&file] { return file.Read(); }, options,
       [&](const cli::Pair& pair, int64_t line) -> absl::Status {
-        ++pairs;
+        ++contents.pairs;
+        if (!hashes.insert(std::hash<std::string>()(pair.key)).second)
+          contents.last_pairs[pair.key] = contents.pairs;
         if (pair.lease == 0 || pair.ttl) return absl::OkStatus();
         KVORUM_ASSIGN_OR_RETURN(const bool lives, importer.Lives(pair.lease));
         if (lives) return absl::OkStatus();
@@ -43,18 +51,21 @@ absl::StatusOr<uint64_t> CheckFile(cli::InputFile& file, const cli::PairOptions&
             "--ignore-leases makes such keys permanent.");
       }));
   KVORUM_RETURN_IF_ERROR(file.Rewind());
-  return pairs;
+  return contents;
 }
 
 absl::Status WriteFile(cli::InputFile& file, const cli::PairOptions& options, Importer& importer) {
-  KVORUM_ASSIGN_OR_RETURN(const uint64_t pairs, CheckFile(file, options, importer));
+  KVORUM_ASSIGN_OR_RETURN(const Contents contents, CheckFile(file, options, importer));
   CatchInterrupts();
   cli::Progress progress("imported", cli::Progress::Unit::kKeys);
   uint64_t taken = 0;
   KVORUM_RETURN_IF_ERROR(cli::ReadPairs([&file] { return file.Read(); }, options,
                                         [&](cli::Pair pair, int64_t) -> absl::Status {
                                           KVORUM_RETURN_IF_ERROR(CheckInterrupt());
-                                          progress.Set(taken++, pairs);
+                                          progress.Set(taken++, contents.pairs);
+                                          const auto last = contents.last_pairs.find(pair.key);
+                                          if (last != contents.last_pairs.end() && taken < last->second)
+                                            return absl::OkStatus();
                                           return importer.Add(std::move(pair));
                                         }));
   KVORUM_RETURN_IF_ERROR(CheckInterrupt());

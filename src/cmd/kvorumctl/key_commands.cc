@@ -55,7 +55,9 @@ absl::StatusOr<RangeResponse> ReadStream(cli::Connection& connection,
 void PrintTextJson(Session& session, const RangeResponse& response) {
   for (const mvccpb::KeyValue& pair : response.kvs()) {
     cli::JsonObject object;
-    object.Text("key", pair.key()).Text("value", pair.value()).Add("create_revision", pair.create_revision());
+    object.Text("key", pair.key());
+    if (!session.IsOn("keys-only")) object.Text("value", pair.value());
+    object.Add("create_revision", pair.create_revision());
     object.Add("mod_revision", pair.mod_revision()).Add("version", pair.version());
     if (pair.lease() != 0) object.Text("lease", fmt::format("{:x}", pair.lease()));
     session.PrintJson(object.text());

@@ -70,20 +70,21 @@ class Holding : public std::enable_shared_from_this<Holding> {
     if (program_ == 0) {
       stop_.request_stop();
       over_.Set(absl::OkStatus());
-    } else if (program_ < 0 || !signal.by_terminal) {
-      kill(program_, signal.number);
+    } else if (!signal.by_terminal) {
+      stops_all_ ? SignalDescendants(signal.number) : kill(program_, signal.number);
     }
   }
 
-  absl::Status Start(const std::vector<std::string>& words, bool own_group) {
+  absl::Status Start(const std::vector<std::string>& words, bool stops_all) {
     const absl::MutexLock lock(&mutex_);
+    stops_all_ = stops_all;
+    if (stops_all) AdoptOrphans();
     if (over_.IsSet()) return cli::ExitWith(cli::kExitError, "context canceled");
     KVORUM_ASSIGN_OR_RETURN(
         const pid_t program,
         StartProgram(words, {.variables = {"ETCD_LOCK_KEY=" + lock_->key(),
-                                           fmt::format("ETCD_LOCK_REV={}", lock_->fencing_token())},
-                             .own_group = own_group}));
-    program_ = own_group ? -program : program;
+                                           fmt::format("ETCD_LOCK_REV={}", lock_->fencing_token())}}));
+    program_ = program;
     std::thread([self = shared_from_this(), program] {
       self->exit_.Set(AwaitProgram(program));
       self->over_.Set(absl::OkStatus());
@@ -93,10 +94,12 @@ class Holding : public std::enable_shared_from_this<Holding> {
 
   absl::Status Await(std::optional<std::chrono::nanoseconds> patience) {
     if (!over_.Wait().ok()) {
-      cli::PrintNotice(
+      // Standard error may be a pipe that nobody reads.
+      const std::jthread notice(
+          &cli::PrintNotice,
           fmt::format("Warning: the lock is lost, and another may hold it; {}\n",
                       patience ? "stopping the program" : "the program runs on (see --stop-when-lost)"));
-      if (patience) StopGroup(*patience);
+      if (patience) StopAll(*patience);
     }
     absl::Status status = exit_.Wait();
     const absl::MutexLock lock(&mutex_);
@@ -105,15 +108,12 @@ class Holding : public std::enable_shared_from_this<Holding> {
   }
 
   /// What the program has started may outlive it.
-  void StopGroup(std::chrono::nanoseconds patience) {
-    const auto send = [this](int number) {
-      const absl::MutexLock lock(&mutex_);
-      return kill(program_, number) == 0;
-    };
+  static void StopAll(std::chrono::nanoseconds patience) {
     const MonotonicTime end = SystemClock().Now() + patience;
-    bool runs = send(SIGTERM);
-    for (; runs && SystemClock().Now() < end; runs = send(0)) cli::Pause(std::chrono::milliseconds(20));
-    if (runs) send(SIGKILL);
+    SignalDescendants(SIGTERM);
+    SignalDescendants(SIGCONT);
+    while (SignalDescendants(SystemClock().Now() < end ? 0 : SIGKILL))
+      cli::Pause(std::chrono::milliseconds(20));
   }
 
   absl::StatusOr<etcdserverpb::RangeResponse> ReadKey() {
@@ -147,7 +147,8 @@ class Holding : public std::enable_shared_from_this<Holding> {
   cli::Ending over_;  // OK unless it was lost first
   cli::Ending exit_;  // of the program
   absl::Mutex mutex_;
-  pid_t program_ ABSL_GUARDED_BY(mutex_) = 0;  // as kill() takes it: negative for a group
+  pid_t program_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool stops_all_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 absl::Status LockCommand(Session& session) {

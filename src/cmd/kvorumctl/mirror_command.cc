@@ -15,6 +15,7 @@ namespace kvorum::ctl {
 namespace {
 
 constexpr std::chrono::seconds kReportInterval(30);
+constexpr std::chrono::seconds kGhostInterval(1);
 
 /// The other cluster: --dest-… in place of the flags that say how this one is reached.
 absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, const cli::Settings& source) {
@@ -61,8 +62,9 @@ class Mirror {
   absl::Status Run(int64_t revision) {
     if (revision == 0) {
       client::PairReader pairs = from_.ReadPairs(PrefixRange(prefix_), cli::Within::kAnyTime);
-      KVORUM_RETURN_IF_ERROR(pairs.ForEach([&](mvccpb::KeyValue& pair) {
-        return batch_.Put(Renamed(pair.key()), std::move(*pair.mutable_value()));
+      KVORUM_RETURN_IF_ERROR(pairs.ForEach([&](mvccpb::KeyValue& pair) -> absl::Status {
+        KVORUM_ASSIGN_OR_RETURN(std::string key, Renamed(pair.key()));
+        return batch_.Put(std::move(key), std::move(*pair.mutable_value()));
       }));
       KVORUM_RETURN_IF_ERROR(batch_.Flush());
       written_ = batch_.written();
@@ -77,6 +79,7 @@ class Mirror {
     callbacks.on_response = [this](etcdserverpb::WatchResponse& response) { End(OnResponse(response)); };
     callbacks.on_error = [this](const absl::Status& status) { End(from_.Explain(status)); };
     const auto watcher = client::Watcher::Start(from_.cluster(), std::move(request), std::move(callbacks));
+    DeleteGhostsLater();
     while (!ended_.WaitFor(kReportInterval)) {
       std::cout << written_ << std::endl;  // NOLINT(performance-avoid-endl): is read now
     }
@@ -86,7 +89,21 @@ class Mirror {
   }
 
  private:
-  std::string Renamed(const std::string& key) const { return new_prefix_ + key.substr(prefix_.size()); }
+  void DeleteGhostsLater() {
+    from_.cluster()->loop().Post([this] {
+      from_.cluster()->loop().PostAfter(kGhostInterval, [this] {
+        if (ended_.IsSet()) return;
+        End(batch_.DeleteGhosts());
+        DeleteGhostsLater();
+      });
+    });
+  }
+
+  absl::StatusOr<std::string> Renamed(const std::string& key) const {
+    if (!new_prefix_.empty() || key != prefix_) return new_prefix_ + key.substr(prefix_.size());
+    return cli::ExitWith(cli::kExitError,
+                         fmt::format("the key {} has no name without its prefix", Quoted(key)));
+  }
 
   absl::Status OnResponse(etcdserverpb::WatchResponse& response) {
     if (ended_.IsSet()) return absl::OkStatus();
@@ -114,7 +131,7 @@ class Mirror {
   }
 
   absl::Status Copy(mvccpb::Event& event) {
-    std::string key = Renamed(event.kv().key());
+    KVORUM_ASSIGN_OR_RETURN(std::string key, Renamed(event.kv().key()));
     return event.type() == mvccpb::Event::PUT
                ? batch_.Put(std::move(key), std::move(*event.mutable_kv()->mutable_value()))
                : batch_.Delete(std::move(key));
@@ -146,6 +163,11 @@ absl::Status MakeMirror(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * from, session.Connect());
   std::string new_prefix = session.Text("dest-prefix");
   if (new_prefix.empty() && !bare) new_prefix = prefix;
+  const auto is_of_source = [&](const std::string& endpoint) {
+    return std::ranges::count(settings->cluster.endpoints, endpoint) != 0;
+  };
+  if (new_prefix.starts_with(prefix) && std::ranges::any_of(to->settings().cluster.endpoints, is_of_source))
+    return BadArguments("the mirror would copy its own copies: choose another cluster or --dest-prefix");
   return Mirror(*from, *to, prefix, new_prefix, max_ops).Run(std::max<int64_t>(revision, 0));
 }
 

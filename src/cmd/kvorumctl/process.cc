@@ -5,13 +5,19 @@
 #include <signal.h>
 #include <spawn.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
+#include <fstream>
+#include <map>
+#include <sstream>
 #include <thread>
 
+#include "absl/strings/numbers.h"
+#include "base/env.h"
 #include "cmd/cli/exit.h"
 #include "cmd/kvorumctl/session.h"
 #include "fmt/format.h"
@@ -44,6 +50,23 @@ sigset_t SetOf(const std::vector<int>& numbers) {
 }
 
 std::atomic<bool> is_interrupted{false};
+std::atomic<bool> adopts_orphans{false};
+
+/// The processes that run, by their parents.
+std::multimap<pid_t, pid_t> ProcessTree() {
+  std::multimap<pid_t, pid_t> children;
+  for (const std::string& name : PosixEnv().ListDirectory("/proc").value_or(std::vector<std::string>())) {
+    pid_t process = 0;
+    if (!absl::SimpleAtoi(name, &process)) continue;
+    std::string stat;  // "PID (NAME) STATE PARENT …", with any bytes in the name
+    std::getline(std::ifstream("/proc/" + name + "/stat"), stat, '\0');
+    std::istringstream fields(stat.substr(stat.rfind(')') + 1));
+    char state = 0;
+    pid_t parent = 0;
+    if (fields >> state >> parent && state != 'Z') children.emplace(parent, process);
+  }
+  return children;
+}
 
 }  // namespace
 
@@ -64,8 +87,7 @@ absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const 
   posix_spawnattr_init(&attributes);
   const sigset_t none = SetOf({});  // what we wait for, it may die of
   posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes,
-                           POSIX_SPAWN_SETSIGMASK | (options.own_group ? POSIX_SPAWN_SETPGROUP : 0));
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
   pid_t child = 0;
   const int error = posix_spawnp(&child, words[0].c_str(), &actions, &attributes, Pointers(words).data(),
                                  Pointers(environment).data());
@@ -87,8 +109,10 @@ absl::Status RunProgram(const std::vector<std::string>& words, const ProgramOpti
 
 absl::Status AwaitProgram(pid_t program) {
   int status = 0;
-  while (waitpid(program, &status, 0) < 0) {
-    if (errno != EINTR) return cli::ExitWith(cli::kExitError, fmt::format("wait: {}", strerror(errno)));
+  for (pid_t ended = 0; ended != program;) {
+    ended = waitpid(adopts_orphans ? -1 : program, &status, 0);
+    if (ended < 0 && errno != EINTR)
+      return cli::ExitWith(cli::kExitError, fmt::format("wait: {}", strerror(errno)));
   }
   if (WIFSIGNALED(status)) {
     return cli::ExitWith(255, fmt::format("signal: {}", strsignal(WTERMSIG(status))));
@@ -97,8 +121,26 @@ absl::Status AwaitProgram(pid_t program) {
   return cli::ExitWith(WEXITSTATUS(status), fmt::format("exit status {}", WEXITSTATUS(status)));
 }
 
+void AdoptOrphans() { adopts_orphans = prctl(PR_SET_CHILD_SUBREAPER, 1) == 0; }
+
+bool SignalDescendants(int number) {
+  std::multimap<pid_t, pid_t> children = ProcessTree();
+  bool any = false;
+  for (std::vector<pid_t> parents = {getpid()}; !parents.empty();) {
+    const auto child = children.extract(parents.back());
+    if (child.empty()) {
+      parents.pop_back();
+      continue;
+    }
+    any = kill(child.mapped(), number) == 0 || any;
+    parents.push_back(child.mapped());
+  }
+  return any;
+}
+
 Signals::Signals() {
-  const sigset_t ends = SetOf(Ends());
+  sigset_t ends = SetOf(Ends());
+  sigaddset(&ends, SIGPIPE);
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
 }
 

@@ -13,7 +13,6 @@ namespace kvorum::ctl {
 struct ProgramOptions {
   std::vector<std::string> variables{};  ///< "NAME=VALUE", besides our environment
   bool with_input = false;               ///< else its standard input is empty
-  bool own_group = false;                ///< a process group, whose ID is the program's
 };
 
 /// Starts a program with its standard output and error being ours. Errors, here and below, are in Go's words:
@@ -22,6 +21,12 @@ absl::StatusOr<pid_t> StartProgram(const std::vector<std::string>& words, const 
 /// Errors: its exit status: "exit status 3", "signal: killed".
 absl::Status AwaitProgram(pid_t program);
 absl::Status RunProgram(const std::vector<std::string>& words, const ProgramOptions& options);
+
+/// From now on, what our programs start stays our descendant when its parent ends. A process group would not
+/// do: programs leave it, and it has no terminal.
+void AdoptOrphans();
+/// Returns whether any got the signal. Zombies do not count.
+bool SignalDescendants(int number);
 
 /// Takes the signals that ask a process to end or to reload, in place of dying of them. To be made before any
 /// thread is.

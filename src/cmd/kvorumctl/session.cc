@@ -45,7 +45,8 @@ absl::StatusOr<size_t> CountOf(const Arguments& arguments, std::string_view flag
 }
 
 absl::Status OutputError() {
-  return cli::ExitWith(cli::kExitError, fmt::format("write standard output: {}", strerror(errno)));
+  return cli::ExitWith(cli::kExitError,
+                       fmt::format("write standard output: {}", errno == 0 ? "failed" : strerror(errno)));
 }
 
 std::string Table(const std::vector<std::string>& names, Rows rows) {

@@ -133,7 +133,7 @@ export function undoPrefix(prefix, revision) {
   openDialog(t('Undo changes'), [
     h('p', {}, keyName(prefix, { class: 'key-name block' })),
     field(t('Go back to revision'), input), preview,
-    commandLine(() => keyCommand(`rollback --to ${wanted() || 'REVISION'} --yes`, prefix), undefined, [input]),
+    commandLine(() => keyCommand(`rollback --to ${wanted() || 'REVISION'}`, prefix), undefined, [input]),
   ], {
     actions: [submitButton(t('Undo'), { danger: true })],
     submit: async () => {
