@@ -33,7 +33,7 @@ set(KVORUM_USES_health "base;cluster")
 set(KVORUM_USES_apply "base;raft;backend;mvcc;v2store;lease;auth;cluster")
 set(KVORUM_USES_reads "base;backend;mvcc;auth;apply")
 set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads")
-set(KVORUM_USES_maintenance "base;mvcc;cluster;health;apply;member")
+set(KVORUM_USES_maintenance "base;raft;mvcc;cluster;health;apply;member")
 set(KVORUM_USES_peer "base;raft;backend;bbolt;snap;http;cluster;health;lease;mvcc;apply;member")
 set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;health;apply;replication;member")
 set(KVORUM_USES_archive "base;s3;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
@@ -50,7 +50,7 @@ set(KVORUM_USES_proxy_http "base;http;grpc;api_v2;api_admin;api_gateway")
 set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 
 # floor 4
-set(KVORUM_USES_server_assembly "base;raft;wal;snap;backend;health;replication;member;maintenance;archive;bootstrap")
+set(KVORUM_USES_server_assembly "base;raft;wal;snap;backend;health;apply;replication;member;maintenance;archive;bootstrap")
 set(KVORUM_USES_server
     "base;config;wal;snap;backend;auth;health;http;grpc;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
 

@@ -21,15 +21,11 @@ advertise-client-urls: http://127.0.0.1:2379
 
 # ---- Other members ----
 
-# A cluster of three members survives the loss of one, a cluster of five the loss of two. To create a cluster, set these
-# before the first start. `initial-cluster` lists the names and peer URLs of all members, and is the same on each.
-# The other two URLs are those of this member:
-#   listen-peer-urls: http://10.0.0.1:2380
-#   initial-advertise-peer-urls: http://10.0.0.1:2380
-#   initial-cluster: m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380
-#   initial-cluster-token: shop
-# The `initial-` settings only matter at the first start, with an empty data directory. To change the cluster later, use
-# `kvorumctl member`.
+# A cluster of three members survives the loss of one, a cluster of five the loss of two. To create a cluster, remove
+# the three settings below and `name` before the first start, and set these, the same on each machine:
+#   join: 10.0.0.1,10.0.0.2,10.0.0.3
+#   join-secret-file: /etc/kvorum/join.secret
+# Make the secret with `openssl rand -hex 32`. To add or replace a machine later, give it the same file.
 listen-peer-urls: http://127.0.0.1:2380
 initial-advertise-peer-urls: http://127.0.0.1:2380
 initial-cluster: default=http://127.0.0.1:2380
@@ -55,7 +51,10 @@ initial-cluster: default=http://127.0.0.1:2380
 # Maximum size of the database in bytes (0: 2 GiB). Beyond it, an alarm is raised and writes are refused.
 #quota-backend-bytes: 8589934592
 
-# Delete old revisions automatically, here those older than a day.
+# Compact and defragment as the quota requires, keeping as much history as fits.
+auto-maintenance: true
+
+# Instead, delete old revisions by age, here those older than a day.
 #auto-compaction-mode: periodic
 #auto-compaction-retention: 24h
 

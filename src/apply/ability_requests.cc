@@ -8,6 +8,7 @@ namespace {
 
 constexpr uint32_t kAbilityField = 101;
 constexpr uint32_t kFoundAtField = 102;
+constexpr uint32_t kPauseField = 103;
 
 }  // namespace
 
@@ -39,6 +40,20 @@ std::optional<AbilitySwitch> ParseAbilitySwitch(std::string_view request) {
     if (field.number == kFoundAtField && field.type == wire::Type::kVarint) {
       return AbilitySwitch{.abilities = ParseAbilities(request), .found_at = field.varint};
     }
+  }
+  return std::nullopt;
+}
+
+std::string EncodePause(bool is_paused) {
+  std::string request;
+  wire::AppendUint(request, kPauseField, is_paused ? 1 : 0);
+  return request;
+}
+
+std::optional<bool> ParsePause(std::string_view request) {
+  wire::Reader reader(request);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == kPauseField && field.type == wire::Type::kVarint) return field.varint != 0;
   }
   return std::nullopt;
 }

@@ -27,4 +27,8 @@ std::string EncodeAbilitySwitch(const AbilitySwitch& decision);
 /// Null for any other kLeaseCheckpoint.
 std::optional<AbilitySwitch> ParseAbilitySwitch(std::string_view request);
 
+/// The operator's pause of all automatic steps, or its end, in the same kind of request.
+std::string EncodePause(bool is_paused);
+std::optional<bool> ParsePause(std::string_view request);
+
 }  // namespace kvorum::apply

@@ -43,16 +43,12 @@ MembershipApplier::Outcome MembershipApplier::ApplyOne(const raft::Entry& entry)
 MembershipApplier::Outcome MembershipApplier::ApplySeveral(const raft::Entry& entry) {
   absl::StatusOr<raft::ConfChangeV2> change = raft::DecodeConfChangeV2(entry.data.view());
   if (!change.ok()) return Refused(RequestId(0), change.status());
+  const cluster::ChangeContext context = cluster::ContextOf(*change);
   absl::Status status = state_.cluster().Validate(*change);
   if (status.ok()) status = SwitchTo(*change);
-  if (!status.ok()) return Refused(RequestId(0), std::move(status));
-  // Whom a change of several adds is said by the context, where it says a member.
-  cluster::Member context;
-  if (const auto parsed = cluster::ChangeContextFromJson(change->context.view()); parsed.ok()) {
-    context = parsed->member;
-  }
-  for (const raft::ConfChangeSingle& one : change->changes) ChangeOne(one, context);
-  return {.id = RequestId(0), .status = absl::OkStatus(), .for_core = *std::move(change)};
+  if (!status.ok()) return Refused(RequestId(context.request), std::move(status));
+  for (const raft::ConfChangeSingle& one : change->changes) ChangeOne(one, context.member);
+  return {.id = RequestId(context.request), .status = absl::OkStatus(), .for_core = *std::move(change)};
 }
 
 absl::Status MembershipApplier::SwitchTo(const raft::ConfChangeV2& change) {
@@ -64,7 +60,10 @@ absl::Status MembershipApplier::SwitchTo(const raft::ConfChangeV2& change) {
 void MembershipApplier::Change(const raft::ConfChange& change) {
   const MemberId id(change.node_id.value());
   Cluster& cluster = state_.cluster();
-  if (change.type == ConfChangeType::kRemoveNode) return Remove(id);
+  if (change.type == ConfChangeType::kRemoveNode) {
+    cluster.RemoveMember(id, Cluster::Persist::kYes);
+    return OnRemoved(id);
+  }
   absl::StatusOr<cluster::ChangeContext> context = cluster::ChangeContextFromJson(change.context.view());
   KVORUM_CHECK(context.ok(), "{}", context.status().ToString());
   if (change.type == ConfChangeType::kUpdateNode) {
@@ -76,45 +75,35 @@ void MembershipApplier::Change(const raft::ConfChange& change) {
     context->member.id = id;
     context->member.role =
         change.type == ConfChangeType::kAddLearnerNode ? cluster::Role::kLearner : cluster::Role::kVoter;
-    Add(context->member);
+    cluster.AddMember(context->member, Cluster::Persist::kYes);
+    OnAdded(context->member);
   }
   state_.observer().OnCluster();
 }
 
 void MembershipApplier::ChangeOne(const raft::ConfChangeSingle& change, const cluster::Member& context) {
-  if (change.node_id == raft::kNoNode) return;
+  Cluster& cluster = state_.cluster();
   const MemberId id(change.node_id.value());
-  const bool learner = change.type == ConfChangeType::kAddLearnerNode;
-  const std::optional<cluster::Member> known = state_.cluster().Find(id);
-  if (change.type == ConfChangeType::kUpdateNode) return;
-  if (change.type == ConfChangeType::kRemoveNode) {
-    if (known) Remove(id);
-    return;
-  }
-  cluster::Member member = known.value_or(context.id == id ? context : cluster::Member{});
-  member.id = id;
-  member.role = learner ? cluster::Role::kLearner : cluster::Role::kVoter;
-  if (known) {
-    state_.cluster().AddMember(member, Cluster::Persist::kYes);
-  } else {
-    Add(member);
-  }
+  const Cluster::Effect effect = cluster.Change(change, context, Cluster::Persist::kYes);
+  if (effect == Cluster::Effect::kNone) return;
+  if (effect == Cluster::Effect::kRemoved) return OnRemoved(id);
+  if (effect == Cluster::Effect::kAdded) OnAdded(*cluster.Find(id));
+  if (change.type == ConfChangeType::kUpdateNode && id != cluster.local())
+    state_.observer().OnPeerUrls(*cluster.Find(id));
   state_.observer().OnCluster();
 }
 
-void MembershipApplier::Add(const cluster::Member& member) {
+void MembershipApplier::OnAdded(const cluster::Member& member) {
   Cluster& cluster = state_.cluster();
   KVORUM_LOG(state_.logger(), kInfo, "added member", LogField::Id("cluster-id", cluster.id().value()),
              LogField::Id("local-member-id", cluster.local().value()),
              LogField::Id("added-peer-id", member.id.value()), {"added-peer-peer-urls", member.peer_urls});
-  cluster.AddMember(member, Cluster::Persist::kYes);
-  state_.Announce(member.id, {});
+  state_.Announce(member.id, member.abilities);
   if (member.id != cluster.local()) state_.observer().OnPeerAdded(member);
 }
 
-void MembershipApplier::Remove(MemberId id) {
+void MembershipApplier::OnRemoved(MemberId id) {
   Cluster& cluster = state_.cluster();
-  cluster.RemoveMember(id, Cluster::Persist::kYes);
   KVORUM_LOG(state_.logger(), kInfo, "removed member", LogField::Id("cluster-id", cluster.id().value()),
              LogField::Id("local-member-id", cluster.local().value()),
              LogField::Id("removed-remote-peer-id", id.value()));

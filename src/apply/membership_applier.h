@@ -26,8 +26,8 @@ class MembershipApplier {
   absl::Status SwitchTo(const raft::ConfChangeV2& change);
   void Change(const raft::ConfChange& change);
   void ChangeOne(const raft::ConfChangeSingle& change, const cluster::Member& context);
-  void Add(const cluster::Member& member);
-  void Remove(MemberId id);
+  void OnAdded(const cluster::Member& member);
+  void OnRemoved(MemberId id);
 
   State& state_;
 };

@@ -17,9 +17,11 @@ bool Quota::Fits(int64_t cost_bytes) {
   if (limit_bytes_ < 0 || cost_bytes == 0) return true;
   const backend::Sizes sizes = backend_->sizes();
   if (sizes.total_bytes + cost_bytes < limit_bytes_) return true;
+  const int64_t limit = stretches_.load(std::memory_order_relaxed) ? Stretched(limit_bytes_) : limit_bytes_;
+  if (sizes.total_bytes + cost_bytes < limit) return true;
   // Free pages are used before the file grows, unless they are too scattered for large values.
-  const bool has_free_pages = sizes.in_use_bytes + cost_bytes < limit_bytes_ - limit_bytes_ / 10;
-  if (has_free_pages && sizes.total_bytes - limit_bytes_ < limit_bytes_ / 4) return true;
+  const bool has_free_pages = sizes.in_use_bytes + cost_bytes < limit - limit / 10;
+  if (has_free_pages && sizes.total_bytes - limit < limit / 4) return true;
   if (raising_.exchange(true, std::memory_order_acq_rel)) return false;
   const std::vector<Alarm> raised = alarms_->List(AlarmType::kNoSpace);
   const Alarm own{.member = local_, .type = AlarmType::kNoSpace};

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -23,6 +24,12 @@ class Quota {
   /// The proposal that `raise` made has come to its end: the next write that does not fit raises again.
   void RaiseEnded() { raising_.store(false, std::memory_order_release); }
 
+  /// Writes fit up to Stretched(limit) meanwhile: for while somebody makes room.
+  void Stretch(bool stretches) { stretches_.store(stretches, std::memory_order_relaxed); }
+  static int64_t Stretched(int64_t limit_bytes) {
+    return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
+  }
+
   int64_t limit_bytes() const { return limit_bytes_; }
   /// What a configured limit means.
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
@@ -34,6 +41,7 @@ class Quota {
   const AlarmStore* const alarms_;
   const std::function<void()> raise_;
   std::atomic<bool> raising_{false};
+  std::atomic<bool> stretches_{false};
 };
 
 }  // namespace kvorum::apply

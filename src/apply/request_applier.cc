@@ -204,6 +204,12 @@ absl::StatusOr<KvReply> RequestApplier::CheckpointLeases(const EntryView& entry)
   const std::optional<std::vector<lease::Checkpoint>> checkpoints = lease::DecodeCheckpoints(entry.body);
   if (!checkpoints) return Malformed(entry);
   for (const lease::Checkpoint& checkpoint : *checkpoints) state_.lessor().Apply(checkpoint);
+  if (const std::optional<bool> is_paused = ParsePause(entry.body)) {
+    KVORUM_LOG(state_.logger(), kInfo,
+               *is_paused ? "automatic steps are paused" : "automatic steps are resumed");
+    state_.cluster().SetPaused(*is_paused);
+    state_.observer().OnCluster();
+  }
   if (const std::optional<AbilitySwitch> decision = ParseAbilitySwitch(entry.body)) {
     const absl::Status known = cluster::CheckKnown(decision->abilities);
     if (!known.ok()) return absl::InternalError(known.message());

@@ -208,7 +208,10 @@ bool V2Tree::SwitchTo(const raft::ConfChangeV2& change) {
 void V2Tree::Change(const raft::ConfChange& change) {
   if (!members_->Validate(change).ok() || !SwitchTo(raft::ToV2(change))) return;
   const MemberId id(change.node_id.value());
-  if (change.type == ConfChangeType::kRemoveNode) return Remove(id);
+  if (change.type == ConfChangeType::kRemoveNode) {
+    members_->RemoveMember(id, Cluster::Persist::kNo);
+    return Remove(id);
+  }
   absl::StatusOr<cluster::ChangeContext> context = cluster::ChangeContextFromJson(change.context.view());
   if (!context.ok()) return;
   if (change.type == ConfChangeType::kUpdateNode) {
@@ -221,42 +224,26 @@ void V2Tree::Change(const raft::ConfChange& change) {
     context->member.id = id;
     context->member.role =
         change.type == ConfChangeType::kAddLearnerNode ? cluster::Role::kLearner : cluster::Role::kVoter;
-    Add(context->member);
+    members_->AddMember(context->member, Cluster::Persist::kNo);
+    Add(id);
   }
 }
 
 void V2Tree::ChangeSeveral(const raft::ConfChangeV2& change) {
   if (!members_->Validate(change).ok() || !SwitchTo(change)) return;
-  cluster::Member context;
-  if (const auto parsed = cluster::ChangeContextFromJson(change.context.view()); parsed.ok()) {
-    context = parsed->member;
-  }
+  const cluster::Member context = cluster::ContextOf(change).member;
   for (const raft::ConfChangeSingle& one : change.changes) {
-    if (one.node_id == raft::kNoNode) continue;
     const MemberId id(one.node_id.value());
-    const std::optional<cluster::Member> known = members_->Find(id);
-    if (one.type == ConfChangeType::kUpdateNode) continue;
-    if (one.type == ConfChangeType::kRemoveNode) {
-      if (known) Remove(id);
-      continue;
-    }
-    cluster::Member member = known.value_or(context.id == id ? context : cluster::Member{});
-    member.id = id;
-    member.role =
-        one.type == ConfChangeType::kAddLearnerNode ? cluster::Role::kLearner : cluster::Role::kVoter;
-    if (!known) {
-      Add(member);
-      continue;
-    }
-    members_->AddMember(member, Cluster::Persist::kNo);
-    Update(id);
+    const Cluster::Effect effect = members_->Change(one, context, Cluster::Persist::kNo);
+    if (effect == Cluster::Effect::kAdded) Add(id);
+    if (effect == Cluster::Effect::kChanged) Update(id);
+    if (effect == Cluster::Effect::kRemoved) Remove(id);
   }
 }
 
-void V2Tree::Add(const cluster::Member& member) {
-  members_->AddMember(member, Cluster::Persist::kNo);
-  store_.Create(MemberPath(member.id) + std::string(kRaftAttributes), false,
-                cluster::RaftAttributesToJson(*members_->Find(member.id)), false, {});
+void V2Tree::Add(MemberId id) {
+  store_.Create(MemberPath(id) + std::string(kRaftAttributes), false,
+                cluster::RaftAttributesToJson(*members_->Find(id)), false, {});
 }
 
 void V2Tree::Update(MemberId id) {
@@ -265,7 +252,6 @@ void V2Tree::Update(MemberId id) {
 }
 
 void V2Tree::Remove(MemberId id) {
-  members_->RemoveMember(id, Cluster::Persist::kNo);
   store_.Delete(MemberPath(id), true, true);
   store_.Create(fmt::format("{}/{:x}", kRemoved, id.value()), false, "", false, {});
 }

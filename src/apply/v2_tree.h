@@ -53,7 +53,7 @@ class V2Tree {
   void ChangeSeveral(const raft::ConfChangeV2& change);
   /// Whether the core can make the change; it is made then.
   bool SwitchTo(const raft::ConfChangeV2& change);
-  void Add(const cluster::Member& member);
+  void Add(MemberId id);
   void Update(MemberId id);
   void Remove(MemberId id);
   void SetAttributes(MemberId id, const cluster::Member& attributes);

@@ -76,6 +76,14 @@
   X(kSurveyOfOne, "survey-of-one", "a member that has forgotten takes the word of any one other")            \
   X(kStalledLeaderStays, "stalled-leader-stays", "a leader whose disk hangs goes on leading")                \
   X(kDamageUnreported, "damage-unreported", "a member that has read a damaged record goes on with it")       \
+  X(kLeavesAtStop, "leaves-at-stop", "a member leaves the cluster at SIGTERM")                               \
+  X(kHastyCleanup, "hasty-cleanup", "a voter that reboots is taken out, with no standby")                    \
+  X(kLoaderIsDead, "loader-is-dead", "a learner that loads its data is taken for dead")                      \
+  X(kRemovedReturns, "removed-returns", "a member that the operator has removed joins again")                \
+  X(kFirstFoundsAgain, "first-founds-again", "the first machine of the list founds when it is empty")        \
+  X(kHistoryKept, "history-kept", "history is kept although it fills the quota")                             \
+  X(kCloneTrusted, "clone-trusted", "a copy of a data directory runs beside its original")                   \
+  X(kReplicaWitnesses, "replica-witnesses", "a replica's word confirms a read")                              \
   X(kAppliesOutOfTurn, "applies-out-of-turn", "an entry that is quick to apply overtakes those before it")
 // clang-format on
 

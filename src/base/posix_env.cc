@@ -326,6 +326,14 @@ Env& PosixEnv() {
   return env;
 }
 
+uint64_t Birthmark(const std::string& path) {
+  struct statx found {};
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &found) != 0) return 0;
+  // Some file systems number their files anew at each mount.
+  if ((found.stx_mask & STATX_BTIME) == 0 || found.stx_btime.tv_sec == 0) return found.stx_ino;
+  return static_cast<uint64_t>(found.stx_btime.tv_sec) * 1'000'000'000 + found.stx_btime.tv_nsec;
+}
+
 std::string ParentDirectory(const std::string& path) {
   const size_t slash = path.rfind('/');
   if (slash == std::string::npos) return ".";

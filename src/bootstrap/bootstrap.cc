@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/damaged_files.h"
 #include "base/status.h"
 #include "bootstrap/config_check.h"
 #include "bootstrap/force_new_cluster.h"
@@ -139,6 +140,13 @@ absl::Status FillDiscovered(const Options& options, Attempt attempt, member::Sta
                   options.name, InitialClusterText(cluster)));
 }
 
+void FillPlaced(const Place& place, member::StartState& start) {
+  start.id = place.id;
+  start.cluster_id = place.cluster;
+  start.log = std::make_unique<raft::MemoryStorage>();
+  (place.founds ? start.bootstrap_members : start.known_members) = place.members;
+}
+
 /// A member that has no log yet, by the configuration: of a new cluster, or of one that runs.
 absl::Status FillFirst(const Options& options, Attempt attempt, Prepared& prepared) {
   member::StartState& start = prepared.start;
@@ -161,6 +169,14 @@ absl::Status FillFirst(const Options& options, Attempt attempt, Prepared& prepar
 /// The first start ended before the first write was on disk whole: nothing was agreed on yet.
 absl::Status FillOnEmptyLog(const Options& options, const wal::Metadata& metadata, Prepared& prepared) {
   member::StartState& start = prepared.start;
+  if (options.place) {
+    if (ReadPeerNote(*options.wal.env, prepared.layout.member_dir))
+      return replication::ForgottenError("it has run before, but its log is empty");
+    FillPlaced(*options.place, start);
+    start.id = MemberId(metadata.node_id);
+    start.cluster_id = ClusterId(metadata.cluster_id);
+    return absl::OkStatus();
+  }
   KVORUM_RETURN_IF_ERROR(CheckConfiguration(options));
   if (options.initial_cluster_state == ClusterState::kExisting) {
     // The place in the cluster is taken already; the others only help to find the leader sooner.
@@ -280,6 +296,8 @@ absl::StatusOr<Prepared> Prepare(const Options& options) {
   prepared.is_being_repaired = note.stage == RepairNote::Stage::kRefilling;
   if (prepared.is_being_repaired) {
     FillRefilling(note, prepared.start);
+  } else if (!prepared.initialized && options.place) {
+    FillPlaced(*options.place, prepared.start);
   } else if (!prepared.initialized) {
     KVORUM_RETURN_IF_ERROR(CheckConfiguration(options));
     KVORUM_RETURN_IF_ERROR(FillFirst(options, Attempt::kFirst, prepared));
@@ -314,8 +332,10 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
   }
   const wal::Metadata metadata{.node_id = prepared.start.id.value(),
                                .cluster_id = prepared.start.cluster_id.value()};
+  const bool has_old_files =
+      options.wal.env->Exists(fmt::format("{}/{}", prepared.layout.wal_dir, kDamagedDirectory));
   KVORUM_ASSIGN_OR_RETURN(prepared.wal,
-                          prepared.is_being_repaired
+                          prepared.is_being_repaired || has_old_files
                               ? wal::Wal::CreateInside(prepared.layout.wal_dir, metadata, options.wal)
                               : wal::Wal::Create(prepared.layout.wal_dir, metadata, options.wal));
   return absl::OkStatus();

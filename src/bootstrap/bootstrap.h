@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,6 +47,14 @@ enum class Attempt : uint8_t {
   kAgain,  ///< it took its place in the cluster, but nothing was agreed on yet
 };
 
+/// What --join has found for a member that has no log yet.
+struct Place {
+  MemberId id;
+  ClusterId cluster;
+  std::vector<cluster::Member> members;  ///< by ID
+  bool founds = false;                   ///< the cluster is new, and these are its voters
+};
+
 struct Options {
   std::string name = "default";
   std::string data_dir;
@@ -58,6 +67,7 @@ struct Options {
   /// `initial_cluster_token`; null: initial_cluster has them. Blocks, perhaps without end. Its error is the
   /// start's. A new member alone calls it.
   std::function<absl::StatusOr<ClusterMap>(MemberId own, Attempt attempt)> discover;
+  std::optional<Place> place;  ///< counts instead of the four above
   std::vector<std::string> advertise_peer_urls;
   /// --force-new-cluster: a restart goes on as the only member, whoever else there was.
   bool force_new_cluster = false;

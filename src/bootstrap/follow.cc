@@ -11,7 +11,14 @@ using cluster::Cluster;
 using raft::ConfChangeType;
 
 absl::Status FollowConfChange(const raft::Entry& entry, Cluster* cluster) {
-  if (entry.type != raft::EntryType::kConfChange) return absl::OkStatus();
+  if (entry.type == raft::EntryType::kNormal) return absl::OkStatus();
+  if (entry.type == raft::EntryType::kConfChangeV2) {
+    KVORUM_ASSIGN_OR_RETURN(const raft::ConfChangeV2 several, raft::DecodeConfChangeV2(entry.data.view()));
+    if (!cluster->Validate(several).ok()) return absl::OkStatus();
+    for (const raft::ConfChangeSingle& one : several.changes)
+      cluster->Change(one, cluster::ContextOf(several).member, Cluster::Persist::kNo);
+    return absl::OkStatus();
+  }
   KVORUM_ASSIGN_OR_RETURN(const raft::ConfChange change, raft::DecodeConfChange(entry.data.view()));
   const absl::Status valid = cluster->Validate(change);
   if (valid.code() == absl::StatusCode::kDataLoss) return valid;

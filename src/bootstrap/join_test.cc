@@ -21,6 +21,8 @@ class FakeCalls final : public member::PeerCalls {
   void LeaseTimeToLive(Urls, LeaseId, bool, MonotonicTime, Done<lease::LeaseView>) override {}
   void PromoteMember(Urls, MemberId, MonotonicTime, Done<std::vector<cluster::Member>>) override {}
   void HashKv(Urls, ClusterId, int64_t, MonotonicTime, Done<mvcc::HashResult>) override {}
+  void Greet(std::string, const member::Greeting&, MonotonicTime, Done<member::Greeting>) override {}
+  void Defragment(Urls, MonotonicTime, Done<bool>) override {}
   void Report(Urls, MonotonicTime, Done<health::Report>) override {}
   void Members(Urls urls, MonotonicTime, Done<member::PeerMembers> done) override {
     Ask(urls, &Other::members, std::move(done));

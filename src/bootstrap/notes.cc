@@ -10,11 +10,13 @@
 namespace kvorum::bootstrap {
 namespace {
 
+constexpr const char* kIdentityName = "/identity";
 constexpr const char* kPeersName = "/peers";
 constexpr const char* kRepairName = "/repair";
 constexpr const char* kOriginName = "/origin";
 
 enum FileField : uint8_t { kChecksum = 1, kData };
+enum IdentityField : uint8_t { kOwnStage = 1, kOwnId, kOwnCluster, kOwnUrl, kBirthmark, kPromise, kMember };
 enum PeersField : uint8_t { kPeersCluster = 1, kPeersId, kPeer };
 enum PeerField : uint8_t { kPeerId = 1, kUrl, kVotes, kMark, kRepairs };
 enum RepairField : uint8_t {
@@ -61,6 +63,40 @@ absl::Status Replace(Env& env, const std::string& path, std::string_view content
 }
 
 }  // namespace
+
+std::string EncodeNote(const IdentityNote& note) {
+  std::string data;
+  wire::AppendUint(data, kOwnStage, static_cast<uint64_t>(note.stage));
+  wire::AppendUint(data, kOwnId, note.id.value());
+  wire::AppendUint(data, kOwnCluster, note.cluster.value());
+  for (const std::string& url : note.peer_urls) wire::AppendBytes(data, kOwnUrl, url);
+  wire::AppendUint(data, kBirthmark, note.birthmark);
+  wire::AppendUint(data, kPromise, note.promise.value());
+  for (const cluster::Member& member : note.members)
+    wire::AppendBytes(data, kMember, cluster::ToJson(member));
+  return Seal(data);
+}
+
+std::optional<IdentityNote> DecodeIdentityNote(std::string_view content) {
+  IdentityNote note;
+  bool is_sound = true;
+  const auto take = [&](const wire::Field& field) {
+    if (field.number == kOwnStage) {
+      is_sound = is_sound && field.varint <= static_cast<uint64_t>(IdentityNote::Stage::kLeaving);
+      note.stage = static_cast<IdentityNote::Stage>(field.varint);
+    }
+    if (field.number == kOwnId) note.id = MemberId(field.varint);
+    if (field.number == kOwnCluster) note.cluster = ClusterId(field.varint);
+    if (field.number == kOwnUrl) note.peer_urls.emplace_back(field.bytes);
+    if (field.number == kBirthmark) note.birthmark = field.varint;
+    if (field.number == kPromise) note.promise = ClusterId(field.varint);
+    if (field.number != kMember) return;
+    note.members.push_back(cluster::MemberFromJson(field.bytes).value_or(cluster::Member()));
+    is_sound = is_sound && note.members.back().id != MemberId(0);
+  };
+  const std::optional<std::string_view> data = Unseal(content);
+  return data && ForEachField(*data, take) && is_sound ? std::optional(note) : std::nullopt;
+}
 
 std::string EncodeNote(const PeerNote& note) {
   std::string data;
@@ -136,6 +172,21 @@ std::optional<RepairNote> DecodeRepairNote(std::string_view content) {
       .id = MemberId(number(kId)),
       .term = raft::Term(number(kTerm)),
       .floor = {.term = raft::Term(number(kFloorTerm)), .index = raft::Index(number(kFloorIndex))}};
+}
+
+std::optional<IdentityNote> ReadIdentityNote(Env& env, const std::string& member_dir) {
+  return DecodeIdentityNote(env.ReadFile(member_dir + kIdentityName).value_or(""));
+}
+
+absl::Status WriteNote(Env& env, const std::string& member_dir, const IdentityNote& note) {
+  return Replace(env, member_dir + kIdentityName, EncodeNote(note));
+}
+
+absl::Status RemoveNotes(Env& env, const std::string& member_dir) {
+  for (const char* name : {kPeersName, kRepairName}) {
+    if (env.Exists(member_dir + name)) KVORUM_RETURN_IF_ERROR(env.RemoveFile(member_dir + name));
+  }
+  return env.SyncDirectory(member_dir);
 }
 
 std::optional<PeerNote> ReadPeerNote(Env& env, const std::string& member_dir) {

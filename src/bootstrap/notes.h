@@ -58,19 +58,47 @@ struct RepairNote {
   raft::EntryId floor;  ///< see raft::Config
 };
 
+/// Who a machine that was started with --join is.
+struct IdentityNote {
+  enum class Stage : uint8_t {
+    kEmpty,
+    kPlaced,   ///< it belongs to a cluster, but has not run
+    kStarted,  ///< it has a log
+    kRemoved,  ///< it has heard of its removal, but not whether it may come back
+    kLeaving,  ///< its files are being set aside, so that it can join as a new member
+  };
+  Stage stage = Stage::kEmpty;
+  MemberId id{};
+  ClusterId cluster{};  ///< while it is empty: one that it has met
+  // At its last start.
+  std::vector<std::string> peer_urls{};
+  uint64_t birthmark = 0;  ///< of the directory; a copy has another
+
+  ClusterId promise{};                     ///< the cluster that it has agreed to found, or has founded
+  std::vector<cluster::Member> members{};  ///< the first voters of that, or those that it has joined
+  bool operator==(const IdentityNote&) const = default;
+};
+
+std::string EncodeNote(const IdentityNote& note);
 std::string EncodeNote(const PeerNote& note);
 std::string EncodeNote(const RepairNote& note);
 // Nothing if it is damaged.
+std::optional<IdentityNote> DecodeIdentityNote(std::string_view content);
 std::optional<PeerNote> DecodePeerNote(std::string_view content);
 std::optional<RepairNote> DecodeRepairNote(std::string_view content);
 
-/// Nothing if it is missing or damaged.
+// Nothing if it is missing or damaged.
+std::optional<IdentityNote> ReadIdentityNote(Env& env, const std::string& member_dir);
 std::optional<PeerNote> ReadPeerNote(Env& env, const std::string& member_dir);
 /// One that is damaged asks for another repair, because the floor is lost with it.
 absl::StatusOr<RepairNote> ReadRepairNote(Env& env, const std::string& member_dir);
+absl::Status WriteNote(Env& env, const std::string& member_dir, const IdentityNote& note);
 absl::Status WriteNote(Env& env, const std::string& member_dir, const PeerNote& note);
 /// Removes the file for Stage::kNone.
 absl::Status WriteNote(Env& env, const std::string& member_dir, const RepairNote& note);
+
+/// Of the peers and of repairs.
+absl::Status RemoveNotes(Env& env, const std::string& member_dir);
 
 /// The point that a restore has made this member from, in words; empty if there was none, or the note is
 /// damaged. Members of different origins have different data under the same log.

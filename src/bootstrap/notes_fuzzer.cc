@@ -15,6 +15,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   wire::AppendUint(sealed, 1, Crc32c(0, input));
   wire::AppendBytes(sealed, 2, input);
   for (const std::string_view content : {input, std::string_view(sealed)}) {
+    if (const auto note = bootstrap::DecodeIdentityNote(content)) {
+      KVORUM_CHECK(bootstrap::DecodeIdentityNote(bootstrap::EncodeNote(*note)).has_value());
+    }
     if (const auto note = bootstrap::DecodePeerNote(content)) {
       KVORUM_CHECK(bootstrap::DecodePeerNote(bootstrap::EncodeNote(*note)) == note);
     }

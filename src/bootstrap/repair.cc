@@ -1,7 +1,6 @@
 #include "bootstrap/repair.h"
 
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <set>
 
@@ -12,6 +11,7 @@
 #include "bootstrap/answers.h"
 #include "bootstrap/config_check.h"
 #include "bootstrap/salvage.h"
+#include "bootstrap/set_aside.h"
 #include "bootstrap/survey.h"
 #include "fmt/format.h"
 #include "member/errors.h"
@@ -24,10 +24,6 @@ using Stage = RepairNote::Stage;
 using Urls = std::vector<std::string>;
 
 constexpr absl::string_view kWaiting = "waiting for other members before the repair: ";
-
-std::string AsideOf(const std::string& directory) {
-  return fmt::format("{}/{}", directory, kDamagedDirectory);
-}
 
 bool IsForgotten(const RepairNote& note) {
   return replication::IsForgotten(absl::DataLossError(note.repair.reason));
@@ -46,16 +42,12 @@ class Repairer {
   absl::Status Run(bool has_waited) {
     KVORUM_ASSIGN_OR_RETURN(const auto lock, TakeLock(env_, layout_));
     if (note_.stage == Stage::kFound) KVORUM_RETURN_IF_ERROR(Decide(has_waited));
-    if (note_.stage == Stage::kDecided) KVORUM_RETURN_IF_ERROR(SetAside());
+    if (note_.stage == Stage::kDecided) KVORUM_RETURN_IF_ERROR(MakeRoom());
     note_.stage = Stage::kRefilling;
     return WriteNote(env_, layout_.member_dir, note_);
   }
 
  private:
-  std::array<std::string, 3> Directories() const {
-    return {layout_.backend_dir, layout_.snap_dir, layout_.wal_dir};
-  }
-
   absl::Status Decide(bool has_waited) {
     const std::optional<OwnLog> own = Recollect();
     absl::StatusOr<health::ClusterHealth> health = Survey();
@@ -76,12 +68,13 @@ class Repairer {
           "a majority of the members was set back; going on with this member's data, which is the newest");
       return absl::OkStatus();
     }
-    if (!note_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside());
+    if (!note_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
     for (const health::MemberHealth& one : health->members) {
       if (one.report) needed_bytes_ = std::max(needed_bytes_, one.report->database_bytes_in_use);
     }
     KVORUM_LOG(*options_.wal.logger, kWarn, "repairing this member with the data of the others",
-               {"reason", note_.repair.reason}, {"old-files", AsideOf(layout_.member_dir + "/*")},
+               {"reason", note_.repair.reason},
+               {"old-files", fmt::format("{}/*/{}", layout_.member_dir, kDamagedDirectory)},
                {"term", note_.term.value()}, {"votes-again-from-index", note_.floor.index.value()});
     note_.stage = Stage::kDecided;
     return WriteNote(env_, layout_.member_dir, note_);
@@ -237,37 +230,14 @@ class Repairer {
     return WriteNote(env_, layout_.member_dir, note);
   }
 
-  absl::Status RemoveAside() {
-    for (const std::string& directory : Directories()) {
-      if (!env_.Exists(AsideOf(directory))) continue;
-      KVORUM_RETURN_IF_ERROR(env_.RemoveTree(AsideOf(directory)));
-      KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(directory));
-    }
-    return absl::OkStatus();
-  }
-
-  absl::Status Empty(const std::string& directory) {
-    const std::string aside = AsideOf(directory);
-    KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(aside));
-    KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names, env_.ListDirectory(directory));
-    for (const std::string& name : names) {
-      if (name == kDamagedDirectory || name == "lost+found") continue;
-      const std::string path = fmt::format("{}/{}", directory, name);
-      KVORUM_RETURN_IF_ERROR(note_.interrupts ? env_.RemoveTree(path)
-                                              : env_.Rename(path, fmt::format("{}/{}", aside, name)));
-    }
-    KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(aside));
-    return env_.SyncDirectory(directory);
-  }
-
-  absl::Status SetAside() {
-    for (const std::string& directory : Directories()) KVORUM_RETURN_IF_ERROR(Empty(directory));
+  absl::Status MakeRoom() {
+    KVORUM_RETURN_IF_ERROR(SetAside(env_, layout_, note_.interrupts ? OldFiles::kRemoved : OldFiles::kKept));
     // The file of a database may be twice as long as what is counted, and the log needs two segments.
     const uint64_t needed = 2 * (static_cast<uint64_t>(needed_bytes_) + options_.wal.segment_size_bytes);
     if (!options_.free_bytes || options_.free_bytes() >= needed) return absl::OkStatus();
     KVORUM_LOG(*options_.wal.logger, kWarn,
                "removing the damaged files, because the disk has no room for them");
-    return RemoveAside();
+    return RemoveAside(env_, layout_);
   }
 
   absl::Status GiveUp(const absl::Status& why) {
@@ -351,7 +321,9 @@ absl::StatusOr<Prepared> RepairAndPrepare(const Options& options, bool has_waite
   return Prepare(options);
 }
 
-bool IsWaiting(const absl::Status& status) { return absl::StartsWith(status.message(), kWaiting); }
+bool IsWaiting(const absl::Status& status) {
+  return absl::IsUnavailable(status) && absl::StartsWith(status.message(), "waiting ");
+}
 
 absl::Status NoteRepaired(const Options& options) {
   const std::string directory = LayoutOf(options.data_dir, options.wal_dir).member_dir;

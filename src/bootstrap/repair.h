@@ -17,7 +17,7 @@ absl::Status NoteDamage(const Options& options, RepairNote::Cause cause, const a
 /// member has been down for two election timeouts. Errors besides: one for which IsWaiting;
 /// FailedPrecondition if the member cannot be repaired, with what the operator can do.
 absl::StatusOr<Prepared> RepairAndPrepare(const Options& options, bool has_waited);
-/// The other members may make the repair possible later. Nothing was touched.
+/// Other machines may make the start possible later. The text of such an error begins with "waiting".
 bool IsWaiting(const absl::Status& status);
 
 /// The member has its log on the disk up to the floor.

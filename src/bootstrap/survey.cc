@@ -21,10 +21,6 @@ raft::EntryId EndOf(const MemberHealth& one) {
   return {.term = raft::Term(one.report->log->last_term), .index = raft::Index(one.report->log->last_index)};
 }
 
-std::string NameOf(const MemberHealth& one) {
-  return one.name.empty() ? fmt::format("{:x}", one.id.value()) : one.name;
-}
-
 /// What the other voters have answered.
 struct Tally {
   explicit Tally(const health::ClusterHealth& health) {
@@ -34,17 +30,17 @@ struct Tally {
       const MemberHealth* const leader =
           one.votes() && HasItsData(one) ? health.Find(one.report->leader) : nullptr;
       if (leader == nullptr || leader->id == health.local.id || Tells(*leader)) continue;
-      (leader->answers ? unable_leader : silent_leader) = NameOf(*leader);
+      (leader->answers ? unable_leader : silent_leader) = leader->label();
     }
   }
 
   void Add(const MemberHealth& one) {
-    if (!Tells(one)) return (one.answers ? unable : silent).push_back(NameOf(one));
+    if (!Tells(one)) return (one.answers ? unable : silent).push_back(one.label());
     highest = {.term = std::max(highest.term, raft::Term(one.report->term)),
                .floor = std::max(highest.floor, EndOf(one))};
     if (HasItsData(one)) best_copy = std::max(best_copy.value_or(raft::EntryId()), EndOf(one));
-    if (Runs(one)) return running.push_back(NameOf(one));
-    waiting.push_back(NameOf(one));
+    if (Runs(one)) return running.push_back(one.label());
+    waiting.push_back(one.label());
     knows_all_logs = knows_all_logs && EndOf(one) != raft::EntryId();
   }
 

@@ -7,7 +7,13 @@
 
 namespace kvorum::cluster {
 
-Abilities KnownAbilities() { return {std::string(kLeaseCountdown), std::string(kOwnPromotion)}; }
+Abilities DefaultAbilities() { return {std::string(kLeaseCountdown), std::string(kOwnPromotion)}; }
+
+Abilities KnownAbilities() {
+  Abilities known = DefaultAbilities();
+  known.emplace(kAutopilot);
+  return known;
+}
 
 Abilities Common(const Abilities& a, const Abilities& b) {
   Abilities common;

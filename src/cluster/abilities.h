@@ -18,9 +18,13 @@ using Abilities = std::set<std::string, std::less<>>;
 inline constexpr std::string_view kLeaseCountdown = "lease-countdown";
 /// Proposes a learner's promotion itself where the leader wants to see root's credentials.
 inline constexpr std::string_view kOwnPromotion = "own-promotion";
+/// Was started with --join. While all members were, the leader changes the membership by itself.
+inline constexpr std::string_view kAutopilot = "autopilot";
 
 /// Those of this release.
 Abilities KnownAbilities();
+/// Those of them that need no flag.
+Abilities DefaultAbilities();
 Abilities Common(const Abilities& a, const Abilities& b);
 /// Errors: FailedPrecondition, which names an ability that this release lacks and the way to switch it off.
 absl::Status CheckKnown(const Abilities& in_use);

@@ -19,6 +19,8 @@ constexpr std::string_view kVersionKey = "clusterVersion";
 constexpr std::string_view kDowngradeKey = "downgrade";
 constexpr std::string_view kAbilitiesKey = "kvorumAbilities";
 constexpr std::string_view kRemovedValue = "removed";
+constexpr std::string_view kReplacedValue = "replaced";
+constexpr std::string_view kPausedKey = "kvorumPaused";
 
 std::optional<uint64_t> ParseId(std::string_view text) {
   uint64_t id = 0;
@@ -57,6 +59,7 @@ std::string IdText(uint64_t id) { return fmt::format("{:x}", id); }
 absl::Status Cluster::Load() {
   std::map<MemberId, Member> members;
   std::set<MemberId> removed;
+  std::set<MemberId> replaced;
   absl::Status bad;
   const std::unique_ptr<backend::ReadView> view = backend_->NewReadView();
   KVORUM_RETURN_IF_ERROR(
@@ -71,13 +74,14 @@ absl::Status Cluster::Load() {
         return true;
       }));
   KVORUM_RETURN_IF_ERROR(
-      view->Scan(Bucket::kMembersRemoved, {}, {}, [&](std::string_view key, std::string_view) {
+      view->Scan(Bucket::kMembersRemoved, {}, {}, [&](std::string_view key, std::string_view value) {
         const std::optional<uint64_t> id = ParseId(key);
         if (!id) {
           bad = absl::DataLossError(fmt::format("the record of removed member {} cannot be read", key));
           return false;
         }
         removed.insert(MemberId(*id));
+        if (value == kReplacedValue) replaced.insert(MemberId(*id));
         return true;
       }));
   KVORUM_RETURN_IF_ERROR(bad);
@@ -97,8 +101,12 @@ absl::Status Cluster::Load() {
   }
   // A release without abilities that ran on this database has left the record as it was, but not its own.
   for (const auto& [id, member] : members) abilities.in_use = Common(abilities.in_use, member.abilities);
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> paused,
+                          view->Get(Bucket::kCluster, kPausedKey));
 
   absl::MutexLock lock(&mutex_);
+  is_paused_.store(paused.has_value());
+  replaced_ = std::move(replaced);
   abilities_ = std::move(abilities);
   members_ = std::move(members);
   RefreshLocal();
@@ -134,15 +142,38 @@ void Cluster::NoteVersionChange() {
   changes_.fetch_add(1, std::memory_order_release);
 }
 
-void Cluster::RemoveMember(MemberId id, Persist persist) {
+void Cluster::RemoveMember(MemberId id, Persist persist, Removal removal) {
   if (persist == Persist::kYes) {
     backend_->Delete(Bucket::kMembers, IdText(id.value()));
-    backend_->Put(Bucket::kMembersRemoved, IdText(id.value()), Bytes::Copy(kRemovedValue));
+    backend_->Put(Bucket::kMembersRemoved, IdText(id.value()),
+                  Bytes::Copy(removal == Removal::kReplaced ? kReplacedValue : kRemovedValue));
   }
   absl::MutexLock lock(&mutex_);
   members_.erase(id);
   RefreshLocal();
   removed_.insert(id);
+  if (removal == Removal::kReplaced) replaced_.insert(id);
+}
+
+Cluster::Effect Cluster::Change(const raft::ConfChangeSingle& change, const Member& context,
+                                Persist persist) {
+  using enum raft::ConfChangeType;
+  const MemberId id(change.node_id.value());
+  const std::optional<Member> known = Find(id);
+  const bool is_described = context.id == id;
+  if (change.type == kRemoveNode && known) {
+    RemoveMember(id, persist, is_described ? Removal::kReplaced : Removal::kForGood);
+    return Effect::kRemoved;
+  }
+  if (change.type == kUpdateNode && known && is_described) {
+    UpdatePeerUrls(id, context.peer_urls, persist);
+    return Effect::kChanged;
+  }
+  if (id == MemberId(0) || change.type == kRemoveNode || change.type == kUpdateNode) return Effect::kNone;
+  Member member = known.value_or(is_described ? context : Member{.id = id});
+  member.role = change.type == kAddLearnerNode ? Role::kLearner : Role::kVoter;
+  AddMember(member, persist);
+  return known ? Effect::kChanged : Effect::kAdded;
 }
 
 void Cluster::UpdatePeerUrls(MemberId id, std::vector<std::string> peer_urls, Persist persist) {
@@ -207,6 +238,12 @@ void Cluster::SetVersion(std::string version, Persist persist) {
   NoteVersionChange();
 }
 
+void Cluster::SetPaused(bool is_paused) {
+  is_paused ? backend_->Put(Bucket::kCluster, kPausedKey, Bytes::Copy("true"))
+            : backend_->Delete(Bucket::kCluster, kPausedKey);
+  is_paused_.store(is_paused);
+}
+
 void Cluster::SetDowngrade(Downgrade downgrade, Persist persist) {
   if (persist == Persist::kYes) {
     backend_->Put(Bucket::kCluster, kDowngradeKey, Bytes::Copy(DowngradeJson(downgrade)));
@@ -226,7 +263,8 @@ void Cluster::Restore(const Roster& roster) {
     if (IsRemoved(member.id)) continue;
     const std::optional<Member> known = Find(member.id);
     if (known && known->votes()) member.role = Role::kVoter;
-    // The v2 store does not say what kind a member is of.
+    // The v2 store does not say what kind a member is of, nor its name before it has started.
+    if (known && known->is_kvorum && member.name.empty()) member.name = known->name;
     if (known && known->name == member.name) {
       member.is_kvorum = known->is_kvorum;
       member.abilities = known->abilities;
@@ -325,6 +363,11 @@ std::optional<Member> Cluster::Find(MemberId id) const {
 bool Cluster::IsRemoved(MemberId id) const {
   absl::ReaderMutexLock lock(&mutex_);
   return removed_.contains(id);
+}
+
+bool Cluster::IsReplaced(MemberId id) const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return replaced_.contains(id);
 }
 
 std::string Cluster::version() const {

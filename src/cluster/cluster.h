@@ -56,9 +56,12 @@ absl::StatusOr<Member> MemberFromJson(std::string_view json);
 struct ChangeContext {
   Member member;
   bool is_promote = false;
+  uint64_t request = 0;  ///< who waits for a ConfChangeV2, which has no ID of its own
 };
 std::string ToJson(const ChangeContext& context);
 absl::StatusOr<ChangeContext> ChangeContextFromJson(std::string_view json);
+/// An empty one if it has none.
+ChangeContext ContextOf(const raft::ConfChangeV2& change);
 
 /// `{"name":…,"clientURLs":[…]}`, as a legacy log entry has a member's attributes; what etcd does not know
 /// comes last, and is no part of what the v2 store holds.
@@ -107,7 +110,14 @@ class Cluster {
   // already is replayed in memory alone.
   enum class Persist : uint8_t { kNo, kYes };
   void AddMember(const Member& member, Persist persist);
-  void RemoveMember(MemberId id, Persist persist);
+  enum class Removal : uint8_t {
+    kForGood,
+    kReplaced,  ///< by the cluster itself: the machine may join again, as a new member
+  };
+  void RemoveMember(MemberId id, Persist persist, Removal removal = Removal::kForGood);
+  enum class Effect : uint8_t { kNone, kAdded, kChanged, kRemoved };
+  /// One part of a valid ConfChangeV2. The `context` of that may describe the member.
+  Effect Change(const raft::ConfChangeSingle& change, const Member& context, Persist persist);
   void UpdatePeerUrls(MemberId id, std::vector<std::string> peer_urls, Persist persist);
   void Promote(MemberId id, Persist persist);
   void UpdateAttributes(MemberId id, std::string name, std::vector<std::string> client_urls, Persist persist,
@@ -118,6 +128,7 @@ class Cluster {
   /// on, unless a member was announced since.
   void UseAbilities(const Abilities& abilities, uint64_t found_at);
   void SetVersion(std::string version, Persist persist);
+  void SetPaused(bool is_paused);
   void SetDowngrade(Downgrade downgrade, Persist persist);
   /// Puts what came with a snapshot in the place of members, removed members and, where it says one, version;
   /// where something differs, in the backend too.
@@ -134,6 +145,9 @@ class Cluster {
   std::vector<Member> members() const;  ///< by id
   std::optional<Member> Find(MemberId id) const;
   bool IsRemoved(MemberId id) const;
+  bool IsReplaced(MemberId id) const;
+  /// Whether the operator has stopped the automatic steps.
+  bool is_paused() const { return is_paused_.load(); }
   /// Without a lock: asked for each request.
   Role local_role() const { return local_role_.load(std::memory_order_acquire); }
   /// "3.7.0"; empty until it is decided.
@@ -166,10 +180,12 @@ class Cluster {
   std::atomic<Role> local_role_{Role::kVoter};
   std::atomic<uint64_t> version_changes_{0};
   std::atomic<uint64_t> changes_{0};
+  std::atomic<bool> is_paused_{false};
 
   mutable absl::Mutex mutex_;
   std::map<MemberId, Member> members_ ABSL_GUARDED_BY(mutex_);
   std::set<MemberId> removed_ ABSL_GUARDED_BY(mutex_);
+  std::set<MemberId> replaced_ ABSL_GUARDED_BY(mutex_);  // of those
   std::string version_ ABSL_GUARDED_BY(mutex_);
   Downgrade downgrade_ ABSL_GUARDED_BY(mutex_);
   AbilityState abilities_ ABSL_GUARDED_BY(mutex_);

@@ -110,7 +110,10 @@ absl::StatusOr<Member> MemberFromJson(std::string_view text) {
 }
 
 std::string ToJson(const ChangeContext& context) {
-  return Fields(context.member) + (context.is_promote ? ",\"isPromote\":true}" : "}");
+  std::string out = Fields(context.member);
+  if (context.is_promote) out += ",\"isPromote\":true";
+  if (context.request != 0) out += fmt::format(",\"request\":{}", context.request);
+  return out + "}";
 }
 
 absl::StatusOr<ChangeContext> ChangeContextFromJson(std::string_view text) {
@@ -118,7 +121,14 @@ absl::StatusOr<ChangeContext> ChangeContextFromJson(std::string_view text) {
   ChangeContext context;
   KVORUM_ASSIGN_OR_RETURN(context.member, MemberFrom(object));
   KVORUM_ASSIGN_OR_RETURN(context.is_promote, BoolFrom(object, "isPromote"));
+  boost::system::error_code none;  // then nobody waits
+  if (const json::value* request = object.if_contains("request"))
+    context.request = request->to_number<uint64_t>(none);
   return context;
+}
+
+ChangeContext ContextOf(const raft::ConfChangeV2& change) {
+  return ChangeContextFromJson(change.context.view()).value_or(ChangeContext());
 }
 
 std::string MembersToJson(const std::vector<Member>& members) {

@@ -6,6 +6,7 @@ kvorum_library(config COLD
     config_file.cc
     flag_table.cc
     go_text.cc
+    join.cc
     url.cc
     validate.cc
     value.cc

@@ -13,6 +13,7 @@
 #include "config/config_file.h"
 #include "config/flag_table.h"
 #include "config/go_text.h"
+#include "config/join.h"
 
 namespace kvorum::config {
 namespace {
@@ -339,6 +340,9 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
                          !config.discovery_endpoints.empty() || !config.discovery_token.empty();
   if (discovery && !given("initial-cluster")) config.initial_cluster.clear();
   FillEmpty(!file.empty(), &config);
+  KVORUM_RETURN_IF_ERROR(SettleJoin(sources, given, config));
+  if (!config.join.empty() && given("initial-cluster"))
+    out->notes.push_back({LogLevel::kWarn, "--initial-cluster has no effect with --join.", {}});
 
   KVORUM_RETURN_IF_ERROR(Validate(config));
   NoteEffects(&config, &out->notes);

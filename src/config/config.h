@@ -52,6 +52,18 @@ struct Config {
   bool socket_reuse_address;
   uint64_t io_threads;  ///< 0: as many as CpuLimit says
 
+  // A cluster that runs itself.
+  std::vector<std::string> join;
+  std::string join_secret_file;
+  bool join_trust_network = false;
+  uint64_t voters = 0;
+  Duration replace_after{};
+  Duration promote_after{};
+  std::string zone;
+  uint64_t leader_priority = 0;
+  std::string role;
+  bool auto_maintenance = false;
+
   // Clustering.
   std::vector<Url> initial_advertise_peer_urls;
   bool peer_urls_given = false;
@@ -195,6 +207,8 @@ struct Sources {
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
   /// The address that the default route leaves from; empty where there is none.
   std::function<std::string()> default_host;
+  /// Whether a name or address is one of this machine. May be null.
+  std::function<bool(const std::string& host)> is_local = nullptr;
 };
 
 /// Brings command line, environment and file together (docs/reference/flags.md, "Where settings come from"

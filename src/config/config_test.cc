@@ -45,6 +45,34 @@ class ConfigLoad : public testing::Test {
                    .default_host = [] { return std::string(); }};
 };
 
+TEST_F(ConfigLoad, JoinFindsTheOwnAddress) {
+  sources_.is_local = [](const std::string& host) {
+    return host == "10.0.0.2" || host == "b" || host.starts_with("127.");
+  };
+  sources_.default_host = [] { return std::string("10.9.9.9"); };
+  const auto found = [this](const std::string& join, std::vector<std::string> more = {}) {
+    more.insert(more.end(), {"--join-trust-network", "--join", join});
+    const Config config = Good(more);
+    return fmt::format("{} {} {} {}", config.name, JoinUrls(config.initial_advertise_peer_urls),
+                       JoinUrls(config.listen_peer_urls), JoinUrls(config.advertise_client_urls));
+  };
+  EXPECT_EQ(found("10.0.0.1, HTTP://10.0.0.2:2380/"),
+            "10.0.0.2 http://10.0.0.2:2380 http://10.0.0.2:2380 http://localhost:2379");
+  EXPECT_EQ(found("http://a,http://b", {"--listen-client-urls=http://0.0.0.0:2379"}),
+            "b http://b:2380 http://0.0.0.0:2380 http://b:2379");
+  EXPECT_EQ(found("kv.example.com"),
+            "10.9.9.9 http://10.9.9.9:2380 http://0.0.0.0:2380 http://localhost:2379");
+  EXPECT_EQ(found("127.0.0.1,127.0.0.2", {"--listen-peer-urls=http://127.0.0.2:2380"}),
+            "127.0.0.2 http://127.0.0.2:2380 http://127.0.0.2:2380 http://127.0.0.2:2379");
+  EXPECT_THAT(ErrorOf({"--join=127.0.0.1,127.0.0.2"}), HasSubstr("several times"));
+  EXPECT_THAT(ErrorOf({"--join=a=http://a:2380"}), HasSubstr("neither a peer URL"));
+  EXPECT_THAT(ErrorOf({"--join=10.0.0.2"}), HasSubstr("--join-secret-file"));
+  EXPECT_THAT(ErrorOf({"--join=https://10.0.0.2", "--peer-auto-tls"}), HasSubstr("--join-secret-file"));
+  EXPECT_THAT(ErrorOf({"--voters=5"}), HasSubstr("need --join"));
+  EXPECT_TRUE(Good({"--join=127.0.0.1"}).auto_maintenance);
+  EXPECT_FALSE(Good({"--join=127.0.0.1", "--auto-maintenance=false"}).auto_maintenance);
+}
+
 TEST_F(ConfigLoad, GivesTheDefaults) {
   const Config config = Good({});
   EXPECT_EQ(config.name, "default");

@@ -128,6 +128,34 @@ FlagSection MemberSection() {
       }};
 }
 
+FlagSection AutopilotSection() {
+  return {"A cluster that runs itself",
+          {
+              {"join", Kind::kList, "", "join", &Config::join,
+               "Peer URLs of the machines, or a DNS name that gives them. The same on each machine, at every "
+               "start."},
+              {"join-secret-file", Kind::kPath, "", "join-secret-file", &Config::join_secret_file,
+               "File with the secret that a machine needs to join. Further lines are accepted, too."},
+              {"join-trust-network", Kind::kBool, "false", "join-trust-network", &Config::join_trust_network,
+               "Let every machine join that can reach the peer port."},
+              {"voters", Kind::kUint, "3", "voters", &Config::voters,
+               "Number of members that vote, with --join. The others stand by."},
+              {"replace-after", Kind::kDuration, "5m0s", "replace-after", &Config::replace_after,
+               "How long a voter has to be dead until a standby takes its place, with --join."},
+              {"promote-after", Kind::kDuration, "10s", "promote-after", &Config::promote_after,
+               "How long a standby has to keep up until it may vote. Leadership moves by priority after "
+               "three times as long."},
+              {"zone", Kind::kString, "", "zone", &Config::zone,
+               "Where this member runs. With --join, the voters are spread over the zones."},
+              {"leader-priority", Kind::kUint32, "1", "leader-priority", &Config::leader_priority,
+               "The voter with the highest priority leads (0: an arbiter, which hands over within seconds)."},
+              Choice("role", "member", &Config::role, "member|replica",
+                     "A replica never votes, and serves all requests."),
+              {"auto-maintenance", Kind::kBool, "false", "auto-maintenance", &Config::auto_maintenance,
+               "Compact, defragment and clear the alarm as the quota requires. On by default with --join."},
+          }};
+}
+
 FlagSection ClusteringSection() {
   return {
       "Clustering",
@@ -490,8 +518,9 @@ std::string Flag::EnvironmentName() const {
 
 const std::vector<FlagSection>& FlagSections() {
   static const auto* const sections = new std::vector<FlagSection>{
-      MemberSection(),     ClusteringSection(), ProxySection(),   SecuritySection(), ArchiveSection(),
-      MonitoringSection(), LoggingSection(),    FeatureSection(), UnsafeSection(),   OlderSection()};
+      MemberSection(),   AutopilotSection(), ClusteringSection(), ProxySection(),
+      SecuritySection(), ArchiveSection(),   MonitoringSection(), LoggingSection(),
+      FeatureSection(),  UnsafeSection(),    OlderSection()};
   return *sections;
 }
 

@@ -27,8 +27,11 @@ class Gathering {
     kvorumpb::MembersResponse response;
     response.set_quorum(static_cast<int32_t>(health.quorum()));
     response.set_failure_tolerance(health.FailureTolerance());
+    response.set_is_paused(health.is_paused);
+    response.set_runs_itself(health.abilities_in_use.contains(cluster::kAutopilot));
     for (const health::MemberHealth& member : health.members) {
       kvorumpb::MemberReport& report = *response.add_members() = health::EncodeReport(member);
+      report.set_may_stop(health.MayStop(member));
       if (member.report) *report.mutable_measurements() = std::move(measurements_[member.id]);
     }
     lock.Release();

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "fmt/format.h"
+
 namespace kvorum::health {
 
 std::string_view Stall::Describe(Part part) {
@@ -20,6 +22,13 @@ std::string_view Stall::Describe(Part part) {
   return "";
 }
 
+const Profile& MemberHealth::profile() const {
+  static const auto* const unknown = new Profile();
+  return report ? report->profile : *unknown;
+}
+
+std::string MemberHealth::label() const { return name.empty() ? fmt::format("{:x}", id.value()) : name; }
+
 const MemberHealth* ClusterHealth::Find(MemberId id) const {
   const auto found = std::ranges::find(members, id, &MemberHealth::id);
   return found == members.end() ? nullptr : &*found;
@@ -37,6 +46,13 @@ size_t ClusterHealth::voters() const {
 int ClusterHealth::FailureTolerance() const {
   const size_t answering = CountVoters([](const MemberHealth& member) { return member.is_well(); });
   return static_cast<int>(answering) - static_cast<int>(quorum());
+}
+
+bool ClusterHealth::MayStop(const MemberHealth& member) const {
+  return !member.votes() || IsQuorum([&member](const MemberHealth& other) {
+    const bool serves = !other.report || (!other.report->is_starting && other.report->leader != MemberId(0));
+    return other.id != member.id && other.is_well() && serves;
+  });
 }
 
 uint64_t ClusterHealth::EntriesBehind(const MemberHealth& member) const {

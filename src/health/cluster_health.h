@@ -59,6 +59,16 @@ struct LogReach {
   bool is_refilling = false;  ///< it has lost its log, and does not have as much again yet
 };
 
+/// Where a member runs, and what it is for: its flags.
+struct Profile {
+  std::vector<std::string> peer_urls;  ///< sorted; where it is now, whatever the membership says
+  std::string zone;
+  uint32_t leader_priority = 1;  ///< 0: an arbiter
+  bool is_replica = false;
+  uint32_t voters = 0;  ///< how many it wants; 0 without --join
+  bool maintains_space = false;
+};
+
 /// What a member says about its state.
 struct Report {
   MemberId leader;  ///< 0 if it knows none
@@ -75,6 +85,11 @@ struct Report {
   Repair repair;
   ClusterId cluster;
   MemberId id;
+  Profile profile{};
+  bool is_starting = false;  ///< it has not caught up since its start
+  bool is_defragmenting = false;
+  /// Of the leader: what it does for the cluster or waits for, and why.
+  std::vector<std::string> activities{};
 };
 
 /// One member: its entry in the membership, and what the observer knows about it.
@@ -96,6 +111,10 @@ struct MemberHealth : cluster::Member {
     return answers &&
            (!report || (report->stall.Why().empty() && !(report->log && report->log->is_refilling)));
   }
+  /// The default one while it does not tell.
+  const Profile& profile() const;
+  /// For people: its name, or else its ID.
+  std::string label() const;
   /// It has published itself at least once.
   bool has_started() const { return !name.empty(); }
 };
@@ -117,11 +136,12 @@ struct ClusterHealth {
   std::string version;  ///< empty until it is decided
   cluster::Downgrade downgrade;
   cluster::Abilities abilities_in_use;
+  bool is_paused = false;
 
   /// The observer, if it is a member. One that has just joined is not among `members` yet.
   struct Local {
     MemberId id;
-    cluster::Role role = cluster::Role::kVoter;
+    bool serves = true;  ///< it is no mere learner
     /// Its applied index was read before everything else here.
     Report report;
     /// It knows no leader, but did an election timeout ago.
@@ -140,6 +160,8 @@ struct ClusterHealth {
   bool IsQuorum(Predicate which) const { return CountVoters(which) >= quorum(); }
   /// How many more voters may fail before writes fail. Negative if they fail already.
   int FailureTolerance() const;
+  /// Whether the cluster would go on without this member.
+  bool MayStop(const MemberHealth& member) const;
   /// Whether one voter less would survive as many failures.
   bool HasUselessVoter() const { return voters() > 0 && voters() % 2 == 0; }
 

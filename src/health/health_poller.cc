@@ -23,8 +23,14 @@ std::chrono::nanoseconds IntervalOf(const ClusterHealth& health) {
 ClusterHealth HealthPoller::Current() const {
   ClusterHealth health = ports_.observe();
   absl::MutexLock lock(&mutex_);
+  for (const auto& [topic, text] : activities_) {
+    if (health.local.leading_for && !text.empty()) health.local.report.activities.push_back(text);
+  }
   for (MemberHealth& member : health.members) {
-    if (member.id == health.local.id) continue;
+    if (member.id == health.local.id) {
+      if (member.report) member.report->activities = health.local.report.activities;
+      continue;
+    }
     const auto found = notes_.find(member.id);
     if (found == notes_.end()) {
       member.error = "not asked yet";
@@ -93,6 +99,11 @@ void HealthPoller::Record(const MemberHealth& member, uint64_t poll, uint64_t as
     note.was_kvorum = member.is_kvorum;
   }
   answer_count_.fetch_add(1, std::memory_order_release);
+}
+
+void HealthPoller::SetActivity(Topic topic, std::string text) {
+  absl::MutexLock lock(&mutex_);
+  activities_[topic] = std::move(text);
 }
 
 void HealthPoller::Start() {

@@ -51,6 +51,10 @@ class HealthPoller {
   /// Something has changed, so the next regular poll begins now.
   void PollSoon();
 
+  /// Sets one of Report::activities, for as long as this member leads. Empty: there is none.
+  enum class Topic : uint8_t { kMembers, kSpace };
+  void SetActivity(Topic topic, std::string text);
+
  private:
   struct Note {
     // Answers may come in another order than the polls began.
@@ -82,6 +86,7 @@ class HealthPoller {
   mutable absl::Mutex mutex_;
   uint64_t polls_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<MemberId, Note> notes_ ABSL_GUARDED_BY(mutex_);
+  std::map<Topic, std::string> activities_ ABSL_GUARDED_BY(mutex_);
 
   // Owned by the executor.
   bool polling_ = false;

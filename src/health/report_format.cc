@@ -42,6 +42,26 @@ Stall Decode(const kvorumpb::Stall& encoded) {
 
 }  // namespace
 
+kvorumpb::Profile EncodeProfile(const Profile& profile) {
+  kvorumpb::Profile encoded;
+  for (const std::string& url : profile.peer_urls) encoded.add_peer_urls(ToUtf8(url));
+  encoded.set_zone(profile.zone);
+  encoded.set_leader_priority(profile.leader_priority);
+  encoded.set_is_replica(profile.is_replica);
+  encoded.set_voters(profile.voters);
+  encoded.set_maintains_space(profile.maintains_space);
+  return encoded;
+}
+
+Profile DecodeProfile(const kvorumpb::Profile& encoded) {
+  return {.peer_urls = {encoded.peer_urls().begin(), encoded.peer_urls().end()},
+          .zone = encoded.zone(),
+          .leader_priority = encoded.leader_priority(),
+          .is_replica = encoded.is_replica(),
+          .voters = encoded.voters(),
+          .maintains_space = encoded.maintains_space()};
+}
+
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   kvorumpb::MemberReport encoded;
   encoded.set_id(member.id.value());
@@ -69,6 +89,10 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   log.set_is_waiting(report.log->is_waiting);
   log.set_is_refilling(report.log->is_refilling);
   Encode(report.stall, *encoded.mutable_stall());
+  *encoded.mutable_profile() = EncodeProfile(report.profile);
+  encoded.set_is_starting(report.is_starting);
+  encoded.set_is_defragmenting(report.is_defragmenting);
+  for (const std::string& activity : report.activities) encoded.add_activities(ToUtf8(activity));
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
   repair.set_count(report.repair.count);
@@ -98,7 +122,11 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
                      .time = TimeOf(encoded.repair().unix_seconds()),
                      .reason = encoded.repair().reason()},
           .cluster = ClusterId(encoded.cluster_id()),
-          .id = MemberId(encoded.id())};
+          .id = MemberId(encoded.id()),
+          .profile = encoded.has_profile() ? DecodeProfile(encoded.profile()) : Profile(),
+          .is_starting = encoded.is_starting(),
+          .is_defragmenting = encoded.is_defragmenting(),
+          .activities = {encoded.activities().begin(), encoded.activities().end()}};
 }
 
 }  // namespace kvorum::health

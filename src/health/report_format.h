@@ -14,5 +14,7 @@ inline constexpr std::string_view kReportPath = "/kvorum/report";
 /// Without measurements.
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member);
 Report DecodeReport(const kvorumpb::MemberReport& encoded);
+kvorumpb::Profile EncodeProfile(const Profile& profile);
+Profile DecodeProfile(const kvorumpb::Profile& encoded);
 
 }  // namespace kvorum::health

@@ -30,7 +30,7 @@ std::string_view WhyCorrupt(const ClusterHealth& health) {
 }
 
 std::string_view WhyNoVoter(const ClusterHealth& health) {
-  return health.local.role == cluster::Role::kVoter ? "" : "not supported for learner";
+  return health.local.serves ? "" : "not supported for learner";
 }
 
 std::string_view WhyNoLinearizableRead(const ClusterHealth& health) {

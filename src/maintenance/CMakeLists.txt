@@ -2,16 +2,24 @@ kvorum_library(maintenance COLD
   SRCS
     actions.cc
     auto_compaction.cc
+    autopilot.cc
     corruption_checker.cc
+    greeter.cc
     maintenance.cc
+    membership_policy.cc
     policies.cc
     scrubber.cc
     self_check.cc
+    space_keeper.cc
+    space_policy.cc
     task_runner.cc
+    tracker.cc
   USES base mvcc cluster health apply member
   TESTS
     auto_compaction_test.cc
     corruption_test.cc
     maintenance_test.cc
+    membership_policy_test.cc
     policies_test.cc
+    space_policy_test.cc
     version_test.cc)

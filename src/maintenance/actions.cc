@@ -69,20 +69,24 @@ void Actions::Compact(int64_t revision, const Retention& retention,
   KVORUM_LOG(logger_, kInfo, "starting " + what, {"revision", revision},
              by_age ? LogField("compact-period", retention.period)
                     : LogField("revision-compaction-retention", retention.revisions));
+  Compact(revision, [this, what, revision, begin = clock_.Now(),
+                     done = std::move(done)](const absl::Status& status) mutable {
+    if (status.ok()) {
+      KVORUM_LOG(logger_, kInfo, "completed " + what, {"revision", revision}, {"took", clock_.Now() - begin});
+    } else if (IsFailure(status)) {
+      KVORUM_LOG(logger_, kWarn, "failed " + what, {"revision", revision},
+                 {"error", std::string(status.message())});
+    }
+    done(status.ok());
+  });
+}
+
+void Actions::Compact(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) {
   std::string request;  // etcdserverpb.CompactionRequest
   wire::AppendUint(request, 1, static_cast<uint64_t>(revision));
   member_.writes().Propose({RequestKind::kCompaction, request}, {}, MonotonicTime::max(),
-                           [this, what, revision, begin = clock_.Now(),
-                            done = std::move(done)](const apply::Result& result) mutable {
-                             const bool compacted = result.status.ok() || absl::IsOutOfRange(result.status);
-                             if (compacted) {
-                               KVORUM_LOG(logger_, kInfo, "completed " + what, {"revision", revision},
-                                          {"took", clock_.Now() - begin});
-                             } else if (IsFailure(result.status)) {
-                               KVORUM_LOG(logger_, kWarn, "failed " + what, {"revision", revision},
-                                          {"error", std::string(result.status.message())});
-                             }
-                             done(compacted);
+                           [done = std::move(done)](const apply::Result& result) mutable {
+                             done(absl::IsOutOfRange(result.status) ? absl::OkStatus() : result.status);
                            });
 }
 

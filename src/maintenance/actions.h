@@ -24,6 +24,8 @@ class Actions {
   void UseAbilities(const apply::AbilitySwitch& change, Done done);
   /// `compacted` is also true if somebody else was quicker.
   void Compact(int64_t revision, const Retention& retention, absl::AnyInvocable<void(bool compacted)> done);
+  /// The same without a word in the log.
+  void Compact(int64_t revision, absl::AnyInvocable<void(absl::Status)> done);
   void Disarm(const health::Alarm& alarm, std::string_view why, Done done);
   void StepDownFor(MemberId to, const health::Stall& stall);
   void MoveLeader(MemberId to, Done done);

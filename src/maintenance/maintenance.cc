@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted_bug.h"
 #include "base/version.h"
 #include "health/verdicts.h"
 #include "maintenance/policies.h"
@@ -23,6 +24,11 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       runner_(ports_.executor, [this] { return member_.status().is_leader; }),
       checks_(ports_.executor, [this] { return member_.status().is_leader; }),
       relief_(ports_.executor, [this] { return member_.status().is_leader; }),
+      steps_(ports_.executor, [this] { return member_.status().is_leader; }),
+      greeter_(ports_.greeter ? std::make_unique<Greeter>(*ports_.greeter, &member_, ports_.calls,
+                                                          ports_.executor, ports_.logger)
+                              : nullptr),
+      autopilot_(&options_, &member_, greeter_.get(), ports_.executor, ports_.logger),
       compaction_(options.retention),
       corruption_(&member_, ports_.calls, ports_.executor, ports_.logger),
       serving_(ports_.logger, ports_.on_serving) {
@@ -31,13 +37,26 @@ Maintenance::Maintenance(const Options& options, Ports ports)
   };
   member_.health().OnPolled([this, version = task(&Maintenance::KeepVersion),
                              abilities = task(&Maintenance::KeepAbilities),
-                             disarm = task(&Maintenance::DisarmRemoved)] {
+                             disarm = task(&Maintenance::DisarmRemoved),
+                             steer = steps_.Add(std::bind_front(&Autopilot::Run, &autopilot_))] {
     if (ports_.on_polled) ports_.on_polled();
     BecomeReady();
     disarm();
     version();
     abilities();
+    steer();
   });
+  if (member_.options().profile.maintains_space && member_.options().quota_bytes > 0) {
+    space_.emplace(SpaceKeeper::Ports{.member = &member_,
+                                      .actions = &actions_,
+                                      .calls = ports_.calls,
+                                      .executor = ports_.executor,
+                                      .logger = ports_.logger,
+                                      .metrics = ports_.metrics,
+                                      .has_retention = compaction_.step().count() > 0,
+                                      .on_compact = ports_.on_compact});
+    runner_.Every(member_.options().heartbeat_interval, [this] { space_->Tick(); });
+  }
   runner_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
   runner_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
   runner_.Every(compaction_.step(), [this, compact = task(&Maintenance::Compact)] {
@@ -51,6 +70,7 @@ Maintenance::Maintenance(const Options& options, Ports ports)
   runner_.Every(member_.options().election_timeout / 4,
                 [this, relieve = relief_.Add(std::bind_front(&Maintenance::Relieve, this))] {
                   UpdateServing();
+                  autopilot_.Tick();
                   if (member_.condition().stall.time >= member_.options().election_timeout) relieve();
                 });
 }
@@ -79,6 +99,8 @@ void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
   runner_.Start();
   checks_.Start();
   relief_.Start();
+  steps_.Start();
+  if (greeter_ != nullptr) greeter_->Start();
   member_.Start([this, alarms = InheritedAlarms(), ready = std::move(ready)]() mutable {
     for (const health::Alarm& alarm : health().alarms) {
       if (ports_.is_being_repaired && alarm.member == member_.id() && alarm.name == "CORRUPT")
@@ -124,12 +146,17 @@ void Maintenance::Stop(absl::AnyInvocable<void()> done) {
     runner_.Stop();
     checks_.Stop();
     relief_.Stop();
+    steps_.Stop();
+    if (greeter_ != nullptr) greeter_->Stop();
     serving_.Set(false);
     done();
   });
 }
 
 void Maintenance::HandOver(absl::AnyInvocable<void()> done) {
+  if (IsPlanted(PlantedBug::kLeavesAtStop))
+    return member_.membership().Remove(member_.id(), MonotonicTime::max(),
+                                       [done = std::move(done)](const auto&) mutable { done(); });
   const std::optional<MemberId> successor = DecideSuccessor(health());
   successor ? actions_.MoveLeader(*successor, std::move(done)) : done();
 }

@@ -5,9 +5,11 @@
 #include "absl/functional/any_invocable.h"
 #include "maintenance/actions.h"
 #include "maintenance/auto_compaction.h"
+#include "maintenance/autopilot.h"
 #include "maintenance/corruption_checker.h"
 #include "maintenance/options.h"
 #include "maintenance/serving_status.h"
+#include "maintenance/space_keeper.h"
 #include "maintenance/task_runner.h"
 #include "member/member.h"
 
@@ -32,6 +34,8 @@ class Maintenance {
     std::function<void(int64_t revision)> on_compact;  ///< before an automatic compaction; may be null
     std::function<void()> on_polled;                   ///< the member's health is fresh; may be null
     bool is_being_repaired = false;                    ///< it has given up its data for that of the others
+    metrics::Registry* metrics = nullptr;              ///< needed with --auto-maintenance
+    std::optional<Greeter::Options> greeter{};         ///< with --join
   };
   Maintenance(const Options& options, Ports ports);
 
@@ -44,6 +48,8 @@ class Maintenance {
   void HandOver(absl::AnyInvocable<void()> done);
   /// Sends clients elsewhere meanwhile: for the feature gate StopGRPCServiceOnDefrag.
   void SetDefragmenting(bool under_way);
+  /// See Greeter::Answer. REQUIRES: Ports::greeter
+  member::Greeting Answer(const member::Greeting& other) { return greeter_->Answer(other); }
 
  private:
   using Done = TaskRunner::Done;
@@ -74,6 +80,10 @@ class Maintenance {
   TaskRunner runner_;
   TaskRunner checks_;  // for tasks that change nothing, and may wait long for a member that hangs
   TaskRunner relief_;  // a stalled leader finishes no other task
+  TaskRunner steps_;   // of the autopilot, which must not wait for a task that waits for a member
+  const std::unique_ptr<Greeter> greeter_;  // null without --join
+  Autopilot autopilot_;
+  std::optional<SpaceKeeper> space_;
   AutoCompaction compaction_;
   CorruptionChecker corruption_;
   ServingStatus serving_;

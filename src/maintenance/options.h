@@ -18,6 +18,11 @@ struct Options {
   /// How often the leader checks whether a downgrade has come to its end.
   std::chrono::nanoseconds downgrade_check_time = std::chrono::seconds(5);
 
+  /// How long a voter has to be unwell until a standby takes its place.
+  std::chrono::nanoseconds replace_after = std::chrono::minutes(5);
+  /// How long a standby has to keep up with the leader until it may vote.
+  std::chrono::nanoseconds promote_after = std::chrono::seconds(10);
+
   // Comparing hashes of the store with other members.
   bool initial_corrupt_check = false;  ///< before a member with data starts
   std::chrono::nanoseconds corrupt_check_time{0};

@@ -1,6 +1,7 @@
 #include "maintenance/policies.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/planted_bug.h"
 #include "base/version.h"
@@ -77,7 +78,7 @@ std::optional<apply::AbilitySwitch> DecideAbilities(const ClusterHealth& health)
 
 std::optional<MemberId> DecideSuccessor(const ClusterHealth& health) {
   const auto rank = [](const MemberHealth& one) {
-    return std::pair(!one.report || one.is_well(), one.connected_for);
+    return std::tuple(!one.report || one.is_well(), one.profile().leader_priority, one.connected_for);
   };
   const MemberHealth* best = nullptr;
   for (const MemberHealth& one : health.members) {

@@ -33,7 +33,8 @@ std::optional<cluster::Version> DecideDowngradeEnd(const health::ClusterHealth& 
 /// it ends with the entry that shows a member without it.
 std::optional<apply::AbilitySwitch> DecideAbilities(const health::ClusterHealth& health);
 
-/// Who should lead when this member stops: of the voters that are well, the one connected for longest.
+/// Who should lead when this member stops: of the voters that are well, the one with the highest priority,
+/// and then the one connected for longest.
 std::optional<MemberId> DecideSuccessor(const health::ClusterHealth& health);
 
 /// Who should lead instead of this member, which is stalled: a voter that has been clearly quicker of late.

@@ -28,6 +28,13 @@ class Database {
   virtual void Defragment(absl::AnyInvocable<void(absl::Status)> done) = 0;
   /// Calls `done` when a scheduled compaction has removed everything up to `revision`, durably.
   virtual void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) = 0;
+  virtual int64_t compact_revision() const = 0;
+  /// About how large the database would be without history. Looks at every key, a few at a time.
+  virtual void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t> bytes)> done) = 0;
+  /// Whether kube-apiserver compacts this cluster.
+  virtual bool IsCompactedByKubernetes() const = 0;
+  /// See apply::Quota::Stretch.
+  virtual void StretchQuota(bool stretches) = 0;
 
   /// See mvcc::Store::Hash.
   virtual void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) = 0;

@@ -30,6 +30,30 @@ absl::StatusOr<uint32_t> HashBackend(backend::Backend& backend) {
 
 }  // namespace
 
+void LocalDatabase::Defragment(absl::AnyInvocable<void(absl::Status)> done) {
+  ++defragmentations_;
+  backend_.Defragment([this, done = std::move(done)](absl::Status status) mutable {
+    --defragmentations_;
+    done(std::move(status));
+  });
+}
+
+void LocalDatabase::MeasureFrom(std::string key, int64_t bytes, Measured done) {
+  constexpr int64_t kKeysPerStep = 256;
+  constexpr int64_t kOverheadBytes = 32;  // of a record: its revision, its checksum and its place in a page
+  background_executor_.Post([this, key = std::move(key), bytes, done = std::move(done)]() mutable {
+    if (stopped_.load()) return done(StoppedError());
+    absl::StatusOr<mvcc::RangeResult> found = store_.Range({.range = {key, std::string_view("\0", 1)},
+                                                            .limit = kKeysPerStep,
+                                                            .skip_count = true,
+                                                            .check_later = true});
+    if (!found.ok()) return done(found.status());
+    if (found->records.empty()) return done(bytes);
+    for (const std::string_view record : found->records) bytes += std::ssize(record) + kOverheadBytes;
+    MeasureFrom(std::move(found->next_key), bytes, std::move(done));
+  });
+}
+
 void LocalDatabase::WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) {
   apply_executor_.Post(
       [this, revision, done = std::move(done)]() mutable { compactor_.Wait(revision, std::move(done)); });

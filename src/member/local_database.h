@@ -13,11 +13,14 @@ namespace kvorum::member {
 /// Implements Database: takes each request to the thread that may serve it.
 class LocalDatabase final : public Database {
  public:
+  using Measured = absl::AnyInvocable<void(absl::StatusOr<int64_t>)>;
+
   /// Borrows everything.
   LocalDatabase(apply::State* state, ApplyLoop* apply_loop, Compactor* compactor, Metrics* metrics,
                 const Ports& ports)
       : store_(state->store()),
         times_(state->times()),
+        quota_(state->quota()),
         apply_loop_(*apply_loop),
         compactor_(*compactor),
         metrics_(*metrics),
@@ -29,9 +32,14 @@ class LocalDatabase final : public Database {
   void Stop() { stopped_.store(true); }
 
   backend::Sizes sizes() const override { return backend_.sizes(); }
-  void Defragment(absl::AnyInvocable<void(absl::Status)> done) override {
-    backend_.Defragment(std::move(done));
+  void Defragment(absl::AnyInvocable<void(absl::Status)> done) override;
+  bool is_defragmenting() const { return defragmentations_.load() > 0; }
+  int64_t compact_revision() const override { return store_.compact_revision(); }
+  void MeasureLiveData(Measured done) override { MeasureFrom(std::string(1, '\0'), 0, std::move(done)); }
+  bool IsCompactedByKubernetes() const override {
+    return store_.CountKeys({.key = "compact_rev_key", .end = ""}) > 0;
   }
+  void StretchQuota(bool stretches) override { quota_.Stretch(stretches); }
   void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) override;
   void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) override;
   std::vector<mvcc::HashResult> compaction_hashes() const override { return store_.compaction_hashes(); }
@@ -40,8 +48,11 @@ class LocalDatabase final : public Database {
   void CopyState(absl::AnyInvocable<void(StateCopy)> done) override { apply_loop_.Copy(std::move(done)); }
 
  private:
+  void MeasureFrom(std::string key, int64_t bytes, Measured done);
+
   mvcc::Store& store_;
   apply::RevisionTimes& times_;
+  apply::Quota& quota_;
   ApplyLoop& apply_loop_;
   Compactor& compactor_;
   Metrics& metrics_;
@@ -49,6 +60,7 @@ class LocalDatabase final : public Database {
   Executor& apply_executor_;
   Executor& background_executor_;
   std::atomic<bool> stopped_{false};
+  std::atomic<int> defragmentations_{0};
 };
 
 }  // namespace kvorum::member

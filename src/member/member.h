@@ -61,6 +61,7 @@ struct Condition {
   health::LogReach log;
   health::Stall stall;
   health::Repair repair;
+  bool is_defragmenting = false;
 };
 
 /// One member of a cluster: the replicated log, the state that it is applied to, and a narrow interface for
@@ -92,12 +93,18 @@ class Member {
   virtual PeerReceiver& peers() = 0;
   /// See replication::PeerMarks.
   virtual void SetMarks(replication::PeerMarks::Marks /*marks*/) {}
+  /// See AddressBook.
+  virtual void LearnAddress(MemberId /*id*/, const std::vector<std::string>& /*peer_urls*/) {}
 
   // The state, for reading.
 
   virtual const MemberOptions& options() const = 0;
   MemberId id() const { return cluster().local(); }
   ClusterId cluster_id() const { return cluster().id(); }
+  /// Whether it answers all requests, which a mere learner does not.
+  bool serves() const {
+    return cluster().local_role() == cluster::Role::kVoter || options().serves_as_learner;
+  }
   virtual MemberStatus status() const = 0;
   virtual Condition condition() const = 0;
   /// The same as in the status, but cheaper.

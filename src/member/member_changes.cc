@@ -38,12 +38,20 @@ void MemberChanges::Refuse(absl::Status status, Done done) {
       [status = std::move(status), done = std::move(done)]() mutable { done(std::move(status)); });
 }
 
+apply::Done MemberChanges::WithMembers(Done done) const {
+  return [this, done = std::move(done)](apply::Result result) mutable {
+    if (!result.status.ok()) return done(std::move(result.status));
+    done(cluster_->members());
+  };
+}
+
 void MemberChanges::Propose(raft::ConfChange change, MonotonicTime deadline, Done done) {
-  proposer_->ProposeConfChange(std::move(change), Bound(deadline),
-                               [this, done = std::move(done)](apply::Result result) mutable {
-                                 if (!result.status.ok()) return done(std::move(result.status));
-                                 done(cluster_->members());
-                               });
+  proposer_->ProposeConfChange(std::move(change), Bound(deadline), WithMembers(std::move(done)));
+}
+
+void MemberChanges::ChangeAsLeader(ConfChangeType type, cluster::Member member, uint64_t decided_at,
+                                   Done done) {
+  proposer_->ProposeDecision(type, std::move(member), decided_at, WithMembers(std::move(done)));
 }
 
 // ---- What would risk the quorum (docs/reference/apply.md, "Checks before a change").
@@ -94,8 +102,11 @@ absl::Status MemberChanges::CheckRemove(MemberId id) const {
 }
 
 absl::Status MemberChanges::CheckPromote(MemberId id) const {
+  const health::ClusterHealth health = health_->Current();
+  if (const health::MemberHealth* one = health.Find(id); one != nullptr && one->profile().is_replica)
+    return absl::FailedPreconditionError("membership: can only promote a learner member");
   if (!options_.strict_reconfig_check) return absl::OkStatus();
-  if (health::RiskOfPromoting(health_->Current(), id) == health::Risk::kNone) return absl::OkStatus();
+  if (health::RiskOfPromoting(health, id) == health::Risk::kNone) return absl::OkStatus();
   KVORUM_LOG(*ports_.logger, kWarn, "rejecting member promote request; not enough healthy members",
              LogField::Id("local-member-id", cluster_->local().value()),
              LogField::Id("requested-member-remove-id", id.value()));

@@ -42,6 +42,8 @@ class MemberChanges final : public Membership {
   void Remove(MemberId id, MonotonicTime deadline, Done done) override;
   void Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime deadline, Done done) override;
   void Promote(MemberId id, MonotonicTime deadline, Done done) override;
+  void ChangeAsLeader(raft::ConfChangeType type, cluster::Member member, uint64_t decided_at,
+                      Done done) override;
   absl::Status CheckAdd(const cluster::Member& member) const override;
   absl::Status CheckRemove(MemberId id) const override;
   void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) override;
@@ -55,6 +57,7 @@ class MemberChanges final : public Membership {
  private:
   MonotonicTime Bound(MonotonicTime deadline) const;
   void Propose(raft::ConfChange change, MonotonicTime deadline, Done done);
+  apply::Done WithMembers(Done done) const;
   void Refuse(absl::Status status, Done done);
 
   absl::Status CheckPromote(MemberId id) const;

@@ -34,11 +34,15 @@ MemberImpl::MemberImpl(MemberOptions options, const Ports& ports, MemberId id, C
       ports_(ports),
       shared_(std::make_shared<SharedState>()),
       metrics_(ports.metrics, id, shared_, apply::Quota::Effective(options_.quota_bytes)),
-      observer_(&metrics_, ports.transport, HooksOfState()),
+      observer_(&metrics_, ports.transport, &addresses_, HooksOfState()),
       state_(OptionsOfState(id, cluster_id), &observer_),
       health_({.executor = ports.maintenance_executor,
                .observe = [this] { return Observe(*this, ports_.transport, *ports_.clock); },
-               .ask = std::bind_front(&AskPeer, ports.calls)}),
+               .ask =
+                   [this](cluster::Member peer, MonotonicTime deadline, auto done) {
+                     peer.peer_urls = addresses_.Of(peer);
+                     AskPeer(ports_.calls, peer, deadline, std::move(done));
+                   }}),
       proposer_(options_, ports_, &state_, shared_.get(), &requests_, &metrics_,
                 [this] { return v2_gate_.Check(); }) {
   observer_.Connect(&state_);
@@ -173,6 +177,17 @@ void MemberImpl::AddPeers(const StartState& start) {
   }
 }
 
+void MemberImpl::LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) {
+  // The transport takes changes from the apply thread.
+  ports_.apply_executor->Post([this, id, peer_urls] {
+    const cluster::Member peer = state_.cluster().Find(id).value_or(cluster::Member{.id = id});
+    if (state_.cluster().IsRemoved(id) || addresses_.Of(peer) == peer_urls) return;
+    addresses_.Set(id, peer_urls);
+    ports_.transport->AddPeer(raft::NodeId(id.value()), peer_urls);
+    health_.PollSoon();
+  });
+}
+
 // ---- Life.
 
 void MemberImpl::Start(absl::AnyInvocable<void()> ready) {
@@ -253,7 +268,8 @@ Condition MemberImpl::condition() const {
                   .mark = shared_->mark.load(std::memory_order_acquire),
                   .is_refilling = shared_->below_floor.load(std::memory_order_acquire)},
           .stall = stalls_.Current(),
-          .repair = repair_};
+          .repair = repair_,
+          .is_defragmenting = database_->is_defragmenting()};
 }
 
 void MemberImpl::RaiseNoSpace() {

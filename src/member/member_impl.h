@@ -44,6 +44,7 @@ class MemberImpl final : public Member {
   MemberStatus status() const override;
   Condition condition() const override;
   void SetMarks(replication::PeerMarks::Marks marks) override { loop_->SetMarks(std::move(marks)); }
+  void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) override;
   uint64_t applied_index() const override { return shared_->applied.load(std::memory_order_acquire); }
 
   Writes& writes() override { return proposer_; }
@@ -84,6 +85,7 @@ class MemberImpl final : public Member {
 
   Metrics metrics_;
   V2Clock v2_clock_{ports_.clock};
+  AddressBook addresses_;
   StateObserver observer_;
   apply::State state_;
   health::HealthPoller health_;

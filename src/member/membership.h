@@ -35,6 +35,10 @@ class Membership {
   virtual void Promote(MemberId id, MonotonicTime deadline, MembersDone done) = 0;
   /// On the leader: whether it would promote the learner now.
   virtual void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) = 0;
+  /// A leader's own decision, made from the membership at the applied index `decided_at`. It is not checked,
+  /// and fails if it has been overtaken. kAddLearnerNode also demotes, and kAddNode promotes.
+  virtual void ChangeAsLeader(raft::ConfChangeType type, cluster::Member member, uint64_t decided_at,
+                              MembersDone done) = 0;
   /// Calls `done` when `to` leads. Errors: "etcdserver: not leader", "etcdserver: bad leader transferee" and
   /// timeouts.
   virtual void MoveLeader(MemberId to, MonotonicTime deadline,

@@ -13,7 +13,7 @@ health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
   const Condition condition = member.condition();
   const backend::Sizes sizes = member.database().sizes();
   return {.id = member.id(),
-          .role = status.role,
+          .serves = member.serves(),
           .report = {.leader = status.leader,
                      .term = status.term,
                      .committed_index = status.committed_index,
@@ -26,7 +26,10 @@ health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
                      .stall = condition.stall,
                      .repair = condition.repair,
                      .cluster = member.cluster_id(),
-                     .id = member.id()},
+                     .id = member.id(),
+                     .profile = member.options().profile,
+                     .is_starting = !status.ready,
+                     .is_defragmenting = condition.is_defragmenting},
           .is_electing = status.is_electing,
           .leading_for = status.is_leader ? std::optional(now - status.elected_at) : std::nullopt};
 }
@@ -39,6 +42,7 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
   health::ClusterHealth health;
   health.local = ObserveLocal(member, now);
   health.version = cluster.version();
+  health.is_paused = cluster.is_paused();
   health.downgrade = cluster.downgrade();
   health.abilities_in_use = cluster.abilities_in_use();
   for (const apply::Alarm& alarm : member.alarms()) {

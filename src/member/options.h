@@ -8,6 +8,7 @@
 #include "auth/simple_tokens.h"
 #include "base/version.h"
 #include "cluster/cluster.h"
+#include "health/cluster_health.h"
 #include "reads/limits.h"
 #include "replication/options.h"
 
@@ -38,7 +39,8 @@ struct MemberOptions : replication::Options {
   /// an older one keeps a way into the cluster open for members of that release.
   std::string release = std::string(kApiVersion);
   /// What this member tells the others that it can do.
-  cluster::Abilities abilities = cluster::KnownAbilities();
+  cluster::Abilities abilities = cluster::DefaultAbilities();
+  health::Profile profile;
 };
 
 }  // namespace kvorum::member

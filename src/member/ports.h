@@ -17,6 +17,7 @@
 #include "cluster/cluster.h"
 #include "health/cluster_health.h"
 #include "lease/lessor.h"
+#include "member/greeting.h"
 #include "member/history.h"
 #include "mvcc/store.h"
 #include "raft/types.h"
@@ -110,6 +111,11 @@ class PeerCalls {
   /// Errors besides: NoReportError; FailedPrecondition from a member of another cluster.
   virtual void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) = 0;
   virtual void DowngradeEnabled(Urls urls, MonotonicTime deadline, Done<bool> done) = 0;
+  /// Errors besides: Unimplemented from a server that was not started with --join; PermissionDenied if the
+  /// two have different secrets.
+  virtual void Greet(std::string url, const Greeting& own, MonotonicTime deadline, Done<Greeting> done) = 0;
+  /// Answers when it is done. Only members with --auto-maintenance do it.
+  virtual void Defragment(Urls urls, MonotonicTime deadline, Done<bool> done) = 0;
 };
 
 /// Where the member's snapshots are kept: asynchronous, for a snapshot is a file that is synced.

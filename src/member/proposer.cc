@@ -137,4 +137,18 @@ void Proposer::ProposeConfChange(raft::ConfChange change, MonotonicTime deadline
   loop_->ProposeConfChange(change, deadline);
 }
 
+void Proposer::ProposeDecision(raft::ConfChangeType type, cluster::Member member, uint64_t decided_at,
+                               apply::Done done) {
+  const apply::RequestId id = NextRequestId();
+  const MonotonicTime now = ports_.clock->Now();
+  const MonotonicTime deadline = now + options_.request_timeout();
+  requests_.Add({.id = id, .start = now, .deadline = deadline, .done = std::move(done)});
+  // The first form of a change cannot demote, limits the learners, and refuses a URL that another member had.
+  raft::ConfChangeV2 change{.changes = {{.type = type, .node_id = raft::NodeId(member.id.value())}}};
+  change.context = Bytes::Copy(
+      cluster::ToJson(cluster::ChangeContext{.member = std::move(member), .request = id.value()}));
+  loop_->ProposeConfChange(change, deadline,
+                           {.id = replication::ProposalId(id.value()), .at = raft::Index(decided_at)});
+}
+
 }  // namespace kvorum::member

@@ -31,6 +31,9 @@ class Proposer final : public Writes {
   /// A request of the v2 API that nobody waits for.
   void ProposeOwnV2(v2store::Request request);
   void ProposeConfChange(raft::ConfChange change, MonotonicTime deadline, apply::Done done);
+  /// See Membership::ChangeAsLeader.
+  void ProposeDecision(raft::ConfChangeType type, cluster::Member member, uint64_t decided_at,
+                       apply::Done done);
 
  private:
   absl::Status CheckLimits(const Proposal& proposal) const;

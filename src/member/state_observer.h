@@ -4,6 +4,7 @@
 
 #include "apply/observer.h"
 #include "apply/state.h"
+#include "member/address_book.h"
 #include "member/metrics.h"
 #include "member/ports.h"
 
@@ -21,8 +22,8 @@ class StateObserver final : public apply::Observer {
     std::function<void()> on_quota_exceeded;  ///< on any thread
   };
   /// `transport`: null: there are no other members.
-  StateObserver(Metrics* metrics, PeerTransport* transport, Hooks hooks)
-      : metrics_(*metrics), transport_(transport), hooks_(std::move(hooks)) {}
+  StateObserver(Metrics* metrics, PeerTransport* transport, AddressBook* addresses, Hooks hooks)
+      : metrics_(*metrics), transport_(transport), addresses_(*addresses), hooks_(std::move(hooks)) {}
   /// Before the state is opened.
   void Connect(const apply::State* state) { state_ = state; }
 
@@ -43,12 +44,13 @@ class StateObserver final : public apply::Observer {
     hooks_.on_cluster_change();
   }
   void OnPeerAdded(const cluster::Member& peer) override {
-    if (transport_ != nullptr) transport_->AddPeer(NodeOf(peer.id), peer.peer_urls);
+    if (transport_ != nullptr) transport_->AddPeer(NodeOf(peer.id), addresses_.Of(peer));
   }
   void OnPeerUrls(const cluster::Member& peer) override {
-    if (transport_ != nullptr) transport_->UpdatePeer(NodeOf(peer.id), peer.peer_urls);
+    if (transport_ != nullptr) transport_->UpdatePeer(NodeOf(peer.id), addresses_.Of(peer));
   }
   void OnPeerRemoved(MemberId peer) override {
+    addresses_.Erase(peer);
     if (transport_ != nullptr) transport_->RemovePeer(NodeOf(peer));
   }
   void OnRemoved() override { hooks_.on_removed(); }
@@ -61,6 +63,7 @@ class StateObserver final : public apply::Observer {
 
   Metrics& metrics_;
   PeerTransport* const transport_;
+  AddressBook& addresses_;
   const Hooks hooks_;
   const apply::State* state_ = nullptr;
 };

@@ -3,6 +3,7 @@ kvorum_library(peer
     calls.cc
     calls_format.cc
     calls_handler.cc
+    greetings.cc
     hub.cc
     identity.cc
     message_codec.cc

@@ -78,8 +78,8 @@ void Ask(std::shared_ptr<Question<T>> question) {
 
 class Calls final : public member::PeerCalls {
  public:
-  Calls(http::Client* client, Logger* logger, ClusterId cluster)
-      : client_(client), logger_(logger), cluster_(cluster) {}
+  Calls(http::Client* client, Logger* logger, ClusterId cluster, JoinSecrets secrets)
+      : client_(client), logger_(logger), cluster_(cluster), secrets_(std::move(secrets)) {}
 
   void RenewLease(Urls urls, LeaseId id, MonotonicTime deadline, Done<int64_t> done) override {
     Start<int64_t>(std::move(urls), Post("/leases", EncodeRenewal(id)), deadline, std::move(done),
@@ -170,6 +170,31 @@ class Calls final : public member::PeerCalls {
                 });
   }
 
+  void Greet(std::string url, const member::Greeting& own, MonotonicTime deadline,
+             Done<member::Greeting> done) override {
+    ClientRequest request = Post(std::string(kGreetPath), EncodeGreeting(own));
+    request.headers.emplace_back(kProofHeader, secrets_.Prove(request.body, ""));
+    auto read = [secrets = secrets_,
+                 sent = request.body](const ClientResponse& response) -> absl::StatusOr<member::Greeting> {
+      if (response.status == 404) return absl::UnimplementedError("it was not started with --join");
+      if (response.status != 200 && response.status != 401) return UnexpectedStatus(response);
+      const std::string* const proof = response.Find(kProofHeader);
+      if (proof == nullptr || !secrets.Accepts(*proof, sent, response.body))
+        return absl::PermissionDeniedError("its --join-secret-file has another secret");
+      return Readable(DecodeGreeting(response.body));
+    };
+    Start<member::Greeting>({std::move(url)}, std::move(request), deadline, std::move(done), std::move(read));
+  }
+
+  void Defragment(Urls urls, MonotonicTime deadline, Done<bool> done) override {
+    Start<bool>(std::move(urls), Post(std::string(kDefragmentPath), ""), deadline, std::move(done),
+                [](const ClientResponse& response) -> absl::StatusOr<bool> {
+                  if (response.status != 200)
+                    return absl::InternalError(UnexpectedStatus(response).message());
+                  return true;
+                });
+  }
+
  private:
   static ClientRequest Post(std::string path, std::string body) {
     return {.method = "POST",
@@ -249,12 +274,14 @@ class Calls final : public member::PeerCalls {
   http::Client* const client_;
   Logger* const logger_;
   const ClusterId cluster_;
+  const JoinSecrets secrets_;
 };
 
 }  // namespace
 
-std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger, ClusterId cluster) {
-  return std::make_unique<Calls>(client, logger, cluster);
+std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger, ClusterId cluster,
+                                            JoinSecrets secrets) {
+  return std::make_unique<Calls>(client, logger, cluster, std::move(secrets));
 }
 
 }  // namespace kvorum::peer

@@ -8,6 +8,7 @@
 #include "http/root_check.h"
 #include "member/member.h"
 #include "member/ports.h"
+#include "peer/greetings.h"
 #include "proto/console.pb.h"
 
 namespace kvorum::peer {
@@ -15,14 +16,14 @@ namespace kvorum::peer {
 /// member::PeerCalls over HTTP. `client` is borrowed. Members of other clusters than `cluster` refuse the
 /// questions, as far as they look; 0: it is not known yet.
 std::unique_ptr<member::PeerCalls> NewCalls(http::Client* client, Logger* logger,
-                                            ClusterId cluster = ClusterId(0));
+                                            ClusterId cluster = ClusterId(0), JoinSecrets secrets = {});
 
 /// What a report includes of the measurements after a Unix second.
 using MeasurementsSince = std::function<kvorumpb::Measurements(int64_t unix_seconds)>;
 
 /// Answers what PeerCalls asks: /members, /members/promote/<id>, /members/hashkv, /leases, /leases/internal,
-/// /downgrade/enabled, /kvorum/report (docs/reference/peer-protocol.md, "Questions to other members"). Other
-/// paths are 404. Everything is borrowed. `check_root`: who may promote.
+/// /downgrade/enabled, /kvorum/report, /kvorum/defragment (docs/reference/peer-protocol.md, "Questions to
+/// other members"). Other paths are 404. Everything is borrowed. `check_root`: who may promote.
 std::unique_ptr<http::Handler> NewCallsHandler(member::Member* member, Logger* logger,
                                                http::RootCheck check_root = {},
                                                MeasurementsSince measurements = {});

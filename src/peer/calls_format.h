@@ -12,6 +12,8 @@
 
 namespace kvorum::peer {
 
+inline constexpr std::string_view kDefragmentPath = "/kvorum/defragment";
+
 // The bodies of the questions that members ask each other (docs/reference/peer-protocol.md, "Questions to
 // other members"). The list of members is in cluster/members_json.h. Everything that parses: DataLoss for
 // what is none.

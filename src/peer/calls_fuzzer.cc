@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "peer/calls_format.h"
+#include "peer/greetings.h"
 
 using namespace kvorum;  // NOLINT: a program of one function
 
@@ -25,6 +26,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KVORUM_CHECK(again.ok() && again->hash == hash->hash && again->revision == hash->revision);
   }
   (void)peer::VersionsFromJson(text);
+  (void)peer::JoinSecrets::Parse(text);
+  if (const auto greeting = peer::DecodeGreeting(std::string(text)); greeting.ok())
+    KVORUM_CHECK(peer::DecodeGreeting(peer::EncodeGreeting(*greeting)).ok());
   if (const auto id = peer::ParseRenewal(text); id.ok())
     Same(peer::ParseRenewal(peer::EncodeRenewal(*id)), *id);
   if (const auto renewed = peer::ParseRenewed(text); renewed.ok()) {

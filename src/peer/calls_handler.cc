@@ -88,6 +88,8 @@ class CallsHandler final : public http::Handler {
     routes_.Add("/leases/internal", {"POST", &CallsHandler::TimeToLive});
     routes_.Add("/downgrade/enabled", {"GET", &CallsHandler::DowngradeEnabled});
     routes_.Add(std::string(health::kReportPath), {"GET", &CallsHandler::Report});
+    if (member->options().profile.maintains_space)
+      routes_.Add(std::string(kDefragmentPath), {"POST", &CallsHandler::Defragment});
   }
 
   std::vector<std::string> Routes() const override { return routes_.Patterns(); }
@@ -248,6 +250,14 @@ class CallsHandler final : public http::Handler {
     kvorumpb::MemberReport report = health::EncodeReport(self);
     if (measurements_) *report.mutable_measurements() = measurements_(since);
     back.Send(Protobuf(report.SerializeAsString()));
+  }
+
+  void Defragment(const http::Request& request, const std::string&, const WayBack& back) {
+    if (request.Find("x-etcd-cluster-id") == nullptr) return back.Send(Error(412, "cluster ID mismatch"));
+    if (member_.condition().is_defragmenting) return back.Send(Error(409, "a defragmentation is under way"));
+    member_.database().Defragment([back](const absl::Status& status) {
+      back.Send(status.ok() ? Response() : Error(500, Text(status)));
+    });
   }
 
   static std::string Text(const absl::Status& status) { return std::string(status.message()); }

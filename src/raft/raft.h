@@ -65,6 +65,10 @@ class Raft {
   NodeId lead_transferee() const { return lead_transferee_; }
   /// False where a conf change in the log may not be applied yet: another one would be dropped.
   bool MayChangeMembership() const { return pending_conf_index_ <= log_.applied(); }
+  /// Whether the log may have a conf change behind `index`.
+  bool MayChangeMembershipAfter(Index index) const { return pending_conf_index_ > index; }
+  /// Of a follower.
+  int64_t ticks_since_leader() const { return election_elapsed_; }
   /// See Config::floor.
   EntryId floor() const { return floor_; }
   bool IsBelowFloor() const { return log_.LastEntryId() < floor_; }

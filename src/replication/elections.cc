@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "raft/quorum.h"
+#include "raft/raft.h"
 
 namespace kvorum::replication {
 namespace {
@@ -44,6 +45,7 @@ void Elections::CampaignIfAlone() {
 /// A member that starts need not wait a whole election timeout for a leader that no longer exists. Once it
 /// reaches a quorum, a leader has two ticks to be heard.
 void Elections::OnTick() {
+  if (options_.serves_as_learner) ForgetSilentLeader();
   if (!advance_until_) return;
   if (*advance_until_ <= parts_.executor->clock().Now() || core_.soft_state().lead != raft::kNoNode) {
     return advance_until_.reset();
@@ -52,6 +54,15 @@ void Elections::OnTick() {
   advance_until_.reset();
   const auto ticks = options_.election_timeout / options_.heartbeat_interval;
   for (int64_t i = 0; i + 2 < ticks; ++i) core_.node().Tick();
+}
+
+void Elections::ForgetSilentLeader() {
+  // A voter would have campaigned by now.
+  const int64_t patience = 2 * (options_.election_timeout / options_.heartbeat_interval);
+  const raft::SoftState now = core_.node().soft_state();
+  if (now.role == raft::Role::kFollower && now.lead != raft::kNoNode &&
+      core_.node().raft().ticks_since_leader() > patience)
+    core_.node().ForgetLeader().IgnoreError();
 }
 
 bool Elections::ReachesQuorum() const {

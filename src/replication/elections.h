@@ -47,6 +47,7 @@ class Elections {
  private:
   void ReplaceLeader(raft::NodeId gone, std::string_view why);
   void CampaignForLostLeader();
+  void ForgetSilentLeader();
   bool ReachesQuorum() const;
 
   const Parts parts_;

@@ -25,6 +25,12 @@ struct Proposal {
 struct ConfChangeProposal {
   raft::Message message;
   MonotonicTime deadline;
+  /// Of a leader's own decision: who waits for it, and the applied index at which it was made.
+  struct Decision {
+    ProposalId id;
+    raft::Index at;
+  };
+  std::optional<Decision> decision{};
 };
 
 /// A write that has reached the disk, with the messages that waited for it.

@@ -11,6 +11,8 @@ struct Options {
   std::chrono::nanoseconds election_timeout = std::chrono::milliseconds(1000);
   bool initial_election_tick_advance = true;
   bool pre_vote = true;
+  /// Clients use it without a vote, too. A learner never campaigns, so it then has to forget a silent leader.
+  bool serves_as_learner = false;
   uint64_t snapshot_catchup_entries = 5'000;
 
   /// How long a request may take: 5 s and twice the election timeout.

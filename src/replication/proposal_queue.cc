@@ -112,6 +112,12 @@ void ProposalQueue::ProposeConfChanges() {
   raft::RawNode& node = core_.node();
   while (!conf_changes_.empty() && node.soft_state().lead != raft::kNoNode) {
     const bool leads = node.soft_state().role == raft::Role::kLeader;
+    const auto& decision = conf_changes_.front().decision;
+    if (decision && (!leads || node.raft().MayChangeMembershipAfter(decision->at))) {
+      waiters_.Expire(decision->id);
+      conf_changes_.pop_front();
+      continue;
+    }
     if (leads && !node.raft().MayChangeMembership()) return;
     raft::Message message = conf_changes_.front().message;
     if (!node.Step(std::move(message)).ok()) return;

@@ -104,12 +104,20 @@ void RaftLoop::Propose(std::span<Proposal> proposals) {
 }
 
 void RaftLoop::ProposeConfChange(const raft::ConfChange& change, MonotonicTime deadline) {
-  raft::Message message{.type = raft::MessageType::kProp, .from = core_->id()};
-  message.entries.push_back(
-      {.type = raft::EntryType::kConfChange, .data = Bytes::Copy(raft::Encode(change))});
-  inbox_.Post([&](Inbox::Batch& batch) {
-    batch.conf_changes.push_back({.message = std::move(message), .deadline = deadline});
-  });
+  PostConfChange({.type = raft::EntryType::kConfChange, .data = Bytes::Copy(raft::Encode(change))},
+                 {.deadline = deadline});
+}
+
+void RaftLoop::ProposeConfChange(const raft::ConfChangeV2& change, MonotonicTime deadline,
+                                 ConfChangeProposal::Decision decision) {
+  PostConfChange({.type = raft::EntryType::kConfChangeV2, .data = Bytes::Copy(raft::Encode(change))},
+                 {.deadline = deadline, .decision = decision});
+}
+
+void RaftLoop::PostConfChange(raft::Entry entry, ConfChangeProposal proposal) {
+  proposal.message = {.type = raft::MessageType::kProp, .from = core_->id()};
+  proposal.message.entries.push_back(std::move(entry));
+  inbox_.Post([&](Inbox::Batch& batch) { batch.conf_changes.push_back(std::move(proposal)); });
 }
 
 bool RaftLoop::TransferLeadership(raft::NodeId to) {

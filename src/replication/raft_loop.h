@@ -59,6 +59,9 @@ class RaftLoop {
   /// Proposes them in this order, and moves from them.
   void Propose(std::span<Proposal> proposals);
   void ProposeConfChange(const raft::ConfChange& change, MonotonicTime deadline);
+  /// The change is dropped unless this member leads, and the membership is still the one that it has seen.
+  void ProposeConfChange(const raft::ConfChangeV2& change, MonotonicTime deadline,
+                         ConfChangeProposal::Decision decision);
   /// Calls `done` when this member has applied everything that was committed anywhere before the call. It
   /// runs on the Raft thread, on the thread that brings the leader's answer, or inside the call.
   void ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
@@ -106,6 +109,7 @@ class RaftLoop {
            const Options& options, const Ports& ports);
 
   bool failed() const { return ports_.state->failed.load(std::memory_order_relaxed); }
+  void PostConfChange(raft::Entry entry, ConfChangeProposal proposal);
   bool RemoveInvalidEntries(raft::Message& proposal) const;
 
   // On the Raft thread.

@@ -16,6 +16,8 @@ std::vector<raft::NodeId> PartnersOf(raft::NodeId self, const raft::ConfState& c
   const bool many = partners.size() > kMostVoters && !IsPlanted(PlantedBug::kWitnessMinority);
   if (own == partners.end() || many || !conf.voters_outgoing.empty()) return {};
   partners.erase(own);
+  if (IsPlanted(PlantedBug::kReplicaWitnesses))
+    partners.insert(partners.end(), conf.learners.begin(), conf.learners.end());
   return partners;
 }
 

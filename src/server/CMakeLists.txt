@@ -3,6 +3,7 @@ kvorum_library(server COLD
     apis.cc
     certificate_metrics.cc
     initial_cluster.cc
+    joining.cc
     listeners.cc
     login.cc
     member_tls.cc

@@ -59,6 +59,8 @@ class Listeners::LateHandler final : public http::Handler {
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
     const bool set = set_.load(std::memory_order_acquire);
+    if (door_ != nullptr && request.path == door_path_ && (!set || door_stays_))
+      return door_->Start(request, writer);
     if (http::Handler* target = target_.load(std::memory_order_relaxed); target != nullptr) {
       return target->Start(request, writer);
     }
@@ -74,6 +76,12 @@ class Listeners::LateHandler final : public http::Handler {
     }
     return http::CollectBody(writer, 0, [](std::string) {});
   }
+  /// One path that is answered from the beginning. REQUIRES: no request has come
+  void SetDoor(std::string_view path, http::Handler* handler, bool stays) {
+    door_path_ = path;
+    door_ = handler;
+    door_stays_ = stays;
+  }
   /// With one page that does answer.
   void Excuse(std::string excuse, std::string_view page_path, std::string page) {
     const absl::MutexLock lock(&mutex_);
@@ -87,6 +95,9 @@ class Listeners::LateHandler final : public http::Handler {
   std::string excuse_ ABSL_GUARDED_BY(mutex_) = "the member is starting";
   std::string page_path_ ABSL_GUARDED_BY(mutex_);
   std::string page_ ABSL_GUARDED_BY(mutex_);
+  std::string door_path_;
+  http::Handler* door_ = nullptr;
+  bool door_stays_ = false;
   std::atomic<http::Handler*> target_{nullptr};
   std::atomic<bool> set_{false};
 };
@@ -217,7 +228,13 @@ void Listeners::Start(Group& group) {
   }
 }
 
-void Listeners::StartPeers() { inner_[0].Accept(); }
+void Listeners::StartPeers(Joining* joining) {
+  if (joining != nullptr) {
+    peer_->SetDoor(peer::kGreetPath, &joining->greetings(), /*stays=*/true);
+    client_->SetDoor(kInitPath, &joining->init(), /*stays=*/false);
+  }
+  inner_[0].Accept();
+}
 
 void Listeners::Excuse(const std::string& reason, const std::string& report) {
   peer_->Excuse(reason, health::kReportPath, report);

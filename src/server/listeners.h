@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "config/config.h"
 #include "http/server.h"
+#include "server/joining.h"
 #include "server/member_tls.h"
 
 namespace kvorum::server {
@@ -37,8 +38,8 @@ class Listeners {
   absl::Status Bind();
 
   /// Answers other members, until StartInner with 503: one that asks whom it may join need not wait for this
-  /// one's start. Called once, after Bind.
-  void StartPeers();
+  /// one's start. Called once, after Bind. `joining` is borrowed.
+  void StartPeers(Joining* joining = nullptr);
   /// Until there is something to answer with, all ports answer 503 with `reason`, so that nobody waits for a
   /// repair; /livez is fine, and other members get `report`, unless it is empty. Before StartInner.
   void Excuse(const std::string& reason, const std::string& report);

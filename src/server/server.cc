@@ -28,18 +28,25 @@ void Await(absl::FunctionRef<void(absl::AnyInvocable<void()>)> begin) {
   finished.WaitForNotification();
 }
 
+/// Machines that are started together find each other quickly.
+void Rest(std::chrono::nanoseconds waited, std::chrono::nanoseconds election_timeout) {
+  absl::SleepFor(absl::FromChrono(std::clamp(waited / 4, election_timeout / 20, election_timeout / 2)));
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Open(const config::Config& config, Host host) {
   KVORUM_ASSIGN_OR_RETURN(ProcessTls tls, MakeProcessTls(config, /*is_proxy=*/false, host.logger));
-  std::unique_ptr<Server> server(new Server(config, std::move(tls), std::move(host)));
+  KVORUM_ASSIGN_OR_RETURN(peer::JoinSecrets secrets, ReadJoinSecrets(config));
+  std::unique_ptr<Server> server(new Server(config, std::move(tls), std::move(secrets), std::move(host)));
   KVORUM_RETURN_IF_ERROR(server->OpenParts());
   return server;
 }
 
-Server::Server(const config::Config& config, ProcessTls tls, Host host)
+Server::Server(const config::Config& config, ProcessTls tls, peer::JoinSecrets secrets, Host host)
     : config_(config),
       tls_(std::move(tls)),
+      secrets_(std::move(secrets)),
       host_(std::move(host)),
       loops_(config.io_threads > 0 ? config.io_threads : CpuLimit()),
       peer_loops_(1, "peer-io"),
@@ -48,20 +55,30 @@ Server::Server(const config::Config& config, ProcessTls tls, Host host)
                  .peer_loop = &peer_loops_.at(0),
                  .peer_tls = tls_.peers.client,
                  .logger = host_.logger,
-                 .metrics = &metrics_}) {}
+                 .metrics = &metrics_,
+                 .join_secrets = secrets_}) {}
 
 Server::~Server() { platform_.StopThreads(); }
 
 absl::Status Server::OpenParts() {
   KVORUM_ASSIGN_OR_RETURN(Assembly::Options options, AssemblyOptions(config_));
   KVORUM_RETURN_IF_ERROR(listeners_.Bind());
-  listeners_.StartPeers();
 
   bootstrap::Options bootstrap = BootstrapOptions(config_, host_.logger, &metrics_);
-  const std::unique_ptr<member::PeerCalls> first_calls = peer::NewCalls(&platform_.client(), host_.logger);
+  const std::unique_ptr<member::PeerCalls> first_calls =
+      peer::NewCalls(&platform_.client(), host_.logger, ClusterId(0), secrets_);
   bootstrap.calls = first_calls.get();
   bootstrap.resolve = host_.resolve;
-  KVORUM_RETURN_IF_ERROR(SetFirstMembers(config_, &peer_loops_.at(0), host_.logger, &bootstrap));
+  bootstrap.on_waiting = [this](const health::Report& report) {
+    waiting_.id = report.id;
+    waiting_.report = report;
+  };
+  if (!config_.join.empty()) {
+    KVORUM_ASSIGN_OR_RETURN(joining_, Joining::Open(config_, bootstrap, options.member, secrets_));
+  }
+  listeners_.StartPeers(joining_.get());
+  if (joining_ == nullptr)
+    KVORUM_RETURN_IF_ERROR(SetFirstMembers(config_, &peer_loops_.at(0), host_.logger, &bootstrap));
   KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, Prepare(bootstrap, options.member.election_timeout));
   if (host_.on_prepared) host_.on_prepared(prepared.initialized);
 
@@ -71,9 +88,11 @@ absl::Status Server::OpenParts() {
       Assembly::Owner{.logger = host_.logger,
                       .metrics = &metrics_,
                       .on_fatal = host_.on_fatal,
-                      .on_damage = host_.on_damage,
+                      .on_damage = host_.on_reopen,
                       .on_removed = host_.on_removed,
-                      .on_serving = [this](bool serving) { apis_->SetServing(serving); }});
+                      .on_serving = [this](bool serving) { apis_->SetServing(serving); },
+                      .joiner = joining_ == nullptr ? nullptr : &joining_->joiner(),
+                      .on_unwanted = host_.on_reopen});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(bootstrap, std::move(prepared)));
   apis_ = std::make_unique<Apis>(Apis::Parts{.config = &config_,
                                              .assembly = assembly_.get(),
@@ -85,24 +104,25 @@ absl::Status Server::OpenParts() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<bootstrap::Prepared> Server::Prepare(bootstrap::Options options,
+absl::StatusOr<bootstrap::Prepared> Server::Prepare(const bootstrap::Options& options,
                                                     std::chrono::nanoseconds election_timeout) {
   constexpr std::chrono::seconds kWarningInterval(10);
-  health::MemberHealth self;
-  options.on_waiting = [&self](const health::Report& report) {
-    self.id = report.id;
-    self.report = report;
-  };
   const MonotonicTime began = SystemClock().Now();
   std::string said;
-  for (MonotonicTime next_warning = began;; absl::SleepFor(absl::FromChrono(election_timeout / 2))) {
+  for (MonotonicTime next_warning = began;; Rest(SystemClock().Now() - began, election_timeout)) {
     const MonotonicTime now = SystemClock().Now();
-    absl::StatusOr<bootstrap::Prepared> prepared =
-        bootstrap::RepairAndPrepare(options, now - began > 2 * election_timeout);
-    if (prepared.ok() && prepared->is_being_repaired) listeners_.Excuse("the member is being repaired", "");
+    const bool has_waited = now - began > 2 * election_timeout;
+    absl::StatusOr<bootstrap::Prepared> prepared = joining_ != nullptr
+                                                       ? joining_->joiner().Prepare(has_waited)
+                                                       : bootstrap::RepairAndPrepare(options, has_waited);
+    if (prepared.ok() && prepared->is_being_repaired) {
+      listeners_.Excuse("the member is being repaired", "");
+    } else if (prepared.ok() && !said.empty()) {
+      listeners_.Excuse("the member is starting", "");
+    }
     if (!bootstrap::IsWaiting(prepared.status())) return prepared;
     const std::string reason(prepared.status().message());
-    listeners_.Excuse(reason, health::EncodeReport(self).SerializeAsString());
+    listeners_.Excuse(reason, waiting_.report ? health::EncodeReport(waiting_).SerializeAsString() : "");
     if (std::exchange(said, reason) == reason && now < next_warning) continue;
     next_warning = now + kWarningInterval;
     KVORUM_LOG(*host_.logger, kWarn, reason);
@@ -127,6 +147,7 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
              {"listen-client-urls", config::Texts(config_.listen_client_urls)},
              {"listen-metrics-urls", config::Texts(config_.listen_metrics_urls)});
   platform_.transport().Start(&member().peers(), &member().cluster());
+  if (joining_ != nullptr) joining_->OnRunning(&assembly_->maintenance());
   // A member that nobody reaches may never become ready.
   platform_.threads().maintenance->PostAfter(member().options().request_timeout(),
                                              [this] { WarnOfPeerUrls(); });
@@ -140,7 +161,8 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
 
 void Server::WarnOfPeerUrls() {
   const std::optional<cluster::Member> self = member().cluster().Find(member().id());
-  if (!self || !config_.peer_urls_given || std::exchange(peer_urls_checked_, true)) return;
+  if (!self || !config_.peer_urls_given || joining_ != nullptr || std::exchange(peer_urls_checked_, true))
+    return;
   const std::vector<std::string> given = config::Texts(config_.initial_advertise_peer_urls);
   if (std::ranges::is_permutation(given, self->peer_urls)) return;
   KVORUM_LOG(*host_.logger, kWarn,

@@ -29,8 +29,9 @@ struct Host {
   std::function<void(bool is_restart)> on_prepared;
   /// The member was removed from its cluster, so the server should be closed.
   std::function<void()> on_removed;
-  /// See Assembly::Owner. A server that is opened again repairs itself.
-  std::function<void(bool can_stop)> on_damage;
+  /// See on_damage and on_unwanted of Assembly::Owner. A server that is opened again repairs itself, or joins
+  /// anew.
+  std::function<void(bool can_stop)> on_reopen;
   /// Storage has failed, so nothing may be acknowledged any more.
   std::function<void(const absl::Status&)> on_fatal;
 };
@@ -62,21 +63,24 @@ class Server {
   std::vector<Executor*> QuickExecutors();
 
  private:
-  Server(const config::Config& config, ProcessTls tls, Host host);
+  Server(const config::Config& config, ProcessTls tls, peer::JoinSecrets secrets, Host host);
   absl::Status OpenParts();
-  /// Waits until a repair is possible, if one is needed.
-  absl::StatusOr<bootstrap::Prepared> Prepare(bootstrap::Options options,
+  /// Waits for other machines, where a repair or --join needs them.
+  absl::StatusOr<bootstrap::Prepared> Prepare(const bootstrap::Options& options,
                                               std::chrono::nanoseconds election_timeout);
   void WarnOfPeerUrls();
   void LogClosing(std::string_view message) const;
 
   const config::Config& config_;
   const ProcessTls tls_;
+  const peer::JoinSecrets secrets_;
   const Host host_;
+  health::MemberHealth waiting_;    // what it tells others before a repair
   bool peer_urls_checked_ = false;  // on the maintenance thread
 
   // Each may use those before it.
   metrics::Registry metrics_;
+  std::unique_ptr<Joining> joining_;  // null without --join
   http::LoopGroup loops_;
   http::LoopGroup peer_loops_;  // runs Raft and the connections to members, so no client delays a heartbeat
   Listeners listeners_;

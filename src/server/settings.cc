@@ -30,7 +30,16 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   options.strict_reconfig_check = config.strict_reconfig_check;
   options.max_learners = MaxLearners(config);
   if (!config.cluster_version_limit.empty()) options.release = config.cluster_version_limit + ".0";
+  if (!config.join.empty()) options.abilities.emplace(cluster::kAutopilot);
   for (const std::string& name : config.disable_abilities) options.abilities.erase(name);
+  options.profile = {.peer_urls = config::Texts(config.initial_advertise_peer_urls),
+                     .zone = config.zone,
+                     .leader_priority = static_cast<uint32_t>(config.leader_priority),
+                     .is_replica = config.role == "replica",
+                     .voters = config.join.empty() ? 0 : static_cast<uint32_t>(config.voters),
+                     .maintains_space = config.auto_maintenance};
+  std::ranges::sort(options.profile.peer_urls);
+  options.serves_as_learner = options.profile.is_replica || !config.join.empty();
   options.snapshot_count = config.snapshot_count;
   options.snapshot_catchup_entries = config.snapshot_catchup_entries;
   options.max_request_bytes = config.max_request_bytes;
@@ -52,6 +61,8 @@ maintenance::Options MaintenanceOptions(const config::Config& config) {
   const config::Retention retention = *config::AutoCompaction(config);
   maintenance::Options options;
   options.retention = {.period = retention.period, .revisions = retention.revisions};
+  options.replace_after = config.replace_after;
+  options.promote_after = config.promote_after;
   options.downgrade_check_time = config.downgrade_check_time;
   options.initial_corrupt_check = config.Gate("InitialCorruptCheck");
   options.corrupt_check_time = config.corrupt_check_time;

@@ -112,7 +112,7 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;
   transport_ = peer::Transport::Create(options);
-  calls_ = peer::NewCalls(&client_, parts_.logger, options.cluster);
+  calls_ = peer::NewCalls(&client_, parts_.logger, options.cluster, parts_.join_secrets);
   return {.transport = transport_.get(), .calls = calls_.get()};
 }
 

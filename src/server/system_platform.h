@@ -6,6 +6,7 @@
 #include "base/thread_executor.h"
 #include "config/config.h"
 #include "http/client/client.h"
+#include "peer/greetings.h"
 #include "peer/transport.h"
 #include "server/assembly/platform.h"
 #include "server/snapshot_files.h"
@@ -24,6 +25,7 @@ class SystemPlatform final : public Platform {
     std::shared_ptr<const http::TlsContext> peer_tls;
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
+    peer::JoinSecrets join_secrets{};
   };
   explicit SystemPlatform(Parts parts);
 

@@ -8,6 +8,8 @@ kvorum_library(sim UNSANITIZED
     disk_faults.cc
     executor.cc
     faults.cc
+    fleet.cc
+    fleet_check.cc
     leaser.cc
     ledger.cc
     locker.cc

@@ -70,6 +70,7 @@ void Faults::Begin() {
   Recurring(plan.damage_every, [this] { disks_.DamageValue(); });
   Recurring(plan.terminate_every, [this] { Terminate(); });
   Recurring(plan.ability_every, [this] { ChangeAbilities(); });
+  Recurring(plan.autopilot.fault_every, [this] { fleet_.Strike(); });
 }
 
 void Faults::Pause() {
@@ -131,7 +132,7 @@ void Faults::ChangeAbilities() {
   Node& node = stage_.Any();
   const bool all = stage_.scheduler().chance().OneIn(3, 4);
   stage_.Say("{} is to have {} abilities", node.name(), all ? "all" : "no");
-  node.SetAbilities(all ? cluster::KnownAbilities() : cluster::Abilities());
+  node.SetAbilities(all ? cluster::DefaultAbilities() : cluster::Abilities());
   stage_.Kill(node, false);
 }
 
@@ -213,6 +214,7 @@ void Faults::End() {
     if (node->paused()) node->Resume();
     for (size_t thread = 0; thread < Node::kThreads; ++thread) node->Slow(thread, 0);
   }
+  if (stage_.plan().autopilot.voters > 0) fleet_.End();
 }
 
 }  // namespace kvorum::sim

@@ -4,6 +4,7 @@
 
 #include "sim/admin.h"
 #include "sim/disk_faults.h"
+#include "sim/fleet.h"
 #include "sim/odd_entries.h"
 #include "sim/progress_check.h"
 #include "sim/stage.h"
@@ -16,8 +17,13 @@ namespace kvorum::sim {
 /// plan.h.
 class Faults {
  public:
-  Faults(Stage* stage, Admin* admin, Upgrades* upgrades)
-      : stage_(*stage), admin_(*admin), upgrades_(*upgrades), disks_(stage, admin), upkeep_(stage) {}
+  Faults(Stage* stage, Admin* admin, Fleet* fleet, Upgrades* upgrades)
+      : stage_(*stage),
+        admin_(*admin),
+        fleet_(*fleet),
+        upgrades_(*upgrades),
+        disks_(stage, admin),
+        upkeep_(stage) {}
 
   void Begin();
   /// Undoes what goes on: from now on everything works.
@@ -41,6 +47,7 @@ class Faults {
 
   Stage& stage_;
   Admin& admin_;
+  Fleet& fleet_;
   Upgrades& upgrades_;
   DiskFaults disks_;
   Upkeep upkeep_;

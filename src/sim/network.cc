@@ -20,6 +20,7 @@ constexpr Instant kNap = 100'000'000;
 /// A snapshot takes this long more for each record of about so many bytes.
 constexpr Instant kPerRecord = 200;
 constexpr int64_t kRecordBytes = 64;
+constexpr std::chrono::seconds kConnectionTimeout(10);
 
 }  // namespace
 
@@ -168,6 +169,7 @@ class Network::Calls final : public member::PeerCalls {
 
   void RenewLease(Urls urls, LeaseId id, MonotonicTime deadline, Done<int64_t> done) override {
     Ask<int64_t>(urls, deadline, std::move(done), [id](member::Member& member, Done<int64_t> answer) {
+      if (!member.status().is_leader) return answer(NotLeading());
       member.leases().Renew(id, std::move(answer));
     });
   }
@@ -175,6 +177,7 @@ class Network::Calls final : public member::PeerCalls {
                        Done<lease::LeaseView> done) override {
     Ask<lease::LeaseView>(urls, deadline, std::move(done),
                           [id, with_keys](member::Member& member, Done<lease::LeaseView> answer) {
+                            if (!member.status().is_leader) return answer(NotLeading());
                             member.leases().TimeToLive(id, with_keys, std::move(answer));
                           });
   }
@@ -221,17 +224,53 @@ class Network::Calls final : public member::PeerCalls {
     });
   }
 
- private:
-  template <typename T, typename Question>
-  void Ask(const Urls& urls, MonotonicTime deadline, Done<T> done, Question question) {
+  void Defragment(Urls urls, MonotonicTime deadline, Done<bool> done) override {
+    Ask<bool>(
+        urls, std::min(deadline, clock_->Now() + kConnectionTimeout), std::move(done),
+        [](member::Member& member, Done<bool> answer) {
+          member.database().Defragment(
+              [answer = std::move(answer)](const absl::Status& status) mutable { answer(status.ok()); });
+        });
+  }
+  void Greet(std::string url, const member::Greeting& own, MonotonicTime deadline,
+             Done<member::Greeting> done) override {
     Scheduler& scheduler = *network_->scheduler_;
-    // Told once, by the answer or by the clock.
-    auto asked = std::make_shared<Done<T>>(std::move(done));
-    const auto tell = [alive = alive_.handle(), asked](absl::StatusOr<T> answer) {
+    const auto tell = Once(std::move(done));
+    scheduler.At(clock_->InstantOf(deadline),
+                 [tell] { tell(absl::DeadlineExceededError("context deadline exceeded")); });
+    const Machine* const host = network_->HostOf(url);
+    const uint64_t to = host == nullptr ? 0 : host->id().value();
+    const std::optional<Instant> arrival = network_->Arrival({local_, to});
+    if (!arrival) return;
+    scheduler.At(*arrival, [network = network_, local = local_, to, url, own, tell] {
+      Machine* const there = network->HostOf(url);
+      const std::optional<member::Greeting> answer = there == nullptr ? std::nullopt : there->Answer(own);
+      const std::optional<Instant> back = network->Arrival({to, local});
+      if (!back) return;
+      network->scheduler_->At(*back, [tell, answer] {
+        answer ? tell(*answer) : tell(absl::UnavailableError("connection refused"));
+      });
+    });
+  }
+
+ private:
+  static absl::Status NotLeading() { return absl::UnavailableError("not a primary lessor"); }
+
+  /// Told once, by the answer or by the clock.
+  template <typename T>
+  std::function<void(absl::StatusOr<T>)> Once(Done<T> done) {
+    return [alive = alive_.handle(),
+            asked = std::make_shared<Done<T>>(std::move(done))](absl::StatusOr<T> answer) {
       if (!alive || !*asked) return;
       Done<T> told = std::exchange(*asked, nullptr);
       told(std::move(answer));
     };
+  }
+
+  template <typename T, typename Question>
+  void Ask(const Urls& urls, MonotonicTime deadline, Done<T> done, Question question) {
+    Scheduler& scheduler = *network_->scheduler_;
+    const auto tell = Once(std::move(done));
     uint64_t to = 0;
     if (network_->MachineOf(urls, &to) == nullptr) {
       scheduler.After(kRefused, [tell] { tell(absl::UnavailableError("nobody there")); });
@@ -293,7 +332,17 @@ class Network::FirstCalls final : public member::PeerCalls {
     Answer<health::Report>(urls, std::move(done),
                            [](member::Member& member) { return member.health().Current().local.report; });
   }
+  void Greet(std::string url, const member::Greeting& own, MonotonicTime,
+             Done<member::Greeting> done) override {
+    Machine* const there = network_->HostOf(url);
+    const MemberId local = network_->HostOf(local_url_)->id();
+    const bool passes =
+        there != nullptr && network_->Passes(local, there->id()) && network_->Passes(there->id(), local);
+    const std::optional<member::Greeting> answer = passes ? there->Answer(own) : std::nullopt;
+    answer ? done(*answer) : done(Nobody());
+  }
   // Nobody asks these before a start.
+  void Defragment(Urls, MonotonicTime, Done<bool> done) override { done(Nobody()); }
   void RenewLease(Urls, LeaseId, MonotonicTime, Done<int64_t> done) override { done(Nobody()); }
   void LeaseTimeToLive(Urls, LeaseId, bool, MonotonicTime, Done<lease::LeaseView> done) override {
     done(Nobody());
@@ -333,6 +382,24 @@ std::unique_ptr<member::PeerCalls> Network::NewCalls(MemberId local, const NodeC
 
 std::unique_ptr<member::PeerCalls> Network::NewFirstCalls(std::string local_url) {
   return std::make_unique<FirstCalls>(this, std::move(local_url));
+}
+
+void Network::Remove(Machine* machine) {
+  std::erase(hosts_, machine);
+  std::erase_if(machines_, [machine](const auto& entry) { return entry.second == machine; });
+}
+
+bool Network::Claim(MemberId id, Machine* machine) {
+  if (transports_.contains(id.value())) return false;
+  std::erase_if(machines_, [machine](const auto& entry) { return entry.second == machine; });
+  Add(id, machine);
+  return true;
+}
+
+Machine* Network::HostOf(const std::string& url) {
+  const auto found =
+      std::ranges::find_if(hosts_, [&url](const Machine* one) { return one->peer_urls().front() == url; });
+  return found == hosts_.end() ? nullptr : *found;
 }
 
 bool Network::Meet(uint64_t a, uint64_t b) {

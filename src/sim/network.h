@@ -39,6 +39,10 @@ class Machine {
   virtual member::Member* member() = 0;
   /// What it answers while it waits for its repair.
   virtual std::optional<health::Report> waiting_report() const { return std::nullopt; }
+  /// Its answer, if a process with --join listens there.
+  virtual std::optional<member::Greeting> Answer(const member::Greeting& /*other*/) { return std::nullopt; }
+  /// As which member it ran last.
+  virtual MemberId id() const = 0;
   /// A database for the disk, which came with a snapshot. False where there is no room.
   virtual bool TakeDatabase(raft::Index index, std::unique_ptr<backend::MemoryBackend> database) = 0;
   virtual const std::vector<std::string>& peer_urls() const = 0;
@@ -52,7 +56,11 @@ class Network {
 
   void Add(MemberId id, Machine* machine) { machines_[id.value()] = machine; }
   /// Nobody is there any more. REQUIRES: no process runs there
-  void Remove(MemberId id) { machines_.erase(id.value()); }
+  void Remove(Machine* machine);
+  /// A machine with --join, which is found by its address before it has an ID.
+  void AddHost(Machine* machine) { hosts_.push_back(machine); }
+  /// A process is about to run there as `id`. False if one runs elsewhere under that ID.
+  bool Claim(MemberId id, Machine* machine);
   /// A process ended, but its machine runs: whoever was connected sees that soon.
   void ProcessEnded(MemberId id);
   /// From now on members may be removed or move: the wire looks at who somebody is and where.
@@ -101,6 +109,7 @@ class Network {
   uint64_t ProcessAt(uint64_t id);
   /// Soon, or once it is not stopped any more; never where that process ends.
   void WhenAwake(uint64_t id, uint64_t process, std::function<void(member::Member&)> tell);
+  Machine* HostOf(const std::string& url);
   Machine* MachineOf(const std::vector<std::string>& urls, uint64_t* id);
   /// Whether one of the two knows where the other is: connections are made from both sides.
   bool Meet(uint64_t a, uint64_t b);
@@ -115,6 +124,7 @@ class Network {
   NetworkManner manner_;
   Recorder* const recorder_;
   std::map<uint64_t, Machine*> machines_;
+  std::vector<Machine*> hosts_;
   std::set<Link> cut_;
   std::set<uint64_t> reused_;
   std::map<Link, Instant> last_arrival_;

@@ -37,11 +37,12 @@ Node::Node(Scheduler* scheduler, sim::Network* network, Options options)
       disk_(scheduler, options_.disk),
       backend_(backend::MemoryBackend::Create()) {
   network_->Add(id_, this);
+  if (options_.join) network_->AddHost(this);
 }
 
 Node::~Node() {
   Kill(false);
-  network_->Remove(id_);
+  network_->Remove(this);
 }
 
 absl::Status Node::Bring() {
@@ -53,18 +54,27 @@ absl::Status Node::Bring() {
   options.force_new_cluster = force_new_cluster_;
   options.wal = WalOptions(&disk_.env(), &clock_);
   if (options_.joins_as != MemberId(0)) options.initial_cluster_state = bootstrap::ClusterState::kExisting;
-  const std::unique_ptr<member::PeerCalls> calls = network_->NewFirstCalls(peer_urls_.front());
-  options.calls = calls.get();
+  if (joiner_ == nullptr) first_calls_ = network_->NewFirstCalls(peer_urls_.front());
+  options.calls = first_calls_.get();
+  options_.member.name = options_.name;
+  options_.member.profile.peer_urls = peer_urls_;
   waiting_report_.reset();
   options.on_waiting = [this](const health::Report& report) { waiting_report_ = report; };
   if (!waiting_since_) waiting_since_ = scheduler_->now();
   const bool has_waited =
       std::chrono::nanoseconds(scheduler_->now() - *waiting_since_) > 2 * options_.member.election_timeout;
-  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, bootstrap::RepairAndPrepare(options, has_waited));
+  KVORUM_ASSIGN_OR_RETURN(
+      bootstrap::Prepared prepared,
+      options_.join ? Join(options, has_waited) : bootstrap::RepairAndPrepare(options, has_waited));
   waiting_since_.reset();
   // The database is not in the simulated files, but goes with its marker.
-  if (prepared.is_being_repaired && !env().Exists(kDatabaseMarker)) EmptyDatabase();
+  if ((prepared.is_being_repaired || options_.join) && !env().Exists(kDatabaseMarker)) EmptyDatabase();
   KVORUM_RETURN_IF_ERROR(env().CreateDirectories(kDatabaseMarker));
+  if (options_.join) {
+    if (!network_->Claim(prepared.start.id, this))
+      return absl::AlreadyExistsError("it runs beside another process with its ID");
+    id_ = prepared.start.id;
+  }
   // Whoever was asked has not heard yet that the member at this URL was replaced. Started under the old id
   // the process would soon be told that it was removed; the operator empties its disk and starts it once
   // more.
@@ -81,19 +91,24 @@ absl::Status Node::Bring() {
                                   .keep_segments = kKeepSegments,
                                   .archive_base_interval = kBaseInterval,
                                   .archive_keep = options_.archive_keep};
-  parts.member.name = options_.name;
   parts.member.advertise_client_urls = {"http://" + options_.name + ":2379"};
   assembly_ = std::make_unique<server::Assembly>(
       std::move(parts), static_cast<Platform*>(this),
       server::Assembly::Owner{.logger = &NullLogger(),
                               .metrics = metrics_.get(),
                               .on_fatal = [this](absl::Status status) { fatal_ = std::move(status); },
-                              .on_damage = [this](bool can_stop) { OnDamage(can_stop); },
+                              .on_damage =
+                                  [this](bool can_stop) {
+                                    damaged_ = true;
+                                    Reopen(can_stop);
+                                  },
                               .on_removed = [this] { removed_ = true; },
                               .on_compact =
                                   [this](int64_t revision) {
                                     if (options_.on_compact) options_.on_compact(*this, revision);
-                                  }});
+                                  },
+                              .joiner = joiner_.get(),
+                              .on_unwanted = [this](bool can_stop) { Reopen(can_stop); }});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(options, std::move(prepared)));
   member_ = &assembly_->member();
   threads_[kRaft]->AfterEachTask([this] { member::Inspect::CheckReplication(*member_); });
@@ -102,8 +117,28 @@ absl::Status Node::Bring() {
   return absl::OkStatus();
 }
 
-void Node::OnDamage(bool can_stop) {
-  damaged_ = true;
+absl::StatusOr<bootstrap::Prepared> Node::Join(const bootstrap::Options& options, bool has_waited) {
+  if (joiner_ == nullptr) {
+    joiner_ = std::make_unique<bootstrap::Joiner>(
+        options, options_.member,
+        bootstrap::Joiner::Ports{.addresses = options_.join,
+                                 .is_fixed = options_.is_join_fixed,
+                                 .entropy = [this] { return scheduler_->chance().Next(); },
+                                 .birthmark = [this](const std::string&) { return birthmark_; }});
+  }
+  return joiner_->Prepare(has_waited);
+}
+
+void Node::Init() {
+  if (joiner_ != nullptr) joiner_->Init();
+}
+
+std::optional<member::Greeting> Node::Answer(const member::Greeting& other) {
+  if (joiner_ == nullptr || paused_) return std::nullopt;
+  return up() ? assembly_->maintenance().Answer(other) : joiner_->greeting();
+}
+
+void Node::Reopen(bool can_stop) {
   dropped_ = dropped_ || !can_stop;
   scheduler_->After(0, [this, start = starts_] {
     if (starts_ == start && !dropped_) Terminate();
@@ -188,11 +223,16 @@ absl::Status Node::Start() {
   paused_ = false;
   absl::Status status = Bring();
   has_run_ = has_run_ || status.ok();
-  if (!status.ok()) Kill(false);
+  if (!status.ok()) bootstrap::IsWaiting(status) ? Drop(false) : Kill(false);
   return status;
 }
 
 void Node::Kill(bool power_cut) {
+  Drop(power_cut);
+  joiner_.reset();
+}
+
+void Node::Drop(bool power_cut) {
   calls_.reset();
   transport_.reset();
   for (auto& thread : threads_) thread.reset();
@@ -251,6 +291,7 @@ void Node::CommitDatabase() {
 void Node::Wipe() {
   KVORUM_CHECK(!up());
   disk_.Wipe();
+  if (options_.join) birthmark_ = scheduler_->chance().Next();
   has_run_ = false;
   EmptyDatabase();
 }

@@ -29,6 +29,9 @@ class Node final : public Machine, server::Platform {
     std::map<std::string, std::vector<std::string>> initial_cluster;
     /// Of one that joins: the id it was added under; 0: one of the first.
     MemberId joins_as;
+    /// What --join stands for; null without it. With it, the two above do not count.
+    std::function<std::vector<std::string>()> join;
+    bool is_join_fixed = true;
 
     member::MemberOptions member;
     maintenance::Options maintenance;
@@ -70,6 +73,10 @@ class Node final : public Machine, server::Platform {
   Image TakeImage();
   /// REQUIRES: !up()
   void PutImage(Image image);
+  /// Its directory looks as if it were that of `original`, as after a copy of the whole volume.
+  void TakeBirthmark(const Node& original) { birthmark_ = original.birthmark_; }
+  /// `kvorumctl init`.
+  void Init();
   /// The mark of another member on this one's disk.
   uint64_t SavedMarkOf(MemberId id);
   /// The checksum of a record, if there is one, does not fit from now on.
@@ -102,8 +109,8 @@ class Node final : public Machine, server::Platform {
   bool paused() const { return paused_; }
   /// Has published itself.
   bool published() const { return ready_ && up() && !paused_; }
-  /// Clients are served: published, and no learner, which gives nothing but serializable reads.
-  bool ready() const { return published() && member_->cluster().local_role() == cluster::Role::kVoter; }
+  /// Clients are served: published, and no mere learner, which gives nothing but serializable reads.
+  bool ready() const { return published() && member_->serves(); }
   /// The process wants to end: its log failed (`fatal`), it was removed from the cluster, or it has stopped.
   bool ended() const { return !fatal_.ok() || removed_ || terminated_ || dropped_; }
   const absl::Status& fatal() const { return fatal_; }
@@ -115,7 +122,8 @@ class Node final : public Machine, server::Platform {
   /// It was added to a cluster that runs, and has not yet started once.
   bool IsJoining() const { return options_.joins_as != MemberId(0) && !has_run_; }
 
-  MemberId id() const { return id_; }
+  MemberId id() const override { return id_; }
+  const health::Profile& profile() const { return options_.member.profile; }
   const std::string& name() const { return options_.name; }
   NodeClock& clock() { return clock_; }
   Disk& disk() { return disk_; }
@@ -136,6 +144,7 @@ class Node final : public Machine, server::Platform {
   bool TakeDatabase(raft::Index index, std::unique_ptr<backend::MemoryBackend> database) override {
     return disk_.TakeDatabase(index, std::move(database));
   }
+  std::optional<member::Greeting> Answer(const member::Greeting& other) override;
   std::optional<health::Report> waiting_report() const override { return waiting_report_; }
   const std::vector<std::string>& peer_urls() const override { return peer_urls_; }
 
@@ -143,7 +152,9 @@ class Node final : public Machine, server::Platform {
   enum Thread : uint8_t { kRaft, kApply, kBackground, kIo, kBulk, kMaintenance, kArchive };
 
   absl::Status Bring();
-  void OnDamage(bool can_stop);
+  absl::StatusOr<bootstrap::Prepared> Join(const bootstrap::Options& options, bool has_waited);
+  void Reopen(bool can_stop);
+  void Drop(bool power_cut);
   void EmptyDatabase();
   absl::Status FinishInstall(const member::StartState& start);
   void CheckState();
@@ -177,7 +188,11 @@ class Node final : public Machine, server::Platform {
   std::optional<Instant> waiting_since_;  // for others, before a repair
   uint64_t durable_ = 0;                  // the database had everything up to this index on its disk
 
+  uint64_t birthmark_ = 1;
+
   // Of the process.
+  std::unique_ptr<member::PeerCalls> first_calls_;
+  std::unique_ptr<bootstrap::Joiner> joiner_;  // also while it waits
   std::unique_ptr<FileLock> lock_;
   std::array<std::unique_ptr<SimExecutor>, kThreads> threads_;
   std::unique_ptr<Random> random_;

@@ -1,5 +1,6 @@
 #include "sim/plan.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include "fmt/format.h"
@@ -10,6 +11,46 @@ namespace {
 
 constexpr Instant kMillisecond = 1'000'000;
 constexpr Instant kSecond = 1'000 * kMillisecond;
+
+/// Without the faults that need an operator.
+Plan RunsItself(const Plan& usual, Random& random) {
+  const auto seconds = [&random](uint64_t low, uint64_t high) {
+    return static_cast<Instant>(low + random.Below(high - low + 1)) * kSecond;
+  };
+  const uint32_t voters = random.OneIn(1, 4) ? 5 : 3;
+  Plan plan{.members = voters + random.Below(3),
+            .clients = std::min<uint64_t>(usual.clients, 6),
+            .watchers = usual.watchers / 2,
+            .leasers = usual.leasers / 2,
+            .workload = usual.workload,
+            .v2_clients = usual.v2_clients / 4,
+            .v2_workload = usual.v2_workload,
+            .disk = usual.disk,
+            .network = usual.network,
+            .snapshot_count = usual.snapshot_count,
+            .snapshot_catchup_entries = usual.snapshot_catchup_entries,
+            .faulty = 60 * kSecond,
+            .patience = 120 * kSecond,
+            .kill_every = 3 * usual.kill_every,
+            .power_cut_every = 3 * usual.power_cut_every,
+            .pause_every = 3 * usual.pause_every,
+            .cut_every = 2 * usual.cut_every,
+            .all_down_every = 3 * usual.all_down_every,
+            .terminate_every = 3 * usual.terminate_every,
+            .commit_every = usual.commit_every,
+            .autopilot = {.voters = voters,
+                          .replicas = random.OneIn(1, 12) ? 20 : random.Below(3),
+                          .zones = 1 + random.Below(3),
+                          .priorities = static_cast<uint32_t>(1 + random.Below(3)),
+                          .needs_init = random.OneIn(1, 3),
+                          .replace_after = seconds(1, 3),
+                          .promote_after = seconds(1, 2),
+                          .fault_every = seconds(3, 10),
+                          .quota_bytes = 32 << 10}};
+  plan.workload.think = std::max(plan.workload.think, 20 * kMillisecond);
+  plan.workload.compact = 0;
+  return plan;
+}
 
 }  // namespace
 
@@ -103,6 +144,7 @@ Plan Plan::Draw(uint64_t seed) {
   plan.rot_every = chance(3) ? between(2 * kSecond, 10 * kSecond) : 0;
   plan.hang_every = chance(4) ? between(3 * kSecond, 15 * kSecond) : 0;
   plan.scrub_every = plan.rot_every != 0 || chance(3) ? between(kSecond, 5 * kSecond) : 0;
+  if (seed % 5 == 4) return RunsItself(plan, random);
   if (plan.members == 1 || !chance(5)) return plan;
 
   // One kind at a time, so that the sick are a minority.
@@ -135,7 +177,8 @@ std::string Plan::Text() const {
       "snapshot={}ms defragment={}ms upgrade={}ms from {} odd_entry={}ms kill_at=1/{} users={} lockers={} "
       "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms pieces={}+{} "
       "terminate={}ms retention={}ms/{} pending={} keep={}ms inspect={}ms empty={}ms old_image={}ms rot={}ms "
-      "hang={}ms scrub={}ms sickness_only={}",
+      "hang={}ms scrub={}ms sickness_only={} voters={} replicas={} zones={} priorities={} init={} "
+      "replace={}ms",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
       clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), network.lost_one_in,
@@ -148,7 +191,8 @@ std::string Plan::Text() const {
       ms(hash_check_every), read_limits.inline_records, read_limits.piece_records, ms(terminate_every),
       ms(retention.period.count()), retention.revisions, max_pending_bytes, ms(archive_keep),
       ms(inspect_every), ms(empty_every), ms(old_image_every), ms(rot_every), ms(hang_every), ms(scrub_every),
-      sickness_only);
+      sickness_only, autopilot.voters, autopilot.replicas, autopilot.zones, autopilot.priorities,
+      autopilot.needs_init, ms(autopilot.replace_after));
 }
 
 }  // namespace kvorum::sim

@@ -79,6 +79,12 @@ namespace kvorum::sim {
 // - A value that applying an entry reads may have a wrong checksum. The member repairs itself then.
 // - Members come back with and without their abilities. No lease ends early by that.
 // - Members compare their hashes at any time. None is ever accused of corruption.
+// - Machines with --join are started in any order, emptied, cloned, given other addresses, rebooted in turn
+// and
+//   lost, with no operator, as long as most voters keep their data. There is one cluster, and no two
+//   processes have one ID. It keeps its voters, takes nobody for dead who is not, and lets nobody back whom a
+//   person has removed. In the end it is at full strength, spread over its zones, led by priority, and within
+//   its quota.
 // - Messages and files are not forged: whoever can write a correct checksum is no fault but an attack.
 //
 // When the faults end, every member must answer within `patience`, and all come to the same revision.
@@ -147,6 +153,18 @@ struct Plan {
   Instant commit_every = 100'000'000;  ///< of the databases
   /// A process is killed at one in so many rare moments (Recorder::OnRare); 0: at none.
   uint64_t kill_at_one_in = 0;
+  struct Autopilot {
+    uint32_t voters = 0;    ///< 0: without --join
+    uint64_t replicas = 0;  ///< besides `members`
+    uint64_t zones = 1;
+    uint32_t priorities = 1;  ///< so many different ones
+    bool needs_init = false;
+    Instant replace_after = 0;
+    Instant promote_after = 0;
+    Instant fault_every = 0;  ///< see Fleet
+    int64_t quota_bytes = 0;
+  };
+  Autopilot autopilot{};
 
   /// A swarm: each seed has its own mixture of faults, sizes and manners.
   static Plan Draw(uint64_t seed);

@@ -41,13 +41,15 @@ class Run {
         scheduler_(stage_.scheduler()),
         admin_(&stage_),
         upgrades_(&stage_, plan.first_release),
-        faults_(&stage_, &admin_, &upgrades_) {}
+        faults_(&stage_, &admin_, &fleet_, &upgrades_) {}
   ~Run() { stage_.EndAll(); }
 
   Result Play();
 
  private:
   bool AwaitHealth();
+  bool runs_itself() const { return stage_.plan().autopilot.voters > 0; }
+  std::string MembershipAilments() const;
   std::string Ailments();
   void Settle(Result* result);
   bool AwaitArchive();
@@ -63,6 +65,7 @@ class Run {
   const PhaseObserver& on_phase_;
   Scheduler& scheduler_;
   Admin admin_;
+  Fleet fleet_{&stage_};
   Upgrades upgrades_;
   Faults faults_;
   size_t hashes_ = 0;         // of the end
@@ -86,14 +89,19 @@ bool Run::AwaitHealth() {
     }
     upgrades_.Finish();
     scheduler_.RunUntil(std::min(latest, scheduler_.now() + kSecond));
-    healthy = upgrades_.done() && *answers == stage_.present().size() && admin_.settled();
+    healthy = upgrades_.done() && *answers == stage_.present().size() && MembershipAilments().empty();
   }
   return healthy;
 }
 
+std::string Run::MembershipAilments() const {
+  if (runs_itself()) return fleet_.Ailments();
+  return admin_.settled() ? "" : " the membership is not what it should be;";
+}
+
 /// What keeps the cluster from being well.
 std::string Run::Ailments() {
-  std::string what = admin_.settled() ? "" : " the membership is not what it should be;";
+  std::string what = MembershipAilments();
   if (!upgrades_.done()) what += " the members have not come to one release;";
   for (Node* node : stage_.present()) {
     if (!node->published()) {
@@ -244,8 +252,9 @@ void Run::Check() {
 
 Result Run::Play() {
   Result result;
+  if (runs_itself()) fleet_.Build();
   stage_.Build();
-  admin_.Begin();
+  if (!runs_itself()) admin_.Begin();
   scheduler_.RunUntil(3 * kSecond);
   Begin(Phase::kFaults);
   faults_.Begin();

@@ -80,7 +80,34 @@ Node& Stage::Join(MemberId id, std::string url) {
   return AddMachine(std::move(options));
 }
 
+Node& Stage::AddJoiner(std::string url, health::Profile profile, Instant delay) {
+  Node::Options options{.name = fmt::format("m{}", nodes_.size() + 1),
+                        .peer_url = std::move(url),
+                        .is_join_fixed = !plan_.autopilot.needs_init};
+  options.join = [this] {
+    std::vector<std::string> urls;
+    for (const Node* node : present_) urls.push_back(node->peer_urls().front());
+    return urls;
+  };
+  options.member.profile = std::move(profile);
+  options.member.abilities = cluster::KnownAbilities();
+  options.member.serves_as_learner = true;
+  options.member.quota_bytes = plan_.autopilot.quota_bytes;
+  options.maintenance.replace_after = std::chrono::nanoseconds(plan_.autopilot.replace_after);
+  options.maintenance.promote_after = std::chrono::nanoseconds(plan_.autopilot.promote_after);
+  Node& node = AddMachine(std::move(options));
+  node.Wipe();
+  down_until_[&node] = scheduler_.now() + delay;
+  return node;
+}
+
+void Stage::Shut(Node& node, Instant delay) {
+  node.up() ? Kill(node, scheduler_.chance().OneIn(1, 2)) : End(node, true);
+  down_until_[&node] = scheduler_.now() + delay;
+}
+
 void Stage::BuildMachines() {
+  if (plan_.autopilot.voters > 0) return;  // the Fleet has them
   std::map<std::string, std::vector<std::string>> cluster;
   for (uint64_t i = 1; i <= plan_.members; ++i) {
     cluster[fmt::format("m{}", i)] = {fmt::format("http://m{}:2380", i)};
@@ -194,7 +221,8 @@ void Stage::Start(Node& node) {
   // know.
   const bool failed =
       absl::IsInternal(status) || (absl::IsResourceExhausted(status) && node.disk().env().full());
-  if (failed || node.IsJoining() || bootstrap::IsWaiting(status) ||
+  const bool is_clone = clones_.contains(&node) && absl::IsFailedPrecondition(status);
+  if (failed || is_clone || node.IsJoining() || bootstrap::IsWaiting(status) ||
       (absl::IsDataLoss(status) && IsSuspect(node))) {
     down_until_[&node] = scheduler_.now() + kSecond;
     return;
@@ -206,7 +234,7 @@ void Stage::Start(Node& node) {
     return;
   }
   if (status == apply::RemovedError()) {
-    down_until_[&node] = kNever;
+    down_until_[&node] = plan_.autopilot.voters > 0 ? scheduler_.now() + kSecond : kNever;
     return;
   }
   violations_.push_back(fmt::format("{} does not start: {}", node.name(), std::string(status.message())));
@@ -235,7 +263,7 @@ void Stage::End(Node& node, bool power_cut) {
 void Stage::Retire(Node& node) {
   Say("{} is taken away", node.name());
   End(node, false);
-  network_.Remove(node.id());
+  network_.Remove(&node);
   broken_.erase(node.id());
   suspects_.erase(node.id());
   std::erase(present_, &node);

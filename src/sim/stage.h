@@ -53,6 +53,10 @@ class Stage {
   void Kill(Node& node, bool power_cut);
   /// A new machine, which joins the cluster as `id`; it is started as soon as it can be.
   Node& Join(MemberId id, std::string url);
+  /// A new machine with --join; it is started after `delay`.
+  Node& AddJoiner(std::string url, health::Profile profile, Instant delay);
+  /// Its process ends, also one that waits to join, and the next one starts after `delay`.
+  void Shut(Node& node, Instant delay);
   /// The process ends, if one runs, and none starts there any more.
   void Retire(Node& node);
   /// The process dies, and what its disk holds is gone: it can be used again only as a new member.
@@ -64,6 +68,8 @@ class Stage {
   void HarmMember(Node& node, absl::FunctionRef<void()> harm);
   /// Something is done to a running member, which must repair it by itself.
   void NoteSick(const Node& node) { suspects_[node.id()] = Owed::kRepair; }
+  /// Its start may be refused, because its directory is a copy.
+  void ExpectRefusal(const Node& node) { clones_.insert(&node); }
   /// From now on the member may be removed.
   void ExpectRemoval(MemberId id) { removable_.insert(id); }
   /// Its disk is gone, or it does not start from what is there.
@@ -143,6 +149,7 @@ class Stage {
   std::vector<std::unique_ptr<V2Client>> v2_clients_;
   std::vector<std::unique_ptr<V2Watcher>> v2_watchers_;
   std::map<Node*, Instant> down_until_;  // looked up only
+  std::set<const Node*> clones_;         // looked up only
   std::set<MemberId> broken_;
   enum class Owed : uint8_t { kRefusal, kRepair };
   std::map<MemberId, Owed> suspects_;

@@ -73,7 +73,7 @@ void Truth::Follow(Node& node) {
 
 void Truth::Leave(Node& node) {
   const auto found = followers_.find(node.id().value());
-  if (found == followers_.end()) return;
+  if (found == followers_.end() || found->second->node != &node) return;
   found->second->stream.reset();
   followers_.erase(found);
 }

@@ -33,6 +33,7 @@ kvorum_cluster_tests(requests ${CMAKE_CURRENT_SOURCE_DIR}/requests_test.py)
 kvorum_cluster_tests(discovery ${CMAKE_CURRENT_SOURCE_DIR}/discovery_test.py)
 kvorum_cluster_tests(cluster ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py SANITIZED)
 kvorum_cluster_tests(sick ${CMAKE_CURRENT_SOURCE_DIR}/sick_test.py)
+kvorum_cluster_tests(autopilot ${CMAKE_CURRENT_SOURCE_DIR}/autopilot_test.py)
 kvorum_cluster_tests(v2_access ${CMAKE_CURRENT_SOURCE_DIR}/v2_access_test.py)
 
 # The v2 API: clusters, client libraries, bad input.

@@ -183,6 +183,23 @@ def a_member_joins_by_the_steps_shown(page: Browser, members: cluster.Cluster) -
     members.members.remove(joining)
 
 
+def a_cluster_that_runs_itself_says_what_it_does() -> None:
+    with cluster.Cluster(["kvorum"] * 3) as members:
+        for member in members.members:
+            member.start(found_by=["--join", ",".join(one.peer_url for one in members.members), "--zone", "<b>a"])
+        members.wait_ready()
+        with browser(members.members[0]) as page:
+            page.open()
+            page.click("nav a", "Cluster")
+            page.wait("There is nothing to do", ".autopilot")
+            assert page.wait("<b>a", ".members").count("yes") == 3
+            members.members[2].kill()
+            page.wait("waiting for m3 to come back", ".autopilot")
+            assert "yes" not in page.text(".members")
+            page.click(".autopilot button", "Pause")
+            page.wait("Automatic steps are paused", ".autopilot")
+
+
 def a_lost_majority_is_explained() -> None:
     with cluster.Cluster(["kvorum"] * 3) as members:
         survivor, *lost = members.start().members
@@ -478,4 +495,5 @@ if __name__ == "__main__":
     cluster.run_tests([an_operator_finds_out_and_undoes, users_see_what_is_theirs_until_their_login_ends,
                        keys_and_values_are_text, many_keys_take_no_longer, the_page_is_small_and_strict,
                        a_certificate_is_a_login_but_not_for_other_sites, every_text_is_translated,
-                       a_lost_majority_is_explained, a_prefix_is_measured_exported_and_undone])
+                       a_cluster_that_runs_itself_says_what_it_does,
+        a_lost_majority_is_explained, a_prefix_is_measured_exported_and_undone])

@@ -213,8 +213,7 @@ absl::Status Core::Admit(const grpc::CallInfo& info, grpc::MethodKind kind) {
   if (MethodStats* stats = Find(info.method)) stats->started->Add();
   if (!Capable()) return NotCapableError();
   // A serializable Range is let through by its handler, which alone sees the request.
-  if (member().cluster().local_role() == cluster::Role::kLearner &&
-      info.method != "/etcdserverpb.Maintenance/Status" &&
+  if (!member().serves() && info.method != "/etcdserverpb.Maintenance/Status" &&
       info.method != "/etcdserverpb.Maintenance/Snapshot" && info.method != "/etcdserverpb.KV/Range" &&
       !info.method.starts_with("/kvorumpb.Console/")) {
     return NotSupportedForLearnerError();

@@ -99,7 +99,7 @@ void Range(Call call) {
   if (!request.ok()) return call.FailWith(request.status());
   const member::MemberStatus status = call.member().status();
   if (request->serializable) return ServeRange(std::move(call), status.term, *request);
-  if (status.role == cluster::Role::kLearner) return call.FailWith(NotSupportedForLearnerError());
+  if (!call.member().serves()) return call.FailWith(NotSupportedForLearnerError());
   WhenReadConfirmed(std::move(call), [request = *request, term = status.term](Call confirmed) {
     ServeRange(std::move(confirmed), term, request);
   });

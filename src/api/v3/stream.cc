@@ -9,7 +9,10 @@ constexpr int kMaxTicksWithoutLeader = 3;
 LeaderGuard::LeaderGuard(Core* core, grpc::StreamWriter* writer, absl::AnyInvocable<void()> lost)
     : core_(core), loop_(writer->loop()), lost_(std::move(lost)) {
   const std::string_view* wanted = writer->info().Find("hasleader");
-  if (wanted != nullptr && *wanted == "true") Arm();
+  // Whoever uses a replica cannot tell that it is cut off, and may not have thought of it.
+  const member::Member& member = core->member();
+  const bool is_replica = member.serves() && member.cluster().local_role() == cluster::Role::kLearner;
+  if (is_replica || (wanted != nullptr && *wanted == "true")) Arm();
 }
 
 LeaderGuard::~LeaderGuard() {

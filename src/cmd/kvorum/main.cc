@@ -85,9 +85,10 @@ int Run(const std::vector<std::string>& arguments) {
     return 0;
   }
 
-  const config::Loaded loaded =
-      config::Load(*command_line,
-                   {.environment = Environment(), .read_file = ReadConfigFile, .default_host = DefaultHost});
+  const config::Loaded loaded = config::Load(*command_line, {.environment = Environment(),
+                                                             .read_file = ReadConfigFile,
+                                                             .default_host = DefaultHost,
+                                                             .is_local = IsLocalHost});
   absl::StatusOr<std::unique_ptr<JsonLogger>> logger =
       OpenLogger(loaded.status.ok() ? loaded.config : config::Defaults());
   if (!logger.ok()) {

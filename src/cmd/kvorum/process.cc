@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netdb.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -201,6 +202,22 @@ absl::StatusOr<std::string> ResolveHost(const std::string& host) {
     if (address.find(':') == std::string::npos) return address;
   }
   return fmt::format("[{}]", addresses.front());
+}
+
+bool IsLocalHost(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), "0", &hints, &found) != 0) return false;
+  bool is_local = false;
+  for (const addrinfo* one = found; one != nullptr && !is_local; one = one->ai_next) {
+    const int probe = socket(one->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) continue;
+    is_local = bind(probe, one->ai_addr, one->ai_addrlen) == 0;
+    close(probe);
+  }
+  freeaddrinfo(found);
+  return is_local;
 }
 
 absl::StatusOr<std::string> ResolveHostUntil(const std::string& host, MonotonicTime deadline) {

@@ -39,8 +39,7 @@ class MemberProcess {
     ReportBusErrors(&logger_, [this](const absl::Status& damage) {
       if (server::Server* const server = serving_.load()) return server->ReportFault(damage);
       const bootstrap::Options options = server::BootstrapOptions(config_, &logger_, nullptr);
-      if (bootstrap::NoteDamage(options, bootstrap::RepairNote::Cause::kDatabase, damage).ok())
-        OnDamage(false);
+      if (bootstrap::NoteDamage(options, bootstrap::RepairNote::Cause::kDatabase, damage).ok()) Reopen(false);
     });
     if (restart_.has_happened() && Watchdog::Patience().count() > 0) {
       repair_thread_.emplace("watchdog");
@@ -76,7 +75,7 @@ class MemberProcess {
                         LogStarting(config_, is_restart, logger_);
                       },
                   .on_removed = AskToStop,
-                  .on_damage = [this](bool can_stop) { OnDamage(can_stop); },
+                  .on_reopen = [this](bool can_stop) { Reopen(can_stop); },
                   .on_fatal = [this](const absl::Status& failure) { DieOf(failure); }});
   }
 
@@ -122,7 +121,7 @@ class MemberProcess {
     DieBySignal(signal);
   }
 
-  void OnDamage(bool can_stop) {
+  void Reopen(bool can_stop) {
     if (!can_stop) RestartUnlessStopping();
     AskToRestart();
     LimitClose();

@@ -1,6 +1,6 @@
 kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   SRCS
-    batch.cc
+    autopilot_commands.cc batch.cc
     certificate_end.cc
     check_commands.cc
     commands.cc
@@ -17,7 +17,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     go_json.cc
     help.cc
     history_commands.cc
-    import_command.cc
+    http_call.cc import_command.cc
     importer.cc
     key_commands.cc
     key_output.cc

@@ -57,5 +57,6 @@ std::vector<Command> HistoryCommands();
 std::vector<Command> DoctorCommands();
 std::vector<Command> TopCommands();
 std::vector<Command> ContextCommands();
+std::vector<Command> AutopilotCommands();
 
 }  // namespace kvorum::ctl

@@ -175,11 +175,11 @@ const std::vector<Command>& Commands() {
   static const auto& commands = *new std::vector<Command>([] {
     std::vector<Command> all;
     for (std::vector<Command> (*list)() :
-         {&KeyCommands,    &TxnCommands,      &WatchCommands,       &LeaseCommands,    &ListCommands,
-          &EditCommands,   &ExportCommands,   &ImportCommands,      &DiffCommands,     &HistoryCommands,
-          &MemberCommands, &EndpointCommands, &MaintenanceCommands, &SnapshotCommands, &DoctorCommands,
-          &TopCommands,    &LockCommands,     &UserCommands,        &RoleCommands,     &CheckCommands,
-          &MirrorCommands, &ContextCommands,  &OwnCommands}) {
+         {&KeyCommands,       &TxnCommands,    &WatchCommands,    &LeaseCommands,       &ListCommands,
+          &EditCommands,      &ExportCommands, &ImportCommands,   &DiffCommands,        &HistoryCommands,
+          &AutopilotCommands, &MemberCommands, &EndpointCommands, &MaintenanceCommands, &SnapshotCommands,
+          &DoctorCommands,    &TopCommands,    &LockCommands,     &UserCommands,        &RoleCommands,
+          &CheckCommands,     &MirrorCommands, &ContextCommands,  &OwnCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;

@@ -6,28 +6,11 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
-#include "absl/synchronization/notification.h"
+#include "cmd/kvorumctl/http_call.h"
 #include "fmt/format.h"
-#include "http/client/client.h"
 
 namespace kvorum::ctl {
 namespace {
-
-/// The request for a path of an endpoint, whatever it is written as.
-http::ClientRequest RequestFor(const std::string& endpoint, bool secure, std::string path) {
-  http::ClientRequest request;
-  const bool is_socket = endpoint.starts_with("unix");
-  request.url = endpoint.find("://") != std::string::npos || is_socket
-                    ? endpoint
-                    : fmt::format("{}://{}", secure ? "https" : "http", endpoint);
-  while (!is_socket && request.url.ends_with('/')) request.url.pop_back();
-  if (is_socket) {
-    request.below = std::move(path);
-  } else {
-    request.url += path;
-  }
-  return request;
-}
 
 std::optional<std::chrono::seconds> ClockAhead(const http::ClientResponse& response) {
   const std::string* date = response.Find("date");
@@ -84,20 +67,7 @@ std::optional<double> Metrics::Quantile(const std::string& name, double share, c
 }
 
 absl::StatusOr<Metrics> ReadMetrics(cli::Connection& connection) {
-  const client::ClusterOptions& cluster = connection.settings().cluster;
-  http::Loop loop("metrics");
-  http::Client client(&loop, {.tls = cluster.tls});
-  absl::Notification ended;
-  absl::StatusOr<http::ClientResponse> response;
-  client.Call(RequestFor(cluster.endpoints[0], cluster.tls != nullptr, "/metrics"),
-              SystemClock().Now() + connection.settings().command_timeout,
-              [&](absl::StatusOr<http::ClientResponse> got) {
-                response = std::move(got);
-                ended.Notify();
-              });
-  ended.WaitForNotification();
-  client.Stop();
-  loop.Stop();
+  const absl::StatusOr<http::ClientResponse> response = CallHttp(connection.settings(), "GET", "/metrics");
   if (!response.ok()) return response.status();
   if (response->status != 200) {
     return absl::UnavailableError(fmt::format("/metrics returned status {}", response->status));

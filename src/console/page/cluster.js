@@ -1,6 +1,7 @@
 // The members: who leads, how they are and were, and what can be done with them.
 
 import { call, now } from './api.js';
+import { activityNotice, roleTag } from './autopilot.js';
 import { button, commandLine, fill, h, icon, iconButton, openDialog, openMenu, say, sayError, submitButton, table, tag, visibleText } from './dom.js';
 import { duration, hexId, number, shellWord, size } from './format.js';
 import { hasLostMajority, leader, live, refreshMembers, state } from './live.js';
@@ -56,7 +57,7 @@ export class ClusterView {
     const steps = hasLostMajority() ? lostMajority() : null;
     this.majority.hidden = !steps;
     this.sentence.hidden = Boolean(steps);
-    this.element.querySelector('header .actions')?.toggleAttribute('hidden', Boolean(steps));
+    this.element.querySelector('header .actions')?.toggleAttribute('hidden', Boolean(steps) || state.runsItself);
     if (this.majority.textContent !== (steps?.textContent ?? '')) fill(this.majority, steps);
   }
 
@@ -76,7 +77,7 @@ export class ClusterView {
         : t('If one more member fails, writes fail.'),
     ].filter(Boolean).join(language === 'zh' ? '' : ' ');
     this.renderMajority();
-    const notices = [...state.alarms.map(alarmNotice), ...members.flatMap(sicknessNotices)];
+    const notices = [...state.alarms.map(alarmNotice), ...members.flatMap(sicknessNotices), activityNotice(leads)].filter(Boolean);
     fill(this.alarms, ...notices);
     this.alarms.hidden = notices.length === 0;
     if (!document.querySelector('.menu')) fill(this.members, memberTable(members, leads));
@@ -95,14 +96,15 @@ function memberTable(members, leads) {
   const row = (member, i) => {
     const { report } = member;
     const lag = report ? behind(member) : 0;
-    const role = member === leads ? tag(t('leader'), 'accent') : member.isLearner ? tag(t('learner'), 'warning') : null;
+    const role = member === leads ? tag(t('leader'), 'accent') : roleTag(member);
     const condition = report?.stall?.why ? h('span', { class: ['verb', 'bad'] }, t('stalled')) : report
       ? lag < 10 ? t('up to date') : counted(lag, '{n} entry behind', '{n} entries behind')
       : h('span', { class: ['verb', !member.answers && 'bad'], title: member.error }, member.answers ? t('answers') : t('no answer'));
     return h('tr', { class: !member.answers && 'down' },
       h('td', { class: 'member-name' }, member.answers ? h('span', { class: `swatch line-${(i % COLORS) + 1}` }) : icon('warning'),
-        h('strong', {}, visibleText(member.name) || t('(not started)')), role),
+        h('strong', {}, visibleText(member.name) || t('(not started)')), role, report?.profile?.zone && tag(visibleText(report.profile.zone))),
       h('td', { 'data-label': t('State') }, condition),
+      h('td', { 'data-label': t('May stop') }, !report ? '–' : report.may_stop ? t('yes') : h('span', { class: ['verb', 'bad'] }, t('no'))),
       h('td', { 'data-label': t('Database') }, report ? t('{size} of {quota}', { size: size(report.database_bytes), quota: report.quota_bytes > 0 ? size(report.quota_bytes) : '∞' }) : '–'),
       h('td', { 'data-label': t('Version') }, report ? report.version : '–'),
       h('td', { 'data-label': t('Running for'), class: 'only-wide' }, report?.started_unix_seconds ? duration(now() - report.started_unix_seconds) : '–'),
@@ -111,15 +113,15 @@ function memberTable(members, leads) {
         ({ currentTarget }) => openMenu(currentTarget, actions(member, leads)), { 'aria-haspopup': 'menu' })));
   };
   const runningFor = h('th', { scope: 'col', class: 'only-wide' }, t('Running for'));
-  return table([t('Name'), t('State'), t('Database'), t('Version'), runningFor, t('Address'), ''], members.map(row));
+  return table([t('Name'), t('State'), t('May stop'), t('Database'), t('Version'), runningFor, t('Address'), ''], members.map(row));
 }
 
 function actions(member, leads) {
   return [
-    member.isLearner && ['check', t('Continue adding it'), () => addMember({ learner: member })],
+    member.isLearner && !state.runsItself && !member.report?.profile?.is_replica && ['check', t('Continue adding it'), () => addMember({ learner: member })],
     !member.isLearner && member !== leads && member.answers && ['cluster', t('Make it the leader'), () => giveLeadership(member, leads)],
     ['leases', t('Defragment its database'), () => defragment(member)],
-    !member.isLearner && ['undo', t('Replace it'), () => addMember({ replaced: member })],
+    !member.isLearner && !state.runsItself && ['undo', t('Replace it'), () => addMember({ replaced: member })],
     ['trash', t('Remove it'), () => removeMember(member), true],
   ].filter(Boolean);
 }

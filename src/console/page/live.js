@@ -97,6 +97,8 @@ export async function refreshMembers() {
   state.members = joinMembers(list.members ?? [], reports.members ?? [], since === 0);
   state.quorum = reports.quorum ?? 0;
   state.failureTolerance = reports.failure_tolerance ?? 0;
+  state.isPaused = Boolean(reports.is_paused);
+  state.runsItself = Boolean(reports.runs_itself);
   state.alarms = [...(status.errors ?? []).join('\n').matchAll(/memberID:(\d+) alarm:(\w+)/g)]
     .map(([, memberID, alarm]) => ({ memberID, alarm }));
   tell('members');

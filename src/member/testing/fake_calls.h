@@ -31,6 +31,8 @@ class FakeCalls : public PeerCalls {
     ++asked;
     done(on_time_to_live ? on_time_to_live(urls.at(0), id) : Nobody());
   }
+  void Greet(std::string, const Greeting&, MonotonicTime, Done<Greeting> done) override { done(Nobody()); }
+  void Defragment(Urls, MonotonicTime, Done<bool> done) override { done(Nobody()); }
   void PromoteMember(Urls, MemberId, MonotonicTime, Done<std::vector<cluster::Member>> done) override {
     ++asked;
     done(Nobody());

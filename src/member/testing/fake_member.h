@@ -139,6 +139,13 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   void ProposeLegacyPut(std::string_view, std::string_view, apply::Done) override { std::abort(); }
   backend::Sizes sizes() const override { return backend_->sizes(); }
   std::vector<mvcc::HashResult> compaction_hashes() const override { return store_->compaction_hashes(); }
+  int64_t compact_revision() const override { return store_->compact_revision(); }
+  void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override { done(0); }
+  bool IsCompactedByKubernetes() const override { return false; }
+  void StretchQuota(bool) override {}
+  void ChangeAsLeader(raft::ConfChangeType, cluster::Member, uint64_t, MembersDone done) override {
+    done(change_status);
+  }
   absl::Status CheckQuota(int64_t) override { return quota_status; }
   void WaitCompacted(int64_t, absl::AnyInvocable<void(absl::Status)> done) override {
     executor_.Post([done = std::move(done), status = compacted_status]() mutable { done(status); });

@@ -1,5 +1,6 @@
 #include "server/assembly/assembly.h"
 
+#include "apply/errors.h"
 #include "backend/scrub.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
@@ -20,6 +21,10 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
   absl::Status status = OpenParts(std::move(prepared));
   if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
     ReportDamage(Cause::kLog, status, /*can_stop=*/false);
+  if (status == apply::RemovedError() && owner_.joiner != nullptr && !bootstrap.force_new_cluster) {
+    KVORUM_RETURN_IF_ERROR(owner_.joiner->NoteRemoved());
+    owner_.on_unwanted(/*can_stop=*/false);
+  }
   return status;
 }
 
@@ -56,6 +61,25 @@ void Assembly::OnFatal(absl::Status status) {
   ReportDamage(replication::IsForgotten(status) ? Cause::kLog : Cause::kDatabase, status, /*can_stop=*/false);
 }
 
+void Assembly::OnRemoved() {
+  if (removed_.exchange(true)) return;
+  if (owner_.joiner == nullptr) return owner_.on_removed();
+  platform_.threads().background->Post([this] {
+    const absl::Status noted = owner_.joiner->NoteRemoved();
+    noted.ok() ? owner_.on_unwanted(/*can_stop=*/true) : owner_.on_fatal(noted);
+  });
+}
+
+std::optional<maintenance::Greeter::Options> Assembly::GreeterOptions() {
+  if (owner_.joiner == nullptr) return std::nullopt;
+  return maintenance::Greeter::Options{
+      .own = owner_.joiner->greeting().value_or(member::Greeting()),
+      .addresses = std::bind_front(&bootstrap::Joiner::addresses, owner_.joiner),
+      .on_unwanted = [this](bool is_removed) {
+        is_removed ? OnRemoved() : owner_.on_unwanted(/*can_stop=*/false);
+      }};
+}
+
 absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   const Platform::Threads threads = platform_.threads();
   member::Ports ports{.clock = &threads.raft->clock(),
@@ -67,10 +91,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                       .logger = owner_.logger,
                       .metrics = owner_.metrics,
                       .on_fatal = std::bind_front(&Assembly::OnFatal, this),
-                      .on_removed = [this] {
-                        removed_.store(true);
-                        owner_.on_removed();
-                      }};
+                      .on_removed = [this] { OnRemoved(); }};
   const absl::StatusOr<backend::Backend*> backend =
       platform_.OpenBackend(prepared, {.on_damage =
                                            [this](const absl::Status& damage) {
@@ -81,6 +102,8 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   if (absl::IsDataLoss(backend.status()) && !bootstrap_.force_new_cluster) OnFatal(backend.status());
   KVORUM_ASSIGN_OR_RETURN(ports.backend, backend);
   KVORUM_RETURN_IF_ERROR(bootstrap::Finish(bootstrap_, *ports.backend, prepared));
+  if (owner_.joiner != nullptr)
+    KVORUM_RETURN_IF_ERROR(owner_.joiner->NoteStarted(prepared.start.id, prepared.start.cluster_id));
   KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<archive::Target> archive, platform_.OpenArchive());
   // With an archive, the archiver removes the segments, once the archive has them.
   ports.log = platform_.OpenLog(prepared, archive == nullptr ? options_.keep_segments : 0);
@@ -102,7 +125,9 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                                       .on_serving = owner_.on_serving,
                                       .on_compact = owner_.on_compact,
                                       .on_polled = [this] { peer_memory_->Update(); },
-                                      .is_being_repaired = is_being_repaired_});
+                                      .is_being_repaired = is_being_repaired_,
+                                      .metrics = owner_.metrics,
+                                      .greeter = GreeterOptions()});
   {
     const absl::MutexLock lock(&damage_mutex_);
     peer_memory_ = std::make_unique<PeerMemory>(member_.get(), &platform_.env(), prepared.layout.member_dir,

@@ -8,6 +8,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "archive/recorder.h"
+#include "bootstrap/joiner.h"
 #include "bootstrap/repair.h"
 #include "maintenance/maintenance.h"
 #include "maintenance/scrubber.h"
@@ -47,6 +48,9 @@ class Assembly {
     std::function<void()> on_removed;                  ///< see member::Ports
     std::function<void(bool serving)> on_serving;      ///< see maintenance::Maintenance::Ports
     std::function<void(int64_t revision)> on_compact;  ///< likewise
+    bootstrap::Joiner* joiner = nullptr;               ///< with --join
+    /// In place of `on_removed` then, and for a clone: the next start finds out what to do. As `on_damage`.
+    std::function<void(bool can_stop)> on_unwanted = nullptr;
   };
 
   /// Borrows the platform, the logger and the metrics.
@@ -72,6 +76,8 @@ class Assembly {
  private:
   absl::Status OpenParts(bootstrap::Prepared prepared);
   void OnFatal(absl::Status status);
+  void OnRemoved();
+  std::optional<maintenance::Greeter::Options> GreeterOptions();
   void OpenScrubber(const bootstrap::Layout& layout, backend::Backend* backend, member::PeerCalls* calls);
   /// For damage in files that a running member does not read: it is of more use running than waiting.
   void ReportWhenRepairable(const absl::Status& damage);

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <cstdint>
+
+#include "bootstrap/bootstrap.h"
+
+namespace kvorum::bootstrap {
+
+// A member that begins again keeps its old database, snapshots and log for a look, in kDamagedDirectory of
+// each. These steps can be repeated after a crash.
+
+enum class OldFiles : uint8_t { kKept, kRemoved };
+/// Empties the three directories, but for what was set aside before.
+absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files);
+absl::Status RemoveAside(Env& env, const Layout& layout);
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,49 @@
+#include "cmd/kvorumctl/http_call.h"
+
+#include <utility>
+
+#include "absl/synchronization/notification.h"
+#include "fmt/format.h"
+
+namespace kvorum::ctl {
+namespace {
+
+/// The request for a path of an endpoint, whatever it is written as.
+http::ClientRequest RequestFor(const std::string& endpoint, bool secure, std::string path) {
+  http::ClientRequest request;
+  const bool is_socket = endpoint.starts_with("unix");
+  request.url = endpoint.find("://") != std::string::npos || is_socket
+                    ? endpoint
+                    : fmt::format("{}://{}", secure ? "https" : "http", endpoint);
+  while (!is_socket && request.url.ends_with('/')) request.url.pop_back();
+  if (is_socket) {
+    request.below = std::move(path);
+  } else {
+    request.url += path;
+  }
+  return request;
+}
+
+}  // namespace
+
+absl::StatusOr<http::ClientResponse> CallHttp(const cli::Settings& settings, std::string method,
+                                              std::string path) {
+  http::Loop loop("http");
+  http::Client client(&loop, {.tls = settings.cluster.tls});
+  http::ClientRequest request =
+      RequestFor(settings.cluster.endpoints[0], settings.cluster.tls != nullptr, std::move(path));
+  request.method = std::move(method);
+  absl::Notification ended;
+  absl::StatusOr<http::ClientResponse> response;
+  client.Call(std::move(request), SystemClock().Now() + settings.command_timeout,
+              [&](absl::StatusOr<http::ClientResponse> got) {
+                response = std::move(got);
+                ended.Notify();
+              });
+  ended.WaitForNotification();
+  client.Stop();
+  loop.Stop();
+  return response;
+}
+
+}  // namespace kvorum::ctl

@@ -1,0 +1,153 @@
+#include "config/join.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "base/status.h"
+#include "config/go_text.h"
+#include "fmt/format.h"
+
+namespace kvorum::config {
+namespace {
+
+constexpr uint64_t kMaxVoters = 15;
+constexpr std::string_view kUsualPeerPort = "2380";
+
+absl::Status Invalid(const std::string& text) { return absl::InvalidArgumentError(text); }
+
+bool IsAddress(const Url& url) { return CheckBindUrls({url}).ok(); }
+bool IsWildcard(const Url& url) {
+  return url.Hostname() == "0.0.0.0" || url.Hostname() == "::" || url.Hostname().empty();
+}
+bool IsLoopback(const Url& url) {
+  const std::string host = url.Hostname();
+  return url.IsSocket() ||
+         (IsAddress(url) && (host == "localhost" || host == "::1" || host.starts_with("127.")));
+}
+
+Url At(const Url& like, const std::string& host, const std::string& port) {
+  return {.scheme = like.scheme,
+          .host = fmt::format(fmt::runtime(host.find(':') == std::string::npos ? "{}:{}" : "[{}]:{}"), host,
+                              port)};
+}
+
+absl::StatusOr<Url> OwnPeerUrl(const Sources& sources, const JoinList& list, const Url* listens) {
+  if (listens != nullptr && !IsWildcard(*listens)) return *listens;
+  std::vector<Url> own = list.fixed;
+  std::erase_if(own, [&](const Url& url) {
+    return !sources.is_local || !sources.is_local(url.Hostname()) ||
+           (listens != nullptr && url.Port() != listens->Port());
+  });
+  if (own.size() == 1) return own.front();
+  if (own.size() > 1) {
+    return Invalid(fmt::format(
+        "--join names this machine several times ({}): choose one with --listen-peer-urls", JoinUrls(own)));
+  }
+  const Url& like = listens != nullptr   ? *listens
+                    : list.fixed.empty() ? list.names.front()
+                                         : list.fixed.front();
+  const std::string host = sources.default_host();
+  if (host.empty())
+    return Invalid("--join does not name this machine: give its address with --initial-advertise-peer-urls");
+  return At(like, host, like.Port());
+}
+
+absl::Status SettleUrls(const Sources& sources, absl::FunctionRef<bool(std::string_view)> given,
+                        Config& config) {
+  KVORUM_ASSIGN_OR_RETURN(const JoinList list, ParseJoin(config));
+  if (!given("initial-advertise-peer-urls")) {
+    KVORUM_ASSIGN_OR_RETURN(
+        Url own,
+        OwnPeerUrl(sources, list, given("listen-peer-urls") ? config.listen_peer_urls.data() : nullptr));
+    config.initial_advertise_peer_urls = {std::move(own)};
+  }
+  const Url own = config.initial_advertise_peer_urls.front();
+  if (own.IsSocket()) return absl::OkStatus();
+  if (!given("listen-peer-urls")) {
+    const bool is_ours = IsAddress(own) && (!sources.is_local || sources.is_local(own.Hostname()));
+    config.listen_peer_urls = {is_ours ? own : At(own, "0.0.0.0", own.Port())};
+  }
+  // Clients on other machines are let in only on request.
+  if (!given("listen-client-urls") && IsLoopback(own)) {
+    config.listen_client_urls = {
+        At(config.listen_client_urls.front(), own.Hostname(), config.listen_client_urls.front().Port())};
+  }
+  if (!given("advertise-client-urls")) {
+    config.advertise_client_urls = config.listen_client_urls;
+    for (Url& url : config.advertise_client_urls) {
+      if (!url.IsSocket() && IsWildcard(url)) url = At(url, own.Hostname(), url.Port());
+    }
+  }
+  if (given("name")) return absl::OkStatus();
+  // The directory must not change with the address.
+  if (config.data_dir.empty()) config.data_dir = config.name + ".etcd";
+  config.name = own.Port() == kUsualPeerPort ? own.Hostname() : own.host;
+  return absl::OkStatus();
+}
+
+absl::Status CheckWhoMayJoin(const Config& config) {
+  const bool asks_for_certificate = !config.peer_trusted_ca_file.empty() && !config.peer_cert_file.empty();
+  const auto is_guarded = [&](const Url& url) {
+    return IsLoopback(url) || (url.IsSecure() && asks_for_certificate);
+  };
+  if (config.join_trust_network || !config.join_secret_file.empty() ||
+      std::ranges::all_of(config.listen_peer_urls, is_guarded))
+    return absl::OkStatus();
+  return Invalid(
+      "with --join, whoever reaches the peer port could become a member and read all data: use https with "
+      "--peer-trusted-ca-file, or --join-secret-file, or say --join-trust-network");
+}
+
+}  // namespace
+
+absl::StatusOr<JoinList> ParseJoin(const Config& config) {
+  const bool is_secure = !config.peer_cert_file.empty() || config.peer_auto_tls;
+  const Url& own = config.listen_peer_urls.front();
+  JoinList list;
+  for (const std::string& given : config.join) {
+    std::string entry(absl::StripAsciiWhitespace(given));
+    while (entry.ends_with('/')) entry.pop_back();
+    if (entry.empty()) continue;
+    const size_t scheme_end = entry.find("://");
+    if (!absl::AsciiStrToLower(entry).starts_with("unix")) absl::AsciiStrToLower(&entry);
+    if (scheme_end == std::string::npos) entry.insert(0, is_secure ? "https://" : "http://");
+    absl::StatusOr<Url> url = ParseUrl(entry);
+    if (!url.ok())
+      url = ParseUrl(fmt::format("{}:{}", entry, own.IsSocket() ? std::string(kUsualPeerPort) : own.Port()));
+    if (!url.ok() || entry.find('=') != std::string::npos || (!url->IsSocket() && IsWildcard(*url)))
+      return Invalid(fmt::format(
+          "--join: {} is neither a peer URL such as http://10.0.0.1:2380 nor a DNS name", Quoted(given)));
+    (scheme_end != std::string::npos || IsAddress(*url) ? list.fixed : list.names).push_back(*std::move(url));
+  }
+  if (list.fixed.empty() && list.names.empty()) return Invalid("--join names no machine");
+  std::ranges::sort(list.fixed);
+  list.fixed.erase(std::unique(list.fixed.begin(), list.fixed.end()), list.fixed.end());
+  return list;
+}
+
+absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::string_view flag)> given,
+                        Config& config) {
+  if (config.voters == 0 || config.voters > kMaxVoters)
+    return Invalid(fmt::format("--voters must be 1 to {}", kMaxVoters));
+  if (config.replace_after <= Duration(0) || config.promote_after <= Duration(0))
+    return Invalid("--replace-after and --promote-after must be >0");
+  if (config.join.empty()) {
+    const Config usual = Defaults();
+    const bool needs_join = !config.join_secret_file.empty() || config.join_trust_network ||
+                            config.voters != usual.voters || config.replace_after != usual.replace_after;
+    return needs_join
+               ? Invalid("--voters, --replace-after, --join-secret-file and --join-trust-network need --join")
+               : absl::OkStatus();
+  }
+  if (!config.discovery.empty() || !config.discovery_srv.empty() || !config.discovery_token.empty() ||
+      config.proxy != "off")
+    return Invalid("--join cannot be used with discovery or --proxy");
+  if (!given("auto-maintenance")) config.auto_maintenance = true;
+  KVORUM_RETURN_IF_ERROR(SettleUrls(sources, given, config));
+  if (std::ranges::any_of(config.initial_advertise_peer_urls,
+                          [](const Url& url) { return !url.IsSocket() && IsWildcard(url); }))
+    return Invalid("--initial-advertise-peer-urls must be an address at which the others reach this machine");
+  return CheckWhoMayJoin(config);
+}
+
+}  // namespace kvorum::config

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/periodic.h"
+#include "member/member.h"
+
+namespace kvorum::maintenance {
+
+/// The greetings of a running member with --join. It looks for members that have moved, hears of machines
+/// that want to join, and notices a clone of itself. A greeting that comes in is only a hint: what counts is
+/// the answer at the address that it names. On the executor, unless a method says otherwise.
+class Greeter {
+ public:
+  struct Options {
+    member::Greeting own;
+    std::function<std::vector<std::string>()> addresses;  ///< of --join; must not wait
+    /// The member has to end: it was removed, or a clone has the better right to its ID.
+    std::function<void(bool is_removed)> on_unwanted;
+  };
+  /// Borrows the pointers.
+  Greeter(Options options, member::Member* member, member::PeerCalls* calls, Executor* executor,
+          Logger* logger);
+
+  void Start();
+  void Stop();
+  /// Thread-safe.
+  member::Greeting Answer(const member::Greeting& other);
+  /// Those that have asked of late, and are no members yet.
+  std::vector<cluster::Member> Applicants();
+
+ private:
+  member::Greeting Own() const;
+  void OnHint(const member::Greeting& other);
+  void LookAround();
+  void Greet(const std::string& url);
+  void OnAnswer(const member::Greeting& other);
+
+  struct Applicant {
+    cluster::Member member;
+    MonotonicTime until;
+  };
+
+  const Options options_;
+  member::Member& member_;
+  member::PeerCalls& calls_;
+  Executor& executor_;
+  Logger& logger_;
+  Periodic timer_;
+  bool is_running_ = false;
+  uint64_t ticks_ = 0;
+  std::set<std::string> asked_;    // and not answered yet
+  std::set<std::string> rumours_;  // to be asked in the next round
+  std::set<MemberId> hinted_;      // since the last tick
+  std::map<MemberId, Applicant> applicants_;
+};
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,241 @@
+#include "maintenance/membership_policy.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "base/planted_bug.h"
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+using health::MemberHealth;
+using Members = std::vector<const MemberHealth*>;
+using Kind = Step::Kind;
+
+/// Leadership moves after so many times Options::promote_after.
+constexpr int kQuietTime = 3;
+
+int64_t Seconds(std::chrono::nanoseconds time) { return time / std::chrono::seconds(1); }
+
+Decision Take(Kind kind, const cluster::Member& member, std::string reason) {
+  return {.step = Step{.kind = kind, .member = member, .reason = std::move(reason)}};
+}
+
+/// How bad a set of voters is: first how unevenly it is spread, then how unwilling it is to lead.
+std::pair<int64_t, int64_t> CostOf(const Members& voters, const MemberHealth* with,
+                                   const MemberHealth* without) {
+  std::map<std::string_view, int64_t> zones;
+  int64_t squares = 0;
+  int64_t priority = 0;
+  const auto count = [&](const MemberHealth* one) {
+    if (one == nullptr || one == without) return;
+    squares += 2 * zones[one->profile().zone]++ + 1;
+    priority = std::max<int64_t>(priority, one->profile().leader_priority);
+  };
+  std::ranges::for_each(voters, count);
+  count(with);
+  return {squares, -priority};
+}
+
+class MembershipPolicy {
+ public:
+  explicit MembershipPolicy(const Situation& situation) : now_(situation), health_(situation.health) {
+    for (const MemberHealth& one : health_.members) {
+      wanted_ = std::max<size_t>(wanted_, one.profile().voters);
+      if (one.votes() && one.is_well() && !one.profile().is_replica) good_.push_back(&one);
+      if (one.votes() && !WhyFailed(one).empty()) failed_.push_back(&one);
+      if (one.votes() || one.profile().is_replica || one.profile().voters == 0) continue;
+      (TrackOf(one).steady >= now_.options.promote_after ? ready_ : coming_).push_back(&one);
+    }
+  }
+
+  Decision Decide() const {
+    // Nothing works well without right addresses, so this is not paused.
+    for (const MemberHealth& one : health_.members) {
+      const std::vector<std::string>& urls = one.profile().peer_urls;
+      if (!urls.empty() && urls != one.peer_urls)
+        return Take(Kind::kReaddress, {.id = one.id, .peer_urls = urls, .name = one.name},
+                    fmt::format("it is at {} now", fmt::join(urls, ",")));
+    }
+    if (health_.is_paused) return {};
+    for (const auto rule : {&MembershipPolicy::Demote, &MembershipPolicy::Promote, &MembershipPolicy::Remove,
+                            &MembershipPolicy::Admit}) {
+      if (Decision decision = (this->*rule)(); decision.step) return decision;
+    }
+    return {.waits_for = WhatIsMissing()};
+  }
+
+ private:
+  const Track& TrackOf(const MemberHealth& one) const { return now_.tracks.at(one.id); }
+
+  /// Its machine was emptied, and has joined again.
+  bool IsSuperseded(const MemberHealth& one) const {
+    return TrackOf(one).silent && std::ranges::any_of(health_.members, [&one](const MemberHealth& other) {
+             return other.name == one.name && other.profile().peer_urls == one.peer_urls;
+           });
+  }
+
+  std::string WhyFailed(const MemberHealth& voter) const {
+    const Track& track = TrackOf(voter);
+    if (voter.profile().is_replica) return "is a replica now";
+    if (IsSuperseded(voter)) return "has lost its data";
+    if (!track.unwell || *track.unwell < now_.options.replace_after) return "";
+    return fmt::format("has been {} for {} s", track.silent ? "silent" : "unwell", Seconds(*track.unwell));
+  }
+
+  Decision Demote() const {
+    const size_t voters = health_.voters();
+    const bool is_even = voters % 2 == 0;
+    if (IsPlanted(PlantedBug::kHastyCleanup)) {
+      for (const MemberHealth& one : health_.members) {
+        if (one.votes() && TrackOf(one).silent) return Take(Kind::kDemote, one, "");
+      }
+    }
+    for (const MemberHealth* one : failed_) {
+      const bool is_spare = voters > wanted_ || (is_even && voters < wanted_ && !one->is_well());
+      if (is_spare && (is_even || !one->is_well())) return DemoteOrHandOver(*one, "it " + WhyFailed(*one));
+    }
+    if (voters <= wanted_) return {};
+    const std::string reason = fmt::format("{} members vote, and --voters is {}", voters, wanted_);
+    const MemberHealth* worst = nullptr;
+    for (const MemberHealth& one : health_.members) {
+      if (one.votes() && TrackOf(one).unwell > (worst == nullptr ? std::nullopt : TrackOf(*worst).unwell))
+        worst = &one;
+    }
+    if (worst != nullptr) return DemoteOrHandOver(*worst, reason + ", and it is unwell");
+    worst = !failed_.empty() ? failed_.front()
+                             : *std::ranges::min_element(good_, {}, [this](const MemberHealth* one) {
+                                 return std::tuple(CostOf(good_, nullptr, one), one->id == health_.local.id,
+                                                   one->profile().leader_priority);
+                               });
+    return DemoteOrHandOver(*worst, reason);
+  }
+
+  Decision DemoteOrHandOver(const MemberHealth& voter, std::string reason) const {
+    if (voter.id != health_.local.id) return Take(Kind::kDemote, voter, std::move(reason));
+    const auto heir = std::ranges::find_if(
+        good_, [&](const MemberHealth* one) { return one != &voter && TrackOf(*one).steady; });
+    return heir == good_.end()
+               ? Decision()
+               : Take(Kind::kHandOver, **heir, "the leader is to give up its vote: " + reason);
+  }
+
+  Decision Promote() const {
+    const size_t voters = health_.voters();
+    if (ready_.empty() || voters > wanted_) return {};
+    const MemberHealth& best = **std::ranges::min_element(ready_, {}, [this](const MemberHealth* one) {
+      return std::pair(CostOf(good_, one, nullptr), one->profile().leader_priority == 0);
+    });
+    if (!failed_.empty()) {
+      return Take(Kind::kPromote, best,
+                  fmt::format("it takes the place of {}, which {}", failed_.front()->label(),
+                              WhyFailed(*failed_.front())));
+    }
+    // An even number of voters survives no more failures than one less, and has more that can fail.
+    if (voters < wanted_ && (voters % 2 == 0 || voters + 1 == wanted_ || ready_.size() > 1))
+      return Take(Kind::kPromote, best, fmt::format("{} members vote, and --voters is {}", voters, wanted_));
+    if (voters < wanted_ || voters % 2 == 0 || good_.size() < voters) return {};
+    const auto cost = CostOf(good_, nullptr, nullptr);
+    for (const MemberHealth* standby : ready_) {
+      for (const MemberHealth* voter : good_) {
+        const auto then = CostOf(good_, standby, voter);
+        if (then < cost)
+          return Take(Kind::kPromote, *standby,
+                      then.first < cost.first ? "that spreads the voters over more zones"
+                                              : "it has a higher leader priority than all voters");
+      }
+    }
+    return {};
+  }
+
+  Decision Remove() const {
+    for (const MemberHealth& one : health_.members) {
+      const Track::Span silent = TrackOf(one).silent;
+      if (one.votes() || !silent) continue;
+      if (IsSuperseded(one)) return Take(Kind::kRemove, one, "its machine has joined as a new member");
+      if (*silent >= kForgetAfter * now_.options.replace_after)
+        return Take(Kind::kRemove, one, fmt::format("it has been silent for {} s", Seconds(*silent)));
+    }
+    return {};
+  }
+
+  Decision Admit() const {
+    if (now_.applicants.empty() || health_.members.size() >= kMaxMembers) return {};
+    return Take(Kind::kAdmit, now_.applicants.front(), "it has asked to join");
+  }
+
+  std::string WhatIsMissing() const {
+    const auto coming = std::ranges::find_if(coming_, &MemberHealth::is_well);
+    const std::string standby =
+        coming == coming_.end() ? "another machine" : (*coming)->label() + " to keep up";
+    if (!failed_.empty())
+      return fmt::format("waiting for {}: {} {}", standby, failed_.front()->label(),
+                         WhyFailed(*failed_.front()));
+    for (const MemberHealth& one : health_.members) {
+      if (!one.votes() || !TrackOf(one).unwell) continue;
+      return fmt::format("waiting for {} to come back: it is replaced in {} s, if a standby is ready",
+                         one.label(), Seconds(now_.options.replace_after - *TrackOf(one).unwell));
+    }
+    if (health_.voters() >= wanted_) return "";
+    return fmt::format("waiting for {}: {} of {} members vote", standby, health_.voters(), wanted_);
+  }
+
+  const Situation& now_;
+  const health::ClusterHealth& health_;
+  size_t wanted_ = 1;
+  Members good_;    // voters
+  Members failed_;  // voters
+  Members ready_;   // standbys
+  Members coming_;  // the other standbys
+};
+
+}  // namespace
+
+std::string Describe(const Step& step) {
+  constexpr std::string_view kVerbs[] = {"admitting", "readdressing", "promoting",
+                                         "demoting",  "removing",     "handing the leadership to"};
+  return fmt::format("{} {}: {}", kVerbs[static_cast<size_t>(step.kind)], MemberHealth{step.member}.label(),
+                     step.reason);
+}
+
+std::string WhyManual(const health::ClusterHealth& health) {
+  if (health.abilities_in_use.contains(cluster::kAutopilot)) return "";
+  std::vector<std::string> others;
+  for (const MemberHealth& one : health.members) {
+    if (!one.abilities.contains(cluster::kAutopilot)) others.push_back(one.label());
+  }
+  if (others.empty()) return "waiting for the members to agree on their abilities";
+  return fmt::format("waiting for {} to run as Kvorum with --join", fmt::join(others, ", "));
+}
+
+Decision DecideMembership(const Situation& situation) {
+  std::string why_manual = WhyManual(situation.health);
+  if (why_manual.empty()) return MembershipPolicy(situation).Decide();
+  const auto joins = [](const MemberHealth& one) { return one.profile().voters > 0; };
+  return std::ranges::any_of(situation.health.members, joins) ? Decision{.waits_for = std::move(why_manual)}
+                                                              : Decision();
+}
+
+std::optional<Step> DecideLeader(const Situation& situation) {
+  const health::ClusterHealth& health = situation.health;
+  const uint32_t own = health.local.report.profile.leader_priority;
+  // An arbiter waits for one poll, so that whoever has handed over to it sees that.
+  const auto quiet = own == 0 ? std::chrono::nanoseconds(1) : kQuietTime * situation.options.promote_after;
+  const MemberHealth* best = nullptr;
+  for (const MemberHealth& one : health.members) {
+    const bool is_better =
+        one.profile().leader_priority > (best == nullptr ? own : best->profile().leader_priority);
+    if (one.votes() && !one.profile().is_replica && is_better && situation.tracks.at(one.id).steady >= quiet)
+      best = &one;
+  }
+  if (best == nullptr || health.is_paused) return std::nullopt;
+  return Take(Kind::kHandOver, *best,
+              fmt::format("its leader priority is {}, and the leader's is {}",
+                          best->profile().leader_priority, own))
+      .step;
+}
+
+}  // namespace kvorum::maintenance

@@ -1,0 +1,142 @@
+#include "maintenance/membership_policy.h"
+
+#include "base/random.h"
+#include "gtest/gtest.h"
+#include "health/testing/picture.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
+
+/// A Picture, with more letters:
+///
+///     D  a voter that has been dead for long     l  a learner that has just come     R  a replica
+struct Steered {
+  Steered(std::string_view letters, uint32_t voters, std::string_view zones = "") {
+    std::string plain(letters);
+    for (char& letter : plain) letter = letter == 'D' ? 'd' : letter == 'l' || letter == 'R' ? 'L' : letter;
+    health = health::testing::Picture(plain);
+    health.abilities_in_use = cluster::KnownAbilities();
+    for (size_t i = 0; i < letters.size(); ++i) {
+      health::MemberHealth& one = health.members[i];
+      one.peer_urls = {"http://" + one.name};
+      if (one.report) {
+        one.report->profile = {.peer_urls = one.peer_urls,
+                               .zone = zones.empty() ? "" : std::string(1, zones[i]),
+                               .is_replica = letters[i] == 'R',
+                               .voters = voters};
+        tracks[one.id].steady = letters[i] == 'l' ? 1s : 60s;
+      } else {
+        tracks[one.id].silent = tracks[one.id].unwell = letters[i] == 'D' ? 600s : 60s;
+      }
+    }
+  }
+  Situation situation() const {
+    return {.health = health, .tracks = tracks, .applicants = applicants, .options = options};
+  }
+  std::string Next() const {
+    const Decision decision = DecideMembership(situation());
+    return decision.step ? Describe(*decision.step) : decision.waits_for;
+  }
+
+  health::ClusterHealth health;
+  Tracks tracks;
+  std::vector<cluster::Member> applicants;
+  Options options;
+};
+
+TEST(MembershipPolicy, Cases) {
+  const struct {
+    std::string letters;
+    uint32_t voters;
+    std::string zones;
+    std::string next;
+  } cases[] = {
+      {"VVV", 3, "", ""},
+      {"VVVLR", 3, "", ""},
+      {"VVdL", 3, "", "waiting for m3 to come back: it is replaced in 240 s, if a standby is ready"},
+      {"VVD", 3, "", "waiting for another machine: m3 has been silent for 600 s"},
+      {"VVDR", 3, "", "waiting for another machine: m3 has been silent for 600 s"},
+      {"VVDl", 3, "", "waiting for m4 to keep up: m3 has been silent for 600 s"},
+      {"VVDL", 3, "", "promoting m4: it takes the place of m3, which has been silent for 600 s"},
+      {"VVDV", 3, "", "demoting m3: it has been silent for 600 s"},
+      {"VVdV", 3, "", "demoting m3: 4 members vote, and --voters is 3, and it is unwell"},
+      {"VVDLL", 3, "abcac", "promoting m5: it takes the place of m3, which has been silent for 600 s"},
+      {"VL", 3, "", "waiting for another machine: 1 of 3 members vote"},
+      {"VLL", 3, "", "promoting m2: 1 members vote, and --voters is 3"},
+      {"VL", 2, "", "promoting m2: 1 members vote, and --voters is 2"},
+      {"VVVL", 3, "aabc", "promoting m4: that spreads the voters over more zones"},
+      {"VVVV", 3, "aabc", "demoting m2: 4 members vote, and --voters is 3"},
+      {"VVVL", 3, "aabb", ""},
+  };
+  for (const auto& one : cases)
+    EXPECT_EQ(Steered(one.letters, one.voters, one.zones).Next(), one.next) << one.letters;
+}
+
+TEST(MembershipPolicy, APauseStopsAllButAddresses) {
+  Steered cluster("VVDL", 3);
+  cluster.applicants.push_back({.id = MemberId(9)});
+  cluster.health.is_paused = true;
+  EXPECT_EQ(cluster.Next(), "");
+  cluster.health.members[1].report->profile.peer_urls = {"http://new"};
+  EXPECT_EQ(cluster.Next(), "readdressing m2: it is at http://new now");
+}
+
+TEST(MembershipPolicy, StepsEndAndNeverLowerTheTolerance) {
+  for (uint64_t seed = 0; seed < 3000; ++seed) {
+    Random random(seed);
+    std::string letters = "V";
+    std::string zones = "a";
+    for (uint64_t more = random.Below(8); more > 0; --more) {
+      letters += "VVVVdDLLlR"[random.Below(10)];
+      zones += "abc"[random.Below(3)];
+    }
+    const auto voters = static_cast<uint32_t>(
+        health::testing::Picture(letters).voters() -
+        static_cast<size_t>(std::ranges::count(letters, 'l') + std::ranges::count(letters, 'R')));
+    Steered cluster(letters, voters + static_cast<uint32_t>(random.Below(3)), zones);
+    for (health::MemberHealth& one : cluster.health.members) {
+      if (one.report) one.report->profile.leader_priority = static_cast<uint32_t>(random.Below(3));
+    }
+    for (int steps = 0; cluster.health.FailureTolerance() >= 0; ++steps) {
+      const std::optional<Step> step = DecideMembership(cluster.situation()).step;
+      if (!step) break;
+      ASSERT_LT(steps, 30) << letters << " " << zones;
+      const int before = cluster.health.FailureTolerance();
+      health::MemberHealth& one = cluster.health.members[step->member.id.value() - 1];
+      if (step->kind == Step::Kind::kHandOver) cluster.health.local.id = one.id;
+      one.role = step->kind == Step::Kind::kDemote ? cluster::Role::kLearner : cluster::Role::kVoter;
+      ASSERT_GE(cluster.health.FailureTolerance(), before) << letters << " " << Describe(*step);
+    }
+  }
+}
+
+TEST(LeaderPolicy, WaitsForAQuietTimeUnlessAnArbiterLeads) {
+  Steered cluster("VVV", 3);
+  cluster.health.members[2].report->profile.leader_priority = 2;
+  cluster.tracks[MemberId(3)].steady = 29s;
+  EXPECT_FALSE(DecideLeader(cluster.situation()));
+  cluster.health.local.report.profile.leader_priority = 0;
+  EXPECT_EQ(DecideLeader(cluster.situation()).value_or(Step()).member.id, MemberId(3));
+}
+
+TEST(Tracker, LagIsTimeNotEntries) {
+  Steered cluster("VL", 3);
+  health::MemberHealth& learner = cluster.health.members[1];
+  Tracker tracker(2s);
+  const auto steady = [&](int second, uint64_t behind) {
+    const MonotonicTime now{std::chrono::seconds(second)};
+    learner.asked_at_index = 1'000'000 * static_cast<uint64_t>(100 + second);
+    learner.report->applied_index = learner.asked_at_index - behind;
+    tracker.Sample(now, learner.asked_at_index);
+    return tracker.Update(cluster.health, now).at(learner.id).steady;
+  };
+  for (int second = 0; second < 10; ++second) EXPECT_EQ(steady(second, 0), std::chrono::seconds(second));
+  EXPECT_EQ(steady(10, 1'500'000), 10s);
+  EXPECT_EQ(steady(11, 5'000'000), std::nullopt);  // more than 95 % of the leader's index
+  EXPECT_EQ(steady(12, 0), 0s);
+}
+
+}  // namespace
+}  // namespace kvorum::maintenance

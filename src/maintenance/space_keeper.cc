@@ -1,0 +1,168 @@
+#include "maintenance/space_keeper.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "fmt/format.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+constexpr std::chrono::minutes kWarningInterval(10);
+constexpr std::chrono::minutes kRestAfterFailure(1);
+constexpr std::chrono::hours kLongestDefragmentation(1);
+/// A job that is no emergency takes a tenth of the time at most.
+constexpr int kRest = 9;
+
+int64_t PercentOf(int64_t part, int64_t whole) { return part / std::max<int64_t>(whole / 100, 1); }
+
+}  // namespace
+
+SpaceKeeper::SpaceKeeper(const Ports& ports)
+    : ports_(ports),
+      member_(*ports.member),
+      live_bytes_(ports.metrics->NewGauge("kvorum_live_data_bytes",
+                                          "Size of the data without its history. Measured on the leader, "
+                                          "while half of the quota is in use; else 0.")) {
+  member_.database().StretchQuota(!ports_.has_retention);
+}
+
+void SpaceKeeper::Tick() {
+  member::Database& database = member_.database();
+  space_.may_compact = !ports_.has_retention && !database.IsCompactedByKubernetes();
+  if (member_.status().is_leader) {
+    Lead(member_.health().Current());
+  } else {
+    space_ = {.quota = member_.options().quota_bytes, .may_compact = space_.may_compact};
+  }
+  database.StretchQuota(space_.Stretches());
+  live_bytes_.Set(space_.live.value_or(0));
+}
+
+void SpaceKeeper::Lead(const health::ClusterHealth& health) {
+  space_.quota = health.local.report.quota_bytes;
+  for (const health::MemberHealth& one : health.members) {
+    if (one.report && one.report->quota_bytes > 0)
+      space_.quota = std::min(space_.quota, one.report->quota_bytes);
+  }
+  space_.in_use = health.local.report.database_bytes_in_use;
+  space_.in_use_after = std::min(space_.in_use_after, space_.in_use);
+  space_.revision = member_.current_revision();
+  space_.compacted = member_.database().compact_revision();
+  space_.has_alarm = std::ranges::count(health.alarms, "NOSPACE", &health::Alarm::name) > 0;
+  std::erase_if(sizes_after_, [&health](const auto& one) { return health.Find(one.first) == nullptr; });
+  if (!space_.NeedsMeasuring()) {
+    space_.live.reset();
+  } else if (IsFree(measuring_) && (!space_.live || measured_at_ != space_.revision)) {
+    Measure();
+  }
+  if (!health.is_paused) {
+    if (const std::optional<int64_t> revision = DecideCompaction(space_); revision && IsFree(compacting_))
+      Compact(*revision);
+    const health::MemberHealth* const bloated = DecideDefragmentation(health, sizes_after_);
+    if (bloated != nullptr && IsFree(defragmenting_)) Defragment(*bloated);
+    if (const std::optional<health::Alarm> alarm = DecideRoom(health, space_); alarm && IsFree(disarming_)) {
+      // The member's report may be older than its alarm, so a new one comes before the next try.
+      ports_.actions->Disarm(*alarm, "its member has room again",
+                             [this, id = alarm->member, end = Begin(disarming_, "", 1, nullptr)]() mutable {
+                               member_.health().Poll(member_.options().election_timeout, id, std::move(end));
+                             });
+    }
+  }
+  std::string activity = Warning();
+  if (const MonotonicTime now = ports_.executor->clock().Now(); !activity.empty() && now >= next_warning_) {
+    next_warning_ = now + kWarningInterval;
+    KVORUM_LOG(*ports_.logger, kWarn, "the database is filling up", {"reason", activity});
+  }
+  for (const Job* job : {&compacting_, &defragmenting_}) {
+    if (job->is_running) activity = job->activity;
+  }
+  member_.health().SetActivity(health::HealthPoller::Topic::kSpace, std::move(activity));
+}
+
+std::string SpaceKeeper::Warning() const {
+  if (space_.live && space_.IsLiveDataLarge()) {
+    return fmt::format("live data takes {}% of the quota: delete keys, or raise --quota-backend-bytes",
+                       PercentOf(*space_.live, space_.quota));
+  }
+  const int64_t percent = PercentOf(space_.in_use, space_.quota);
+  if (space_.may_compact || percent < 80) return "";
+  return fmt::format(
+      "{}% of the quota is in use, and {} decides how much history is kept", percent,
+      ports_.has_retention ? "--auto-compaction-retention" : "Kubernetes (the key compact_rev_key)");
+}
+
+bool SpaceKeeper::IsFree(const Job& job) const {
+  return !job.is_running && ports_.executor->clock().Now() >= job.rests_until;
+}
+
+Actions::Done SpaceKeeper::Begin(Job& job, std::string activity, int rest, Actions::Done then) {
+  if (!activity.empty()) KVORUM_LOG(*ports_.logger, kInfo, "automatic step", {"step", activity});
+  job = {.is_running = true, .activity = std::move(activity)};
+  auto end = [this, &job, rest, began = ports_.executor->clock().Now(), then = std::move(then)]() mutable {
+    const MonotonicTime now = ports_.executor->clock().Now();
+    job = {.rests_until = now + rest * (now - began)};
+    if (then) then();
+  };
+  return [this, end = std::move(end)]() mutable { ports_.executor->Post(std::move(end)); };
+}
+
+void SpaceKeeper::Measure() {
+  const auto live = std::make_shared<absl::StatusOr<int64_t>>();
+  auto end = Begin(measuring_, "", kRest, [this, live, revision = space_.revision] {
+    if (!live->ok()) return;
+    space_.live = **live;
+    measured_at_ = revision;
+  });
+  member_.database().MeasureLiveData([live, end = std::move(end)](absl::StatusOr<int64_t> bytes) mutable {
+    *live = std::move(bytes);
+    end();
+  });
+}
+
+void SpaceKeeper::Compact(int64_t revision) {
+  auto end = Begin(compacting_,
+                   fmt::format("compacting to revision {}: {}% of the quota is in use", revision,
+                               PercentOf(space_.in_use, space_.quota)),
+                   0, [this, took_all = revision == space_.revision] {
+                     space_.in_use_after = std::min(member_.database().sizes().in_use_bytes, space_.in_use);
+                     space_.took_all = took_all;
+                   });
+  if (ports_.on_compact) ports_.on_compact(revision);
+  ports_.actions->Compact(revision,
+                          [this, revision, end = std::move(end)](const absl::Status& status) mutable {
+                            if (!status.ok()) return end();
+                            member_.database().WaitCompacted(
+                                revision, [end = std::move(end)](const absl::Status&) mutable { end(); });
+                          });
+}
+
+void SpaceKeeper::Defragment(const health::MemberHealth& member) {
+  const health::Report& report = *member.report;
+  const auto outcome = std::make_shared<absl::Status>();
+  auto end =
+      Begin(defragmenting_,
+            fmt::format("defragmenting {}: its file takes {}% of the quota, and {}% is in use",
+                        member.label(), PercentOf(report.database_bytes, report.quota_bytes),
+                        PercentOf(report.database_bytes_in_use, report.quota_bytes)),
+            kRest, [this, outcome, id = member.id] {
+              const health::ClusterHealth health = member_.health().Current();
+              if (const health::MemberHealth* one = health.Find(id); one != nullptr && one->report)
+                sizes_after_[id] = one->report->database_bytes;
+              if (outcome->ok()) return;
+              KVORUM_LOG(*ports_.logger, kWarn, "automatic step failed", {"step", "defragmenting"},
+                         LogField::Id("member-id", id.value()), {"error", std::string(outcome->message())});
+              defragmenting_.rests_until = ports_.executor->clock().Now() + kRestAfterFailure;
+            });
+  auto done = [this, outcome, end = std::move(end)](absl::Status status) mutable {
+    *outcome = std::move(status);
+    member_.health().Poll(member_.options().election_timeout, std::nullopt, std::move(end));
+  };
+  if (member.id == member_.id()) return member_.database().Defragment(std::move(done));
+  ports_.calls->Defragment(
+      member.peer_urls, ports_.executor->clock().Now() + kLongestDefragmentation,
+      [done = std::move(done)](const absl::StatusOr<bool>& answer) mutable { done(answer.status()); });
+}
+
+}  // namespace kvorum::maintenance

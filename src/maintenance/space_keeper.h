@@ -1,0 +1,62 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/metrics.h"
+#include "maintenance/actions.h"
+#include "maintenance/space_policy.h"
+
+namespace kvorum::maintenance {
+
+/// Carries out space_policy.h. Measuring, compacting and defragmenting each take long, so they go on side by
+/// side. On the executor.
+class SpaceKeeper {
+ public:
+  /// All borrowed.
+  struct Ports {
+    member::Member* member = nullptr;
+    Actions* actions = nullptr;
+    member::PeerCalls* calls = nullptr;
+    Executor* executor = nullptr;
+    Logger* logger = nullptr;
+    metrics::Registry* metrics = nullptr;
+    bool has_retention = false;
+    std::function<void(int64_t revision)> on_compact;  ///< before it proposes one; may be null
+  };
+  explicit SpaceKeeper(const Ports& ports);
+
+  /// On every member, with each heartbeat.
+  void Tick();
+
+ private:
+  /// Work that is done once at a time, and rests afterwards.
+  struct Job {
+    bool is_running = false;
+    MonotonicTime rests_until{};
+    std::string activity{};
+  };
+  bool IsFree(const Job& job) const;
+  /// Logs the activity, if any. The result ends the job, from any thread: `then` runs on the executor, and
+  /// the job rests for `rest` times as long as it took.
+  Actions::Done Begin(Job& job, std::string activity, int rest, Actions::Done then);
+
+  void Lead(const health::ClusterHealth& health);
+  void Measure();
+  void Compact(int64_t revision);
+  void Defragment(const health::MemberHealth& member);
+  std::string Warning() const;
+
+  const Ports ports_;
+  member::Member& member_;
+  metrics::Gauge& live_bytes_;
+  Space space_;
+  int64_t measured_at_ = 0;  // revision
+  std::map<MemberId, int64_t> sizes_after_;
+  MonotonicTime next_warning_{};
+  Job measuring_, compacting_, defragmenting_, disarming_;
+};
+
+}  // namespace kvorum::maintenance

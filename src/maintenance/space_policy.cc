@@ -1,0 +1,77 @@
+#include "maintenance/space_policy.h"
+
+#include <algorithm>
+
+#include "apply/quota.h"
+#include "base/planted_bug.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+int64_t Percent(int64_t bytes, int percent) { return bytes / 100 * percent; }
+
+/// Null unless it has asked for this, and has a quota.
+const health::Report* ReportOf(const health::MemberHealth* member) {
+  const bool counts =
+      member != nullptr && member->profile().maintains_space && member->report->quota_bytes > 0;
+  return counts ? &*member->report : nullptr;
+}
+
+}  // namespace
+
+std::optional<int64_t> DecideCompaction(const Space& space) {
+  const int64_t revisions = space.revision - std::max<int64_t>(space.compacted, 1);
+  // Below the 80 % at which people are warned.
+  if (!space.may_compact || !space.live || revisions <= 0 || space.in_use < Percent(space.quota, 70))
+    return std::nullopt;
+  if (IsPlanted(PlantedBug::kHistoryKept)) return std::nullopt;
+  const bool is_over = space.in_use >= space.quota;
+  const bool has_grown = space.in_use >= space.in_use_after + Percent(space.quota, 5);
+  if (!has_grown && !space.has_alarm && (!is_over || space.took_all)) return std::nullopt;
+  const int64_t history = space.in_use - *space.live;
+  const int64_t kept =
+      std::max({Percent(space.quota, 55) - *space.live, (space.quota - *space.live) / 4, int64_t{0}});
+  if (history <= kept) return std::nullopt;
+  // As if all revisions were equally large. If they are not, the next step follows.
+  const double share =
+      std::max(1 - static_cast<double>(kept) / static_cast<double>(history), is_over ? 0.5 : 0.1);
+  return space.revision - static_cast<int64_t>((1 - share) * static_cast<double>(revisions));
+}
+
+const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health,
+                                                  const std::map<MemberId, int64_t>& sizes_after) {
+  const auto is_busy = [](const health::MemberHealth& one) {
+    return one.report && one.report->is_defragmenting;
+  };
+  if (std::ranges::any_of(health.members, is_busy)) return nullptr;
+  const health::MemberHealth* chosen = nullptr;
+  for (const health::MemberHealth& one : health.members) {
+    const health::Report* const report = ReportOf(&one);
+    if (report == nullptr || !one.is_well()) continue;
+    const int64_t quota = report->quota_bytes;
+    const int64_t size = report->database_bytes;
+    const int64_t free = size - report->database_bytes_in_use;
+    const auto after = sizes_after.find(one.id);
+    // Pages that are nearly empty count as used, so only trying shows what they hold.
+    const bool has_grown = size >= (after == sizes_after.end() ? 0 : after->second) + Percent(quota, 10);
+    const bool is_due = (size >= Percent(quota, 80) && free >= Percent(quota, 15)) ||
+                        (size >= quota && has_grown) || (free >= size / 2 && free >= Percent(quota, 25));
+    if (is_due && (chosen == nullptr || size > chosen->report->database_bytes)) chosen = &one;
+  }
+  return chosen;
+}
+
+std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, const Space& space) {
+  for (const health::Alarm& alarm : health.alarms) {
+    const health::Report* const report = ReportOf(health.Find(alarm.member));
+    if (alarm.name != "NOSPACE" || report == nullptr) continue;
+    if (space.may_compact && (!space.live || *space.live >= Percent(space.quota, 95))) continue;
+    const int64_t limit =
+        space.may_compact ? apply::Quota::Stretched(report->quota_bytes) : report->quota_bytes;
+    if (report->database_bytes_in_use < Percent(limit, 85) && report->database_bytes < Percent(limit, 120))
+      return alarm;
+  }
+  return std::nullopt;
+}
+
+}  // namespace kvorum::maintenance

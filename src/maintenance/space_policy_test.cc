@@ -1,0 +1,46 @@
+#include "maintenance/space_policy.h"
+
+#include "gtest/gtest.h"
+#include "health/testing/picture.h"
+
+namespace kvorum::maintenance {
+namespace {
+
+TEST(SpacePolicy, KeepsAsMuchHistoryAsFits) {
+  const auto decide = [](int64_t in_use, int64_t live, int64_t in_use_after = 0) {
+    return DecideCompaction(
+        {.quota = 1000, .in_use = in_use, .live = live, .revision = 1001, .in_use_after = in_use_after});
+  };
+  EXPECT_EQ(decide(690, 100), std::nullopt);
+  EXPECT_EQ(decide(700, 100), 251);
+  EXPECT_EQ(decide(840, 800), std::nullopt);
+  EXPECT_EQ(decide(900, 800), 501);
+  EXPECT_EQ(decide(900, 800, 880), std::nullopt);
+  EXPECT_EQ(decide(1100, 1000), 1001);
+  EXPECT_EQ(DecideCompaction({.quota = 1000, .in_use = 990, .live = 0, .revision = 9, .may_compact = false}),
+            std::nullopt);
+}
+
+TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
+  health::ClusterHealth health = health::testing::Picture("VVV");
+  for (health::MemberHealth& one : health.members) {
+    one.report = {.database_bytes = 750,
+                  .database_bytes_in_use = 550,
+                  .quota_bytes = 1000,
+                  .profile = {.maintains_space = true}};
+  }
+  EXPECT_EQ(DecideDefragmentation(health, {}), nullptr);
+  health.members[1].report->database_bytes = 1300;
+  health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
+  const Space space{.quota = 1000, .may_compact = false};
+  EXPECT_EQ(DecideDefragmentation(health, {}), &health.members[1]);
+  EXPECT_FALSE(DecideRoom(health, space));
+  health.members[2].report->is_defragmenting = true;
+  EXPECT_EQ(DecideDefragmentation(health, {}), nullptr);
+  health.members[1].report->database_bytes = 550;
+  EXPECT_TRUE(DecideRoom(health, space));
+  EXPECT_FALSE(DecideRoom(health, {.quota = 1000, .live = 990}));
+}
+
+}  // namespace
+}  // namespace kvorum::maintenance

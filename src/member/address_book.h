@@ -1,0 +1,37 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "cluster/cluster.h"
+
+namespace kvorum::member {
+
+/// Where other members have last said that they are. That counts before the membership, which cannot be
+/// changed until they have found each other. Thread-safe.
+class AddressBook {
+ public:
+  using Urls = std::vector<std::string>;
+
+  Urls Of(const cluster::Member& member) const {
+    const absl::MutexLock lock(&mutex_);
+    const auto found = heard_.find(member.id);
+    return found == heard_.end() ? member.peer_urls : found->second;
+  }
+  void Set(MemberId id, Urls urls) {
+    const absl::MutexLock lock(&mutex_);
+    heard_[id] = std::move(urls);
+  }
+  void Erase(MemberId id) {
+    const absl::MutexLock lock(&mutex_);
+    heard_.erase(id);
+  }
+
+ private:
+  mutable absl::Mutex mutex_;
+  std::map<MemberId, Urls> heard_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::member

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sim/fleet_check.h"
+#include "sim/stage.h"
+
+namespace kvorum::sim {
+
+/// The machines of a cluster that runs itself, and what happens to them. Nobody mends anything.
+class Fleet {
+ public:
+  explicit Fleet(Stage* stage) : stage_(*stage), scheduler_(stage->scheduler()), check_(stage) {}
+
+  /// Sets the machines up. They start at different times.
+  void Build();
+  /// One of the things below, by chance.
+  void Strike();
+  /// Ends what goes on, and empties the machines that are refused.
+  void End();
+  std::string Ailments() const {
+    return is_tidy_ ? check_.Ailments() : " refused machines are not emptied yet;";
+  }
+
+ private:
+  void InitUntilFounded();
+  /// Whether most voters would still have their data.
+  bool MayLoseData() const;
+  void Wipe(Node& node);
+  void Lose();
+  void Clone();
+  void Readdress(const std::vector<Node*>& nodes);
+  void RebootInTurn(std::vector<Node*> nodes);
+  void LoadSlowly();
+  void Ban();
+  Node* AnyLearner();
+  std::string NewUrl() { return fmt::format("http://host{}:2380", ++urls_); }
+
+  Stage& stage_;
+  Scheduler& scheduler_;
+  FleetCheck check_;
+  std::vector<Node*> clones_;
+  uint64_t urls_ = 0;
+  Instant lost_at_ = kNever;
+  bool is_over_ = false;
+  bool is_tidy_ = false;
+};
+
+}  // namespace kvorum::sim
