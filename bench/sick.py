@@ -53,7 +53,8 @@ def replace(cluster: Cluster, member: Server, member_id: str) -> None:
 
 def damaged_member(cluster: Cluster, _: float) -> dict[str, float]:
     """From the start of a follower whose log has a flipped bit until it answers a linearizable read."""
-    kvorum_bench(cluster, "fill", keys=100_000, value_bytes=256, connections=16, streams=16)
+    # A new member of etcd that is more than 5,000 entries behind can spin for minutes on "too many requests".
+    kvorum_bench(cluster, "fill", keys=4_000, value_bytes=6_400, connections=16, streams=16)
     member = cluster.followers()[0]
     member_id = status(member)["header"]["member_id"]
     member.stop()
