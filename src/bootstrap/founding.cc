@@ -81,11 +81,14 @@ absl::Status Join(const Round& round, const Greeting& holder, IdentityNote& note
   if (WhoSays(round, cluster, Standing::kRemoved) != nullptr) return apply::RemovedError();
   if (WhoSays(round, cluster, Standing::kReplaced) != nullptr || HasRun(round, cluster))
     return Leave(note, "its ID is used up");
-  if (const Greeting* const witness = WhoSays(round, cluster, Standing::kMember)) {
+  // All founders begin with the same log, also one that the others have not waited for.
+  const bool is_founder =
+      note.promise == cluster && std::ranges::count(note.members, note.id, &cluster::Member::id) != 0;
+  const Greeting* const witness = WhoSays(round, cluster, Standing::kMember);
+  if (!is_founder && witness != nullptr) {
     note.promise = {};
     note.members = witness->members;
-  } else if (note.promise != cluster ||
-             std::ranges::count(note.members, note.id, &cluster::Member::id) == 0) {
+  } else if (!is_founder) {
     const Greeting* const leader = LeaderOf(round, cluster);
     if (leader == nullptr)
       return Wait("for a leader of cluster {:x}: {} has its data, so no new one is founded", cluster.value(),
@@ -158,8 +161,8 @@ absl::Status CheckNoEarlierCluster(const Round& round, const Machines& machines,
                 std::string(archived.status().message()));
   if (!archived->has_value()) return absl::OkStatus();
   return Wait(
-      "for cluster {:x}, which is in the archive. Bring it back with `kvorumutl restore`, or name another "
-      "--archive to found a new one",
+      "for cluster {:x}, which is in the archive. To bring it back, stop this member, empty its data "
+      "directory and run `kvorumutl restore`. To found a new one, name another --archive",
       (*archived)->value());
 }
 
@@ -174,6 +177,7 @@ absl::Status Found(const Round& round, IdentityNote& note) {
     if (absl::IsUnimplemented(reply.greeting.status()) || absl::IsPermissionDenied(reply.greeting.status()))
       return Wait("for {}: {}", reply.url, std::string(reply.greeting.status().message()));
   }
+  if (!round.may_found) return Wait("for a cluster to join: --initial-cluster-state is existing");
   if (round.founding_list.empty())
     return Wait(
         "for a cluster to join. --join has a DNS name, so a new one is founded only by `kvorumctl init`");
@@ -185,6 +189,7 @@ absl::Status Found(const Round& round, IdentityNote& note) {
   const ClusterId cluster(cluster::MemberIdOf({terms}, "").value());
   if (note.promise != cluster) {
     KVORUM_RETURN_IF_ERROR(CheckNoEarlierCluster(round, machines, note));
+    if (!round.has_listened) return Wait("a moment for members of an earlier cluster to call");
     note.promise = cluster;
     note.members = std::move(voters);
   }
@@ -213,6 +218,13 @@ absl::Status JudgeNewcomer(const Round& round, IdentityNote& note) {
   return holder != nullptr ? Join(round, *holder, note) : Found(round, note);
 }
 
+absl::Status JudgeForcing(const Round& round, const IdentityNote& note) {
+  const Greeting* const leader = LeaderOf(round, note.cluster);
+  if (leader == nullptr) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("--force-new-cluster would make a second cluster: {} leads this one", UrlOf(*leader)));
+}
+
 absl::Status JudgeReturn(const Round& round, const Directory& directory, IdentityNote& note) {
   if (IsPlanted(PlantedBug::kCloneTrusted) && round.own.claim != Greeting::Claim::kAtHome)
     return absl::OkStatus();
@@ -230,6 +242,13 @@ absl::Status JudgeReturn(const Round& round, const Directory& directory, Identit
   if (note.stage == Stage::kRemoved)
     return Wait("for a member of cluster {:x}, to learn whether this one may come back after its removal",
                 note.cluster.value());
+  if (const Greeting* const leader = LeaderOf(round, note.cluster);
+      leader != nullptr && leader->standing == Standing::kUnknown && note.stage == Stage::kStarted) {
+    return Wait(
+        "because the leader at {} does not know member {:x}: the cluster was restored or forced from older "
+        "data. Empty this data directory, and this machine joins as a new member",
+        UrlOf(*leader), note.id.value());
+  }
   if (!directory.has_log && (note.stage == Stage::kStarted || HasRun(round, note.cluster)))
     return LeaveIfLed(round, note, "its log is gone");
   if (round.own.claim == Greeting::Claim::kCopy) {

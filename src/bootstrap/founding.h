@@ -20,8 +20,9 @@ namespace kvorum::bootstrap {
 // promise returns.
 //
 // A machine that has met a cluster, or finds one in its archive, promises nothing. Nor does one whose earlier
-// promise names a majority that is gone: they may have run. Only if every machine is emptied at once, and
-// there is no archive, nothing is left to tell.
+// promise names a majority that is gone: they may have run. Members that the list does not name call the
+// named machines, which listen for that before they promise. Only if every named machine is emptied while no
+// other member runs, and there is no archive, nothing is left to tell.
 //
 // Two processes must never run under one ID. A copy of a directory that starts at another address never takes
 // that ID. A copy of a whole volume looks like a member that has moved; it is refused if the original
@@ -38,6 +39,9 @@ struct Round {
   std::vector<Reply> replies;
   /// The peer URLs of the machines that may found a cluster; empty if that is not fixed.
   std::vector<std::string> founding_list{};
+  bool may_found = true;
+  /// It has been answering for so long that members which the list does not name would have called.
+  bool has_listened = true;
   /// A cluster in the archive. May be null.
   std::function<absl::StatusOr<std::optional<ClusterId>>()> find_archived = nullptr;
 };
@@ -54,5 +58,8 @@ struct Directory {
 };
 /// For a machine that has had a place.
 absl::Status JudgeReturn(const Round& round, const Directory& directory, IdentityNote& note);
+
+/// In place of that with --force-new-cluster. Errors: FailedPrecondition while the cluster has a leader.
+absl::Status JudgeForcing(const Round& round, const IdentityNote& note);
 
 }  // namespace kvorum::bootstrap

@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "bootstrap/answers.h"
 #include "bootstrap/repair.h"
+#include "bootstrap/salvage.h"
 #include "bootstrap/set_aside.h"
 
 namespace kvorum::bootstrap {
@@ -18,6 +19,7 @@ using Stage = IdentityNote::Stage;
 constexpr std::chrono::seconds kInitLife(10);
 /// Answers name more machines, such as the leader.
 constexpr int kWaves = 3;
+constexpr size_t kMaxCallers = 64;
 
 }  // namespace
 
@@ -32,11 +34,11 @@ Joiner::Joiner(Options options, const member::MemberOptions& member, Ports ports
                 .abilities = member.abilities} {}
 
 absl::StatusOr<Prepared> Joiner::Prepare(bool has_waited) {
-  KVORUM_RETURN_IF_ERROR(FindPlace());
+  KVORUM_RETURN_IF_ERROR(FindPlace(has_waited));
   return RepairAndPrepare(options_, has_waited);
 }
 
-absl::Status Joiner::FindPlace() {
+absl::Status Joiner::FindPlace(bool has_waited) {
   KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout_.member_dir));
   KVORUM_ASSIGN_OR_RETURN(const auto lock, TakeLock(env_, layout_));
   KVORUM_ASSIGN_OR_RETURN(const RepairNote repair, ReadRepairNote(env_, layout_.member_dir));
@@ -47,11 +49,15 @@ absl::Status Joiner::FindPlace() {
     return absl::FailedPreconditionError("--force-new-cluster needs the data of a member");
   KVORUM_ASSIGN_OR_RETURN(const IdentityNote before, ReadIdentity(has_log));
   IdentityNote note = before;
-  const Round round = Greet(note);
+  Round round = Greet(note);
+  round.may_found = options_.initial_cluster_state != ClusterState::kExisting;
+  round.has_listened = has_waited;
   absl::Status verdict;
   if (note.stage == Stage::kEmpty) {
     verdict = JudgeNewcomer(round, note);
-  } else if (!options_.force_new_cluster) {
+  } else if (options_.force_new_cluster) {
+    verdict = JudgeForcing(round, note);
+  } else {
     verdict = JudgeReturn(round, {.path = layout_.member_dir + "/identity", .has_log = has_log}, note);
   }
   if (note != before) KVORUM_RETURN_IF_ERROR(Save(note));
@@ -89,9 +95,11 @@ absl::StatusOr<IdentityNote> Joiner::ReadIdentity(bool has_log) {
     note = {.cluster = note.cluster};
   } else if (note.stage == Stage::kEmpty && (has_log || peers.id != MemberId(0))) {
     // It has run without --join so far.
+    wal::Metadata owner{.node_id = peers.id.value(), .cluster_id = peers.cluster.value()};
+    if (owner.node_id == 0) owner = ReadSalvage(layout_, options_.wal).owner.value_or(owner);
     return IdentityNote{.stage = Stage::kStarted,
-                        .id = peers.id,
-                        .cluster = peers.cluster,
+                        .id = MemberId(owner.node_id),
+                        .cluster = ClusterId(owner.cluster_id),
                         .peer_urls = constant_.profile.peer_urls,
                         .birthmark = birthmark};
   } else if (saved && (note.stage != Stage::kEmpty || note.birthmark == birthmark)) {
@@ -134,6 +142,10 @@ Round Joiner::Greet(const IdentityNote& note) {
     urls.insert(urls.end(), more.begin(), more.end());
   };
   add(note.peer_urls);
+  {
+    const absl::MutexLock lock(&mutex_);
+    add({callers_.begin(), callers_.end()});
+  }
   const PeerNote peers = ReadPeerNote(env_, layout_.member_dir).value_or(PeerNote());
   for (const auto& [id, peer] : peers.others) add(peer.urls);
 
@@ -168,6 +180,15 @@ Round Joiner::Greet(const IdentityNote& note) {
 
 std::optional<Greeting> Joiner::greeting() const {
   const absl::MutexLock lock(&mutex_);
+  return greeting_;
+}
+
+std::optional<Greeting> Joiner::Answer(const Greeting& other) {
+  const absl::MutexLock lock(&mutex_);
+  if (other.stage != Greeting::Stage::kEmpty && !other.profile.peer_urls.empty()) {
+    if (callers_.size() >= kMaxCallers) callers_.erase(callers_.begin());
+    callers_.insert(other.profile.peer_urls.front());
+  }
   return greeting_;
 }
 

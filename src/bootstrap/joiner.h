@@ -36,6 +36,8 @@ class Joiner {
 
   /// Nothing before the first attempt.
   std::optional<member::Greeting> greeting() const;
+  /// The same. A caller that has data is greeted in the next attempt.
+  std::optional<member::Greeting> Answer(const member::Greeting& other);
   std::vector<std::string> addresses() const { return ports_.addresses(); }
   /// `kvorumctl init`: for a while, the present addresses count as a fixed list.
   void Init();
@@ -44,7 +46,7 @@ class Joiner {
   absl::Status NoteRemoved() const;
 
  private:
-  absl::Status FindPlace();
+  absl::Status FindPlace(bool has_waited);
   /// Begins a new one where needed.
   absl::StatusOr<IdentityNote> ReadIdentity(bool has_log);
   absl::Status Save(const IdentityNote& note);
@@ -59,6 +61,7 @@ class Joiner {
 
   mutable absl::Mutex mutex_;
   std::optional<member::Greeting> greeting_ ABSL_GUARDED_BY(mutex_);
+  std::set<std::string> callers_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime init_until_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::min();
 };
 

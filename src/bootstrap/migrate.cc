@@ -132,6 +132,10 @@ class Migration {
     KVORUM_RETURN_IF_ERROR(WriteSnapshot(members, v2_store, position));
     KVORUM_RETURN_IF_ERROR(WriteDatabase(members, *backend, position));
     KVORUM_RETURN_IF_ERROR(NoteSnapshot(prepared, members, position));
+    if (const size_t learners = members.conf_state().learners.size(); learners > 1) {
+      KVORUM_LOG(logger_, kWarn, "etcd only starts with so many learners if --max-learners allows them",
+                 {"learners", learners});
+    }
     KVORUM_LOG(logger_, kInfo, "updated storage version", {"new-storage-version", Text(options_.target)},
                {"path", database_path_}, {"applied-index", position.index});
     return backend->Close();

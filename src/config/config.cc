@@ -308,7 +308,13 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
     return ReadVersionLimit(sources.environment, settings);
   }
   for (const auto& [flag, text] : command_line.flags) {
-    settings->insert_or_assign(flag, *ParseValue(*flag, text));
+    Value value = *ParseValue(*flag, text);
+    // The last one alone would found a cluster by itself.
+    if (flag->name == "join" && settings->contains(flag)) {
+      for (const std::string& entry : std::get<std::vector<std::string>>(settings->at(flag)))
+        std::get<std::vector<std::string>>(value).push_back(entry);
+    }
+    settings->insert_or_assign(flag, std::move(value));
   }
   return ReadEnvironment(sources.environment, settings, notes);
 }

@@ -69,6 +69,9 @@ TEST_F(ConfigLoad, JoinFindsTheOwnAddress) {
   EXPECT_THAT(ErrorOf({"--join=10.0.0.2"}), HasSubstr("--join-secret-file"));
   EXPECT_THAT(ErrorOf({"--join=https://10.0.0.2", "--peer-auto-tls"}), HasSubstr("--join-secret-file"));
   EXPECT_THAT(ErrorOf({"--voters=5"}), HasSubstr("need --join"));
+  EXPECT_THAT(ErrorOf({"--join="}), HasSubstr("names no machine"));
+  EXPECT_THAT(ErrorOf({"--join=127.0.0.1", "--replace-after=300ns"}), HasSubstr("with a unit"));
+  EXPECT_EQ(Good({"--join=10.0.0.1", "--join=10.0.0.2", "--join-trust-network"}).join.size(), 2U);
   EXPECT_TRUE(Good({"--join=127.0.0.1"}).auto_maintenance);
   EXPECT_FALSE(Good({"--join=127.0.0.1", "--auto-maintenance=false"}).auto_maintenance);
 }

@@ -11,6 +11,7 @@ namespace kvorum::config {
 namespace {
 
 constexpr uint64_t kMaxVoters = 15;
+constexpr std::chrono::milliseconds kLeastPromoteAfter(100);
 constexpr std::string_view kUsualPeerPort = "2380";
 
 absl::Status Invalid(const std::string& text) { return absl::InvalidArgumentError(text); }
@@ -129,8 +130,8 @@ absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::stri
                         Config& config) {
   if (config.voters == 0 || config.voters > kMaxVoters)
     return Invalid(fmt::format("--voters must be 1 to {}", kMaxVoters));
-  if (config.replace_after <= Duration(0) || config.promote_after <= Duration(0))
-    return Invalid("--replace-after and --promote-after must be >0");
+  if (config.promote_after < kLeastPromoteAfter) return Invalid("--promote-after must be at least 100ms");
+  if (given("join") && config.join.empty()) return Invalid("--join names no machine");
   if (config.join.empty()) {
     const Config usual = Defaults();
     const bool needs_join = !config.join_secret_file.empty() || config.join_trust_network ||
@@ -142,6 +143,8 @@ absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::stri
   if (!config.discovery.empty() || !config.discovery_srv.empty() || !config.discovery_token.empty() ||
       config.proxy != "off")
     return Invalid("--join cannot be used with discovery or --proxy");
+  if (config.replace_after < std::chrono::milliseconds(config.election_timeout_ms))
+    return Invalid("--replace-after must be at least --election-timeout, with a unit, such as 5m");
   if (!given("auto-maintenance")) config.auto_maintenance = true;
   KVORUM_RETURN_IF_ERROR(SettleUrls(sources, given, config));
   if (std::ranges::any_of(config.initial_advertise_peer_urls,

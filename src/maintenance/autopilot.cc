@@ -41,6 +41,7 @@ void Autopilot::Run(TaskRunner::Done done) {
   Decision decision = DecideMembership(situation);
   // It may have been started without --join, and not have said so yet.
   if (greeter_ == nullptr || health.local.report.is_starting) decision.step.reset();
+  if (greeter_ != nullptr && decision.waits_for.empty()) decision.waits_for = greeter_->Warning();
   if (!decision.step) decision.step = DecideLeader(situation);
   member_.health().SetActivity(health::HealthPoller::Topic::kMembers,
                                decision.step ? Describe(*decision.step) : decision.waits_for);

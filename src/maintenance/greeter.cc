@@ -10,9 +10,8 @@ namespace {
 
 using member::Greeting;
 
-/// In election timeouts: between two rounds while all members answer, and while some do not.
+/// In election timeouts: between two greetings of a member that is connected, while the cluster has a leader.
 constexpr uint64_t kTicksWhileCalm = 30;
-constexpr uint64_t kTicksWhileSearching = 2;
 constexpr size_t kMaxOpenGreetings = 4 * kMaxMembers;
 
 }  // namespace
@@ -80,14 +79,21 @@ void Greeter::OnHint(const Greeting& other) {
 void Greeter::LookAround() {
   hinted_.clear();
   const health::ClusterHealth health = member_.health().Current();
-  const bool is_calm = health.local.report.leader != MemberId(0) &&
-                       std::ranges::all_of(health.members, &health::MemberHealth::answers);
-  if (ticks_++ % (is_calm ? kTicksWhileCalm : kTicksWhileSearching) != 0) return;
-  for (const std::string& url : options_.addresses()) Greet(url);
+  const bool greets_all = ticks_++ % kTicksWhileCalm == 0 || health.local.report.leader == MemberId(0);
+  // An empty machine must hear of the cluster before it founds one (bootstrap/founding.h).
+  const auto is_there = [&health](MemberId id) {
+    const health::MemberHealth* const one = health.Find(id);
+    return one != nullptr && one->answers && one->connected_for;
+  };
+  std::map<std::string, Found> listed;
+  for (const std::string& url : options_.addresses()) {
+    if (!is_there((listed[url] = listed_[url]).id) || greets_all) Greet(url);
+  }
+  listed_ = std::move(listed);
   for (const std::string& url : std::exchange(rumours_, {})) Greet(url);
   for (const health::MemberHealth& one : health.members) {
-    const bool is_missed =
-        !one.answers || ticks_ == 1 || (one.id == member_.id() && one.peer_urls != one.profile().peer_urls);
+    const bool is_missed = !is_there(one.id) || ticks_ == 1 ||
+                           (one.id == member_.id() && one.peer_urls != one.profile().peer_urls);
     if (is_missed && !one.peer_urls.empty()) Greet(one.peer_urls.front());
   }
 }
@@ -98,9 +104,29 @@ void Greeter::Greet(const std::string& url) {
   calls_.Greet(url, Own(), deadline, [this, url](absl::StatusOr<Greeting> answer) {
     executor_.Post([this, url, answer = std::move(answer)] {
       asked_.erase(url);
-      if (is_running_ && answer.ok() && answer->cluster == member_.cluster_id()) OnAnswer(*answer);
+      if (!is_running_) return;
+      NoteListed(url, answer);
+      if (answer.ok() && answer->cluster == member_.cluster_id()) OnAnswer(*answer);
     });
   });
+}
+
+void Greeter::NoteListed(const std::string& url, const absl::StatusOr<Greeting>& answer) {
+  const auto entry = listed_.find(url);
+  if (entry == listed_.end()) return;
+  const Found before = std::exchange(entry->second, {});
+  if (!answer.ok()) return;
+  const bool is_foreign =
+      answer->stage == Greeting::Stage::kRunning && answer->cluster != member_.cluster_id();
+  entry->second = {.id = is_foreign ? MemberId(0) : answer->id, .is_foreign = is_foreign};
+  if (is_foreign && !before.is_foreign)
+    KVORUM_LOG(logger_, kWarn, "--join names a member of another cluster", {"url", url},
+               LogField::Id("remote-cluster-id", answer->cluster.value()));
+}
+
+std::string Greeter::Warning() const {
+  const auto foreign = std::ranges::find_if(listed_, [](const auto& one) { return one.second.is_foreign; });
+  return foreign == listed_.end() ? "" : "--join names " + foreign->first + ", which is in another cluster";
 }
 
 void Greeter::OnAnswer(const Greeting& other) {

@@ -32,14 +32,22 @@ class Greeter {
   member::Greeting Answer(const member::Greeting& other);
   /// Those that have asked of late, and are no members yet.
   std::vector<cluster::Member> Applicants();
+  /// What is wrong with --join; empty if nothing is.
+  std::string Warning() const;
 
  private:
   member::Greeting Own() const;
   void OnHint(const member::Greeting& other);
   void LookAround();
   void Greet(const std::string& url);
+  void NoteListed(const std::string& url, const absl::StatusOr<member::Greeting>& answer);
   void OnAnswer(const member::Greeting& other);
 
+  /// Who has answered last at an address of --join.
+  struct Found {
+    MemberId id{};
+    bool is_foreign = false;
+  };
   struct Applicant {
     cluster::Member member;
     MonotonicTime until;
@@ -56,6 +64,7 @@ class Greeter {
   std::set<std::string> asked_;    // and not answered yet
   std::set<std::string> rumours_;  // to be asked in the next round
   std::set<MemberId> hinted_;      // since the last tick
+  std::map<std::string, Found> listed_;
   std::map<MemberId, Applicant> applicants_;
 };
 

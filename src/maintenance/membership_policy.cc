@@ -44,7 +44,8 @@ class MembershipPolicy {
  public:
   explicit MembershipPolicy(const Situation& situation) : now_(situation), health_(situation.health) {
     for (const MemberHealth& one : health_.members) {
-      wanted_ = std::max<size_t>(wanted_, one.profile().voters);
+      wanted_ = std::max<size_t>({wanted_, one.profile().voters, TrackOf(one).voters});
+      if (one.votes() && TrackOf(one).silent && TrackOf(one).voters == 0) may_want_more_ = true;
       if (one.votes() && one.is_well() && !one.profile().is_replica) good_.push_back(&one);
       if (one.votes() && !WhyFailed(one).empty()) failed_.push_back(&one);
       if (one.votes() || one.profile().is_replica || one.profile().voters == 0) continue;
@@ -98,7 +99,7 @@ class MembershipPolicy {
       const bool is_spare = voters > wanted_ || (is_even && voters < wanted_ && !one->is_well());
       if (is_spare && (is_even || !one->is_well())) return DemoteOrHandOver(*one, "it " + WhyFailed(*one));
     }
-    if (voters <= wanted_) return {};
+    if (voters <= wanted_ || (may_want_more_ && !is_even)) return {};
     const std::string reason = fmt::format("{} members vote, and --voters is {}", voters, wanted_);
     const MemberHealth* worst = nullptr;
     for (const MemberHealth& one : health_.members) {
@@ -156,7 +157,8 @@ class MembershipPolicy {
       const Track::Span silent = TrackOf(one).silent;
       if (one.votes() || !silent) continue;
       if (IsSuperseded(one)) return Take(Kind::kRemove, one, "its machine has joined as a new member");
-      if (*silent >= kForgetAfter * now_.options.replace_after)
+      const bool is_in_the_way = health_.members.size() >= kMaxMembers && !now_.applicants.empty();
+      if (*silent >= (is_in_the_way ? now_.options.promote_after : kForgetAfter * now_.options.replace_after))
         return Take(Kind::kRemove, one, fmt::format("it has been silent for {} s", Seconds(*silent)));
     }
     return {};
@@ -186,10 +188,11 @@ class MembershipPolicy {
   const Situation& now_;
   const health::ClusterHealth& health_;
   size_t wanted_ = 1;
-  Members good_;    // voters
-  Members failed_;  // voters
-  Members ready_;   // standbys
-  Members coming_;  // the other standbys
+  bool may_want_more_ = false;  // a voter has not told this leader its --voters
+  Members good_;                // voters
+  Members failed_;              // voters
+  Members ready_;               // standbys
+  Members coming_;              // the other standbys
 };
 
 }  // namespace
@@ -205,6 +208,9 @@ std::string WhyManual(const health::ClusterHealth& health) {
   if (health.abilities_in_use.contains(cluster::kAutopilot)) return "";
   std::vector<std::string> others;
   for (const MemberHealth& one : health.members) {
+    if (!one.has_started())
+      return fmt::format("waiting for {0:x}, which has never started, or for `member remove {0:x}`",
+                         one.id.value());
     if (!one.abilities.contains(cluster::kAutopilot)) others.push_back(one.label());
   }
   if (others.empty()) return "waiting for the members to agree on their abilities";

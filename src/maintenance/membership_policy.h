@@ -11,7 +11,7 @@
 
 namespace kvorum::maintenance {
 
-// What the leader of a cluster that runs itself does about its members (docs/clustering.md).
+// What the leader of a cluster that runs itself does about its members (docs/autopilot.md).
 //
 // A swap is two steps, and the second needs no memory of the first: a standby is promoted, and then there is
 // one voter too many. Neither lowers the number of failures that the cluster survives: a promotion adds a

@@ -62,6 +62,7 @@ TEST(MembershipPolicy, Cases) {
       {"VVDL", 3, "", "promoting m4: it takes the place of m3, which has been silent for 600 s"},
       {"VVDV", 3, "", "demoting m3: it has been silent for 600 s"},
       {"VVdV", 3, "", "demoting m3: 4 members vote, and --voters is 3, and it is unwell"},
+      {"VVVVd", 3, "", "waiting for m5 to come back: it is replaced in 240 s, if a standby is ready"},
       {"VVDLL", 3, "abcac", "promoting m5: it takes the place of m3, which has been silent for 600 s"},
       {"VL", 3, "", "waiting for another machine: 1 of 3 members vote"},
       {"VLL", 3, "", "promoting m2: 1 members vote, and --voters is 3"},

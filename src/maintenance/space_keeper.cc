@@ -78,6 +78,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   for (const Job* job : {&compacting_, &defragmenting_}) {
     if (job->is_running) activity = job->activity;
   }
+  if (space_.has_alarm) activity.insert(0, activity.empty() ? "writes are refused" : "writes are refused; ");
   member_.health().SetActivity(health::HealthPoller::Topic::kSpace, std::move(activity));
 }
 

@@ -63,7 +63,10 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
 
 std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, const Space& space) {
   for (const health::Alarm& alarm : health.alarms) {
-    const health::Report* const report = ReportOf(health.Find(alarm.member));
+    // A silent member must not keep the others from writing. It raises its alarm again if it has to.
+    const health::MemberHealth* const owner = health.Find(alarm.member);
+    const health::Report* const report =
+        ReportOf(owner != nullptr && owner->answers ? owner : health.Find(health.local.id));
     if (alarm.name != "NOSPACE" || report == nullptr) continue;
     if (space.may_compact && (!space.live || *space.live >= Percent(space.quota, 95))) continue;
     const int64_t limit =

@@ -8,7 +8,7 @@
 
 namespace kvorum::maintenance {
 
-// What a leader with --auto-maintenance does about space (docs/operations.md). Sizes are in bytes.
+// What a leader with --auto-maintenance does about space (docs/autopilot.md). Sizes are in bytes.
 
 struct Space {
   int64_t quota = 0;  ///< the smallest of all members

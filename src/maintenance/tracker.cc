@@ -44,9 +44,11 @@ Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
     Since& since = since_[member.id];
     const bool is_silent = IsPlanted(PlantedBug::kLoaderIsDead) ? !KeepsUp(member, now)
                                                                 : !member.answers && !member.connected_for;
+    if (member.answers && member.report) since.voters = member.profile().voters;
     tracks[member.id] = {.silent = follow(since.silent, is_silent),
                          .unwell = follow(since.unwell, !member.is_well()),
-                         .steady = follow(since.steady, KeepsUp(member, now))};
+                         .steady = follow(since.steady, KeepsUp(member, now)),
+                         .voters = since.voters};
   }
   return tracks;
 }

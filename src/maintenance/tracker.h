@@ -14,8 +14,9 @@ namespace kvorum::maintenance {
 struct Track {
   using Span = std::optional<std::chrono::nanoseconds>;
   Span silent{};
-  Span unwell{};  ///< silent, stalled or being repaired
-  Span steady{};  ///< well, and keeping up with the leader
+  Span unwell{};        ///< silent, stalled or being repaired
+  Span steady{};        ///< well, and keeping up with the leader
+  uint32_t voters = 0;  ///< its --voters when it last answered
 };
 using Tracks = std::map<MemberId, Track>;
 
@@ -35,6 +36,7 @@ class Tracker {
  private:
   struct Since {
     std::optional<MonotonicTime> silent, unwell, steady;
+    uint32_t voters = 0;
   };
   struct Mark {
     MonotonicTime time;

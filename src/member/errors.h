@@ -7,7 +7,6 @@ namespace kvorum::member {
 
 // The errors of a member, with etcd's texts (docs/reference/v3-errors.md).
 
-using replication::LeaderChangedError;
 using replication::NotLeaderError;
 using replication::StoppedError;
 using replication::TimeoutError;

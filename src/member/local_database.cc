@@ -40,7 +40,6 @@ void LocalDatabase::Defragment(absl::AnyInvocable<void(absl::Status)> done) {
 
 void LocalDatabase::MeasureFrom(std::string key, int64_t bytes, Measured done) {
   constexpr int64_t kKeysPerStep = 256;
-  constexpr int64_t kOverheadBytes = 32;  // of a record: its revision, its checksum and its place in a page
   background_executor_.Post([this, key = std::move(key), bytes, done = std::move(done)]() mutable {
     if (stopped_.load()) return done(StoppedError());
     absl::StatusOr<mvcc::RangeResult> found = store_.Range({.range = {key, std::string_view("\0", 1)},
@@ -49,7 +48,7 @@ void LocalDatabase::MeasureFrom(std::string key, int64_t bytes, Measured done) {
                                                             .check_later = true});
     if (!found.ok()) return done(found.status());
     if (found->records.empty()) return done(bytes);
-    for (const std::string_view record : found->records) bytes += std::ssize(record) + kOverheadBytes;
+    for (const std::string_view record : found->records) bytes += backend::RoomFor(std::ssize(record));
     MeasureFrom(std::move(found->next_key), bytes, std::move(done));
   });
 }

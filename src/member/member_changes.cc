@@ -57,8 +57,13 @@ void MemberChanges::ChangeAsLeader(ConfChangeType type, cluster::Member member, 
 // ---- What would risk the quorum (docs/reference/apply.md, "Checks before a change").
 
 absl::Status MemberChanges::CheckAdd(const cluster::Member& member) const {
-  if (!options_.strict_reconfig_check) return absl::OkStatus();
   const health::ClusterHealth health = health_->Current();
+  // A member that never starts would end all automatic steps.
+  if (health.abilities_in_use.contains(cluster::kAutopilot)) {
+    return absl::FailedPreconditionError(
+        "this cluster runs itself: start the new machine with the same --join, and it is admitted");
+  }
+  if (!options_.strict_reconfig_check) return absl::OkStatus();
   const health::Risk risk = health::RiskOfAdding(health, member.role);
   if (risk == health::Risk::kTooFewStarted) {
     KVORUM_LOG(*ports_.logger, kWarn, "rejecting member add request; not enough healthy members",

@@ -257,10 +257,10 @@ TEST_F(PeerCallsTest, TellsOfADowngradeAfterALinearizableRead) {
                                          cluster::Cluster::Persist::kNo);
   member_.confirm_at_once = false;
   EXPECT_TRUE(*DowngradeEnabled(listener_.Url()));
-  member_.read_status = member::LeaderChangedError();
+  member_.read_status = member::TimeoutError();
   const http::ClientResponse response = Raw("GET", "/downgrade/enabled");
   EXPECT_EQ(response.status, 500);
-  EXPECT_EQ(response.body, "failed linearized read: etcdserver: leader changed\n");
+  EXPECT_EQ(response.body, "failed linearized read: etcdserver: request timed out\n");
   canned_.status = 404;
   EXPECT_FALSE(*DowngradeEnabled(other_.Url())) << "etcd 3.4";
 }

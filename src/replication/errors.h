@@ -10,7 +10,6 @@ namespace kvorum::replication {
 
 inline absl::Status StoppedError() { return absl::UnavailableError("etcdserver: server stopped"); }
 inline absl::Status TimeoutError() { return absl::UnavailableError("etcdserver: request timed out"); }
-inline absl::Status LeaderChangedError() { return absl::UnavailableError("etcdserver: leader changed"); }
 inline absl::Status NotLeaderError() { return absl::FailedPreconditionError("etcdserver: not leader"); }
 
 inline constexpr absl::string_view kForgottenPrefix = "this member has lost a part of its log: ";

@@ -105,15 +105,10 @@ void ReadRounds::OnApplied(raft::Index applied) {
 }
 
 void ReadRounds::OnLeaderChange() {
-  std::vector<PendingRead> lost;
-  {
-    absl::MutexLock lock(&mutex_);
-    if (!asking_) return;
-    asking_ = false;
-    lost = std::exchange(asked_, {});
-  }
+  absl::MutexLock lock(&mutex_);
+  if (!std::exchange(asking_, false)) return;
   failed_rounds_.Add();
-  Tell(std::move(lost), LeaderChangedError());
+  std::ranges::move(std::exchange(asked_, {}), std::back_inserter(queued_));
 }
 
 void ReadRounds::OnTick(MonotonicTime now) {

@@ -39,7 +39,7 @@ class ReadRounds {
   /// The reads are told at once where that much is applied. Answers to no round under way are passed over.
   void OnAnswer(const raft::ReadState& answer, raft::Index applied);
   void OnApplied(raft::Index applied);
-  /// Another leader took over: the round under way is lost.
+  /// Another leader took over: the round under way is lost, and its reads wait for the next.
   void OnLeaderChange();
   void OnTick(MonotonicTime now);
   /// The last call: nothing is taken any more.

@@ -61,14 +61,16 @@ TEST_F(ReadRoundsTest, AsksAgainWhenNobodyAnswers) {
   EXPECT_FALSE(told_.contains(2)) << "it is the answer of the round before";
 }
 
-TEST_F(ReadRoundsTest, ANewLeaderFailsTheRoundUnderWayOnly) {
+TEST_F(ReadRoundsTest, ANewLeaderIsAskedAgain) {
   Add(1);
-  (void)rounds_.Ask(now_);
+  const Bytes lost = rounds_.Ask(now_);
   Add(2);
   rounds_.OnLeaderChange();
-  EXPECT_EQ(told_.at(1), LeaderChangedError());
-  EXPECT_FALSE(told_.contains(2));
-  EXPECT_FALSE(rounds_.Ask(now_).is_null());
+  const Bytes asked = rounds_.Ask(now_);
+  rounds_.OnAnswer({.index = Index(5), .context = lost}, Index(5));
+  EXPECT_TRUE(told_.empty());
+  rounds_.OnAnswer({.index = Index(5), .context = asked}, Index(5));
+  EXPECT_TRUE(told_.at(1).ok() && told_.at(2).ok());
 }
 
 TEST_F(ReadRoundsTest, WhatIsAppliedAlreadyIsToldAtOnce) {

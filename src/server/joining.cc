@@ -67,7 +67,7 @@ absl::StatusOr<std::unique_ptr<Joining>> Joining::Open(const config::Config& con
   self.greetings_ =
       peer::NewGreetingHandler(std::move(secrets), [&self, &joiner](const member::Greeting& other) {
         maintenance::Maintenance* const running = self.running_.load();
-        return running != nullptr ? running->Answer(other) : joiner.greeting();
+        return running != nullptr ? running->Answer(other) : joiner.Answer(other);
       });
   self.init_ = std::make_unique<InitHandler>(&joiner);
   return made;

@@ -135,7 +135,7 @@ void Node::Init() {
 
 std::optional<member::Greeting> Node::Answer(const member::Greeting& other) {
   if (joiner_ == nullptr || paused_) return std::nullopt;
-  return up() ? assembly_->maintenance().Answer(other) : joiner_->greeting();
+  return up() ? assembly_->maintenance().Answer(other) : joiner_->Answer(other);
 }
 
 void Node::Reopen(bool can_stop) {

@@ -145,6 +145,37 @@ def founding_needs_all_and_no_sign_of_a_cluster():
         logs(c, f"which {a.peer_url} has met")
 
 
+def members_that_are_not_named_call_the_named_one():
+    with Fleet(1) as fleet:
+        (seed,) = fleet.boot().members
+        fleet.grow()
+        fleet.grow()
+        fleet.settles()
+        seed.client().put("k", "v")
+        wipe(seed)
+        fleet.boot(seed).settles()
+        assert seed.client().get("k") == "v"
+
+
+def what_would_split_or_stop_the_cluster_is_refused():
+    with Fleet() as fleet:
+        fleet.boot().says("it runs itself")
+        assert "runs itself" in fleet.tool().run("member", "add", "x", "--peer-urls=http://127.0.0.1:1", status=1)
+        follower = fleet.followers()[0]
+        follower.terminate()
+        follower.start(found_by=["--join", fleet.join, "--force-new-cluster"])
+        assert follower.wait() == 1 and "would make a second cluster" in follower.log()
+
+        lonely = fleet.new_member("kvorum")
+        lonely.start(found_by=["--join", lonely.peer_url, "--initial-cluster-state=existing"])
+        logs(lonely, "--initial-cluster-state is existing")
+        lonely.kill()
+        lonely.start(found_by=["--join", lonely.peer_url])
+        fleet.wait_ready([lonely])
+        follower.start(found_by=["--join", fleet.join, "--join", lonely.peer_url])
+        logs(follower, "names a member of another cluster")
+
+
 def an_archive_is_a_sign_of_a_cluster():
     with Fleet(1) as fleet:
         (member,) = fleet.members
@@ -370,8 +401,14 @@ def history_never_fills_the_quota():
         assert (len(live) + 30) * 50_000 > QUOTA * 0.99
         fleet.says("live data takes")
         assert metric(fleet.leader(), "kvorum_live_data_bytes") >= QUOTA
+        fleet.says("writes are refused")
+        # An alarm whose member is dead is cleared, too.
+        dead = fleet.followers()[0]
+        dead.kill()
+        client = fleet.leader().client()
         tool.run("del", "--prefix", "live/")
         wait_until(lambda: not tool.run("alarm", "list") and not is_full(), "the alarm is cleared")
+        fleet.boot(dead)
         wait_until(lambda: all(int(member.status()["dbSize"]) < QUOTA for member in fleet.members), "the files shrink")
 
 
@@ -394,6 +431,7 @@ def others_decide_how_much_history_there_is():
 if __name__ == "__main__":
     cluster.run_tests([
         every_machine_is_emptied_in_turn, founding_needs_all_and_no_sign_of_a_cluster, an_archive_is_a_sign_of_a_cluster,
+        members_that_are_not_named_call_the_named_one, what_would_split_or_stop_the_cluster_is_refused,
         a_dns_name_needs_an_init, a_dead_voter_is_swapped_when_a_standby_is_ready, all_addresses_change_at_once,
         a_clone_is_refused, only_those_with_the_secret_join, only_those_with_a_certificate_join,
         the_same_command_finds_its_own_address, a_cluster_of_etcd_is_switched, voters_are_spread_and_led_by_priority,

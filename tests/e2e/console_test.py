@@ -495,5 +495,5 @@ if __name__ == "__main__":
     cluster.run_tests([an_operator_finds_out_and_undoes, users_see_what_is_theirs_until_their_login_ends,
                        keys_and_values_are_text, many_keys_take_no_longer, the_page_is_small_and_strict,
                        a_certificate_is_a_login_but_not_for_other_sites, every_text_is_translated,
-                       a_cluster_that_runs_itself_says_what_it_does,
-        a_lost_majority_is_explained, a_prefix_is_measured_exported_and_undone])
+                       a_cluster_that_runs_itself_says_what_it_does, a_lost_majority_is_explained,
+                       a_prefix_is_measured_exported_and_undone])

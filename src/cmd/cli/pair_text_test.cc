@@ -126,7 +126,7 @@ TEST(PairText, NamesTheLineOfAnError) {
       {"- key: a\n  value: b\n  value: c\n", "line 3: \"value\" is given twice"},
       {"- key: a\n  value: \"b\u0085\"\n", "line 2: YAML takes U+0085"},
       {"- key: a\n  value: *b\n", "line 2: unknown anchor b"},
-      {"- key: a\n value: b\n", "line 2: invalid YAML"},
+      {"- key: a\n  value: b\n oops: c\n", "line 3: invalid YAML"},
       {"just words", "neither JSON objects nor a YAML list"},
       {"\x1f\x8b\x08\0"s, "gunzip"},
   };

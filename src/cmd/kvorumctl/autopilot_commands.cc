@@ -78,7 +78,12 @@ class ClusterView {
     if (reports_.is_paused()) doing.emplace_back("automatic steps are paused");
     if (leader_ != nullptr)
       doing.insert(doing.end(), leader_->activities().begin(), leader_->activities().end());
-    if (doing.empty() && reports_.runs_itself()) doing.emplace_back("it runs itself, and has nothing to do");
+    if (!doing.empty() || !reports_.runs_itself()) return doing;
+    // A new leader has not looked at the members yet.
+    const auto is_well = [](const kvorumpb::MemberReport& one) { return StateOf(one) == "well"; };
+    doing.emplace_back(std::ranges::all_of(reports_.members(), is_well)
+                           ? "it runs itself, and has nothing to do"
+                           : "it runs itself");
     return doing;
   }
 
@@ -166,7 +171,14 @@ absl::Status ShowStatus(Session& session) {
     return cli::ExitWith(cli::kExitError,
                          fmt::format("{} does not serve yet: {}", settings->cluster.endpoints[0], excuse));
   ClusterView view;
-  KVORUM_RETURN_IF_ERROR(view.Read(session));
+  if (absl::Status read = view.Read(session); !read.ok()) {
+    // Nobody can log in without a majority.
+    const absl::StatusOr<http::ClientResponse> health = CallHttp(*settings, "GET", "/health");
+    if (!health.ok() || !absl::StrContains(health->body, "NO LEADER")) return read;
+    return cli::ExitWith(cli::kExitError,
+                         fmt::format("{} has no leader: the cluster may have lost its majority ({})",
+                                     settings->cluster.endpoints[0], std::string(read.message())));
+  }
   return session.words().empty() ? ShowCluster(session, view) : ShowMember(session, view, session.words()[0]);
 }
 

@@ -39,6 +39,10 @@ int64_t QuotaOf(const Patient& patient) {
   return static_cast<int64_t>(patient.metrics->Sum("etcd_server_quota_backend_bytes"));
 }
 
+bool RunsItself(const Patient& patient) {
+  return patient.metrics && patient.metrics->Sum(R"(kvorum_ability_in_use{name="autopilot"})") > 0;
+}
+
 /// The cluster as it looks from here, with the members in the same order.
 health::ClusterHealth HealthOf(const std::vector<Patient>& patients) {
   health::ClusterHealth health;
@@ -58,7 +62,7 @@ health::ClusterHealth HealthOf(const std::vector<Patient>& patients) {
 class Examination {
  public:
   Examination(const std::vector<Patient>& patients, const health::ClusterHealth& health)
-      : patients_(patients), health_(health) {}
+      : patients_(patients), health_(health), runs_itself_(std::ranges::any_of(patients, RunsItself)) {}
 
   void Quorum() {
     const size_t voters = health_.voters();
@@ -67,7 +71,9 @@ class Examination {
     for (const Patient& patient : patients_) {
       if (!patient.error.empty()) {
         Add(Severity::kCritical, fmt::format("{} does not answer: {}", NameOf(patient), patient.error),
-            "Check its log and restart it. If it is lost for good, remove it and add a new one.");
+            runs_itself_
+                ? "Check its log and restart it. If it is lost for good, start a new machine with --join."
+                : "Check its log and restart it. If it is lost for good, remove it and add a new one.");
         continue;
       }
       leaders.insert(patient.status.leader());
@@ -95,7 +101,7 @@ class Examination {
     } else if (health_.HasUselessVoter()) {
       Add(Severity::kNote,
           fmt::format("{} voting members tolerate no more failures than {}", voters, voters - 1),
-          "Add a member, or remove one.");
+          runs_itself_ ? "If this persists, `status` says why." : "Add a member, or remove one.");
     }
   }
 
@@ -104,8 +110,10 @@ class Examination {
       if (alarm.alarm() == etcdserverpb::NOSPACE) {
         Add(Severity::kCritical,
             fmt::format("member {:x} has used up its quota, so writes are refused", alarm.memberid()),
-            "Delete keys, then run: compaction REVISION, defrag --cluster, alarm disarm. Or raise "
-            "--quota-backend-bytes.");
+            runs_itself_
+                ? "Delete keys, or raise --quota-backend-bytes. `status` says what fills it."
+                : "Delete keys, then run: compaction REVISION, defrag --cluster, alarm disarm. Or raise "
+                  "--quota-backend-bytes.");
       } else {
         Add(Severity::kCritical,
             fmt::format("the data of member {:x} differs from that of the others ({})", alarm.memberid(),
@@ -147,7 +155,7 @@ class Examination {
       Add(Severity::kWarning, fmt::format("{} is {} entries behind", NameOf(patient), entries_behind),
           "Check its disk and its network.");
     }
-    if (status.islearner()) {
+    if (status.islearner() && !runs_itself_) {
       Add(Severity::kNote, fmt::format("{} is a learner and does not vote", NameOf(patient)),
           fmt::format("member promote {:x}", status.header().member_id()));
     }
@@ -256,6 +264,7 @@ class Examination {
 
   const std::vector<Patient>& patients_;
   const health::ClusterHealth& health_;
+  const bool runs_itself_;
   std::vector<Finding> findings_;
 };
 
