@@ -11,7 +11,13 @@ if(PROJECT_IS_TOP_LEVEL)
 else()
   set(werror "")  # other people's compilers may warn of more
 endif()
-add_compile_options(-Wall -Wextra ${werror} -Wno-missing-field-initializers -fno-omit-frame-pointer -march=x86-64-v2)
+add_compile_options(-Wall -Wextra ${werror} -Wno-missing-field-initializers -fno-omit-frame-pointer)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  # Characters and arithmetic as on x86-64, so that both compute the same.
+  add_compile_options(-march=armv8-a+crc -fsigned-char -ffp-contract=off -Wno-psabi)
+else()
+  add_compile_options(-march=x86-64-v2)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Werror=thread-safety)
 else()
@@ -59,7 +65,7 @@ elseif(KVORUM_PGO)
 endif()
 
 find_program(KVORUM_LLD NAMES ld.lld)
-if(KVORUM_LLD AND NOT KVORUM_PGO)  # it cannot run GCC's link-time optimizer
+if(KVORUM_LLD AND NOT KVORUM_PGO AND NOT CMAKE_CROSSCOMPILING)  # it cannot run GCC's link-time optimizer
   add_link_options(-fuse-ld=lld)
 endif()
 

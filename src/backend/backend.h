@@ -85,13 +85,15 @@ struct Sizes {
   int64_t uncounted_bytes = 0;  ///< what the file takes beyond `total_bytes`
 };
 
+/// Of the files that are made here, whatever the system has.
+inline constexpr uint32_t kPageBytes = 4096;
+
 /// About what a record of Bucket::kKey adds to Sizes::in_use_bytes, among records like it.
 constexpr int64_t RoomFor(int64_t value_bytes) {
-  constexpr int64_t kPage = 4096;
-  constexpr int64_t kHalf = kPage / 2;
+  constexpr int64_t kHalf = kPageBytes / 2;
   constexpr int64_t kOverhead = 32;  // its revision, its checksum and its place in a page
   const int64_t bytes = value_bytes + kOverhead;
-  return bytes <= kHalf ? kPage / (kPage / bytes) : (bytes + kHalf - 1) / kHalf * kHalf + kOverhead;
+  return bytes <= kHalf ? kPageBytes / (kPageBytes / bytes) : (bytes + kHalf - 1) / kHalf * kHalf + kOverhead;
 }
 
 /// The position of the replicated log up to which the database has everything.

@@ -21,8 +21,6 @@
 namespace kvorum::backend {
 namespace {
 
-constexpr size_t kPageBytes = 4096;
-
 class DamageTest : public ::testing::Test {
  protected:
   using Records = std::map<std::string, std::string>;

@@ -16,6 +16,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "backend/backend_format.h"
 #include "backend/file_check.h"
+#include "backend/lmdb_format.h"
 #include "backend/summaries.h"
 #include "backend/tree_pages.h"
 #include "base/env.h"
@@ -106,9 +107,30 @@ absl::Status ValidateFile(const std::string& path) {
   return file->Truncate(needed);
 }
 
+/// LMDB would take the system's page size, up to 32 KiB. The same keys must fill the same quota on all
+/// members.
+absl::Status WriteEmptyFile(const std::string& path) {
+  std::string pages(2 * kPageBytes, '\0');
+  for (const uint64_t number : {0U, 1U}) {
+    const lmdb::MetaPage meta{
+        .head = {.number = number, .flags = lmdb::kMetaPage},
+        .magic = lmdb::kMagic,
+        .version = lmdb::kVersion,
+        .map_bytes = kSmallMapBytes,
+        .free_pages = {.page_bytes = kPageBytes, .flags = lmdb::kIntegerKeys, .root = lmdb::kNoPage},
+        .main = {.root = lmdb::kNoPage},
+        .last_page = 1};
+    std::memcpy(&pages[number * kPageBytes], &meta, sizeof(meta));
+  }
+  KVORUM_ASSIGN_OR_RETURN(const auto file,
+                          PosixEnv().OpenForWriting(path, Env::Create::kTruncate, kFileMode));
+  return file->Append(pages);
+}
+
 }  // namespace
 
 absl::Status LmdbEnv::Create(const std::string& directory) {
+  KVORUM_RETURN_IF_ERROR(WriteEmptyFile(DataPath(directory)));
   KVORUM_ASSIGN_OR_RETURN(MDB_env * handle, OpenEnv(directory, kSmallMapBytes, 0));
   LmdbEnv env;
   env.env_ = handle;

@@ -10,6 +10,7 @@ namespace kvorum::backend::lmdb {
 // Version 1 of LMDB's file, in the machine's byte order.
 
 inline constexpr uint32_t kMagic = 0xBEEFC0DE;
+inline constexpr uint32_t kVersion = 1;
 inline constexpr uint64_t kNoPage = UINT64_MAX;
 
 /// A table: the value of its name in the main table.
@@ -36,6 +37,7 @@ struct PageHead {
 };
 inline constexpr uint16_t kBranchPage = 1;
 inline constexpr uint16_t kLeafPage = 2;
+inline constexpr uint16_t kMetaPage = 8;
 
 /// Followed by its key, and in a leaf by the value or the number of its first overflow page. The key of a
 /// branch's first node does not count.

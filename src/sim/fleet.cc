@@ -16,6 +16,8 @@ void Fleet::Build() {
   Random& chance = scheduler_.chance();
   stage_.network().ExpectChanges();
   for (uint64_t i = 0; i < stage_.plan().members + plan.replicas; ++i) {
+    // Not among the arguments: compilers evaluate those in different orders.
+    const Instant start = scheduler_.Between(0, 4 * kOneSecond);
     stage_.AddJoiner(
         NewUrl(),
         {.zone = fmt::format("z{}", chance.Below(plan.zones)),
@@ -23,7 +25,7 @@ void Fleet::Build() {
          .is_replica = i >= stage_.plan().members,
          .voters = plan.voters,
          .maintains_space = true},
-        scheduler_.Between(0, 4 * kOneSecond));
+        start);
   }
   check_.Begin();
   if (plan.needs_init) InitUntilFounded();

@@ -20,8 +20,8 @@ std::string Milliseconds(uint64_t count) {
 
 std::string VersionText() {
   return fmt::format(
-      "etcd Version: {}\nGit SHA: {}\nGo Version: {}\nGo OS/Arch: linux/amd64\nKvorum Version: {}\n",
-      kApiVersion, kGitRevision, kNoGo, kKvorumVersion);
+      "etcd Version: {}\nGit SHA: {}\nGo Version: {}\nGo OS/Arch: linux/{}\nKvorum Version: {}\n",
+      kApiVersion, kGitRevision, kNoGo, kArchitecture, kKvorumVersion);
 }
 
 void WriteNote(const config::Note& note, Logger& logger) {
@@ -45,7 +45,7 @@ void LogStarting(const config::Config& config, bool initialized, Logger& logger)
   KVORUM_LOG(
       logger, kInfo, "starting an etcd server", {"etcd-version", kApiVersion},
       {"kvorum-version", kKvorumVersion}, {"git-sha", kGitRevision}, {"go-version", kNoGo},
-      {"go-os", "linux"}, {"go-arch", "amd64"}, {"max-cpu-set", CpuLimit()},
+      {"go-os", "linux"}, {"go-arch", kArchitecture}, {"max-cpu-set", CpuLimit()},
       {"max-cpu-available", CpuSetSize()}, {"member-initialized", initialized}, {"name", config.name},
       {"data-dir", config.data_dir}, {"wal-dir", config.wal_dir}, {"wal-dir-dedicated", config.wal_dir},
       {"member-dir", member_dir}, {"force-new-cluster", config.force_new_cluster},

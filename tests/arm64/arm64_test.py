@@ -1,0 +1,103 @@
+"""The build for arm64, under qemu-user. scripts/test-arm64 builds what these tests need, and runs them."""
+
+import concurrent.futures
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/support"))
+from containers import Image, run
+from tool import Tool
+
+import cluster
+
+BUILD = ROOT / "build/arm64"
+SYSROOT = json.loads((BUILD / "package/facts.json").read_text(encoding="utf-8"))["sysroot"]
+SHIM = BUILD / "growing_maps.so"
+QEMU = ["qemu-aarch64", "-L", SYSROOT, "-E", f"LD_PRELOAD={SHIM}"]
+SEEDS = range(1, 11)
+
+
+def in_parallel(function, items):
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as threads:
+        return list(threads.map(function, items))
+
+
+def unit_tests_pass():
+    """Those of the folders below src/ that are built."""
+    def failures(program):
+        done = subprocess.run([*QEMU, program, "--gtest_brief=1"], capture_output=True, text=True, errors="replace", check=False,
+                              env=dict(os.environ, RC_PARAMS="seed=2379 max_success=20"))
+        print(program.name, *re.findall(r"\[  PASSED  \].*", done.stdout), flush=True)
+        return "" if done.returncode == 0 else f"{program.name}:\n{done.stdout[-4000:]}{done.stderr[-1000:]}\n"
+
+    names = {"_".join(path.parent.relative_to(ROOT / "src").parts) + "_test" for path in ROOT.glob("src/**/*_test.cc")}
+    programs = [path for path in sorted(BUILD.glob("bin/*_test")) if path.name in names]
+    failed = "".join(in_parallel(failures, programs))
+    assert programs and not failed, failed
+
+
+def seeds_have_the_same_traces():
+    def trace(seed):
+        here, there = (re.findall(r"trace \w+", run(*program, "--seed", seed))[-1]
+                       for program in ([Path(cluster.KVORUM).with_name("kvorum-sim")], [*QEMU, BUILD / "bin/kvorum-sim"]))
+        return here == there
+
+    same = in_parallel(trace, SEEDS)
+    assert all(same), dict(zip(SEEDS, same, strict=True))
+
+
+def emulated(folder, page_bytes):
+    path = Path(folder, f"kvorum-{page_bytes}")
+    path.write_text(f'#!/bin/sh\nexec {" ".join(QEMU)} -p {page_bytes} {BUILD}/bin/kvorum "$@"\n', encoding="utf-8")
+    path.chmod(0o755)
+    return str(path)
+
+
+def a_cluster_has_both_and_its_directories_move():
+    with cluster.Cluster(["kvorum"] * 3, ["--snapshot-count=20", "--snapshot-catchup-entries=5"]) as members:
+        programs = [cluster.KVORUM, emulated(members.folder, 16384), emulated(members.folder, 65536)]
+        tool, values = Tool(members.members, members.folder), {}
+        for member, program in zip(members.members, programs, strict=True):
+            member.program = program
+        members.start()
+        for turn in range(1, 4):
+            for i, member in enumerate(members.members):
+                member.terminate()
+                other = members.members[i - 1].client()
+                members.leader()
+                for size in range(40):
+                    values[f"k/{turn}/{i}/{size}"] = "é<" * size**2 * 5
+                    other.put(f"k/{turn}/{i}/{size}", "é<" * size**2 * 5)
+                member.program = programs[(i + turn) % 3]
+                member.start(members.initial_cluster())
+                members.wait_ready()
+            tool.run("defrag", "--command-timeout=60s")
+            assert all(member.client().prefix("k/") == values for member in members.members)
+        assert len({one["HashKV"]["hash"] for one in json.loads(tool.run("endpoint", "hashkv", "-w", "json"))}) == 1
+        assert not any("damaged" in member.log() for member in members.members)
+
+
+def the_files_of_a_release_are_for_it():
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        run(ROOT / "scripts/release", "--as-built", "--arch", "arm64", "--output", folder / "files")
+        fields = run("dpkg-deb", "--field", *folder.glob("files/kvorum_*_arm64.deb"))
+        assert "Architecture: arm64" in fields and re.search("Depends: .*libjemalloc2.*liblmdb0", fields), fields
+        for path in folder.glob("files/*-arm64.image.tar"):
+            image = Image.load(path, folder)
+            assert "linux/arm64" in run("qemu-aarch64", "-L", image.root, image.root / "usr/bin/kvorum", "--version")
+        run("tar", "-C", folder, "--strip-components=1", "-xf", *folder.glob("files/*-arm64.tar.gz"))
+        libraries = folder / "lib/kvorum"
+        assert "API version" in run("qemu-aarch64", *libraries.glob("ld-linux-*"), "--library-path", libraries, libraries / "kvorumctl", "version")
+
+
+if __name__ == "__main__":
+    run("aarch64-linux-gnu-gcc", "-shared", "-fPIC", Path(__file__).with_name("growing_maps.c"), "-o", SHIM)
+    cluster.run_tests([seeds_have_the_same_traces, a_cluster_has_both_and_its_directories_move, the_files_of_a_release_are_for_it,
+                       unit_tests_pass])
