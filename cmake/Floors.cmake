@@ -25,6 +25,7 @@ set(KVORUM_USES_cluster "base;backend;raft;v2store")
 set(KVORUM_USES_grpc "base;http")
 set(KVORUM_USES_bbolt "base;backend")
 set(KVORUM_USES_dns "base")
+set(KVORUM_USES_tracing "base;http;grpc")
 set(KVORUM_USES_discovery "base;config;http;grpc;dns")
 
 # floor 2
@@ -39,7 +40,7 @@ set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;heal
 set(KVORUM_USES_archive "base;s3;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
 
 # floor 3
-set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;apply;reads;member")
+set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;tracing;replication;apply;reads;member")
 set(KVORUM_USES_api_admin "base;raft;backend;mvcc;cluster;health;http;grpc;apply;member")
 set(KVORUM_USES_api_gateway "base;http;grpc")
 set(KVORUM_USES_console "base;backend;cluster;health;http;member")
@@ -52,12 +53,12 @@ set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 # floor 4
 set(KVORUM_USES_server_assembly "base;raft;wal;snap;backend;health;apply;replication;member;maintenance;archive;bootstrap")
 set(KVORUM_USES_server
-    "base;config;wal;snap;backend;auth;health;http;grpc;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
+    "base;config;wal;snap;backend;auth;health;http;grpc;tracing;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
 
 # floor 5
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
 set(KVORUM_USES_cmd_kvorum
-    "base;config;wal;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server")
+    "base;config;wal;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server;archive;cmd_cli;cmd_kvorumutl")
 set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;health;client;cmd_cli")
 set(KVORUM_USES_cmd_kvorumutl
     "base;config;cmd_cli;raft;wal;snap;backend;bbolt;mvcc;v2store;lease;cluster;apply;member;archive;bootstrap")

@@ -3,12 +3,12 @@ foreach(folder
         base
         raft backend v2store http dns lock s3
         bbolt wal snap mvcc lease auth cluster grpc
-        config discovery replication health apply reads member maintenance archive bootstrap peer
+        config discovery tracing replication health apply reads member maintenance archive bootstrap peer
         api/v2 api/v3 api/admin api/gateway console client
         proxy/tcp proxy/http proxy/grpc
         server/assembly server
         sim/check sim sim/scenarios
-        cmd/cli cmd/kvorum cmd/kvorumutl cmd/kvorumctl cmd/manual cmd/kvorum_sim)
+        cmd/cli cmd/kvorumutl cmd/kvorum cmd/kvorumctl cmd/manual cmd/kvorum_sim)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -96,6 +96,7 @@ struct Result {
   std::shared_ptr<V2Applied> v2;  ///< of a request of the v2 API; handed on, not shared
   /// Of a request whose time ran out: it may still be applied.
   std::optional<RequestId> overdue;
+  uint64_t index = 0;  ///< of its entry; 0 if it was not applied
 };
 using Done = absl::AnyInvocable<void(Result)>;
 

@@ -184,6 +184,7 @@ absl::Status Found(const Round& round, IdentityNote& note) {
   KVORUM_ASSIGN_OR_RETURN(const Machines machines, NamedMachines(round));
   std::vector<cluster::Member> voters = FirstVoters(machines);
   if (voters.empty()) return Wait("for a machine that is no replica");
+  if (round.restores) voters.resize(1);
   std::string terms = cluster::MembersToJson(voters);
   for (const auto& [id, one] : machines) terms += fmt::format("{:x} {:x} ", id.value(), one->incarnation);
   const ClusterId cluster(cluster::MemberIdOf({terms}, "").value());

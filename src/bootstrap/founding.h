@@ -40,6 +40,7 @@ struct Round {
   /// The peer URLs of the machines that may found a cluster; empty if that is not fixed.
   std::vector<std::string> founding_list{};
   bool may_found = true;
+  bool restores = false;  ///< a new cluster has a single founder, from which the others get the data
   /// It has been answering for so long that members which the list does not name would have called.
   bool has_listened = true;
   /// A cluster in the archive. May be null.

@@ -72,6 +72,10 @@ class Importer {
     if (from_etcd) {
       KVORUM_ASSIGN_OR_RETURN(source, OpenSource(etcd_path_, &logger_));
       KVORUM_RETURN_IF_ERROR(CheckLogOfEtcd(source.position));
+      if (HasNothingNew(source)) {
+        source.view.reset();
+        return SetAside("etcd's database has nothing new; the file is no longer needed");
+      }
     } else {
       source.position = backend_.applied();
     }
@@ -94,7 +98,7 @@ class Importer {
     if (members) KVORUM_RETURN_IF_ERROR(WriteMembers(*members));
     if (!from_etcd) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(DropLogClock());
-    return SetAside();
+    return SetAside("imported etcd's database; the file is no longer needed");
   }
 
  private:
@@ -106,6 +110,19 @@ class Importer {
     KVORUM_LOG(logger_, kWarn, "removing an empty file where etcd's database should be",
                {"path", etcd_path_});
     return files_.RemoveFile(etcd_path_);
+  }
+
+  /// It is what Migrate has left, and etcd has not run since. Or etcd was started on a directory that was not
+  /// converted, and has made an empty one, which must not replace ours.
+  bool HasNothingNew(const Source& of_etcd) const {
+    const AppliedPosition own = backend_.applied();
+    if (own.index == 0 || own.index < of_etcd.position.index) return false;
+    if (log_.GetTerm(Index(own.index)).value_or(raft::Term(0)).value() != own.term) return false;
+    // Migrate lowers it in its copy alone.
+    const auto version = [](backend::ReadView& view) {
+      return std::string(view.Get(Bucket::kCluster, "clusterVersion").value_or(std::nullopt).value_or(""));
+    };
+    return own.index > of_etcd.position.index || version(*of_etcd.view) == version(*backend_.NewReadView());
   }
 
   /// The log must be of the same past as the database.
@@ -198,11 +215,11 @@ class Importer {
     return WaitFor([&](absl::AnyInvocable<void(absl::Status)> done) { backend_.Commit(std::move(done)); });
   }
 
-  absl::Status SetAside() {
+  absl::Status SetAside(std::string_view message) {
     const std::string imported = fmt::format("{}/{}", prepared_.layout.snap_dir, snap::kImportedDatabaseName);
     KVORUM_RETURN_IF_ERROR(files_.Rename(etcd_path_, imported));
     KVORUM_RETURN_IF_ERROR(files_.SyncDirectory(prepared_.layout.snap_dir));
-    KVORUM_LOG(logger_, kInfo, "imported etcd's database; the file is no longer needed", {"path", imported});
+    KVORUM_LOG(logger_, kInfo, message, {"path", imported});
     return absl::OkStatus();
   }
 
@@ -225,7 +242,8 @@ absl::Status CheckUsable(backend::ReadView& database, const std::string& path) {
   if (!stored) return absl::DataLossError(fmt::format("{}: bad storage version \"{}\"", path, *version));
   if (stored->Cluster() > *cluster::ParseVersion(kStorageVersion)) {
     return absl::FailedPreconditionError(fmt::format(
-        "{}: storage version {} is newer than {}, the newest known", path, *version, kStorageVersion));
+        "{}: storage version {} is newer than {}, the newest known: first run `etcdctl downgrade enable {}`",
+        path, *version, kStorageVersion, kStorageVersion.substr(0, kStorageVersion.rfind('.'))));
   }
   return absl::OkStatus();
 }

@@ -52,6 +52,7 @@ absl::Status Joiner::FindPlace(bool has_waited) {
   Round round = Greet(note);
   round.may_found = options_.initial_cluster_state != ClusterState::kExisting;
   round.has_listened = has_waited;
+  round.restores = ports_.restore != nullptr;
   absl::Status verdict;
   if (note.stage == Stage::kEmpty) {
     verdict = JudgeNewcomer(round, note);
@@ -74,6 +75,8 @@ absl::Status Joiner::FindPlace(bool has_waited) {
                     .cluster = note.cluster,
                     .members = note.members,
                     .founds = note.promise == note.cluster};
+  if (round.restores && options_.place->founds && note.members.size() == 1 && !has_log)
+    KVORUM_RETURN_IF_ERROR(ports_.restore(*options_.place));
   // Whom a repair may ask.
   options_.initial_cluster.clear();
   for (const Reply& reply : round.replies) {

@@ -16,6 +16,8 @@ namespace kvorum::bootstrap {
 /// IdentityNote. founding.h has the rules. One for each process.
 class Joiner {
  public:
+  /// Writes the data and the log of a new cluster's only founder.
+  using Restore = std::function<absl::Status(const Place&)>;
   struct Ports {
     /// The peer URLs that --join stands for now. Any thread; must not wait.
     std::function<std::vector<std::string>()> addresses;
@@ -24,6 +26,7 @@ class Joiner {
     /// See IdentityNote::birthmark.
     std::function<uint64_t(const std::string& directory)> birthmark;
     decltype(Round::find_archived) find_archived = nullptr;
+    Restore restore = nullptr;  ///< null: a new cluster is empty
   };
   /// Borrows what `options` borrows.
   Joiner(Options options, const member::MemberOptions& member, Ports ports);

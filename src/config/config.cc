@@ -336,6 +336,13 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
   Config& config = out->config;
   for (const auto& [flag, value] : settings) Assign(*flag, value, &config);
   const auto given = [&](std::string_view name) { return settings.contains(FindFlag(name)); };
+  if (sources.is_called_etcd) {
+    if (!given("enable-v2") && !config.serve_discovery) config.enable_v2 = false;
+    if (!given("console")) config.console = false;
+    if (!given("leave-for-etcd")) config.leave_for_etcd = config.join.empty();
+  }
+  if (config.tracing && (config.tracing_sampling_rate < 0 || config.tracing_sampling_rate > 1'000'000))
+    return Invalid("--distributed-tracing-sampling-rate must be 0 to 1000000");
   KVORUM_RETURN_IF_ERROR(SettleV2(given("enable-v2"), &config));
   config.console_given = given("console");
   config.peer_urls_given = given("initial-advertise-peer-urls");

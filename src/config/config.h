@@ -54,6 +54,9 @@ struct Config {
 
   // A cluster that runs itself.
   std::vector<std::string> join;
+  std::string restore_from;
+  std::string restore_cluster;
+  std::string restore_to;
   std::string join_secret_file;
   bool join_trust_network = false;
   uint64_t voters = 0;
@@ -94,6 +97,7 @@ struct Config {
   bool pre_vote;
   bool strict_reconfig_check;
   std::string cluster_version_limit;
+  bool leave_for_etcd = false;
   std::vector<std::string> disable_abilities;
   int64_t max_learners;
   std::string auto_compaction_mode;
@@ -139,6 +143,7 @@ struct Config {
 
   // Users and passwords of the v3 API.
   std::string auth_token;
+  std::string root_password_file;
   uint64_t bcrypt_cost;  ///< after Load 4 to 31
   uint64_t auth_token_ttl_seconds;
   std::string auth_limits;  ///< see api_v3::UserLimits
@@ -175,6 +180,11 @@ struct Config {
   Duration compaction_sleep_interval;
   Duration watch_progress_notify_interval;
   Duration downgrade_check_time;
+  bool tracing = false;
+  std::string tracing_address;
+  std::string tracing_service_name;
+  std::string tracing_instance_id;
+  int64_t tracing_sampling_rate = 0;
   uint64_t bootstrap_defrag_threshold_megabytes;
   bool force_new_cluster;
   bool unsafe_no_fsync;
@@ -209,6 +219,7 @@ struct Sources {
   std::function<std::string()> default_host;
   /// Whether a name or address is one of this machine. May be null.
   std::function<bool(const std::string& host)> is_local = nullptr;
+  bool is_called_etcd = false;  ///< the program, which then has the defaults of etcd 3.7
 };
 
 /// Brings command line, environment and file together (docs/reference/flags.md, "Where settings come from"

@@ -139,12 +139,19 @@ FlagSection AutopilotSection() {
               {"join-trust-network", Kind::kBool, "false", "join-trust-network", &Config::join_trust_network,
                "Let every machine join that can reach the peer port."},
               {"voters", Kind::kUint, "3", "voters", &Config::voters,
-               "Number of members that vote, with --join. The others stand by."},
+               "Number of members that vote, with --join (0: 3, 5 or 7, as many as there are). The others "
+               "stand by."},
               {"replace-after", Kind::kDuration, "5m0s", "replace-after", &Config::replace_after,
                "How long a voter has to be dead until a standby takes its place, with --join."},
               {"promote-after", Kind::kDuration, "10s", "promote-after", &Config::promote_after,
                "How long a standby has to keep up until it may vote. Leadership moves by priority after "
                "three times as long."},
+              {"restore-from", Kind::kString, "", "restore-from", &Config::restore_from,
+               "With --join: a new cluster begins with the keys of this archive or snapshot file."},
+              {"restore-cluster", Kind::kString, "", "restore-cluster", &Config::restore_cluster,
+               "ID of the cluster to restore, if the archive has several."},
+              {"restore-to", Kind::kString, "", "restore-to", &Config::restore_to,
+               "The revision or time to restore (empty: the newest)."},
               {"zone", Kind::kString, "", "zone", &Config::zone,
                "Where this member runs. With --join, the voters are spread over the zones."},
               {"leader-priority", Kind::kUint32, "1", "leader-priority", &Config::leader_priority,
@@ -184,6 +191,10 @@ FlagSection ClusteringSection() {
           Choice("cluster-version-limit", "", &Config::cluster_version_limit, "|3.4|3.5|3.6",
                  "Keep the cluster version at or below this release, so that etcd members of that release "
                  "can join or come back."),
+          {"leave-for-etcd", Kind::kBool, "false", "leave-for-etcd", &Config::leave_for_etcd,
+           "At each stop, leave a data directory that etcd starts from, and never raise the cluster version. "
+           "On by "
+           "default if the program is called etcd."},
           {"disable-abilities", Kind::kList, "", "disable-abilities", &Config::disable_abilities,
            "Abilities that this member does not announce, so that the cluster stops using them."},
           {"enable-v2", Kind::kBool, "true", "enable-v2", &Config::enable_v2,
@@ -330,6 +341,9 @@ FlagSection SecuritySection() {
           {"auth-token", Kind::kString, "simple", "auth-token", &Config::auth_token,
            "Type of the tokens that users get: 'simple' or 'jwt,sign-method=…,priv-key=…,pub-key=…,ttl=…' "
            "(empty: no tokens)."},
+          {"root-password-file", Kind::kPath, "", "root-password-file", &Config::root_password_file,
+           "Before serving clients, give the user root the password in this file, and turn authentication "
+           "on."},
           {"bcrypt-cost", Kind::kUint, "10", "bcrypt-cost", &Config::bcrypt_cost,
            "Cost of hashing passwords with bcrypt, from 4 to 31."},
           {"auth-token-ttl", Kind::kUint, "300", "auth-token-ttl", &Config::auth_token_ttl_seconds,
@@ -404,7 +418,6 @@ FlagSection LoggingSection() {
 }
 
 FlagSection FeatureSection() {
-  constexpr std::string_view kTracing = "distributed tracing";
   return {
       "Features",
       {
@@ -432,16 +445,19 @@ FlagSection FeatureSection() {
            "CompactHashCheck."},
           {"downgrade-check-time", Kind::kDuration, "5s", "downgrade-check-time",
            &Config::downgrade_check_time, "Time between checks whether a downgrade has finished."},
-          NotBuilt("enable-distributed-tracing", Kind::kBool, "false", "enable-distributed-tracing",
-                   kTracing),
-          NotBuilt("distributed-tracing-address", Kind::kString, "localhost:4317",
-                   "distributed-tracing-address", kTracing),
-          NotBuilt("distributed-tracing-service-name", Kind::kString, "etcd",
-                   "distributed-tracing-service-name", kTracing),
-          NotBuilt("distributed-tracing-instance-id", Kind::kString, "", "distributed-tracing-instance-id",
-                   kTracing),
-          NotBuilt("distributed-tracing-sampling-rate", Kind::kInt, "0", "distributed-tracing-sampling-rate",
-                   kTracing),
+          {"enable-distributed-tracing", Kind::kBool, "false", "enable-distributed-tracing", &Config::tracing,
+           "Send spans of calls to an OpenTelemetry collector."},
+          {"distributed-tracing-address", Kind::kString, "localhost:4317", "distributed-tracing-address",
+           &Config::tracing_address,
+           "Address of the collector's OTLP port for gRPC; with https://, TLS is used."},
+          {"distributed-tracing-service-name", Kind::kString, "etcd", "distributed-tracing-service-name",
+           &Config::tracing_service_name, "Name of the service in spans. The same on all members."},
+          {"distributed-tracing-instance-id", Kind::kString, "", "distributed-tracing-instance-id",
+           &Config::tracing_instance_id, "Name of this member in spans."},
+          {"distributed-tracing-sampling-rate", Kind::kInt, "0", "distributed-tracing-sampling-rate",
+           &Config::tracing_sampling_rate,
+           "How many of a million calls are traced if the caller has no trace. Otherwise the caller "
+           "decides."},
       }};
 }
 
@@ -546,6 +562,7 @@ const Gates& DefaultGates() {
                                              {"InitialCorruptCheck", false},
                                              {"LeaseCheckpoint", false},
                                              {"LeaseCheckpointPersist", false},
+                                             {"NonBlockingDefrag", true},
                                              {"PriorityRequest", false},
                                              {"SetMemberLocalAddr", false},
                                              {"StopGRPCServiceOnDefrag", false},
@@ -554,8 +571,8 @@ const Gates& DefaultGates() {
 }
 
 std::string_view StageOfGate(std::string_view gate) {
-  const bool beta =
-      gate == "AllBeta" || gate == "FastLeaseKeepAlive" || gate == "TxnModeWriteWithSharedBuffer";
+  const bool beta = gate == "AllBeta" || gate == "FastLeaseKeepAlive" || gate == "NonBlockingDefrag" ||
+                    gate == "TxnModeWriteWithSharedBuffer";
   return beta ? "BETA" : "ALPHA";
 }
 
@@ -564,6 +581,7 @@ std::string_view WhyWithoutEffect(std::string_view gate, bool value) {
       {"FastLeaseKeepAlive", true, "lease renewals wait for earlier writes, as reads do"},
       {"LeaseCheckpoint", false, "leases keep the time they have left when the leader changes"},
       {"LeaseCheckpointPersist", false, "leases keep the time they have left when a member starts again"},
+      {"NonBlockingDefrag", false, "a defragmentation never blocks requests"},
       {"SetMemberLocalAddr", true,
        "the operating system chooses the local address for connections to other members"},
       {"TxnModeWriteWithSharedBuffer", false, "transactions never copy the write buffer"},

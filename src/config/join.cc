@@ -128,17 +128,20 @@ absl::StatusOr<JoinList> ParseJoin(const Config& config) {
 
 absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::string_view flag)> given,
                         Config& config) {
-  if (config.voters == 0 || config.voters > kMaxVoters)
-    return Invalid(fmt::format("--voters must be 1 to {}", kMaxVoters));
+  if (config.voters > kMaxVoters) return Invalid(fmt::format("--voters must be at most {}", kMaxVoters));
+  if (config.restore_from.empty() && !(config.restore_cluster.empty() && config.restore_to.empty()))
+    return Invalid("--restore-cluster and --restore-to need --restore-from");
   if (config.promote_after < kLeastPromoteAfter) return Invalid("--promote-after must be at least 100ms");
   if (given("join") && config.join.empty()) return Invalid("--join names no machine");
   if (config.join.empty()) {
     const Config usual = Defaults();
     const bool needs_join = !config.join_secret_file.empty() || config.join_trust_network ||
-                            config.voters != usual.voters || config.replace_after != usual.replace_after;
-    return needs_join
-               ? Invalid("--voters, --replace-after, --join-secret-file and --join-trust-network need --join")
-               : absl::OkStatus();
+                            !config.restore_from.empty() || config.voters != usual.voters ||
+                            config.replace_after != usual.replace_after;
+    return needs_join ? Invalid(
+                            "--voters, --replace-after, --restore-from, --join-secret-file and "
+                            "--join-trust-network need --join")
+                      : absl::OkStatus();
   }
   if (!config.discovery.empty() || !config.discovery_srv.empty() || !config.discovery_token.empty() ||
       config.proxy != "off")

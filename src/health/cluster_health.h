@@ -66,6 +66,7 @@ struct Profile {
   uint32_t leader_priority = 1;  ///< 0: an arbiter
   bool is_replica = false;
   uint32_t voters = 0;  ///< how many it wants; 0 without --join
+  static constexpr uint32_t kAsManyAsFit = UINT32_MAX;
   bool maintains_space = false;
 };
 

@@ -179,6 +179,7 @@ void Maintenance::UpdateServing() {
 
 void Maintenance::KeepVersion(Done done) {
   const health::ClusterHealth now = health();
+  if (!options_.raises_version && !now.version.empty() && !now.downgrade.enabled) return done();
   const auto change = DecideVersion(now, member_.options().request_timeout());
   if (change.ok() && change->has_value()) return actions_.SetVersion(**change, std::move(done));
   if (!change.ok()) {

@@ -51,6 +51,11 @@ class MembershipPolicy {
       if (one.votes() || one.profile().is_replica || one.profile().voters == 0) continue;
       (TrackOf(one).steady >= now_.options.promote_after ? ready_ : coming_).push_back(&one);
     }
+    if (wanted_ == health::Profile::kAsManyAsFit) {
+      const auto there =
+          std::ranges::count_if(health_.members, [this](const auto& one) { return WhyFailed(one).empty(); });
+      wanted_ = static_cast<size_t>(std::clamp<ptrdiff_t>((there - 1) | 1, 3, 7));
+    }
   }
 
   Decision Decide() const {
@@ -100,7 +105,7 @@ class MembershipPolicy {
       if (is_spare && (is_even || !one->is_well())) return DemoteOrHandOver(*one, "it " + WhyFailed(*one));
     }
     if (voters <= wanted_ || (may_want_more_ && !is_even)) return {};
-    const std::string reason = fmt::format("{} members vote, and --voters is {}", voters, wanted_);
+    const std::string reason = fmt::format("{} members vote, and {} should", voters, wanted_);
     const MemberHealth* worst = nullptr;
     for (const MemberHealth& one : health_.members) {
       if (one.votes() && TrackOf(one).unwell > (worst == nullptr ? std::nullopt : TrackOf(*worst).unwell))
@@ -137,7 +142,7 @@ class MembershipPolicy {
     }
     // An even number of voters survives no more failures than one less, and has more that can fail.
     if (voters < wanted_ && (voters % 2 == 0 || voters + 1 == wanted_ || ready_.size() > 1))
-      return Take(Kind::kPromote, best, fmt::format("{} members vote, and --voters is {}", voters, wanted_));
+      return Take(Kind::kPromote, best, fmt::format("{} members vote, and {} should", voters, wanted_));
     if (voters < wanted_ || voters % 2 == 0 || good_.size() < voters) return {};
     const auto cost = CostOf(good_, nullptr, nullptr);
     for (const MemberHealth* standby : ready_) {

@@ -18,6 +18,8 @@ struct Options {
   /// How often the leader checks whether a downgrade has come to its end.
   std::chrono::nanoseconds downgrade_check_time = std::chrono::seconds(5);
 
+  bool raises_version = true;  ///< of the cluster, when all members are newer
+
   /// How long a voter has to be unwell until a standby takes its place.
   std::chrono::nanoseconds replace_after = std::chrono::minutes(5);
   /// How long a standby has to keep up with the leader until it may vote.

@@ -48,6 +48,10 @@ void ApplyLoop::Stop(absl::AnyInvocable<void()> done) {
 }
 
 void ApplyLoop::Apply(std::vector<raft::Entry> entries, bool idle, absl::AnyInvocable<void()> applied) {
+  if (ports_.stage_times != nullptr && !entries.empty()) {
+    ports_.stage_times->Note(replication::StageTimes::Stage::kCommitted, entries.front().index.value(),
+                             entries.back().index.value(), ports_.clock->Now());
+  }
   if (idle && TryApply(entries, applied)) return;
   ports_.apply_executor->Post([this, entries = std::move(entries), applied = std::move(applied)]() mutable {
     ApplyBatch(entries, applied);
@@ -138,6 +142,7 @@ absl::Status ApplyLoop::ApplyEntry(const raft::Entry& entry) {
   }
   if (request.done == nullptr) return absl::OkStatus();
   apply::Result& result = outcome.result;
+  result.index = entry.index.value();
   result.term = parts_.shared->term.load(std::memory_order_relaxed);
   if (result.v2 != nullptr) {
     result.v2->raft_index =

@@ -109,6 +109,8 @@ class Member {
   virtual Condition condition() const = 0;
   /// The same as in the status, but cheaper.
   virtual uint64_t applied_index() const { return status().applied_index; }
+  /// Likewise.
+  virtual MemberId leader() const { return status().leader; }
   int64_t current_revision() { return reads().current_revision(); }
   virtual const cluster::Cluster& cluster() const = 0;
   virtual std::vector<apply::Alarm> alarms() const = 0;  ///< by member, then type

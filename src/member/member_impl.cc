@@ -151,6 +151,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                                 .random = ports_.random,
                                                                 .logger = ports_.logger,
                                                                 .metrics = metrics_.registry(),
+                                                                .stage_times = ports_.stage_times,
                                                                 .on_fatal = ports_.on_fatal}));
   apply_loop_->Connect(loop_.get());
   proposer_.Connect(loop_.get());

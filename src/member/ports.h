@@ -22,6 +22,7 @@
 #include "mvcc/store.h"
 #include "raft/types.h"
 #include "replication/ports.h"
+#include "replication/stage_times.h"
 #include "snap/snapshotter.h"
 #include "wal/log_storage.h"
 
@@ -148,6 +149,7 @@ struct Ports {
   Random* random = nullptr;    ///< used on the raft executor only
   Logger* logger = nullptr;
   metrics::Registry* metrics = nullptr;
+  replication::StageTimes* stage_times = nullptr;  ///< null without tracing
   /// The log, a snapshot or the database failed: nothing is acknowledged any more and the process has to
   /// stop. Called once, from any thread, without locks; must return at once.
   std::function<void(absl::Status)> on_fatal;

@@ -47,6 +47,7 @@ void LogPipeline::Append(raft::Message&& message) {
         .index = metadata.index, .term = metadata.term, .conf_state = metadata.conf_state};
     last_snapshot_record_ = metadata.index;
   }
+  Note(StageTimes::Stage::kAppended, message.entries);
   ++unwritten_count_;
   unwritten_bytes_ += raft::PayloadSize(message.entries);
   write.entries = message.entries;
@@ -54,9 +55,16 @@ void LogPipeline::Append(raft::Message&& message) {
                     .entries = std::move(message.entries),
                     .responses = std::move(message.responses)};
   write.done = [this, appended = std::move(appended)](const absl::Status& status) mutable {
+    Note(StageTimes::Stage::kDurable, appended.entries);
     if (OnWritten(status)) parts_.inbox->AddAppended(std::move(appended));
   };
   Submit(std::move(write));
+}
+
+void LogPipeline::Note(StageTimes::Stage stage, const std::vector<raft::Entry>& entries) const {
+  if (parts_.stage_times == nullptr || entries.empty()) return;
+  parts_.stage_times->Note(stage, entries.front().index.value(), entries.back().index.value(),
+                           parts_.clock->Now());
 }
 
 void LogPipeline::FlushHardState() {

@@ -13,6 +13,7 @@
 #include "replication/memory_log.h"
 #include "replication/outbox.h"
 #include "replication/ports.h"
+#include "replication/stage_times.h"
 #include "wal/log_storage.h"
 
 namespace kvorum::replication {
@@ -38,6 +39,7 @@ class LogPipeline {
     SnapshotWriter* snapshots = nullptr;
     const Transport* transport = nullptr;  ///< may be null
     const Clock* clock = nullptr;
+    StageTimes* stage_times = nullptr;                    ///< may be null
     std::function<void(const absl::Status&)> on_failure;  ///< on any thread
   };
   LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, const Options& options);
@@ -80,6 +82,7 @@ class LogPipeline {
   void Submit(wal::LogStorage::Write&& write);
   /// On the storage's thread. Returns false if the write failed, and with it the member.
   bool OnWritten(const absl::Status& status);
+  void Note(StageTimes::Stage stage, const std::vector<raft::Entry>& entries) const;
   void Install(Appended&& appended);
   void OnInstalled(std::vector<raft::Message> responses);
   void WriteSnapshotRecord(raft::SnapshotMetadata metadata, absl::AnyInvocable<void(bool saved)> done);

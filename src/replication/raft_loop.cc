@@ -42,6 +42,7 @@ RaftLoop::RaftLoop(std::unique_ptr<Core> core, std::unique_ptr<raft::MemoryStora
             .snapshots = ports.snapshots,
             .transport = ports.transport,
             .clock = &ports.executor->clock(),
+            .stage_times = ports.stage_times,
             .on_failure = [this](const absl::Status& status) { Fail(status); }},
            std::move(log), options),
       proposals_(core_.get(), ports.state_machine, ports.waiters, ports.transport, &ports.executor->clock(),

@@ -41,6 +41,7 @@ class RaftLoop {
     Random* random = nullptr;
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
+    StageTimes* stage_times = nullptr;           ///< may be null
     std::function<void(absl::Status)> on_fatal;  ///< see Fail; may be null
   };
   static absl::StatusOr<std::unique_ptr<RaftLoop>> Create(const Core::Setup& setup,

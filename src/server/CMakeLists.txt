@@ -7,12 +7,13 @@ kvorum_library(server COLD
     listeners.cc
     login.cc
     member_tls.cc
+    root_account.cc
     self_signed_certificate.cc
     server.cc
     settings.cc
     snapshot_files.cc
     system_platform.cc
-  USES base config wal snap backend auth health http grpc member maintenance archive bootstrap peer api_v2 api_v3 api_admin
+  USES base config wal snap backend auth health http grpc tracing apply member maintenance archive bootstrap peer api_v2 api_v3 api_admin
        api_gateway console dns discovery proxy_grpc server_assembly
   TESTS
     listeners_test.cc

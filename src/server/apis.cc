@@ -59,6 +59,7 @@ void Apis::AddGrpc() {
   options.bcrypt_cost = static_cast<int>(config_.bcrypt_cost);
   options.user_limits = parts_.login->user_limits.get();
   options.audit = parts_.login->audit.get();
+  options.tracing = parts_.tracing;
   if (config_.Gate("StopGRPCServiceOnDefrag")) {
     options.on_defragmentation = [this](bool under_way) {
       parts_.assembly->maintenance().SetDefragmenting(under_way);

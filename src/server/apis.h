@@ -29,6 +29,7 @@ class Apis {
     Assembly* assembly = nullptr;
     SystemPlatform* platform = nullptr;
     Login* login = nullptr;
+    api_v3::Tracing* tracing = nullptr;  ///< may be null
     JsonLogger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
     std::vector<std::string> arguments;  ///< the command line, for /debug/vars

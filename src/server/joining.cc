@@ -49,7 +49,8 @@ absl::StatusOr<peer::JoinSecrets> ReadJoinSecrets(const config::Config& config) 
 absl::StatusOr<std::unique_ptr<Joining>> Joining::Open(const config::Config& config,
                                                        const bootstrap::Options& options,
                                                        const member::MemberOptions& member,
-                                                       peer::JoinSecrets secrets) {
+                                                       peer::JoinSecrets secrets,
+                                                       bootstrap::Joiner::Restore restore) {
   KVORUM_ASSIGN_OR_RETURN(config::JoinList list, config::ParseJoin(config));
   KVORUM_ASSIGN_OR_RETURN(
       dns::Resolver resolver,
@@ -63,7 +64,8 @@ absl::StatusOr<std::unique_ptr<Joining>> Joining::Open(const config::Config& con
                                .is_fixed = self.list_.names.empty(),
                                .entropy = &SystemEntropy,
                                .birthmark = &Birthmark,
-                               .find_archived = [&self] { return self.FindArchived(); }});
+                               .find_archived = [&self] { return self.FindArchived(); },
+                               .restore = config.restore_from.empty() ? nullptr : std::move(restore)});
   self.greetings_ =
       peer::NewGreetingHandler(std::move(secrets), [&self, &joiner](const member::Greeting& other) {
         maintenance::Maintenance* const running = self.running_.load();
@@ -105,7 +107,7 @@ void Joining::LookUp() {
 }
 
 absl::StatusOr<std::optional<ClusterId>> Joining::FindArchived() {
-  if (config_.archive.empty()) return std::nullopt;
+  if (config_.archive.empty() || config_.archive == config_.restore_from) return std::nullopt;
   if (SystemClock().Now() < archived_until_) return archived_;
   archived_ = [this]() -> absl::StatusOr<std::optional<ClusterId>> {
     KVORUM_ASSIGN_OR_RETURN(const auto target,

@@ -28,7 +28,8 @@ class Joining {
   static absl::StatusOr<std::unique_ptr<Joining>> Open(const config::Config& config,
                                                        const bootstrap::Options& options,
                                                        const member::MemberOptions& member,
-                                                       peer::JoinSecrets secrets);
+                                                       peer::JoinSecrets secrets,
+                                                       bootstrap::Joiner::Restore restore);
   ~Joining() { lookups_.Stop(); }
 
   bootstrap::Joiner& joiner() { return *joiner_; }

@@ -62,7 +62,16 @@ Server::~Server() { platform_.StopThreads(); }
 
 absl::Status Server::OpenParts() {
   KVORUM_ASSIGN_OR_RETURN(Assembly::Options options, AssemblyOptions(config_));
+  KVORUM_ASSIGN_OR_RETURN(std::string root_password, ReadRootPassword(config_));
   KVORUM_RETURN_IF_ERROR(listeners_.Bind());
+  if (config_.tracing) {
+    tracing_.reset(new api_v3::Tracing{.exporter{{.address = config_.tracing_address,
+                                                  .service_name = config_.tracing_service_name,
+                                                  .instance_id = config_.tracing_instance_id,
+                                                  .sampled_per_million = config_.tracing_sampling_rate},
+                                                 host_.logger,
+                                                 &metrics_}});
+  }
 
   bootstrap::Options bootstrap = BootstrapOptions(config_, host_.logger, &metrics_);
   const std::unique_ptr<member::PeerCalls> first_calls =
@@ -74,7 +83,8 @@ absl::Status Server::OpenParts() {
     waiting_.report = report;
   };
   if (!config_.join.empty()) {
-    KVORUM_ASSIGN_OR_RETURN(joining_, Joining::Open(config_, bootstrap, options.member, secrets_));
+    KVORUM_ASSIGN_OR_RETURN(joining_,
+                            Joining::Open(config_, bootstrap, options.member, secrets_, host_.restore));
   }
   listeners_.StartPeers(joining_.get());
   if (joining_ == nullptr)
@@ -92,12 +102,19 @@ absl::Status Server::OpenParts() {
                       .on_removed = host_.on_removed,
                       .on_serving = [this](bool serving) { apis_->SetServing(serving); },
                       .joiner = joining_ == nullptr ? nullptr : &joining_->joiner(),
-                      .on_unwanted = host_.on_reopen});
+                      .on_unwanted = host_.on_reopen,
+                      .stage_times = tracing_ == nullptr ? nullptr : &tracing_->stage_times});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(bootstrap, std::move(prepared)));
+  if (!root_password.empty()) {
+    root_account_ =
+        std::make_unique<RootAccount>(std::move(root_password), static_cast<int>(config_.bcrypt_cost),
+                                      &member(), platform_.threads(), host_.logger);
+  }
   apis_ = std::make_unique<Apis>(Apis::Parts{.config = &config_,
                                              .assembly = assembly_.get(),
                                              .platform = &platform_,
                                              .login = &login_,
+                                             .tracing = tracing_.get(),
                                              .logger = host_.logger,
                                              .metrics = &metrics_,
                                              .arguments = host_.arguments});
@@ -151,11 +168,14 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
   // A member that nobody reaches may never become ready.
   platform_.threads().maintenance->PostAfter(member().options().request_timeout(),
                                              [this] { WarnOfPeerUrls(); });
-  assembly_->Start([this, ready = std::move(ready)]() mutable {
+  auto serve = [this, ready = std::move(ready)]() mutable {
     WarnOfPeerUrls();
     listeners_.StartClients();
     apis_->Start();
     ready();
+  };
+  assembly_->Start([this, serve = std::move(serve)]() mutable {
+    root_account_ == nullptr ? serve() : root_account_->Ensure(std::move(serve));
   });
 }
 
@@ -174,6 +194,7 @@ void Server::WarnOfPeerUrls() {
 
 void Server::Close() {
   LogClosing("closing etcd server");
+  if (root_account_ != nullptr) root_account_->Stop();
   Await([this](auto done) { assembly_->StopServing(std::move(done)); });
   listeners_.ShutdownClients(kShutdownGrace);
   Await([this](auto done) { assembly_->Stop(std::move(done)); });

@@ -12,6 +12,7 @@
 #include "server/assembly/assembly.h"
 #include "server/listeners.h"
 #include "server/login.h"
+#include "server/root_account.h"
 #include "server/system_platform.h"
 
 namespace kvorum::server {
@@ -23,6 +24,8 @@ struct Host {
   int client_descriptors = 0;          ///< how many the clients' connections may take; 0 means any number
   /// See bootstrap::Options; may be null.
   std::function<absl::StatusOr<std::string>(const std::string& host)> resolve;
+  /// For --restore-from: see bootstrap::Joiner::Ports.
+  std::function<absl::Status(const bootstrap::Place&)> restore;
   /// Open waits for other members before a repair. May be null.
   std::function<void(const std::string& reason)> on_waiting;
   /// Open no longer waits for other members, and is about to write. May be null.
@@ -80,13 +83,15 @@ class Server {
 
   // Each may use those before it.
   metrics::Registry metrics_;
-  std::unique_ptr<Joining> joining_;  // null without --join
+  std::unique_ptr<api_v3::Tracing> tracing_;  // null without tracing
+  std::unique_ptr<Joining> joining_;          // null without --join
   http::LoopGroup loops_;
   http::LoopGroup peer_loops_;  // runs Raft and the connections to members, so no client delays a heartbeat
   Listeners listeners_;
   SystemPlatform platform_;
   std::unique_ptr<Assembly> assembly_;
   Login login_;
+  std::unique_ptr<RootAccount> root_account_;  // null without --root-password-file
   std::unique_ptr<Apis> apis_;
 };
 

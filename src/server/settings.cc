@@ -19,6 +19,11 @@ size_t MaxLearners(const config::Config& config) {
   return static_cast<size_t>(std::max<int64_t>(config.max_learners, 0));
 }
 
+uint32_t VotersOf(const config::Config& config) {
+  if (config.join.empty()) return 0;
+  return config.voters == 0 ? health::Profile::kAsManyAsFit : static_cast<uint32_t>(config.voters);
+}
+
 member::MemberOptions MemberOptions(const config::Config& config) {
   member::MemberOptions options;
   options.name = config.name;
@@ -36,7 +41,7 @@ member::MemberOptions MemberOptions(const config::Config& config) {
                      .zone = config.zone,
                      .leader_priority = static_cast<uint32_t>(config.leader_priority),
                      .is_replica = config.role == "replica",
-                     .voters = config.join.empty() ? 0 : static_cast<uint32_t>(config.voters),
+                     .voters = VotersOf(config),
                      .maintains_space = config.auto_maintenance};
   std::ranges::sort(options.profile.peer_urls);
   options.serves_as_learner = options.profile.is_replica || !config.join.empty();
@@ -64,6 +69,7 @@ maintenance::Options MaintenanceOptions(const config::Config& config) {
   options.replace_after = config.replace_after;
   options.promote_after = config.promote_after;
   options.downgrade_check_time = config.downgrade_check_time;
+  options.raises_version = !config.leave_for_etcd;
   options.initial_corrupt_check = config.Gate("InitialCorruptCheck");
   options.corrupt_check_time = config.corrupt_check_time;
   if (config.Gate("CompactHashCheck")) options.compact_hash_check_time = config.compact_hash_check_time;

@@ -188,6 +188,38 @@ def an_archive_is_a_sign_of_a_cluster():
         logs(member, "which is in the archive")
 
 
+def a_new_cluster_begins_with_a_backup_and_a_password():
+    with Fleet() as fleet, alone() as old:
+        old.run("put", "k", "v")
+        revision = old.members[0].client().put("k", "later")
+        old.run("snapshot", "save", "backup.db")
+        Path(fleet.folder, "password").write_bytes(b"\xef\xbb\xbfopen sesame\r\n")
+
+        def boot(to):
+            for member in fleet.members:
+                member.start(found_by=["--join", fleet.join, "--restore-from", f"{old.folder}/backup.db", "--restore-to", str(to),
+                                       "--root-password-file", f"{fleet.folder}/password", "--bcrypt-cost=4"])
+
+        def as_root(password, *words):
+            return fleet.tool().run("--user", f"root:{password}", *words, status=None)
+
+        boot(revision + 5)
+        founder = wait_until(lambda: next((one for one in fleet.members if not one.alive()), None), "the founder fails")
+        assert founder.wait() == 1 and "--restore-from" in founder.log()
+        for member in fleet.members:
+            member.kill()
+        boot(revision - 1)
+        wait_until(lambda: "can take 1 failure" in as_root("open sesame", "status"), "all have joined")
+        assert as_root("open sesame", "get", "k") == "k\nv\n" and "user name is empty" in fleet.tool().run("get", "k", status=1)
+        assert json.loads(as_root("open sesame", "put", "k", "new", "-w", "json"))["header"]["revision"] > 10**9
+
+        Path(fleet.folder, "password").write_text("another", encoding="ascii")
+        for member in fleet.members:
+            member.kill()
+        boot(revision)
+        wait_until(lambda: as_root("another", "get", "k") == "k\nnew\n", "the password is changed, and nothing is restored")
+
+
 def a_dns_name_needs_an_init():
     with Fleet() as fleet:
         records = [dnsmasq.srv("etcd-server", "kv.test", "m.test", member.listen_port) for member in fleet.members]
@@ -432,6 +464,7 @@ if __name__ == "__main__":
     cluster.run_tests([
         every_machine_is_emptied_in_turn, founding_needs_all_and_no_sign_of_a_cluster, an_archive_is_a_sign_of_a_cluster,
         members_that_are_not_named_call_the_named_one, what_would_split_or_stop_the_cluster_is_refused,
+        a_new_cluster_begins_with_a_backup_and_a_password,
         a_dns_name_needs_an_init, a_dead_voter_is_swapped_when_a_standby_is_ready, all_addresses_change_at_once,
         a_clone_is_refused, only_those_with_the_secret_join, only_those_with_a_certificate_join,
         the_same_command_finds_its_own_address, a_cluster_of_etcd_is_switched, voters_are_spread_and_led_by_priority,

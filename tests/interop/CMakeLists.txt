@@ -69,6 +69,9 @@ elseif(KVORUM_GO)
     kvorum_cluster_tests(etcd_${release}_discovery ${CMAKE_CURRENT_SOURCE_DIR}/etcd_discovery_test.py
                          ETCD ${release} EXCEPT ${except})
   endforeach()
+  add_test(NAME etcd_release.3.8 COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/etcd_release.py 3.8)
+  set_tests_properties(etcd_release.3.8 PROPERTIES TIMEOUT 900 FIXTURES_SETUP etcd_3.8 DEPENDS etcd_release.3.7)
+  kvorum_cluster_tests(etcd_3.8 ${CMAKE_CURRENT_SOURCE_DIR}/next_etcd_test.py ETCD 3.8)
   # What becomes of configuration files.
   set(rows ${CMAKE_SOURCE_DIR}/src/config/testdata/rows.json)
   add_test(NAME etcd_config.files_are_read_alike

@@ -9,6 +9,7 @@ FOLDER = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(FOLDER, "..", "support"))
 import go_client  # pylint: disable=wrong-import-position
 import secure  # pylint: disable=wrong-import-position
+from python_packages import python_with  # pylint: disable=wrong-import-position
 
 import cluster  # pylint: disable=wrong-import-position
 
@@ -64,13 +65,7 @@ def go() -> None:
 
 
 def patroni() -> None:
-    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    environment = os.path.join(cache, "kvorum", re.sub(r"\W+", "-", PATRONI))
-    if not os.path.exists(os.path.join(environment, "bin", "patroni")):
-        subprocess.run([sys.executable, "-m", "venv", environment], check=True)
-        subprocess.run([os.path.join(environment, "bin", "pip"), "install", "--quiet", "--disable-pip-version-check",
-                        PATRONI], check=True)
-    same_on_both([os.path.join(environment, "bin", "python"), "-B", os.path.join(CLIENTS, "users_patroni.py")],
+    same_on_both([python_with(PATRONI), "-B", os.path.join(CLIENTS, "users_patroni.py")],
                  ["the leader: n1 of 123 ['n1']", "which wakes the replica: True"])
 
 

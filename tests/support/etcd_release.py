@@ -12,7 +12,7 @@ import sys
 
 PACKAGES = {"etcd": "go.etcd.io/etcd/server/v3", "etcdctl": "go.etcd.io/etcd/etcdctl/v3",
             "etcdutl": "go.etcd.io/etcd/etcdutl/v3", "benchmark": "go.etcd.io/etcd/v3/tools/benchmark"}
-RELEASES = {"3.5": "v3.5.35", "3.6": "v3.6.16", "3.7": "v3.7.3"}
+RELEASES = {"3.5": "v3.5.35", "3.6": "v3.6.16", "3.7": "v3.7.3", "3.8": "v3.8.0-alpha.0"}
 NEWEST = "3.7"
 
 
@@ -22,7 +22,8 @@ def go_program() -> str | None:
 
 def program(minor: str, name: str = "etcd") -> str:
     """The program's path. Errors: RuntimeError where it can't be built."""
-    return go_built(name, PACKAGES[name], RELEASES[minor])
+    # The preview asks for an earlier release of the module that has its version.
+    return go_built(name, PACKAGES[name], RELEASES[minor], f"go.etcd.io/etcd/api/v3@{RELEASES[minor]}")
 
 
 def go_built(name: str, package: str, release: str, *modules: str) -> str:

@@ -3,6 +3,7 @@ kvorum_library(api_v3
     audit.cc
     auth_service.cc
     call.cc
+    call_trace.cc
     cluster_service.cc
     console_service.cc
     core.cc
@@ -28,7 +29,7 @@ kvorum_library(api_v3
     user_limits.cc
     watch_response.cc
     watch_service.cc
-  USES base config auth backend bbolt lock mvcc lease cluster http grpc apply reads member
+  USES base config auth backend bbolt lock mvcc lease cluster http grpc tracing replication apply reads member
   LIBS kvorum_proto OpenSSL::Crypto
   TESTS
     audit_test.cc

@@ -65,45 +65,46 @@ void AwaitLateResult(const Call& call, apply::RequestId id) {
 }  // namespace
 
 void Call::Reply(int64_t revision, uint64_t term, std::string_view body) {
-  const ResponseHeader& header = core_->header();
+  const ResponseHeader header = core_->header();
   const size_t size = header.Size(revision, term) + body.size();
   call_->Reply(size, [&](char* out) {
     out = header.Put(out, revision, term);
     if (!body.empty()) std::memcpy(out, body.data(), body.size());
   });
-  Measure(true, body, size, 0);
+  Measure(absl::OkStatus(), body, size, 0);
 }
 
 MonotonicTime Call::ReplyInPlace(size_t size, int64_t count, absl::FunctionRef<void(char* out)> fill) {
   call_->Reply(size, fill);
-  return Measure(true, {}, size, count);
+  return Measure(absl::OkStatus(), {}, size, count);
 }
 
 void Call::Reply(grpc::Payload response, int64_t count) {
   const size_t size = response.size();
   call_->Reply(std::move(response));
-  Measure(true, {}, size, count);
+  Measure(absl::OkStatus(), {}, size, count);
 }
 
 void Call::Reply(std::unique_ptr<grpc::MessageSource> response, int64_t count) {
   const size_t size = response->size();
   call_->Reply(std::move(response));
-  Measure(true, {}, size, count);
+  Measure(absl::OkStatus(), {}, size, count);
 }
 
 void Call::Fail(const absl::Status& internal) { FailWith(ToClientError(internal)); }
 
 void Call::FailWith(const absl::Status& status) {
   call_->Fail(status);
-  Measure(false, {}, 0, 0);
-  core_->Audit(call_->info(), call_->request(), status);
+  Measure(status, {}, 0, 0);
 }
 
-MonotonicTime Call::Measure(bool success, std::string_view body, size_t size, int64_t count) {
+MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, size_t size, int64_t count) {
   const MonotonicTime now = SystemClock().Now();
   const auto elapsed = now - start_;
-  if (success) core_->Audit(call_->info(), call_->request(), absl::OkStatus());
-  if (metrics::Histogram* histogram = success ? stats_->succeeded : stats_->failed)
+  core_->Audit(call_->info(), call_->request(), status);
+  if (trace_ != nullptr)
+    core_->options().tracing->exporter.Add(trace_->End(stats_->path, start_, now, status));
+  if (metrics::Histogram* histogram = status.ok() ? stats_->succeeded : stats_->failed)
     histogram->Observe(elapsed);
   const bool slow = elapsed > core_->options().warning_unary_request_duration;
   if (!slow && !core_->logger().Enabled(LogLevel::kDebug)) return now;
@@ -155,6 +156,7 @@ void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, s
   member::Proposal proposal = member.writes().NewProposal(
       {kind, encoded}, caller, deadline,
       [call = std::move(call), then = std::move(then)](apply::Result result) mutable {
+        call.NoteApplied(result.index);
         if (result.overdue) AwaitLateResult(call, *result.overdue);
         http::Loop& loop = call.loop();
         loop.Post([call = std::move(call), then = std::move(then), result = std::move(result)]() mutable {

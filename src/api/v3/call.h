@@ -19,7 +19,9 @@ namespace kvorum::api_v3 {
 class Call {
  public:
   Call(Core* core, MethodStats* stats, std::unique_ptr<grpc::UnaryCall> call)
-      : core_(core), stats_(stats), call_(std::move(call)), start_(SystemClock().Now()) {}
+      : core_(core), stats_(stats), call_(std::move(call)), start_(SystemClock().Now()) {
+    if (const Tracing* const tracing = core->options().tracing) trace_ = tracing->Begin(call_->info());
+  }
 
   Core& core() const { return *core_; }
   member::Member& member() const { return core_->member(); }
@@ -27,7 +29,15 @@ class Call {
   const grpc::CallInfo& info() const { return call_->info(); }
   /// When it came, or when it could go on after the last wait for a read to be confirmed.
   MonotonicTime ready() const { return ready_; }
-  void SetReady(MonotonicTime ready) { ready_ = ready; }
+  /// The read that it has waited for is confirmed.
+  void SetReady(MonotonicTime ready) {
+    if (trace_ != nullptr) trace_->AddStage("confirm", ready_, ready);
+    ready_ = ready;
+  }
+  /// Its write has just been applied as entry `index`. On any thread.
+  void NoteApplied(uint64_t index) {
+    if (trace_ != nullptr) core_->options().tracing->AddWrite(*trace_, ready_, index);
+  }
   MonotonicTime Deadline() const { return core_->Deadline(call_->info(), start_); }
   /// Who asks, as of now. Errors: those of Gate::Identify.
   absl::StatusOr<auth::Identity> Identify() const { return core_->gate().Identify(info()); }
@@ -56,7 +66,7 @@ class Call {
 
  private:
   /// Gives the time that it took as the end.
-  MonotonicTime Measure(bool success, std::string_view response, size_t size, int64_t count);
+  MonotonicTime Measure(const absl::Status& status, std::string_view response, size_t size, int64_t count);
 
   Core* core_;
   MethodStats* stats_;
@@ -64,6 +74,7 @@ class Call {
   http::Loop* loop_ = &call_->loop();
   MonotonicTime start_;
   MonotonicTime ready_ = start_;
+  std::unique_ptr<tracing::Trace> trace_;  // null unless it is sampled
 };
 
 /// False for a request that is no Protocol Buffer: MalformedRequestError.

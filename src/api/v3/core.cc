@@ -234,6 +234,13 @@ void Core::Finished(const grpc::ServerOptions::Finished& finished) {
   const auto code = static_cast<size_t>(finished.code);
   stats->handled[code < MethodStats::kCodes ? code : static_cast<size_t>(absl::StatusCode::kUnknown)]->Add();
   if (stats->handling != nullptr) stats->handling->Observe(finished.duration);
+  // Call has the spans of unary calls.
+  if (Tracing* const tracing = options_.tracing;
+      tracing != nullptr && finished.kind != grpc::MethodKind::kUnary) {
+    const MonotonicTime now = SystemClock().Now();
+    if (const std::unique_ptr<tracing::Trace> trace = tracing->Begin(finished.info))
+      tracing->exporter.Add(trace->End(stats->path, now - finished.duration, now, {finished.code, ""}));
+  }
   if (stats->counts_itself) return;
   stats->received->Add(finished.messages_received);
   stats->sent->Add(finished.messages_sent);

@@ -41,7 +41,7 @@ class Services::Core {
   const ServicesOptions& options() const { return options_; }
   member::Member& member() const { return *options_.member; }
   Logger& logger() const { return *options_.logger; }
-  const ResponseHeader& header() const { return header_; }
+  ResponseHeader header() const { return header_.With(member().leader()); }
   const Gate& gate() const { return gate_; }
   auth::Passwords& passwords() { return passwords_; }
   /// Whether a method is for the caller, and he has not used up what he may ask for. While authentication is

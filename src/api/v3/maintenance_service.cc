@@ -76,7 +76,7 @@ void Defragment(Call call) {
   const auto& tell = call.core().options().on_defragmentation;
   if (tell) tell(true);
   auto answer = AnswerOnLoop<absl::Status>(std::move(call), [](Call answered, const absl::Status&) {
-    answered.Reply(grpc::Payload(), 0);  // without a header
+    answered.Reply(0, answered.member().status().term, "");
   });
   member.database().Defragment([&tell, answer = std::move(answer)](absl::Status status) mutable {
     if (tell) tell(false);
@@ -120,7 +120,7 @@ void MoveLeader(Call call) {
   member.membership().MoveLeader(
       MemberId(request.targetid()), deadline,
       AnswerOnLoop<absl::Status>(std::move(call), [](Call answered, const absl::Status&) {
-        answered.Reply(grpc::Payload(), 0);  // without a header
+        answered.Reply(0, answered.member().status().term, "");
       }));
 }
 

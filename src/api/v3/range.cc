@@ -48,7 +48,7 @@ void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer
     duration.Observe(SystemClock().Now() - call.ready());
     return call.Fail(answer.status());
   }
-  const ResponseHeader& header = call.core().header();
+  const ResponseHeader header = call.core().header();
   std::string tail = EncodeRangeTail(*answer);
   const size_t size = header.Size(answer->revision, term) + answer->records.size() + tail.size();
   if (answer->records.checked() && size <= call.member().options().read_limits.checked_bytes) {

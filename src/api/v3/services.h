@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "api/v3/audit.h"
+#include "api/v3/call_trace.h"
 #include "api/v3/gate.h"
 #include "api/v3/user_limits.h"
 #include "base/log.h"
@@ -30,6 +31,7 @@ struct ServicesOptions {
   int bcrypt_cost = 10;               ///< of new passwords
   AuditLog* audit = nullptr;          ///< borrowed; null: none
   UserLimits* user_limits = nullptr;  ///< borrowed; null: none
+  Tracing* tracing = nullptr;         ///< borrowed; null: none
   /// Where the cluster's log is kept; empty: nowhere.
   std::string archive;
   /// Asks the members how they are (kvorumpb.Console/Members): `done` gets MembersResponse without its

@@ -20,10 +20,12 @@ kvorum_library(cmd_kvorum COLD
     process.cc
     proxy_mode.cc
     restart.cc
+    restore_as_founder.cc
     run_member.cc
     startup_log.cc
     watchdog.cc
   USES base config wal backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
+       archive cmd_cli cmd_kvorumutl
   TESTS
     adopt_service_test.cc
     process_test.cc

@@ -6,6 +6,12 @@
 
 namespace kvorum::cmd {
 
+std::string VersionToLeaveFor(const config::Config& config, const cluster::Cluster& cluster) {
+  if (const cluster::Downgrade downgrade = cluster.downgrade(); downgrade.enabled)
+    return downgrade.target_version;
+  return config.leave_for_etcd ? cluster.version() : "";
+}
+
 void LeaveForEtcd(const config::Config& config, const std::string& target_version, Logger& logger) {
   // The whole database is written: longer than a service manager waits for the end of a process.
   NotifyServiceManager("EXTEND_TIMEOUT_USEC=900000000");
@@ -21,7 +27,10 @@ void LeaveForEtcd(const config::Config& config, const std::string& target_versio
                {"downgrade-target", target_version}, {"error", std::string(left.message())});
     return;
   }
-  KVORUM_LOG(logger, kInfo, "the cluster is being downgraded: etcd can start from this data directory",
+  KVORUM_LOG(logger, kInfo,
+             config.leave_for_etcd
+                 ? "etcd can start from this data directory"
+                 : "the cluster is being downgraded: etcd can start from this data directory",
              {"data-dir", config.data_dir}, {"downgrade-target", target_version});
 }
 

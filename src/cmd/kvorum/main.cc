@@ -63,6 +63,10 @@ int RunMemberOrProxy(const config::Config& config, JsonLogger& logger, std::vect
   return *is_proxy ? RunProxy(config, logger) : RunMember(config, logger, std::move(arguments), restart);
 }
 
+bool IsCalledEtcd(const std::vector<std::string>& arguments) {
+  return !arguments.empty() && (arguments[0] == "etcd" || arguments[0].ends_with("/etcd"));
+}
+
 int Run(const std::vector<std::string>& arguments) {
   if (arguments.size() > 1 && arguments[1] == "adopt") return RunAdoptCommand(arguments);
   if (arguments.size() > 1 && arguments[1] == "gateway") return RunGatewayCommand(arguments);
@@ -88,7 +92,8 @@ int Run(const std::vector<std::string>& arguments) {
   const config::Loaded loaded = config::Load(*command_line, {.environment = Environment(),
                                                              .read_file = ReadConfigFile,
                                                              .default_host = DefaultHost,
-                                                             .is_local = IsLocalHost});
+                                                             .is_local = IsLocalHost,
+                                                             .is_called_etcd = IsCalledEtcd(arguments)});
   absl::StatusOr<std::unique_ptr<JsonLogger>> logger =
       OpenLogger(loaded.status.ok() ? loaded.config : config::Defaults());
   if (!logger.ok()) {

@@ -15,6 +15,7 @@
 #include "cmd/kvorum/leave_for_etcd.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
+#include "cmd/kvorum/restore_as_founder.h"
 #include "cmd/kvorum/startup_log.h"
 #include "cmd/kvorum/watchdog.h"
 #include "health/verdicts.h"
@@ -62,6 +63,7 @@ class MemberProcess {
                   .client_descriptors = FilesForClients(ProcessKind::kMember, config_.io_threads).value_or(0),
                   .resolve = [deadline = SystemClock().Now() + kResolvePatience](
                                  const std::string& host) { return ResolveHostUntil(host, deadline); },
+                  .restore = std::bind_front(&RestoreAsFounder, std::cref(config_), std::ref(logger_)),
                   .on_waiting =
                       [this](const std::string& reason) {
                         has_status_ = true;
@@ -109,13 +111,13 @@ class MemberProcess {
     stop_signal_.store(signal);
     const bool removed = server->removed();
     if (!removed && signal != 0) LogSignal(signal);
-    const cluster::Downgrade downgrade = server->member().cluster().downgrade();
+    const std::string etcd_version = VersionToLeaveFor(config_, server->member().cluster());
     if (signal != 0 && !server->member().condition().stall.Why().empty()) LimitClose();
     server->Close();
     serving_.store(nullptr);
     if (signal == 0) restart_.Now(logger_);
     server.reset();
-    if (!removed && downgrade.enabled) LeaveForEtcd(config_, downgrade.target_version, logger_);
+    if (!removed && !etcd_version.empty()) LeaveForEtcd(config_, etcd_version, logger_);
     logger_.Flush();
     if (removed) return 0;
     DieBySignal(signal);

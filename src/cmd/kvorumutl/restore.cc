@@ -94,9 +94,13 @@ class Restorer {
         layout_(made_.front().layout) {}
 
   absl::Status Run() {
-    for (NewMember& member : made_) KVORUM_RETURN_IF_ERROR(Check(&member));
+    for (NewMember& member : made_) KVORUM_RETURN_IF_ERROR(options_.place ? RemoveData() : Check(&member));
     Log("restoring snapshot");
     const absl::Status status = MakeDirectories();
+    if (!status.ok() && options_.place) {
+      RemoveData().IgnoreError();
+      return status;
+    }
     if (!status.ok()) {
       // So that the command can be given again, with another point or more room.
       for (const NewMember& member : made_) {
@@ -118,6 +122,12 @@ class Restorer {
                  {"data-dir", layout.data_dir}, {"snap-dir", layout.snap_dir},
                  {"backend-dir", layout.backend_dir});
     }
+  }
+
+  /// The log comes last and at once, so there is none.
+  absl::Status RemoveData() {
+    KVORUM_RETURN_IF_ERROR(env_.RemoveTree(layout_.backend_dir));
+    return env_.RemoveTree(layout_.snap_dir);
   }
 
   absl::Status MakeDirectories() {
@@ -168,6 +178,10 @@ class Restorer {
     }
     std::sort(members_.begin(), members_.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
     cluster_id_ = cluster::ClusterIdOf(std::move(ids));
+    if (const std::optional<bootstrap::Place>& place = options_.place) {
+      members_ = {{.id = place->id, .peer_urls = options_.advertise_peer_urls, .name = options_.name}};
+      cluster_id_ = place->cluster;
+    }
     position_ = {.index = members_.size(), .term = kFirstTerm.value()};
     for (const cluster::Member& member : members_) {
       conf_state_.voters.emplace_back(member.id.value());

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "base/env.h"
 #include "base/log.h"
+#include "bootstrap/bootstrap.h"
 #include "cmd/kvorumutl/point.h"
 #include "cmd/kvorumutl/snapshot_file.h"
 
@@ -33,6 +34,8 @@ struct RestoreOptions {
   uint64_t bump_revision = 0;
   /// Everything up to the last revision is compacted, so that watchers and caches begin anew.
   bool mark_compacted = false;
+  /// In place of `initial_cluster`: the cluster that --join has agreed on. The member's notes are kept.
+  std::optional<bootstrap::Place> place{};
 };
 
 /// "a=http://x,a=http://y,b=http://z": the URLs of each name. InvalidArgument where a part has no name.

@@ -90,6 +90,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                       .random = &platform_.raft_random(),
                       .logger = owner_.logger,
                       .metrics = owner_.metrics,
+                      .stage_times = owner_.stage_times,
                       .on_fatal = std::bind_front(&Assembly::OnFatal, this),
                       .on_removed = [this] { OnRemoved(); }};
   const absl::StatusOr<backend::Backend*> backend =

@@ -51,6 +51,7 @@ class Assembly {
     bootstrap::Joiner* joiner = nullptr;               ///< with --join
     /// In place of `on_removed` then, and for a clone: the next start finds out what to do. As `on_damage`.
     std::function<void(bool can_stop)> on_unwanted = nullptr;
+    replication::StageTimes* stage_times = nullptr;  ///< with tracing
   };
 
   /// Borrows the platform, the logger and the metrics.

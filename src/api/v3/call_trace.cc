@@ -1,0 +1,24 @@
+#include "api/v3/call_trace.h"
+
+namespace kvorum::api_v3 {
+
+std::unique_ptr<tracing::Trace> Tracing::Begin(const grpc::CallInfo& info) const {
+  return tracing::Trace::Begin(info.Find("traceparent"), info.Find("tracestate"),
+                               exporter.options().sampled_per_million);
+}
+
+void Tracing::AddWrite(tracing::Trace& trace, MonotonicTime proposed, uint64_t index) const {
+  using enum replication::StageTimes::Stage;
+  const std::optional<MonotonicTime> appended = stage_times.When(kAppended, index);
+  const std::optional<MonotonicTime> committed = stage_times.When(kCommitted, index);
+  if (!appended || !committed) return;
+  const MonotonicTime now = SystemClock().Now();
+  trace.AddAttribute("kvorum.log_index", static_cast<int64_t>(index));
+  trace.AddStage("queue", proposed, *appended);
+  // The disks of the others may have been quicker.
+  trace.AddStage("log", *appended, stage_times.When(kDurable, index).value_or(now));
+  trace.AddStage("replication", *appended, *committed);
+  trace.AddStage("apply", *committed, now);
+}
+
+}  // namespace kvorum::api_v3

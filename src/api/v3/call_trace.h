@@ -1,0 +1,23 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "grpc/server.h"
+#include "replication/stage_times.h"
+#include "tracing/exporter.h"
+
+namespace kvorum::api_v3 {
+
+/// What a server with tracing has. Thread-safe.
+struct Tracing {
+  tracing::Exporter exporter;
+  replication::StageTimes stage_times{};
+
+  /// Null unless the call is sampled.
+  std::unique_ptr<tracing::Trace> Begin(const grpc::CallInfo& info) const;
+  /// Adds the stages of a write that was proposed at `proposed`, and has just been applied as entry `index`.
+  void AddWrite(tracing::Trace& trace, MonotonicTime proposed, uint64_t index) const;
+};
+
+}  // namespace kvorum::api_v3

@@ -1,0 +1,47 @@
+#include "cmd/kvorum/restore_as_founder.h"
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "cmd/cli/time_text.h"
+#include "cmd/kvorumutl/restore.h"
+
+namespace kvorum::cmd {
+namespace {
+
+/// Clients of the old cluster may still run, and must never meet a revision again that they have seen.
+constexpr uint64_t kRevisionBump = 1'000'000'000;
+
+absl::StatusOr<archive::Goal> GoalOf(const std::string& text) {
+  if (text.empty()) return archive::Goal();
+  if (int64_t revision = 0; absl::SimpleAtoi(text, &revision)) return archive::Goal{.revision = revision};
+  KVORUM_ASSIGN_OR_RETURN(const WallTime time, cli::ParseTime(text, SystemClock().WallNow()));
+  return archive::Goal{.unix_seconds = time.time_since_epoch() / std::chrono::seconds(1)};
+}
+
+absl::Status Restore(const config::Config& config, Logger& logger, const bootstrap::Place& place) {
+  const cluster::Member& self = place.members.front();
+  utl::RestoreOptions options{.source = {.place = config.restore_from, .cluster = config.restore_cluster},
+                              .data_dir = config.data_dir,
+                              .wal_dir = config.wal_dir,
+                              .name = self.name,
+                              .advertise_peer_urls = self.peer_urls,
+                              .bump_revision = kRevisionBump,
+                              .mark_compacted = true,
+                              .place = place};
+  const bool is_file =
+      PosixEnv().Exists(config.restore_from) && !PosixEnv().ListDirectory(config.restore_from).ok();
+  if (!is_file) options.source.key_file = config.archive_key_file;
+  KVORUM_ASSIGN_OR_RETURN(options.goal, GoalOf(config.restore_to));
+  return utl::Restore(options, PosixEnv(), logger);
+}
+
+}  // namespace
+
+absl::Status RestoreAsFounder(const config::Config& config, Logger& logger, const bootstrap::Place& place) {
+  const absl::Status status = Restore(config, logger, place);
+  if (status.ok()) return status;
+  return absl::FailedPreconditionError(absl::StrCat("--restore-from: ", status.message()));
+}
+
+}  // namespace kvorum::cmd

@@ -1,0 +1,95 @@
+#include "server/root_account.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "auth/bcrypt.h"
+#include "base/env.h"
+#include "base/utf8.h"
+#include "fmt/format.h"
+#include "proto/rpc.pb.h"
+
+namespace kvorum::server {
+
+absl::StatusOr<std::string> ReadRootPassword(const config::Config& config) {
+  constexpr size_t kMaxPasswordBytes = 72;  // bcrypt reads no more
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  if (config.root_password_file.empty()) return "";
+  const auto invalid = [&config](std::string_view why) {
+    return absl::InvalidArgumentError(
+        fmt::format("--root-password-file {}: {}", config.root_password_file, why));
+  };
+  std::string text;
+  if (const absl::Status read = PosixEnv().ReadRange(config.root_password_file, 0, 4096, &text); !read.ok())
+    return invalid(std::string(read.message()));
+  if (text.starts_with(kByteOrderMark)) text.erase(0, kByteOrderMark.size());
+  text.erase(text.find_last_not_of("\r\n") + 1);
+  if (text.empty() || text.size() > kMaxPasswordBytes) return invalid("a password has 1 to 72 bytes");
+  if (!IsUtf8(text) || text.find_first_of(std::string_view("\0\r\n", 3)) != std::string::npos)
+    return invalid("it must be one line of UTF-8");
+  return text;
+}
+
+void RootAccount::Ensure(absl::AnyInvocable<void()> done) {
+  done_ = std::move(done);
+  Look();
+}
+
+void RootAccount::Look() {
+  if (is_stopped_.load()) return;
+  member_.reads().Confirm(MonotonicTime::max(), [this](const absl::Status& status) {
+    status.ok() ? threads_.background->Post([this] { TakeStep(); }) : Retry(status);
+  });
+}
+
+void RootAccount::Retry(const absl::Status& why) {
+  KVORUM_LOG(logger_, kInfo, "trying again to set up root", {"error", std::string(why.message())});
+  threads_.maintenance->PostAfter(member_.options().heartbeat_interval, [this] { Look(); });
+}
+
+void RootAccount::TakeStep() {
+  const std::optional<Step> step = NextStep();
+  if (!step) {
+    return threads_.maintenance->Post([this] {
+      if (!is_stopped_.load()) done_();
+    });
+  }
+  KVORUM_LOG(logger_, kInfo, "following --root-password-file", {"step", step->what});
+  member_.writes().ProposeOwn(
+      {step->kind, step->request}, member::Leader::kAny,
+      [this](const apply::Result& result) { result.status.ok() ? Look() : Retry(result.status); });
+}
+
+std::optional<RootAccount::Step> RootAccount::NextStep() const {
+  using enum apply::RequestKind;
+  const auth::Store& store = member_.auth();
+  const std::string root(auth::kRoot);
+  const auto with_password = [&](auto request) {
+    request.set_name(root);
+    request.set_hashedpassword(absl::Base64Escape(auth::HashPassword(password_, cost_).value_or("")));
+    return request.SerializeAsString();
+  };
+  const std::optional<auth::User> user = store.FindUser(root);
+  if (!user) return Step{kAuthUserAdd, with_password(etcdserverpb::AuthUserAddRequest()), "adding the user"};
+  if (store.FindRole(root) == nullptr) {
+    etcdserverpb::AuthRoleAddRequest request;
+    request.set_name(root);
+    return Step{kAuthRoleAdd, request.SerializeAsString(), "adding the role"};
+  }
+  if (std::ranges::count(user->roles, root) == 0) {
+    etcdserverpb::AuthUserGrantRoleRequest request;
+    request.set_user(root);
+    request.set_role(root);
+    return Step{kAuthUserGrantRole, request.SerializeAsString(), "granting the role"};
+  }
+  if (user->no_password.value_or(false)) {
+    KVORUM_LOG(logger_, kWarn, "root logs in by certificate alone, and cannot get a password");
+  } else if (!auth::PasswordMatches(password_, user->password)) {
+    return Step{kAuthUserChangePassword, with_password(etcdserverpb::AuthUserChangePasswordRequest()),
+                "changing the password"};
+  }
+  return store.enabled() ? std::nullopt : std::optional(Step{kAuthEnable, "", "turning authentication on"});
+}
+
+}  // namespace kvorum::server

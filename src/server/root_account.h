@@ -1,0 +1,55 @@
+#pragma once
+
+#include <atomic>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "config/config.h"
+#include "member/member.h"
+#include "server/assembly/platform.h"
+
+namespace kvorum::server {
+
+/// Empty without --root-password-file. Errors: InvalidArgument, with the flag and the file.
+absl::StatusOr<std::string> ReadRootPassword(const config::Config& config);
+
+/// Sees to it that root has a password, and that authentication is on. It looks at what is missing before
+/// each step, so several members may do this at once, and any may crash meanwhile.
+class RootAccount {
+ public:
+  /// Borrows the pointers.
+  RootAccount(std::string password, int bcrypt_cost, member::Member* member, Platform::Threads threads,
+              Logger* logger)
+      : password_(std::move(password)),
+        cost_(bcrypt_cost),
+        member_(*member),
+        threads_(threads),
+        logger_(*logger) {}
+
+  /// Tries until it holds. `done` then runs on the maintenance thread, unless Stop was called.
+  void Ensure(absl::AnyInvocable<void()> done);
+  /// Thread-safe.
+  void Stop() { is_stopped_.store(true); }
+
+ private:
+  struct Step {
+    apply::RequestKind kind;
+    std::string request;
+    std::string_view what;
+  };
+  std::optional<Step> NextStep() const;
+  void Look();
+  void TakeStep();
+  void Retry(const absl::Status& why);
+
+  const std::string password_;
+  const int cost_;
+  member::Member& member_;
+  const Platform::Threads threads_;
+  Logger& logger_;
+  absl::AnyInvocable<void()> done_;
+  std::atomic<bool> is_stopped_{false};
+};
+
+}  // namespace kvorum::server
