@@ -36,8 +36,12 @@ install(DIRECTORY include/kvorum DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONE
 configure_package_config_file(cmake/KvorumConfig.cmake.in ${PROJECT_BINARY_DIR}/package/KvorumConfig.cmake
                               INSTALL_DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/Kvorum
                               PATH_VARS CMAKE_INSTALL_INCLUDEDIR CMAKE_INSTALL_LIBDIR)
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/KvorumConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/KvorumConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/package/KvorumConfig.cmake ${PROJECT_BINARY_DIR}/package/KvorumConfigVersion.cmake
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/Kvorum COMPONENT library)
 configure_file(cmake/kvorum-client.pc.in ${PROJECT_BINARY_DIR}/package/kvorum-client.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/package/kvorum-client.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT library)
+
+# For packaging/contents.py.
+file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/package/facts.json CONTENT
+     "{\"version\": \"${PROJECT_VERSION}\", \"processor\": \"${CMAKE_SYSTEM_PROCESSOR}\", \"sysroot\": \"${CMAKE_SYSROOT}\"}\n")

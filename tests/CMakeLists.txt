@@ -1,12 +1,15 @@
-# kvorum_cluster_tests(PREFIX script [SANITIZED] [UNSANITIZED regex] [BOTH regex] [ETCD minor] [NEEDS fixture] [EXCEPT test…]): a Python
-# script over tests/support/cluster.py; each of its tests, the functions without arguments, is known to ctest as
+# kvorum_cluster_tests(PREFIX script [SANITIZED] [UNSANITIZED regex] [BOTH regex] [ETCD minor] [NEEDS fixture…] [EXCEPT test…]
+# [TIMEOUT seconds]): a Python script over tests/support/cluster.py; each of its tests, the functions without arguments, is known to ctest as
 # PREFIX.name. They run with Debian's etcd, or with a release that tests/support/etcd_release.py makes. Those that are not
 # SANITIZED run with the release build alone, for they take minutes and look at what is said, not at how; so do those of a
 # SANITIZED script whose names have what UNSANITIZED says. The others run with sanitizers, and with the release build only
 # where it is tested alone (KVORUM_UNIT_TESTS), or where they ask more of it (BOTH). SKIPS: a test ends with 77
 # where the machine lacks what it needs.
 function(kvorum_cluster_tests prefix script)
-  cmake_parse_arguments(arg "SANITIZED;SKIPS" "ETCD;NEEDS;UNSANITIZED;BOTH" "EXCEPT" ${ARGN})
+  cmake_parse_arguments(arg "SANITIZED;SKIPS" "ETCD;TIMEOUT;UNSANITIZED;BOTH" "EXCEPT;NEEDS" ${ARGN})
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 180)
+  endif()
   if(KVORUM_SANITIZE AND NOT arg_SANITIZED)
     return()
   endif()
@@ -29,13 +32,13 @@ function(kvorum_cluster_tests prefix script)
       continue()
     endif()
     add_test(NAME ${prefix}.${name} COMMAND python3 -B ${script} ${name})
-    set_tests_properties(${prefix}.${name} PROPERTIES TIMEOUT 180
+    set_tests_properties(${prefix}.${name} PROPERTIES TIMEOUT ${arg_TIMEOUT}
                          ENVIRONMENT "KVORUM_PROGRAM=$<TARGET_FILE:kvorum>;KVORUM_TEST_ETCD_RELEASE=${arg_ETCD};KVORUM_SANITIZED=${KVORUM_SANITIZE}")
     if(arg_SKIPS)
       set_tests_properties(${prefix}.${name} PROPERTIES SKIP_RETURN_CODE 77)
     endif()
     if(arg_NEEDS)
-      set_tests_properties(${prefix}.${name} PROPERTIES FIXTURES_REQUIRED ${arg_NEEDS})
+      set_tests_properties(${prefix}.${name} PROPERTIES FIXTURES_REQUIRED "${arg_NEEDS}")
     endif()
     if(arg_ETCD)
       set_tests_properties(${prefix}.${name} PROPERTIES FIXTURES_REQUIRED etcd_${arg_ETCD})

@@ -101,6 +101,7 @@ foreach(page ${pages})
   endif()
 endforeach()
 
+kvorum_cluster_tests(tracing ${CMAKE_CURRENT_SOURCE_DIR}/tracing_test.py)
 kvorum_cluster_tests(monitoring ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py)
 
 # Programs of others on the installed library.
@@ -111,9 +112,17 @@ kvorum_cluster_tests(install ${CMAKE_CURRENT_SOURCE_DIR}/install_test.py)
 if(NOT KVORUM_SANITIZE)
   foreach(test commands_of_the_page commands_of_the_way_from_etcd a_cluster_is_replaced_in_place_and_back
           a_cluster_is_upgraded_without_an_error nothing_is_lost_by_an_upgrade systemd_ends_a_process_that_hangs
-          a_container_serves_and_is_healthy)
+          a_container_serves_and_is_healthy a_release_has_checksums_and_bills_of_materials)
     set_tests_properties(install.${test} PROPERTIES SKIP_RETURN_CODE 77 FIXTURES_REQUIRED bare_system)
   endforeach()
   set_tests_properties(install.packages_and_a_bare_system_are_made PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600
                        FIXTURES_SETUP bare_system)
+endif()
+
+# Under Kubernetes and on it, with its own programs.
+kvorum_cluster_tests(kubeadm ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm_test.py SKIPS NEEDS "bare_system;kubernetes" TIMEOUT 600)
+kvorum_cluster_tests(helm ${CMAKE_CURRENT_SOURCE_DIR}/helm_test.py SKIPS NEEDS "bare_system;kubernetes" TIMEOUT 600)
+if(NOT KVORUM_SANITIZE)
+  add_test(NAME kubernetes.programs_are_installed COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kubernetes.py)
+  set_tests_properties(kubernetes.programs_are_installed PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1200 FIXTURES_SETUP kubernetes)
 endif()

@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import fcntl
+import glob
 import hashlib
+import json
 import os
 import re
 import shutil
@@ -46,26 +48,22 @@ def newer(package: str, folder: str) -> None:
 
 
 def packages() -> str:
-    """A folder with the packages of this build, and in newer/ the server's with a higher version; made once."""
+    """A folder with the files of a release of this build, and in newer/ the server's with a higher version; made once."""
     parts = [os.path.join(BUILD, "bin", name) for name in ("kvorum", "kvorumctl", "kvorumutl")]
-    parts += [os.path.join(ROOT, "scripts", name) for name in ("package", "tarball")]
+    parts += [os.path.join(ROOT, "scripts", name) for name in ("package", "tarball", "image", "release")]
     parts += [os.path.join(folder, name) for folder, _, names in os.walk(os.path.join(ROOT, "packaging")) for name in names]
     state = hashlib.sha256(repr([(part, os.stat(part).st_mtime_ns) for part in sorted(parts)]).encode()).hexdigest()
     folder = os.path.join(BUILD, "tested-packages")
-    os.makedirs(folder, exist_ok=True)
-    with open(os.path.join(folder, "state"), "a+", encoding="ascii") as file:
+    with open(folder + ".state", "a+", encoding="ascii") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         file.seek(0)
         if file.read() == state:
             return folder
-        for name in os.listdir(folder):
-            if name.endswith(".deb"):
-                os.remove(os.path.join(folder, name))
-        run(os.path.join(ROOT, "scripts", "tarball"), "--as-built", "--output", folder, GZIP="-1")
-        output = run(os.path.join(ROOT, "scripts", "package"), "--as-built", "--output", folder,
-                     DPKG_DEB_COMPRESSOR_TYPE="none")
-        os.makedirs(os.path.join(folder, "newer"), exist_ok=True)
-        newer(output.split()[0], os.path.join(folder, "newer"))
+        shutil.rmtree(folder, ignore_errors=True)
+        run(os.path.join(ROOT, "scripts", "release"), "--as-built", "--arch", "amd64", "--output", folder, GZIP="-1",
+            DPKG_DEB_COMPRESSOR_TYPE="none")
+        os.makedirs(os.path.join(folder, "newer"))
+        newer(*glob.glob(os.path.join(folder, "kvorum_*.deb")), os.path.join(folder, "newer"))
         file.truncate(0)
         file.write(state)
     return folder
@@ -312,6 +310,18 @@ run kvorumctl put greeting hello
     assert output.endswith("OK\n"), output
 
 
+def a_release_has_checksums_and_bills_of_materials() -> None:
+    folder = packages()
+    checked = run("env", "--chdir", folder, "sha256sum", "--check", "SHA256SUMS")
+    assert sorted(re.findall("(.*): OK", checked)) == sorted(set(os.listdir(folder)) - {"SHA256SUMS", "newer"})
+    bills = [run("sh", "-c", f"cd {folder}; {command} --wildcards '*/sbom.cdx.json'") for command in (
+        "dpkg-deb --fsys-tarfile kvorum_*.deb | tar -xO", "dpkg-deb --fsys-tarfile libkvorum-dev_*.deb | tar -xO",
+        "tar -xzOf kvorum-*.tar.gz")]
+    installed = run("dpkg-query", "--show", "--showformat=${Version}", "libssl3:amd64")
+    for bill in bills:
+        assert {one["name"]: one["version"] for one in json.loads(bill)["components"]}["libssl3"] == installed
+
+
 def packages_and_a_bare_system_are_made() -> None:
     """The others wait for this one."""
     bare_system()
@@ -321,4 +331,5 @@ if __name__ == "__main__":
     cluster.run_tests([packages_and_a_bare_system_are_made, commands_of_the_page, commands_of_the_way_from_etcd,
                        a_cluster_is_replaced_in_place_and_back, nothing_is_lost_by_an_upgrade,
                        a_cluster_is_upgraded_without_an_error,
-                       systemd_ends_a_process_that_hangs, a_container_serves_and_is_healthy])
+                       systemd_ends_a_process_that_hangs, a_container_serves_and_is_healthy,
+                       a_release_has_checksums_and_bills_of_materials])

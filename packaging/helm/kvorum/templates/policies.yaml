@@ -1,0 +1,51 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "kvorum.name" . }}
+  labels: {{ include "kvorum.selector" . }}
+  annotations: {{ toJson .Values.serviceAccount.annotations }}
+automountServiceAccountToken: false
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "kvorum.name" . }}
+  labels: {{ include "kvorum.selector" . }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ include "kvorum.selector" . }}
+{{- if .Values.networkPolicy.enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "kvorum.name" . }}
+  labels: {{ include "kvorum.selector" . }}
+spec:
+  podSelector:
+    matchLabels: {{ include "kvorum.selector" . }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 2379}, {port: 2380}]
+      from:
+        - podSelector:
+            matchLabels: {{ include "kvorum.selector" . }}
+    - ports: [{port: 2379}]
+      from: {{ toJson .Values.networkPolicy.clients }}
+    - ports: [{port: 2381}]
+      from: {{ toJson .Values.networkPolicy.monitoring }}
+{{- end }}
+{{- if .Values.monitoring.podMonitor }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ include "kvorum.name" . }}
+  labels: {{ merge (include "kvorum.selector" . | fromYaml) .Values.monitoring.labels | toJson }}
+spec:
+  selector:
+    matchLabels: {{ include "kvorum.selector" . }}
+  podMetricsEndpoints:
+    - port: metrics
+{{- end }}

@@ -1,0 +1,23 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "kvorum.name" . }}
+  labels: {{ include "kvorum.selector" . }}
+spec:
+  selector: {{ include "kvorum.selector" . }}
+  ports:
+    - {name: client, port: 2379, targetPort: client}
+---
+# Members have to find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "kvorum.name" . }}-members
+  labels: {{ include "kvorum.selector" . }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ include "kvorum.selector" . }}
+  ports:
+    - {name: client, port: 2379, targetPort: client}
+    - {name: peer, port: 2380, targetPort: peer}
