@@ -87,6 +87,7 @@ absl::Status Join(const Round& round, const Greeting& holder, IdentityNote& note
   const Greeting* const witness = WhoSays(round, cluster, Standing::kMember);
   if (!is_founder && witness != nullptr) {
     note.promise = {};
+    note.owes_restore = false;
     note.members = witness->members;
   } else if (!is_founder) {
     const Greeting* const leader = LeaderOf(round, cluster);
@@ -161,8 +162,9 @@ absl::Status CheckNoEarlierCluster(const Round& round, const Machines& machines,
                 std::string(archived.status().message()));
   if (!archived->has_value()) return absl::OkStatus();
   return Wait(
-      "for cluster {:x}, which is in the archive. To bring it back, stop this member, empty its data "
-      "directory and run `kvorumutl restore`. To found a new one, name another --archive",
+      "for cluster {:x}, which is in the archive. To bring it back, start all machines with --restore-from "
+      "and "
+      "the same place. To found a new one, name another --archive",
       (*archived)->value());
 }
 
@@ -193,6 +195,7 @@ absl::Status Found(const Round& round, IdentityNote& note) {
     if (!round.has_listened) return Wait("a moment for members of an earlier cluster to call");
     note.promise = cluster;
     note.members = std::move(voters);
+    note.owes_restore = round.restores;
   }
   for (const auto& [id, one] : machines) {
     if (id != note.id && one->promise != cluster)

@@ -118,11 +118,14 @@ class Importer {
     const AppliedPosition own = backend_.applied();
     if (own.index == 0 || own.index < of_etcd.position.index) return false;
     if (log_.GetTerm(Index(own.index)).value_or(raft::Term(0)).value() != own.term) return false;
+    if (own.index > of_etcd.position.index) return true;
+    // Of such a file, an import may have got as far as the database, and not to the members.
+    if (!of_etcd.view->Get(Bucket::kMeta, kStorageVersionKey).value_or(std::nullopt)) return false;
     // Migrate lowers it in its copy alone.
     const auto version = [](backend::ReadView& view) {
       return std::string(view.Get(Bucket::kCluster, "clusterVersion").value_or(std::nullopt).value_or(""));
     };
-    return own.index > of_etcd.position.index || version(*of_etcd.view) == version(*backend_.NewReadView());
+    return version(*of_etcd.view) == version(*backend_.NewReadView());
   }
 
   /// The log must be of the same past as the database.

@@ -75,8 +75,7 @@ absl::Status Joiner::FindPlace(bool has_waited) {
                     .cluster = note.cluster,
                     .members = note.members,
                     .founds = note.promise == note.cluster};
-  if (round.restores && options_.place->founds && note.members.size() == 1 && !has_log)
-    KVORUM_RETURN_IF_ERROR(ports_.restore(*options_.place));
+  if (note.owes_restore) KVORUM_RETURN_IF_ERROR(FinishRestore(note));
   // Whom a repair may ask.
   options_.initial_cluster.clear();
   for (const Reply& reply : round.replies) {
@@ -84,6 +83,18 @@ absl::Status Joiner::FindPlace(bool has_waited) {
       options_.initial_cluster[reply.url] = {reply.url};
   }
   return absl::OkStatus();
+}
+
+absl::Status Joiner::FinishRestore(IdentityNote& note) {
+  if (ports_.restore == nullptr) {
+    return absl::FailedPreconditionError(
+        "this cluster was to begin with a backup, which is not restored yet: give --restore-from again. For "
+        "an empty "
+        "cluster, empty the data directories of all machines");
+  }
+  KVORUM_RETURN_IF_ERROR(ports_.restore(*options_.place));
+  note.owes_restore = false;
+  return Save(note);
 }
 
 absl::StatusOr<IdentityNote> Joiner::ReadIdentity(bool has_log) {

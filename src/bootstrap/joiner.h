@@ -51,6 +51,7 @@ class Joiner {
  private:
   absl::Status FindPlace(bool has_waited);
   /// Begins a new one where needed.
+  absl::Status FinishRestore(IdentityNote& note);
   absl::StatusOr<IdentityNote> ReadIdentity(bool has_log);
   absl::Status Save(const IdentityNote& note);
   member::Greeting Publish(const IdentityNote& note, bool is_known_elsewhere);

@@ -16,7 +16,16 @@ constexpr const char* kRepairName = "/repair";
 constexpr const char* kOriginName = "/origin";
 
 enum FileField : uint8_t { kChecksum = 1, kData };
-enum IdentityField : uint8_t { kOwnStage = 1, kOwnId, kOwnCluster, kOwnUrl, kBirthmark, kPromise, kMember };
+enum IdentityField : uint8_t {
+  kOwnStage = 1,
+  kOwnId,
+  kOwnCluster,
+  kOwnUrl,
+  kBirthmark,
+  kPromise,
+  kMember,
+  kOwesRestore
+};
 enum PeersField : uint8_t { kPeersCluster = 1, kPeersId, kPeer };
 enum PeerField : uint8_t { kPeerId = 1, kUrl, kVotes, kMark, kRepairs };
 enum RepairField : uint8_t {
@@ -74,6 +83,7 @@ std::string EncodeNote(const IdentityNote& note) {
   wire::AppendUint(data, kPromise, note.promise.value());
   for (const cluster::Member& member : note.members)
     wire::AppendBytes(data, kMember, cluster::ToJson(member));
+  if (note.owes_restore) wire::AppendUint(data, kOwesRestore, 1);
   return Seal(data);
 }
 
@@ -90,6 +100,7 @@ std::optional<IdentityNote> DecodeIdentityNote(std::string_view content) {
     if (field.number == kOwnUrl) note.peer_urls.emplace_back(field.bytes);
     if (field.number == kBirthmark) note.birthmark = field.varint;
     if (field.number == kPromise) note.promise = ClusterId(field.varint);
+    if (field.number == kOwesRestore) note.owes_restore = field.varint != 0;
     if (field.number != kMember) return;
     note.members.push_back(cluster::MemberFromJson(field.bytes).value_or(cluster::Member()));
     is_sound = is_sound && note.members.back().id != MemberId(0);

@@ -76,6 +76,7 @@ struct IdentityNote {
 
   ClusterId promise{};                     ///< the cluster that it has agreed to found, or has founded
   std::vector<cluster::Member> members{};  ///< the first voters of that, or those that it has joined
+  bool owes_restore = false;               ///< that cluster begins with a backup, which is not in place yet
   bool operator==(const IdentityNote&) const = default;
 };
 

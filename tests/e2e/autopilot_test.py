@@ -208,10 +208,12 @@ def a_new_cluster_begins_with_a_backup_and_a_password():
         assert founder.wait() == 1 and "--restore-from" in founder.log()
         for member in fleet.members:
             member.kill()
+        founder.start(found_by=["--join", fleet.join])
+        assert founder.wait() == 1 and "is not restored yet" in founder.log()
         boot(revision - 1)
         wait_until(lambda: "can take 1 failure" in as_root("open sesame", "status"), "all have joined")
         assert as_root("open sesame", "get", "k") == "k\nv\n" and "user name is empty" in fleet.tool().run("get", "k", status=1)
-        assert json.loads(as_root("open sesame", "put", "k", "new", "-w", "json"))["header"]["revision"] > 10**9
+        assert json.loads(as_root("open sesame", "put", "k", "new", "-w", "json"))["header"]["revision"] > 10**12
 
         Path(fleet.folder, "password").write_text("another", encoding="ascii")
         for member in fleet.members:
@@ -430,7 +432,7 @@ def history_never_fills_the_quota():
 
         live = []
         wait_until(is_full, "live data fills it")
-        assert (len(live) + 30) * 50_000 > QUOTA * 0.99
+        assert (len(live) + 30) * (50 << 10) > QUOTA * 0.99  # rounded up to 2 KB
         fleet.says("live data takes")
         assert metric(fleet.leader(), "kvorum_live_data_bytes") >= QUOTA
         fleet.says("writes are refused")

@@ -2,6 +2,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "base/status.h"
 #include "cmd/cli/time_text.h"
 #include "cmd/kvorumutl/restore.h"
@@ -11,6 +12,13 @@ namespace {
 
 /// Clients of the old cluster may still run, and must never meet a revision again that they have seen.
 constexpr uint64_t kRevisionBump = 1'000'000'000;
+
+/// Grows faster than the revision of a cluster, so a second restore of one backup begins above all that
+/// followed the first. It stays below 10^14 for decades, from where Lua prints numbers with an exponent.
+int64_t RevisionOfNow() {
+  constexpr std::chrono::sys_days kEpoch = std::chrono::year(2026) / 1 / 1;
+  return (SystemClock().WallNow() - kEpoch) / std::chrono::microseconds(10);
+}
 
 absl::StatusOr<archive::Goal> GoalOf(const std::string& text) {
   if (text.empty()) return archive::Goal();
@@ -27,6 +35,7 @@ absl::Status Restore(const config::Config& config, Logger& logger, const bootstr
                               .name = self.name,
                               .advertise_peer_urls = self.peer_urls,
                               .bump_revision = kRevisionBump,
+                              .bump_to = RevisionOfNow(),
                               .mark_compacted = true,
                               .place = place};
   const bool is_file =
@@ -41,7 +50,8 @@ absl::Status Restore(const config::Config& config, Logger& logger, const bootstr
 absl::Status RestoreAsFounder(const config::Config& config, Logger& logger, const bootstrap::Place& place) {
   const absl::Status status = Restore(config, logger, place);
   if (status.ok()) return status;
-  return absl::FailedPreconditionError(absl::StrCat("--restore-from: ", status.message()));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "--restore-from: ", absl::StrReplaceAll(status.message(), {{" --cluster ", " --restore-cluster "}})));
 }
 
 }  // namespace kvorum::cmd

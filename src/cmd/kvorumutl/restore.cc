@@ -124,8 +124,8 @@ class Restorer {
     }
   }
 
-  /// The log comes last and at once, so there is none.
   absl::Status RemoveData() {
+    KVORUM_RETURN_IF_ERROR(env_.RemoveTree(layout_.wal_dir));
     KVORUM_RETURN_IF_ERROR(env_.RemoveTree(layout_.backend_dir));
     return env_.RemoveTree(layout_.snap_dir);
   }
@@ -291,10 +291,12 @@ class Restorer {
     for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
     database.Put(Bucket::kMeta, "confState", Bytes::Copy(cluster::ToJson(conf_state_)));
     if (options_.bump_revision > 0) {
+      const int64_t bumped = revision < options_.bump_to
+                                 ? options_.bump_to
+                                 : revision + static_cast<int64_t>(options_.bump_revision);
       KVORUM_LOG(logger_, kInfo, "bumping latest revision", {"latest-revision", revision},
-                 {"bump-amount", options_.bump_revision},
-                 {"new-latest-revision", revision + static_cast<int64_t>(options_.bump_revision)});
-      revision += static_cast<int64_t>(options_.bump_revision);
+                 {"bump-amount", bumped - revision}, {"new-latest-revision", bumped});
+      revision = bumped;
       database.Put(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), Bytes::Copy(""));
     }
     if (options_.mark_compacted) {

@@ -32,6 +32,7 @@ struct RestoreOptions {
   SumCheck sum_check = SumCheck::kRequired;
   /// How far the revision goes beyond the snapshot's, so that none that clients have seen comes again.
   uint64_t bump_revision = 0;
+  int64_t bump_to = 0;  ///< a revision below this one goes here instead
   /// Everything up to the last revision is compacted, so that watchers and caches begin anew.
   bool mark_compacted = false;
   /// In place of `initial_cluster`: the cluster that --join has agreed on. The member's notes are kept.
