@@ -12,6 +12,7 @@ kvorum_library(member
     member_versions.cc
     metrics.cc
     observation.cc
+    old_password.cc
     peer_gate.cc
     pending_requests.cc
     proposer.cc

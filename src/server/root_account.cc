@@ -8,6 +8,7 @@
 #include "base/env.h"
 #include "base/utf8.h"
 #include "fmt/format.h"
+#include "member/old_password.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::server {
@@ -67,6 +68,7 @@ std::optional<RootAccount::Step> RootAccount::NextStep() const {
   const std::string root(auth::kRoot);
   const auto with_password = [&](auto request) {
     request.set_name(root);
+    request.set_password(member::PasswordForEtcd34(member_.cluster().version(), &password_));
     request.set_hashedpassword(absl::Base64Escape(auth::HashPassword(password_, cost_).value_or("")));
     return request.SerializeAsString();
   };

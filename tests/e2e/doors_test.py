@@ -291,6 +291,19 @@ def no_way_of_setting_a_password_opens_the_account():
                 assert "authentication failed" in refusal(member, "auth/authenticate", {"name": name, "password": password})
 
 
+def etcd_3_4_lets_nobody_in_without_the_password():
+    with cluster.Cluster(["etcd", "kvorum"], flags=CHEAP) as members:
+        old, member = members.start().members
+        cluster.wait_until(lambda: '"cluster-version":"3.4"' in old.log(), "the version is agreed on")
+        member.client().get("k")
+        call(member, "auth/user/add", {"name": "hashed", "hashedPassword": NEW_HASH})
+        secure(member)
+        cluster.wait_until(lambda: "enabled authentication" in old.log(), "etcd has it")
+        for name in ("root", "hashed"):
+            assert "authentication failed" in refusal(old, "auth/authenticate", {"name": name, "password": ""})
+        assert login(old, "root") and login(member, "root") and login(member, "hashed", "new")
+
+
 def check_that_tokens_end(members):
     """One member sees the change in the log, the other gets it with a snapshot."""
     members.start()
@@ -379,6 +392,7 @@ def a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out():
 if __name__ == "__main__":
     cluster.run_tests([every_route_lets_in_whom_its_row_says, only_the_root_of_v3_changes_members_through_v2,
                        a_follower_promotes_for_root, what_is_left_open_is_named,
-                       no_way_of_setting_a_password_opens_the_account, a_changed_password_ends_simple_tokens,
+                       no_way_of_setting_a_password_opens_the_account, etcd_3_4_lets_nobody_in_without_the_password,
+                       a_changed_password_ends_simple_tokens,
                        a_changed_password_ends_signed_tokens, a_lowered_permission_is_lowered,
                        a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out])

@@ -14,6 +14,7 @@
 #include "auth/errors.h"
 #include "base/check.h"
 #include "base/wire.h"
+#include "member/old_password.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::api_v3 {
@@ -64,7 +65,7 @@ absl::Status CheckGivenHash(const std::string& encoded, int own_cost) {
 /// Proposes a request with the hash that it has. None: nobody can log in by password.
 template <typename Request>
 void ProposeWithHash(Call call, RequestKind kind, Request request) {
-  request.clear_password();
+  request.set_password(member::PasswordForEtcd34(call.member().cluster().version(), nullptr));
   if (!request.hashedpassword().empty()) {
     const absl::Status usable = CheckGivenHash(request.hashedpassword(), call.core().options().bcrypt_cost);
     if (!usable.ok()) return call.FailWith(usable);
@@ -76,7 +77,7 @@ void ProposeWithHash(Call call, RequestKind kind, Request request) {
   Propose(std::move(call), kind, request.SerializeAsString());
 }
 
-/// Proposes a request with the hash of its password: the log never gets the password itself.
+/// Proposes a request with the hash of its password: the log gets the password itself only for etcd 3.4.
 template <typename Request>
 void HashAndPropose(Call call, RequestKind kind, Request request) {
   if (request.password().size() > kMaxPasswordBytes) {
@@ -88,13 +89,15 @@ void HashAndPropose(Call call, RequestKind kind, Request request) {
   };
   auto hashing = std::make_shared<Hashing>(Hashing{std::move(call), std::move(request)});
   const bool taken = hashing->call.core().passwords().Hash(
-      std::exchange(*hashing->request.mutable_password(), {}), hashing->call.loop(),
+      hashing->request.password(), hashing->call.loop(),
       [hashing, kind](const std::optional<std::string>& hash) {
         if (!hash) {
           return hashing->call.FailWith(
               absl::InvalidArgumentError("etcdserver: a password cannot contain NUL"));
         }
         hashing->request.set_hashedpassword(absl::Base64Escape(*hash));
+        hashing->request.set_password(member::PasswordForEtcd34(hashing->call.member().cluster().version(),
+                                                                &hashing->request.password()));
         Propose(std::move(hashing->call), kind, hashing->request.SerializeAsString());
       });
   if (!taken) hashing->call.FailWith(BusyError());
