@@ -120,9 +120,10 @@ def a_lost_cluster_is_restored_by_a_value():
 
 def values_are_checked():
     template = [program("helm"), "template", "x", chart()]
-    for value in ("members=2", "member=3", "archive.url=/archive/a", "archive.url=bucket", "quota=2Gi"):
+    for value in ("members=2", "member=3", "archive.url=/archive/a", "archive.url=bucket", "quota=2Gi", "quota=20GiB",
+                  "storage.size=10GB", "archive.url=s3://", "restore.to=5"):
         assert run(*template, f"--set={value}", check=False) is None, value
-    text = run(*template, "--set=monitoring.podMonitor=true,tls.existingSecret=own,auth.existingSecret=own,restore.from=s3://b",
+    text = run(*template, "--set=enabled=true,monitoring.podMonitor=true,tls.existingSecret=own,auth.existingSecret=own,restore.from=s3://b",
                "--set-json=restore.to=12345678")
     assert "kind: PodMonitor" in text and "kind: Secret" not in text and "--restore-to=12345678" in text
 

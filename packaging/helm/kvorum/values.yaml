@@ -19,7 +19,7 @@ tls:
 
 auth:
   enabled: true
-  # A secret with the password of root in its key `password`. Empty: the chart makes one.
+  # A secret with the password of root in its key `password`, without a line end. Empty: the chart makes one.
   existingSecret: ""
 
 archive:

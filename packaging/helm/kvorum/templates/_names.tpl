@@ -15,3 +15,8 @@
 {{- define "kvorum.selector" -}}
 {app.kubernetes.io/name: kvorum, app.kubernetes.io/instance: {{ .Release.Name | quote }}}
 {{- end }}
+
+{{/* About how many bytes a size such as 10Gi or 2GB has. */}}
+{{- define "kvorum.bytes" -}}
+{{ mulf (regexFind "[0-9.]+" .) (dig (regexFind "[kKMGT]" . | upper) 1 (dict "K" 1e3 "M" 1e6 "G" 1e9 "T" 1e12)) }}
+{{- end }}

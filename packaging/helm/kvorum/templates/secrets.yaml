@@ -1,10 +1,11 @@
-{{- /* What was made once is kept at an upgrade. */}}
+{{- /* What was made once is kept, like the volumes: clients go on using it after an upgrade or a restore. */}}
 {{- $name := include "kvorum.name" . }}
 {{- if not .Values.tls.existingSecret }}
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "kvorum.tlsSecret" . }}
+  annotations: {helm.sh/resource-policy: keep}
   labels: {{ include "kvorum.selector" . }}
 type: kubernetes.io/tls
 data:
@@ -28,6 +29,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "kvorum.rootSecret" . }}
+  annotations: {helm.sh/resource-policy: keep}
   labels: {{ include "kvorum.selector" . }}
 data:
   {{- $old := lookup "v1" "Secret" .Release.Namespace (include "kvorum.rootSecret" .) }}

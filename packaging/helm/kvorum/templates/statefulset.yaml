@@ -7,6 +7,15 @@
 {{- if le (mul $members 2) $before }}
   {{- fail (printf "going from %d to %d members would lose the majority" $before $members) }}
 {{- end }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) }}
+  {{- fail (printf "%s cannot be the name of a service: begin the release's name with a letter, and use no dot" $name) }}
+{{- end }}
+{{- if lt (include "kvorum.bytes" .Values.storage.size | float64) (include "kvorum.bytes" .Values.quota | mulf 2) }}
+  {{- fail "storage.size must be at least twice the quota, and should be four times as large" }}
+{{- end }}
+{{- if and (or .Values.restore.to .Values.restore.cluster) (not .Values.restore.from) }}
+  {{- fail "restore.to and restore.cluster need restore.from" }}
+{{- end }}
 {{- range list .Values.archive.url .Values.restore.from }}
   {{- if and (hasPrefix "/" .) (not $.Values.archive.volume) }}
     {{- fail (printf "%s needs archive.volume" .) }}
