@@ -133,8 +133,8 @@ void Admin::Adopt(const cluster::Member& member) {
 
 /// The machine listens where the members look for it, and one that joins is told who they are.
 void Admin::Follow(Node& node, const cluster::Member& member) {
-  const bool moves =
-      !orders_.empty() && orders_.front().kind == Order::Kind::kUpdate && orders_.front().id == member.id;
+  const bool moves = !orders_.empty() && orders_.front().kind == Order::Kind::kUpdate &&
+                     orders_.front().id == member.id && !IsOver(orders_.front());
   if (!moves) node.SetPeerUrls(member.peer_urls);
   if (!node.IsJoining()) return;
   std::map<std::string, std::vector<std::string>> cluster;

@@ -75,13 +75,13 @@ def ends(folder: pathlib.Path) -> str:
 
 def main() -> None:
     page = pathlib.Path(sys.argv[1]).read_text(encoding="utf-8")
-    wanted = "".join(block for kind, _, block in blocks(page) if kind == "prints").splitlines()
     with tempfile.TemporaryDirectory(prefix="kvorum-page-") as name:
         folder = pathlib.Path(name)
         chosen = random.SystemRandom()
         network = f"127.{chosen.randrange(1, 255)}.{chosen.randrange(1, 255)}."
-        script = commands(page).replace("10.0.0.", network).replace("127.0.0.", network)
-        script = script.replace("/var/lib/kvorum", name)
+        page = page.replace("10.0.0.", network).replace("127.0.0.", network)
+        wanted = "".join(block for kind, _, block in blocks(page) if kind == "prints").splitlines()
+        script = commands(page).replace("/var/lib/kvorum", name)
         script = MEMBER_IN_THE_BACKGROUND.sub(rf"\1>>{name}/members.log 2>&1 &", script)
         # In a file, so that pgrep -f finds no command but the members'.
         (folder / ".script").write_text(f"exec 9> {name}/.commands; BASH_XTRACEFD=9; set -x\n{script}", encoding="utf-8")

@@ -147,7 +147,8 @@ def threads_follow_the_cpu_quota() -> None:
 def no_duration_makes_a_timer_spin() -> None:
     """A timer that is always due would leave the one I/O thread no time for the put."""
     usage = shell('"$@" 2>&1', KVORUM, "--help").stdout.decode()
-    flags = set(re.findall(r"^  --([a-z-]+) '\d\w*s'$", usage, re.MULTILINE)) - {"raft-read-timeout", "raft-write-timeout"}
+    flags = set(re.findall(r"^  --([a-z-]+) '\d\w*s'$", usage, re.MULTILINE))
+    flags -= {"raft-read-timeout", "raft-write-timeout", "replace-after"}  # the last needs --join
     assert "watch-progress-notify-interval" in flags and len(flags) > 10, flags
     for given in ([f"--{flag}=2562047h47m16s" for flag in flags],
                   ["--watch-progress-notify-interval=-1s", "--backend-batch-interval=-1s"]):

@@ -17,8 +17,8 @@ from cluster import KVORUM, PATIENCE, Member, run_tests, skip_unless, text64, wa
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 UNIT = ROOT / "packaging/debian/kvorum.service"
-# `kvorum adopt` makes these calls. An administrator runs it, not the service.
-OF_ADOPT = {"setgid", "setgroups", "setuid"}
+# `kvorum adopt` and the code of `kvorumutl defrag` make these calls. An administrator runs them, not the service.
+OF_ADOPT = {"setgid", "setgroups", "setuid", "lchown"}
 # Functions of the C library that only share their names with calls of other processors.
 NO_CALLS = {"gethostname", "syscall"}
 VALUES = {f"/large/{i:03}": f"{i:03}" * 20_000 for i in range(200)}

@@ -10,4 +10,4 @@ add_test(NAME house.rules COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR
 add_test(NAME house.lint COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint --check)
 set_tests_properties(house.lint PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1200)
 add_test(NAME house.format COMMAND ${CMAKE_SOURCE_DIR}/scripts/format --check)
-add_test(NAME house.shell COMMAND sh -c "grep -lE '^#!.*/(ba)?sh' scripts/* .ci/* | xargs shellcheck" WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME house.shell COMMAND sh -c "grep -lE '^#!.*/(ba)?sh' scripts/* .ci/* | xargs shellcheck -x" WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

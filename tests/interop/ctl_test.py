@@ -36,6 +36,10 @@ RULES = [
     (r" {2,}", " "),
     # Each program has its own words for how it is used.
     (r"(Error: (unknown|invalid argument|accepts).*\n)[^$=]*(?:[^=\n].*\n)*?(?== )", r"\1"),
+    # docs/kvorumctl.md has these differences.
+    (r"^(Warning: as in etcdctl, |The members are ).*\n", ""),
+    (r"^Error: (.* trying to send message larger than max|standard input has more than) .*", "Error: too large"),
+    (r"(expired or revoked\.\n)= [02]$", r"\1"),
     (r"(\bAPI version: .*\n)Kvorum version: .*\n", r"\1"),
 ]
 

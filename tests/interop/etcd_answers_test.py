@@ -196,7 +196,6 @@ ALARMS: list[tuple[str, Any]] = [
 ]
 
 CLUSTER: list[tuple[str, Any]] = [
-    ("maintenance/defragment", {}),
     ("maintenance/transfer-leadership", {}),
     ("maintenance/transfer-leadership", {"targetID": 5}),
     *[("maintenance/downgrade", {"action": action, "version": version}) for action, version in (

@@ -195,9 +195,9 @@ TEST_F(ApiAdmin, ProbesSayWhatFailed) {
 }
 
 TEST_F(ApiAdmin, ALearnerIsNotReady) {
-  member::MemberStatus status = member_.status();
-  status.role = cluster::Role::kLearner;
-  member_.SetStatus(status);
+  member_.mutable_cluster().AddMember(
+      {.id = member_.id(), .peer_urls = {"http://127.0.0.1:2380"}, .role = cluster::Role::kLearner},
+      cluster::Cluster::Persist::kNo);
   EXPECT_EQ(Get("/readyz/non_learner").body, "[-]non_learner failed: not supported for learner\n\n");
 }
 

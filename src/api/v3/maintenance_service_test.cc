@@ -56,9 +56,10 @@ TEST_F(ApiV3Maintenance, ListsWhatIsWrong) {
   EXPECT_THAT(status->errors(), ElementsAre("etcdserver: no leader", "memberID:2748 alarm:NOSPACE "));
 }
 
-TEST_F(ApiV3Maintenance, AnswersWithoutAHeaderWhereEtcdDoes) {
-  EXPECT_EQ(*server_.CallRaw("/etcdserverpb.Maintenance/Defragment", ""), "");
-  EXPECT_EQ(*server_.CallRaw("/etcdserverpb.Maintenance/MoveLeader", "\x08\xbc\x15"), "");
+TEST_F(ApiV3Maintenance, DefragmentAndMoveLeaderAnswerWithAHeader) {
+  EXPECT_EQ(Call<etcdserverpb::DefragmentResponse>("Defragment")->header().member_id(), 0xabc);
+  EXPECT_EQ(*server_.CallRaw("/etcdserverpb.Maintenance/MoveLeader", "\x08\xbc\x15"),
+            *server_.CallRaw("/etcdserverpb.Maintenance/Defragment", ""));
   member_.defragment_status = absl::FailedPreconditionError("a defragmentation is running");
   EXPECT_EQ(Call<etcdserverpb::DefragmentResponse>("Defragment").status(),
             absl::UnknownError("a defragmentation is running"));
