@@ -1,6 +1,7 @@
 # The load generator; scripts/bench drives it against Kvorum and etcd, alternating.
 kvorum_program(kvorum-bench
-  SRCS load.cc main.cc nothing_server.cc options.cc replicate.cc requests.cc sockets.cc waiter_bench.cc watch_bench.cc
+  SRCS corpus.cc kubernetes_load.cc load.cc main.cc nothing_server.cc options.cc replicate.cc requests.cc sockets.cc
+    waiter_bench.cc watch_bench.cc
   LIBS kvorum_base kvorum_http kvorum_grpc)
 
 # The client library; bench/clients.py compares it with etcd's.
@@ -9,6 +10,8 @@ kvorum_program(client_gets SRCS client_gets.cc LIBS kvorum_public_client)
 if(KVORUM_TESTS AND NOT KVORUM_SANITIZE)
   add_test(NAME bench.report COMMAND python3 -B -m unittest -q report_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   add_test(NAME bench.training COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/training.py $<TARGET_FILE:kvorum> --scale=0.02)
-  # Alone: its load would starve the others, and it cannot keep them from taking its ports.
-  set_tests_properties(bench.training PROPERTIES RUN_SERIAL ON TIMEOUT 300 ENVIRONMENT KVORUM_BIN=${PROJECT_BINARY_DIR}/bin)
+  add_test(NAME bench.kubernetes_load COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_load_test.py)
+  # Alone: their load would starve the others, and they cannot keep them from taking their ports.
+  set_tests_properties(bench.training bench.kubernetes_load PROPERTIES
+    RUN_SERIAL ON TIMEOUT 300 ENVIRONMENT KVORUM_BIN=${PROJECT_BINARY_DIR}/bin)
 endif()

@@ -3,18 +3,26 @@
 import http.client
 import json
 import os
+import ssl
 import subprocess
 import threading
 import time
 
-from harness import BIN, PATIENCE_SECONDS, Server, bench_command, fail, held, kvorum_bench, release
+from harness import BIN, PATIENCE_SECONDS, Server, bench_command, fail, free_port, held, kvorum_bench, release
 
 MEMBERS = 3
 
 
+def connect(member, timeout):
+    if member.authority:
+        return http.client.HTTPSConnection("127.0.0.1", member.http_port, timeout=timeout,
+                                           context=ssl.create_default_context(cafile=member.authority))
+    return http.client.HTTPConnection("127.0.0.1", member.http_port, timeout=timeout)
+
+
 def ask(member, path, body, timeout=1.0):
     """A request to the member's JSON gateway; None where it fails."""
-    connection = http.client.HTTPConnection(member.target, timeout=timeout)
+    connection = connect(member, timeout)
     try:
         connection.request("POST", path, json.dumps(body), {"Content-Type": "application/json"})
         response = connection.getresponse()
@@ -33,15 +41,24 @@ def status(member):
 class Cluster:
     """Looks to the load generator like one server: its leader, unless another `target` is set."""
 
-    def __init__(self, kind, program, directory):
+    def __init__(self, kind, program, directory, certificate=None, authority=None):
         self.kind = kind
         self.directory = directory
         self.program = program
-        self.members = [Server(kind, program, os.path.join(directory, name), name) for name in ("m1", "m2", "m3")]
+        self.certificate = certificate
+        self.authority = authority
+        self.members = [self.new_member(name) for name in ("m1", "m2", "m3")]
         self.target = ""
         initial = ",".join(f"{member.name}={member.peer_url}" for member in self.members)
         for member in self.members:
             member.cluster_flags = [f"--initial-cluster={initial}"]
+
+    def new_member(self, name):
+        member = Server(self.kind, self.program, os.path.join(self.directory, name), name)
+        member.certificate, member.authority = self.certificate, self.authority
+        if self.certificate:  # etcd serves gRPC much more slowly on a port with TLS that also serves HTTP
+            member.http_port = free_port()
+        return member
 
     def start(self):
         for member in self.members:
@@ -212,13 +229,18 @@ def puts_under_way(cluster, _):
     return {"seconds": max(longest)}
 
 
+def add(joiner, members, leader):
+    """Whether the leader has accepted it."""
+    initial = ",".join(f"{member.name}={member.peer_url}" for member in [*members, joiner])
+    joiner.cluster_flags = [f"--initial-cluster={initial}", "--initial-cluster-state=existing"]
+    return ask(leader, "/v3/cluster/member/add", {"peerURLs": [joiner.peer_url]}, timeout=10) is not None
+
+
 def added(members, leader):
     """A new member of the cluster, which has not started."""
     name = f"m{len(members) + 1}"
     joiner = Server(leader.kind, leader.program, os.path.join(os.path.dirname(leader.directory), name), name)
-    initial = ",".join(f"{member.name}={member.peer_url}" for member in [*members, joiner])
-    joiner.cluster_flags = [f"--initial-cluster={initial}", "--initial-cluster-state=existing"]
-    if ask(leader, "/v3/cluster/member/add", {"peerURLs": [joiner.peer_url]}, timeout=10) is None:
+    if not add(joiner, members, leader):
         fail(f"{leader.kind} did not add a member")
     return joiner
 

@@ -72,9 +72,12 @@ class Server(Running):
         self.directory = directory
         self.name = name
         self.port = free_port()
-        self.peer_port = free_port()
+        self.http_port = self.port  # of the JSON gateway and the metrics
+        self.peer_port = free_port()  # as the others know it
+        self.peer_listen_port = self.peer_port
         self.start_seconds = 0.0
         self.certificate = None  # with it (and a key beside it) the server speaks TLS
+        self.authority = None  # the file of the one that signed the certificate; with it the peers speak TLS, too
         self.cluster_flags = [f"--initial-cluster={name}={self.peer_url}"]
         self.sync_milliseconds = 0  # what each sync of a file takes longer
         self.launcher = []  # what to write before the command
@@ -87,7 +90,10 @@ class Server(Running):
 
     @property
     def peer_url(self):
-        return f"http://127.0.0.1:{self.peer_port}"
+        return self._peer_url(self.peer_port)
+
+    def _peer_url(self, port):
+        return f"{'https' if self.authority else 'http'}://127.0.0.1:{port}"
 
     @property
     def client_url(self):
@@ -111,13 +117,18 @@ class Server(Running):
         self._log_offset = os.path.getsize(self._log) if os.path.exists(self._log) else 0
         command = [
             self.program, f"--name={self.name}", f"--data-dir={self.directory}/data", f"--listen-client-urls={client}",
-            f"--advertise-client-urls={client}", f"--listen-peer-urls={self.peer_url}",
+            f"--advertise-client-urls={client}", f"--listen-peer-urls={self._peer_url(self.peer_listen_port)}",
             f"--initial-advertise-peer-urls={self.peer_url}", "--quota-backend-bytes=8589934592", *self.cluster_flags,
         ]
         if self.kind == "etcd":
             command.append("--logger=zap")
         if self.certificate:
             command += [f"--cert-file={self.certificate}.pem", f"--key-file={self.certificate}.key"]
+        if self.http_port != self.port:
+            command.append(f"--listen-client-http-urls={client.rsplit(':', 1)[0]}:{self.http_port}")
+        if self.authority:
+            command += [f"--peer-cert-file={self.certificate}.pem", f"--peer-key-file={self.certificate}.key",
+                        f"--peer-trusted-ca-file={self.authority}", "--peer-client-cert-auth"]
         if self.sync_milliseconds:
             command = slow_disk(self.sync_milliseconds) + command
         self._begin = time.monotonic()

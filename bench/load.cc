@@ -96,6 +96,16 @@ class Run {
   absl::Notification done_;
 };
 
+grpc::ConnectOptions ConnectOptionsOf(const Options& options) {
+  if (options.cacert.empty()) return {};
+  auto tls = http::TlsContext::ForClient({.trusted_ca_file = options.cacert, .protocols = {"h2"}});
+  if (!tls.ok()) {
+    std::fprintf(stderr, "kvorum-bench: %s\n", tls.status().ToString().c_str());
+    std::exit(1);
+  }
+  return {.tls = *std::move(tls)};
+}
+
 }  // namespace
 
 void RunOn(http::Loop& loop, const std::function<void()>& task) {
@@ -110,11 +120,12 @@ void RunOn(http::Loop& loop, const std::function<void()>& task) {
 std::vector<std::unique_ptr<grpc::ClientConnection>> ConnectAll(http::Loop& loop, const Options& options,
                                                                 uint64_t count) {
   std::vector<std::unique_ptr<grpc::ClientConnection>> connections;
+  const grpc::ConnectOptions how = ConnectOptionsOf(options);
   for (uint64_t i = 0; i < count; ++i) {
     absl::Notification done;
     loop.Post([&] {
       grpc::ClientConnection::Connect(
-          loop, options.targets[i % options.targets.size()], [&](auto connection) {
+          loop, options.targets[i % options.targets.size()], how, [&](auto connection) {
             if (!connection.ok()) {
               std::fprintf(stderr, "kvorum-bench: %s\n", connection.status().ToString().c_str());
               std::exit(1);

@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "kubernetes_load.h"
 #include "load.h"
 #include "nothing_server.h"
 #include "options.h"
@@ -63,6 +64,8 @@ int Main(int argc, char** argv) {
     PrintResult(options.workload, RunLoad(loop, options, [&] { return NextCall(options, random); }));
   } else if (options.mode == "hold-load") {
     HoldLoad(loop, options);
+  } else if (options.mode == "kubernetes") {
+    LoadLikeKubernetes(loop, options);
   } else if (options.mode == "watch-fanout") {
     WatchFanout(loop, options);
   } else if (options.mode == "watch-keys") {

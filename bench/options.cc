@@ -15,11 +15,11 @@ namespace {
       "kvorum-bench: %.*s\n"
       "usage: kvorum-bench "
       "fill|run|watch-fanout|watch-keys|hold-load|hold-watchers|hold-leases|v2-wake|v2-hold|nothing|"
-      "replicate "
+      "replicate|kubernetes "
       "[--name=value …]\n"
       "  --target=HOST:PORT[,HOST:PORT…] --workload --connections --streams --seconds --keys --key-bytes "
       "--value-bytes\n"
-      "  --watchers --watch-streams --events --leases --rate --log\n",
+      "  --watchers --watch-streams --events --leases --rate --log --corpus --writes --cacert\n",
       static_cast<int>(problem.size()), problem.data());
   std::exit(1);
 }
@@ -56,6 +56,7 @@ Options ParseOptions(int argc, char** argv) {
                                                          {"watch-streams", &options.watch_streams},
                                                          {"events", &options.events},
                                                          {"leases", &options.leases},
+                                                         {"writes", &options.writes},
                                                          {"rate", &options.rate}};
   for (int i = 2; i < argc; ++i) {
     std::string_view argument = argv[i];
@@ -69,6 +70,10 @@ Options ParseOptions(int argc, char** argv) {
       options.workload = value;
     } else if (name == "token") {
       options.token = value;
+    } else if (name == "corpus") {
+      options.corpus = value;
+    } else if (name == "cacert") {
+      options.cacert = value;
     } else if (name == "log") {
       options.log = value;
     } else if (name == "seconds") {

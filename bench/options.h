@@ -23,8 +23,11 @@ struct Options {
   uint64_t watch_streams = 100;
   uint64_t events = 100;
   uint64_t leases = 100'000;
-  uint64_t rate = 0;  ///< requests a second over all connections; 0: as fast as answers come
-  std::string token;  ///< of a login, sent with each call of mode run; empty: none
+  uint64_t rate = 0;    ///< requests a second over all connections; 0: as fast as answers come
+  uint64_t writes = 0;  ///< of mode kubernetes: how many records come first; 0: all
+  std::string corpus;   ///< of mode kubernetes: the file that kubernetes_corpus.py makes
+  std::string cacert;   ///< the authority of servers that speak TLS; empty: no TLS
+  std::string token;    ///< of a login, sent with each call of mode run; empty: none
   std::string
       log;  ///< of modes nothing and replicate: where writes go before they are answered; empty: nowhere
 };

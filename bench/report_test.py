@@ -1,4 +1,4 @@
-"""The tables of the pages, when only some measurements were repeated."""
+"""The file of figures and the tables of the pages, when only some measurements were repeated."""
 
 import pathlib
 import shutil
@@ -7,38 +7,43 @@ import unittest
 
 import report
 
-PAGES = (report.PAGE, "README.md", "README.zh-CN.md")
+FILES = (report.DATA, report.PAGE, report.README, report.CHINESE_README)
+PUTS = "three members: put, 16 × 8"
 
 
-class WriteTables(unittest.TestCase):
+class Write(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
         (self.root / "docs").mkdir()
-        for page in PAGES:
-            shutil.copy(report.ROOT / page, self.root / page)
+        for name in FILES:
+            shutil.copy(report.ROOT / name, self.root / name)
 
     def texts(self) -> list[str]:
-        return [(self.root / page).read_text(encoding="utf-8") for page in PAGES]
+        return [(self.root / name).read_text(encoding="utf-8") for name in FILES]
 
-    def test_keeps_what_was_not_measured(self) -> None:
+    def test_the_pages_show_what_the_file_has(self) -> None:
         before = self.texts()
-        report.write_tables({}, self.root)
+        report.write([], self.root)
         self.assertEqual(self.texts(), before)
 
-    def test_replaces_a_measurement_and_puts_the_worst_first(self) -> None:
-        rounds = [{"kvorum": {"per second": ours, "p99 µs": 50.0}, "etcd": {"per second": 2000.0, "p99 µs": 5.0}}
-                  for ours in (1000.0, 1500.0, 9000.0)]
-        name = "put, 16 × 8"
-        old = report.read_tables(self.texts()[0])
-        report.write_tables({name: report.Measurement.of(name, old[name].etcd, rounds)}, self.root)
-        page, *readmes = self.texts()
-        table = [line.removesuffix("  |  |") for line in page[page.index(report.BEGIN):].splitlines()]
-        self.assertEqual(table[3:5], [f"| {name} | 3 | p99 µs | 50 | 5 | 0.1× |", "|  |  | per second | 1,500 | 2,000 | 0.8× |"])
-        self.assertEqual(report.read_tables(page).keys(), old.keys())
-        for readme in readmes:
-            self.assertIn("| 1,500 | 2,000 | 0.8× |", readme)
+    def test_replaces_one_measurement_and_keeps_the_others(self) -> None:
+        others = [row for row in report.read_rows(self.root) if row.measurement != PUTS]
+        rounds = [{"kvorum": {"per second": ours, "p99 µs": 50.0}, "etcd": {"per second": theirs, "p99 µs": 5.0}}
+                  for ours, theirs in ((1000.0, 100.0), (1500.0, 3000.0), (9000.0, 2000.0))]
+        report.write(report.rows_of(PUTS, "3.7.3", rounds), self.root)
+        data, *pages = self.texts()
+        self.assertEqual([line for line in data.splitlines() if line.startswith(f'"{PUTS}"')],
+                         [f'"{PUTS}",per second,1500,2000,0.8,,3.7.3,3', f'"{PUTS}",p99 µs,50,5,0.1,,3.7.3,3'])
+        self.assertEqual([row for row in report.read_rows(self.root) if row.measurement != PUTS], others)
+        for page in pages:
+            self.assertIn("| 1,500 | 2,000 | 0.8× |", page)
+
+    def test_a_ratio_is_that_of_the_numbers_shown(self) -> None:
+        rounds = [{"kvorum": {"p50 µs": 1004.0}, "etcd": {"p50 µs": 9960.0}}]
+        report.write(report.rows_of("three members: put, 1 × 1", "3.7.3", rounds), self.root)
+        self.assertIn("| 1 | 9.96 | 10.0× |", self.texts()[1])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,189 @@
+"""Three members with TLS under the load of Kubernetes' API servers: docs/benchmarks.md, "The Kubernetes load"."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import subprocess
+import threading
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import certificates
+import kubernetes_corpus
+from harness import PATIENCE_SECONDS, Server, fail, free_port, held, release
+from sick import wait_for
+
+import cluster
+
+Figures = dict[str, float]
+
+API_SERVERS, WRITES_UNDER_WAY = 2, 64  # the latter of each
+LEAST_SECONDS = 12  # two compactions, and several lists of each kind
+SETTLE_SECONDS = 1  # until the last writes are in every database
+STEADY_RATE, WRITES_BEFORE_STEADY_RATE = 150, 5000
+
+
+def secure_cluster(kind: str, program: str, directory: str) -> cluster.Cluster:
+    kubernetes_corpus.corpus()
+    authority = certificates.Authority(directory)
+    authority.make("member", "IP:127.0.0.1")
+    return cluster.Cluster(kind, program, directory, str(Path(directory, "member")), authority.file)
+
+
+class Relay:
+    """Passes connections on to a port, and counts the bytes that go to it."""
+
+    def __init__(self, port: int, target_port: int) -> None:
+        self.sizes: list[int] = []
+        self.listener = socket.create_server(("127.0.0.1", port))
+        threading.Thread(target=self.accept, args=(target_port,), daemon=True).start()
+
+    def accept(self, target_port: int) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.serve, args=(self.listener.accept()[0], target_port), daemon=True).start()
+
+    def serve(self, caller: socket.socket, target_port: int) -> None:
+        with caller, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", target_port)) as target:
+            threading.Thread(target=self.copy, args=(target, caller, []), daemon=True).start()
+            self.copy(caller, target, self.sizes)
+
+    @staticmethod
+    def copy(source: socket.socket, sink: socket.socket, sizes: list[int]) -> None:
+        with contextlib.suppress(OSError):
+            while piece := source.recv(1 << 20):
+                sizes.append(len(piece))
+                sink.sendall(piece)
+            sink.shutdown(socket.SHUT_WR)
+
+    def close(self) -> None:
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+
+def metric(member: Server, name: str) -> float:
+    """The sum over its labels."""
+    with contextlib.closing(cluster.connect(member, PATIENCE_SECONDS)) as connection:
+        connection.request("GET", "/metrics")
+        lines = connection.getresponse().read().decode().splitlines()
+    return sum(float(line.split()[-1]) for line in lines if line.startswith((name + "{", name + " ")))
+
+
+def disk_bytes(directory: str) -> int:
+    """What was written to its device, by anybody. A process's own count has the whole of each large folio that it touches."""
+    device = Path(directory).stat().st_dev
+    counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    if not counters.exists():
+        fail(f"{directory} is not on a block device: set TMPDIR")
+    os.sync()
+    return int(counters.read_text(encoding="ascii").split()[6]) * 512
+
+
+def totals(three: cluster.Cluster) -> Figures:
+    """In the units of the figures, which are these divided by the number of writes."""
+    return {"CPU ms per 1,000": three.cpu_seconds() * 1e6,
+            "disk bytes per write": disk_bytes(three.directory) / len(three.members),
+            "peer bytes per write": sum(metric(member, "etcd_network_peer_sent_bytes_total") for member in three.members)}
+
+
+def costs(three: cluster.Cluster, before: Figures, load: Figures) -> Figures:
+    time.sleep(SETTLE_SECONDS)
+    return {"value bytes per write": load["value_bytes"] / load["requests"]} | {
+        name: (total - before[name]) / load["requests"] for name, total in totals(three).items()}
+
+
+@contextlib.contextmanager
+def api_servers(three: cluster.Cluster, **options: int) -> Iterator[tuple[subprocess.Popen[str], Figures]]:
+    """The load generator, when it has written its first records, and their figures. It uses the leader and the first follower."""
+    three.target = f"{three.leader().target},{three.followers()[0].target}"
+    process, figures = held(three, "kubernetes", corpus=kubernetes_corpus.corpus(), cacert=three.authority, connections=API_SERVERS,
+                            streams=WRITES_UNDER_WAY, **options)
+    try:
+        yield process, figures
+    finally:
+        process.kill()
+        process.wait()
+
+
+def go_on(process: subprocess.Popen[str]) -> None:
+    print(file=process.stdin, flush=True)
+
+
+def finish(process: subprocess.Popen[str], three: cluster.Cluster) -> Figures:
+    figures: Figures = release(process)
+    if process.returncode != 0:
+        fail(f"the Kubernetes load failed against {three.kind}")
+    return figures
+
+
+def add(three: cluster.Cluster, joiner: Server, leader: Server) -> None:
+    # Members refuse to change the cluster until they have been connected for some seconds.
+    wait_for(lambda: cluster.add(joiner, three.members, leader), f"{three.kind} adds a member")
+    three.members.append(joiner)
+
+
+def remove(three: cluster.Cluster, member: Server, leader: Server) -> float:
+    """The seconds of CPU that it has used."""
+    listed = cluster.ask(leader, "/v3/cluster/member/list", {}, PATIENCE_SECONDS)["members"]
+    (own,) = (one["ID"] for one in listed if one["peerURLs"] == [member.peer_url])
+    wait_for(lambda: cluster.ask(leader, "/v3/cluster/member/remove", {"ID": own}, 10), f"{three.kind} removes a member")
+    cpu = float(member.cpu_seconds())
+    member.process.kill()
+    member.process.wait()
+    three.members.remove(member)
+    return cpu
+
+
+def snapshot_bytes(three: cluster.Cluster, leader: Server) -> int:
+    """What the peer port of a fourth member receives until it has the snapshot. It is then removed."""
+    joiner = three.new_member("m4")
+    joiner.peer_listen_port = free_port()
+    with contextlib.closing(Relay(joiner.peer_port, joiner.peer_listen_port)) as relay:
+        add(three, joiner, leader)
+        joiner.launch()
+        wait_for(lambda: metric(leader, "etcd_network_snapshot_send_success"), f"{three.kind} sends a snapshot")
+        received = sum(relay.sizes)
+        remove(three, joiner, leader)
+    return received
+
+
+def full_speed(three: cluster.Cluster, seconds: float) -> Figures:
+    before, leader = totals(three), three.leader()
+    with api_servers(three) as (process, written):
+        history = costs(three, before, written) | {
+            "per second": written["requests"] / written["seconds"],
+            "database MiB": int(cluster.status(leader)["dbSize"]) / 2**20,
+            "snapshot MiB": snapshot_bytes(three, leader) / 2**20}
+        (spare,) = (member for member in three.members if member.target not in three.target.split(","))
+        end, cpu = time.monotonic() + max(seconds, LEAST_SECONDS), -three.cpu_seconds()
+        go_on(process)
+        time.sleep(LEAST_SECONDS / 4)
+        cpu += remove(three, spare, leader)
+        add(three, three.new_member("m5"), leader)
+        joined = cluster.join(three.members[-1], int(cluster.ask(leader, "/v3/maintenance/status", {}, PATIENCE_SECONDS)["raftIndex"]))
+        time.sleep(max(0, end - time.monotonic()))
+        memory = max(member.memory_bytes() for member in three.members)
+        load = finish(process, three)
+        cpu += three.cpu_seconds()
+    if not (load["paged_list_us"] and load["streamed_list_us"] and load["compactions"]):
+        fail(f"{three.kind} did not finish a list of each kind and a compaction")
+    return {"per second": load["requests"] / load["seconds"], "p50 µs": load["p50_us"], "p99 µs": load["p99_us"],
+            "paged list µs": load["paged_list_us"], "streamed list µs": load["streamed_list_us"], "new member's seconds": joined,
+            "CPU ms per 1,000": cpu * 1e6 / load["requests"], "MiB": memory / 2**20,
+            **{f"history: {name}": figure for name, figure in history.items()}}
+
+
+def steady_rate(three: cluster.Cluster, seconds: float) -> Figures:
+    with api_servers(three, writes=WRITES_BEFORE_STEADY_RATE, rate=STEADY_RATE) as (process, _):
+        time.sleep(SETTLE_SECONDS)
+        before = totals(three)
+        go_on(process)
+        time.sleep(max(seconds, LEAST_SECONDS))
+        load = finish(process, three)
+    return costs(three, before, load) | {"p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
+
+
+MEASUREMENTS = {"Kubernetes at full speed": full_speed, f"Kubernetes at {STEADY_RATE} writes a second": steady_rate}
