@@ -106,6 +106,8 @@ std::optional<MemberId> DecideRelief(const ClusterHealth& health, std::chrono::n
   const MemberHealth* best = nullptr;
   for (const MemberHealth& one : health.members) {
     if (one.id == health.local.id || !one.votes() || !one.is_well() || !one.connected_for) continue;
+    // It looks quick because it has nothing to do yet, and writes would wait for it in vain.
+    if (one.report && one.report->is_starting) continue;
     if (best == nullptr || slowness(one) < slowness(*best)) best = &one;
   }
   if (best == nullptr || kClearlyQuicker * slowness(*best) > own.time) return std::nullopt;

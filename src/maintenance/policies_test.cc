@@ -105,6 +105,15 @@ TEST(Policies, Successor) {
   EXPECT_FALSE(DecideSuccessor(follower));
 }
 
+TEST(Policies, NoReliefFromAMemberThatIsCatchingUp) {
+  using std::chrono::seconds;
+  ClusterHealth health = Picture("VVV");
+  health.local.report.stall = {.part = health::Stall::Part::kDatabase, .time = seconds(9)};
+  health.members[1].report = {.log = health::LogReach(), .is_starting = true};
+  health.members[2].report = {.log = health::LogReach(), .stall = {.longest_of_late = seconds(1)}};
+  EXPECT_EQ(DecideRelief(health, seconds(1)), MemberId(3));
+}
+
 TEST(Policies, Relief) {
   using std::chrono::milliseconds;
   using Part = health::Stall::Part;
