@@ -57,7 +57,7 @@ absl::Status SegmentMaker::FillWithZeros(NewSegment& segment, const std::atomic<
   return file.Seek(0);
 }
 
-void SegmentMaker::Prepare(const std::atomic<bool>& stop) {
+void SegmentMaker::Prepare(bool fill, const std::atomic<bool>& stop) {
   uint64_t number = 0;
   {
     absl::MutexLock lock(&mutex_);
@@ -66,7 +66,7 @@ void SegmentMaker::Prepare(const std::atomic<bool>& stop) {
     number = made_++;
   }
   absl::StatusOr<NewSegment> segment = Make(number);
-  if (segment.ok()) {
+  if (segment.ok() && fill) {
     if (const absl::Status status = FillWithZeros(*segment, stop); !status.ok()) {
       options_.env->RemoveFile(segment->path).IgnoreError();
       segment = status;

@@ -15,6 +15,8 @@ namespace kvorum::wal {
 /// instead of 145 µs for 8 KiB). The next segment is therefore filled with zeros ahead of need; where that
 /// was not done, as in the first one, so many zeros are written along with the records now and then.
 inline constexpr uint64_t kZerosAheadBytes = 128 << 10;
+/// A write of more than this gains less by zeros than it costs to write them.
+inline constexpr uint64_t kLargeWriteBytes = kZerosAheadBytes / 2;
 
 /// A file that becomes the next segment: reserved, locked, at position 0, still named `N.tmp`.
 struct NewSegment {
@@ -35,9 +37,10 @@ class SegmentMaker {
   /// True where no file is ready or being made.
   bool IsIdle() const;
 
-  /// Makes a file unless there is one, and fills it with zeros that are on disk, see kZerosAheadBytes. Gives
-  /// up when `stop` is set, and stops filling when somebody waits for the file. Errors are forgotten.
-  void Prepare(const std::atomic<bool>& stop);
+  /// Makes a file unless there is one, and with `fill` fills it with zeros that are on disk, see
+  /// kZerosAheadBytes. Gives up when `stop` is set, and stops filling when somebody waits for the file.
+  /// Errors are forgotten.
+  void Prepare(bool fill, const std::atomic<bool>& stop);
 
   /// The prepared file, or a new one.
   absl::StatusOr<NewSegment> Take();

@@ -98,7 +98,9 @@ class WalImpl final : public Wal {
   bool WantsNextSegment() const override {
     return file_->position() >= options_.segment_size_bytes / 2 && maker_.IsIdle();
   }
-  void PrepareNextSegment(const std::atomic<bool>& stop) override { maker_.Prepare(stop); }
+  void PrepareNextSegment(const std::atomic<bool>& stop) override {
+    maker_.Prepare(!has_large_writes(), stop);
+  }
 
   absl::Status ReleaseTo(raft::Index index) override {
     // The newest segment that begins before `index` may hold it, or what follows it.
@@ -122,6 +124,9 @@ class WalImpl final : public Wal {
   void AddState(const raft::HardState& state);
   absl::Status Cut();
   absl::Status Flush();
+  bool has_large_writes() const {
+    return usual_sync_bytes_.load(std::memory_order_relaxed) > kLargeWriteBytes;
+  }
   absl::Status Write();
   absl::Status SyncFile();
   absl::Status FlushAndSync() {
@@ -142,6 +147,8 @@ class WalImpl final : public Wal {
   std::unique_ptr<WritableFile> file_;
   uint64_t zeros_end_ = 0;  // up to here file_ is known to have blocks that were written, zeros or records
   bool dirty_ = false;      // file_ was written since its last sync
+  uint64_t unsynced_bytes_ = 0;
+  std::atomic<uint64_t> usual_sync_bytes_{0};  // a moving average; whoever prepares a segment reads it, too
   FrameEncoder encoder_;
   raft::HardState hard_state_;       // the last one encoded
   raft::Index last_index_;           // of the last entry or snapshot encoded
@@ -198,6 +205,7 @@ absl::Status WalImpl::Flush() {
   const MonotonicTime begin = options_.clock->Now();
   KVORUM_RETURN_IF_ERROR(Write());
   dirty_ = true;
+  unsynced_bytes_ += encoder_.size_bytes();
   if (metrics_) {
     metrics_->write_seconds.Observe(options_.clock->Now() - begin);
     metrics_->write_bytes.Add(encoder_.size_bytes());
@@ -212,7 +220,8 @@ absl::Status WalImpl::Write() {
   const std::vector<std::string_view>& records = encoder_.Pieces();
   const uint64_t end = file_->position() + encoder_.size_bytes();
   const bool new_blocks = end > zeros_end_ && end < options_.segment_size_bytes;
-  if (!new_blocks || encoder_.size_bytes() > kZerosAheadBytes / 2 || options_.unsafe_no_fsync) {
+  if (!new_blocks || encoder_.size_bytes() > kLargeWriteBytes || has_large_writes() ||
+      options_.unsafe_no_fsync) {
     return file_->Append(records);
   }
   std::vector<std::string_view> pieces = records;
@@ -227,6 +236,11 @@ absl::Status WalImpl::SyncFile() {
   const MonotonicTime begin = options_.clock->Now();
   KVORUM_RETURN_IF_ERROR(file_->Sync());
   dirty_ = false;
+  constexpr uint64_t kSyncsRemembered = 64;
+  const uint64_t usual = usual_sync_bytes_.load(std::memory_order_relaxed);
+  usual_sync_bytes_.store(
+      (usual * (kSyncsRemembered - 1) + std::exchange(unsynced_bytes_, 0)) / kSyncsRemembered,
+      std::memory_order_relaxed);
   const std::chrono::nanoseconds took = options_.clock->Now() - begin;
   if (metrics_) metrics_->sync_seconds.Observe(took);
   if (took > kSlowSync) {
