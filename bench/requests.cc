@@ -61,7 +61,7 @@ std::string KeyOf(const Options& options, uint64_t n) {
 std::string ValueOf(const Options& options, uint64_t n) {
   Random random(n);
   std::string value(options.value_bytes, '\0');
-  for (char& c : value) c = static_cast<char>('!' + random.Below(94));
+  for (char& c : value) c = static_cast<char>(random.Next());
   return value;
 }
 

@@ -16,7 +16,7 @@ struct Call {
 
 /// The `n`th key: the number in decimal behind a prefix, as long as --key-bytes.
 std::string KeyOf(const Options& options, uint64_t n);
-/// Bytes that do not compress to nothing.
+/// Bytes that do not compress.
 std::string ValueOf(const Options& options, uint64_t n);
 
 Call PutCall(const std::string& key, const std::string& value);

@@ -17,7 +17,7 @@ pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 pkg_check_modules(LIBCRYPT REQUIRED IMPORTED_TARGET libcrypt)
 
-foreach(lib lmdb isal wslay)
+foreach(lib lmdb isal wslay zstd)
   find_library(KVORUM_LIB_${lib} ${lib} REQUIRED)
   add_library(${lib} INTERFACE IMPORTED)
   target_link_libraries(${lib} INTERFACE ${KVORUM_LIB_${lib}})

@@ -96,7 +96,7 @@ class CostMeter {
     if (absl::IsOutOfRange(found.status())) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(found.status());
     left_.keys -= std::max<int64_t>(std::ssize(found->records), 1);
-    for (const std::string_view record : found->records) left_.bytes -= std::ssize(record);
+    for (size_t i = 0; i < found->records.size(); ++i) left_.bytes -= static_cast<int64_t>(found->SizeOf(i));
     if (read.revision > 0) {
       // The live ones too: the transaction may delete them before it reads.
       left_.keys -=

@@ -4,10 +4,14 @@ kvorum_library(backend
     cache_bypass.cc
     cold_values.cc
     committer.cc
+    compressed_record.cc
+    compressor.cc
     database_builder.cc
     database_file.cc
     defragment.cc
+    dictionaries.cc
     file_check.cc
+    file_compression.cc
     live_pages.cc
     lmdb_backend.cc
     lmdb_env.cc
@@ -22,11 +26,12 @@ kvorum_library(backend
     tree_pages.cc
     write_buffer.cc
   USES base
-  LIBS lmdb
+  LIBS lmdb zstd
   TESTS
     backend_crash_test.cc
     backend_property_test.cc
     cold_values_test.cc
+    compression_test.cc
     damage_test.cc
     lmdb_backend_test.cc
     lmdb_env_test.cc
@@ -46,6 +51,7 @@ if(KVORUM_TESTS)
     LIBS kvorum_backend benchmark::benchmark)
 endif()
 
+kvorum_fuzzer(compressed_record_fuzzer SRCS compressed_record_fuzzer.cc LIBS kvorum_backend CORPUS compressed_record_corpus)
 kvorum_fuzzer(tree_check_fuzzer SRCS tree_check_fuzzer.cc LIBS kvorum_backend CORPUS tree_check_corpus)
 kvorum_fuzzer(record_stream_fuzzer SRCS record_stream_fuzzer.cc LIBS kvorum_backend CORPUS record_stream_corpus)
 

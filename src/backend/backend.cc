@@ -39,4 +39,16 @@ absl::StatusOr<std::optional<Located>> ReadView::Locate(Bucket bucket, std::stri
 
 absl::Status ReadView::Check(Bucket, std::string_view, std::string_view) { return absl::OkStatus(); }
 
+absl::StatusOr<std::string_view> ReadView::Decompress(Bucket, std::string_view, std::string_view value,
+                                                      std::string&) {
+  return value;
+}
+
+absl::StatusOr<std::string_view> ReadView::Open(Bucket bucket, std::string_view key, std::string_view value) {
+  KVORUM_RETURN_IF_ERROR(Check(bucket, key, value));
+  std::string buffer;
+  KVORUM_RETURN_IF_ERROR(Decompress(bucket, key, value, buffer).status());
+  return buffer.empty() ? value : Keep(std::move(buffer));
+}
+
 }  // namespace kvorum::backend

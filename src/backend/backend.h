@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <forward_list>
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "absl/functional/any_invocable.h"
@@ -37,13 +39,14 @@ std::string_view BucketName(Bucket bucket);
 /// What ReadView::Locate found.
 struct Located {
   std::string_view value;
-  bool checked = true;  ///< false: the value is to be used after ReadView::Check only
+  /// False: the value is as it is stored, and to be used only after ReadView::Check and Decompress.
+  bool checked = true;
 };
 
 /// The database at one moment: everything that was put before the view was made, durable yet or not. The
-/// views of strings that it hands out live as long as it does. Not thread-safe; distinct views are
-/// independent, and none of them ever waits for the disk behind a commit. Keep it short: an open view keeps
-/// old pages in use.
+/// views of strings that it hands out live as long as it does, but see Scan. Not thread-safe; distinct views
+/// are independent, and none of them ever waits for the disk behind a commit. Keep it short: an open view
+/// keeps old pages in use.
 ///
 /// In Bucket::kKey keys are written once and deletions are promises that nobody looks any more: a view may or
 /// may not see a deletion there that was made after what it read about (mvcc/ knows which keys exist).
@@ -59,11 +62,21 @@ class ReadView {
   virtual absl::StatusOr<std::optional<Located>> Locate(Bucket bucket, std::string_view key);
   /// DataLoss where the checksum of a record does not fit. REQUIRES: Locate gave `value` for `key`, unchecked
   virtual absl::Status Check(Bucket bucket, std::string_view key, std::string_view value);
+  /// The record that a value of Locate stands for: itself, or a copy in `buffer`. Errors: DataLoss. REQUIRES:
+  /// it was checked
+  virtual absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key,
+                                                      std::string_view value, std::string& buffer);
+  /// The size of that record, for a value of Bucket::kKey. Needs no check, and may touch the value's
+  /// beginning.
+  virtual size_t PlainSize(std::string_view value) const { return value.size(); }
+  /// Check and Decompress in one; the record lives as long as the view.
+  absl::StatusOr<std::string_view> Open(Bucket bucket, std::string_view key, std::string_view value);
   /// Those of the values that Locate gave whose use would wait for the disk.
   virtual ColdValues FindCold(std::span<const std::string_view> /*values*/) { return {}; }
 
   /// Every record with from <= key < to (to empty: to the end), in key order, until `visit` returns false.
-  /// That none was left out is known only when it returns OK.
+  /// That none was left out is known only when it returns OK. A value of Bucket::kKey lives only until
+  /// `visit` returns.
   virtual absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                             absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) = 0;
 
@@ -76,6 +89,12 @@ class ReadView {
 
   /// Where the view is a whole file of this backend's own format: its path. Else empty.
   virtual std::string_view file() const { return {}; }
+
+  /// Lets `bytes` live as long as the view.
+  std::string_view Keep(std::string bytes) { return kept_.emplace_front(std::move(bytes)); }
+
+ private:
+  std::forward_list<std::string> kept_;
 };
 
 struct Sizes {
@@ -138,7 +157,7 @@ class Backend {
   /// Waits for the log, too (LogReaches). Thread-safe; `done` runs on the committer's thread.
   virtual void Commit(absl::AnyInvocable<void(absl::Status)> done) = 0;
 
-  /// When the commit that is under way began. Thread-safe.
+  /// When the commit that is under way began, or last compressed a record. Thread-safe.
   virtual std::optional<MonotonicTime> committing_since() const { return std::nullopt; }
 
   /// A record is missing or wrong, which only the caller could know. What a view finds itself, it reports

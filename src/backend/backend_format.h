@@ -21,6 +21,11 @@ inline constexpr size_t kChecksumBytes = 4;
 /// The record in LMDB's unnamed table that marks a file as ours, and tells the version of these formats.
 inline constexpr std::string_view kFormatKey = "format";
 inline constexpr std::string_view kFormatValue = "kvorum-backend 1";
+/// From the first compressed record on.
+inline constexpr std::string_view kCompressedFormatValue = "kvorum-backend 2";
+/// In the same table, of that version: one byte that counts the dictionaries, and each under its number.
+inline constexpr std::string_view kDictionaryCountKey = "dictionaries";
+inline constexpr std::string_view kDictionaryPrefix = "dictionary/";
 
 /// The record in the same table that tells the HalfPages (records.h) as of one transaction: its number,
 /// `count` and `peak`, each 8 bytes big-endian. Where another transaction was the last one, a program that

@@ -7,6 +7,7 @@
 #include "backend/backend_format.h"
 #include "backend/lmdb_backend.h"
 #include "base/check.h"
+#include "base/wire.h"
 
 namespace kvorum::backend {
 
@@ -23,7 +24,10 @@ inline std::string CrashRevision(uint64_t main, uint64_t sub) {
   return key;
 }
 inline std::string CrashValue(uint64_t main, uint64_t sub) {
-  return std::string(main * 37 % 700, 'v') + std::to_string(main) + "/" + std::to_string(sub);
+  std::string record;
+  wire::AppendBytes(record, kValueField,
+                    std::string(main * 37 % 1400, 'v') + std::to_string(main) + "/" + std::to_string(sub));
+  return record;
 }
 inline uint64_t CrashSubs(uint64_t main) { return main % 4; }
 
@@ -34,6 +38,7 @@ inline std::unique_ptr<Backend> OpenForCrash(const std::string& directory) {
   options.map_size_bytes = 256 << 20;
   options.batch_interval = std::chrono::milliseconds(1);
   options.batch_limit_writes = 23;
+  options.compression = true;
   auto backend = OpenLmdbBackend(std::move(options));
   KVORUM_CHECK(backend.ok(), "{}", backend.status().ToString());
   return *std::move(backend);

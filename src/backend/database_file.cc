@@ -17,7 +17,14 @@ class FileView final : public ReadView {
   ~FileView() override { env_->EndRead(txn_); }
 
   absl::StatusOr<std::optional<std::string_view>> Get(Bucket bucket, std::string_view key) override {
-    return GetRecord(env_->TableOf(txn_, bucket), key);
+    KVORUM_ASSIGN_OR_RETURN(const auto stored, GetRecord(env_->TableOf(txn_, bucket), key));
+    if (!stored) return std::nullopt;
+    return Open(bucket, key, *stored);
+  }
+
+  absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
+                                              std::string& buffer) override {
+    return DecompressRecord(env_->TableOf(txn_, bucket), key, value, buffer);
   }
 
   absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,

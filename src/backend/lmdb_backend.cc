@@ -55,6 +55,7 @@ absl::StatusOr<std::unique_ptr<Backend>> OpenLmdbBackend(LmdbOptions options) {
   KVORUM_ASSIGN_OR_RETURN(
       auto env, LmdbEnv::Open(directory, options.map_size_bytes,
                               options.durable_at_close ? Durability::kOnSync : Durability::kEachCommit));
+  if (options.compression) env->compression().TurnOn();
   if (options.lock_in_memory) KVORUM_RETURN_IF_ERROR(env->LockInMemory());
   KVORUM_ASSIGN_OR_RETURN(const AppliedPosition applied, env->ReadPosition());
   KVORUM_ASSIGN_OR_RETURN(std::string last_key, env->LastKey());

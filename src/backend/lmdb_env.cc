@@ -148,6 +148,7 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::Open(const std::string& direct
   KVORUM_ASSIGN_OR_RETURN(env->env_, OpenEnv(directory, map_size_bytes, flags));
   env->map_size_bytes_ = map_size_bytes;
   KVORUM_RETURN_IF_ERROR(env->OpenTables(0));
+  KVORUM_RETURN_IF_ERROR(env->LoadCompression());
   KVORUM_RETURN_IF_ERROR(env->LoadHalfPages());
   KVORUM_RETURN_IF_ERROR(env->OpenBypass());
   KVORUM_RETURN_IF_ERROR(env->RememberRoots());
@@ -160,6 +161,7 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::OpenFile(const std::string& pa
   KVORUM_RETURN_IF_ERROR(ValidateFile(path));
   KVORUM_ASSIGN_OR_RETURN(env->env_, OpenEnv(path, kSmallMapBytes, MDB_NOSUBDIR | MDB_RDONLY | MDB_NOLOCK));
   KVORUM_RETURN_IF_ERROR(env->OpenTables(0));
+  KVORUM_RETURN_IF_ERROR(env->LoadCompression());
   return env;
 }
 
@@ -203,6 +205,12 @@ absl::Status LmdbEnv::OpenTables(unsigned flags) {
   }
   if (rc == MDB_NOTFOUND) return absl::DataLossError(fmt::format("{}: a table is missing", data_path_));
   return rc == 0 ? absl::OkStatus() : LmdbError(rc, "open", data_path_);
+}
+
+absl::Status LmdbEnv::LoadCompression() {
+  KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, BeginRead());
+  const absl::Cleanup end = [&] { EndRead(txn); };
+  return compression_.Load(TableOf(txn, Bucket::kKey));
 }
 
 absl::Status LmdbEnv::OpenBypass() {

@@ -13,6 +13,7 @@
 #include "absl/synchronization/mutex.h"
 #include "backend/backend.h"
 #include "backend/cache_bypass.h"
+#include "backend/file_compression.h"
 #include "backend/live_pages.h"
 #include "backend/records.h"
 #include "backend/write_buffer.h"
@@ -64,8 +65,10 @@ class LmdbEnv {
             .bucket = bucket,
             .path = data_path_,
             .page_bytes = page_bytes_,
-            .half_pages = &half_pages_};
+            .half_pages = &half_pages_,
+            .compression = &compression_};
   }
+  FileCompression& compression() { return compression_; }
 
   /// REQUIRES: Open, and `txn` is a read transaction
   LivePages PagesOf(MDB_txn* txn) const;
@@ -100,6 +103,7 @@ class LmdbEnv {
   void Close();
   absl::Status OpenTables(unsigned flags);
   void OnCommit(size_t id);
+  absl::Status LoadCompression();
   absl::Status OpenBypass();
   absl::Status RememberRoots();
   /// From the file's record, or by a look at every record of the tables with large values.
@@ -115,6 +119,7 @@ class LmdbEnv {
   std::unique_ptr<CacheBypass> bypass_;  ///< may be null
 
   std::atomic<LivePages::Fingerprint> roots_{};
+  FileCompression compression_;
 
   // Of whoever writes.
   HalfPages half_pages_;  ///< within the transaction

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "backend/compressed_record.h"
 #include "backend/records.h"
 #include "backend/summaries.h"
 #include "base/status.h"
@@ -34,8 +35,8 @@ size_t LmdbView::AppendedTo(size_t i) const {
 absl::StatusOr<std::optional<std::string_view>> LmdbView::Get(Bucket bucket, std::string_view key) {
   KVORUM_ASSIGN_OR_RETURN(const std::optional<Located> located, Locate(bucket, key));
   if (!located) return std::nullopt;
-  if (!located->checked) KVORUM_RETURN_IF_ERROR(Check(bucket, key, located->value));
-  return located->value;
+  if (located->checked) return located->value;
+  return Open(bucket, key, located->value);
 }
 
 absl::StatusOr<std::optional<Located>> LmdbView::Locate(Bucket bucket, std::string_view key) {
@@ -70,6 +71,19 @@ absl::Status LmdbView::Check(Bucket bucket, std::string_view key, std::string_vi
   return status.ok() ? status : Noted(std::move(status));
 }
 
+absl::StatusOr<std::string_view> LmdbView::Decompress(Bucket bucket, std::string_view key,
+                                                      std::string_view value, std::string& buffer) {
+  if (!CompressedRecord::Is(value)) return value;
+  absl::StatusOr<std::string_view> record =
+      DecompressRecord(state_->env->TableOf(*txn_, bucket), key, value, buffer);
+  if (!record.ok()) return Noted(record.status());
+  return record;
+}
+
+size_t LmdbView::PlainSize(std::string_view value) const {
+  return state_->env->compression().is_used() ? CompressedRecord::PlainSize(value) : value.size();
+}
+
 ColdValues LmdbView::FindCold(std::span<const std::string_view> values) {
   return state_->env->FindCold(values);
 }
@@ -77,6 +91,10 @@ ColdValues LmdbView::FindCold(std::span<const std::string_view> values) {
 absl::Status LmdbView::Scan(Bucket bucket, std::string_view from, std::string_view to, Visit visit) {
   if (!txn_.ok()) return Noted(txn_.status());
   if (!to.empty() && from >= to) return absl::OkStatus();
+  if (bucket == Bucket::kKey && from.empty()) {
+    KVORUM_RETURN_IF_ERROR(
+        Noted(state_->env->compression().CheckDictionaries(state_->env->TableOf(*txn_, bucket))));
+  }
   const bool only_appended =
       bucket == Bucket::kKey && std::all_of(state_->buffers.begin(), state_->buffers.end(),
                                             [](const auto& b) { return b->ordered(Bucket::kKey).empty(); });

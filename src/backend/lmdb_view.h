@@ -42,6 +42,9 @@ class LmdbView final : public ReadView {
   absl::StatusOr<std::optional<std::string_view>> Get(Bucket bucket, std::string_view key) override;
   absl::StatusOr<std::optional<Located>> Locate(Bucket bucket, std::string_view key) override;
   absl::Status Check(Bucket bucket, std::string_view key, std::string_view value) override;
+  absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
+                                              std::string& buffer) override;
+  size_t PlainSize(std::string_view value) const override;
   ColdValues FindCold(std::span<const std::string_view> values) override;
   absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override;

@@ -10,9 +10,12 @@
 
 #include "absl/synchronization/mutex.h"
 #include "backend/backend_format.h"
+#include "backend/compressed_record.h"
+#include "backend/compressor.h"
 #include "backend/memory_table.h"
 #include "base/check.h"
 #include "base/planted_bug.h"
+#include "base/status.h"
 
 namespace kvorum::backend {
 namespace {
@@ -33,26 +36,57 @@ MemoryTable& Own(Tables& tables, Bucket bucket) {
   return *table;
 }
 
+/// Shared by a backend, its views, and those that are made of it by a crash.
+struct Compression {
+  static constexpr uint64_t kFirstBytes = 64 << 10;
+  Dictionaries dictionaries;
+  Compressor compressor{&dictionaries, kFirstBytes};
+};
+
 class MemoryView final : public ReadView {
  public:
-  explicit MemoryView(std::shared_ptr<const Tables> tables) : tables_(std::move(tables)) {}
+  MemoryView(std::shared_ptr<const Tables> tables, std::shared_ptr<const Compression> compression)
+      : tables_(std::move(tables)), compression_(std::move(compression)) {}
 
   absl::StatusOr<std::optional<std::string_view>> Get(Bucket bucket, std::string_view key) override {
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<Located> located, Locate(bucket, key));
+    if (!located) return std::nullopt;
+    if (located->checked) return located->value;
+    return Open(bucket, key, located->value);
+  }
+
+  absl::StatusOr<std::optional<Located>> Locate(Bucket bucket, std::string_view key) override {
     const Bytes* const value = (*tables_)[static_cast<size_t>(bucket)]->Find(key);
     if (value == nullptr) return std::nullopt;
-    return value->view();
+    return Located{.value = value->view(), .checked = !IsCompressed(bucket, value->view())};
   }
+
+  absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view, std::string_view value,
+                                              std::string& buffer) override {
+    if (!IsCompressed(bucket, value)) return value;
+    return compression_->dictionaries.Decompress(value, buffer);
+  }
+
+  size_t PlainSize(std::string_view value) const override { return CompressedRecord::PlainSize(value); }
 
   absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
-    (*tables_)[static_cast<size_t>(bucket)]->Scan(from, to, [visit](const MemoryTable::Record& record) {
-      return visit(record.key.view(), record.value.view());
+    absl::StatusOr<std::string_view> value = "";
+    (*tables_)[static_cast<size_t>(bucket)]->Scan(from, to, [&](const MemoryTable::Record& record) {
+      value = Decompress(bucket, record.key.view(), record.value.view(), scanned_);
+      return value.ok() && visit(record.key.view(), *value);
     });
-    return absl::OkStatus();
+    return value.status();
   }
 
  private:
+  bool IsCompressed(Bucket bucket, std::string_view value) const {
+    return compression_ != nullptr && bucket == Bucket::kKey && CompressedRecord::Is(value);
+  }
+
   const std::shared_ptr<const Tables> tables_;
+  const std::shared_ptr<const Compression> compression_;  // may be null
+  std::string scanned_;
 };
 
 /// What a change of an entry that has no end yet took away; null: nothing was there.
@@ -71,8 +105,12 @@ struct Sealed {
 
 class MemoryBackendImpl final : public MemoryBackend {
  public:
-  MemoryBackendImpl(Tables tables, AppliedPosition applied)
-      : current_(tables), committed_(std::move(tables)), committed_position_(applied), applied_(applied) {
+  MemoryBackendImpl(Tables tables, AppliedPosition applied, std::shared_ptr<Compression> compression)
+      : compression_(std::move(compression)),
+        current_(tables),
+        committed_(std::move(tables)),
+        committed_position_(applied),
+        applied_(applied) {
     CountLocked();
   }
 
@@ -99,7 +137,8 @@ class MemoryBackendImpl final : public MemoryBackend {
 
   void Put(Bucket bucket, std::string_view key, Bytes value) override {
     absl::MutexLock lock(&mutex_);
-    ChangeLocked(bucket, Bytes::Copy(key), value.is_null() ? Bytes::Copy("") : std::move(value));
+    ChangeLocked(bucket, Bytes::Copy(key),
+                 value.is_null() ? Bytes::Copy("") : Stored(bucket, std::move(value)));
   }
 
   void Delete(Bucket bucket, std::string_view key) override {
@@ -110,7 +149,7 @@ class MemoryBackendImpl final : public MemoryBackend {
   std::unique_ptr<ReadView> NewReadView() override {
     absl::MutexLock lock(&mutex_);
     if (shown_ == nullptr) shown_ = std::make_shared<const Tables>(current_);
-    return std::make_unique<MemoryView>(shown_);
+    return std::make_unique<MemoryView>(shown_, compression_);
   }
 
   void LogReaches(uint64_t index) override {
@@ -164,7 +203,7 @@ class MemoryBackendImpl final : public MemoryBackend {
     for (size_t i = 0; i < kBucketCount && status.ok(); ++i) {
       status =
           content->Scan(static_cast<Bucket>(i), "", "", [&](std::string_view key, std::string_view value) {
-            tables[i]->Put(Bytes::Copy(key), Bytes::Copy(value));
+            tables[i]->Put(Bytes::Copy(key), Stored(static_cast<Bucket>(i), Bytes::Copy(value)));
             return true;
           });
     }
@@ -194,10 +233,16 @@ class MemoryBackendImpl final : public MemoryBackend {
 
   std::unique_ptr<MemoryBackend> Crash() override {
     absl::MutexLock lock(&mutex_);
-    return std::make_unique<MemoryBackendImpl>(committed_, committed_position_);
+    return std::make_unique<MemoryBackendImpl>(committed_, committed_position_, compression_);
   }
 
  private:
+  Bytes Stored(Bucket bucket, Bytes value) {
+    if (compression_ == nullptr || bucket != Bucket::kKey) return value;
+    const std::string_view stored = compression_->compressor.Compress(value.view());
+    return stored.size() == value.size() ? std::move(value) : Bytes::Copy(stored);
+  }
+
   static int64_t RecordSize(std::string_view key, const Bytes& value) {
     return static_cast<int64_t>(key.size() + value.size());
   }
@@ -268,6 +313,7 @@ class MemoryBackendImpl final : public MemoryBackend {
     return waiting;
   }
 
+  const std::shared_ptr<Compression> compression_;  // may be null
   mutable absl::Mutex mutex_;
   Tables current_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const Tables> shown_ ABSL_GUARDED_BY(mutex_);  ///< current_, for views; null: none had it
@@ -287,7 +333,11 @@ class MemoryBackendImpl final : public MemoryBackend {
 }  // namespace
 
 std::unique_ptr<MemoryBackend> MemoryBackend::Create() {
-  return std::make_unique<MemoryBackendImpl>(NewTables(), AppliedPosition{});
+  return std::make_unique<MemoryBackendImpl>(NewTables(), AppliedPosition{}, nullptr);
+}
+
+std::unique_ptr<MemoryBackend> MemoryBackend::CreateCompressing() {
+  return std::make_unique<MemoryBackendImpl>(NewTables(), AppliedPosition{}, std::make_shared<Compression>());
 }
 
 }  // namespace kvorum::backend

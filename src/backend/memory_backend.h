@@ -12,6 +12,8 @@ namespace kvorum::backend {
 class MemoryBackend : public Backend {
  public:
   static std::unique_ptr<MemoryBackend> Create();
+  /// One that compresses as a file does. For one thread, together with those that Crash makes of it.
+  static std::unique_ptr<MemoryBackend> CreateCompressing();
 
   /// Commits only happen here and in `Commit`.
   virtual void CommitNow() = 0;

@@ -1,5 +1,7 @@
 #include "backend/online_copy.h"
 
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -42,11 +44,23 @@ absl::Status OnlineCopy::Run() {
       if (bucket_ == kBucketCount) break;
       KVORUM_RETURN_IF_ERROR(Step());
     }
+    KVORUM_RETURN_IF_ERROR(CheckRoom());
     // Whoever syncs another file meanwhile, such as the log, may have to wait for what is being written here:
     // the file system orders new data before its journal. So never much at a time.
     KVORUM_RETURN_IF_ERROR(target_->WriteOut(WaitFor::kAll));
   }
   return target_->Sync();
+}
+
+absl::Status OnlineCopy::CheckRoom() const {
+  constexpr uint64_t kLeastSpareBytes = 64 << 20;
+  if (!source_->compression().is_used()) return absl::OkStatus();
+  // How large they are is not known before, and the copy must leave room for commits.
+  std::error_code error;
+  const uint64_t available = std::filesystem::space(target_->data_path(), error).available;
+  if (error || available >= kLeastSpareBytes || target_->compression().is_used()) return absl::OkStatus();
+  return absl::ResourceExhaustedError(target_->data_path() +
+                                      ": the disk has no room for the records without compression");
 }
 
 absl::Status OnlineCopy::Step() {

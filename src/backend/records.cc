@@ -8,6 +8,8 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/escaping.h"
 #include "backend/backend_format.h"
+#include "backend/compressed_record.h"
+#include "backend/file_compression.h"
 #include "backend/lmdb_format.h"
 #include "backend/summaries.h"
 #include "backend/tree_pages.h"
@@ -33,15 +35,9 @@ void StoreLittleEndian32(uint32_t v, char* out) {
 
 uint32_t Checksum(std::string_view key, std::string_view value) { return Crc32c(Crc32c(0, key), value); }
 
-absl::Status Damaged(const Table& table, std::string_view key, std::string_view what) {
-  return absl::DataLossError(fmt::format("{}: {} in bucket {}, key \"{}\"", table.path, what,
-                                         BucketName(table.bucket),
-                                         absl::CHexEscape({key.data(), key.size()})));
-}
-
 absl::StatusOr<std::string_view> Unchecked(const Table& table, std::string_view key,
                                            std::string_view stored) {
-  if (stored.size() < kChecksumBytes) return Damaged(table, key, "record too short");
+  if (stored.size() < kChecksumBytes) return DamagedRecord(table, key, "record too short");
   return stored.substr(0, stored.size() - kChecksumBytes);
 }
 
@@ -61,7 +57,7 @@ absl::Status CheckOwnPages(const Table& table, std::string_view key, const MDB_v
   std::memcpy(&pages, static_cast<const char*>(stored.mv_data) - sizeof(pages), sizeof(pages));
   const uint64_t needed = lmdb::OverflowPages(stored.mv_size, table.page_bytes);
   if (pages >= needed && pages <= needed + kMostSparePages) return absl::OkStatus();
-  return Damaged(table, key, "wrong number of pages");
+  return DamagedRecord(table, key, "wrong number of pages");
 }
 
 void UncountHalfPage(const Table& table, std::string_view key, size_t stored_bytes) {
@@ -170,7 +166,7 @@ absl::Status ChangeBag(const Table& table, std::string_view key, std::optional<s
   while (!rest.empty()) {
     std::string_view k;
     std::string_view v;
-    if (!TakePiece(&rest, &k) || !TakePiece(&rest, &v)) return Damaged(table, bag_key, "malformed bag");
+    if (!TakePiece(&rest, &k) || !TakePiece(&rest, &v)) return DamagedRecord(table, bag_key, "malformed bag");
     records.emplace(k, v);
   }
   if (value) {
@@ -188,6 +184,12 @@ absl::Status ChangeBag(const Table& table, std::string_view key, std::optional<s
 }
 
 }  // namespace
+
+absl::Status DamagedRecord(const Table& table, std::string_view key, std::string_view what) {
+  return absl::DataLossError(fmt::format("{}: {} in bucket {}, key \"{}\"", table.path, what,
+                                         BucketName(table.bucket),
+                                         absl::CHexEscape({key.data(), key.size()})));
+}
 
 std::string_view MainRecord(MDB_txn* txn, std::string_view name) {
   MDB_val key = ValueOf(name);
@@ -236,6 +238,9 @@ absl::Status PutRecord(const Table& table, std::string_view key, std::string_vie
   if (key.size() > kMaxPlainKeyBytes) return ChangeBag(table, key, value);
   if (table.bucket == Bucket::kKey) {
     if (place == Place::kAnywhere) KVORUM_RETURN_IF_ERROR(DeleteSummary(table, key));
+    if (value.size() >= Compressor::kLeastBytes) {
+      KVORUM_ASSIGN_OR_RETURN(value, table.compression->Compress(table, value));
+    }
     KVORUM_RETURN_IF_ERROR(PutSummary(table, key, value));
   }
   return PutStored(table, key, value, place == Place::kBehindAll ? MDB_APPEND : 0);
@@ -254,7 +259,7 @@ absl::StatusOr<std::optional<std::string_view>> GetRecord(const Table& table, st
   while (!rest.empty()) {
     std::string_view k;
     std::string_view v;
-    if (!TakePiece(&rest, &k) || !TakePiece(&rest, &v)) return Damaged(table, bag_key, "malformed bag");
+    if (!TakePiece(&rest, &k) || !TakePiece(&rest, &v)) return DamagedRecord(table, bag_key, "malformed bag");
     if (k == key) return v;
   }
   return std::nullopt;
@@ -271,7 +276,13 @@ absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::str
 
 absl::Status CheckRecord(const Table& table, std::string_view key, std::string_view value) {
   if (LoadLittleEndian32(value.data() + value.size()) == Checksum(key, value)) return absl::OkStatus();
-  return Damaged(table, key, "checksum mismatch");
+  return DamagedRecord(table, key, "checksum mismatch");
+}
+
+absl::StatusOr<std::string_view> DecompressRecord(const Table& table, std::string_view key,
+                                                  std::string_view stored, std::string& buffer) {
+  if (table.bucket != Bucket::kKey || !CompressedRecord::Is(stored)) return stored;
+  return table.compression->Decompress(table, key, stored, buffer);
 }
 
 RecordCursor::~RecordCursor() {
@@ -348,6 +359,12 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
     bag_ = value_;
     return TakeFromBag();
   }
+  if (values_ == Values::kWhole) {
+    KVORUM_ASSIGN_OR_RETURN(value_, DecompressRecord(table_, key_, value_, decompressed_));
+  } else if (const auto compressed = CompressedRecord::Parse(value_);
+             compressed && table_.compression->is_used()) {
+    value_ = compressed->summary;
+  }
   valid_ = true;
   return absl::OkStatus();
 }
@@ -355,7 +372,7 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
 absl::Status RecordCursor::TakeFromBag() {
   valid_ = TakePiece(&bag_, &key_) && TakePiece(&bag_, &value_);
   record_bytes_ = value_.size();
-  return valid_ ? absl::OkStatus() : Damaged(table_, key_, "malformed bag");
+  return valid_ ? absl::OkStatus() : DamagedRecord(table_, key_, "malformed bag");
 }
 
 }  // namespace kvorum::backend

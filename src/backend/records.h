@@ -51,6 +51,8 @@ struct HalfPages {
 /// Whether a record with `stored_bytes` of value and checksum is one of them.
 bool EndsInHalfPage(size_t key_bytes, size_t stored_bytes, size_t page_bytes);
 
+class FileCompression;
+
 /// A table within a transaction. Borrowed; a handful of words, passed by value.
 struct Table {
   MDB_txn* txn;
@@ -59,7 +61,18 @@ struct Table {
   std::string_view path;  ///< for error texts
   size_t page_bytes;
   HalfPages* half_pages;  ///< follows what is written; not to be looked at by readers
+  FileCompression* compression;
 };
+
+/// The table of tables in the same transaction.
+inline Table MainTableOf(Table table) {
+  table.dbi = kMainTable;
+  table.bucket = Bucket::kMeta;  // whose records are neither summarized nor compressed
+  return table;
+}
+
+/// DataLoss: "PATH: WHAT in bucket …, key …".
+absl::Status DamagedRecord(const Table& table, std::string_view key, std::string_view what);
 
 enum class Place : uint8_t { kAnywhere, kBehindAll };
 
@@ -67,7 +80,7 @@ enum class Place : uint8_t { kAnywhere, kBehindAll };
 absl::Status PutRecord(const Table& table, std::string_view key, std::string_view value, Place place);
 /// Nothing happens where there is no such record.
 absl::Status DeleteRecord(const Table& table, std::string_view key);
-/// Valid as long as the transaction. DataLoss where the checksum does not fit.
+/// As it is stored, and valid as long as the transaction. DataLoss where the checksum does not fit.
 absl::StatusOr<std::optional<std::string_view>> GetRecord(const Table& table, std::string_view key);
 /// The same, but the checksum may be left to CheckRecord. REQUIRES: a read transaction
 absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::string_view key);
@@ -75,7 +88,12 @@ absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::str
 /// DataLoss where the checksum behind `value` does not fit. REQUIRES: it was located, unchecked
 absl::Status CheckRecord(const Table& table, std::string_view key, std::string_view value);
 
-/// Walks over the records of a table in key order.
+/// The record that `stored` stands for: itself, or its decompressed copy in `buffer`. REQUIRES: it was
+/// checked
+absl::StatusOr<std::string_view> DecompressRecord(const Table& table, std::string_view key,
+                                                  std::string_view stored, std::string& buffer);
+
+/// Walks over the records of a table in key order, and decompresses them.
 class RecordCursor {
  public:
   /// What `value()` is of a record that has a summary.
@@ -95,10 +113,11 @@ class RecordCursor {
   /// REQUIRES: valid()
   absl::Status Next();
   bool valid() const { return valid_; }
-  /// Both valid as long as the transaction.
+  /// Valid as long as the transaction.
   std::string_view key() const { return key_; }
+  /// Valid until the cursor moves.
   std::string_view value() const { return value_; }
-  /// The size of the whole record, where `value()` may be its summary.
+  /// The size of the whole record as it is stored, where `value()` may be its summary.
   size_t record_bytes() const { return record_bytes_; }
 
  private:
@@ -115,6 +134,7 @@ class RecordCursor {
   std::string_view key_;
   std::string_view value_;
   size_t record_bytes_ = 0;
+  std::string decompressed_;
   std::string_view bag_;  ///< what was not visited yet of the bag under the cursor
 };
 

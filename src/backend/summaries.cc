@@ -5,6 +5,7 @@
 #include <string>
 
 #include "backend/backend_format.h"
+#include "backend/compressed_record.h"
 #include "backend/tree_pages.h"
 #include "base/wire.h"
 
@@ -14,12 +15,6 @@ namespace {
 /// Larger ones, of very long keys, would save little. These never have pages of their own.
 constexpr size_t kMaxSummaryBytes = 512;
 
-Table SummariesOf(Table keys) {
-  keys.dbi = kMainTable;
-  keys.bucket = Bucket::kMeta;  // whose records have no summaries
-  return keys;
-}
-
 std::string SummaryKey(std::string_view key) { return std::string(1, kSummaryPrefix).append(key); }
 
 }  // namespace
@@ -28,6 +23,7 @@ absl::Status PutSummary(const Table& keys, std::string_view key, std::string_vie
   if (record.size() < kSummarizedBytes || key.size() >= kMaxPlainKeyBytes) return absl::OkStatus();
   std::string summary;
   wire::AppendVarint(summary, record.size());
+  if (const auto compressed = CompressedRecord::Parse(record)) record = compressed->summary;
   wire::Reader reader(record);
   std::string_view rest = record;
   for (wire::Field field; reader.Next(&field); rest = reader.rest()) {
@@ -37,17 +33,17 @@ absl::Status PutSummary(const Table& keys, std::string_view key, std::string_vie
     summary += encoded;
   }
   if (!reader.ok()) return absl::OkStatus();
-  return PutRecord(SummariesOf(keys), SummaryKey(key), summary, Place::kAnywhere);
+  return PutRecord(MainTableOf(keys), SummaryKey(key), summary, Place::kAnywhere);
 }
 
 absl::Status DeleteSummary(const Table& keys, std::string_view key) {
-  return DeleteRecord(SummariesOf(keys), SummaryKey(key));
+  return DeleteRecord(MainTableOf(keys), SummaryKey(key));
 }
 
 std::optional<std::string_view> FindSummary(const Table& keys, std::string_view key, size_t record_bytes) {
   if (record_bytes < kSummarizedBytes) return std::nullopt;
   std::optional<std::string_view> summary =
-      GetRecord(SummariesOf(keys), SummaryKey(key)).value_or(std::nullopt);
+      GetRecord(MainTableOf(keys), SummaryKey(key)).value_or(std::nullopt);
   uint64_t size = 0;
   if (!summary || !wire::TakeVarint(&*summary, &size) || size != record_bytes) return std::nullopt;
   return summary;

@@ -32,6 +32,14 @@ void TreeWriter::AddTo(size_t level, Item item) {
     const uint64_t id = Flush(level);
     AddTo(level + 1, {.key = first_key, .value = {}, .child = id});
   }
+  if (level == 0) {
+    if (levels_[0].items.empty()) {
+      values_.clear();
+      values_.reserve(kFillBytes);  // all that can share a page, so that none of them moves
+    }
+    const size_t at = values_.size();
+    item.value = std::string_view(values_.append(item.value)).substr(at);
+  }
   levels_[level].items.push_back(item);
   levels_[level].bytes += bytes;
 }

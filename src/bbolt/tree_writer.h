@@ -20,7 +20,7 @@ class TreeWriter {
   /// `leaf_flags` stand at every record. The sink is borrowed.
   TreeWriter(PageSink* sink, uint32_t leaf_flags) : sink_(sink), leaf_flags_(leaf_flags) {}
 
-  /// Both strings are borrowed until Finish. REQUIRES: `key` is above all before it, and not empty
+  /// `key` is borrowed until Finish. REQUIRES: `key` is above all before it, and not empty
   void Add(std::string_view key, std::string_view value);
 
   /// The value of the bucket's element: its header, and where the tree is small its only page. The tree is
@@ -47,6 +47,7 @@ class TreeWriter {
 
   PageSink* const sink_;
   const uint32_t leaf_flags_;
+  std::string values_;            ///< of the open leaf
   std::vector<Level> levels_{1};  ///< leaves first
 };
 

@@ -34,7 +34,14 @@ class FrozenContent {
     explicit View(std::shared_ptr<FrozenContent> content) : content_(std::move(content)) {}
     absl::StatusOr<std::optional<std::string_view>> Get(Bucket bucket, std::string_view key) override {
       absl::MutexLock lock(&content_->mutex_);
-      return content_->view_->Get(bucket, key);
+      // A decompressed record stays with this view, not with the shared one.
+      KVORUM_ASSIGN_OR_RETURN(const auto located, content_->view_->Locate(bucket, key));
+      if (!located) return std::nullopt;
+      if (located->checked) return located->value;
+      KVORUM_RETURN_IF_ERROR(content_->view_->Check(bucket, key, located->value));
+      std::string buffer;
+      KVORUM_RETURN_IF_ERROR(content_->view_->Decompress(bucket, key, located->value, buffer).status());
+      return buffer.empty() ? located->value : Keep(std::move(buffer));
     }
     absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                       absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
@@ -155,6 +162,7 @@ absl::Status StoreImpl::Load(Content* content) const {
   constexpr size_t kBatch = 256;
   absl::Status status;
   std::vector<RestoredRecord> batch;
+  std::vector<std::string> keys(kBatch);  // of the batch, which outlives the records
   const std::unique_ptr<backend::ReadView> view = backend_->NewReadView();
   KVORUM_ASSIGN_OR_RETURN(content->finished_compaction, ReadCompactKey(*view, kFinishedCompactKey));
   KVORUM_ASSIGN_OR_RETURN(content->scheduled_compaction, ReadCompactKey(*view, kScheduledCompactKey));
@@ -164,6 +172,7 @@ absl::Status StoreImpl::Load(Content* content) const {
       status = parsed.status();
       return false;
     }
+    parsed->record.key = keys[batch.size()].assign(parsed->record.key);
     batch.push_back(*std::move(parsed));
     if (batch.size() == kBatch) {
       LoadBatch(batch, content);

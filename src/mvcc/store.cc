@@ -245,9 +245,19 @@ absl::StatusOr<bool> StoreImpl::FetchUnchecked(std::vector<Revision> revisions, 
   return true;
 }
 
-absl::Status RangeResult::Check(size_t i) const {
+absl::Status RangeResult::Check(size_t i) {
   if (unchecked[i] == Revision{}) return absl::OkStatus();
-  return pin->Check(backend::Bucket::kKey, RevisionKey(unchecked[i]).view(), records[i]);
+  KVORUM_ASSIGN_OR_RETURN(records[i],
+                          pin->Open(backend::Bucket::kKey, RevisionKey(unchecked[i]).view(), records[i]));
+  unchecked[i] = {};
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string_view> RangeResult::Read(size_t i, std::string& buffer) const {
+  if (unchecked[i] == Revision{}) return records[i];
+  const RevisionKey key(unchecked[i]);
+  KVORUM_RETURN_IF_ERROR(pin->Check(backend::Bucket::kKey, key.view(), records[i]));
+  return pin->Decompress(backend::Bucket::kKey, key.view(), records[i], buffer);
 }
 
 absl::Status StoreImpl::StartCompaction(int64_t revision) {
@@ -302,7 +312,9 @@ absl::StatusOr<int64_t> StoreImpl::ReadChanges(backend::ReadView& view, int64_t 
   absl::Status bad;
   int64_t complete = to;
   size_t bytes = 0;
-  const auto visit = [&](std::string_view key, std::string_view value) {
+  const auto visit = [&](std::string_view key, std::string_view scanned) {
+    const std::string_view value =
+        IsPlanted(PlantedBug::kScannedValueBorrowed) ? scanned : view.Keep(std::string(scanned));
     const std::optional<ParsedRevision> parsed = ParseRevisionKey(key);
     const std::optional<Record> record = ParseRecord(value);
     if (!parsed.has_value() || !record.has_value()) {

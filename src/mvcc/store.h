@@ -51,8 +51,16 @@ struct RangeResult {
   /// Where a range goes on behind the last record. Empty without records, and for a single key.
   std::string next_key;
 
-  /// To be called before the bytes of records[i] are used, of a read with `check_later`. Errors: DataLoss.
-  absl::Status Check(size_t i) const;
+  // Of a read with `check_later`, whose records are as they are stored.
+
+  /// Makes records[i] fit for use. Errors: DataLoss.
+  absl::Status Check(size_t i);
+  /// The same without keeping it: it may be in `buffer`.
+  absl::StatusOr<std::string_view> Read(size_t i, std::string& buffer) const;
+  /// The size that it has then.
+  size_t SizeOf(size_t i) const {
+    return unchecked[i] == Revision{} ? records[i].size() : pin->PlainSize(records[i]);
+  }
 };
 
 /// One key's past, newest first, as far as it was not compacted.

@@ -1,5 +1,6 @@
 kvorum_library(peer
   SRCS
+    block_codec.cc
     calls.cc
     calls_format.cc
     calls_handler.cc
@@ -24,13 +25,15 @@ kvorum_library(peer
     transport_core.cc
     transport_handler.cc
   USES base raft backend bbolt snap http cluster lease mvcc member
-  LIBS kvorum_proto Boost::json
+  LIBS kvorum_proto Boost::json zstd
   TESTS
+    block_codec_test.cc
     calls_test.cc
     message_stats_test.cc
     snapshot_test.cc
     stream_codec_test.cc
     transport_test.cc)
 
+kvorum_fuzzer(peer_block_fuzzer SRCS block_codec_fuzzer.cc LIBS kvorum_peer CORPUS block_corpus)
 kvorum_fuzzer(peer_calls_fuzzer SRCS calls_fuzzer.cc LIBS kvorum_peer CORPUS calls_corpus)
 kvorum_fuzzer(peer_stream_fuzzer SRCS stream_codec_fuzzer.cc LIBS kvorum_peer CORPUS stream_corpus)

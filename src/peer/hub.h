@@ -81,15 +81,15 @@ class PeerStatus {
   /// See member::PeerTransport. Thread-safe.
   bool looks_at_terms() const { return looks_at_terms_.load(std::memory_order_acquire); }
 
-  /// Whether it takes databases as records. On the transport's loop.
-  void SetTakesRecords(bool takes) { takes_records_ = takes; }
-  bool takes_records() const { return takes_records_; }
+  /// The best that it takes. On the transport's loop.
+  void SetDatabaseForm(DatabaseForm form) { database_form_ = form; }
+  DatabaseForm database_form() const { return database_form_; }
 
  private:
   Hub* const hub_;
   const raft::NodeId remote_;
   const std::string remote_text_;
-  bool takes_records_ = false;
+  DatabaseForm database_form_ = DatabaseForm::kFile;
   mutable absl::Mutex mutex_;
   std::optional<MonotonicTime> since_ ABSL_GUARDED_BY(mutex_);
   std::atomic<bool> looks_at_terms_{false};

@@ -35,7 +35,7 @@ std::optional<uint64_t> ParseId(std::string_view text) {
 }
 
 Identity::Identity(MemberId local, ClusterId cluster, const std::vector<std::string>& advertise_peer_urls,
-                   std::string origin)
+                   std::string origin, bool compression)
     : local_(local), cluster_text_(cluster::IdText(cluster.value())), origin_(std::move(origin)) {
   const std::string version(kApiVersion);
   cluster_header_ = {{"x-etcd-cluster-id", cluster_text_}};
@@ -48,6 +48,7 @@ Identity::Identity(MemberId local, ClusterId cluster, const std::vector<std::str
                       {"x-min-cluster-version", std::string(kMinClusterVersion)},
                       {std::string(kTakesRecords), "1"},
                       {"x-etcd-cluster-id", cluster_text_}};
+  if (compression) request_headers_.emplace_back(kCompression, kZstd);
   if (!origin_.empty()) request_headers_.emplace_back(kOriginHeader, origin_);
   if (!advertise_peer_urls.empty()) {
     request_headers_.emplace_back("x-peerurls", fmt::format("{}", fmt::join(advertise_peer_urls, ",")));
@@ -76,7 +77,7 @@ absl::Status Identity::Check(const http::Request& request) const {
 }
 
 Sender SenderOf(const http::Request& request) {
-  Sender sender{.takes_records = request.Find(kTakesRecords) != nullptr};
+  Sender sender{.takes = FormTakenBy(request)};
   if (const std::string_view* from = request.Find("x-server-from")) sender.id = ParseId(*from);
   if (const std::string_view* urls = request.Find("x-peerurls")) {
     for (std::string_view rest = *urls; !rest.empty();) {

@@ -27,6 +27,26 @@ inline constexpr std::string_view kLooksAtTerms = "x-kvorum-looks-at-terms";
 inline constexpr std::string_view kTakesRecords = "x-kvorum-takes-records";
 /// The content type of a snapshot whose database comes so.
 inline constexpr std::string_view kRecordsType = "application/x-kvorum-records";
+inline constexpr std::string_view kCompressedRecordsType = "application/x-kvorum-records+zstd";
+
+/// Of requests: the sender takes compressed blocks. Of a stream's response: the body is made
+/// of them, and its sender takes them.
+inline constexpr std::string_view kCompression = "x-kvorum-compression";
+inline constexpr std::string_view kZstd = "zstd";
+
+/// How a database goes from one member to another.
+enum class DatabaseForm : uint8_t { kFile, kRecords, kCompressedRecords };
+
+/// Of the header of a request or a response.
+bool SaysCompression(const auto& head) {
+  const auto* const value = head.Find(kCompression);
+  return value != nullptr && *value == kZstd;
+}
+/// The best form that the sender of a request or of a stream's response takes.
+DatabaseForm FormTakenBy(const auto& head) {
+  if (head.Find(kTakesRecords) == nullptr) return DatabaseForm::kFile;
+  return SaysCompression(head) ? DatabaseForm::kCompressedRecords : DatabaseForm::kRecords;
+}
 
 /// A member or cluster id as text has it: hexadecimal, 64 bits.
 std::optional<uint64_t> ParseId(std::string_view text);
@@ -34,7 +54,7 @@ std::optional<uint64_t> ParseId(std::string_view text);
 class Identity {
  public:
   Identity(MemberId local, ClusterId cluster, const std::vector<std::string>& advertise_peer_urls,
-           std::string origin = {});
+           std::string origin = {}, bool compression = false);
 
   MemberId local() const { return local_; }
   /// What a request carries.
@@ -60,7 +80,7 @@ class Identity {
 struct Sender {
   std::optional<uint64_t> id;
   std::vector<std::string> peer_urls;
-  bool takes_records = false;
+  DatabaseForm takes = DatabaseForm::kFile;
 };
 Sender SenderOf(const http::Request& request);
 

@@ -27,7 +27,7 @@ class Peer final : public std::enable_shared_from_this<Peer> {
   void Send(raft::Message message);
   /// One at a time: another is reported as failed.
   void SendSnapshot(member::OutgoingSnapshot snapshot);
-  void SetTakesRecords(bool takes) { status_.SetTakesRecords(takes); }
+  void SetDatabaseForm(DatabaseForm form) { status_.SetDatabaseForm(form); }
   /// The peer dialled a stream; an earlier one of the type is closed.
   void Attach(std::shared_ptr<StreamWriter> stream);
   /// What a stream tells when it is no more.

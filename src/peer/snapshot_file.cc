@@ -55,12 +55,17 @@ absl::Status SnapshotFile::Finish() {
 absl::Status SnapshotRecords::Write(std::string_view data) {
   if (builder_ == nullptr) {
     KVORUM_RETURN_IF_ERROR(env().CreateDirectories(temporary_path()));
-    KVORUM_ASSIGN_OR_RETURN(builder_,
-                            backend::DatabaseBuilder::Create(temporary_path(), map_size_bytes_, kStepBytes));
+    KVORUM_ASSIGN_OR_RETURN(
+        builder_, backend::DatabaseBuilder::Create(temporary_path(), options_.map_size_bytes, kStepBytes,
+                                                   options_.compression));
   }
-  return decoder_.Append(data, [this](backend::Bucket bucket, std::string_view key, std::string_view value) {
-    return builder_->Put(bucket, key, value);
-  });
+  const auto decode = [this](std::string_view bytes) {
+    return decoder_.Append(bytes,
+                           [this](backend::Bucket bucket, std::string_view key, std::string_view value) {
+                             return builder_->Put(bucket, key, value);
+                           });
+  };
+  return options_.comes_in_blocks ? blocks_.Feed(data, decode) : decode(data);
 }
 
 absl::Status SnapshotRecords::Finish() {

@@ -8,6 +8,7 @@
 #include "backend/database_builder.h"
 #include "backend/record_stream.h"
 #include "base/env.h"
+#include "peer/block_codec.h"
 #include "raft/types.h"
 
 namespace kvorum::peer {
@@ -65,18 +66,25 @@ class SnapshotFile final : public ReceivedDatabase {
 /// into use as it is.
 class SnapshotRecords final : public ReceivedDatabase {
  public:
+  struct Options {
+    uint64_t map_size_bytes = 0;
+    bool comes_in_blocks = false;
+    bool compression = false;  ///< of the database that is made
+  };
+
   SnapshotRecords(Env* env, std::string directory, const raft::SnapshotMetadata& metadata, uint64_t serial,
-                  uint64_t map_size_bytes)
+                  Options options)
       : ReceivedDatabase(env, std::move(directory), metadata.index, serial),
         position_{.index = metadata.index.value(), .term = metadata.term.value()},
-        map_size_bytes_(map_size_bytes) {}
+        options_(options) {}
   absl::Status Finish() override;
 
  private:
   absl::Status Write(std::string_view data) override;
 
   const backend::AppliedPosition position_;
-  const uint64_t map_size_bytes_;
+  const Options options_;
+  BlockDecoder blocks_;
   backend::RecordDecoder decoder_;
   std::unique_ptr<backend::DatabaseBuilder> builder_;  // null before the first Append and after Finish
 };

@@ -21,14 +21,14 @@ std::string Text(const absl::Status& status) { return std::string(status.message
 /// sink, which is told through `answer`, and the tasks of the executor that writes.
 class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
  public:
-  Upload(std::shared_ptr<TransportCore> core, raft::Message message, bool as_records,
+  Upload(std::shared_ptr<TransportCore> core, raft::Message message, DatabaseForm form,
          std::shared_ptr<Answer> answer)
       : core_(std::move(core)),
         from_(cluster::IdText(message.from.value())),
         answer_(std::move(answer)),
         begun_(core_->loop().clock().Now()),
         message_(std::move(message)),
-        database_(NewDatabase(as_records)) {
+        database_(NewDatabase(form)) {
     core_->metrics().snapshot_receive_inflights.With({from_}).Add(1);
     KVORUM_LOG(core_->logger(), kInfo, "receiving database snapshot",
                LogField::Id("local-member-id", core_->identity().local().value()),
@@ -64,15 +64,18 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
   }
 
  private:
-  std::unique_ptr<ReceivedDatabase> NewDatabase(bool as_records) const {
+  std::unique_ptr<ReceivedDatabase> NewDatabase(DatabaseForm form) const {
     const TransportOptions& options = core_->options();
     const raft::SnapshotMetadata& metadata = message_.snapshot->metadata;
     const uint64_t serial = core_->NextSerial();
-    if (!as_records) {
+    if (form == DatabaseForm::kFile) {
       return std::make_unique<SnapshotFile>(options.env, options.snap_dir, metadata.index, serial);
     }
-    return std::make_unique<SnapshotRecords>(options.env, options.snap_dir, metadata, serial,
-                                             options.map_size_bytes);
+    return std::make_unique<SnapshotRecords>(
+        options.env, options.snap_dir, metadata, serial,
+        SnapshotRecords::Options{.map_size_bytes = options.map_size_bytes,
+                                 .comes_in_blocks = form == DatabaseForm::kCompressedRecords,
+                                 .compression = options.compression});
   }
 
   void WritePiece() {
@@ -149,11 +152,11 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
   bool received_ = false;
 };
 
-SnapshotSink::SnapshotSink(std::shared_ptr<TransportCore> core, Sender sender, bool as_records,
+SnapshotSink::SnapshotSink(std::shared_ptr<TransportCore> core, Sender sender, DatabaseForm form,
                            http::ResponseWriter& writer)
     : core_(std::move(core)),
       sender_(std::move(sender)),
-      as_records_(as_records),
+      form_(form),
       from_(sender_.id ? cluster::IdText(*sender_.id) : std::string()),
       answer_(std::make_shared<Answer>(writer)),
       loop_(writer.loop()),
@@ -209,7 +212,7 @@ bool SnapshotSink::TakeMessage(std::string_view* data) {
   }
   core_->metrics().received_bytes.With({cluster::IdText(message->from.value())}).Add((*bytes)->size());
   core_->CheckSnapshot(sender_, message->from, message->to, answer_);
-  upload_ = std::make_shared<Upload>(core_, *std::move(message), as_records_, answer_);
+  upload_ = std::make_shared<Upload>(core_, *std::move(message), form_, answer_);
   return true;
 }
 

@@ -16,8 +16,7 @@ namespace kvorum::peer {
 /// (docs/reference/peer-protocol.md, "Snapshots"). On the connection's loop.
 class SnapshotSink final : public http::RequestSink {
  public:
-  /// `as_records`: how the database comes.
-  SnapshotSink(std::shared_ptr<TransportCore> core, Sender sender, bool as_records,
+  SnapshotSink(std::shared_ptr<TransportCore> core, Sender sender, DatabaseForm form,
                http::ResponseWriter& writer);
   ~SnapshotSink() override;
 
@@ -35,7 +34,7 @@ class SnapshotSink final : public http::RequestSink {
 
   const std::shared_ptr<TransportCore> core_;
   const Sender sender_;
-  const bool as_records_;
+  const DatabaseForm form_;
   const std::string from_;  // as a label
   const std::shared_ptr<Answer> answer_;
   http::Loop& loop_;

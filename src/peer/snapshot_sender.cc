@@ -4,6 +4,7 @@
 #include "base/status.h"
 #include "bbolt/bbolt.h"
 #include "cluster/cluster.h"
+#include "peer/block_codec.h"
 #include "peer/stream_codec.h"
 
 namespace kvorum::peer {
@@ -21,6 +22,11 @@ constexpr auto kResponseTimeout = std::chrono::minutes(5);
 constexpr auto kReadTimeout = std::chrono::seconds(5);
 
 constexpr int kNoContent = 204;
+
+std::string_view ContentType(DatabaseForm form) {
+  if (form == DatabaseForm::kFile) return "application/octet-stream";
+  return form == DatabaseForm::kRecords ? kRecordsType : kCompressedRecordsType;
+}
 
 }  // namespace
 
@@ -62,8 +68,17 @@ SnapshotSender::SnapshotSender(Hub* hub, member::OutgoingSnapshot snapshot, UrlP
       done_(std::move(done)) {}
 
 auto SnapshotSender::Read(std::unique_ptr<backend::ReadView> database, const raft::SnapshotMetadata& metadata,
-                          bool as_records) -> absl::StatusOr<Source::Next> {
-  if (as_records) {
+                          DatabaseForm form) -> absl::StatusOr<Source::Next> {
+  if (form == DatabaseForm::kCompressedRecords) {
+    KVORUM_ASSIGN_OR_RETURN(Source::Next next, Read(std::move(database), metadata, DatabaseForm::kRecords));
+    return [next = std::move(next), blocks = BlockEncoder()](size_t bytes) mutable -> absl::StatusOr<Bytes> {
+      KVORUM_ASSIGN_OR_RETURN(const Bytes records, next(bytes));
+      if (records.empty()) return records;
+      if (!backend::LooksRandom(records.view())) return blocks.Compress({&records, 1});
+      return Bytes::Copy(BlockEncoder::PlainHead(records.size()).append(records.view()));
+    };
+  }
+  if (form == DatabaseForm::kRecords) {
     return [encoder = std::make_unique<backend::RecordEncoder>(std::move(database))](size_t bytes) {
       return encoder->Next(bytes);
     };
@@ -75,16 +90,17 @@ auto SnapshotSender::Read(std::unique_ptr<backend::ReadView> database, const raf
 }
 
 void SnapshotSender::Start() {
-  as_records_ = status_->takes_records();
+  form_ = status_->database_form();
+  if (!hub_->options().compression) form_ = std::min(form_, DatabaseForm::kRecords);
   begun_ = hub_->loop().clock().Now();
   hub_->metrics().snapshot_send_inflights.With({remote_text_}).Add(1);
   KVORUM_LOG(hub_->logger(), kInfo, "sending database snapshot", {"snapshot-index", index_.value()},
              LogField::Id("remote-peer-id", remote_.value()));
   ThreadExecutor* executor = &hub_->snapshot_reader();
-  executor->Post([self = shared_from_this(), executor, &loop = hub_->loop(), as_records = as_records_,
+  executor->Post([self = shared_from_this(), executor, &loop = hub_->loop(), form = form_,
                   message = std::move(snapshot_.message),
                   database = std::move(snapshot_.database)]() mutable {
-    absl::StatusOr<Source::Next> next = Read(std::move(database), message.snapshot->metadata, as_records);
+    absl::StatusOr<Source::Next> next = Read(std::move(database), message.snapshot->metadata, form);
     if (!next.ok()) {
       loop.Post(
           [self = std::move(self), error = std::string(next.status().message())] { self->Fail(error); });
@@ -106,7 +122,7 @@ void SnapshotSender::Post(std::shared_ptr<Source> source) {
   if (!done_) return;
   url_ = urls_->Pick();
   http::Headers headers = hub_->identity().request_headers();
-  headers.emplace_back("content-type", as_records_ ? kRecordsType : "application/octet-stream");
+  headers.emplace_back("content-type", ContentType(form_));
   exchange_ = hub_->client().Open(
       {.method = "POST", .url = url_, .headers = std::move(headers), .below = "/raft/snapshot"},
       {.write_timeout = kWriteTimeout, .response_timeout = kResponseTimeout, .read_timeout = kReadTimeout},

@@ -27,7 +27,7 @@ class SnapshotSender final : public http::ResponseSink, public std::enable_share
   class Source;
 
   static absl::StatusOr<absl::AnyInvocable<absl::StatusOr<Bytes>(size_t bytes)>> Read(
-      std::unique_ptr<backend::ReadView> database, const raft::SnapshotMetadata& metadata, bool as_records);
+      std::unique_ptr<backend::ReadView> database, const raft::SnapshotMetadata& metadata, DatabaseForm form);
 
   void OnHead(http::ClientResponse head) override;
   void OnData(std::string_view data) override;
@@ -46,7 +46,7 @@ class SnapshotSender final : public http::ResponseSink, public std::enable_share
   member::OutgoingSnapshot snapshot_;  // moved into the source by Start
   Done done_;                          // empty once told or cancelled
   MonotonicTime begun_{};
-  bool as_records_ = false;  // how the database goes
+  DatabaseForm form_ = DatabaseForm::kFile;  // how the database goes
   std::string url_;
   std::shared_ptr<http::Exchange> exchange_;
   http::ClientResponse answer_;

@@ -62,7 +62,8 @@ void StreamReader::OnHead(http::ClientResponse head) {
   }
   logged_refusal_.clear();
   status_->SetLooksAtTerms(head.Find(kLooksAtTerms) != nullptr);
-  status_->SetTakesRecords(head.Find(kTakesRecords) != nullptr);
+  status_->SetDatabaseForm(FormTakenBy(head));
+  if (SaysCompression(head)) blocks_.emplace();
   decoder_ = NewStreamDecoder(type_, raft::NodeId(hub_->identity().local().value()), remote_);
   KVORUM_LOG(hub_->logger(), kInfo, "established TCP streaming connection with remote peer",
              {"stream-reader-type", StreamName(type_)},
@@ -77,8 +78,11 @@ void StreamReader::OnData(std::string_view data) {
     return;
   }
   received_bytes_.Add(data.size());
-  const absl::Status status =
-      decoder_->Feed(data, [this](raft::Message message) { hub_->Receive(remote_, std::move(message)); });
+  const auto decode = [this](std::string_view bytes) {
+    return decoder_->Feed(bytes,
+                          [this](raft::Message message) { hub_->Receive(remote_, std::move(message)); });
+  };
+  const absl::Status status = blocks_ ? blocks_->Feed(data, decode) : decode(data);
   if (status.ok() || stopped_) return;
   exchange_->Cancel();
   Lost(status);
@@ -136,6 +140,7 @@ void StreamReader::LogRefusal() {
 void StreamReader::Lost(const absl::Status& status) {
   exchange_.reset();
   decoder_.reset();
+  blocks_.reset();
   lost_at_ = hub_->loop().clock().Now();
   const std::string error = status.ok() ? "EOF" : std::string(status.message());
   KVORUM_LOG(hub_->logger(), kWarn, "lost TCP streaming connection with remote peer",

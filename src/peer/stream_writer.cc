@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "fmt/format.h"
+#include "peer/identity.h"
 
 namespace kvorum::peer {
 
@@ -21,6 +22,17 @@ size_t MessageBytes(const raft::Message& message) {
          message.entries.size() * sizeof(raft::Entry);
 }
 
+/// Of its entries that are worth the time.
+size_t CompressibleBytes(const raft::Message& message) {
+  constexpr size_t kLeastBytes = 512;
+  size_t bytes = 0;
+  for (const raft::Entry& entry : message.entries) {
+    if (entry.data.size() >= kLeastBytes && !backend::LooksRandom(entry.data.view()))
+      bytes += entry.data.size();
+  }
+  return bytes;
+}
+
 bool IsAppend(const raft::Message& message) { return message.type == raft::MessageType::kApp; }
 
 /// What a piece of the body takes on an HTTP/1.1 connection: its length in hex, two line ends, itself.
@@ -28,12 +40,15 @@ size_t ChunkBytes(size_t size) { return fmt::formatted_size("{:x}", size) + 4 + 
 
 }  // namespace
 
-StreamWriter::StreamWriter(StreamType type, http::ResponseWriter* writer, OnClosed on_closed)
+StreamWriter::StreamWriter(StreamType type, bool compression, http::ResponseWriter* writer,
+                           OnClosed on_closed)
     : type_(type),
       loop_(writer->loop()),
       writer_(writer),
       on_closed_(std::move(on_closed)),
-      encoder_(NewStreamEncoder(type)) {}
+      encoder_(NewStreamEncoder(type)) {
+  if (compression) blocks_.emplace();
+}
 
 void StreamWriter::Run(void (StreamWriter::*action)()) {
   loop_.Post([self = shared_from_this(), action] { (*self.*action)(); });
@@ -41,8 +56,9 @@ void StreamWriter::Run(void (StreamWriter::*action)()) {
 
 void StreamWriter::Open(const http::Headers& headers, metrics::Counter* sent_bytes,
                         std::shared_ptr<FollowerMeter> meter) {
-  loop_.Post([self = shared_from_this(), headers, sent_bytes, meter = std::move(meter)] {
+  loop_.Post([self = shared_from_this(), headers = headers, sent_bytes, meter = std::move(meter)]() mutable {
     if (self->writer_ == nullptr) return;
+    if (self->blocks_) headers.emplace_back(kCompression, kZstd);
     self->writer_->SendHead(200, headers);
     self->sent_bytes_ = sent_bytes;
     self->meter_ = meter;
@@ -134,6 +150,7 @@ size_t StreamWriter::EncodeBatch(FrameOutput& out, size_t* messages, FollowerMet
   while (!waiting_.empty() && bytes < kBatchBytes) {
     const Waiting& next = waiting_.front();
     encoder_->Encode(next.message, out);
+    if (blocks_) compressible_bytes_ += CompressibleBytes(next.message);
     if (IsAppend(next.message)) appends->Add(now - next.since);
     bytes += next.bytes;
     waiting_.pop_front();
@@ -143,11 +160,21 @@ size_t StreamWriter::EncodeBatch(FrameOutput& out, size_t* messages, FollowerMet
 }
 
 void StreamWriter::Put(FrameOutput& out) {
-  for (Bytes& piece : out.Take()) {
-    put_bytes_ += ChunkBytes(piece.size());
-    sent_bytes_->Add(piece.size());
-    writer_->Send(std::move(piece));
+  // Longer work would delay the heartbeats of this thread.
+  constexpr size_t kMostCompressedBytes = 4 << 20;
+  if (blocks_) {
+    const size_t bytes = out.size();
+    if (std::exchange(compressible_bytes_, 0) > bytes / 4 && bytes <= kMostCompressedBytes)
+      return Put(blocks_->Compress(out.Take()));
+    out.Prepend(BlockEncoder::PlainHead(bytes));
   }
+  for (Bytes& piece : out.Take()) Put(std::move(piece));
+}
+
+void StreamWriter::Put(Bytes piece) {
+  put_bytes_ += ChunkBytes(piece.size());
+  sent_bytes_->Add(piece.size());
+  writer_->Send(std::move(piece));
 }
 
 void StreamWriter::BeatLater() {

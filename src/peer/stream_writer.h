@@ -10,6 +10,7 @@
 #include "base/metrics.h"
 #include "http/handler.h"
 #include "http/io/loop.h"
+#include "peer/block_codec.h"
 #include "peer/message_stats.h"
 #include "peer/stream_codec.h"
 
@@ -27,7 +28,7 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
   using OnClosed = std::function<void(StreamWriter* stream, bool lost_messages)>;
 
   /// On the connection's loop. `writer` is valid until `Gone`.
-  StreamWriter(StreamType type, http::ResponseWriter* writer, OnClosed on_closed);
+  StreamWriter(StreamType type, bool compression, http::ResponseWriter* writer, OnClosed on_closed);
 
   /// Answers with the stream's head; messages leave from now on, and `meter` gets to know those that append.
   void Open(const http::Headers& headers, metrics::Counter* sent_bytes, std::shared_ptr<FollowerMeter> meter);
@@ -59,6 +60,7 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
   void CloseOnLoop();
   void Drain();
   void Put(FrameOutput& out);
+  void Put(Bytes piece);
   /// Encodes what waits until a batch is full; its bytes, and how long those that append had waited.
   size_t EncodeBatch(FrameOutput& out, size_t* messages, FollowerMeter::Batch* appends);
   /// Once every third of the time-out: keeps the link alive, or finds that the other side does not read.
@@ -74,6 +76,8 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
   metrics::Counter* sent_bytes_ = nullptr;
   std::shared_ptr<FollowerMeter> meter_;  // null before Open
   std::unique_ptr<StreamEncoder> encoder_;
+  std::optional<BlockEncoder> blocks_;  // if the stream is made of them
+  size_t compressible_bytes_ = 0;       // of the batch that is being encoded
   std::deque<Waiting> waiting_;
   bool open_ = false;
   uint64_t put_bytes_ = 0;      // given to the connection, as it counts them

@@ -45,7 +45,8 @@ std::string RefusalJson(std::string_view objection) {
 
 TransportCore::TransportCore(const TransportOptions& options)
     : options_(options),
-      identity_(options.local, options.cluster, options.advertise_peer_urls, options.origin),
+      identity_(options.local, options.cluster, options.advertise_peer_urls, options.origin,
+                options.compression),
       metrics_(options.metrics != nullptr ? *options.metrics : unused_metrics_, local()),
       client_(options.loop, {.dial_timeout = options.dial_timeout,
                              .max_idle_connections = kIdleConnections,
@@ -302,7 +303,7 @@ void TransportCore::AnswerMessage(Sender sender, raft::Message message, std::sha
     if (self->Refuse(self->Objection(message), *answer)) return;
     // A member that has just started may ask for a snapshot this way, before any stream has told what it is.
     if (const auto peer = self->Find(raft::NodeId(sender.id.value_or(0))))
-      peer->SetTakesRecords(sender.takes_records);
+      peer->SetDatabaseForm(sender.takes);
     self->CountReceived(message);
     self->receiver_->Receive(std::move(message));
     answer->Reply(204, self->identity_.cluster_header(), "");

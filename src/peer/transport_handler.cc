@@ -159,8 +159,10 @@ std::unique_ptr<http::RequestSink> TransportHandler::StartSnapshot(const http::R
                                                                    http::ResponseWriter& writer) {
   if (Refuse(request, writer, "POST")) return std::make_unique<IgnoringSink>();
   const std::string_view* const type = request.Find("content-type");
-  const bool as_records = type != nullptr && *type == kRecordsType;
-  return std::make_unique<SnapshotSink>(core_, SenderOf(request), as_records, writer);
+  DatabaseForm form = DatabaseForm::kFile;
+  if (type != nullptr && *type == kRecordsType) form = DatabaseForm::kRecords;
+  if (type != nullptr && *type == kCompressedRecordsType) form = DatabaseForm::kCompressedRecords;
+  return std::make_unique<SnapshotSink>(core_, SenderOf(request), form, writer);
 }
 
 std::unique_ptr<http::RequestSink> TransportHandler::StartStream(const http::Request& request,
@@ -186,10 +188,11 @@ std::unique_ptr<http::RequestSink> TransportHandler::StartStream(const http::Req
   const raft::NodeId id(*from);
   const std::string_view* to = request.Find("x-raft-to");
   auto answer = std::make_shared<Answer>(writer);
-  auto stream = std::make_shared<StreamWriter>(
-      type, &writer, [core = core_, id](StreamWriter* closed, bool lost_messages) {
-        core->OnStreamClosed(id, closed->shared_from_this(), lost_messages);
-      });
+  auto stream =
+      std::make_shared<StreamWriter>(type, core_->options().compression && SaysCompression(request), &writer,
+                                     [core = core_, id](StreamWriter* closed, bool lost_messages) {
+                                       core->OnStreamClosed(id, closed->shared_from_this(), lost_messages);
+                                     });
   core_->AnswerStream(
       {.from = id, .to = std::string(to == nullptr ? std::string_view() : *to), .sender = SenderOf(request)},
       stream, answer);

@@ -109,7 +109,7 @@ absl::StatusOr<KeyTree::Usage> KeyTree::Measure(std::string_view prefix, std::st
       status = found.status();
       for (size_t i = 0; found.ok() && i < found->records.size(); ++i) {
         name_bytes += names[i].size();
-        AddSize(prefix, names[i], found->records[i].size(), &usage);
+        AddSize(prefix, names[i], found->SizeOf(i), &usage);
       }
     }
     return status.ok();

@@ -26,16 +26,19 @@ char* PutFrame(char* out, std::string_view record) {
   return wire::PutVarint(out, record.size());
 }
 
-size_t EncodedSize(std::span<const std::string_view> records) {
+size_t EncodedSize(const RecordPiece& piece) {
   size_t size = 0;
-  for (const std::string_view record : records) size += 1 + wire::VarintSize(record.size()) + record.size();
+  for (size_t i = 0; i < piece.count; ++i) {
+    const size_t bytes = piece.found.SizeOf(i);
+    size += 1 + wire::VarintSize(bytes) + bytes;
+  }
   return size;
 }
 
 }  // namespace
 
 void Records::Add(RecordPiece piece) {
-  size_ += EncodedSize(piece.records());
+  size_ += EncodedSize(piece);
   checked_ = false;
   pieces_.push_back(std::move(piece));
 }
@@ -46,11 +49,11 @@ void Records::AddChecked(std::vector<std::string_view> records, bool keys_only) 
     size_ = keys_.size();
     return;
   }
-  size_ += EncodedSize(records);
   RecordPiece& piece = pieces_.emplace_back();
   piece.count = records.size();
   piece.found.records = std::move(records);
   piece.found.unchecked.resize(piece.count);
+  size_ += EncodedSize(piece);
 }
 
 void Records::KeepAlive(std::unique_ptr<backend::ReadView> pin) {
@@ -59,7 +62,7 @@ void Records::KeepAlive(std::unique_ptr<backend::ReadView> pin) {
 
 absl::Status Records::Check() {
   if (checked_) return absl::OkStatus();
-  for (const RecordPiece& piece : pieces_) {
+  for (RecordPiece& piece : pieces_) {
     for (size_t i = 0; i < piece.count; ++i) KVORUM_RETURN_IF_ERROR(piece.found.Check(i));
   }
   checked_ = true;
@@ -96,14 +99,14 @@ absl::Status Records::ReadFromPieces(char* out, size_t bytes) {
       record_ = 0;
       continue;
     }
-    if (offset_ == 0 && !checked_) {
-      if (record_ + kPrefetchRecords < piece.count) {
+    if (offset_ == 0) {
+      if (!checked_ && record_ + kPrefetchRecords < piece.count) {
         const std::string_view later = piece.found.records[record_ + kPrefetchRecords];
         Prefetch(later.data(), std::min(later.size(), kPrefetchBytes));
       }
-      KVORUM_RETURN_IF_ERROR(piece.found.Check(record_));
+      KVORUM_ASSIGN_OR_RETURN(current_, piece.found.Read(record_, decompressed_));
     }
-    const std::string_view record = piece.found.records[record_];
+    const std::string_view record = current_;
     char buffer[16];
     const std::string_view frame(buffer, PutFrame(buffer, record) - buffer);
     size_t copied = offset_ < frame.size() ? frame.copy(out, bytes, offset_) : 0;

@@ -24,8 +24,8 @@ class Records {
   bool checked() const { return checked_; }
   /// Copies all of them, and returns the byte after them. REQUIRES: checked()
   char* CopyTo(char* out) const;
-  /// Copies the next `bytes`. Checks each record just before, so that it passes through the processor once,
-  /// and releases what was copied. Errors: DataLoss. REQUIRES: so many are left
+  /// Copies the next `bytes`. Checks and decompresses each record just before, so that it passes through the
+  /// processor once, and releases what was copied. Errors: DataLoss. REQUIRES: so many are left
   absl::Status Read(char* out, size_t bytes);
 
   // For this folder. The records are all whole, or all without values.
@@ -48,7 +48,9 @@ class Records {
   // Where Read goes on.
   size_t piece_ = 0;
   size_t record_ = 0;
-  size_t offset_ = 0;  // in keys_, or in the record with its tag and length
+  std::string_view current_;
+  std::string decompressed_;  // too long to move with this
+  size_t offset_ = 0;         // in keys_, or in the record with its tag and length
 };
 
 /// A RangeResponse without its header, or a part of one.

@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "auth/bcrypt.h"
 #include "base/env.h"
+#include "base/random.h"
 #include "base/utf8.h"
 #include "fmt/format.h"
 #include "member/old_password.h"
@@ -68,7 +69,7 @@ std::optional<RootAccount::Step> RootAccount::NextStep() const {
   const std::string root(auth::kRoot);
   const auto with_password = [&](auto request) {
     request.set_name(root);
-    request.set_password(member::PasswordForEtcd34(member_.cluster().version(), &password_));
+    request.set_password(member::PasswordForEtcd34(member_.cluster().version(), &password_, &SystemEntropy));
     request.set_hashedpassword(absl::Base64Escape(auth::HashPassword(password_, cost_).value_or("")));
     return request.SerializeAsString();
   };

@@ -45,6 +45,7 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
     options.batch_limit_writes = static_cast<uint64_t>(config_.backend_batch_limit);
   }
   options.map_size_bytes = MapSize(config_);
+  options.compression = config_.compression;
   options.lock_in_memory = config_.memory_mlock;
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;
@@ -107,6 +108,7 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.tls = parts_.peer_tls;
   options.snap_dir = prepared.layout.snap_dir;
   options.map_size_bytes = MapSize(config_);
+  options.compression = config_.compression;
   options.env = &PosixEnv();
   options.loop = parts_.peer_loop;
   options.logger = parts_.logger;

@@ -35,7 +35,7 @@ Node::Node(Scheduler* scheduler, sim::Network* network, Options options)
                                            : cluster::MemberIdOf(peer_urls_, "etcd-cluster")),
       clock_(scheduler),
       disk_(scheduler, options_.disk),
-      backend_(backend::MemoryBackend::Create()) {
+      backend_(backend::MemoryBackend::CreateCompressing()) {
   network_->Add(id_, this);
   if (options_.join) network_->AddHost(this);
 }
@@ -297,7 +297,7 @@ void Node::Wipe() {
 }
 
 void Node::EmptyDatabase() {
-  backend_ = backend::MemoryBackend::Create();
+  backend_ = backend::MemoryBackend::CreateCompressing();
   durable_ = 0;
   rotten_.clear();
   network_->recorder()->Forgot(id_);

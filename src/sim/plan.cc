@@ -68,6 +68,7 @@ Plan Plan::Draw(uint64_t seed) {
   plan.leasers = random.Below(8);
   plan.workload.think = between(kMillisecond, 50 * kMillisecond);
   plan.workload.keys = 1 + random.Below(40);
+  if (seed % 10 == 1) plan.workload.value_bytes = 600;  // large enough to be compressed
   if (chance(3)) plan.workload.stay = 2 + random.Below(100);
   plan.snapshot_count = chance(4) ? 1 + random.Below(10) : 10 + random.Below(300);
   plan.snapshot_catchup_entries = random.Below(chance(3) ? 4 : 60);

@@ -11,13 +11,19 @@ class RecordingBackend::View final : public backend::ReadView {
       : backend_(*backend), alive_(backend->alive_.handle()), view_(backend->inner_.NewReadView()) {}
 
   absl::StatusOr<std::optional<std::string_view>> Get(backend::Bucket bucket, std::string_view key) override {
-    if (bucket == backend::Bucket::kKey && backend_.in_entry_ &&
-        std::exchange(backend_.damage_next_, false)) {
-      return Damaged();
-    }
-    if (IsRotten(bucket, key)) return Damaged();
+    if (MeetsDamage(bucket, key)) return Damaged();
     return view_->Get(bucket, key);
   }
+  absl::StatusOr<std::optional<backend::Located>> Locate(backend::Bucket bucket,
+                                                         std::string_view key) override {
+    if (MeetsDamage(bucket, key)) return Damaged();
+    return view_->Locate(bucket, key);
+  }
+  absl::StatusOr<std::string_view> Decompress(backend::Bucket bucket, std::string_view key,
+                                              std::string_view value, std::string& buffer) override {
+    return view_->Decompress(bucket, key, value, buffer);
+  }
+  size_t PlainSize(std::string_view value) const override { return view_->PlainSize(value); }
   absl::Status Scan(backend::Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
     // A view for a slow client outlives the process.
@@ -32,6 +38,11 @@ class RecordingBackend::View final : public backend::ReadView {
   }
 
  private:
+  bool MeetsDamage(backend::Bucket bucket, std::string_view key) {
+    return (bucket == backend::Bucket::kKey && backend_.in_entry_ &&
+            std::exchange(backend_.damage_next_, false)) ||
+           IsRotten(bucket, key);
+  }
   bool IsRotten(backend::Bucket bucket, std::string_view key) const {
     return bucket == backend::Bucket::kKey && key == backend_.rotten_;
   }

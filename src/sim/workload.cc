@@ -25,7 +25,9 @@ std::string Requests::Key() { return fmt::format("k{}", random_.Below(workload_-
 
 std::string Requests::Value() {
   std::string value = fmt::format("{}.{}", client_, ++values_);
-  if (value.size() < workload_->value_bytes) value.resize(workload_->value_bytes, '.');
+  // Words that come again in other values, as the names of fields do.
+  for (uint64_t word = values_; value.size() < workload_->value_bytes; ++word)
+    value += fmt::format(" field{}", word * word % 97).substr(0, workload_->value_bytes - value.size());
   return value;
 }
 

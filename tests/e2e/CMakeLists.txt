@@ -78,6 +78,8 @@ kvorum_cluster_tests(locks ${CMAKE_CURRENT_SOURCE_DIR}/locks_test.py)
 kvorum_cluster_tests(doors ${CMAKE_CURRENT_SOURCE_DIR}/doors_test.py SANITIZED UNSANITIZED "left_open|every_route")
 kvorum_cluster_tests(promises ${CMAKE_CURRENT_SOURCE_DIR}/promises_test.py SANITIZED)
 
+kvorum_cluster_tests(compression ${CMAKE_CURRENT_SOURCE_DIR}/compression_test.py NEEDS kvorum_release)
+
 # Data directories of earlier releases.
 kvorum_cluster_tests(formats ${CMAKE_CURRENT_SOURCE_DIR}/formats_test.py)
 

@@ -417,13 +417,13 @@ def history_never_fills_the_quota():
         fleet.boot()
         client, tool = fleet.followers()[0].client(), fleet.tool()
         for i in range(1500):
-            revision = client.put(f"k{i % 30}", "x" * 50_000)
+            revision = client.put(f"k{i % 30}", cluster.noise(50_000))
         wait_until(lambda: all(int(member.status()["dbSize"]) < QUOTA for member in fleet.members), "the files are small")
         tool.run("get", "k0", f"--rev={revision - 5}")
 
         def is_full():
             try:
-                client.put(f"live/{len(live)}", "x" * 50_000)
+                client.put(f"live/{len(live)}", cluster.noise(50_000))
                 live.append(1)
             except cluster.Refused as error:
                 assert "space exceeded" in error.message
@@ -451,9 +451,9 @@ def others_decide_how_much_history_there_is():
         with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", *flags) as tool:
             client = tool.members[0].client()
             first = client.put(key, "1")
-            wait_until(lambda: "decides how much history" in tool.run("status") or not client.put("k", "x" * 100_000), "it warns")
+            wait_until(lambda: "decides how much history" in tool.run("status") or not client.put("k", cluster.noise(100_000)), "it warns")
             with contextlib.suppress(cluster.Refused):
-                while client.put("k", "x" * 100_000) < 200:
+                while client.put("k", cluster.noise(100_000)) < 200:
                     pass
             wait_until(lambda: "NOSPACE" in tool.run("alarm", "list"), "there is an alarm")
             tool.run("get", key, f"--rev={first}")

@@ -36,6 +36,20 @@ def version_1_opens() -> None:
                 member.terminate()
 
 
+def version_2_opens() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run(["tar", "-xJf", os.path.join(HERE, "testdata", "version-2.tar.xz"), "-C", folder], check=True)
+        member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"))
+        member.start()
+        try:
+            cluster.wait_until(member.serves, "it serves")
+            client = member.client()
+            assert client.call("maintenance/hashkv", {})["hash"] == 2054344813
+            assert len(client.prefix("pod/")) == 160 and client.get("zeros") == "0" * 100_000
+        finally:
+            member.terminate()
+
+
 def large_values_keep_their_history_and_leases() -> None:
     """A start reads only their summaries."""
     with tempfile.TemporaryDirectory() as folder:
@@ -64,4 +78,4 @@ def large_values_keep_their_history_and_leases() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([version_1_opens, large_values_keep_their_history_and_leases])
+    cluster.run_tests([version_1_opens, version_2_opens, large_values_keep_their_history_and_leases])

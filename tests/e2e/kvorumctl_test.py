@@ -130,7 +130,7 @@ def a_doctor_tells_history_from_keys() -> None:
         for has_history in (True, False):
             with alone(kind, "--quota-backend-bytes=4000000") as tool:
                 count = 0
-                while "OK" in tool.run("put", "k" if has_history else f"k{count}", text="x" * 100_000, status=None):
+                while "OK" in tool.run("put", "k" if has_history else f"k{count}", text=cluster.noise(100_000), status=None):
                     count += 1
                 cluster.wait_until(lambda tool=tool: "of its quota" in tool.run("doctor", status=1), "it is committed")
                 assert ("history fills the quota" in tool.run("doctor", status=1)) == has_history, kind

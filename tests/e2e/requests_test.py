@@ -15,6 +15,7 @@ from cluster import (
     Cluster,
     Member,
     Refused,
+    noise,
     plain,
     run_tests,
     text64,
@@ -27,7 +28,7 @@ TO_THE_END = "\0"
 RESOURCE_EXHAUSTED = 8
 MEGABYTE = "x" * 1_000_000
 # Large enough that a start does not read it.
-NEEDLE = "needle" + "0" * 6000
+NEEDLE = noise(20_000)
 
 
 def keys(key: str, end: str = "", **more: Any) -> Json:
@@ -82,7 +83,7 @@ def damage_needle(cluster: Cluster, member: Member) -> None:
     member.terminate()
     with open(next(pathlib.Path(member.directory).rglob("data.mdb")), "r+b") as file:
         file.seek(file.read(64 << 20).index(NEEDLE[:3000].encode()) + 3000)
-        file.write(b"1")
+        file.write(b"!")
     member.start(cluster.initial_cluster())
     cluster.wait_ready([member])
 

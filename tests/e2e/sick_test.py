@@ -464,7 +464,7 @@ def flipped_bits_give_no_wrong_answer_and_lose_nothing():
 def use_up_quota(member):
     def is_refused():
         try:
-            member.client().put("big", "x" * 500_000)
+            member.client().put("big", cluster.noise(500_000))
         except Refused as error:
             return "space exceeded" in error.message
         return False
@@ -513,7 +513,7 @@ def room_that_a_compaction_freed_is_used_and_the_quota_still_holds():
             assert "space exceeded" in refusal(member, "kv/put", {"key": text64("k")})
             call(member, "kv/compaction", {"revision": member.client().revision(), "physical": True})
             assert ctl(member, "alarm", "disarm").returncode == 0
-            member.client().put("big", "x" * 500_000)
+            member.client().put("big", cluster.noise(500_000))
         assert int(member.status()["dbSize"]) < 10_600_000
 
 

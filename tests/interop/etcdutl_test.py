@@ -42,7 +42,7 @@ def a_stopped_member_is_defragmented():
         with alone(kind) as tool:
             member = tool.members[0]
             for _ in range(30):
-                revision = member.client().put("k", "x" * 500_000)
+                revision = member.client().put("k", cluster.noise(500_000))
             tool.run("compaction", str(revision), "--physical")
             words = ["defrag", "--data-dir", member.directory]
             assert run(KVORUMUTL, *words, "--timeout=200ms")[0] == 1, "it runs"

@@ -155,6 +155,11 @@ class Client:
         return self.call("cluster/member/list", {}, timeout)["members"]
 
 
+def noise(size):
+    """Text that is not compressed, for tests of space and of damage."""
+    return base64.b64encode(os.urandom(size)).decode()[:size]
+
+
 def text64(text):
     return base64.b64encode(text.encode()).decode()
 

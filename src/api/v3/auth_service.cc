@@ -13,6 +13,7 @@
 #include "auth/bcrypt.h"
 #include "auth/errors.h"
 #include "base/check.h"
+#include "base/random.h"
 #include "base/wire.h"
 #include "member/old_password.h"
 #include "proto/rpc.pb.h"
@@ -65,7 +66,7 @@ absl::Status CheckGivenHash(const std::string& encoded, int own_cost) {
 /// Proposes a request with the hash that it has. None: nobody can log in by password.
 template <typename Request>
 void ProposeWithHash(Call call, RequestKind kind, Request request) {
-  request.set_password(member::PasswordForEtcd34(call.member().cluster().version(), nullptr));
+  request.set_password(member::PasswordForEtcd34(call.member().cluster().version(), nullptr, &SystemEntropy));
   if (!request.hashedpassword().empty()) {
     const absl::Status usable = CheckGivenHash(request.hashedpassword(), call.core().options().bcrypt_cost);
     if (!usable.ok()) return call.FailWith(usable);
@@ -96,8 +97,8 @@ void HashAndPropose(Call call, RequestKind kind, Request request) {
               absl::InvalidArgumentError("etcdserver: a password cannot contain NUL"));
         }
         hashing->request.set_hashedpassword(absl::Base64Escape(*hash));
-        hashing->request.set_password(member::PasswordForEtcd34(hashing->call.member().cluster().version(),
-                                                                &hashing->request.password()));
+        hashing->request.set_password(member::PasswordForEtcd34(
+            hashing->call.member().cluster().version(), &hashing->request.password(), &SystemEntropy));
         Propose(std::move(hashing->call), kind, hashing->request.SerializeAsString());
       });
   if (!taken) hashing->call.FailWith(BusyError());

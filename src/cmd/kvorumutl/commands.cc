@@ -309,7 +309,9 @@ int WhenFree(const Arguments& arguments, const Context& with, absl::FunctionRef<
 int DefragmentCommand(const Arguments& arguments, const Context& with) {
   const std::string& directory = arguments.Text("data-dir");
   if (directory.empty()) return Fail(with, "required flag(s) \"data-dir\" not set", cli::kExitError);
-  return WhenFree(arguments, with, [&] { return Defragment(directory, with.env, with.logger); });
+  return WhenFree(arguments, with, [&] {
+    return Defragment(directory, arguments.IsOn("compression"), with.env, with.logger);
+  });
 }
 
 int CompletionCommand(const Arguments& arguments, const Context& with) {
@@ -454,7 +456,9 @@ const std::vector<Command>& Commands() {
       {{"defrag"},
        "--data-dir {dir}",
        "Frees the unused disk space in the database of a stopped member",
-       OfEtcdutl({{"data-dir", "", "Path to the data directory"}}),
+       OfEtcdutl({{"data-dir", "", "Path to the data directory"},
+                  {"compression", "true", "Compress the values. Without it, Kvorum 0.1 can open the database",
+                   true}}),
        &DefragmentCommand},
       {{"hashkv"},
        "<snapshot file | data directory | archive>",

@@ -9,6 +9,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "backend/backend_format.h"
+#include "backend/compressed_record.h"
 #include "backend/lmdb_backend.h"
 #include "base/status.h"
 #include "bbolt/bbolt.h"
@@ -33,11 +34,14 @@ absl::Status DefragmentEtcds(const std::string& path, Env& env, Logger& logger) 
   return bootstrap::WriteEtcdDatabase(env, path, std::move(view), position);
 }
 
-absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, Logger& logger) {
-  KVORUM_ASSIGN_OR_RETURN(const auto database,
-                          backend::OpenLmdbBackend({.directory = directory,
-                                                    .map_size_bytes = backend::LmdbOptions::MapSizeFor(bytes),
-                                                    .logger = &logger}));
+absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, bool compression, Logger& logger) {
+  KVORUM_ASSIGN_OR_RETURN(
+      const auto database,
+      backend::OpenLmdbBackend({.directory = directory,
+                                .map_size_bytes = backend::LmdbOptions::MapSizeFor(
+                                    compression ? bytes : bytes * backend::CompressedRecord::kMaxRatio),
+                                .compression = compression,
+                                .logger = &logger}));
   absl::Status status = WaitFor([&](Done done) { database->Defragment(std::move(done)); });
   status.Update(database->Close());
   return status;
@@ -45,7 +49,7 @@ absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, Logger
 
 }  // namespace
 
-absl::Status Defragment(const std::string& data_dir, Env& env, Logger& logger) {
+absl::Status Defragment(const std::string& data_dir, bool compression, Env& env, Logger& logger) {
   const bootstrap::Layout layout = bootstrap::LayoutOf(data_dir, "");
   const std::string of_etcd = fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName);
   const bool is_etcds = env.Exists(of_etcd);
@@ -65,8 +69,9 @@ absl::Status Defragment(const std::string& data_dir, Env& env, Logger& logger) {
     }
   };
   KVORUM_ASSIGN_OR_RETURN(const auto lock, bootstrap::TakeLock(env, layout));
-  return is_etcds ? DefragmentEtcds(path, env, logger)
-                  : DefragmentOurs(layout.backend_dir, static_cast<uint64_t>(before.st_size), logger);
+  return is_etcds
+             ? DefragmentEtcds(path, env, logger)
+             : DefragmentOurs(layout.backend_dir, static_cast<uint64_t>(before.st_size), compression, logger);
 }
 
 }  // namespace kvorum::utl

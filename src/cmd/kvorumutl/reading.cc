@@ -68,18 +68,26 @@ absl::Status ForEachChange(backend::ReadView& view, int64_t first, const std::st
 }
 
 /// They live as long as the view.
-absl::StatusOr<std::map<std::string_view, mvcc::Record>> RecordsOf(backend::ReadView& view,
-                                                                   const std::string& prefix) {
-  std::map<std::string_view, mvcc::Record> records;
-  const auto take = [&records](const mvcc::ParsedRevision& revision, const mvcc::Record& record) {
-    if (revision.tombstone) {
-      records.erase(record.key);
+absl::StatusOr<std::map<std::string, mvcc::Record, std::less<>>> RecordsOf(backend::ReadView& view,
+                                                                           const std::string& prefix) {
+  std::map<std::string, mvcc::Revision, std::less<>> newest;
+  const auto take = [&newest](const mvcc::ParsedRevision& at, const mvcc::Record& record) {
+    if (at.tombstone) {
+      newest.erase(std::string(record.key));
     } else {
-      records[record.key] = record;
+      newest[std::string(record.key)] = at.revision;
     }
     return true;
   };
   KVORUM_RETURN_IF_ERROR(ForEachChange(view, 0, prefix, take));
+  std::map<std::string, mvcc::Record, std::less<>> records;
+  for (const auto& [key, revision] : newest) {
+    KVORUM_ASSIGN_OR_RETURN(const auto value,
+                            view.Get(backend::Bucket::kKey, mvcc::RevisionKey(revision).view()));
+    const std::optional<mvcc::Record> record = value ? mvcc::ParseRecord(*value) : std::nullopt;
+    if (!record) return absl::DataLossError("a record of the store is malformed");
+    records.emplace(key, *record);
+  }
   return records;
 }
 

@@ -214,6 +214,7 @@ class Restorer {
     backend::LmdbOptions options{.directory = layout_.backend_dir,
                                  .map_size_bytes = backend::LmdbOptions::MapSizeFor(bytes),
                                  .replace_step_bytes = backend::LmdbOptions::kQuickStepBytes,
+                                 .compression = true,
                                  .logger = &logger_};
     KVORUM_ASSIGN_OR_RETURN(const auto database, backend::OpenLmdbBackend(std::move(options)));
     KVORUM_RETURN_IF_ERROR(

@@ -1,0 +1,34 @@
+#include "backend/compressed_record.h"
+
+#include <algorithm>
+
+#include "base/wire.h"
+
+namespace kvorum::backend {
+
+std::optional<CompressedRecord> CompressedRecord::Parse(std::string_view stored) {
+  if (!Is(stored)) return std::nullopt;
+  std::string_view rest = stored.substr(std::min(stored.find_first_not_of('\0'), stored.size()));
+  uint64_t plain_bytes = 0;
+  uint64_t value_at = 0;
+  uint64_t summary_bytes = 0;
+  const bool is_sound = wire::TakeVarint(&rest, &plain_bytes) && wire::TakeVarint(&rest, &value_at) &&
+                        wire::TakeVarint(&rest, &summary_bytes) && summary_bytes < rest.size() &&
+                        value_at <= summary_bytes && summary_bytes < plain_bytes &&
+                        plain_bytes / kMaxRatio <= stored.size();
+  if (!is_sound) return std::nullopt;
+  return CompressedRecord{.plain_bytes = plain_bytes,
+                          .value_at = value_at,
+                          .summary = rest.substr(0, summary_bytes),
+                          .dictionary = static_cast<uint8_t>(rest[summary_bytes]),
+                          .frame = rest.substr(summary_bytes + 1)};
+}
+
+void CompressedRecord::AppendTo(std::string& out) const {
+  const size_t content = summary.size() + frame.size();
+  out.append(std::max(plain_bytes / kMaxRatio, content + 1) - content, '\0');
+  for (const size_t number : {plain_bytes, value_at, summary.size()}) wire::AppendVarint(out, number);
+  out.append(summary).append(1, static_cast<char>(dictionary)).append(frame);
+}
+
+}  // namespace kvorum::backend

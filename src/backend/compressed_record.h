@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace kvorum::backend {
+
+/// A record of Bucket::kKey whose value is compressed (docs/formats.md, "Database directory"). Its other
+/// fields are not, so that a start need not decompress anything.
+struct CompressedRecord {
+  /// A record is padded so that it shrinks no more than this. The quota thereby bounds what reads, hashes
+  /// and snapshots have to handle.
+  static constexpr size_t kMaxRatio = 32;
+
+  size_t plain_bytes = 0;
+  size_t value_at = 0;       ///< where in `summary` the field of the value belongs
+  std::string_view summary;  ///< the record without that field
+  uint8_t dictionary = 0;    ///< 0: none
+  std::string_view frame;    ///< that field, as a frame of Zstandard
+
+  /// No field of a protobuf message has the tag 0.
+  static bool Is(std::string_view stored) { return !stored.empty() && stored.front() == '\0'; }
+  /// Nothing if it is malformed.
+  static std::optional<CompressedRecord> Parse(std::string_view stored);
+  /// The size of the record that `stored` stands for, compressed or not. Damage can make it wrong, but not
+  /// huge.
+  static size_t PlainSize(std::string_view stored) {
+    return Is(stored) ? Parse(stored).value_or(CompressedRecord()).plain_bytes : stored.size();
+  }
+
+  void AppendTo(std::string& out) const;
+};
+
+}  // namespace kvorum::backend

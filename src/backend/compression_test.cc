@@ -1,0 +1,163 @@
+#include <future>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "backend/backend_format.h"
+#include "backend/compressed_record.h"
+#include "backend/database_file.h"
+#include "backend/lmdb_backend.h"
+#include "backend/scrub.h"
+#include "base/env.h"
+#include "base/random.h"
+#include "base/testing/temp_directory.h"
+#include "base/wire.h"
+#include "fmt/format.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace kvorum::backend {
+namespace {
+
+class CompressedDatabase : public ::testing::Test {
+ protected:
+  using Records = std::map<std::string, std::string>;
+
+  void SetUp() override { Reopen(true); }
+
+  /// As mvcc/ encodes it; the lease stands behind the value.
+  static std::string RecordOf(const std::string& key, const std::string& value) {
+    std::string record;
+    wire::AppendBytes(record, 1, key);
+    if (!value.empty()) wire::AppendBytes(record, kValueField, value);
+    wire::AppendUint(record, 6, 99);
+    return record;
+  }
+  /// Of lines that differ within a value, and come again in others: only a dictionary helps much.
+  std::string Object(size_t bytes) {
+    std::string text;
+    for (uint64_t line = random_.Below(50); text.size() < bytes; ++line)
+      text += fmt::format("{:x}: {}\n", Random(line % 400).Next(), line % 9 == 0 ? random_.Below(1000) : 0);
+    return text.substr(0, bytes);
+  }
+  std::string Noise(size_t bytes) {
+    std::string text(bytes, '\0');
+    for (char& byte : text) byte = static_cast<char>(random_.Next());
+    return text;
+  }
+
+  void Put(const std::string& value) {
+    const std::string key = fmt::format("{:08}", written_.size());
+    backend_->Put(Bucket::kKey, key, Bytes::Copy(written_[key] = RecordOf(key, value)));
+  }
+  void Reopen(bool compression) {
+    backend_.reset();
+    backend_ = OpenLmdbBackend({.directory = directory_.path(), .compression = compression}).value();
+  }
+  void Defragment() {
+    std::promise<absl::Status> done;
+    backend_->Defragment([&done](absl::Status status) { done.set_value(std::move(status)); });
+    ASSERT_EQ(done.get_future().get(), absl::OkStatus());
+  }
+  std::string path() const { return directory_.path() + "/data.mdb"; }
+  std::string File() const { return PosixEnv().ReadFile(path()).value(); }
+  void FlipBit(size_t at) const {
+    const auto file = PosixEnv().OpenForWriting(path(), Env::Create::kNever).value();
+    const std::string flipped(1, static_cast<char>(File().at(at) ^ 1));
+    ASSERT_TRUE(file->Seek(at).ok() && file->Append(flipped).ok());
+  }
+
+  /// In each way that there is to read.
+  void ExpectAllIn(ReadView& view) const {
+    Records scanned;
+    const auto keep = [&](std::string_view key, std::string_view value) {
+      return scanned.emplace(key, value).second;
+    };
+    ASSERT_EQ(view.Scan(Bucket::kKey, "", "", keep), absl::OkStatus());
+    EXPECT_TRUE(scanned == written_);
+    std::map<std::string, std::string_view> got;
+    for (const auto& [key, record] : written_) {
+      got[key] = view.Get(Bucket::kKey, key).value().value_or("");
+      EXPECT_EQ(view.PlainSize(view.Locate(Bucket::kKey, key).value().value_or(Located()).value),
+                record.size());
+    }
+    for (const auto& [key, record] : written_) EXPECT_TRUE(got[key] == record) << key;
+    const auto is_summary = [this](std::string_view key, std::string_view value) {
+      EXPECT_TRUE(value == RecordOf(std::string(key), "") || value == written_.at(std::string(key))) << key;
+      return true;
+    };
+    EXPECT_EQ(view.ScanSummaries("", is_summary), absl::OkStatus());
+  }
+
+  Random random_{2379};
+  Records written_;
+  kvorum::testing::TempDirectory directory_;
+  std::unique_ptr<Backend> backend_;
+};
+
+TEST_F(CompressedDatabase, GivesBackWhatWasPutWhetherItIsOnOrOff) {
+  for (int round = 0; round < 8; ++round) {
+    for (int i = 0; i < 150; ++i) {
+      const size_t bytes = random_.Below(size_t{1} << (8 + random_.Below(10)));
+      const uint64_t kind = random_.Below(6);
+      Put(kind == 0 ? Noise(bytes) : kind == 1 ? std::string(bytes, '\0') : Object(bytes));
+    }
+    if (random_.OneIn(1, 3)) Defragment();
+    ExpectAllIn(*backend_->NewReadView());
+    Reopen(round % 3 != 1);
+  }
+  ExpectAllIn(*backend_->NewReadView());
+  backend_.reset();
+  ExpectAllIn(*OpenDatabaseFile(path()).value());
+}
+
+TEST_F(CompressedDatabase, ShrinksMoreOnceItHasADictionary) {
+  const auto bytes_for_a_megabyte = [this] {
+    const int64_t before = backend_->sizes().in_use_bytes;
+    for (int i = 0; i < 128; ++i) Put(Object(8 << 10));
+    Reopen(true);
+    return backend_->sizes().in_use_bytes - before;
+  };
+  Put(Object(8 << 10));
+  EXPECT_GT(bytes_for_a_megabyte(), (1 << 20) / 3);
+  EXPECT_LT(bytes_for_a_megabyte(), (1 << 20) / 10);
+}
+
+TEST_F(CompressedDatabase, StaysOfVersionOneWhileNothingShrinks) {
+  Put(std::string(400, 'v'));
+  for (int i = 0; i < 100; ++i) Put(i % 2 == 0 ? Noise(20'000) : absl::Base64Escape(Noise(30'000)));
+  Reopen(true);
+  EXPECT_EQ(File().find(kCompressedFormatValue), std::string::npos);
+}
+
+TEST_F(CompressedDatabase, IsOfVersionOneAfterADefragmentationWithoutCompression) {
+  Put(std::string(1 << 20, 'v'));
+  Reopen(false);
+  EXPECT_NE(File().find(kCompressedFormatValue), std::string::npos);
+  EXPECT_GT(backend_->sizes().in_use_bytes, (1 << 20) / CompressedRecord::kMaxRatio);
+  EXPECT_LT(backend_->sizes().in_use_bytes, 100'000);
+  Defragment();
+  EXPECT_EQ(File().find(kCompressedFormatValue), std::string::npos);
+  ExpectAllIn(*backend_->NewReadView());
+}
+
+TEST_F(CompressedDatabase, ADamagedRecordIsFound) {
+  Put(Object(1500));
+  Reopen(true);
+  FlipBit(File().find("\x28\xb5\x2f\xfd") + 100);  // within a frame of Zstandard
+  EXPECT_TRUE(absl::IsDataLoss(backend_->NewReadView()->Get(Bucket::kKey, "00000000").status()));
+}
+
+TEST_F(CompressedDatabase, ADamagedDictionaryIsFoundByTheScrubAndAtTheStart) {
+  for (int i = 0; i < 150; ++i) Put(Object(8 << 10));
+  Reopen(true);
+  FlipBit(File().find("\x37\xa4\x30\xec") + 5000);  // within a dictionary
+  EXPECT_THAT(Scrub(backend_.get()).Step(1 << 20).status().ToString(),
+              ::testing::HasSubstr("dictionary 1 is damaged"));
+  backend_.reset();
+  EXPECT_TRUE(absl::IsDataLoss(OpenLmdbBackend({.directory = directory_.path()}).status()));
+}
+
+}  // namespace
+}  // namespace kvorum::backend

@@ -1,0 +1,141 @@
+"""Compressed values: clients and other members see plain bytes, and there is a way back."""
+
+import json
+import os
+import random
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+import kvorum_release
+from calls import call, metric
+from tool import Tool
+
+import cluster
+from cluster import plain, text64, wait_until
+
+KVORUMUTL = os.path.join(os.path.dirname(cluster.KVORUM), "kvorumutl")
+QUICK = ["--unsafe-no-fsync", "--snapshot-count=100", "--snapshot-catchup-entries=10"]
+LINES = [f"field-{random.Random(i).getrandbits(64):x}: " for i in range(300)]
+KEYS, VERSIONS = 200, 3
+
+
+def value_of(key, version):
+    """About 8 KB, which a dictionary shrinks far more than the value alone could."""
+    chance = random.Random(f"{key}/{version}")
+    return "".join(f"{line}{chance.random() if i % 40 == 0 else i}\n" for i, line in enumerate(LINES))
+
+
+def fill(member):
+    """The number of bytes written."""
+    client = member.client()
+    values = [(f"pod/{key:03}", value_of(key, version)) for version in range(VERSIONS) for key in range(KEYS)]
+    for key, value in values:
+        client.put(key, value)
+    return sum(len(value) for _, value in values)
+
+
+def check_content(member):
+    assert member.client().prefix("pod/") == {f"pod/{key:03}": value_of(key, VERSIONS - 1) for key in range(KEYS)}
+
+
+def size(member):
+    return int(member.status()["dbSizeInUse"])
+
+
+def restart(members, member, program=cluster.KVORUM):
+    member.program = program
+    member.start(members.initial_cluster())
+    members.wait_ready([member])
+
+
+def every_way_of_reading_gives_plain_bytes():
+    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+        (member,) = members.start().members
+        written = fill(member)
+        member.kill()
+        restart(members, member)
+        wait_until(lambda: size(member) < written / 3, "the database is small")
+        check_content(member)
+        everything = {"key": text64("pod/"), "range_end": text64("pod0")}
+        by_value = call(member, "kv/range", everything | {"sort_target": "VALUE", "sort_order": "ASCEND", "revision": KEYS + 1})
+        assert [plain(one["value"]) for one in by_value["kvs"]] == sorted(value_of(key, 0) for key in range(KEYS))
+        assert len(call(member, "kv/range", everything | {"keys_only": True})["kvs"]) == KEYS
+        assert call(member, "kv/txn", {"compare": [{"key": text64("pod/007"), "target": "VALUE", "value": text64(value_of(7, 2))}]})["succeeded"]
+
+        watch = member.client().connect(cluster.PATIENCE)
+        watch.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"start_revision": KEYS + 2, "prev_kv": True}}))
+        answers, events = watch.getresponse(), []
+        while len(events) < KEYS:
+            events += json.loads(answers.readline())["result"].get("events", [])
+        watch.close()
+        assert [(plain(one["prev_kv"]["value"]), plain(one["kv"]["value"])) for one in events[:KEYS]] == [
+            (value_of(key, 0), value_of(key, 1)) for key in range(KEYS)]
+
+        Tool([member], members.folder).run("snapshot", "save", "backup.db")
+        assert value_of(7, 0).encode() in Path(members.folder, "backup.db").read_bytes()
+        member.terminate()
+        for source in (f"{members.folder}/backup.db", member.directory):
+            got = subprocess.run([KVORUMUTL, "get", source, "pod/007"], capture_output=True, text=True, check=True).stdout
+            assert value_of(7, 2) in got
+
+
+def members_with_and_without_it_agree():
+    with cluster.Cluster(["kvorum", "kvorum", "kvorum", "etcd"], flags=QUICK[1:2]) as members:
+        leader, other, without, etcd = members.members
+        without.flags.append("--compression=false")
+        members.start().move_leader(leader)
+        written = fill(leader)
+        members.check_same()
+
+        def sent(member):
+            return metric(leader, f'etcd_network_peer_sent_bytes_total{{To="{member.id():x}"}}')
+
+        assert sent(other) < written / 5 < written < min(sent(without), sent(etcd))
+        wait_until(lambda: size(other) < written / 3 < written < size(without), "only one database is small")
+
+
+def a_member_that_is_behind_gets_it_compressed():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        leader, late = members.start().leader(), members.followers()[0]
+        late.kill()
+        written = fill(leader)
+        restart(members, late)
+        members.check_same()
+        check_content(late)
+        (received,) = (json.loads(line) for line in late.log().splitlines() if "incoming-snapshot-size-bytes" in line)
+        assert received["incoming-snapshot-size-bytes"] < written / 5 and size(late) < written / 3
+
+
+def there_is_a_way_back_to_the_release_and_to_etcd():
+    released = kvorum_release.program()
+    with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4"]) as members:
+        (member,) = members.members
+        restart(members, member, released)
+        written = fill(member)
+        member.terminate()
+        restart(members, member)
+        assert size(member) > written
+        Tool([member], members.folder).run("defrag")
+        assert size(member) < written / 3
+        member.terminate()
+
+        member.program = released
+        member.start(members.initial_cluster())
+        assert member.wait() == 1 and 'database format \\"kvorum-backend 2' in member.log()
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression=false"], check=True)
+        restart(members, member, released)
+        check_content(member)
+        member.terminate()
+
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory], check=True)
+        subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--target-version=3.4"], check=True)
+        member.kind, member.flags = "etcd", []
+        restart(members, member, cluster.ETCD)
+        check_content(member)
+
+
+if __name__ == "__main__":
+    cluster.run_tests([every_way_of_reading_gives_plain_bytes, members_with_and_without_it_agree,
+                       a_member_that_is_behind_gets_it_compressed, there_is_a_way_back_to_the_release_and_to_etcd])
