@@ -41,12 +41,13 @@ def status(member):
 class Cluster:
     """Looks to the load generator like one server: its leader, unless another `target` is set."""
 
-    def __init__(self, kind, program, directory, certificate=None, authority=None):
+    def __init__(self, kind, program, directory, certificate=None, authority=None, kvorum_flags=()):
         self.kind = kind
         self.directory = directory
         self.program = program
         self.certificate = certificate
         self.authority = authority
+        self.kvorum_flags = list(kvorum_flags)
         self.members = [self.new_member(name) for name in ("m1", "m2", "m3")]
         self.target = ""
         initial = ",".join(f"{member.name}={member.peer_url}" for member in self.members)
@@ -56,6 +57,7 @@ class Cluster:
     def new_member(self, name):
         member = Server(self.kind, self.program, os.path.join(self.directory, name), name)
         member.certificate, member.authority = self.certificate, self.authority
+        member.kvorum_flags = self.kvorum_flags
         if self.certificate:  # etcd serves gRPC much more slowly on a port with TLS that also serves HTTP
             member.http_port = free_port()
         return member

@@ -79,6 +79,7 @@ class Server(Running):
         self.certificate = None  # with it (and a key beside it) the server speaks TLS
         self.authority = None  # the file of the one that signed the certificate; with it the peers speak TLS, too
         self.cluster_flags = [f"--initial-cluster={name}={self.peer_url}"]
+        self.kvorum_flags = []  # which etcd does not know
         self.sync_milliseconds = 0  # what each sync of a file takes longer
         self.launcher = []  # what to write before the command
         self._begin = 0.0
@@ -120,8 +121,7 @@ class Server(Running):
             f"--advertise-client-urls={client}", f"--listen-peer-urls={self._peer_url(self.peer_listen_port)}",
             f"--initial-advertise-peer-urls={self.peer_url}", "--quota-backend-bytes=8589934592", *self.cluster_flags,
         ]
-        if self.kind == "etcd":
-            command.append("--logger=zap")
+        command += ["--logger=zap"] if self.kind == "etcd" else self.kvorum_flags
         if self.certificate:
             command += [f"--cert-file={self.certificate}.pem", f"--key-file={self.certificate}.key"]
         if self.http_port != self.port:

@@ -30,7 +30,7 @@ def secure_cluster(kind: str, program: str, directory: str) -> cluster.Cluster:
     kubernetes_corpus.corpus()
     authority = certificates.Authority(directory)
     authority.make("member", "IP:127.0.0.1")
-    return cluster.Cluster(kind, program, directory, str(Path(directory, "member")), authority.file)
+    return cluster.Cluster(kind, program, directory, str(Path(directory, "member")), authority.file, ["--compression"])
 
 
 class Relay:

@@ -55,12 +55,11 @@ absl::Status OnlineCopy::Run() {
 absl::Status OnlineCopy::CheckRoom() const {
   constexpr uint64_t kLeastSpareBytes = 64 << 20;
   if (!source_->compression().is_used()) return absl::OkStatus();
-  // How large they are is not known before, and the copy must leave room for commits.
+  // How large the records become is not known before, and the copy must leave room for commits.
   std::error_code error;
   const uint64_t available = std::filesystem::space(target_->data_path(), error).available;
-  if (error || available >= kLeastSpareBytes || target_->compression().is_used()) return absl::OkStatus();
-  return absl::ResourceExhaustedError(target_->data_path() +
-                                      ": the disk has no room for the records without compression");
+  if (error || available >= kLeastSpareBytes) return absl::OkStatus();
+  return absl::ResourceExhaustedError(target_->data_path() + ": the disk has no room for the copy");
 }
 
 absl::Status OnlineCopy::Step() {

@@ -91,8 +91,8 @@ FlagSection MemberSection() {
            "Number of write-ahead log files to keep (0: all)."},
           {"memory-mlock", Kind::kBool, "false", "memory-mlock", &Config::memory_mlock,
            "Lock the database in memory, so that it is never swapped out."},
-          {"compression", Kind::kBool, "true", "compression", &Config::compression,
-           "Compress values in the database, and between members of Kvorum."},
+          {"compression", Kind::kBool, "false", "compression", &Config::compression,
+           "Compress values in the database, and between members. Give it to all members or to none."},
           {"quota-backend-bytes", Kind::kInt, "0", "quota-backend-bytes", &Config::quota_backend_bytes,
            "Maximum size of the database in bytes. Beyond it, an alarm is raised and writes are refused (0: "
            "2 GiB; negative: no limit)."},

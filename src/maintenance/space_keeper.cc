@@ -52,9 +52,12 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   space_.compacted = member_.database().compact_revision();
   space_.has_alarm = std::ranges::count(health.alarms, "NOSPACE", &health::Alarm::name) > 0;
   std::erase_if(sizes_after_, [&health](const auto& one) { return health.Find(one.first) == nullptr; });
+  // A defragmentation that compresses shrinks live data, too.
+  const bool has_shrunk =
+      space_.in_use != measured_in_use_ && PercentOf(space_.in_use, space_.live.value_or(0)) < 90;
   if (!space_.NeedsMeasuring()) {
     space_.live.reset();
-  } else if (IsFree(measuring_) && (!space_.live || measured_at_ != space_.revision)) {
+  } else if (IsFree(measuring_) && (!space_.live || measured_at_ != space_.revision || has_shrunk)) {
     Measure();
   }
   if (!health.is_paused) {
@@ -111,6 +114,7 @@ Actions::Done SpaceKeeper::Begin(Job& job, std::string activity, int rest, Actio
 
 void SpaceKeeper::Measure() {
   const auto live = std::make_shared<absl::StatusOr<int64_t>>();
+  measured_in_use_ = space_.in_use;
   auto end = Begin(measuring_, "", kRest, [this, live, revision = space_.revision] {
     if (!live->ok()) return;
     space_.live = **live;

@@ -54,6 +54,7 @@ class SpaceKeeper {
   metrics::Gauge& live_bytes_;
   Space space_;
   int64_t measured_at_ = 0;  // revision
+  int64_t measured_in_use_ = 0;
   std::map<MemberId, int64_t> sizes_after_;
   MonotonicTime next_warning_{};
   Job measuring_, compacting_, defragmenting_, disarming_;

@@ -1,5 +1,7 @@
 """Compressed values: clients and other members see plain bytes, and there is a way back."""
 
+import contextlib
+import itertools
 import json
 import os
 import random
@@ -16,7 +18,7 @@ import cluster
 from cluster import plain, text64, wait_until
 
 KVORUMUTL = os.path.join(os.path.dirname(cluster.KVORUM), "kvorumutl")
-QUICK = ["--unsafe-no-fsync", "--snapshot-count=100", "--snapshot-catchup-entries=10"]
+QUICK = ["--compression", "--unsafe-no-fsync", "--snapshot-count=100", "--snapshot-catchup-entries=10"]
 LINES = [f"field-{random.Random(i).getrandbits(64):x}: " for i in range(300)]
 KEYS, VERSIONS = 200, 3
 
@@ -44,9 +46,9 @@ def size(member):
     return int(member.status()["dbSizeInUse"])
 
 
-def restart(members, member, program=cluster.KVORUM):
+def restart(members, member, program=cluster.KVORUM, extra=()):
     member.program = program
-    member.start(members.initial_cluster())
+    member.start(members.initial_cluster(), extra=extra)
     members.wait_ready([member])
 
 
@@ -76,15 +78,19 @@ def every_way_of_reading_gives_plain_bytes():
         Tool([member], members.folder).run("snapshot", "save", "backup.db")
         assert value_of(7, 0).encode() in Path(members.folder, "backup.db").read_bytes()
         member.terminate()
-        for source in (f"{members.folder}/backup.db", member.directory):
+        restored = Path(members.folder, "restored")
+        subprocess.run([KVORUMUTL, "snapshot", "restore", f"{members.folder}/backup.db", "--data-dir", restored, "--compression"], check=True)
+        assert (restored / "member/backend/data.mdb").stat().st_size < written / 3
+        for source in (f"{members.folder}/backup.db", member.directory, restored):
             got = subprocess.run([KVORUMUTL, "get", source, "pod/007"], capture_output=True, text=True, check=True).stdout
             assert value_of(7, 2) in got
 
 
 def members_with_and_without_it_agree():
-    with cluster.Cluster(["kvorum", "kvorum", "kvorum", "etcd"], flags=QUICK[1:2]) as members:
+    with cluster.Cluster(["kvorum", "kvorum", "kvorum", "etcd"], flags=["--snapshot-count=100"]) as members:
         leader, other, without, etcd = members.members
-        without.flags.append("--compression=false")
+        for member in (leader, other):
+            member.flags.append("--compression")
         members.start().move_leader(leader)
         written = fill(leader)
         members.check_same()
@@ -108,6 +114,22 @@ def a_member_that_is_behind_gets_it_compressed():
         assert received["incoming-snapshot-size-bytes"] < written / 5 and size(late) < written / 3
 
 
+def compressing_what_fills_the_quota_clears_the_alarm():
+    with cluster.Cluster(["kvorum"], flags=["--auto-maintenance", "--quota-backend-bytes=4000000"]) as members:
+        (member,) = members.start().members
+        client = member.client()
+        with contextlib.suppress(cluster.Refused):
+            for key in itertools.count():
+                client.put(f"pod/{key}", value_of(key, 0))
+        member.terminate()
+        restart(members, member, extra=["--compression"])
+        tool = Tool([member], members.folder)
+        wait_until(lambda: "live data takes" in tool.run("status", status=None) or not tool.run("alarm", "list"), "it is measured")
+        wait_until(lambda: "Finished" in tool.run("defrag", status=None), "it is defragmented")
+        wait_until(lambda: not tool.run("alarm", "list"), "the alarm is cleared")
+        assert member.client().put("k", "v")
+
+
 def there_is_a_way_back_to_the_release_and_to_etcd():
     released = kvorum_release.program()
     with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4"]) as members:
@@ -115,12 +137,13 @@ def there_is_a_way_back_to_the_release_and_to_etcd():
         restart(members, member, released)
         written = fill(member)
         member.terminate()
-        restart(members, member)
+        restart(members, member, extra=["--compression"])
         assert size(member) > written
         Tool([member], members.folder).run("defrag")
         assert size(member) < written / 3
         member.terminate()
 
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory], check=True)
         member.program = released
         member.start(members.initial_cluster())
         assert member.wait() == 1 and 'database format \\"kvorum-backend 2' in member.log()
@@ -129,7 +152,7 @@ def there_is_a_way_back_to_the_release_and_to_etcd():
         check_content(member)
         member.terminate()
 
-        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory], check=True)
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression"], check=True)
         subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--target-version=3.4"], check=True)
         member.kind, member.flags = "etcd", []
         restart(members, member, cluster.ETCD)
@@ -138,4 +161,5 @@ def there_is_a_way_back_to_the_release_and_to_etcd():
 
 if __name__ == "__main__":
     cluster.run_tests([every_way_of_reading_gives_plain_bytes, members_with_and_without_it_agree,
-                       a_member_that_is_behind_gets_it_compressed, there_is_a_way_back_to_the_release_and_to_etcd])
+                       a_member_that_is_behind_gets_it_compressed, compressing_what_fills_the_quota_clears_the_alarm,
+                       there_is_a_way_back_to_the_release_and_to_etcd])

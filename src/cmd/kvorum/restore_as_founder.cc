@@ -37,6 +37,7 @@ absl::Status Restore(const config::Config& config, Logger& logger, const bootstr
                               .bump_revision = kRevisionBump,
                               .bump_to = RevisionOfNow(),
                               .mark_compacted = true,
+                              .compression = config.compression,
                               .place = place};
   const bool is_file =
       PosixEnv().Exists(config.restore_from) && !PosixEnv().ListDirectory(config.restore_from).ok();

@@ -123,6 +123,7 @@ int RestoreFrom(RestoreOptions options, const Arguments& arguments, const Contex
   if (!options.has_own_ids) options.initial_cluster_token = arguments.Text("initial-cluster-token");
   options.advertise_peer_urls = SplitList(arguments.Text("initial-advertise-peer-urls"));
   options.mark_compacted = arguments.IsOn("mark-compacted");
+  options.compression = arguments.IsOn("compression");
   const absl::StatusOr<uint64_t> bump = arguments.Number("bump-revision");
   if (!bump.ok()) return Fail(with, bump.status());
   options.bump_revision = *bump;
@@ -309,9 +310,9 @@ int WhenFree(const Arguments& arguments, const Context& with, absl::FunctionRef<
 int DefragmentCommand(const Arguments& arguments, const Context& with) {
   const std::string& directory = arguments.Text("data-dir");
   if (directory.empty()) return Fail(with, "required flag(s) \"data-dir\" not set", cli::kExitError);
-  return WhenFree(arguments, with, [&] {
-    return Defragment(directory, arguments.IsOn("compression"), with.env, with.logger);
-  });
+  std::optional<bool> compression;
+  if (arguments.IsGiven("compression")) compression = arguments.IsOn("compression");
+  return WhenFree(arguments, with, [&] { return Defragment(directory, compression, with.env, with.logger); });
 }
 
 int CompletionCommand(const Arguments& arguments, const Context& with) {
@@ -363,6 +364,7 @@ std::vector<CommandFlag> NewMemberFlags(std::vector<CommandFlag> more) {
       {"all-members", "false",
        "Create a directory for every member of --initial-cluster, named after it, in --data-dir", true},
       {"bump-revision", "0", "How much to increase the latest revision after restore"},
+      {"compression", "false", "Compress the values, for members with --compression", true},
       {"mark-compacted", "false", "Mark the latest revision after restore as the point of compaction", true}};
   flags.insert(flags.end(), more.begin(), more.end());
   return flags;
@@ -456,9 +458,9 @@ const std::vector<Command>& Commands() {
       {{"defrag"},
        "--data-dir {dir}",
        "Frees the unused disk space in the database of a stopped member",
-       OfEtcdutl({{"data-dir", "", "Path to the data directory"},
-                  {"compression", "true", "Compress the values. Without it, Kvorum 0.1 can open the database",
-                   true}}),
+       OfEtcdutl(
+           {{"data-dir", "", "Path to the data directory"},
+            {"compression", "false", "Whether to compress the values (default: if they are now)", true}}),
        &DefragmentCommand},
       {{"hashkv"},
        "<snapshot file | data directory | archive>",

@@ -10,6 +10,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "backend/backend_format.h"
 #include "backend/compressed_record.h"
+#include "backend/database_file.h"
 #include "backend/lmdb_backend.h"
 #include "base/status.h"
 #include "bbolt/bbolt.h"
@@ -38,8 +39,8 @@ absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, bool c
   KVORUM_ASSIGN_OR_RETURN(
       const auto database,
       backend::OpenLmdbBackend({.directory = directory,
-                                .map_size_bytes = backend::LmdbOptions::MapSizeFor(
-                                    compression ? bytes : bytes * backend::CompressedRecord::kMaxRatio),
+                                .map_size_bytes = std::max(backend::LmdbOptions::MapSizeFor(bytes),
+                                                           2 * backend::CompressedRecord::kMaxRatio * bytes),
                                 .compression = compression,
                                 .logger = &logger}));
   absl::Status status = WaitFor([&](Done done) { database->Defragment(std::move(done)); });
@@ -49,7 +50,8 @@ absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, bool c
 
 }  // namespace
 
-absl::Status Defragment(const std::string& data_dir, bool compression, Env& env, Logger& logger) {
+absl::Status Defragment(const std::string& data_dir, std::optional<bool> compression, Env& env,
+                        Logger& logger) {
   const bootstrap::Layout layout = bootstrap::LayoutOf(data_dir, "");
   const std::string of_etcd = fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName);
   const bool is_etcds = env.Exists(of_etcd);
@@ -69,9 +71,12 @@ absl::Status Defragment(const std::string& data_dir, bool compression, Env& env,
     }
   };
   KVORUM_ASSIGN_OR_RETURN(const auto lock, bootstrap::TakeLock(env, layout));
-  return is_etcds
-             ? DefragmentEtcds(path, env, logger)
-             : DefragmentOurs(layout.backend_dir, static_cast<uint64_t>(before.st_size), compression, logger);
+  if (is_etcds) return DefragmentEtcds(path, env, logger);
+  if (!compression) {
+    KVORUM_ASSIGN_OR_RETURN(compression, backend::IsCompressedFile(path));
+  }
+  return DefragmentOurs(layout.backend_dir, static_cast<uint64_t>(before.st_size), compression == true,
+                        logger);
 }
 
 }  // namespace kvorum::utl

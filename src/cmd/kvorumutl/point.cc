@@ -89,7 +89,7 @@ class Rebuilder {
                                                       .map_size_bytes = LmdbOptions::MapSizeFor(bytes),
                                                       .replace_step_bytes = LmdbOptions::kQuickStepBytes,
                                                       .durable_at_close = true,
-                                                      .compression = true,
+                                                      .compression = wanted_.compression,
                                                       .logger = &logger_}));
     return absl::OkStatus();
   }
@@ -153,7 +153,7 @@ class Rebuilder {
     KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(directory_));
     KVORUM_ASSIGN_OR_RETURN(
         auto builder, backend::DatabaseBuilder::Create(directory_, LmdbOptions::MapSizeFor(base.record_bytes),
-                                                       LmdbOptions::kQuickStepBytes, /*compression=*/true));
+                                                       LmdbOptions::kQuickStepBytes, wanted_.compression));
     KVORUM_RETURN_IF_ERROR(archive::ReadRecords(
         *target_, base.copy,
         [&builder](backend::Bucket bucket, std::string_view key, std::string_view value) {

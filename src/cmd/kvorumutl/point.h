@@ -28,6 +28,7 @@ struct Wanted {
   std::optional<archive::Goal> history_since{};
   /// Reads the timeline that the cluster was on at this time, if that can be told.
   std::optional<int64_t> timeline_at{};
+  bool compression = false;  ///< of the database
 };
 
 struct Reached : archive::Rebuilt {

@@ -214,7 +214,7 @@ class Restorer {
     backend::LmdbOptions options{.directory = layout_.backend_dir,
                                  .map_size_bytes = backend::LmdbOptions::MapSizeFor(bytes),
                                  .replace_step_bytes = backend::LmdbOptions::kQuickStepBytes,
-                                 .compression = true,
+                                 .compression = options_.compression,
                                  .logger = &logger_};
     KVORUM_ASSIGN_OR_RETURN(const auto database, backend::OpenLmdbBackend(std::move(options)));
     KVORUM_RETURN_IF_ERROR(
@@ -226,8 +226,8 @@ class Restorer {
   /// The database stays where it stands in its log, and the new cluster's begins there.
   absl::Status RebuildDatabase() {
     return RebuildPoint(
-        options_.source, {.goal = *options_.goal}, layout_.backend_dir, env_, logger_,
-        [this](backend::Backend& database, const Reached& reached) {
+        options_.source, {.goal = *options_.goal, .compression = options_.compression}, layout_.backend_dir,
+        env_, logger_, [this](backend::Backend& database, const Reached& reached) {
           rebuilt_ = reached;
           // The old cluster may still be running: without a token that was chosen the new one
           // gets ids of its own, the same ones in each of its members' directories.

@@ -35,6 +35,7 @@ struct RestoreOptions {
   int64_t bump_to = 0;  ///< a revision below this one goes here instead
   /// Everything up to the last revision is compacted, so that watchers and caches begin anew.
   bool mark_compacted = false;
+  bool compression = false;  ///< of the new database
   /// In place of `initial_cluster`: the cluster that --join has agreed on. The member's notes are kept.
   std::optional<bootstrap::Place> place{};
 };
