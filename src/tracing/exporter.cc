@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kSendInterval(100);
 constexpr std::chrono::seconds kSendTimeout(5);
-constexpr std::chrono::seconds kLastSendTimeout(1);
+constexpr std::chrono::seconds kLastSendTimeout(2);
 /// Collectors take 4 MiB in a request.
 constexpr size_t kMaxWaitingBytes = 3 << 20;
 
@@ -41,12 +41,14 @@ Exporter::Exporter(Options options, Logger* logger, metrics::Registry* metrics)
 Exporter::~Exporter() {
   absl::Notification ended;
   loop_.Post([&] {
-    Send(kLastSendTimeout, [&] {
+    on_idle_ = [&] {
       loop_.Post([&] {
         channel_.reset();
         ended.Notify();
       });
-    });
+    };
+    loop_.PostAfter(kLastSendTimeout, [this] { TellIdle(); });
+    if (!is_sending_) Send();
   });
   ended.WaitForNotification();
   loop_.Stop();
@@ -61,21 +63,27 @@ void Exporter::Add(const Spans& spans) {
 
 void Exporter::SendNext() {
   loop_.PostAfter(kSendInterval, [this] {
-    if (channel_) Send(kSendTimeout, [this] { SendNext(); });
+    if (!is_sending_) Send();
+    SendNext();
   });
 }
 
-void Exporter::Send(std::chrono::nanoseconds patience, absl::AnyInvocable<void()> done) {
+void Exporter::Send() {
   absl::ReleasableMutexLock lock(&mutex_);
   const Spans spans = std::exchange(waiting_, {});
   lock.Release();
-  if (spans.count == 0 || !channel_) return done();
-  channel_->Unary(otlp::kExportMethod, RequestWith(spans.bytes), loop_.clock().Now() + patience,
-                  [this, count = spans.count, done = std::move(done)](const absl::Status& status,
-                                                                      std::string_view response) mutable {
+  if (spans.count == 0 || !channel_) return TellIdle();
+  is_sending_ = true;
+  channel_->Unary(otlp::kExportMethod, RequestWith(spans.bytes), loop_.clock().Now() + kSendTimeout,
+                  [this, count = spans.count](const absl::Status& status, std::string_view response) {
+                    is_sending_ = false;
                     OnAnswer(count, status, response);
-                    done();
+                    if (on_idle_) Send();
                   });
+}
+
+void Exporter::TellIdle() {
+  if (on_idle_) std::exchange(on_idle_, nullptr)();
 }
 
 std::string Exporter::RequestWith(std::string_view spans) const {

@@ -24,7 +24,7 @@ class Exporter {
   };
   /// Borrows the logger and the metrics.
   Exporter(Options options, Logger* logger, metrics::Registry* metrics);
-  /// Waits a second at most for the last spans to be sent.
+  /// Waits two seconds at most for the last spans to be sent.
   ~Exporter();
 
   const Options& options() const { return options_; }
@@ -33,7 +33,8 @@ class Exporter {
 
  private:
   // On the loop.
-  void Send(std::chrono::nanoseconds patience, absl::AnyInvocable<void()> done);
+  void Send();
+  void TellIdle();
   void SendNext();
   std::string RequestWith(std::string_view spans) const;
   void OnAnswer(uint64_t count, const absl::Status& status, std::string_view response);
@@ -48,6 +49,8 @@ class Exporter {
 
   http::Loop loop_{"tracing"};
   std::optional<grpc::Channel> channel_;  // nothing after the end
+  absl::AnyInvocable<void()> on_idle_;    // set at the end, until all is sent or the time is up
+  bool is_sending_ = false;
   bool is_failing_ = false;
 };
 

@@ -123,7 +123,7 @@ endif()
 
 # Under Kubernetes and on it, with its own programs.
 kvorum_cluster_tests(kubeadm ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm_test.py SKIPS NEEDS "bare_system;kubernetes" TIMEOUT 600)
-kvorum_cluster_tests(helm ${CMAKE_CURRENT_SOURCE_DIR}/helm_test.py SKIPS NEEDS "bare_system;kubernetes" TIMEOUT 600)
+kvorum_cluster_tests(helm ${CMAKE_CURRENT_SOURCE_DIR}/helm_test.py SKIPS EXCEPT chart NEEDS "bare_system;kubernetes" TIMEOUT 600)
 if(NOT KVORUM_SANITIZE)
   add_test(NAME kubernetes.programs_are_installed COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kubernetes.py)
   set_tests_properties(kubernetes.programs_are_installed PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1200 FIXTURES_SETUP kubernetes)

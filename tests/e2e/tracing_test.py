@@ -70,12 +70,15 @@ def a_missing_collector_holds_nobody_up():
                "--distributed-tracing-sampling-rate=1000000") as tool:
         (member,) = tool.members
         wait_until(lambda: member.client().put("k", "v") and metric(member, "kvorum_tracing_dropped_spans_total"), "spans are dropped")
+        dropped = metric(member, "kvorum_tracing_dropped_spans_total")
+        wait_until(lambda: member.client().put("k", "v") and metric(member, "kvorum_tracing_dropped_spans_total") > dropped, "more are")
+        assert member.log().count("the collector does not take spans") == 1
         with collector(port, tool.folder) as taken:
             wait_until(lambda: member.client().put("k", "v") and metric(member, "kvorum_tracing_sent_spans_total"), "spans are sent")
             tool.run("del", "k")
             member.terminate()
-            assert any(span["name"].endswith("DeleteRange") and not span["parent"] for span in spans(taken))
-        assert member.log().count("the collector does not take spans") == 1
+            wait_until(lambda: any(span["name"].endswith("DeleteRange") and not span["parent"] for span in spans(taken)),
+                       "the last spans were sent at the end")
 
 
 if __name__ == "__main__":
