@@ -76,7 +76,7 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
   /// what a request that is not repeated may have done all the same. `done` runs once, never inside the call.
   void Call(std::string method, std::string request, CallOptions options, Done done);
   /// The same with messages: `done` takes an absl::StatusOr<Response>.
-  template <typename Response, typename Request, typename Then>
+  template <typename Response, typename Request, typename Then>  // NOLINTNEXTLINE(*-value-param): they move
   void Ask(std::string method, const Request& request, CallOptions options, Then done) {
     Call(std::move(method), request.SerializeAsString(), std::move(options),
          [done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {

@@ -451,7 +451,8 @@ def others_decide_how_much_history_there_is():
         with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", *flags) as tool:
             client = tool.members[0].client()
             first = client.put(key, "1")
-            wait_until(lambda: "decides how much history" in tool.run("status") or not client.put("k", cluster.noise(100_000)), "it warns")
+            wait_until(lambda tool=tool, client=client: "decides how much history" in tool.run("status") or
+                       not client.put("k", cluster.noise(100_000)), "it warns")
             with contextlib.suppress(cluster.Refused):
                 while client.put("k", cluster.noise(100_000)) < 200:
                     pass

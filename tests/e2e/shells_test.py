@@ -1,6 +1,5 @@
 """Completion, and the commands that are printed to be pasted, in real shells."""
 
-import fcntl
 import os
 import pty
 import select
@@ -44,9 +43,8 @@ def in_terminal(shell, setup):
     with alone() as tool:
         keyboard, terminal = pty.openpty()
         termios.tcsetwinsize(terminal, (24, 200))
-        process = subprocess.Popen(shell, stdin=terminal, stdout=terminal, stderr=terminal, env=environment(tool),
-                                   cwd=tool.folder, start_new_session=True,
-                                   preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+        process = subprocess.Popen(["setsid", "--ctty", *shell], stdin=terminal, stdout=terminal, stderr=terminal,
+                                   env=environment(tool), cwd=tool.folder)
         seen = bytearray()
         done = Path(tool.folder, "done")
 

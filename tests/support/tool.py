@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import termios
 from collections.abc import Iterator
+from typing import Self
 
 import cluster
 
@@ -24,7 +25,7 @@ class Process:
                                         start_new_session=True)
         os.close(descriptor)
 
-    def __enter__(self) -> "Process":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

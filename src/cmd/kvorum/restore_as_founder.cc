@@ -49,7 +49,7 @@ absl::Status Restore(const config::Config& config, Logger& logger, const bootstr
 }  // namespace
 
 absl::Status RestoreAsFounder(const config::Config& config, Logger& logger, const bootstrap::Place& place) {
-  const absl::Status status = Restore(config, logger, place);
+  absl::Status status = Restore(config, logger, place);
   if (status.ok()) return status;
   return absl::FailedPreconditionError(absl::StrCat(
       "--restore-from: ", absl::StrReplaceAll(status.message(), {{" --cluster ", " --restore-cluster "}})));

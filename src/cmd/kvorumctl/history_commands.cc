@@ -125,7 +125,7 @@ absl::Status Roll(Session& session) {
   };
   const absl::StatusOr<RollbackResult> result = Rollback(*client, keys, revision, options);
   if (result.ok()) return PrintRolledBack(session, *result, revision, options.dry_run);
-  const absl::Status error = connection->Explain(result.status());
+  absl::Status error = connection->Explain(result.status());
   if (options.dry_run || seen == 0) return error;
   return cli::WithAdvice(error, "Some keys may have been rolled back. Run the command again for the rest.");
 }

@@ -27,7 +27,7 @@ void SetPeerUrls(const std::string& urls, Request* request) {
 
 /// Prints `simple`, or the response in JSON, in which --hex makes ids hexadecimal.
 template <typename Response>
-absl::Status ShowChange(Session& session, const Response& response, const std::string& simple) {
+absl::Status ShowMemberChange(Session& session, const Response& response, const std::string& simple) {
   return session.Show(response,
                       {.simple = [&] { session.out << simple; },
                        .json = [&] { return GoJson(response, session.hex() ? Ids::kHex : Ids::kNumbers); }});
@@ -64,13 +64,14 @@ absl::Status Add(Session& session) {
     const std::string& name = member.id() == response.member().id() ? words[0] : member.name();
     for (const std::string& url : member.peerurls()) cluster.push_back(fmt::format("{}={}", name, url));
   }
-  return ShowChange(session, response,
-                    fmt::format("Member {:16x} added{}to cluster {:16x}\n\n"
-                                "ETCD_NAME={}\nETCD_INITIAL_CLUSTER={}\nETCD_INITIAL_ADVERTISE_PEER_URLS={}\n"
-                                "ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
-                                response.member().id(), response.member().islearner() ? " as learner " : " ",
-                                response.header().cluster_id(), SettingText(words[0]),
-                                SettingText(absl::StrJoin(cluster, ",")), SettingText(urls)));
+  return ShowMemberChange(
+      session, response,
+      fmt::format("Member {:16x} added{}to cluster {:16x}\n\n"
+                  "ETCD_NAME={}\nETCD_INITIAL_CLUSTER={}\nETCD_INITIAL_ADVERTISE_PEER_URLS={}\n"
+                  "ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
+                  response.member().id(), response.member().islearner() ? " as learner " : " ",
+                  response.header().cluster_id(), SettingText(words[0]),
+                  SettingText(absl::StrJoin(cluster, ",")), SettingText(urls)));
 }
 
 absl::Status Remove(Session& session) {
@@ -79,7 +80,7 @@ absl::Status Remove(Session& session) {
   request.set_id(id);
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::MemberRemoveResponse>(
                                                    "/etcdserverpb.Cluster/MemberRemove", request));
-  return ShowChange(
+  return ShowMemberChange(
       session, response,
       fmt::format("Member {:16x} removed from cluster {:16x}\n", id, response.header().cluster_id()));
 }
@@ -92,7 +93,7 @@ absl::Status Update(Session& session) {
   SetPeerUrls(session.Text("peer-urls"), &request);
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::MemberUpdateResponse>(
                                                    "/etcdserverpb.Cluster/MemberUpdate", request));
-  return ShowChange(
+  return ShowMemberChange(
       session, response,
       fmt::format("Member {:16x} updated in cluster {:16x}\n", id, response.header().cluster_id()));
 }
@@ -103,7 +104,7 @@ absl::Status Promote(Session& session) {
   request.set_id(id);
   KVORUM_ASSIGN_OR_RETURN(const auto response, session.Write<etcdserverpb::MemberPromoteResponse>(
                                                    "/etcdserverpb.Cluster/MemberPromote", request));
-  return ShowChange(
+  return ShowMemberChange(
       session, response,
       fmt::format("Member {:16x} promoted in cluster {:16x}\n", id, response.header().cluster_id()));
 }

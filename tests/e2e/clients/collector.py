@@ -4,8 +4,12 @@ import concurrent.futures
 import json
 import sys
 
+from opentelemetry.proto.collector.trace.v1 import (
+    trace_service_pb2,
+    trace_service_pb2_grpc,
+)
+
 import grpc
-from opentelemetry.proto.collector.trace.v1 import trace_service_pb2, trace_service_pb2_grpc
 
 
 def attributes(owner):
@@ -13,7 +17,7 @@ def attributes(owner):
 
 
 class Collector(trace_service_pb2_grpc.TraceServiceServicer):
-    def Export(self, request, _):  # noqa: N802
+    def Export(self, request, _):
         for group in request.resource_spans:
             for span in (span for scope in group.scope_spans for span in scope.spans):
                 print(json.dumps({
