@@ -160,6 +160,8 @@ class SocketStream final : public ByteStream, private Poller::Descriptor {
   void OnLoopEnd() override {
     const std::shared_ptr<User> reader = std::move(reader_);
     const std::shared_ptr<User> writer = std::move(writer_);
+    if (reader != nullptr) reader->OnAbandoned();
+    if (writer != nullptr) writer->OnAbandoned();
   }
 
   Loop& loop_;

@@ -35,6 +35,8 @@ class ByteStream {
     virtual void OnReadable() {}
     /// Write may take more now, or says that the stream broke.
     virtual void OnWritable() = 0;
+    /// The loop has ended, so none of these will be called.
+    virtual void OnAbandoned() {}
   };
 
   virtual ~ByteStream() = default;

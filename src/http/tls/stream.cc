@@ -3,6 +3,7 @@
 #include <openssl/ssl.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <deque>
 
@@ -103,6 +104,10 @@ class TlsCore final : public ByteStream::User, public std::enable_shared_from_th
   void OnRead(size_t size, bool broken) override;
   void OnReadable() override;
   void OnWritable() override;
+  /// Users own this stream, so they would keep each other for ever.
+  void OnAbandoned() override {
+    const std::array users = {std::move(read_user_), std::move(readable_user_), std::move(writable_user_)};
+  }
 
  private:
   enum class Step { kDone, kBlocked };

@@ -152,6 +152,25 @@ TEST_F(TlsStreamTest, ACloseEndsWhatIsUnderWay) {
   EXPECT_EQ(pair.server->AwaitEnd(), "end");
 }
 
+TEST_F(TlsStreamTest, AHandshakeGoesWithItsLoop) {
+  int fds[2];
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
+  const auto tls = TlsContext::ForClient({.trusted_ca_file = *files_ / "ca.pem"}).value();
+  std::weak_ptr<TlsHandshake> handshake;
+  {
+    Loop loop("handshake");
+    RunOn(loop, [&] {
+      handshake =
+          TlsHandshake::Start(loop, NewTlsClientStream(loop, NewSocketStream(loop, fds[0]), tls, "localhost"),
+                              MonotonicTime::max(), [](const auto&) { ADD_FAILURE() << "nobody answers"; });
+    });
+    char hello = 0;
+    ASSERT_EQ(::read(fds[1], &hello, 1), 1);
+  }
+  EXPECT_TRUE(handshake.expired());
+  ::close(fds[1]);
+}
+
 TEST_F(TlsStreamTest, WaitsForBytesAndNotForWhatTheProtocolSays) {
   Pair pair(*files_);
   pair.client->StartReading();
