@@ -29,6 +29,7 @@ from cluster import (
 )
 
 MEMORY_BYTES = 16 << 20
+NO_SCRUB = "--scrub-interval=0"  # pages that a scrub has mapped cannot be dropped from the cache
 
 # More than the I/O thread reads at once, and some that stand beside their keys.
 _random = random.Random(1)
@@ -76,6 +77,7 @@ def filled(memory_bytes: int = MEMORY_BYTES, fault: str = "") -> Iterator[Member
                        f"--inject={fault}", KVORUM]
             member.environment["ASAN_OPTIONS"] = "detect_leaks=0"  # which cannot be done under strace
         member.program = limited(cluster.folder, command, memory_bytes)
+        member.flags.append(NO_SCRUB)
         cluster.start()
         drop_from_memory(member)
         yield member

@@ -10,7 +10,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 from control_group import UNSHARE, limited, need_namespaces
-from disk_reads_test import bytes_read, database, drop_from_memory
+from disk_reads_test import NO_SCRUB, bytes_read, database, drop_from_memory
 from secure import SecureCluster
 
 from cluster import KVORUM, PATIENCE, Member, run_tests, skip_unless, text64, wait_until
@@ -88,6 +88,7 @@ def read_from_the_disk(cluster: SecureCluster, member: Member) -> None:
     before = bytes_read("self")
     database(member).read_bytes()
     skip_unless(bytes_read("self") > before, "the temporary directory is not on a disk")
+    member.flags.append(NO_SCRUB)
     member.start()
     cluster.wait_ready()
     drop_from_memory(member)
