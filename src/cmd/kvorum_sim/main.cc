@@ -34,8 +34,8 @@ constexpr int kExitLiveness = 2;
 constexpr int kExitSafety = 3;
 constexpr int kExitCrash = 4;
 
-/// Of one seed of a range, of the processor: hundreds of times what one takes.
-constexpr rlim_t kMostSeconds = 60;
+/// Of the processor, for one seed of a range: ten times what the largest cluster takes under a sanitizer.
+constexpr rlim_t kMostSeconds = 600;
 
 // Told of one that fails, where the trace is not told whole.
 constexpr size_t kMostViolations = 20;
