@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "mvcc/keys_only.h"
 
 namespace kvorum::reads {
 
@@ -43,10 +44,13 @@ absl::Status RangeReader::Next(int64_t records, size_t max_bytes) {
 
 absl::Status RangeReader::CheckUpTo(size_t max_bytes) {
   std::vector<std::string_view>& records = result_.records;
+  const bool needs_values =
+      !request_.keys_only || request_.sort_target == apply::RangeRequestView::Target::kValue;
   size_t checked = 0;
   for (size_t bytes = 0; checked < records.size() && bytes < max_bytes; ++checked) {
-    KVORUM_RETURN_IF_ERROR(result_.Check(checked));
-    bytes += records[checked].size();
+    const size_t stored_bytes = records[checked].size();
+    KVORUM_RETURN_IF_ERROR(needs_values ? result_.Check(checked) : mvcc::CheckWithoutValue(result_, checked));
+    bytes += std::max(stored_bytes, records[checked].size());
   }
   if (checked == records.size()) return absl::OkStatus();
   records.resize(checked);

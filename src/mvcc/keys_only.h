@@ -1,0 +1,13 @@
+#pragma once
+
+#include <cstddef>
+
+#include "absl/status/status.h"
+#include "mvcc/store.h"
+
+namespace kvorum::mvcc {
+
+/// As RangeResult::Check, but a record may then lack its value: one that is compressed stays so.
+absl::Status CheckWithoutValue(RangeResult& result, size_t i);
+
+}  // namespace kvorum::mvcc
