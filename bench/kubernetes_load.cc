@@ -232,7 +232,10 @@ class ApiServers {
   /// Writes until `Stop`.
   void GoOn() {
     Reset(UINT64_MAX, options_.rate);
-    if (rate_ != 0) return Every(std::chrono::nanoseconds(1'000'000'000 / rate_), [this] { TakeWrite(); });
+    if (rate_ != 0) {
+      Every(std::chrono::nanoseconds(1'000'000'000 / rate_), [this] { TakeWrite(); });
+      if (options_.lists == 0) return;
+    }
     compact_next_ = watchers_.revision();
     Every(kCompactionInterval, [this] { Compact(); });
     Every(kListInterval, [this] {

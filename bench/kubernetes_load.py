@@ -24,6 +24,7 @@ API_SERVERS, WRITES_UNDER_WAY = 2, 64  # the latter of each
 LEAST_SECONDS = 12  # two compactions, and several lists of each kind
 SETTLE_SECONDS = 1  # until the last writes are in every database
 STEADY_RATE, WRITES_BEFORE_STEADY_RATE = 150, 5000
+STEADY_SECONDS = 62  # until the writes have filled a segment of the log, whose zeros are written all at once
 
 
 def secure_cluster(kind: str, program: str, directory: str) -> cluster.Cluster:
@@ -96,11 +97,11 @@ def costs(three: cluster.Cluster, before: Figures, load: Figures) -> Figures:
 
 
 @contextlib.contextmanager
-def api_servers(three: cluster.Cluster, **options: int) -> Iterator[tuple[subprocess.Popen[str], Figures]]:
+def api_servers(three: cluster.Cluster, corpus: Path | None = None, **options: int) -> Iterator[tuple[subprocess.Popen[str], Figures]]:
     """The load generator, when it has written its first records, and their figures. It uses the leader and the first follower."""
     three.target = f"{three.leader().target},{three.followers()[0].target}"
-    process, figures = held(three, "kubernetes", corpus=kubernetes_corpus.corpus(), cacert=three.authority, connections=API_SERVERS,
-                            streams=WRITES_UNDER_WAY, **options)
+    process, figures = held(three, "kubernetes", corpus=corpus or kubernetes_corpus.corpus(), cacert=three.authority,
+                            connections=API_SERVERS, streams=WRITES_UNDER_WAY, **options)
     try:
         yield process, figures
     finally:
@@ -181,9 +182,19 @@ def steady_rate(three: cluster.Cluster, seconds: float) -> Figures:
         time.sleep(SETTLE_SECONDS)
         before = totals(three)
         go_on(process)
-        time.sleep(max(seconds, LEAST_SECONDS))
+        time.sleep(max(seconds, STEADY_SECONDS))
         load = finish(process, three)
     return costs(three, before, load) | {"p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
 
 
-MEASUREMENTS = {"Kubernetes at full speed": full_speed, f"Kubernetes at {STEADY_RATE} writes a second": steady_rate}
+def lists_at_steady_rate(three: cluster.Cluster, seconds: float) -> Figures:
+    with api_servers(three, rate=STEADY_RATE, lists=1) as (process, _):
+        time.sleep(SETTLE_SECONDS)
+        go_on(process)
+        time.sleep(max(seconds, LEAST_SECONDS))
+        load = finish(process, three)
+    return {"paged list µs": load["paged_list_us"], "streamed list µs": load["streamed_list_us"]}
+
+
+MEASUREMENTS = {"Kubernetes at full speed": full_speed, f"Kubernetes at {STEADY_RATE} writes a second": steady_rate,
+                f"Kubernetes' lists at {STEADY_RATE} writes a second": lists_at_steady_rate}

@@ -148,10 +148,10 @@ def restart(server: Server) -> float:
     return seconds_of(server.start)
 
 
-def operations(server: Server, memory: float) -> Iterator[tuple[str, float]]:
-    yield "start after kill -9, s", restart(server)
+def join(server: Server, memory: float) -> Iterator[tuple[str, float]]:
     joiner = cluster.added([server], server)
     joiner.cluster_flags.append(server.cluster_flags[-1])
+    joiner.kvorum_flags = server.kvorum_flags
     with limited(joiner, memory):
         yield "a second member joins, s", cluster.join(joiner, int(cluster.status(server)["raftIndex"]), PATIENCE_SECONDS)
         own = cluster.status(joiner)["header"]["member_id"]
@@ -161,14 +161,29 @@ def operations(server: Server, memory: float) -> Iterator[tuple[str, float]]:
             time.sleep(1)  # until the two have a leader
     shutil.rmtree(joiner.directory)
     os.sync()  # the disk is busy with freeing its files
+
+
+def seconds_of_command(server: Server, *arguments: str) -> float:
+    command = [os.path.join(BIN, "kvorumctl"), f"--endpoints={server.target}", "--command-timeout=10m", *arguments]
+    return seconds_of(lambda: subprocess.run(command, check=True, capture_output=True))
+
+
+def compact(server: Server) -> Iterator[tuple[str, float]]:
     revision = cluster.status(server)["header"]["revision"]
-    command = [os.path.join(BIN, "kvorumctl"), f"--endpoints={server.target}", "--command-timeout=10m"]
-    yield "compaction of the history, s", seconds_of(
-        lambda: subprocess.run([*command, "compaction", revision, "--physical"], check=True, capture_output=True))
+    yield "compaction of the history, s", seconds_of_command(server, "compaction", revision, "--physical")
+
+
+def save(server: Server) -> Iterator[tuple[str, float]]:
     snapshot = os.path.join(server.directory, "snapshot")
-    yield "snapshot, s", seconds_of(
-        lambda: subprocess.run([*command, "snapshot", "save", snapshot], check=True, capture_output=True))
+    yield "snapshot, s", seconds_of_command(server, "snapshot", "save", snapshot)
     yield "snapshot, GiB", os.path.getsize(snapshot) / (1 << 30)
+
+
+def operations(server: Server, memory: float) -> Iterator[tuple[str, float]]:
+    yield "start after kill -9, s", restart(server)
+    yield from join(server, memory)
+    yield from compact(server)
+    yield from save(server)
 
 
 def restores(server: Server) -> Iterator[tuple[str, float]]:

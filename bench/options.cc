@@ -19,7 +19,7 @@ namespace {
       "[--name=value …]\n"
       "  --target=HOST:PORT[,HOST:PORT…] --workload --connections --streams --seconds --keys --key-bytes "
       "--value-bytes\n"
-      "  --watchers --watch-streams --events --leases --rate --log --corpus --writes --cacert\n",
+      "  --watchers --watch-streams --events --leases --rate --log --corpus --writes --lists --cacert\n",
       static_cast<int>(problem.size()), problem.data());
   std::exit(1);
 }
@@ -57,6 +57,7 @@ Options ParseOptions(int argc, char** argv) {
                                                          {"events", &options.events},
                                                          {"leases", &options.leases},
                                                          {"writes", &options.writes},
+                                                         {"lists", &options.lists},
                                                          {"rate", &options.rate}};
   for (int i = 2; i < argc; ++i) {
     std::string_view argument = argv[i];
