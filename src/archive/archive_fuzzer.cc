@@ -15,8 +15,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto part = DecodeLog(kvorum::ClusterId(1), input);
   if (part.ok()) KVORUM_CHECK(!part->entries.empty(), "a piece without entries");
   // The sums keep most inputs away from what is behind them.
+  const Codec codec = size % 2 == 0 ? Codec::kDeflate : Codec::kZstd;
+  std::string body(size * 2, '\0');
+  Decode(codec, input, &body);
   const auto packed =
-      DecodeLog(kvorum::ClusterId(1), Pack(input.substr(0, size / 2), input.substr(size / 2)));
+      DecodeLog(kvorum::ClusterId(1), Pack(input.substr(0, size / 2), input.substr(size / 2), codec));
   if (packed.ok()) {
     KVORUM_CHECK(!packed->marks.empty(), "a piece without marks");
     LogPart stitched = *packed;

@@ -33,17 +33,22 @@ EncodedLog PieceOf(uint64_t first, uint64_t last, const std::string& data = "dat
   return Continue(&tip, ToChunks(Entries(first, last, data, term)), static_cast<int64_t>(last));
 }
 
-TEST(Pack, GivesBackWhatWasPackedOrSaysThatItIsDamaged) {
+class EachCodec : public ::testing::TestWithParam<Codec> {};
+INSTANTIATE_TEST_SUITE_P(Pack, EachCodec, ::testing::Values(Codec::kDeflate, Codec::kZstd),
+                         [](const auto& test) { return test.param == Codec::kZstd ? "zstd" : "deflate"; });
+
+TEST_P(EachCodec, GivesBackWhatWasPackedOrSaysThatItIsDamaged) {
   std::string body;
-  for (int i = 0; i < 100'000; ++i) body += std::to_string(i % 77);
-  const std::string object = Pack("head", body);
+  for (int i = 0; i < 400'000; ++i) body += std::to_string(i % 77);
+  const std::string object = Pack("head", body, GetParam());
   EXPECT_LT(object.size(), body.size() / 2);
   EXPECT_EQ(Unpack(object)->head, "head");
   EXPECT_EQ(Unpack(object)->body, body);
-  EXPECT_EQ(Unpack(Pack("", ""))->body, "");
-  for (const size_t at : {size_t{3}, size_t{20}, size_t{30}, object.size() / 2, object.size() - 1}) {
+  EXPECT_EQ(Unpack(Pack("", "", GetParam()))->body, "");
+  for (const size_t at :
+       {size_t{3}, size_t{15}, size_t{20}, size_t{30}, object.size() / 2, object.size() - 1}) {
     std::string damaged = object;
-    damaged[at] ^= 1;
+    damaged[at] ^= at == 15 ? 2 : 1;  // there, the other codec is named
     EXPECT_TRUE(absl::IsDataLoss(Unpack(damaged).status())) << at;
     EXPECT_TRUE(absl::IsDataLoss(Unpack(object.substr(0, at)).status())) << at;
   }
@@ -59,14 +64,14 @@ TEST(Pack, LeavesWhatHardlyGetsSmaller) {
   EXPECT_EQ(Unpack(object)->body, text);
 }
 
-TEST(Pack, TakesNoMemoryForASizeThatCannotBe) {
-  std::string object = Pack("", "body");
+TEST_P(EachCodec, TakesNoMemoryForASizeThatCannotBe) {
+  std::string object = Pack("", "body", GetParam());
   const size_t size_at = std::string_view("kvorum archive 1\n").size() + 8;
   object[size_at + 3] = 0x3f;  // about a gigabyte
   EXPECT_EQ(Unpack(object).status().message(),
             "an object of the archive is damaged: it says that it is too large");
   const std::string zeros(100 << 20, '\0');  // nothing can be compressed further
-  EXPECT_EQ(Unpack(Pack("", zeros))->body, zeros);
+  EXPECT_EQ(Unpack(Pack("", zeros, GetParam()))->body, zeros);
 }
 
 TEST(LogObject, HasTheEntriesOfItsClusterAlone) {
@@ -90,7 +95,9 @@ class CatalogTest : public ::testing::Test {
  protected:
   void Write(const EncodedLog& log) {
     Timeline timeline{.catalog = {.cluster = kCluster, .timeline = {}}, .head = {}};
-    ASSERT_TRUE(WritePiece(*target_, &timeline, log).ok());
+    ASSERT_TRUE(
+        WritePiece(*target_, &timeline, log, log.marks.back().index % 2 == 0 ? Codec::kZstd : Codec::kDeflate)
+            .ok());
   }
   void WriteLog(uint64_t first, uint64_t last) { Write(PieceOf(first, last)); }
   Catalog Listed() { return *ReadCatalog(*target_, kCluster, {}); }

@@ -319,14 +319,14 @@ absl::Status Archiver::WriteLog() {
       AskForBase();
       return absl::OkStatus();
     }
-    KVORUM_RETURN_IF_ERROR(WritePiece(*target_, &timeline_, *log));
+    KVORUM_RETURN_IF_ERROR(WritePiece(*target_, &timeline_, *log, options_.codec));
     if (++pieces_since_join_ == 1) joined_to_ = end_.link.index;
     MoveEnd(end);
     bytes = log_.waiting_bytes();
   }
   if (pieces_since_join_ < kPiecesToJoin) return absl::OkStatus();
   pieces_since_join_ = 0;
-  return Join(*target_, &timeline_, joined_to_, end_.link.index);
+  return Join(*target_, &timeline_, joined_to_, end_.link.index, options_.codec);
 }
 
 absl::Status Archiver::WriteHead() {
@@ -403,8 +403,8 @@ absl::Status Archiver::AddBase(member::StateCopy copy) {
     if (finishing_.load() && continues) return absl::CancelledError("the member stops");
     return continues ? WriteLog() : absl::OkStatus();
   };
-  KVORUM_ASSIGN_OR_RETURN(BaseCopy base,
-                          WriteBase(*target_, timeline.catalog, std::move(copy), link, at.unix_ms, between));
+  KVORUM_ASSIGN_OR_RETURN(BaseCopy base, WriteBase(*target_, timeline.catalog, std::move(copy), link,
+                                                   at.unix_ms, options_.codec, between));
   unfinished_.clear();
   const uint64_t before = timeline.catalog.bases.empty() ? at.index : timeline.catalog.bases.back().at.index;
   timeline.catalog.bases.push_back(std::move(base));
@@ -432,7 +432,7 @@ absl::Status Archiver::AddBase(member::StateCopy copy) {
   next_prune_ = {};
   Publish();
   KVORUM_RETURN_IF_ERROR(WriteHead());
-  return is_known_ ? Join(*target_, &timeline_, before, at.index) : absl::OkStatus();
+  return is_known_ ? Join(*target_, &timeline_, before, at.index, options_.codec) : absl::OkStatus();
 }
 
 /// What only the leader does: the scrub, and removing what is old.

@@ -29,6 +29,7 @@ struct ArchiverOptions {
   std::chrono::nanoseconds base_interval = std::chrono::hours(24);  ///< between base copies
   std::chrono::nanoseconds keep{0};                                 ///< how far one can go back; 0: for ever
   uint64_t keep_bytes = 0;                                          ///< the oldest goes beyond; 0: no limit
+  Codec codec = Codec::kDeflate;
 
   // Borrowed.
   Executor* executor = nullptr;  ///< everything runs there, and waits for the target

@@ -19,7 +19,7 @@ constexpr size_t kBlockBytes = size_t{1} << 20;
 }  // namespace
 
 absl::StatusOr<BaseCopy> WriteBase(Target& target, const Catalog& timeline, member::StateCopy copy,
-                                   const Link& link, int64_t unix_ms,
+                                   const Link& link, int64_t unix_ms, Codec codec,
                                    absl::FunctionRef<absl::Status()> between) {
   const Position at{.index = link.index, .revision = copy.revision, .unix_ms = unix_ms};
   BaseCopy base{.at = at, .folder = FolderOfBase(timeline.folder(), at)};
@@ -31,7 +31,7 @@ absl::StatusOr<BaseCopy> WriteBase(Target& target, const Catalog& timeline, memb
     more = !block.empty();
     part += block.view();
     if (part.empty() || (more && part.size() < kPartBytes)) continue;
-    const std::string object = Pack("", part);
+    const std::string object = Pack("", part, codec);
     KVORUM_RETURN_IF_ERROR(target.Write(PartName(base.folder, base.parts++), object));
     base.bytes += object.size();
     info.set_bytes(info.bytes() + part.size());

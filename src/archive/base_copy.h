@@ -19,7 +19,7 @@ namespace kvorum::archive {
 
 /// Writes the records as objects of some megabytes, calls `between` after each, and then writes the rest.
 absl::StatusOr<BaseCopy> WriteBase(Target& target, const Catalog& timeline, member::StateCopy copy,
-                                   const Link& link, int64_t unix_ms,
+                                   const Link& link, int64_t unix_ms, Codec codec,
                                    absl::FunctionRef<absl::Status()> between);
 absl::Status RemoveBase(Target& target, const std::string& folder);
 

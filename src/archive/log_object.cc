@@ -99,7 +99,7 @@ Position PositionOf(const kvorumpb::Mark& mark) {
   return {.index = mark.index(), .revision = mark.revision(), .unix_ms = mark.unix_ms()};
 }
 
-std::string EncodeLog(ClusterId cluster, const EncodedLog& log) {
+std::string EncodeLog(ClusterId cluster, const EncodedLog& log, Codec codec) {
   KVORUM_CHECK(!log.chunks.empty() && !log.marks.empty(), "nothing to archive");
   kvorumpb::LogHead head;
   head.set_cluster(cluster.value());
@@ -109,7 +109,7 @@ std::string EncodeLog(ClusterId cluster, const EncodedLog& log) {
   if (log.previous) *head.mutable_previous() = MessageOf(*log.previous);
   size_t bytes = 0;
   for (const auto& chunk : log.chunks) bytes += chunk->encoded.size();
-  Packer packer(head.SerializeAsString(), bytes);
+  Packer packer(head.SerializeAsString(), bytes, codec);
   for (const auto& chunk : log.chunks) packer.Append(chunk->encoded);
   return packer.Finish();
 }

@@ -11,6 +11,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "archive/catalog.h"
+#include "archive/codec.h"
 #include "archive/link.h"
 #include "base/ids.h"
 #include "raft/types.h"
@@ -66,7 +67,7 @@ struct EncodedLog {
 EncodedLog Continue(Tip* tip, Chunks chunks, int64_t revision);
 
 /// The object for them. REQUIRES: there are any
-std::string EncodeLog(ClusterId cluster, const EncodedLog& log);
+std::string EncodeLog(ClusterId cluster, const EncodedLog& log, Codec codec = Codec::kDeflate);
 /// Errors: DataLoss for what is damaged, or another cluster's.
 absl::StatusOr<LogPart> DecodeLog(ClusterId cluster, std::string_view object);
 /// The same for what was read under the name of `piece`, which it has to fit.

@@ -7,35 +7,31 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "archive/codec.h"
 
 namespace kvorum::archive {
 
-/// Compressed at a time: what the processor's own memory holds. A little more is taken together.
-inline constexpr size_t kPackedTogether = size_t{256} << 10;
 /// Most that Unpack makes of one object.
 inline constexpr size_t kMostUnpackedBytes = size_t{1} << 30;
 
 /// One object of an archive: a head as it is and a body compressed, each with its size and sum.
 class Packer {
  public:
-  /// `usual_bytes`: how long the body is, about.
-  Packer(std::string_view head, size_t usual_bytes);
-  ~Packer();
+  /// REQUIRES: exactly `body_bytes` are appended
+  Packer(std::string_view head, size_t body_bytes, Codec codec);
   /// The next bytes of the body. Few large pieces are compressed better than many small ones.
   void Append(std::string_view body);
   /// The object, once.
   std::string Finish();
 
  private:
-  struct Compressor;
-
   std::string object_;
   size_t numbers_at_ = 0;  ///< of object_: the body's sizes and its sum
   size_t unpacked_ = 0;
   uint32_t crc_ = 0;
-  const std::unique_ptr<Compressor> compressor_;
+  const std::unique_ptr<Encoder> encoder_;
 };
-std::string Pack(std::string_view head, std::string_view body);
+std::string Pack(std::string_view head, std::string_view body, Codec codec = Codec::kDeflate);
 
 struct Unpacked {
   std::string head;

@@ -37,7 +37,8 @@ void Discard(Timeline* timeline, const std::string& name, const absl::Status& wh
 bool IsLarge(const LogPiece& piece) { return piece.bytes >= kLargePieceBytes; }
 
 /// Joins the first of `pieces`, which follow one another, and returns how many it has dealt with.
-absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<const LogPiece> pieces) {
+absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<const LogPiece> pieces,
+                                Codec codec) {
   LogPart joined;
   Link end;
   size_t bytes = 0;
@@ -67,7 +68,7 @@ absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<co
   if (count < 2) return 1;
   const EncodedLog log{
       .chunks = ToChunks(joined.entries), .marks = joined.marks, .previous = joined.previous};
-  KVORUM_RETURN_IF_ERROR(WritePiece(target, timeline, log));
+  KVORUM_RETURN_IF_ERROR(WritePiece(target, timeline, log, codec));
   const LogPiece written{.first = pieces[0].first,
                          .last = log.marks.back(),
                          .name = NameOfLog(timeline->catalog.folder(), pieces[0].first, log.marks.back())};
@@ -234,11 +235,11 @@ absl::StatusOr<uint64_t> Check(Target& target, ClusterId cluster, const Object& 
 
 }  // namespace
 
-absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& log) {
+absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& log, Codec codec) {
   Catalog* const catalog = &timeline->catalog;
   LogPiece piece{.first = log.chunks.front()->first, .last = log.marks.back(), .name = {}};
   piece.name = NameOfLog(catalog->folder(), piece.first, piece.last);
-  const std::string object = EncodeLog(catalog->cluster, log);
+  const std::string object = EncodeLog(catalog->cluster, log, codec);
   piece.bytes = object.size();
   const absl::Status written = target.Write(piece.name, object);
   if (!IsPlanted(PlantedBug::kArchiveSkips)) KVORUM_RETURN_IF_ERROR(written);
@@ -250,13 +251,13 @@ absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& lo
   return absl::OkStatus();
 }
 
-absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t to) {
+absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t to, Codec codec) {
   std::vector<LogPiece> pieces = timeline->catalog.After(after);
   std::erase_if(pieces, [to](const LogPiece& piece) { return piece.last.index > to; });
   for (std::span<const LogPiece> rest = pieces; rest.size() > 1;) {
     size_t count = 1;
     if (!IsLarge(rest[0]) && !IsLarge(rest[1])) {
-      KVORUM_ASSIGN_OR_RETURN(count, JoinSome(target, timeline, rest));
+      KVORUM_ASSIGN_OR_RETURN(count, JoinSome(target, timeline, rest, codec));
     }
     rest = rest.subspan(count);
   }

@@ -13,11 +13,11 @@ namespace kvorum::archive {
 // What the writer of a timeline does besides adding to it.
 
 /// Adds a piece to the timeline.
-absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& log);
+absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& log, Codec codec);
 
 /// Makes few pieces of many small ones, of those that follow the entry `after` up to `to`. Discards what it
 /// finds damaged.
-absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t to);
+absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t to, Codec codec);
 
 struct Retention {
   int64_t now_ms = 0;

@@ -92,7 +92,8 @@ FlagSection MemberSection() {
           {"memory-mlock", Kind::kBool, "false", "memory-mlock", &Config::memory_mlock,
            "Lock the database in memory, so that it is never swapped out."},
           {"compression", Kind::kBool, "false", "compression", &Config::compression,
-           "Compress values in the database, and between members. Give it to all members or to none."},
+           "Compress values in the database, between members and in the archive. Give it to all members or "
+           "to none."},
           {"quota-backend-bytes", Kind::kInt, "0", "quota-backend-bytes", &Config::quota_backend_bytes,
            "Maximum size of the database in bytes. Beyond it, an alarm is raised and writes are refused (0: "
            "2 GiB; negative: no limit)."},

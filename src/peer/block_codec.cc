@@ -2,13 +2,16 @@
 
 #include <algorithm>
 
+#include "backend/zstd_stream.h"
 #include "base/check.h"
 #include "base/status.h"
 
 namespace kvorum::peer {
 namespace {
 
-constexpr int kLevel = 2;
+/// The Raft thread compresses, so speed counts. With a table this large, it finds nearly as much as level 2.
+constexpr int kLevel = -1;
+constexpr int kHashLog = 16;
 /// Each end of a stream keeps so much of the past: 2 MiB, or 200 pods.
 constexpr int kWindowLog = 21;
 
@@ -27,27 +30,15 @@ Bytes BlockEncoder::Compress(std::span<const Bytes> pieces) {
     context_.reset(ZSTD_createCCtx());
     KVORUM_CHECK(context_ != nullptr, "out of memory");
     ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_compressionLevel, kLevel);
+    ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_hashLog, kHashLog);
     ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_windowLog, kWindowLog);
   }
   constexpr size_t kHeadBytes = sizeof(uint64_t);
-  constexpr size_t kStepBytes = 16 << 10;
   std::string block(kHeadBytes, '\0');
-  size_t used = kHeadBytes;
-  const auto run = [&](std::string_view bytes, ZSTD_EndDirective directive) {
-    ZSTD_inBuffer in{.src = bytes.data(), .size = bytes.size(), .pos = 0};
-    size_t unflushed = 0;
-    do {
-      if (used == block.size()) block.resize(used + kStepBytes);
-      ZSTD_outBuffer out{.dst = block.data(), .size = block.size(), .pos = used};
-      unflushed = ZSTD_compressStream2(context_.get(), &out, &in, directive);
-      KVORUM_CHECK(ZSTD_isError(unflushed) == 0, "{}", ZSTD_getErrorName(unflushed));
-      used = out.pos;
-    } while (in.pos < in.size || (directive == ZSTD_e_flush && unflushed > 0));
-  };
-  for (const Bytes& piece : pieces) run(piece.view(), ZSTD_e_continue);
-  run({}, ZSTD_e_flush);
-  block.resize(used);
-  return Bytes::Copy(block.replace(0, kHeadBytes, Head(used - kHeadBytes, true)));
+  for (const Bytes& piece : pieces)
+    backend::AppendCompressed(*context_, piece.view(), ZSTD_e_continue, block);
+  backend::AppendCompressed(*context_, {}, ZSTD_e_flush, block);
+  return Bytes::Copy(block.replace(0, kHeadBytes, Head(block.size() - kHeadBytes, true)));
 }
 
 absl::Status BlockDecoder::Feed(std::string_view data, Take take) {

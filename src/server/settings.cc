@@ -96,7 +96,8 @@ absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) 
                            .keep_segments = config.max_wals,
                            .archive_base_interval = config.archive_base_interval,
                            .archive_keep = config.archive_keep,
-                           .archive_keep_bytes = config.archive_keep_bytes};
+                           .archive_keep_bytes = config.archive_keep_bytes,
+                           .archive_in_zstd = config.compression};
 }
 
 bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger,

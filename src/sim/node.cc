@@ -90,7 +90,8 @@ absl::Status Node::Bring() {
                                   .marks_interval = std::chrono::seconds(1),
                                   .keep_segments = kKeepSegments,
                                   .archive_base_interval = kBaseInterval,
-                                  .archive_keep = options_.archive_keep};
+                                  .archive_keep = options_.archive_keep,
+                                  .archive_in_zstd = options_.name.back() % 2 == 0};
   parts.member.advertise_client_urls = {"http://" + options_.name + ":2379"};
   assembly_ = std::make_unique<server::Assembly>(
       std::move(parts), static_cast<Platform*>(this),

@@ -63,7 +63,10 @@ def every_way_of_reading_gives_plain_bytes():
         everything = {"key": text64("pod/"), "range_end": text64("pod0")}
         by_value = call(member, "kv/range", everything | {"sort_target": "VALUE", "sort_order": "ASCEND", "revision": KEYS + 1})
         assert [plain(one["value"]) for one in by_value["kvs"]] == sorted(value_of(key, 0) for key in range(KEYS))
-        assert len(call(member, "kv/range", everything | {"keys_only": True})["kvs"]) == KEYS
+        for order in ({}, {"sort_target": "MOD", "sort_order": "DESCEND", "limit": 9}, {"sort_target": "VALUE", "sort_order": "DESCEND"}):
+            whole = call(member, "kv/range", everything | order)["kvs"]
+            assert call(member, "kv/range", everything | order | {"keys_only": True})["kvs"] == [
+                {field: content for field, content in one.items() if field != "value"} for one in whole]
         assert call(member, "kv/txn", {"compare": [{"key": text64("pod/007"), "target": "VALUE", "value": text64(value_of(7, 2))}]})["succeeded"]
 
         watch = member.client().connect(cluster.PATIENCE)
@@ -130,6 +133,33 @@ def compressing_what_fills_the_quota_clears_the_alarm():
         assert member.client().put("k", "v")
 
 
+def exported(*source):
+    lines = subprocess.run([KVORUMUTL, "export", *source], capture_output=True, text=True, check=True).stdout.splitlines()
+    return {record["key"]: record["value"] for record in map(json.loads, lines)}
+
+
+def an_archive_goes_on_with_it():
+    with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
+        (member,) = members.members
+        place, sizes = Path(members.folder, "archive"), []
+        member.flags.append(f"--archive={place}")
+        for flags in ([], ["--compression"]):
+            restart(members, member, extra=flags)
+            written = fill(member)
+            member.terminate()
+            sizes.append(sum(file.stat().st_size for file in place.rglob("*") if file.is_file()))
+        assert sizes[1] - sizes[0] < written / 5
+        assert {file.read_bytes()[:16] for file in place.glob("*/log/*")} == {b"kvorum archive 1", b"kvorum archive 3"}
+        subprocess.run([KVORUMUTL, "verify", place], check=True)
+        assert exported(place) == {f"pod/{key:03}": value_of(key, VERSIONS - 1) for key in range(KEYS)}
+
+
+def what_archive_version_3_stored_is_restored():
+    with cluster.Cluster([]) as members:
+        subprocess.run(["tar", "-xJf", Path(__file__).parent / "testdata" / "archive-3.tar.xz", "-C", members.folder], check=True)
+        assert exported(f"{members.folder}/archive") == {f"pod/{key:03}": value_of(key, 0) for key in range(6)}
+
+
 def there_is_a_way_back_to_the_release_and_to_etcd():
     released = kvorum_release.program()
     with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4"]) as members:
@@ -162,4 +192,5 @@ def there_is_a_way_back_to_the_release_and_to_etcd():
 if __name__ == "__main__":
     cluster.run_tests([every_way_of_reading_gives_plain_bytes, members_with_and_without_it_agree,
                        a_member_that_is_behind_gets_it_compressed, compressing_what_fills_the_quota_clears_the_alarm,
+                       an_archive_goes_on_with_it, what_archive_version_3_stored_is_restored,
                        there_is_a_way_back_to_the_release_and_to_etcd])

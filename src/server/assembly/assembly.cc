@@ -207,6 +207,7 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .base_interval = options_.archive_base_interval,
       .keep = options_.archive_keep,
       .keep_bytes = options_.archive_keep_bytes,
+      .codec = options_.archive_in_zstd ? archive::Codec::kZstd : archive::Codec::kDeflate,
       .executor = executor,
       .clock = &executor->clock(),
       .env = &platform_.env(),

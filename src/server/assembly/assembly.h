@@ -36,6 +36,7 @@ class Assembly {
     std::chrono::nanoseconds archive_base_interval = std::chrono::hours(24);
     std::chrono::nanoseconds archive_keep{0};
     uint64_t archive_keep_bytes = 0;
+    bool archive_in_zstd = false;
   };
   /// The callbacks run on any thread, and must return at once.
   struct Owner {
