@@ -60,7 +60,7 @@ def main() -> None:
     corpus = Path(kubernetes_corpus.corpus()).read_bytes()
     leases, everything = microseconds(only_leases(corpus)), microseconds(corpus)
     print("| thread | µs for a lease of a node | µs for any object |")
-    for name in sorted(everything, key=everything.__getitem__, reverse=True):
+    for name in sorted((name for name, spent in everything.items() if spent >= 1), key=everything.__getitem__, reverse=True):
         print(f"| {name} | {report.number(leases.get(name, 0))} | {report.number(everything[name])} |")
 
 

@@ -34,6 +34,7 @@ HEADLINES = (
     Headline(FULL_SPEED, "per second", 1, "Kubernetes: writes a second", "Kubernetes：每秒写入次数"),
     Headline(FULL_SPEED, "p99 µs", 1000, "Kubernetes: 99th percentile of these writes, ms", "Kubernetes：上述写入的 p99 延迟（毫秒）"),
     Headline(FULL_SPEED, "paged list µs", 1000, "Kubernetes: list of 3,000 pods meanwhile, ms"),
+    Headline("Kubernetes' lists at 150 writes a second", "paged list µs", 1000, "Kubernetes: that list at 150 writes a second, ms"),
     Headline(FULL_SPEED, "MiB", 1, "Kubernetes: memory of a member, MiB", "Kubernetes：单个成员的内存（MiB）"),
     Headline(FULL_SPEED, "history: database MiB", 1, "Kubernetes: database for the same history, MiB",
              "Kubernetes：相同历史的数据库大小（MiB）"),
