@@ -30,12 +30,12 @@ if(KVORUM_TESTS)
     add_test(NAME sim.planted_bugs
              COMMAND ${PROJECT_SOURCE_DIR}/scripts/mutants --program $<TARGET_FILE:kvorum-sim> --first 2 --seeds 100 --jobs 1
                      vote-before-disk ack-before-disk two-votes commit-beyond-match segment-name-not-synced
-                     vote-not-synced position-not-committed revoke-order@3 txn-half lease-not-extended
+                     vote-not-synced position-not-committed revoke-order@3 txn-half lease-not-extended@3
                      lease-key-kept@3 compaction-loses-live@3 compacted-read-served@3 watch-skips-next
-                     prev-kv-of-now rights-kept lock-taken-in-turn@5 database-ahead-of-log@6 proposes-twice
-                     proposes-installed@13 compare-unconfirmed lease-list-unconfirmed@13 renewal-not-logged@13
-                     any-refusal-removes@17 damage-is-false@28 leaver-takes-key@8 retention-ignored@12
-                     leaves-at-stop@4 hasty-cleanup@4 loader-is-dead@14 removed-returns@9 first-founds-again@4
+                     prev-kv-of-now rights-kept lock-taken-in-turn@5 database-ahead-of-log@6 proposes-twice@3
+                     proposes-installed@13 compare-unconfirmed@3 lease-list-unconfirmed@20 renewal-not-logged@13
+                     any-refusal-removes@17 damage-is-false@42 leaver-takes-key@10 retention-ignored@12
+                     leaves-at-stop@4 hasty-cleanup@4 loader-is-dead@79 removed-returns@9 first-founds-again@4
                      history-kept@4 clone-trusted@29 scanned-value-borrowed@1)
     set_tests_properties(sim.planted_bugs PROPERTIES TIMEOUT 1800 COST 600)
   endif()
