@@ -158,7 +158,7 @@ absl::Status LmdbBackend::Write(LmdbEnv& env, const Buffers& batch) {
       yielder.Step();
       switch_to(!change.value);
       // Compressing takes its time, which must not look like a disk that is stuck.
-      if (options_.compression && change.value && change.value->size() >= Compressor::kLeastBytes)
+      if (options_.compression == true && change.value && change.value->size() >= Compressor::kLeastBytes)
         committing_since_.store(SystemClock().Now(), std::memory_order_relaxed);
       const Table table = env.TableOf(txn, change.bucket);
       if (!change.value) return DeleteRecord(table, change.key);

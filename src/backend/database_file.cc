@@ -54,11 +54,6 @@ bool IsDatabaseFile(const std::string& path) {
          lmdb::Load<uint32_t>(bytes) == lmdb::kMagic;
 }
 
-absl::StatusOr<bool> IsCompressedFile(const std::string& path) {
-  KVORUM_ASSIGN_OR_RETURN(const auto env, LmdbEnv::OpenFile(path));
-  return env->compression().is_used();
-}
-
 absl::StatusOr<std::unique_ptr<ReadView>> OpenDatabaseFile(const std::string& path) {
   KVORUM_ASSIGN_OR_RETURN(auto env, LmdbEnv::OpenFile(path));
   KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, env->BeginRead());

@@ -11,9 +11,6 @@ namespace kvorum::backend {
 /// Whether the file is a database of this backend, by its first bytes. False where it cannot be read.
 bool IsDatabaseFile(const std::string& path);
 
-/// Whether it is of the version with compressed records. Errors: as OpenDatabaseFile.
-absl::StatusOr<bool> IsCompressedFile(const std::string& path);
-
 /// A whole database file as a view that says where it came from (ReadView::file). The file may be renamed
 /// meanwhile, but not written. Errors: DataLoss, FailedPrecondition where it is no database of ours.
 absl::StatusOr<std::unique_ptr<ReadView>> OpenDatabaseFile(const std::string& path);

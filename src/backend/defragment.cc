@@ -128,7 +128,7 @@ absl::Status LmdbBackend::RunDefragment() {
   }
   KVORUM_ASSIGN_OR_RETURN(auto copy,
                           OnlineCopy::Start(std::move(source), directory, options_.map_size_bytes));
-  if (options_.compression) copy->target()->compression().TurnOn();
+  if (options_.compression == true) copy->target()->compression().TurnOn();
   const absl::Cleanup forget = [&] {
     absl::MutexLock lock(&mutex_);
     copy_.reset();

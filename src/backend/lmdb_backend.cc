@@ -55,13 +55,20 @@ absl::StatusOr<std::unique_ptr<Backend>> OpenLmdbBackend(LmdbOptions options) {
   KVORUM_ASSIGN_OR_RETURN(
       auto env, LmdbEnv::Open(directory, options.map_size_bytes,
                               options.durable_at_close ? Durability::kOnSync : Durability::kEachCommit));
-  if (options.compression) env->compression().TurnOn();
+  const bool compresses = options.compression.value_or(env->compression().is_used());
+  options.compression = compresses;
+  if (compresses) env->compression().TurnOn();
+  if (options.metrics != nullptr) {
+    options.metrics
+        ->NewGauge("kvorum_database_compresses", "1 if values are compressed in the database, else 0.")
+        .Set(compresses ? 1 : 0);
+  }
   if (options.lock_in_memory) KVORUM_RETURN_IF_ERROR(env->LockInMemory());
   KVORUM_ASSIGN_OR_RETURN(const AppliedPosition applied, env->ReadPosition());
   KVORUM_ASSIGN_OR_RETURN(std::string last_key, env->LastKey());
   KVORUM_ASSIGN_OR_RETURN(const Sizes sizes, env->ReadSizes());
   KVORUM_LOG(*options.logger, kInfo, "opened backend db", {"path", env->data_path()},
-             {"took", std::chrono::nanoseconds(SystemClock().Now() - start)});
+             {"compression", compresses}, {"took", std::chrono::nanoseconds(SystemClock().Now() - start)});
   return std::make_unique<LmdbBackend>(std::move(options), std::move(lock), std::move(env),
                                        std::move(last_key), applied, sizes);
 }

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -32,8 +33,9 @@ struct LmdbOptions {
   static constexpr uint64_t kQuickStepBytes = 32 << 20;  ///< where nobody waits
   /// Nothing is safe from a power cut before Close: for a database that is only being made.
   bool durable_at_close = false;
-  /// Compress the records that are written. Without it, a defragmentation makes a file of version 1.
-  bool compression = false;
+  /// Whether to compress the records that are written; by default, if the file has compressed ones. With
+  /// false, a defragmentation makes a file of version 1.
+  std::optional<bool> compression{};
   /// Keep the file's pages in memory; opening fails where they cannot be.
   bool lock_in_memory = false;
   Logger* logger = &NullLogger();        ///< borrowed

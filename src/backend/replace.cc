@@ -69,7 +69,7 @@ absl::Status LmdbBackend::RunReplace(ReadView& content, AppliedPosition position
   std::shared_ptr<LmdbEnv> env;
   if (TakeFile(content, position, directory)) {
     KVORUM_ASSIGN_OR_RETURN(env, LmdbEnv::Open(directory, options_.map_size_bytes, Durability::kOnSync));
-    if (options_.compression) env->compression().TurnOn();
+    if (options_.compression == true) env->compression().TurnOn();
   } else {
     KVORUM_ASSIGN_OR_RETURN(env, Copy(content, position, directory));
   }
@@ -84,7 +84,7 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbBackend::Copy(ReadView& content, Ap
                                                            const std::string& directory) {
   KVORUM_ASSIGN_OR_RETURN(const auto builder,
                           DatabaseBuilder::Create(directory, options_.map_size_bytes,
-                                                  options_.replace_step_bytes, options_.compression));
+                                                  options_.replace_step_bytes, options_.compression == true));
   const auto may_go_on = [this] {
     absl::MutexLock lock(&mutex_);
     return StatusForRewrite();

@@ -45,7 +45,8 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
     options.batch_limit_writes = static_cast<uint64_t>(config_.backend_batch_limit);
   }
   options.map_size_bytes = MapSize(config_);
-  options.compression = config_.compression;
+  // A forgotten flag must not let the next defragmentation make the database larger than its quota.
+  if (config_.compression) options.compression = true;
   options.lock_in_memory = config_.memory_mlock;
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;

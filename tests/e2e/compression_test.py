@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import random
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -103,6 +104,8 @@ def members_with_and_without_it_agree():
 
         assert sent(other) < written / 5 < written < min(sent(without), sent(etcd))
         wait_until(lambda: size(other) < written / 3 < written < size(without), "only one database is small")
+        advice = Tool([leader], members.folder).run("doctor", status=None)
+        assert re.search(rf"only some members compress their values; not .*{without.name}", advice), advice
 
 
 def a_member_that_is_behind_gets_it_compressed():
@@ -173,6 +176,11 @@ def there_is_a_way_back_to_the_release_and_to_etcd():
         assert size(member) < written / 3
         member.terminate()
 
+        restart(members, member)
+        Tool([member], members.folder).run("defrag")
+        assert size(member) < written / 3 and metric(member, "kvorum_database_compresses") == 1
+        member.terminate()
+        assert subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression", "false"], check=False).returncode == 1
         subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory], check=True)
         member.program = released
         member.start(members.initial_cluster())

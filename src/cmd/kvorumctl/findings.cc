@@ -125,6 +125,19 @@ class Examination {
     }
   }
 
+  void Compression() {
+    std::vector<std::string> with;
+    std::vector<std::string> without;
+    for (const Patient& patient : patients_) {
+      if (patient.metrics)
+        (patient.metrics->Sum("kvorum_database_compresses") > 0 ? with : without).push_back(NameOf(patient));
+    }
+    if (with.empty() || without.empty()) return;
+    Add(Severity::kWarning,
+        fmt::format("only some members compress their values; not {}", absl::StrJoin(without, ", ")),
+        "These fill their quota sooner. Give --compression to all members.");
+  }
+
   void OldVersions(const History& history) {
     Add(Severity::kWarning,
         fmt::format("history fills the quota: about {} are old versions of keys",
@@ -293,6 +306,7 @@ std::vector<Finding> Examine(const std::vector<Patient>& patients,
   Examination examination(patients, health);
   examination.Quorum();
   examination.Alarms(alarms);
+  examination.Compression();
   if (history) examination.OldVersions(*history);
   for (size_t i = 0; i < patients.size(); ++i) {
     if (health.members[i].answers) examination.Member(patients[i], health.EntriesBehind(health.members[i]));

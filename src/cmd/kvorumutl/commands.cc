@@ -310,6 +310,9 @@ int WhenFree(const Arguments& arguments, const Context& with, absl::FunctionRef<
 int DefragmentCommand(const Arguments& arguments, const Context& with) {
   const std::string& directory = arguments.Text("data-dir");
   if (directory.empty()) return Fail(with, "required flag(s) \"data-dir\" not set", cli::kExitError);
+  if (!arguments.rest().empty())
+    return Fail(with, "defrag takes no argument; write a flag's value with =, as in --compression=false",
+                cli::kExitError);
   std::optional<bool> compression;
   if (arguments.IsGiven("compression")) compression = arguments.IsOn("compression");
   return WhenFree(arguments, with, [&] { return Defragment(directory, compression, with.env, with.logger); });

@@ -10,7 +10,6 @@
 #include "absl/cleanup/cleanup.h"
 #include "backend/backend_format.h"
 #include "backend/compressed_record.h"
-#include "backend/database_file.h"
 #include "backend/lmdb_backend.h"
 #include "base/status.h"
 #include "bbolt/bbolt.h"
@@ -35,7 +34,8 @@ absl::Status DefragmentEtcds(const std::string& path, Env& env, Logger& logger) 
   return bootstrap::WriteEtcdDatabase(env, path, std::move(view), position);
 }
 
-absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, bool compression, Logger& logger) {
+absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, std::optional<bool> compression,
+                            Logger& logger) {
   KVORUM_ASSIGN_OR_RETURN(
       const auto database,
       backend::OpenLmdbBackend({.directory = directory,
@@ -72,11 +72,7 @@ absl::Status Defragment(const std::string& data_dir, std::optional<bool> compres
   };
   KVORUM_ASSIGN_OR_RETURN(const auto lock, bootstrap::TakeLock(env, layout));
   if (is_etcds) return DefragmentEtcds(path, env, logger);
-  if (!compression) {
-    KVORUM_ASSIGN_OR_RETURN(compression, backend::IsCompressedFile(path));
-  }
-  return DefragmentOurs(layout.backend_dir, static_cast<uint64_t>(before.st_size), compression == true,
-                        logger);
+  return DefragmentOurs(layout.backend_dir, static_cast<uint64_t>(before.st_size), compression, logger);
 }
 
 }  // namespace kvorum::utl
