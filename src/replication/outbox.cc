@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "raft/raft.h"
 #include "replication/lost_proposals.h"
 #include "replication/read_witness.h"
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "base/standard_streams.h"
 #include "base/status.h"
 #include "cmd/cli/contexts.h"
 #include "cmd/cli/exit.h"
