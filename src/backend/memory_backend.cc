@@ -30,11 +30,7 @@ Tables NewTables() {
   return tables;
 }
 
-MemoryTable& Own(Tables& tables, Bucket bucket) {
-  std::shared_ptr<MemoryTable>& table = tables[static_cast<size_t>(bucket)];
-  if (table.use_count() > 1) table = std::make_shared<MemoryTable>(*table);
-  return *table;
-}
+MemoryTable& Own(Tables& tables, Bucket bucket) { return Unshare(tables[static_cast<size_t>(bucket)]); }
 
 /// Shared by a backend, its views, and those that are made of it by a crash.
 struct Compression {

@@ -11,6 +11,14 @@
 
 namespace kvorum::backend {
 
+/// Copies what others still share, so that it can be changed.
+template <typename T>
+T& Unshare(std::shared_ptr<T>& shared) {
+  // Reading the count orders nothing. Dropping a copy does: the reads of those who have let go come first.
+  if (std::shared_ptr<T>(shared).use_count() > 2) shared = std::make_shared<T>(*shared);
+  return *shared;
+}
+
 /// Records by key, in order, in chunks that copies share until one of them is changed: a copy costs a pointer
 /// for each chunk, and the change after it a chunk. Not thread-safe; distinct copies are independent.
 class MemoryTable {
@@ -94,11 +102,7 @@ class MemoryTable {
     });
   }
   /// That chunk, shared with no copy.
-  Chunk& Own(ptrdiff_t at) {
-    std::shared_ptr<Chunk>& chunk = chunks_[static_cast<size_t>(at)];
-    if (chunk.use_count() > 1) chunk = std::make_shared<Chunk>(*chunk);
-    return *chunk;
-  }
+  Chunk& Own(ptrdiff_t at) { return Unshare(chunks_[static_cast<size_t>(at)]); }
   void Split(ptrdiff_t at) {
     Chunk& chunk = *chunks_[static_cast<size_t>(at)];
     // Keys that rise leave full chunks behind.

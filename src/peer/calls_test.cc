@@ -66,7 +66,10 @@ class PeerListener {
 
 class PeerCallsTest : public ::testing::Test {
  protected:
-  ~PeerCallsTest() override { client_.Stop(); }
+  ~PeerCallsTest() override {
+    client_.Stop();
+    member_.StopThreads();  // they post to the listener's loop
+  }
 
   MonotonicTime Deadline() const { return SystemClock().Now() + kPatience; }
   http::ClientResponse Raw(std::string method, const std::string& path, std::string body = {},

@@ -46,7 +46,8 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
               .ready = true,
               .raft_role = raft::Role::kLeader};
   }
-  ~FakeMember() override {
+  ~FakeMember() override { StopThreads(); }
+  void StopThreads() {
     executor_.Stop();
     background_.Stop();
   }
