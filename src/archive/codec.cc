@@ -76,7 +76,7 @@ class DeflateEncoder final : public Encoder {
     return {reinterpret_cast<const char*>(packed_), stream_.total_out};
   }
 
-  isal_zstream stream_;
+  isal_zstream stream_{};
   uint8_t level_memory_[ISAL_DEF_LVL1_DEFAULT];
   uint8_t packed_[kMostTogether + kMostTogether / 64 + kSlack];
 };
