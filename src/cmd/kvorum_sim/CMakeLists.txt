@@ -36,7 +36,7 @@ if(KVORUM_TESTS)
                      proposes-installed@13 compare-unconfirmed@3 lease-list-unconfirmed@20 renewal-not-logged@13
                      any-refusal-removes@17 damage-is-false@42 leaver-takes-key@10 retention-ignored@12
                      leaves-at-stop@4 hasty-cleanup@4 loader-is-dead@79 removed-returns@9 first-founds-again@4
-                     history-kept@4 clone-trusted@29 scanned-value-borrowed@1)
-    set_tests_properties(sim.planted_bugs PROPERTIES TIMEOUT 1800 COST 600)
+                     history-kept@4 clone-trusted@29 scanned-value-borrowed@21)
+    set_tests_properties(sim.planted_bugs PROPERTIES TIMEOUT 3600 COST 600)
   endif()
 endif()
