@@ -40,6 +40,7 @@ set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;heal
 set(KVORUM_USES_archive "base;s3;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
 
 # floor 3
+set(KVORUM_USES_restore "base;config;raft;wal;snap;backend;bbolt;mvcc;v2store;cluster;apply;member;archive;bootstrap")
 set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;tracing;replication;apply;reads;member")
 set(KVORUM_USES_api_admin "base;raft;backend;mvcc;cluster;health;http;grpc;apply;member")
 set(KVORUM_USES_api_gateway "base;http;grpc")
@@ -58,10 +59,9 @@ set(KVORUM_USES_server
 # floor 5
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
 set(KVORUM_USES_cmd_kvorum
-    "base;config;wal;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server;archive;cmd_cli;cmd_kvorumutl")
+    "base;config;wal;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server;archive;restore")
 set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;health;client;cmd_cli")
-set(KVORUM_USES_cmd_kvorumutl
-    "base;config;cmd_cli;raft;wal;snap;backend;bbolt;mvcc;v2store;lease;cluster;apply;member;archive;bootstrap")
+set(KVORUM_USES_cmd_kvorumutl "base;config;cmd_cli;snap;backend;bbolt;mvcc;archive;bootstrap;restore")
 set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.

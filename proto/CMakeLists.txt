@@ -1,5 +1,7 @@
 # The wire definitions, as libraries: #include "proto/rpc.pb.h".
 
+add_custom_target(kvorum_generated_headers)  # all that scripts/lint needs of a build
+
 # kvorum_proto_library(NAME protos without their ending… [HIDDEN] [LIBS libraries…])
 # HIDDEN messages clash with nobody's: they register no descriptors, and their namespaces are renamed.
 function(kvorum_proto_library name)
@@ -21,7 +23,10 @@ function(kvorum_proto_library name)
       DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${proto}.proto)
     list(APPEND sources ${generated}.cc)
   endforeach()
+  add_custom_target(${name}_generated DEPENDS ${sources})
+  add_dependencies(kvorum_generated_headers ${name}_generated)
   add_library(${name} STATIC ${sources})
+  add_dependencies(${name} ${name}_generated)
   target_compile_options(${name} PRIVATE -w -O1 -g0)
   target_include_directories(${name} PUBLIC ${folder})
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_LIBS})

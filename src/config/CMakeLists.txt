@@ -7,18 +7,20 @@ kvorum_library(config COLD
     flag_table.cc
     go_text.cc
     join.cc
+    time_text.cc
     url.cc
     validate.cc
     value.cc
     yaml.cc
   USES base
-  LIBS PkgConfig::YAML Boost::json
+  LIBS PkgConfig::YAML Boost::json absl::time
   TESTS
     command_line_test.cc
     config_file_test.cc
     config_rows_test.cc
     config_test.cc
     go_text_test.cc
+    time_text_test.cc
     url_test.cc
     yaml_test.cc)
 if(KVORUM_TESTS)

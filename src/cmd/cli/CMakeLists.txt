@@ -2,10 +2,10 @@ kvorum_library(cmd_cli COLD
   SRCS
     command_name.cc completion.cc connection.cc contexts.cc exit.cc input_file.cc json_object.cc output.cc
     pair_builder.cc pair_reader.cc pair_text.cc progress.cc readable.cc settings.cc shell_line.cc snapshot.cc terminal.cc
-    text_reader.cc time_text.cc
+    text_reader.cc
   USES base config http grpc dns discovery client
   LIBS kvorum_proto OpenSSL::Crypto absl::time PkgConfig::YAML Boost::json
-  TESTS output_test.cc pair_text_test.cc readable_test.cc settings_test.cc shell_line_test.cc time_text_test.cc
+  TESTS output_test.cc pair_text_test.cc readable_test.cc settings_test.cc shell_line_test.cc
   TEST_LIBS kvorum_base_testing)
 
 kvorum_fuzzer(pair_reader_fuzzer SRCS pair_reader_fuzzer.cc LIBS kvorum_cmd_cli CORPUS corpus)

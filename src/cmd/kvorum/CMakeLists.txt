@@ -5,6 +5,7 @@ add_custom_target(git_revision
           -P ${PROJECT_SOURCE_DIR}/cmake/GitRevision.cmake
   BYPRODUCTS ${revision_header}
   COMMENT "")
+add_dependencies(kvorum_generated_headers git_revision)
 
 kvorum_library(cmd_kvorum COLD
   SRCS
@@ -25,7 +26,7 @@ kvorum_library(cmd_kvorum COLD
     startup_log.cc
     watchdog.cc
   USES base config wal backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
-       archive cmd_cli cmd_kvorumutl
+       archive restore
   TESTS
     adopt_service_test.cc
     process_test.cc

@@ -4,8 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/status.h"
-#include "cmd/cli/time_text.h"
-#include "cmd/kvorumutl/restore.h"
+#include "config/time_text.h"
+#include "restore/restore.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -23,27 +23,27 @@ int64_t RevisionOfNow() {
 absl::StatusOr<archive::Goal> GoalOf(const std::string& text) {
   if (text.empty()) return archive::Goal();
   if (int64_t revision = 0; absl::SimpleAtoi(text, &revision)) return archive::Goal{.revision = revision};
-  KVORUM_ASSIGN_OR_RETURN(const WallTime time, cli::ParseTime(text, SystemClock().WallNow()));
+  KVORUM_ASSIGN_OR_RETURN(const WallTime time, config::ParseTime(text, SystemClock().WallNow()));
   return archive::Goal{.unix_seconds = time.time_since_epoch() / std::chrono::seconds(1)};
 }
 
 absl::Status Restore(const config::Config& config, Logger& logger, const bootstrap::Place& place) {
   const cluster::Member& self = place.members.front();
-  utl::RestoreOptions options{.source = {.place = config.restore_from, .cluster = config.restore_cluster},
-                              .data_dir = config.data_dir,
-                              .wal_dir = config.wal_dir,
-                              .name = self.name,
-                              .advertise_peer_urls = self.peer_urls,
-                              .bump_revision = kRevisionBump,
-                              .bump_to = RevisionOfNow(),
-                              .mark_compacted = true,
-                              .compression = config.compression,
-                              .place = place};
+  restore::RestoreOptions options{.source = {.place = config.restore_from, .cluster = config.restore_cluster},
+                                  .data_dir = config.data_dir,
+                                  .wal_dir = config.wal_dir,
+                                  .name = self.name,
+                                  .advertise_peer_urls = self.peer_urls,
+                                  .bump_revision = kRevisionBump,
+                                  .bump_to = RevisionOfNow(),
+                                  .mark_compacted = true,
+                                  .compression = config.compression,
+                                  .place = place};
   const bool is_file =
       PosixEnv().Exists(config.restore_from) && !PosixEnv().ListDirectory(config.restore_from).ok();
   if (!is_file) options.source.key_file = config.archive_key_file;
   KVORUM_ASSIGN_OR_RETURN(options.goal, GoalOf(config.restore_to));
-  return utl::Restore(options, PosixEnv(), logger);
+  return restore::Restore(options, PosixEnv(), logger);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include "base/shell_word.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
-#include "cmd/cli/time_text.h"
+#include "config/time_text.h"
 #include "fmt/format.h"
 #include "health/cluster_health.h"
 
@@ -265,8 +265,8 @@ class Examination {
           "Check whether the place of --archive is slow.");
     } else if (leads && time("to") != WallTime()) {
       Add(Severity::kNote,
-          fmt::format("the archive can restore every point from {} to {}", cli::TimeText(time("from")),
-                      cli::TimeText(time("to"))),
+          fmt::format("the archive can restore every point from {} to {}", config::TimeText(time("from")),
+                      config::TimeText(time("to"))),
           "`kvorumutl verify` reads all of it.");
     }
   }

@@ -7,10 +7,10 @@
 #include "cmd/cli/progress.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
-#include "cmd/cli/time_text.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/differences.h"
 #include "cmd/kvorumctl/point.h"
+#include "config/time_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 #include "kvorum/history.h"
@@ -36,11 +36,11 @@ void PrintChange(Session& session, const Change& change, bool without_value) {
   if (change.time) object.Add("unix_seconds", std::chrono::system_clock::to_time_t(*change.time));
   if (!change.user.empty()) object.Text("user", change.user);
   if (!deleted && session.json()) object.Text("value", pair.value);
-  session.Say(
-      fmt::format("{:>10}  {:19}  {}{}{}", pair.mod_revision, change.time ? cli::TimeText(*change.time) : "-",
-                  change.user.empty() ? "" : cli::Shown(change.user) + "  ", verb,
-                  deleted || without_value ? "" : "  " + Short(pair.value)),
-      object);
+  session.Say(fmt::format("{:>10}  {:19}  {}{}{}", pair.mod_revision,
+                          change.time ? config::TimeText(*change.time) : "-",
+                          change.user.empty() ? "" : cli::Shown(change.user) + "  ", verb,
+                          deleted || without_value ? "" : "  " + Short(pair.value)),
+              object);
 }
 
 absl::Status ShowHistory(Session& session) {
@@ -141,14 +141,14 @@ absl::StatusOr<int64_t> RevisionFrom(const cli::Connection& connection, const st
     int64_t revision = 0;
     if (absl::SimpleAtoi(text, &revision)) return revision;
   }
-  const absl::StatusOr<WallTime> time = cli::ParseTime(text, SystemClock().WallNow());
+  const absl::StatusOr<WallTime> time = config::ParseTime(text, SystemClock().WallNow());
   if (!time.ok())
     return BadArguments(
         fmt::format("neither a revision nor a time: {}", std::string(time.status().message())));
   const std::unique_ptr<Client> client = ClientOf(connection);
   absl::StatusOr<int64_t> revision = RevisionAt(*client, *time);
   if (revision.ok()) {
-    fmt::print(stderr, "{} is revision {}\n", cli::TimeTextWithZone(*time), *revision);
+    fmt::print(stderr, "{} is revision {}\n", config::TimeTextWithZone(*time), *revision);
     return revision;
   }
   if (absl::IsUnimplemented(revision.status())) {

@@ -3,16 +3,11 @@ kvorum_library(cmd_kvorumutl COLD
     archive_commands.cc
     commands.cc
     defragment.cc
-    point.cc
     run.cc
     reading.cc
-    restore.cc
-    snapshot_file.cc
-  USES base config cmd_cli raft wal snap backend bbolt mvcc v2store cluster apply member archive bootstrap
-  LIBS OpenSSL::Crypto
+  USES base config cmd_cli snap backend bbolt mvcc archive bootstrap restore
   TESTS
     commands_test.cc
-    restore_test.cc
   TEST_LIBS kvorum_base_testing)
 
 kvorum_program(kvorumutl SRCS main.cc LIBS kvorum_cmd_kvorumutl)

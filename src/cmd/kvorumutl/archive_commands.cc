@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
-#include "cmd/cli/time_text.h"
+#include "config/time_text.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
 
@@ -22,7 +22,7 @@ using archive::Catalog;
 using archive::Timeline;
 
 std::string TimeText(int64_t unix_ms) {
-  return unix_ms == 0 ? "time not known" : cli::TimeText(WallTime(std::chrono::milliseconds(unix_ms)));
+  return unix_ms == 0 ? "time not known" : config::TimeText(WallTime(std::chrono::milliseconds(unix_ms)));
 }
 
 std::string Text(const archive::Position& at) {
@@ -54,7 +54,7 @@ struct Archive {
   }
 };
 
-absl::StatusOr<Archive> Open(const Source& source, Env& env) {
+absl::StatusOr<Archive> Open(const restore::Source& source, Env& env) {
   Archive opened;
   KVORUM_ASSIGN_OR_RETURN(opened.target, archive::OpenTarget(source.place, source.key_file, &env));
   const bool wants_all = source.cluster.empty() && source.timeline.empty();
@@ -107,7 +107,7 @@ std::pair<absl::StatusOr<Timeline>, absl::StatusOr<std::vector<std::string>>> Re
 
 }  // namespace
 
-absl::Status ListArchive(const Source& source, Env& env, std::ostream& out) {
+absl::Status ListArchive(const restore::Source& source, Env& env, std::ostream& out) {
   KVORUM_ASSIGN_OR_RETURN(const Archive opened, Open(source, env));
   std::optional<ClusterId> last;
   for (const Catalog& catalog : opened.timelines) {
@@ -127,7 +127,7 @@ absl::Status ListArchive(const Source& source, Env& env, std::ostream& out) {
   return absl::OkStatus();
 }
 
-absl::Status VerifyArchive(const Source& source, Env& env, std::ostream& out) {
+absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream& out) {
   KVORUM_ASSIGN_OR_RETURN(const Archive opened, Open(source, env));
   bool is_whole = true;
   for (const Catalog& catalog : opened.timelines) {

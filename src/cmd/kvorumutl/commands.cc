@@ -19,14 +19,14 @@
 #include "cmd/cli/settings.h"
 #include "cmd/cli/snapshot.h"
 #include "cmd/cli/terminal.h"
-#include "cmd/cli/time_text.h"
 #include "cmd/kvorumutl/archive_commands.h"
 #include "cmd/kvorumutl/defragment.h"
 #include "cmd/kvorumutl/reading.h"
-#include "cmd/kvorumutl/restore.h"
-#include "cmd/kvorumutl/snapshot_file.h"
 #include "config/go_text.h"
+#include "config/time_text.h"
 #include "fmt/format.h"
+#include "restore/restore.h"
+#include "restore/snapshot_file.h"
 
 namespace kvorum::utl {
 namespace {
@@ -92,8 +92,9 @@ int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
   if (arguments.rest().size() != 1)
     return Fail(with, "snapshot status requires exactly one argument", cli::kExitBadArguments);
   return PrintFigures(arguments, with, cli::Border::kAscii, [&]() -> absl::StatusOr<std::vector<Figure>> {
-    KVORUM_RETURN_IF_ERROR(CheckSumIfAny(with.env, arguments.rest()[0], with.logger));
-    KVORUM_ASSIGN_OR_RETURN(const SnapshotStatus read, ReadSnapshotStatus(arguments.rest()[0]));
+    KVORUM_RETURN_IF_ERROR(restore::CheckSumIfAny(with.env, arguments.rest()[0], with.logger));
+    KVORUM_ASSIGN_OR_RETURN(const restore::SnapshotStatus read,
+                            restore::ReadSnapshotStatus(arguments.rest()[0]));
     return std::vector<Figure>{
         {"hash", "Hash", "hash", std::to_string(read.hash), fmt::format("{:x}", read.hash)},
         {"revision", "Revision", "revision", std::to_string(read.revision)},
@@ -105,7 +106,7 @@ int SnapshotStatusCommand(const Arguments& arguments, const Context& with) {
 }
 
 /// What `snapshot restore` and `restore` have in common: the new member, and what becomes of the revisions.
-int RestoreFrom(RestoreOptions options, const Arguments& arguments, const Context& with) {
+int RestoreFrom(restore::RestoreOptions options, const Arguments& arguments, const Context& with) {
   options.all_members = arguments.IsOn("all-members");
   if (options.all_members &&
       (arguments.IsGiven("name") || arguments.IsGiven("initial-advertise-peer-urls"))) {
@@ -130,10 +131,10 @@ int RestoreFrom(RestoreOptions options, const Arguments& arguments, const Contex
   if (options.bump_revision > 0 && !options.mark_compacted) {
     return Fail(with, "--mark-compacted required if --revision-bump > 0", cli::kExitBadArguments);
   }
-  auto cluster = ParseInitialCluster(arguments.Text("initial-cluster"));
+  auto cluster = restore::ParseInitialCluster(arguments.Text("initial-cluster"));
   if (!cluster.ok()) return Fail(with, cluster.status(), cli::kExitBadArguments);
   options.initial_cluster = *std::move(cluster);
-  const absl::Status restored = Restore(options, with.env, with.logger);
+  const absl::Status restored = restore::Restore(options, with.env, with.logger);
   return restored.ok() ? 0 : Fail(with, restored);
 }
 
@@ -141,14 +142,14 @@ int SnapshotRestoreCommand(const Arguments& arguments, const Context& with) {
   if (arguments.rest().size() != 1) {
     return Fail(with, "snapshot restore requires exactly one argument", cli::kExitBadArguments);
   }
-  RestoreOptions options;
+  restore::RestoreOptions options;
   options.source.place = arguments.rest()[0];
-  if (arguments.IsOn("skip-hash-check")) options.sum_check = SumCheck::kSkip;
+  if (arguments.IsOn("skip-hash-check")) options.sum_check = restore::SumCheck::kSkip;
   return RestoreFrom(std::move(options), arguments, with);
 }
 
 /// REQUIRES: the command has SourceFlags, and an argument
-Source SourceOf(const Arguments& arguments) {
+restore::Source SourceOf(const Arguments& arguments) {
   return {.place = arguments.rest()[0],
           .cluster = arguments.Text("cluster"),
           .timeline = arguments.Text("timeline"),
@@ -156,8 +157,9 @@ Source SourceOf(const Arguments& arguments) {
 }
 
 absl::StatusOr<int64_t> SecondOf(const Arguments& arguments, std::string_view flag, Logger& logger) {
-  KVORUM_ASSIGN_OR_RETURN(const WallTime time, cli::ParseTime(arguments.Text(flag), SystemClock().WallNow()));
-  KVORUM_LOG(logger, kInfo, "looking for a moment", {"moment", cli::TimeTextWithZone(time)});
+  KVORUM_ASSIGN_OR_RETURN(const WallTime time,
+                          config::ParseTime(arguments.Text(flag), SystemClock().WallNow()));
+  KVORUM_LOG(logger, kInfo, "looking for a moment", {"moment", config::TimeTextWithZone(time)});
   return std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
 }
 
@@ -189,7 +191,7 @@ int RestoreCommand(const Arguments& arguments, const Context& with) {
   }
   const absl::StatusOr<archive::Goal> goal = GoalOf(arguments, with.logger);
   if (!goal.ok()) return Fail(with, goal.status(), cli::kExitBadArguments);
-  RestoreOptions options;
+  restore::RestoreOptions options;
   options.source = SourceOf(arguments);
   options.goal = *goal;
   options.has_own_ids = !arguments.IsGiven("initial-cluster-token");

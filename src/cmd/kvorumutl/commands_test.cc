@@ -8,10 +8,10 @@
 #include "base/testing/temp_directory.h"
 #include "bootstrap/migrate.h"
 #include "cmd/cli/exit.h"
-#include "cmd/kvorumutl/restore.h"
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "restore/restore.h"
 
 namespace kvorum::utl {
 namespace {
@@ -54,11 +54,11 @@ TEST(KvorumutlCommandLine, TakesFlagsAsEtcdutlDoes) {
 }
 
 TEST(KvorumutlCommandLine, ReadsAnInitialCluster) {
-  const auto cluster = ParseInitialCluster("a=http://x:1,b=http://y:1,a=http://z:1");
+  const auto cluster = restore::ParseInitialCluster("a=http://x:1,b=http://y:1,a=http://z:1");
   ASSERT_TRUE(cluster.ok());
   EXPECT_THAT(cluster->at("a"), ElementsAre("http://x:1", "http://z:1"));
   for (const char* bad : {"a", "=http://x", "a=", "a=x:1"})
-    EXPECT_FALSE(ParseInitialCluster(bad).ok()) << bad;
+    EXPECT_FALSE(restore::ParseInitialCluster(bad).ok()) << bad;
 }
 
 TEST(KvorumutlMigrate, KnowsWhichReleasesThereAre) {

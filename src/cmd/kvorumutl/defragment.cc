@@ -15,8 +15,8 @@
 #include "bbolt/bbolt.h"
 #include "bootstrap/bootstrap.h"
 #include "bootstrap/etcd_database.h"
-#include "cmd/kvorumutl/wait.h"
 #include "fmt/format.h"
+#include "restore/wait.h"
 #include "snap/snapshotter.h"
 
 namespace kvorum::utl {
@@ -43,7 +43,7 @@ absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, std::o
                                                            2 * backend::CompressedRecord::kMaxRatio * bytes),
                                 .compression = compression,
                                 .logger = &logger}));
-  absl::Status status = WaitFor([&](Done done) { database->Defragment(std::move(done)); });
+  absl::Status status = restore::WaitFor([&](restore::Done done) { database->Defragment(std::move(done)); });
   status.Update(database->Close());
   return status;
 }

@@ -16,11 +16,16 @@
 #include "cmd/cli/pair_text.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
-#include "cmd/cli/time_text.h"
+#include "config/time_text.h"
 #include "fmt/format.h"
 #include "mvcc/record_format.h"
 
 namespace kvorum::utl {
+
+using restore::Reached;
+using restore::Source;
+using restore::Wanted;
+
 namespace {
 
 /// Of a value in a list of changes.
@@ -36,12 +41,12 @@ absl::Status WithDatabase(const Source& source, const Wanted& wanted, const Cont
   if (mkdtemp(directory.data()) == nullptr)
     return absl::InternalError(fmt::format("cannot make {}: set TMPDIR", directory));
   const absl::Cleanup remove = [&] { with.env.RemoveTree(directory).IgnoreError(); };
-  return RebuildPoint(source, wanted, directory + "/backend", with.env, with.logger,
-                      [&](backend::Backend& database, const Reached& reached) {
-                        // It has every secret, and a closed pipe ends the process while it prints.
-                        KVORUM_RETURN_IF_ERROR(with.env.RemoveTree(directory));
-                        return use(database, reached);
-                      });
+  return restore::RebuildPoint(source, wanted, directory + "/backend", with.env, with.logger,
+                               [&](backend::Backend& database, const Reached& reached) {
+                                 // It has every secret, and a closed pipe ends the process while it prints.
+                                 KVORUM_RETURN_IF_ERROR(with.env.RemoveTree(directory));
+                                 return use(database, reached);
+                               });
 }
 
 absl::Status WithView(const Source& source, const Wanted& wanted, const Context& with, Use use) {
@@ -127,7 +132,7 @@ absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const
         if (revision > end) return false;
         const std::chrono::seconds time(apply::TimeOf(reached.times, revision).value_or(0));
         out << fmt::format("{:19}  revision {}  {} {}",
-                           time.count() == 0 ? "time not known" : cli::TimeText(WallTime(time)), revision,
+                           time.count() == 0 ? "time not known" : config::TimeText(WallTime(time)), revision,
                            at.tombstone ? "del" : "put", cli::ReadableKey(record.key));
         if (!at.tombstone) out << " = " << cli::ReadableKey(record.value.substr(0, kShownBytes));
         if (record.value.size() > kShownBytes) out << fmt::format("… ({} bytes)", record.value.size());

@@ -1,4 +1,4 @@
-#include "cmd/kvorumutl/restore.h"
+#include "restore/restore.h"
 
 #include <openssl/sha.h>
 
@@ -15,7 +15,7 @@
 #include "gtest/gtest.h"
 #include "mvcc/record_format.h"
 
-namespace kvorum::utl {
+namespace kvorum::restore {
 namespace {
 
 using backend::Bucket;
@@ -125,4 +125,4 @@ TEST_F(KvorumutlRestore, RefusesWhatIsThereAlready) {
 }
 
 }  // namespace
-}  // namespace kvorum::utl
+}  // namespace kvorum::restore

@@ -1,4 +1,4 @@
-#include "cmd/kvorumutl/point.h"
+#include "restore/point.h"
 
 #include <algorithm>
 #include <memory>
@@ -14,13 +14,13 @@
 #include "base/status.h"
 #include "bbolt/bbolt.h"
 #include "bootstrap/bootstrap.h"
-#include "cmd/cli/time_text.h"
-#include "cmd/kvorumutl/snapshot_file.h"
-#include "cmd/kvorumutl/wait.h"
+#include "config/time_text.h"
 #include "fmt/format.h"
+#include "restore/snapshot_file.h"
+#include "restore/wait.h"
 #include "snap/snapshotter.h"
 
-namespace kvorum::utl {
+namespace kvorum::restore {
 namespace {
 
 using backend::LmdbOptions;
@@ -62,7 +62,7 @@ class Rebuilder {
     const std::chrono::seconds time(apply::TimeOf(reached.times, reached.revision).value_or(0));
     KVORUM_LOG(logger_, kInfo, "reached the requested point", {"revision", reached.revision},
                {"log-index", reached.position.index},
-               {"last-change", time.count() == 0 ? "not known" : cli::TimeTextWithZone(WallTime(time))});
+               {"last-change", time.count() == 0 ? "not known" : config::TimeTextWithZone(WallTime(time))});
     KVORUM_RETURN_IF_ERROR(use(*database_, reached));
     return database_->Close();
   }
@@ -319,4 +319,4 @@ absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std:
   return Rebuilder(source, wanted, directory, env, logger).Run(use);
 }
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::restore

@@ -11,7 +11,7 @@
 #include "base/env.h"
 #include "base/log.h"
 
-namespace kvorum::utl {
+namespace kvorum::restore {
 
 /// An archive, the data directory of a stopped member, ours or etcd's, or a snapshot file.
 struct Source {
@@ -42,4 +42,4 @@ absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std:
                           Logger& logger,
                           absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use);
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::restore

@@ -8,7 +8,7 @@
 #include "base/env.h"
 #include "base/log.h"
 
-namespace kvorum::utl {
+namespace kvorum::restore {
 
 /// What `snapshot status` tells (docs/reference/ctl.md, "etcdutl"; docs/reference/bbolt-format.md, "Snapshot
 /// status").
@@ -31,4 +31,4 @@ absl::Status CheckSum(Env& env, const std::string& path, SumCheck check);
 /// For a file that may also be a copied database, which gets a warning. Errors: those above.
 absl::Status CheckSumIfAny(Env& env, const std::string& path, Logger& logger);
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::restore

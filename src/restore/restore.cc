@@ -1,4 +1,4 @@
-#include "cmd/kvorumutl/restore.h"
+#include "restore/restore.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -20,16 +20,16 @@
 #include "bootstrap/received_database.h"
 #include "cluster/cluster.h"
 #include "cluster/v2_store_json.h"
-#include "cmd/kvorumutl/point.h"
-#include "cmd/kvorumutl/wait.h"
 #include "fmt/format.h"
 #include "mvcc/record_format.h"
 #include "raft/codec.h"
+#include "restore/point.h"
+#include "restore/wait.h"
 #include "snap/snapshotter.h"
 #include "v2store/store.h"
 #include "wal/wal.h"
 
-namespace kvorum::utl {
+namespace kvorum::restore {
 namespace {
 
 using backend::Bucket;
@@ -383,4 +383,4 @@ absl::Status Restore(const RestoreOptions& options, Env& env, Logger& logger) {
   return Restorer(options, std::move(members), env, logger).Run();
 }
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::restore

@@ -1,10 +1,10 @@
-#include "cmd/cli/time_text.h"
+#include "config/time_text.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/time/time.h"
 
-namespace kvorum::cli {
+namespace kvorum::config {
 namespace {
 
 using std::chrono::minutes;
@@ -55,4 +55,4 @@ TEST(TimeText, SaysWhatATimeIs) {
 }
 
 }  // namespace
-}  // namespace kvorum::cli
+}  // namespace kvorum::config

@@ -12,10 +12,10 @@
 #include "base/env.h"
 #include "base/log.h"
 #include "bootstrap/bootstrap.h"
-#include "cmd/kvorumutl/point.h"
-#include "cmd/kvorumutl/snapshot_file.h"
+#include "restore/point.h"
+#include "restore/snapshot_file.h"
 
-namespace kvorum::utl {
+namespace kvorum::restore {
 
 struct RestoreOptions {
   Source source;  ///< a snapshot file, unless there is a `goal`
@@ -50,4 +50,4 @@ absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialClus
 /// those of the configuration and the file.
 absl::Status Restore(const RestoreOptions& options, Env& env, Logger& logger);
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::restore

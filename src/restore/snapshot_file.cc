@@ -1,4 +1,4 @@
-#include "cmd/kvorumutl/snapshot_file.h"
+#include "restore/snapshot_file.h"
 
 #include <openssl/evp.h>
 
@@ -16,7 +16,7 @@
 #include "fmt/ranges.h"
 #include "mvcc/record_format.h"
 
-namespace kvorum::utl {
+namespace kvorum::restore {
 namespace {
 
 constexpr size_t kSumBytes = 32;
@@ -130,4 +130,4 @@ absl::Status CheckSumIfAny(Env& env, const std::string& path, Logger& logger) {
   return absl::OkStatus();
 }
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::restore

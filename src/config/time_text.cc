@@ -1,4 +1,4 @@
-#include "cmd/cli/time_text.h"
+#include "config/time_text.h"
 
 #include <algorithm>
 #include <array>
@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "fmt/format.h"
 
-namespace kvorum::cli {
+namespace kvorum::config {
 namespace {
 
 WallTime FromAbsl(absl::Time time) { return WallTime(std::chrono::nanoseconds(absl::ToUnixNanos(time))); }
@@ -142,4 +142,4 @@ std::string TimeText(WallTime time) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%S", ToAbsl(time), absl::LocalTimeZone());
 }
 
-}  // namespace kvorum::cli
+}  // namespace kvorum::config

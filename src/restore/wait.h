@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/notification.h"
 
-namespace kvorum::utl {
+namespace kvorum::restore {
 
 using Done = absl::AnyInvocable<void(absl::Status)>;
 
@@ -23,4 +23,4 @@ inline absl::Status WaitFor(absl::FunctionRef<void(Done)> start) {
   return result;
 }
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::restore

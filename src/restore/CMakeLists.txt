@@ -1,0 +1,6 @@
+kvorum_library(restore COLD
+  SRCS point.cc restore.cc snapshot_file.cc
+  USES base config raft wal snap backend bbolt mvcc v2store cluster apply member archive bootstrap
+  LIBS OpenSSL::Crypto
+  TESTS restore_test.cc
+  TEST_LIBS kvorum_base_testing)
