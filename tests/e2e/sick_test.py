@@ -401,7 +401,7 @@ class LoadOnDamage(cluster.Load):
 
 
 def flip_somewhere(member, chance):
-    """In the used part of a file; in the database often in the heads of pages, which have no checksum."""
+    """In the used part of a file; in the database often in the heads of pages, which have no checksum. Gives its name."""
     files = [path for path in Path(member.directory).rglob("*") if "damaged" not in path.parts]
     path = chance.choice(files + [file for file in files if file.name == "data.mdb"] * 5)
     try:
@@ -412,8 +412,37 @@ def flip_somewhere(member, chance):
             offset = offset // 4096 * 4096 + chance.randrange(chance.choice((16, 40, 160)))
         flip(path, offset, chance.randrange(8))
     except (OSError, ValueError):  # a directory, empty, or gone meanwhile
-        return 0
-    return 1
+        return None
+    return path.name
+
+
+def start_unaided(member, members, harmed):
+    """With flags that name no other member. Only if every file that names them is `harmed` may it ask for that."""
+    member.start()
+    if "peers" not in harmed or "data.mdb" not in harmed:
+        return
+
+    def serves_or_has_ended():
+        with contextlib.suppress(AssertionError):  # it has just ended
+            return not member.alive() or member.serves()
+
+    wait_until(serves_or_has_ended, f"{member.name} serves or has ended")
+    if not member.alive():
+        assert "it no longer knows its members" in cluster.tail(member.log_path, 3), member.log()
+        member.start(members.initial_cluster())
+
+
+def a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        sick = members.start().members[0]
+        keys = fill(sick)
+        sick.terminate()
+        for pattern in ("peers", "wal/*.wal"):
+            flip(file_of(sick, pattern), 20)
+        os.truncate(file_of(sick, "backend/data.mdb"), 8192)
+        start_unaided(sick, members, ["peers", "data.mdb"])
+        await_repair(sick)
+        assert "it no longer knows its members" in sick.log() and sick.client().prefix("fixed/") == keys
 
 
 def flipped_bits_give_no_wrong_answer_and_lose_nothing():
@@ -429,10 +458,10 @@ def flipped_bits_give_no_wrong_answer_and_lose_nothing():
             at_rest = chance.random() < 0.4
             if at_rest:
                 sick.kill()
-            for _ in range(chance.randint(1, 5)):
-                left -= flip_somewhere(sick, chance)
+            harmed = [name for _ in range(chance.randint(1, 5)) if (name := flip_somewhere(sick, chance))]
+            left -= len(harmed)
             if at_rest:
-                sick.start(members.initial_cluster())  # every file that names the others may be damaged
+                start_unaided(sick, members, harmed)
             load.wait_for(30)
             load.stop()
 
@@ -549,6 +578,7 @@ if __name__ == "__main__":
         a_single_member_with_a_damaged_log_is_restored_from_its_database,
         a_member_whose_files_are_all_damaged_still_finds_the_others,
         a_member_that_was_left_out_of_a_restore_is_ignored,
+        a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others,
         flipped_bits_give_no_wrong_answer_and_lose_nothing,
         an_alarm_goes_with_its_member,
         an_alarm_stays_over_a_restart_but_not_over_a_restore,
