@@ -7,11 +7,11 @@ kvorum_program(kvorum-bench
 # The client library; bench/clients.py compares it with etcd's.
 kvorum_program(client_gets SRCS client_gets.cc LIBS kvorum_public_client)
 
-if(KVORUM_TESTS AND NOT KVORUM_SANITIZE)
-  add_test(NAME bench.report COMMAND python3 -B -m unittest -q report_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  add_test(NAME bench.training COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/training.py $<TARGET_FILE:kvorum> --scale=0.02)
-  add_test(NAME bench.kubernetes_load COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_load_test.py)
+if(KVORUM_TESTS)
+  kvorum_add_test(bench.report COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/report_test.py)
   # Alone: their load would starve the others, and they cannot keep them from taking their ports.
-  set_tests_properties(bench.training bench.kubernetes_load PROPERTIES
-    RUN_SERIAL ON TIMEOUT 300 ENVIRONMENT KVORUM_BIN=${PROJECT_BINARY_DIR}/bin)
+  set(alone ALONE TIMEOUT 300 ENVIRONMENT KVORUM_BIN=${PROJECT_BINARY_DIR}/bin)
+  kvorum_add_test(bench.training ${alone}
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/training.py $<TARGET_FILE:kvorum> --scale=0.02)
+  kvorum_add_test(bench.kubernetes_load ${alone} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_load_test.py)
 endif()

@@ -1,6 +1,7 @@
 # Functions that make the targets of the house.
 
 include(Floors)
+include(Tests)
 
 # Headers that nearly every file uses, compiled once.
 add_library(kvorum_pch STATIC ${PROJECT_SOURCE_DIR}/cmake/pch.cc)
@@ -56,8 +57,8 @@ cmake_language(DEFER CALL kvorum_make_groups)
 
 # kvorum_library(NAME SRCS… USES folders… LIBS system libraries… TESTS foo_test.cc… TEST_LIBS … [UNSANITIZED] [COLD])
 # The library of one folder of src/ (target kvorum_NAME), and one program with the tests beside it (NAME_test). Where it is
-# UNSANITIZED, builds with sanitizers leave out the tests, and the library too unless something else needs it. COLD is what
-# no request of a client passes: with -O1 it is compiled in two thirds of the time.
+# UNSANITIZED, the build with the address sanitizer leaves out the tests, and the library too unless something else needs it.
+# COLD is what no request of a client passes: with -O1 it is compiled in two thirds of the time.
 function(kvorum_library name)
   cmake_parse_arguments(ARG "UNSANITIZED;COLD" "" "SRCS;USES;LIBS;TESTS;TEST_LIBS" ${ARGN})
   foreach(use ${ARG_USES})
@@ -83,41 +84,13 @@ function(kvorum_library name)
   set(kind UNIT)
   if(ARG_UNSANITIZED)
     set(kind UNSANITIZED)
-    if(KVORUM_SANITIZE)
+    if(NOT KVORUM_HAS_UNSANITIZED_TESTS)
       set_target_properties(kvorum_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     endif()
   endif()
   if(KVORUM_TESTS AND ARG_TESTS)
     kvorum_test(${name}_test ${kind} SRCS ${ARG_TESTS} LIBS kvorum_${name} ${ARG_TEST_LIBS})
   endif()
-endfunction()
-
-# kvorum_test(NAME SRCS… LIBS… [TIMEOUT seconds] [UNIT] [UNSANITIZED]): a GoogleTest program, each of its tests known to
-# ctest; where it is a UNIT test only if KVORUM_UNIT_TESTS is on. With sanitizers a process takes longer to start than most
-# tests take: there ctest knows the program in four parts, which try fewer cases of each rule.
-function(kvorum_test name)
-  cmake_parse_arguments(ARG "UNIT;UNSANITIZED" "TIMEOUT" "SRCS;LIBS" ${ARGN})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
-  endif()
-  add_executable(${name} ${ARG_SRCS})
-  target_precompile_headers(${name} REUSE_FROM kvorum_test_pch)
-  target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_test_pch GTest::gtest_main)
-  kvorum_unite(${name})
-  if((ARG_UNIT AND NOT KVORUM_UNIT_TESTS) OR (ARG_UNSANITIZED AND KVORUM_SANITIZE))
-    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
-    return()
-  endif()
-  if(NOT KVORUM_SANITIZE)
-    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST
-                         PROPERTIES TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT RC_PARAMS=seed=2379)
-    return()
-  endif()
-  foreach(part 0 1 2 3)
-    add_test(NAME ${name}.${part} COMMAND ${name} --gtest_brief=1)
-    set_tests_properties(${name}.${part} PROPERTIES TIMEOUT 900
-                         ENVIRONMENT "GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${part};RC_PARAMS=seed=2379 max_success=50")
-  endforeach()
 endfunction()
 
 # kvorum_program(NAME SRCS… LIBS… [UNSANITIZED]): an executable in bin/.
@@ -127,32 +100,9 @@ function(kvorum_program name)
   target_precompile_headers(${name} REUSE_FROM kvorum_pch)
   target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_pch)
   kvorum_unite(${name})
-  if(KVORUM_SANITIZE AND ARG_UNSANITIZED)
+  if(ARG_UNSANITIZED AND NOT KVORUM_HAS_UNSANITIZED_TESTS)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
-endfunction()
-
-# kvorum_fuzzer(NAME SRCS… LIBS… CORPUS folder): a libFuzzer program, which sees what its inputs reach in LIBS and in base,
-# and a ctest that runs its corpus and then looks further for a few seconds.
-function(kvorum_fuzzer name)
-  if(NOT KVORUM_FUZZERS)
-    return()
-  endif()
-  cmake_parse_arguments(ARG "" "CORPUS" "SRCS;LIBS" ${ARGN})
-  file(GLOB inputs ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS}/*)
-  if(NOT inputs)
-    message(FATAL_ERROR "${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS} has no file: git keeps no empty folder, and ${name} needs it")
-  endif()
-  add_executable(${name} ${ARG_SRCS})
-  target_precompile_headers(${name} REUSE_FROM kvorum_pch)
-  target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_pch)
-  target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-  set_property(TARGET ${ARG_LIBS} kvorum_base PROPERTY KVORUM_FUZZED ON)
-  file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/fuzz/${name})
-  add_test(NAME fuzz.${name}
-           COMMAND ${name} -max_total_time=3 -timeout=10 -rss_limit_mb=2048 -print_final_stats=0
-                   ${PROJECT_BINARY_DIR}/fuzz/${name} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS})
-  set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 120)
 endfunction()
 
 # docs/decisions.md, "jemalloc as the allocator". Sanitizers bring their own.

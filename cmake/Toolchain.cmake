@@ -79,5 +79,6 @@ if(KVORUM_CCACHE)
     add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fpch-preprocess>)
   else()
     set(CMAKE_PCH_INSTANTIATE_TEMPLATES ON)
+    add_compile_options("SHELL:-Xclang -fno-pch-timestamp")  # or nothing is found again in a new checkout
   endif()
 endif()

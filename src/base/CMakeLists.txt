@@ -27,6 +27,7 @@ kvorum_library(base
     log_sink.cc
     memory_limit.cc
     metrics.cc
+    planted_bug.cc
     posix_env.cc
     random.cc
     removed_file.cc

@@ -1,11 +1,14 @@
 #pragma once
 
+#include <string_view>
+
 #include "planted_bugs_on.h"  // made by src/base/CMakeLists.txt: KVORUM_PLANTED_BUGS as 0 or 1
 
 // Bugs that are planted in the code for the simulator to find: who hunts bugs has to show that he finds the
 // ones that are there. Each is like one that a real system had. They are compiled in with the CMake option
-// KVORUM_PLANTED_BUGS alone, and then one at a time is there, picked by `kvorum-sim --bug`; without the
-// option IsPlanted is false when the compiler looks at it, and nothing of them is left.
+// KVORUM_PLANTED_BUGS alone, and then one at a time is there; without the option IsPlanted is false when the
+// compiler looks at it, and nothing of them is left. tests/planted/hunters.txt names the test that finds
+// each.
 
 // X(constant, name, what is wrong)
 // clang-format off
@@ -98,8 +101,10 @@ enum class PlantedBug : unsigned char {
 };
 
 #if KVORUM_PLANTED_BUGS
-/// The one that is there; to be set before anything runs.
-inline PlantedBug planted_bug = PlantedBug::kNone;
+/// The one that is there: in any program, the one that the environment variable KVORUM_PLANTED_BUG names.
+extern PlantedBug planted_bug;
+/// kNone where no bug has that name.
+PlantedBug PlantedBugNamed(std::string_view name);
 inline bool IsPlanted(PlantedBug bug) { return planted_bug == bug; }
 #else
 constexpr bool IsPlanted(PlantedBug) { return false; }

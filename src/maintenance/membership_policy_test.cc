@@ -142,5 +142,16 @@ TEST(Tracker, LagIsTimeNotEntries) {
   EXPECT_EQ(steady(12, 0), 0s);
 }
 
+TEST(Tracker, ALearnerThatLoadsItsDataIsNotSilent) {
+  Steered cluster("VL", 3);
+  health::MemberHealth& learner = cluster.health.members[1];
+  learner.report->is_starting = true;
+  Tracker tracker(2s);
+  EXPECT_EQ(tracker.Update(cluster.health, MonotonicTime()).at(learner.id).silent, std::nullopt);
+  learner.answers = false;
+  learner.connected_for.reset();
+  EXPECT_EQ(tracker.Update(cluster.health, MonotonicTime()).at(learner.id).silent, 0s);
+}
+
 }  // namespace
 }  // namespace kvorum::maintenance

@@ -8,7 +8,7 @@ kvorum_library(mvcc
     watch_property_test.cc watcher_table_test.cc)
 
 if(KVORUM_TESTS)
-  kvorum_test(mvcc_interop_test
+  kvorum_test(mvcc_interop_test UNIT WAITS
     SRCS mvcc_interop_test.cc
     LIBS kvorum_mvcc)
   kvorum_program(mvcc_bench UNSANITIZED

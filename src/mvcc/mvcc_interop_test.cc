@@ -201,7 +201,7 @@ struct History {
 
 TEST(MvccInterop, GivesTheHashesOfEtcdForTheSameHistory) {
   for (const char* program : {"etcd", "etcdctl", "curl"}) {
-    if (!Installed(program)) GTEST_SKIP() << program << " is not installed";
+    ASSERT_TRUE(Installed(program)) << program << " is not installed";
   }
   History history;
   ASSERT_TRUE(history.etcd.WaitReady());

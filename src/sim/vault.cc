@@ -30,6 +30,7 @@ class Vault::View final : public archive::Target {
   absl::Status Write(const std::string& name, std::string_view content) override {
     if (!Reach()) return Away();
     const Fate fate = vault_.fate_ ? vault_.fate_() : Fate::kStored;
+    if (fate == Fate::kRefused) return Away();
     if (fate != Fate::kDropped) vault_.objects_[name] = content;
     if (fate == Fate::kGarbled) vault_.objects_[name][content.size() / 2] ^= 1;
     return fate == Fate::kStoredUnsaid ? Away() : absl::OkStatus();
@@ -41,10 +42,7 @@ class Vault::View final : public archive::Target {
   }
 
  private:
-  bool Reach() {
-    ++vault_.requests_;
-    return vault_.reachable_;
-  }
+  bool Reach() const { return vault_.reachable_; }
   static absl::Status Away() { return absl::UnavailableError("the archive is out of reach"); }
 
   Vault& vault_;

@@ -18,6 +18,7 @@ class Vault {
     kDropped,       ///< though the writer is told that it is stored
     kGarbled,       ///< likewise
     kStoredUnsaid,  ///< the writer is told that it has failed
+    kRefused,
   };
 
   void SetReachable(bool reachable) { reachable_ = reachable; }
@@ -26,7 +27,6 @@ class Vault {
   /// As a process sees it.
   std::unique_ptr<archive::Target> NewTarget();
   std::map<std::string, std::string>& objects() { return objects_; }
-  uint64_t requests() const { return requests_; }
 
   /// Whether those who alone had some entries may have left for good before the archive could be reached.
   enum class Losses : uint8_t { kNone, kMembersLeft };
@@ -42,7 +42,6 @@ class Vault {
   std::map<std::string, std::string> objects_;
   bool reachable_ = true;
   std::function<Fate()> fate_;
-  uint64_t requests_ = 0;
 };
 
 }  // namespace kvorum::sim

@@ -104,9 +104,8 @@ def run_page(name: str, *, before: dict[str, str] | None = None) -> None:
 
 def commands_of_the_page() -> None:
     if reason := machine.refusal():
-        print(f"{reason}: in place of the page, the packages alone are tried, in a chroot and without systemd")
         run_script(f"ports='{cluster.free_port()} {cluster.free_port()}'\n" + WITHOUT_SYSTEMD, systemd=False)
-        return
+        machine.skip(f"{reason}: in place of the page, the packages alone were tried, in a chroot and without systemd")
     run_page("install.md", before={
         "upgrade": "cp /files/newer/*.deb .\n",
         # The libraries that Debian's package needs are hidden: the tarball brings its own. The shell forgets where the

@@ -110,8 +110,7 @@ STYLE_RULES = [
            "unseeded randomness is banned, use kvorum::Random"),
     banned(r"^\s*using\s+namespace\b", "using namespace is banned in headers, use names in full",
            lambda path: path.endswith(".h")),
-    banned(r"\bDISABLED_\w|\bGTEST_SKIP\b", "a skipped test is banned, use one that runs or none",
-           lambda path: "interop" not in path),
+    banned(r"\bDISABLED_\w|\bGTEST_SKIP\b", "a skipped test is banned, use one that runs or none"),
     banned(r'"/tmp/', "a fixed path under /tmp is banned, use a temporary directory", is_test, keep_literals=True),
     banned(r'#include\s+"[^"]*(_test\.|/testing/)', "test code in production is banned, use a seam",
            lambda path: production(path) and not path.startswith("src/sim/"), keep_literals=True),
@@ -214,6 +213,17 @@ def check_readmes(root):
             yield f"{folder}/README.md:{MAX_README_LINES}: a README over {MAX_README_LINES} lines is banned, use docs/"
 
 
+def check_registered(root):
+    """A file of tests that no CMakeLists.txt names would never run."""
+    named = set()
+    for target in (path for path in sources(root) if path.name == "CMakeLists.txt"):
+        for name in re.findall(r"[\w./]+\.(?:cc|py)\b", re.sub(r"#.*", "", target.read_text())):
+            named.add((target.parent / name.lstrip("/")).resolve())
+    for path in sources(root):
+        if re.search(r"_(test|fuzz|fuzzer)\.(cc|py)$", path.name) and path.resolve() not in named:
+            yield f"{path.relative_to(root)}:1: tests that never run are banned, use a line in CMakeLists.txt"
+
+
 def sources(root):
     yield from sorted(root.glob("*.md"))
     for folder in ("src", "include", "tests", "bench", "examples", "cmake", "proto", "docs", "scripts"):
@@ -233,7 +243,7 @@ def check_repository(root):
     problems = []
     for path in sources(root):
         problems += check_text(str(path.relative_to(root)), path.read_text(errors="replace"), rules)
-    return problems + list(check_readmes(root))
+    return problems + list(check_readmes(root)) + list(check_registered(root))
 
 
 if __name__ == "__main__":

@@ -132,6 +132,18 @@ class Readmes(unittest.TestCase):
             self.assertEqual(len(list(house.check_readmes(root))), 1)
 
 
+class Registered(unittest.TestCase):
+    def test_each_file_of_tests_is_named(self):
+        with tempfile.TemporaryDirectory() as name:
+            folder = pathlib.Path(name, "src/a")
+            (folder / "b").mkdir(parents=True)
+            (folder / "CMakeLists.txt").write_text("tests(b/named_test.cc ${HERE}/named_test.py)  # a_fuzzer.cc\n")
+            for file in ("b/named_test.cc", "named_test.py", "named_test.cc", "a_fuzzer.cc", "a.cc"):
+                (folder / file).touch()
+            found = [line.partition(":")[0] for line in house.check_registered(pathlib.Path(name))]
+            self.assertEqual(found, ["src/a/a_fuzzer.cc", "src/a/named_test.cc"])
+
+
 class References(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()

@@ -1,5 +1,5 @@
-if(KVORUM_SANITIZE MATCHES "address")
-  return()  # the release build runs these
+if(NOT KVORUM_HAS_UNSANITIZED_TESTS)
+  return()
 endif()
 
 # Real members under kill -9, partitions and failing disks; what their clients saw, held against the simulator's checks.
@@ -13,5 +13,6 @@ add_dependencies(kvorum-robustness git_revision)
 add_library(kvorum_fault_shim MODULE fault_shim.cc)
 set_target_properties(kvorum_fault_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 
-kvorum_cluster_tests(robustness ${CMAKE_CURRENT_SOURCE_DIR}/robustness_test.py)
-kvorum_cluster_tests(power ${CMAKE_CURRENT_SOURCE_DIR}/power_test.py)
+kvorum_cluster_tests(robustness robustness_test.py BUSY .)
+kvorum_cluster_tests(power power_test.py)
+kvorum_add_test(robustness.new_seeds COMMAND ${PROJECT_SOURCE_DIR}/scripts/robustness 2 PART seeds ALONE TIMEOUT 900)

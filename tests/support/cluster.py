@@ -67,7 +67,7 @@ def wait_until(condition, what, patience=PATIENCE):
 
 
 def skip_unless(condition, reason):
-    """Ends the test with the status that ctest reports as skipped (SKIPS in tests/CMakeLists.txt)."""
+    """Ends the test with the status that ctest reports as skipped, which tests/suite/may_skip.txt has to allow."""
     if not condition:
         print(reason)
         sys.exit(77)
@@ -756,6 +756,7 @@ def run_tests(tests):
     chosen = [test for test in tests if not sys.argv[1:] or test.__name__ in sys.argv[1:]]
     assert chosen, f"no such test: {sys.argv[1:]}"
     for test in chosen:
-        begin = time.monotonic()
+        begin = os.times()
         test()
-        print(f"{test.__name__}: {time.monotonic() - begin:.1f} s", flush=True)
+        *processor, elapsed = (after - before for before, after in zip(begin, os.times()))
+        print(f"{test.__name__}: {elapsed:.1f} s, {sum(processor):.1f} s of the processor", flush=True)

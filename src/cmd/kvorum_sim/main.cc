@@ -232,14 +232,6 @@ void PrintBugs() {
   KVORUM_FOR_EACH_PLANTED_BUG(KVORUM_PRINT_BUG)
 #undef KVORUM_PRINT_BUG
 }
-
-bool Plant(std::string_view wanted) {
-#define KVORUM_PLANT_BUG(constant, name, what) \
-  if (wanted == name) planted_bug = PlantedBug::constant;
-  KVORUM_FOR_EACH_PLANTED_BUG(KVORUM_PLANT_BUG)
-#undef KVORUM_PLANT_BUG
-  return planted_bug != PlantedBug::kNone;
-}
 #endif
 
 bool ReadNumber(std::string_view text, uint64_t* number) {
@@ -266,8 +258,11 @@ int Main(const std::vector<std::string>& words) {
     PrintBugs();
     return 0;
   }
-  hunting = !arguments->Text("bug").empty();
-  if (hunting && !Plant(arguments->Text("bug"))) return Usage("no such bug: see --bugs");
+  if (const std::string& bug = arguments->Text("bug"); !bug.empty()) {
+    planted_bug = PlantedBugNamed(bug);
+    if (planted_bug == PlantedBug::kNone) return Usage("no such bug: see --bugs");
+  }
+  hunting = planted_bug != PlantedBug::kNone;
 #endif
   uint64_t from = 0;
   uint64_t to = 0;

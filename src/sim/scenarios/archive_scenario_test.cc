@@ -1,16 +1,15 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "sim/scenarios/planting.h"
 #include "sim/scenarios/scene.h"
 #include "sim/vault.h"
 
 namespace kvorum::sim {
 namespace {
 
-/// The archive is out of reach while a member fills many files of its log, and is started again: what the
-/// archive lacks is in these files alone. What is wrong with it in the end.
-Violations ArchiveAfterAnOutage() {
+// The archive is out of reach while a member fills many files of its log, and is started again: what the
+// archive lacks is in these files alone.
+TEST(ArchiveScenario, GetsWhatWasWrittenWhileItWasOutOfReach) {
   Vault vault;
   Scene::Options options{.members = 1, .vault = &vault};
   options.member.snapshot_count = 5;
@@ -29,15 +28,23 @@ Violations ArchiveAfterAnOutage() {
   vault.SetReachable(true);
   EXPECT_TRUE(scene.Until([&] { return vault.End() >= node.member()->applied_index(); }, 120 * kSecond));
   scene.Let(30 * kSecond);
-  return vault.Check(scene.history(), Vault::Losses::kNone);
+  EXPECT_EQ(vault.Check(scene.history(), Vault::Losses::kNone), Violations());
 }
 
-TEST(ArchiveScenario, GetsWhatWasWrittenWhileItWasOutOfReach) {
-  EXPECT_EQ(ArchiveAfterAnOutage(), Violations());
-#if KVORUM_PLANTED_BUGS
-  const Planting planting(PlantedBug::kArchivePurgesLog);
-  EXPECT_NE(ArchiveAfterAnOutage(), Violations());
-#endif
+TEST(ArchiveScenario, NeverGoesOnBehindAWriteThatWasRefused) {
+  int writes = 0;
+  Vault vault;
+  Scene scene({.members = 1, .vault = &vault});
+  Node& node = scene.node(0);
+  scene.Put(node, "k", "before");
+  ASSERT_TRUE(scene.Until([&] { return vault.End() >= node.member()->applied_index(); }));
+  vault.SetFate([&writes] { return ++writes % 3 == 0 ? Vault::Fate::kRefused : Vault::Fate::kStored; });
+  for (int i = 0; i < 20; ++i) {
+    scene.Put(node, "k", "v");
+    scene.Let(kSecond);
+    ASSERT_EQ(vault.Check(scene.history(), Vault::Losses::kNone), Violations());
+  }
+  EXPECT_GT(writes, 3);
 }
 
 }  // namespace

@@ -12,7 +12,6 @@
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "mvcc/record_format.h"
-#include "sim/scenarios/planting.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {
@@ -274,21 +273,6 @@ TEST(BackupScenario, RestoresWhatWasOrFails) {
   for (uint64_t seed = first; seed <= last; ++seed)
     EXPECT_EQ(absl::StrJoin(BackupRun(seed).Play(), "\n"), "") << "seed " << seed;
 }
-
-#if KVORUM_PLANTED_BUGS
-class BackupBug : public ::testing::TestWithParam<PlantedBug> {};
-
-TEST_P(BackupBug, IsFound) {
-  const Planting planting(GetParam());
-  uint64_t seed = 1;
-  while (seed <= 30 && BackupRun(seed).Play().empty()) ++seed;
-  EXPECT_LE(seed, 30);
-}
-
-INSTANTIATE_TEST_SUITE_P(Planted, BackupBug,
-                         ::testing::Values(PlantedBug::kForkUnseen, PlantedBug::kDamageUnmended,
-                                           PlantedBug::kClockTrusted));
-#endif
 
 }  // namespace
 }  // namespace kvorum::sim

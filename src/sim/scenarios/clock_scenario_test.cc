@@ -3,7 +3,6 @@
 #include <variant>
 
 #include "gtest/gtest.h"
-#include "sim/scenarios/planting.h"
 #include "sim/scenarios/scene.h"
 #include "sim/v2_client.h"
 
@@ -78,13 +77,6 @@ bool ALeaseEndsInItsTime() {
 }
 
 TEST(ClockScenario, ALeaseEndsInItsTimeWhereverClocksAreSet) { EXPECT_TRUE(ALeaseEndsInItsTime()); }
-
-#if KVORUM_PLANTED_BUGS
-TEST(ClockScenario, FindsLeasesThatFollowTheWallClock) {
-  const Planting planting(PlantedBug::kLeaseWallClock);
-  EXPECT_FALSE(ALeaseEndsInItsTime());
-}
-#endif
 
 }  // namespace
 }  // namespace kvorum::sim

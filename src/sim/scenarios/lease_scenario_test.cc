@@ -1,7 +1,6 @@
 #include <optional>
 
 #include "gtest/gtest.h"
-#include "sim/scenarios/planting.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {
@@ -98,13 +97,6 @@ bool ARenewalByADeposedLeaderIsKept() {
 
 TEST(LeaseScenario, ADeposedLeaderPromisesNoRenewal) { EXPECT_TRUE(ARenewalByADeposedLeaderIsKept()); }
 
-#if KVORUM_PLANTED_BUGS
-TEST(LeaseScenario, ADeposedLeaderThatRenewsIsFound) {
-  const Planting planting(PlantedBug::kRenewalUnconfirmed);
-  EXPECT_FALSE(ARenewalByADeposedLeaderIsKept());
-}
-#endif
-
 TEST(LeaseScenario, ALeaseThatNobodyRenewsEndsHoweverOftenTheLeaderMoves) {
   for (const Instant tenure : {150 * kMillisecond, 700 * kMillisecond, 3 * kSecond}) {
     Scene scene;
@@ -162,13 +154,6 @@ bool ARenewalOutlivesACrash() {
 }
 
 TEST(LeaseScenario, AnAnsweredRenewalOutlivesACrash) { EXPECT_TRUE(ARenewalOutlivesACrash()); }
-
-#if KVORUM_PLANTED_BUGS
-TEST(LeaseScenario, ARenewalThatIsNotLoggedIsFound) {
-  const Planting planting(PlantedBug::kRenewalNotLogged);
-  EXPECT_FALSE(ARenewalOutlivesACrash());
-}
-#endif
 
 TEST(LeaseScenario, ALeaseThatNobodyRenewsEndsUnderTheNextLeaderToo) {
   Scene scene;

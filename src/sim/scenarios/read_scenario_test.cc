@@ -1,5 +1,4 @@
 #include "gtest/gtest.h"
-#include "sim/scenarios/planting.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {
@@ -53,12 +52,10 @@ TEST(ReadScenario, ALeaderThatWasStoppedDoesNotAnswerFromThePast) {
   }
 }
 
-/// A leader of five and one follower are stopped, and the others go on without them; then the two come back
-/// and hear each other, and nobody else, for a moment. What the follower read, begun at once.
-std::string ReadByALeaderWithOneFollower() {
-  Scene scene(5);
+/// The leader and one follower are stopped, and the others go on without them; then the two come back and
+/// hear each other, and nobody else, for a moment. What the follower read, begun at once.
+std::string ReadByALeaderWith(Scene& scene, Node& follower) {
   Node& old = scene.Leader();
-  Node& follower = scene.Other(old);
   scene.Put(old, "x", "old");
   scene.Settle();
   const auto is_here = [&](raft::NodeId id) {
@@ -81,15 +78,14 @@ std::string ReadByALeaderWithOneFollower() {
 }
 
 TEST(ReadScenario, OneFollowerConfirmsNoReadInAClusterOfFive) {
-  EXPECT_NE(ReadByALeaderWithOneFollower(), "old");
+  Scene scene(5);
+  EXPECT_NE(ReadByALeaderWith(scene, scene.Other(scene.Leader())), "old");
 }
 
-#if KVORUM_PLANTED_BUGS
-TEST(ReadScenario, OneFollowerWhoseWordIsEnoughReadsFromThePast) {
-  const Planting planting(PlantedBug::kWitnessMinority);
-  EXPECT_EQ(ReadByALeaderWithOneFollower(), "old");
+TEST(ReadScenario, AReplicaConfirmsNoRead) {
+  Scene scene;
+  EXPECT_NE(ReadByALeaderWith(scene, scene.Join(/*learner=*/true)), "old");
 }
-#endif
 
 // A follower repeats its question because the answer was lost, and acknowledgements of the round that
 // answered it the first time arrive late: a read that began in between is not confirmed by them.

@@ -1,5 +1,4 @@
 #include "gtest/gtest.h"
-#include "sim/scenarios/planting.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {
@@ -46,21 +45,21 @@ struct LostCopy {
   Node::Image image;
 };
 
-std::string AfterAnEmptyDisk() {
+TEST(RepairScenario, AnEmptyDiskElectsNobodyWhoLacksAWrite) {
   LostCopy lost;
   lost.forgetful.Wipe();
   lost.forgetful.JoinAgain();
-  return lost.Outcome();
+  EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
-std::string AfterAnOldImage() {
+TEST(RepairScenario, AnOldImageElectsNobodyWhoLacksAWrite) {
   LostCopy lost;
   lost.forgetful.PutImage(std::move(lost.image));
-  return lost.Outcome();
+  EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
-/// The member hears from both others, but the leader dies before it has sent anything.
-std::string AfterTheSurvey() {
+// The member hears from both others, but the leader dies before it has sent anything.
+TEST(RepairScenario, AMemberThatIsNotRefilledYetElectsNobodyWhoLacksAWrite) {
   Scene scene;
   Node& leader = scene.Leader();
   Node& forgetful = scene.Other(leader);
@@ -81,13 +80,7 @@ std::string AfterTheSurvey() {
   } else {
     Supervise(scene, scene.nodes(), 15 * kSecond);
   }
-  return scene.Get(behind, "k");
-}
-
-TEST(RepairScenario, AMemberThatHasForgottenElectsNobodyWhoLacksAWrite) {
-  EXPECT_EQ(AfterAnEmptyDisk(), "acknowledged");
-  EXPECT_EQ(AfterAnOldImage(), "acknowledged");
-  EXPECT_EQ(AfterTheSurvey(), "acknowledged");
+  EXPECT_EQ(scene.Get(behind, "k"), "acknowledged");
 }
 
 TEST(RepairScenario, AnOldLogIsNotTrustedBecauseTheDatabaseIsDamagedToo) {
@@ -115,17 +108,6 @@ TEST(RepairScenario, MembersThatWereAllSetBackGoOnWithTheNewestData) {
   scene.ForgetHistory();  // the entries after the last image are gone
   for (Node* node : scene.nodes()) EXPECT_EQ(scene.Get(*node, "k"), "m3");
 }
-
-#if KVORUM_PLANTED_BUGS
-TEST(RepairScenario, EachGuardIsNeeded) {
-  for (const auto& [bug, outcome] : {std::pair(PlantedBug::kSurveyOfOne, &AfterAnEmptyDisk),
-                                     std::pair(PlantedBug::kOldCopyTrusted, &AfterAnOldImage),
-                                     std::pair(PlantedBug::kFloorIgnored, &AfterTheSurvey)}) {
-    const Planting planting(bug);
-    EXPECT_NE(outcome(), "acknowledged") << static_cast<int>(bug);
-  }
-}
-#endif
 
 TEST(RepairScenario, ADamagedLeaderIsRepairedWhileAnotherMemberIsDown) {
   Scene scene({.scrub_interval = std::chrono::seconds(1)});
@@ -194,37 +176,24 @@ bool HealsAfter(void (*harm)(Node&)) {
   return !node.is_sick() && scene.Get(node, "k", /*serializable=*/true) == "v";
 }
 
-bool HealsAfterDamage() {
-  return HealsAfter([](Node& node) { node.RotRecord(); });
+TEST(RepairScenario, AMemberHealsAfterDamage) {
+  EXPECT_TRUE(HealsAfter([](Node& node) { node.RotRecord(); }));
 }
 
-bool HealsAfterAnEmptyDisk() {
-  return HealsAfter([](Node& node) {
+TEST(RepairScenario, AMemberHealsAfterAnEmptyDisk) {
+  EXPECT_TRUE(HealsAfter([](Node& node) {
     node.Kill(false);
     node.Wipe();
     node.JoinAgain();
-  });
+  }));
 }
 
-bool HandsOverWhenItsDiskHangs() {
+TEST(StallScenario, ALeaderHandsOverWhenItsDiskHangs) {
   Scene scene;
   Node& leader = scene.Leader();
   leader.disk().Hang(true);
   scene.Put(scene.Other(leader), "k", "v");
-  return scene.Until([&leader] { return !leader.member()->status().is_leader; }, 10 * kSecond);
-}
-
-TEST(RepairScenario, TheClusterGetsWellByItself) {
-  for (const auto& [bug, gets_well] :
-       {std::pair(PlantedBug::kDamageUnreported, &HealsAfterDamage),
-        std::pair(PlantedBug::kMatchKept, &HealsAfterAnEmptyDisk),
-        std::pair(PlantedBug::kStalledLeaderStays, &HandsOverWhenItsDiskHangs)}) {
-    EXPECT_TRUE(gets_well()) << static_cast<int>(bug);
-#if KVORUM_PLANTED_BUGS
-    const Planting planting(bug);
-    EXPECT_FALSE(gets_well()) << static_cast<int>(bug);
-#endif
-  }
+  EXPECT_TRUE(scene.Until([&leader] { return !leader.member()->status().is_leader; }, 10 * kSecond));
 }
 
 TEST(StallScenario, LeadershipStaysIfAllDisksAreSlow) {

@@ -1,0 +1,109 @@
+"""No way of not passing is taken for a pass: ctest runs small tests that end in each of them."""
+
+import contextlib
+import io
+import pathlib
+import tempfile
+import unittest
+
+import ctest
+import lists
+from results import Summary
+
+
+class Judging(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.build = pathlib.Path(folder.name, "build")
+        for name in ("reports", "shards"):
+            (self.build / name).mkdir(parents=True)
+        self.text = ""
+
+    def add(self, name, script, properties=""):
+        self.text += f"add_test({name} sh -c [[{script}]])\nset_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77 {properties})\n"
+
+    def suite(self, *arguments):
+        (self.build / "CTestTestfile.cmake").write_text(self.text, encoding="utf-8")
+        return ctest.Suite(self.build.with_name("test"), [self.build], "", list(arguments))
+
+    def summary(self, *arguments, may_skip=None):
+        suite, summary = self.suite(*arguments), Summary(may_skip or {})
+        with contextlib.redirect_stdout(io.StringIO()):
+            summary.add("part", suite.run(suite.tests, 2))
+        return summary
+
+    def outcomes(self, *arguments, **options):
+        return {result.name: result.outcome for _, result in self.summary(*arguments, **options).results}
+
+    def shard(self, name, result):
+        case = f'<testcase classname="Suite" name="Case" time="7" result="{result}"/>'
+        self.add(name, f"echo '<testsuites>{case}</testsuites>' > shards/{name}.xml")
+
+    def test_only_a_pass_passes(self):
+        self.add("passes", "true")
+        self.add("fails", "false")
+        self.add("crashes", "kill -SEGV $$")
+        self.add("hangs", "exec tail -f /dev/null", "TIMEOUT 0.1")
+        self.add("skips", "exit 77")
+        self.add("disabled", "true", "DISABLED ON")
+        self.add("fixture", "false", "FIXTURES_SETUP it")
+        self.add("needs_it", "true", "FIXTURES_REQUIRED it")
+        self.add("has_a_race", "echo SUMMARY: a race > reports/has_a_race.123")
+        self.shard("skips_inside", "skipped")
+        self.text += "add_test(is_not_built ./nothing)\n"
+        outcomes = self.outcomes()
+        self.assertEqual(outcomes.pop("passes"), "passed")
+        self.assertEqual(list(outcomes.values()), ["failed"] * 10, outcomes)
+
+    def test_the_list_allows_a_skip_and_nothing_else(self):
+        self.add("a.skips", "echo no such device; exit 77")
+        self.add("a.fails", "false")
+        self.add("a.needs_it", "true", "FIXTURES_REQUIRED it")
+        self.add("b.skips", "exit 77")
+        self.add("fixture", "false", "FIXTURES_SETUP it")
+        summary = self.summary(may_skip={"a.*": "a reason"})
+        self.assertIn("skipped: part: a.skips: no such device\n", summary.text())
+        self.assertTrue(summary.text().endswith("\n0 passed, 4 failed, 1 skipped"), summary.text())
+
+    def test_a_run_without_a_pass_is_not_good(self):
+        self.assertFalse(Summary({}).is_good())
+        self.add("skips", "exit 77")
+        self.assertFalse(self.summary(may_skip={"skips": "a reason"}).is_good())
+        self.add("passes", "true")
+        self.assertTrue(self.summary(may_skip={"skips": "a reason"}).is_good())
+
+    def test_an_earlier_run_does_not_count(self):
+        self.add("once", "test -e done && kill -9 $PPID; touch done")
+        self.assertEqual(self.outcomes(), {"once": "passed"})
+        self.assertEqual(self.outcomes(), {"once": "failed"})
+
+    def test_runs_those_that_were_chosen(self):
+        for name, labels in (("a", "waits"), ("b1", "part=x"), ("b2", '"waits;part=x"'), ("b3", "other")):
+            self.add(name, f"touch ran-{name}", f"LABELS {labels} FIXTURES_REQUIRED it")
+        self.add("fixture", "true", "FIXTURES_SETUP it")
+        suite = self.suite("-R", "^b")
+        self.assertEqual(suite.tests, [ctest.Test("b1", False, "x"), ctest.Test("b2", True, "x"), ctest.Test("b3", False, "")])
+        self.assertEqual([result.outcome for result in suite.run(suite.tests[1:2], 1)], ["passed"])
+        self.assertEqual([path.name for path in self.build.glob("ran-*")], ["ran-b2"])
+
+    def test_the_times_are_those_of_the_tests_in_a_shard(self):
+        self.add("quick", "true")
+        self.shard("shard", "completed")
+        self.assertEqual([name for _, _, name in self.summary().times()], ["Suite.Case", "quick"])
+
+    def test_two_tests_cannot_have_one_name(self):
+        self.add("twin", "true")
+        self.add("twin", "false")
+        self.assertRaisesRegex(ValueError, "two tests are called twin", self.suite)
+
+    def test_a_list_has_reasons(self):
+        path = self.build / "list.txt"
+        path.write_bytes(b"\xef\xbb\xbf# a comment\r\n\r\na.*\tits reason\r\n")
+        self.assertEqual(lists.read(path), {"a.*": "its reason"})
+        path.write_text("a.b why\na.c\n", encoding="ascii")
+        self.assertRaisesRegex(ValueError, "list.txt:2: a.c needs a reason", lists.read, path)
+
+
+if __name__ == "__main__":
+    unittest.main()
