@@ -96,7 +96,7 @@ class Restorer {
   absl::Status Run() {
     for (NewMember& member : made_) KVORUM_RETURN_IF_ERROR(options_.place ? RemoveData() : Check(&member));
     Log("restoring snapshot");
-    const absl::Status status = MakeDirectories();
+    absl::Status status = MakeDirectories();
     if (!status.ok() && options_.place) {
       RemoveData().IgnoreError();
       return status;
@@ -256,7 +256,7 @@ class Restorer {
   /// Makes it the database of the new cluster.
   absl::Status Adapt(backend::Backend& database) {
     database.BeginEntry();
-    const absl::Status changed = ChangeDatabase(database);
+    absl::Status changed = ChangeDatabase(database);
     database.EndEntry(position_);
     return changed;
   }

@@ -63,6 +63,13 @@ class Lint(unittest.TestCase):
         self.write("src/alone.h", BAD)
         self.assertIn("src/alone.h:1:8: error", self.findings())
 
+    def test_files_that_do_not_compile_together_are_checked_apart(self):
+        self.write("src/a.cc", "#define Name 1\n")
+        self.write("src/b.cc", "struct Name {};\n")
+        self.assertEqual(self.findings(), "")
+        self.write("src/b.cc", "struct Name {};\n" + BAD)
+        self.assertIn("src/b.cc:2:8: error: invalid case style", self.findings())
+
     def test_it_fails_without_ruff(self):
         self.write("new.py", "")
         self.assertIn("pip has failed", self.findings())

@@ -255,7 +255,7 @@ TEST(Http2Frames, StreamErrorsAbortTheirRequestAndNoOther) {
   for (const auto& [what, frames, error] : cases) {
     RawClient client;
     client.Send(frames + Ask(3, "/hello"));
-    EXPECT_THAT(client.streams[1].resets, testing::ElementsAre(error)) << what;
+    EXPECT_THAT(client.streams[1].resets, ::testing::ElementsAre(error)) << what;
     EXPECT_EQ(client.handler.aborted, 1) << what;
     EXPECT_EQ(client.streams[3].body, "hello") << what;
   }
@@ -265,7 +265,7 @@ TEST(Http2Frames, DataForAStreamThatTheClientEndedIsRefusedOnce) {
   RawClient client;
   client.Send(Ask(1, "/hello"));
   client.Send(Frame(Type::kData, 0, 1, "x") + Frame(Type::kData, 0, 1, "y") + Ask(3, "/hello"));
-  EXPECT_THAT(client.streams[1].resets, testing::ElementsAre(Error::kStreamClosed));
+  EXPECT_THAT(client.streams[1].resets, ::testing::ElementsAre(Error::kStreamClosed));
   EXPECT_EQ(client.streams[3].body, "hello");
 }
 
@@ -275,7 +275,7 @@ TEST(Http2Frames, HeadHasTheLengthButNoBody) {
     return Frame(Type::kHeaders, kWhole, id, "\x02\x04HEAD" + Block(path).substr(1));
   };
   client.Send(head(1, "/hello") + head(3, "/chunks") + head(5, "/nothing"));
-  EXPECT_THAT(client.streams[1].fields, testing::Contains(testing::Pair("content-length", "5")));
+  EXPECT_THAT(client.streams[1].fields, ::testing::Contains(::testing::Pair("content-length", "5")));
   for (const uint32_t id : {1, 3, 5}) {
     EXPECT_TRUE(client.streams[id].ended) << id;
     EXPECT_EQ(client.streams[id].body, "") << id;
@@ -292,7 +292,7 @@ TEST(Http2Frames, WhatComesForAStreamThatTheServerResetIsDroppedButCounts) {
   client.Send(Frame(Type::kHeaders, kWhole, 1, "\x40\001a\001b") + Widen(1, 1) +
               Frame(Type::kReset, 0, 1, BigEndian(8)) +
               Frame(Type::kHeaders, kWhole, 3, Block("/hello") + "\xbe"));
-  EXPECT_THAT(client.streams[1].resets, testing::ElementsAre(Error::kNone));
+  EXPECT_THAT(client.streams[1].resets, ::testing::ElementsAre(Error::kNone));
   EXPECT_EQ(client.streams[3].body, "hello");
   EXPECT_EQ(client.handler.last_headers, 1U);
 }
@@ -300,7 +300,7 @@ TEST(Http2Frames, WhatComesForAStreamThatTheServerResetIsDroppedButCounts) {
 TEST(Http2Frames, AStreamBeyondTheLimitIsRefusedUntilAnotherEnds) {
   RawClient client(/*max_streams=*/1);
   client.Send(Ask(1, "/hold") + Ask(3, "/hello"));
-  EXPECT_THAT(client.streams[3].resets, testing::ElementsAre(Error::kRefusedStream));
+  EXPECT_THAT(client.streams[3].resets, ::testing::ElementsAre(Error::kRefusedStream));
   client.Answer({}, "");
   client.Send(Ask(5, "/hello"));
   EXPECT_EQ(client.streams[5].body, "hello");
@@ -311,7 +311,7 @@ TEST(Http2Frames, FramesAreAsLongAsTheClientTakesThem) {
   const std::string value(40'000, 'v');
   client.Send(Ask(1, "/hold"));
   client.Answer({{"x", value}}, std::string(20'000, 'b'));
-  EXPECT_THAT(client.streams[1].fields, testing::Contains(testing::Pair("x", value)));
+  EXPECT_THAT(client.streams[1].fields, ::testing::Contains(::testing::Pair("x", value)));
   EXPECT_EQ(client.longest_frame, http2::kDefaultFrameBytes);
   client.Send(Set(Setting::kMaxFrameSize, 30'000) + Ask(3, "/hold"));
   client.Answer({}, std::string(40'000, 'b'));
