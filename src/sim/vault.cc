@@ -74,6 +74,8 @@ Violations Vault::Check(const History& history, Losses losses) {
       violations.push_back(fmt::format("the archive has a gap between entries {} and {}",
                                        stretches[0].to.index, stretches[1].from.index));
     }
+    if (!stretches.empty() && catalog.LastIndex() > catalog.End().index && losses == Losses::kNone)
+      violations.push_back(fmt::format("the archive has a gap behind entry {}", catalog.End().index));
     const kvorumpb::Parting parting = archive::ReadHead(view, catalog)->parting();
     if (!parting.parent().empty() && (!parting.is_gap() || losses == Losses::kNone)) {
       violations.push_back(fmt::format("the archive has a {} before timeline {}",

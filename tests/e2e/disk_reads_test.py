@@ -75,7 +75,7 @@ def filled(memory_bytes: int = MEMORY_BYTES, fault: str = "") -> Iterator[Member
         if fault:
             command = ["strace", "-Dfqq", "--seccomp-bpf", "-o/dev/null", f"--trace={fault.split(':')[0]}",
                        f"--inject={fault}", KVORUM]
-            member.environment["ASAN_OPTIONS"] = "detect_leaks=0"  # which cannot be done under strace
+            member.environment["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"  # not under strace
         member.program = limited(cluster.folder, command, memory_bytes)
         member.flags.append(NO_SCRUB)
         cluster.start()

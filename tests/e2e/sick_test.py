@@ -419,7 +419,7 @@ def flip_somewhere(member, chance):
 def start_unaided(member, members, harmed):
     """With flags that name no other member. Only if every file that names them is `harmed` may it ask for that."""
     member.start()
-    if "peers" not in harmed or "data.mdb" not in harmed:
+    if not ("peers" in harmed and "data.mdb" in harmed and any(name.endswith((".wal", ".snap")) for name in harmed)):
         return
 
     def serves_or_has_ended():
@@ -440,7 +440,7 @@ def a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
         for pattern in ("peers", "wal/*.wal"):
             flip(file_of(sick, pattern), 20)
         os.truncate(file_of(sick, "backend/data.mdb"), 8192)
-        start_unaided(sick, members, ["peers", "data.mdb"])
+        start_unaided(sick, members, ["peers", "data.mdb", ".wal"])
         await_repair(sick)
         assert "it no longer knows its members" in sick.log() and sick.client().prefix("fixed/") == keys
 

@@ -62,6 +62,8 @@ class Lint(unittest.TestCase):
     def test_a_header_is_checked_that_no_new_file_includes(self):
         self.write("src/alone.h", BAD)
         self.assertIn("src/alone.h:1:8: error", self.findings())
+        self.write("src/below/other.cc", '#include "../alone.h"\n')
+        self.assertIn("alone.h:1:8: error", self.findings())
 
     def test_files_that_do_not_compile_together_are_checked_apart(self):
         self.write("src/a.cc", "#define Name 1\n")

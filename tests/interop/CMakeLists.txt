@@ -20,7 +20,7 @@ function(with_etcd release)
   kvorum_add_test(etcd_release.${release} COMMAND python3 -B ${support}/etcd_release.py ${release}
                   PROVIDES etcd_${release} PART ${arg_PART} ALONE TIMEOUT 900)
   foreach(script ${arg_UNPARSED_ARGUMENTS})
-    string(REGEX REPLACE "etcd_|_test.py" "" topic ${script})
+    string(REGEX REPLACE "^(etcd_)?([a-z]+).*" "\\2" topic ${script})
     kvorum_cluster_tests(etcd_${release}_${topic} ${script} ETCD ${release} PART ${arg_PART} EXCEPT ${arg_EXCEPT})
   endforeach()
 endfunction()

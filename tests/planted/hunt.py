@@ -7,10 +7,13 @@ from __future__ import annotations
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 
 HUNTERS = pathlib.Path(__file__).with_name("hunters.txt")
+# From the simulator, GoogleTest, KVORUM_CHECK or a sanitizer. Any other end, such as a kill, shows nothing.
+FINDING = re.compile(r"^seed \d+: (SAFETY|LIVENESS)|^\[  FAILED  \]|: check failed: |^SUMMARY: \w+Sanitizer", re.MULTILINE)
 
 
 def hunters() -> dict[str, str]:
@@ -25,7 +28,10 @@ def main(programs: str, bug: str) -> str | None:
     environment = os.environ | {"PATH": f"{programs}:{os.environ['PATH']}", "RC_PARAMS": "seed=2379"}
     if subprocess.run(command, shell=True, env=environment, check=False).returncode != 0:
         return f"`{command}` fails without the bug"
-    if subprocess.run(command, shell=True, env=environment | {"KVORUM_PLANTED_BUG": bug}, check=False).returncode == 0:
+    planted = subprocess.run(command, shell=True, env=environment | {"KVORUM_PLANTED_BUG": bug}, check=False, text=True,
+                             errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    print(planted.stdout[:4000], flush=True)
+    if planted.returncode == 0 or not FINDING.search(planted.stdout):
         return f"`{command}` does not find {bug}: `scripts/mutants --pin {bug}` looks for a seed that does"
     return None
 

@@ -19,6 +19,7 @@ class Test:
     name: str
     waits: bool
     part: str  # empty for the usual run
+    is_shard: bool = False  # of a GoogleTest program, which lists the tests that it has run in a file
 
 
 class Suite:
@@ -41,7 +42,7 @@ class Suite:
         for test in json.loads(done.stdout)["tests"]:
             labels = next((one["value"] for one in test.get("properties", []) if one["name"] == "LABELS"), [])
             part = next((label.removeprefix("part=") for label in labels if label.startswith("part=")), "")
-            tests.append(Test(test["name"], "waits" in labels, part))
+            tests.append(Test(test["name"], "waits" in labels, part, any("--gtest_output" in word for word in test.get("command", []))))
         if twice := [name for name, count in collections.Counter(test.name for test in tests).items() if count > 1]:
             raise ValueError(f"two tests are called {twice[0]}")
         return tests
@@ -55,16 +56,20 @@ class Suite:
         subprocess.run(["ctest", "--test-dir", self.directory, "--output-on-failure", "--output-junit", junit,
                         "--test-output-truncation", "head", "-j", str(jobs), "-I", chosen, *self.arguments], check=False)
         cases = {case.attrib["name"]: case for case in ElementTree.parse(junit).iter("testcase")} if junit.exists() else {}
-        return [self.result_of(test.name, cases.get(test.name)) for test in tests]
+        return [self.result_of(test, cases.get(test.name)) for test in tests]
 
     def files(self, pattern: str) -> list[pathlib.Path]:
         return [path for build in self.builds for path in sorted(build.glob(pattern))]
 
-    def result_of(self, name: str, case: ElementTree.Element | None) -> Result:
+    def result_of(self, test: Test, case: ElementTree.Element | None) -> Result:
+        name = test.name
         if case is None:
             return Result(name, "failed", note="ctest has not run it")
         outcome, note = outcome_of(case)
-        inside = [one for path in self.files(f"shards/{name}.xml") for one in ElementTree.parse(path).iter("testcase")]
+        lists = self.files(f"shards/{name}.xml")
+        inside = [one for path in lists for one in ElementTree.parse(path).iter("testcase")]
+        if outcome == "passed" and test.is_shard and not lists:
+            outcome, note = "failed", "it has ended before its last test"
         if outcome == "passed" and (skipped := [one.attrib["name"] for one in inside if one.get("result") != "completed"]):
             outcome, note = "skipped", ", ".join(skipped)
         if reports := self.files(f"reports/{name}.[0-9]*"):

@@ -67,7 +67,7 @@ class Run:
     def __init__(self, ctest_arguments: list[str]) -> None:
         self.ctest_arguments = ctest_arguments
         self.summary = Summary(lists.read(ROOT / "tests/suite/may_skip.txt"))
-        self.built: set[str] = set()
+        self.built: set[tuple[str, ...]] = set()
         self.shares_tests = True  # between the two usual builds: see cmake/Tests.cmake
 
     def step(self, name: str, *command: str | pathlib.Path) -> None:
@@ -79,9 +79,9 @@ class Run:
     def build(self, preset: str, *targets: str) -> None:
         # In the environment, because some tests call scripts that build.
         os.environ["KVORUM_UNIT_TESTS"] = "OFF" if preset == "release" and self.shares_tests else "ON"
-        if preset not in self.built:
+        if (preset, *targets) not in self.built:
             self.step(f"building {preset}", ROOT / "scripts/build", preset, *targets)
-            self.built.add(preset)
+            self.built.add((preset, *targets))
 
     def test(self, name: str, part: Part, folder: str = "") -> None:
         builds = [ROOT / "build" / preset for preset in part.presets]
@@ -98,8 +98,8 @@ class Run:
                 self.summary.add(name, [Result(test.name, "left out", note=reason)])
             else:
                 chosen.append(test)
-        if not chosen and not folder and not self.ctest_arguments:
-            raise Failure(f"the part {name} has no tests")
+        if not chosen and not self.ctest_arguments:
+            raise Failure(f"{name} has no tests")
         # A test that waits for an election fails when others take the processor from its members.
         for kind, waits, jobs in (("compute", False, CORES), ("wait", True, CORES * part.waiting_per_core)):
             if tests := [test for test in chosen if test.waits == waits]:
@@ -148,6 +148,8 @@ def main(arguments: Sequence[str]) -> int:
     if {"--all", "--release-only"} & set(rest) or (names and mode == "--release-only"):
         raise Failure("give a folder, --all or --release-only, and that first (see --help)")
 
+    for name in [name for name in os.environ if name.startswith("GTEST_") or name == "KVORUM_PLANTED_BUG"]:
+        del os.environ[name]  # a filter would make tests pass that have not run
     os.environ.setdefault("ASAN_OPTIONS", "abort_on_error=1")
     os.environ.setdefault("UBSAN_OPTIONS", "print_stacktrace=1")
     run = Run(rest)

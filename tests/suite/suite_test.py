@@ -3,6 +3,9 @@
 import contextlib
 import io
 import pathlib
+import shutil
+import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -51,10 +54,11 @@ class Judging(unittest.TestCase):
         self.add("needs_it", "true", "FIXTURES_REQUIRED it")
         self.add("has_a_race", "echo SUMMARY: a race > reports/has_a_race.123")
         self.shard("skips_inside", "skipped")
+        self.add("ends_early", "true --gtest_output")
         self.text += "add_test(is_not_built ./nothing)\n"
         outcomes = self.outcomes()
         self.assertEqual(outcomes.pop("passes"), "passed")
-        self.assertEqual(list(outcomes.values()), ["failed"] * 10, outcomes)
+        self.assertEqual(list(outcomes.values()), ["failed"] * 11, outcomes)
 
     def test_the_list_allows_a_skip_and_nothing_else(self):
         self.add("a.skips", "echo no such device; exit 77")
@@ -103,6 +107,42 @@ class Judging(unittest.TestCase):
         self.assertEqual(lists.read(path), {"a.*": "its reason"})
         path.write_text("a.b why\na.c\n", encoding="ascii")
         self.assertRaisesRegex(ValueError, "list.txt:2: a.c needs a reason", lists.read, path)
+
+
+class Folders(unittest.TestCase):
+    """scripts/test itself, in a small project whose programs are copied in place of being compiled."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = pathlib.Path(folder.name)
+        shutil.copytree(pathlib.Path(__file__).parent, self.root / "tests/suite")
+        self.write("scripts/install", "#!/bin/sh\n")
+        self.write("scripts/build", '#!/bin/sh\ncd "${0%/*}/.." && cmake -GNinja -S . -B "build/$1" && ninja -C "build/$1" "$2"\n')
+        self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(small NONE)\nenable_testing()\n"
+                   + "".join(f"add_subdirectory(src/{name})\n" for name in ("one", "two", "none")))
+        self.write("src/none/CMakeLists.txt", "")
+        for name in ("one", "two"):
+            self.write(f"src/{name}/source", "true")
+            self.write(f"src/{name}/CMakeLists.txt", f"add_custom_target({name} ALL cp ${{CMAKE_CURRENT_SOURCE_DIR}}/source program)\n"
+                       f"add_test({name} sh program)\n")
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text, encoding="utf-8")
+        (self.root / name).chmod(0o755)
+
+    def passes(self, *arguments):
+        return subprocess.run([sys.executable, "-B", self.root / "tests/suite/run.py", *arguments], check=False).returncode == 0
+
+    def test_each_folder_is_built(self):
+        self.assertTrue(self.passes("one", "src/two"))
+        self.write("src/two/source", "false")
+        self.assertFalse(self.passes("one", "src/two"))
+
+    def test_what_has_no_tests_does_not_pass(self):
+        for arguments in (["one", "none"], ["one", "missing"], ["one", "-R", "other"], ["--all", "missing"]):
+            self.assertFalse(self.passes(*arguments), arguments)
 
 
 if __name__ == "__main__":

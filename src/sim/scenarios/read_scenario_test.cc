@@ -83,7 +83,10 @@ TEST(ReadScenario, OneFollowerConfirmsNoReadInAClusterOfFive) {
 }
 
 TEST(ReadScenario, AReplicaConfirmsNoRead) {
-  Scene scene;
+  Scene::Options options;
+  options.member.serves_as_learner = true;
+  Scene scene(options);
+  scene.Join(/*learner=*/true);  // so that most machines follow the next leader
   EXPECT_NE(ReadByALeaderWith(scene, scene.Join(/*learner=*/true)), "old");
 }
 
