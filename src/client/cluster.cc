@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/synchronization/notification.h"
 #include "grpc/channel.h"
 #include "proto/rpc.pb.h"
 
@@ -356,7 +357,14 @@ void Cluster::Stop() {
     std::thread([impl = impl_] { impl->loop.Stop(); }).detach();
     return;
   }
-  impl_->loop.Post([impl = impl_] { impl->End(); });
+  // A loop that stops takes no more tasks. A watch that an answer started meanwhile would never hear of its
+  // end.
+  absl::Notification ended;
+  impl_->loop.Post([this, &ended] {
+    impl_->End();
+    ended.Notify();
+  });
+  ended.WaitForNotification();
   impl_->loop.Stop();
 }
 

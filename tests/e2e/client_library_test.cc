@@ -347,26 +347,34 @@ TEST_P(ClientLibrary, ABarrierHoldsUntilItIsReleased) {
   through.WaitForNotification();
 }
 
+// At any step on its way into the queue.
 TEST_P(ClientLibrary, WhoWaitsForALockIsToldOfTheClientsEnd) {
-  const auto held = Lock::Acquire(*client_, "name", seconds(10)).Wait();
-  ASSERT_TRUE(held.ok());
-  std::unique_ptr<Client> other = Connect(server_);
-  absl::Notification ended;
-  absl::Status status;
-  Lock::Acquire(*other, "name", seconds(10)).Then([&](const absl::StatusOr<Lock>& lock) {
-    status = lock.status();
-    ended.Notify();
-  });
-  absl::Notification watched;
-  const Watch watch = other->StartWatch("key", [&](const absl::StatusOr<WatchBatch>& batch) {
-    EXPECT_TRUE(absl::IsCancelled(batch.status()));
-    watched.Notify();
-  });
-  Eventually([&] { return client_->Get(KeyRange::Prefix("name/")).Wait()->count == 2; });
-  other.reset();
-  ended.WaitForNotification();
-  watched.WaitForNotification();
-  EXPECT_NE(status.message(), "");
+  for (int round = 0; round < 100; ++round) {
+    const std::string name = "lock" + std::to_string(round);
+    const auto held = Lock::Acquire(*client_, name, seconds(10)).Wait();
+    ASSERT_TRUE(held.ok());
+    std::unique_ptr<Client> other = Connect(server_);
+    absl::Notification ended;
+    absl::Status status;
+    Lock::Acquire(*other, name, seconds(10)).Then([&](const absl::StatusOr<Lock>& lock) {
+      status = lock.status();
+      ended.Notify();
+    });
+    absl::Notification watched;
+    const Watch watch = other->StartWatch("key", [&](const absl::StatusOr<WatchBatch>& batch) {
+      EXPECT_TRUE(absl::IsCancelled(batch.status()));
+      watched.Notify();
+    });
+    if (round % 2 == 0) {
+      EXPECT_TRUE(Eventually([&] { return client_->Get(KeyRange::Prefix(name + "/")).Wait()->count == 2; }));
+    } else {
+      for (int put = 0; put < round / 2 % 4; ++put) ASSERT_TRUE(client_->Put("other", "").Wait().ok());
+    }
+    other.reset();
+    ASSERT_TRUE(ended.HasBeenNotified());
+    ASSERT_TRUE(watched.HasBeenNotified());
+    EXPECT_NE(status.message(), "");
+  }
 }
 
 TEST_P(ClientLibrary, IsCalmWhileTheServerIsAway) {
