@@ -71,8 +71,8 @@ function(kvorum_test name)
     return()
   endif()
   foreach(shard 0 1 2 3)
-    kvorum_add_test(${name}.${shard} ${waits} TIMEOUT 900
-      COMMAND ${name} --gtest_brief=1 --gtest_output=xml:${PROJECT_BINARY_DIR}/shards/${name}.${shard}.xml
+    kvorum_add_test(${name}.${shard} ${waits} TIMEOUT 300
+      COMMAND ${name} --gtest_output=xml:${PROJECT_BINARY_DIR}/shards/${name}.${shard}.xml
       ENVIRONMENT GTEST_TOTAL_SHARDS=4 GTEST_SHARD_INDEX=${shard} "RC_PARAMS=seed=2379 max_success=50")
   endforeach()
 endfunction()

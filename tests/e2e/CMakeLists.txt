@@ -29,30 +29,30 @@ kvorum_cluster_tests(service service_test.py)
 kvorum_cluster_tests(http http_test.py SANITIZED)
 
 kvorum_cluster_tests(disk_reads disk_reads_test.py SANITIZED)
-kvorum_cluster_tests(requests requests_test.py)
+kvorum_cluster_tests(requests requests_test.py BUSY returns_too_much)
 kvorum_cluster_tests(discovery discovery_test.py)
-kvorum_cluster_tests(cluster cluster_test.py SANITIZED)
-kvorum_cluster_tests(sick sick_test.py)
+kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
+kvorum_cluster_tests(sick sick_test.py BUSY flipped_bits)
 kvorum_cluster_tests(autopilot autopilot_test.py)
-kvorum_cluster_tests(v2_access v2_access_test.py)
+kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 
 # The v2 API: clusters, client libraries, bad input.
-kvorum_cluster_tests(v2_cluster v2_cluster_test.py)
+kvorum_cluster_tests(v2_cluster v2_cluster_test.py BUSY gets_a_snapshot)
 kvorum_cluster_tests(v2_clients v2_clients_test.py)
 if(KVORUM_HAS_UNSANITIZED_TESTS)
   set_tests_properties(v2_clients.node_etcd v2_clients.node_etcd_against_etcd PROPERTIES
                        RESOURCE_LOCK npm)  # both install what is missing
 endif()
-kvorum_cluster_tests(grpc_proxy grpc_proxy_test.py SANITIZED UNSANITIZED etcd)
-kvorum_cluster_tests(proxy proxy_test.py SANITIZED UNSANITIZED etcd BOTH thousands_wait)
+kvorum_cluster_tests(grpc_proxy grpc_proxy_test.py SANITIZED UNSANITIZED etcd BUSY while_members_die)
+kvorum_cluster_tests(proxy proxy_test.py SANITIZED UNSANITIZED etcd BOTH thousands_wait BUSY "under_load|survive_members|connections_of_kvorum")
 kvorum_cluster_tests(v2_abuse v2_abuse_test.py SANITIZED)
 kvorum_cluster_tests(v2_backup v2_backup_test.py)
 
 # Ways to a cluster: DNS, proxies.
-kvorum_cluster_tests(gateway gateway_test.py SANITIZED)
+kvorum_cluster_tests(gateway gateway_test.py SANITIZED BUSY while_members_die)
 kvorum_cluster_tests(dns dns_test.py)
 
-kvorum_cluster_tests(archive archive_test.py)
+kvorum_cluster_tests(archive archive_test.py BUSY kills_leave_no_gap)
 kvorum_cluster_tests(restore restore_test.py)
 kvorum_cluster_tests(timeline timeline_test.py)
 kvorum_cluster_tests(clock clock_test.py)
@@ -80,7 +80,7 @@ kvorum_cluster_tests(compression compression_test.py NEEDS kvorum_release)
 kvorum_cluster_tests(formats formats_test.py)
 
 # TLS of members.
-kvorum_cluster_tests(tls tls_test.py SANITIZED)
+kvorum_cluster_tests(tls tls_test.py SANITIZED BUSY cluster_lives)
 kvorum_cluster_tests(tls_ways tls_ways_test.py)
 
 # What the documentation says works: every page with commands that are marked to be run. Where they
@@ -97,7 +97,7 @@ foreach(page ${pages})
   endif()
 endforeach()
 
-kvorum_cluster_tests(tracing tracing_test.py)
+kvorum_cluster_tests(tracing tracing_test.py BUSY its_stages)
 kvorum_cluster_tests(monitoring monitoring_test.py)
 
 if(KVORUM_SANITIZE)

@@ -1,7 +1,7 @@
 set(support ${PROJECT_SOURCE_DIR}/tests/support)
 
 # One cluster of Kvorum's processes and Debian's etcd.
-kvorum_cluster_tests(etcd_cluster etcd_cluster_test.py EXCEPT the_v2_api_waits_for_etcd)
+kvorum_cluster_tests(etcd_cluster etcd_cluster_test.py EXCEPT the_v2_api_waits_for_etcd BUSY rolling_migration)
 kvorum_cluster_tests(etcd_tls etcd_tls_test.py)
 
 # Which certificates are taken.
@@ -12,7 +12,7 @@ endif()
 
 # One cluster of this release and an earlier one.
 kvorum_add_test(kvorum_release COMMAND python3 -B ${support}/kvorum_release.py PROVIDES kvorum_release ALONE TIMEOUT 1800)
-kvorum_cluster_tests(releases releases_test.py NEEDS kvorum_release)
+kvorum_cluster_tests(releases releases_test.py NEEDS kvorum_release BUSY under_load)
 
 # The same as with Debian's etcd, with the release that Kvorum reports to be, and in a part of their own with the others.
 function(with_etcd release)
@@ -21,7 +21,8 @@ function(with_etcd release)
                   PROVIDES etcd_${release} PART ${arg_PART} ALONE TIMEOUT 900)
   foreach(script ${arg_UNPARSED_ARGUMENTS})
     string(REGEX REPLACE "^(etcd_)?([a-z]+).*" "\\2" topic ${script})
-    kvorum_cluster_tests(etcd_${release}_${topic} ${script} ETCD ${release} PART ${arg_PART} EXCEPT ${arg_EXCEPT})
+    kvorum_cluster_tests(etcd_${release}_${topic} ${script} ETCD ${release} PART ${arg_PART} EXCEPT ${arg_EXCEPT}
+                         BUSY "rolling_migration|three_members_answer_alike")
   endforeach()
 endfunction()
 
