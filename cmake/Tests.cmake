@@ -14,7 +14,8 @@ function(kvorum_report_variables test result)
   set(${result} "" PARENT_SCOPE)
   if(KVORUM_SANITIZE)
     file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/reports)
-    set(${result} ASAN_OPTIONS=abort_on_error=1:${path} TSAN_OPTIONS=second_deadlock_stack=1:${path} PARENT_SCOPE)
+    set(${result} ASAN_OPTIONS=abort_on_error=1:${path}
+        TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/suite/tsan_suppressions.txt:${path} PARENT_SCOPE)
   endif()
 endfunction()
 

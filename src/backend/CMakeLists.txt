@@ -55,6 +55,6 @@ kvorum_fuzzer(compressed_record_fuzzer SRCS compressed_record_fuzzer.cc LIBS kvo
 kvorum_fuzzer(tree_check_fuzzer SRCS tree_check_fuzzer.cc LIBS kvorum_backend CORPUS tree_check_corpus)
 kvorum_fuzzer(record_stream_fuzzer SRCS record_stream_fuzzer.cc LIBS kvorum_backend CORPUS record_stream_corpus)
 
-if(KVORUM_TESTS AND KVORUM_SANITIZE MATCHES "address")
-  target_compile_definitions(backend_test PRIVATE KVORUM_ADDRESS_SANITIZER)
+if(KVORUM_TESTS AND KVORUM_SANITIZE)
+  target_compile_definitions(backend_test PRIVATE KVORUM_SANITIZED)
 endif()

@@ -155,7 +155,7 @@ TEST(BackendSizes, TheTableOfReadersHasItsSpaceOnTheDisk) {
   EXPECT_GE(table.st_blocks * 512, table.st_size);
 }
 
-#ifndef KVORUM_ADDRESS_SANITIZER  // which makes mlock do nothing
+#ifndef KVORUM_SANITIZED  // sanitizers make mlock do nothing
 int64_t LockedKiB() {
   const std::string status = PosixEnv().ReadFile("/proc/self/status").value();
   return std::stoll(status.substr(status.find("VmLck:") + 6));

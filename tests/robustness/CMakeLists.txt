@@ -12,6 +12,7 @@ add_dependencies(kvorum-robustness git_revision)
 # Preloaded into members.
 add_library(kvorum_fault_shim MODULE fault_shim.cc)
 set_target_properties(kvorum_fault_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+target_compile_options(kvorum_fault_shim PRIVATE -fno-sanitize=all)  # a sanitizer calls it before it is set up itself
 
 kvorum_cluster_tests(robustness robustness_test.py BUSY .)
 kvorum_cluster_tests(power power_test.py)

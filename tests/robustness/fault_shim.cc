@@ -441,7 +441,9 @@ int rmdir(const char* path) {
 }
 
 int mkdir(const char* path, mode_t mode) {
-  if (Shim::Get().IsData(path)) return Shim::Get().MakeDirectory(path, mode);
+  // A sanitizer asks for the folder of its reports, which is there, before anything may be allocated.
+  const bool is_new = syscall(SYS_faccessat, AT_FDCWD, path, F_OK) != 0;
+  if (is_new && Shim::Get().IsData(path)) return Shim::Get().MakeDirectory(path, mode);
   return static_cast<int>(syscall(SYS_mkdir, path, mode));
 }
 

@@ -85,7 +85,7 @@ class Run:
 
     def test(self, name: str, part: Part, folder: str = "") -> None:
         builds = [ROOT / "build" / preset for preset in part.presets]
-        suite = ctest.Suite(ROOT / "build/test", builds, folder, self.ctest_arguments)
+        suite = ctest.Suite(ROOT / "build/test" / name, builds, folder, self.ctest_arguments)
         labels = {part.label for part in PARTS.values()} | {""}
         if strays := [test.name for test in suite.tests if test.part not in labels]:
             raise Failure(f"no part runs {', '.join(strays)}")

@@ -11,16 +11,20 @@
 #include "base/check.h"
 #include "grpc/client.h"
 #include "http/server.h"
+#include "member/testing/fake_member.h"
 
 namespace kvorum::api_v3::testing {
 
 inline constexpr absl::Duration kPatience = absl::Seconds(20);
 
 /// The services on a port of their own, and a connection to it. Calls block the test's thread.
+/// REQUIRES: the member is a FakeMember
 class TestServer {
  public:
   explicit TestServer(ServicesOptions options, http::Handler* handler = nullptr)
-      : services_(options), grpc_(services_.ServerOptions()) {
+      : member_(dynamic_cast<member::testing::FakeMember&>(*options.member)),
+        services_(options),
+        grpc_(services_.ServerOptions()) {
     services_.Register(&grpc_);
     http::ServerOptions http_options;
     http_options.grpc_handler = &grpc_;
@@ -33,6 +37,7 @@ class TestServer {
   ~TestServer() {
     OnClientLoop([this] { connection_.reset(); });
     http_->Shutdown(std::chrono::seconds(5));
+    member_.StopThreads();  // they post to the loops
   }
 
   const std::string& address() const { return address_; }
@@ -165,6 +170,7 @@ class TestServer {
  private:
   http::Loop& client_loop() { return client_loops_.at(0); }
 
+  member::testing::FakeMember& member_;
   http::LoopGroup loops_{2};
   http::LoopGroup client_loops_{1, "client"};
   Services services_;
