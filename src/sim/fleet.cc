@@ -64,7 +64,9 @@ void Fleet::Strike() {
 }
 
 bool Fleet::MayLoseData() const {
-  if (lost_at_ == kNever) return true;
+  // For a moment the first founder has the only copy. Without it the others rightly wait for a person.
+  const auto has_begun = [](const Node* node) { return node->id() != MemberId(0); };
+  if (lost_at_ == kNever) return std::ranges::count_if(stage_.present(), has_begun) != 1;
   const auto is_lost = [this](const cluster::Member& one) {
     return one.votes() && check_.MachineOf(one.id) == nullptr;
   };

@@ -90,6 +90,8 @@ class Lock {
   pthread_mutex_t* const mutex_;
 };
 
+/// Its own descriptors are used by raw calls alone: ThreadSanitizer, which has not seen them opened, would
+/// see races.
 int RawOpen(const char* path, int flags, mode_t mode = 0) {
   return static_cast<int>(syscall(SYS_openat, AT_FDCWD, path, flags, mode));
 }
@@ -260,9 +262,10 @@ class Shim {
   /// Behind the last whole record: a kill may have cut one short.
   void FindEnd() {
     struct stat info;
-    if (fstat(undo_, &info) != 0) Fail("fstat");
+    if (syscall(SYS_fstat, undo_, &info) != 0) Fail("fstat");
     Record record{.kind = Kind::kChange};
-    while (pread(undo_, &record, sizeof(record), static_cast<off_t>(written_)) == sizeof(record)) {
+    while (syscall(SYS_pread64, undo_, &record, sizeof(record), static_cast<off_t>(written_)) ==
+           sizeof(record)) {
       const uint64_t end = written_ + sizeof(record) + record.payload;
       if (end > static_cast<uint64_t>(info.st_size)) break;
       written_ = end;
@@ -291,11 +294,11 @@ class Shim {
   void Change(uint64_t inode, uint64_t offset, uint64_t length) {
     const int file = RawOpen((inodes_ + std::to_string(inode)).c_str(), O_RDONLY | O_CLOEXEC);
     struct stat info;
-    if (file < 0 || fstat(file, &info) != 0) Fail("look at a file");
+    if (file < 0 || syscall(SYS_fstat, file, &info) != 0) Fail("look at a file");
     const auto size = static_cast<uint64_t>(info.st_size);
     std::string old(offset < size ? std::min(length, size - offset) : 0, '\0');
-    if (!old.empty() &&
-        pread(file, old.data(), old.size(), static_cast<off_t>(offset)) != static_cast<ssize_t>(old.size()))
+    if (!old.empty() && syscall(SYS_pread64, file, old.data(), old.size(), static_cast<off_t>(offset)) !=
+                            static_cast<ssize_t>(old.size()))
       Fail("read");
     syscall(SYS_close, file);
     Append({.kind = Kind::kChange,

@@ -85,9 +85,7 @@ TEST(ReadScenario, OneFollowerConfirmsNoReadInAClusterOfFive) {
 TEST(ReadScenario, AReplicaConfirmsNoRead) {
   Scene::Options options;
   options.member.serves_as_learner = true;
-  options.member.max_learners = 2;
   Scene scene(options);
-  scene.Join(/*learner=*/true);  // so that most machines follow the next leader
   EXPECT_NE(ReadByALeaderWith(scene, scene.Join(/*learner=*/true)), "old");
 }
 

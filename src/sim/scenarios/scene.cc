@@ -69,11 +69,16 @@ Node& Scene::Leader() {
   const auto there = [&] {
     for (Node* node : present_) {
       if (node->member() == nullptr || !node->member()->status().is_leader) continue;
-      const auto followers = std::count_if(present_.begin(), present_.end(), [node](Node* other) {
+      std::vector<Node*> voters = present_;
+      std::erase_if(voters, [node](Node* other) {
+        const auto member = node->member()->cluster().Find(other->id());
+        return member.has_value() && !member->votes();
+      });
+      const auto followers = std::count_if(voters.begin(), voters.end(), [node](Node* other) {
         return other->member() != nullptr && other->member()->status().leader == node->id() &&
                other->member()->status().term == node->member()->status().term;
       });
-      if (2 * static_cast<size_t>(followers) > present_.size()) leader = node;
+      if (2 * static_cast<size_t>(followers) > voters.size()) leader = node;
     }
     return leader != nullptr;
   };

@@ -52,7 +52,7 @@ class Scene {
   /// Time passes, a millisecond at a time, until `condition` holds; whether it does.
   bool Until(absl::FunctionRef<bool()> condition, Instant bound = 30 * kSecond);
 
-  /// Waits for a member that leads and that a majority follows.
+  /// Waits for a member that leads and that a majority of the voters follows.
   Node& Leader();
   /// Another one than these.
   Node& Other(const Node& than, const Node* nor = nullptr);
