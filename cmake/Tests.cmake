@@ -67,7 +67,7 @@ function(kvorum_test name)
     set(waits WAITS)
   endif()
   if(NOT KVORUM_SANITIZE)
-    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
+    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES
                          PROPERTIES TIMEOUT 300 ENVIRONMENT RC_PARAMS=seed=2379 ${label})
     return()
   endif()

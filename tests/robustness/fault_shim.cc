@@ -223,12 +223,12 @@ class Shim {
             .offset = InodeOf(Parent(from)),
             .length = InodeOf(Parent(to))},
            from + '\0' + to);
-    return static_cast<int>(syscall(SYS_rename, from.c_str(), to.c_str()));
+    return static_cast<int>(syscall(SYS_renameat, AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str()));
   }
 
   int MakeDirectory(const std::string& path, mode_t mode) {
     const Lock lock(&mutex_);
-    const int result = static_cast<int>(syscall(SYS_mkdir, path.c_str(), mode));
+    const int result = static_cast<int>(syscall(SYS_mkdirat, AT_FDCWD, path.c_str(), mode));
     if (result == 0) Append({.kind = Kind::kMade, .offset = InodeOf(Parent(path))}, path);
     return result;
   }
@@ -424,11 +424,11 @@ int fdatasync(int fd) {
 
 int rename(const char* from, const char* to) {
   if (Shim::Get().IsData(from) && Shim::Get().IsData(to)) return Shim::Get().Rename(from, to);
-  return static_cast<int>(syscall(SYS_rename, from, to));
+  return static_cast<int>(syscall(SYS_renameat, AT_FDCWD, from, AT_FDCWD, to));
 }
 
 int unlink(const char* path) {
-  const auto remove = [=] { return static_cast<int>(syscall(SYS_unlink, path)); };
+  const auto remove = [=] { return static_cast<int>(syscall(SYS_unlinkat, AT_FDCWD, path, 0)); };
   return Shim::Get().IsData(path) ? Shim::Get().Removed(path, remove) : remove();
 }
 
@@ -439,7 +439,7 @@ int unlinkat(int directory, const char* name, int flags) {
 }
 
 int rmdir(const char* path) {
-  const auto remove = [=] { return static_cast<int>(syscall(SYS_rmdir, path)); };
+  const auto remove = [=] { return static_cast<int>(syscall(SYS_unlinkat, AT_FDCWD, path, AT_REMOVEDIR)); };
   return Shim::Get().IsData(path) ? Shim::Get().Removed(path, remove) : remove();
 }
 
@@ -447,7 +447,7 @@ int mkdir(const char* path, mode_t mode) {
   // A sanitizer asks for the folder of its reports, which is there, before anything may be allocated.
   const bool is_new = syscall(SYS_faccessat, AT_FDCWD, path, F_OK) != 0;
   if (is_new && Shim::Get().IsData(path)) return Shim::Get().MakeDirectory(path, mode);
-  return static_cast<int>(syscall(SYS_mkdir, path, mode));
+  return static_cast<int>(syscall(SYS_mkdirat, AT_FDCWD, path, mode));
 }
 
 // The same by the names that other compilers' settings give them.

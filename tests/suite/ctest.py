@@ -19,7 +19,7 @@ class Test:
     name: str
     waits: bool
     part: str  # empty for the usual run
-    is_shard: bool = False  # of a GoogleTest program, which lists the tests that it has run in a file
+    is_google_test: bool = False
 
 
 class Suite:
@@ -42,7 +42,7 @@ class Suite:
         for test in json.loads(done.stdout)["tests"]:
             labels = next((one["value"] for one in test.get("properties", []) if one["name"] == "LABELS"), [])
             part = next((label.removeprefix("part=") for label in labels if label.startswith("part=")), "")
-            tests.append(Test(test["name"], "waits" in labels, part, any("--gtest_output" in word for word in test.get("command", []))))
+            tests.append(Test(test["name"], "waits" in labels, part, any("--gtest_" in word for word in test.get("command", []))))
         if twice := [name for name, count in collections.Counter(test.name for test in tests).items() if count > 1]:
             raise ValueError(f"two tests are called {twice[0]}")
         return tests
@@ -66,9 +66,8 @@ class Suite:
         if case is None:
             return Result(name, "failed", note="ctest has not run it")
         outcome, note = outcome_of(case)
-        lists = self.files(f"shards/{name}.xml")
-        inside = [one for path in lists for one in ElementTree.parse(path).iter("testcase")]
-        if outcome == "passed" and test.is_shard and not lists:
+        inside = [one for path in self.files(f"shards/{name}.xml") for one in ElementTree.parse(path).iter("testcase")]
+        if outcome == "passed" and test.is_google_test and "[  PASSED  ]" not in case.findtext("system-out", ""):
             outcome, note = "failed", "it has ended before its last test"
         if outcome == "passed" and (skipped := [one.attrib["name"] for one in inside if one.get("result") != "completed"]):
             outcome, note = "skipped", ", ".join(skipped)
@@ -85,6 +84,6 @@ def outcome_of(case: ElementTree.Element) -> tuple[Outcome, str]:
     if case.attrib["status"] == "run":
         return "passed", ""
     cause = " ".join(child.get("message", "") for child in case).strip()
-    last_line = (case.findtext("system-out") or "").strip().rpartition("\n")[2][:200]
+    lines = case.findtext("system-out", "").strip().splitlines() or [cause]
     is_skipped = case.attrib["status"] == "disabled" or cause.startswith("SKIP_")
-    return "skipped" if is_skipped else "failed", last_line or cause
+    return "skipped" if is_skipped else "failed", next((line for line in lines if line.endswith(": Failure")), lines[-1])[:200]

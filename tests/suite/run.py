@@ -1,23 +1,22 @@
-"""Installs what is missing, builds, and runs tests.
+"""Installs what is missing, builds, and runs tests. The time of each is kept in build/test/times.tsv.
 
     scripts/test                  checks every promise at least once
-    scripts/test FOLDER           the tests of one folder; for one below src/, built without optimisation
+    scripts/test src/FOLDER...    the unit tests of these folders, built without optimisation; no fuzzers
+    scripts/test tests/FOLDER...  those of the usual tests that are there; it needs the usual builds
     scripts/test --all            the same as without arguments, and then every part that is listed below
     scripts/test --all PART...    these parts alone
-    scripts/test --release-only   the tests of the first line that need no other build, all with the release build
-
-Further arguments are ctest's, such as -R '^Config'. The time of each test is kept in build/test/times.tsv.
+    scripts/test --release-only   all that the release build can run of the usual tests, with that build
 """
 
 from __future__ import annotations
 
+import argparse
 import dataclasses
 import os
 import pathlib
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
 
 import ctest
 import lists
@@ -48,7 +47,9 @@ PARTS = {
     "tsan": Part("the usual tests under ThreadSanitizer", ("tsan",), left_out="not_under_tsan.txt", waiting_per_core=2),
     "arm64": Part("the build for arm64, in an emulator", ("release",), "arm64", foreign_preset="arm64"),
 }
-USAGE = f"{__doc__}\nparts:\n" + "".join(f"    {name:12}{part.purpose}\n" for name, part in PARTS.items())
+# Those of ctest's options that do not get in the way of this script's.
+CTEST_OPTIONS = {"-R": "only the tests whose names match", "-E": "not the tests whose names match", "-j": "so many at once",
+                 "--repeat": "such as until-fail:50"}
 
 
 class Failure(Exception):
@@ -64,11 +65,12 @@ def quietly(*command: str | pathlib.Path) -> None:
 class Run:
     """One call of the script."""
 
-    def __init__(self, ctest_arguments: list[str]) -> None:
+    def __init__(self, ctest_arguments: list[str], *, only_lists: bool, shares_tests: bool) -> None:
         self.ctest_arguments = ctest_arguments
+        self.only_lists = only_lists
+        self.shares_tests = shares_tests  # between the two usual builds: see cmake/Tests.cmake
         self.summary = Summary(lists.read(ROOT / "tests/suite/may_skip.txt"))
         self.built: set[tuple[str, ...]] = set()
-        self.shares_tests = True  # between the two usual builds: see cmake/Tests.cmake
 
     def step(self, name: str, *command: str | pathlib.Path) -> None:
         print(f"== {name}", flush=True)
@@ -98,73 +100,83 @@ class Run:
                 self.summary.add(name, [Result(test.name, "left out", note=reason)])
             else:
                 chosen.append(test)
-        if not chosen and not self.ctest_arguments:
+        if not chosen and not {"-R", "-E"} & set(self.ctest_arguments):
             raise Failure(f"{name} has no tests")
+        if self.only_lists:
+            print(*(test.name for test in chosen), sep="\n")
+            return
         # A test that waits for an election fails when others take the processor from its members.
         for kind, waits, jobs in (("compute", False, CORES), ("wait", True, CORES * part.waiting_per_core)):
             if tests := [test for test in chosen if test.waits == waits]:
-                print(f"== {name}: {len(tests)} tests that {kind}", flush=True)
+                print(f"== {name}: tests that {kind}: {len(tests)}", flush=True)
                 begin = time.monotonic()
                 self.summary.add(name, suite.run(tests, jobs))
                 self.summary.steps.append((f"{name}: tests that {kind}", time.monotonic() - begin))
 
-    def part(self, name: str, part: Part, folder: str = "") -> None:
+    def part(self, name: str, part: Part, folder: str = "", *targets: str) -> None:
         """One that cannot be built fails, and the others still run."""
         try:
             if part.foreign_preset:
                 self.step(f"installing for {part.foreign_preset}", ROOT / "scripts/install", f"--{part.foreign_preset}")
                 self.build(part.foreign_preset)
             for preset in part.presets:
-                self.build(preset)
+                self.build(preset, *targets)
             self.test(name, part, folder)
         except Failure as failure:
             print(failure)
             self.summary.add(name, [Result("(the whole part)", "failed", note="it could not be built or listed")])
 
-    def folder(self, name: str) -> None:
-        found = [path for path in (pathlib.Path(name).resolve(), ROOT / name, ROOT / "src" / name)
-                 if ROOT in path.parents and (path / "CMakeLists.txt").exists()]
-        if not found:
-            raise Failure(f"{name} is no folder with a CMakeLists.txt")
-        folder = found[0].resolve().relative_to(ROOT)
-        if folder.parts[0] != "src":
+    def folder(self, folder: pathlib.Path) -> None:
+        if folder.parts[0] == "src":
+            self.part(str(folder), Part("", ("quick",)), str(folder), f"{folder}/all")
+        else:
             self.part(str(folder), USUAL, str(folder))
-            return
-        self.build("quick", f"{folder}/all")
-        self.test(str(folder), Part("", ("quick",)), str(folder))
 
 
-def main(arguments: Sequence[str]) -> int:
-    if {"-h", "--help"} & set(arguments):
-        print(USAGE, end="")
-        return 0
-    mode = arguments[0] if arguments and arguments[0] in ("--all", "--release-only") else ""
-    rest = list(arguments[1:] if mode else arguments)
-    names = []
-    while rest and not rest[0].startswith("-"):
-        names.append(rest.pop(0))
-    if mode == "--all" and (unknown := [name for name in names if name not in PARTS]):
-        raise Failure(f"there is no part {unknown[0]}, only {', '.join(PARTS)}")
-    if {"--all", "--release-only"} & set(rest) or (names and mode == "--release-only"):
-        raise Failure("give a folder, --all or --release-only, and that first (see --help)")
+def folder_named(name: str) -> pathlib.Path:
+    """Relative to the root. One without tests of its own, such as src/http/tls, stands for the folder that has them."""
+    for path in (pathlib.Path(name), ROOT / name, ROOT / "src" / name):
+        for folder in (path.resolve(), path.resolve().parent) if path.is_dir() else ():
+            if ROOT in folder.parents and (folder / "CMakeLists.txt").exists():
+                return folder.relative_to(ROOT)
+    raise Failure(f"{name} is no folder with tests")
+
+
+def main() -> int:
+    parts = "parts:\n" + "".join(f"  {name:12}{part.purpose}\n" for name, part in PARTS.items())
+    parser = argparse.ArgumentParser("scripts/test", description=__doc__, epilog=parts, allow_abbrev=False,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="FOLDER|PART", help=argparse.SUPPRESS)
+    for mode in ("--all", "--release-only"):
+        parser.add_argument(mode, action="store_true", help=argparse.SUPPRESS)
+    for option, purpose in CTEST_OPTIONS.items():
+        parser.add_argument(option, dest=option, metavar="VALUE", help=purpose)
+    parser.add_argument("-V", action="store_true", help="print what the tests print")
+    parser.add_argument("-N", action="store_true", help="name the tests, and run none")
+    given = parser.parse_intermixed_args()
+    if given.release_only and (given.all or given.names):
+        parser.error("--release-only goes with no folder or part")
+    if given.all and (unknown := [name for name in given.names if name not in PARTS]):
+        parser.error(f"there is no part {unknown[0]}, only {', '.join(PARTS)}")
+    folders = [] if given.all else [folder_named(name) for name in given.names]
+    options = [word for option in CTEST_OPTIONS if (value := getattr(given, option)) is not None for word in (option, value)]
 
     for name in [name for name in os.environ if name.startswith("GTEST_") or name == "KVORUM_PLANTED_BUG"]:
         del os.environ[name]  # a filter would make tests pass that have not run
     os.environ.setdefault("ASAN_OPTIONS", "abort_on_error=1")
     os.environ.setdefault("UBSAN_OPTIONS", "print_stacktrace=1")
-    run = Run(rest)
+    run = Run(options + ["-V"] * given.V, only_lists=given.N, shares_tests=not given.release_only)
     run.step("installing", ROOT / "scripts/install")
-    if mode == "--release-only":
-        run.shares_tests = False
+    if given.release_only:
         run.part("release", Part("", ("release",)))
-    elif not names:
+    elif not given.names:
         run.part("usual", USUAL)
-    if mode == "--all":
-        for name in names or PARTS:
-            run.part(name, PARTS[name])
-    else:
-        for name in names:
-            run.folder(name)
+    for name in (given.names or PARTS) if given.all else ():
+        run.part(name, PARTS[name])
+    for folder in folders:
+        run.folder(folder)
+    if given.N:
+        return 1 if run.summary.counts()["failed"] else 0
     run.summary.write_times(ROOT / "build/test/times.tsv")
     print(run.summary.text())
     return 0 if run.summary.is_good() else 1
@@ -172,7 +184,7 @@ def main(arguments: Sequence[str]) -> int:
 
 if __name__ == "__main__":
     try:
-        sys.exit(main(sys.argv[1:]))
+        sys.exit(main())
     except (Failure, ValueError) as error:
         sys.exit(f"scripts/test: {error}")
     except KeyboardInterrupt:

@@ -54,7 +54,7 @@ class Judging(unittest.TestCase):
         self.add("needs_it", "true", "FIXTURES_REQUIRED it")
         self.add("has_a_race", "echo SUMMARY: a race > reports/has_a_race.123")
         self.shard("skips_inside", "skipped")
-        self.add("ends_early", "true --gtest_output")
+        self.add("ends_early", "true --gtest_filter")
         self.text += "add_test(is_not_built ./nothing)\n"
         outcomes = self.outcomes()
         self.assertEqual(outcomes.pop("passes"), "passed")
@@ -90,6 +90,10 @@ class Judging(unittest.TestCase):
         self.assertEqual(suite.tests, [ctest.Test("b1", False, "x"), ctest.Test("b2", True, "x"), ctest.Test("b3", False, "")])
         self.assertEqual([result.outcome for result in suite.run(suite.tests[1:2], 1)], ["passed"])
         self.assertEqual([path.name for path in self.build.glob("ran-*")], ["ran-b2"])
+
+    def test_the_end_of_a_long_output_is_read(self):
+        self.add("talks", "seq 100000; echo '[  PASSED  ] 1 test.' # --gtest_filter")
+        self.assertEqual(self.outcomes(), {"talks": "passed"})
 
     def test_the_times_are_those_of_the_tests_in_a_shard(self):
         self.add("quick", "true")
@@ -139,9 +143,12 @@ class Folders(unittest.TestCase):
         self.assertTrue(self.passes("one", "src/two"))
         self.write("src/two/source", "false")
         self.assertFalse(self.passes("one", "src/two"))
+        self.assertFalse(self.passes("one", "-j1", "two"))
+        self.assertTrue(self.passes("two", "-N"))
 
     def test_what_has_no_tests_does_not_pass(self):
-        for arguments in (["one", "none"], ["one", "missing"], ["one", "-R", "other"], ["--all", "missing"]):
+        for arguments in (["one", "none"], ["one", "missing"], ["one", "-R", "other"], ["--all", "missing"],
+                          ["one", "--rerun-failed"]):
             self.assertFalse(self.passes(*arguments), arguments)
 
 
