@@ -40,7 +40,7 @@ class Suite:
             raise ValueError(f"ctest cannot list the tests: {done.stderr}")
         tests = []
         for test in json.loads(done.stdout)["tests"]:
-            labels = next((one["value"] for one in test.get("properties", []) if one["name"] == "LABELS"), [])
+            labels: list[str] = next((one["value"] for one in test.get("properties", []) if one["name"] == "LABELS"), [])
             part = next((label.removeprefix("part=") for label in labels if label.startswith("part=")), "")
             tests.append(Test(test["name"], "waits" in labels, part, any("--gtest_" in word for word in test.get("command", []))))
         if twice := [name for name, count in collections.Counter(test.name for test in tests).items() if count > 1]:
