@@ -65,8 +65,7 @@ void Fleet::Strike() {
 
 bool Fleet::MayLoseData() const {
   // For a moment the first founder has the only copy. Without it the others rightly wait for a person.
-  const auto has_begun = [](const Node* node) { return node->id() != MemberId(0); };
-  if (lost_at_ == kNever) return std::ranges::count_if(stage_.present(), has_begun) != 1;
+  if (lost_at_ == kNever) return std::ranges::count_if(stage_.present(), &Node::has_run) != 1;
   const auto is_lost = [this](const cluster::Member& one) {
     return one.votes() && check_.MachineOf(one.id) == nullptr;
   };

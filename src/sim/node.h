@@ -119,6 +119,8 @@ class Node final : public Machine, server::Platform {
   bool is_damaged() const { return damaged_; }
   bool removed() const { return removed_; }
   uint64_t starts() const { return starts_; }
+  /// It has been a member, with the data that it has now.
+  bool has_run() const { return has_run_; }
   /// It was added to a cluster that runs, and has not yet started once.
   bool IsJoining() const { return options_.joins_as != MemberId(0) && !has_run_; }
 

@@ -76,7 +76,8 @@ void Watcher::Take(uint64_t attempt) {
     }
     return;
   }
-  for (const mvcc::WatchBatch& batch : stream_->Take(kTakeBytes)) {
+  // In the end it hurries: what it has not read by then counts as lost.
+  for (const mvcc::WatchBatch& batch : stream_->Take(stopped_ ? 1024 * kTakeBytes : kTakeBytes)) {
     if (!batch.failure.ok()) return End();
     etcdserverpb::WatchResponse response;
     if (batch.compact_revision != 0) {

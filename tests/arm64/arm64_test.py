@@ -1,4 +1,4 @@
-"""The build for arm64, under qemu-user. scripts/test-arm64 builds what these tests need, and runs them."""
+"""The build for arm64, under qemu-user. `scripts/test --all arm64` builds what these tests need, and runs them."""
 
 import concurrent.futures
 import json
@@ -10,7 +10,8 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/support"))
+sys.path[:0] = [str(ROOT / "tests/support"), str(ROOT / "tests/suite")]
+import lists
 from containers import Image, run
 from tool import Tool
 
@@ -29,10 +30,12 @@ def in_parallel(function, items):
 
 
 def unit_tests_pass():
-    """Those of the folders below src/ that are built."""
+    """Those of the folders below src/."""
+    left_out = ":".join(lists.read(ROOT / "tests/suite/not_in_emulator.txt"))
+
     def failures(program):
-        done = subprocess.run([*QEMU, program, "--gtest_brief=1"], capture_output=True, text=True, errors="replace", check=False,
-                              env=dict(os.environ, RC_PARAMS="seed=2379 max_success=20"))
+        done = subprocess.run([*QEMU, program, "--gtest_brief=1", f"--gtest_filter=-{left_out}"], capture_output=True, text=True,
+                              errors="replace", check=False, timeout=1200, env=dict(os.environ, RC_PARAMS="seed=2379 max_success=20"))
         print(program.name, *re.findall(r"\[  PASSED  \].*", done.stdout), flush=True)
         return "" if done.returncode == 0 else f"{program.name}:\n{done.stdout[-4000:]}{done.stderr[-1000:]}\n"
 

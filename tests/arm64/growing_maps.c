@@ -2,10 +2,14 @@
 // larger pages than its host has, it maps only the part of a file that exists, and never what is appended later.
 
 #define _GNU_SOURCE
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+// Programs that a test starts, such as curl, are the host's.
+__attribute__((constructor)) static void KeepFromChildren(void) { unsetenv("LD_PRELOAD"); }
 
 void* mmap(void* address, size_t bytes, int protection, int flags, int fd, off_t offset) {
   struct stat file;
