@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import socket
 import subprocess
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import certificates
@@ -27,11 +28,15 @@ STEADY_RATE, WRITES_BEFORE_STEADY_RATE = 150, 5000
 STEADY_SECONDS = 62  # until the writes have filled a segment of the log, whose zeros are written all at once
 
 
-def secure_cluster(kind: str, program: str, directory: str) -> cluster.Cluster:
+def secure_cluster(kind: str, program: str, directory: str, flags: Sequence[str] = ()) -> cluster.Cluster:
     kubernetes_corpus.corpus()
     authority = certificates.Authority(directory)
     authority.make("member", "IP:127.0.0.1")
-    return cluster.Cluster(kind, program, directory, str(Path(directory, "member")), authority.file, ["--compression"])
+    return cluster.Cluster(kind, program, directory, str(Path(directory, "member")), authority.file, list(flags))
+
+
+def compressing_cluster(kind: str, program: str, directory: str) -> cluster.Cluster:
+    return secure_cluster(kind, program, directory, ["--compression"])
 
 
 class Relay:
@@ -198,3 +203,4 @@ def lists_at_steady_rate(three: cluster.Cluster, seconds: float) -> Figures:
 
 MEASUREMENTS = {"Kubernetes at full speed": full_speed, f"Kubernetes at {STEADY_RATE} writes a second": steady_rate,
                 f"Kubernetes' lists at {STEADY_RATE} writes a second": lists_at_steady_rate}
+WITH_COMPRESSION = {re.sub("^Kubernetes'?", "compression:", name): measure for name, measure in MEASUREMENTS.items()}

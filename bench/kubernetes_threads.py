@@ -45,7 +45,7 @@ def only_leases(corpus: bytes) -> bytes:
 def microseconds(corpus: bytes) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "corpus").write_bytes(corpus)
-        three = kubernetes_load.secure_cluster("kvorum", str(Path(BIN, "kvorum")), directory).start()
+        three = kubernetes_load.compressing_cluster("kvorum", str(Path(BIN, "kvorum")), directory).start()
         try:
             leader = three.leader()
             before = thread_seconds(leader)
