@@ -262,7 +262,9 @@ TEST_F(WalInterop, EtcdServesFromManySegmentsOfOurs) {
   }
   EXPECT_GE(PosixEnv().ListDirectory(WalPath()).value().size(), 3u);
   auto etcd = StartEtcd();
-  ASSERT_EQ(Etcdctl({"get", "large"}), 0);
+  // It may still be writing these 150 MB into its database, for longer than etcdctl waits by default.
+  const absl::Time deadline = absl::Now() + kBound;
+  while (Etcdctl({"get", "large"}) != 0) ASSERT_LT(absl::Now(), deadline) << EtcdctlOutput();
   EXPECT_EQ(EtcdctlOutput(), "large\n" + std::string(1'000'000, 'a' + 150 % 26) + "\n");
 }
 
