@@ -110,6 +110,8 @@ class Run:
             if tests := [test for test in chosen if test.waits == waits]:
                 print(f"== {name}: tests that {kind}: {len(tests)}", flush=True)
                 begin = time.monotonic()
+                if waits:
+                    os.sync()  # or their syncs wait behind what was built and tested before
                 self.summary.add(name, suite.run(tests, jobs))
                 self.summary.steps.append((f"{name}: tests that {kind}", time.monotonic() - begin))
 
