@@ -33,7 +33,8 @@ class Dns:
     def set(self, records):
         """Serves these records instead; returns once it does."""
         self.stop()
-        options = ["no-resolv", "no-hosts", "keep-in-foreground", "bind-interfaces", "local=/test/", "local-ttl=0",
+        # Without no-daemon it forks for each connection, and such a child would keep the port after a stop.
+        options = ["no-resolv", "no-hosts", "no-daemon", "bind-interfaces", "local=/test/", "local-ttl=0",
                    "pid-file", "log-facility=/dev/null", f"port={self.port}", f"listen-address={self.host}"]
         if os.geteuid() == 0:
             options.append("user=root")
