@@ -27,7 +27,9 @@ class DamageTest : public ::testing::Test {
 
   absl::Status Open() {
     backend_.reset();
+    // An emulator keeps a record for each page of the map, at each of thousands of openings.
     auto opened = OpenLmdbBackend({.directory = directory_.path(),
+                                   .map_size_bytes = 256 << 20,
                                    .durable_at_close = true,
                                    .on_damage = [this](const absl::Status&) { ++reports_; }});
     if (opened.ok()) backend_.swap(*opened);
