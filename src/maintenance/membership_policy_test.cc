@@ -177,6 +177,20 @@ TEST(Tracker, ACrashLoopIsOneLongFailure) {
   EXPECT_EQ(unwell(21, false), 0s);
 }
 
+TEST(Tracker, ACrashLoopCountsHoweverQuicklyTheMemberIsBack) {
+  Steered cluster("VV", 3);
+  Tracker tracker(2s, 10s);
+  const auto unwell = [&](int second, int started) {
+    cluster.health.members[1].report->started = WallTime(std::chrono::seconds(started));
+    return tracker.Update(cluster.health, MonotonicTime(std::chrono::seconds(second))).at(MemberId(2)).unwell;
+  };
+  for (int second = 0; second < 3; ++second) unwell(second, second);
+  EXPECT_EQ(unwell(3, 2), std::nullopt);
+  unwell(4, 4);
+  EXPECT_EQ(unwell(5, 4), 4s);
+  EXPECT_EQ(unwell(15, 4), std::nullopt);
+}
+
 TEST(Tracker, ALearnerThatLoadsItsDataIsNotSilent) {
   Steered cluster("VL", 3);
   health::MemberHealth& learner = cluster.health.members[1];

@@ -6,6 +6,9 @@
 
 namespace kvorum::maintenance {
 
+/// So many restarts without a recovery are a crash loop, however quickly it is back each time.
+constexpr int kCrashLoop = 3;
+
 bool Tracker::KeepsUp(const health::MemberHealth& member, Since& since) const {
   if (!member.is_well() || !member.report || member.report->is_starting ||
       member.report->leader == MemberId(0))
@@ -30,11 +33,18 @@ Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
     const bool keeps_up = KeepsUp(member, since);
     const bool is_heard = member.progress ? member.progress->is_heard : member.connected_for.has_value();
     const bool is_silent = IsPlanted(PlantedBug::kLoaderIsDead) ? !keeps_up : !member.answers && !is_heard;
-    const Track::Span well = follow(since.well, member.is_well());
-    if (well >= recovery_) since.unwell.reset();
-    tracks[member.id] = {.silent = follow(since.silent, is_silent),
-                         .unwell = well ? std::nullopt : follow(since.unwell, true),
-                         .steady = follow(since.steady, keeps_up)};
+    const bool has_restarted = member.report && since.started && since.started != member.report->started;
+    if (member.report) since.started = member.report->started;
+    since.restarts += has_restarted ? 1 : 0;
+    const Track::Span well = follow(since.well, member.is_well() && !has_restarted);
+    if (well >= recovery_) {
+      since.unwell.reset();
+      since.restarts = 0;
+    }
+    tracks[member.id] = {
+        .silent = follow(since.silent, is_silent),
+        .unwell = well && since.restarts < kCrashLoop ? std::nullopt : follow(since.unwell, true),
+        .steady = follow(since.steady, keeps_up)};
   }
   return tracks;
 }

@@ -34,6 +34,8 @@ class Tracker {
  private:
   struct Since {
     std::optional<MonotonicTime> silent, unwell, well, steady;
+    std::optional<WallTime> started;
+    int restarts = 0;  // since it last recovered
     // What it had yet to apply when it was asked.
     uint64_t owed_index = 0;
     MonotonicTime owed_at{};
