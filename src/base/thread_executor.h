@@ -1,9 +1,7 @@
 #pragma once
 
 #include <deque>
-#include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
@@ -15,19 +13,9 @@
 
 namespace kvorum {
 
-/// An Executor that its user owns and stops.
-class Worker : public Executor {
- public:
-  /// Runs what was posted before the call, drops timers, and runs nothing more. Not from the executor itself.
-  virtual void Stop() = 0;
-};
-/// For parts that need threads of their own: StartThread, or the simulator's.
-using StartWorker = std::function<std::unique_ptr<Worker>(std::string name)>;
-std::unique_ptr<Worker> StartThread(std::string name);
-
 /// An Executor with one thread of its own. Takes everything that waits in one turn, so a burst of posts costs
 /// one wake-up.
-class ThreadExecutor final : public Worker {
+class ThreadExecutor final : public Executor {
  public:
   /// `name` is the thread's name as the system shows it, at most 15 characters.
   explicit ThreadExecutor(std::string name);
@@ -40,7 +28,8 @@ class ThreadExecutor final : public Worker {
   void CancelTimer(TimerId timer) override;
   const Clock& clock() const override { return SystemClock(); }
 
-  void Stop() override;
+  /// Runs what was posted before the call, drops timers, and joins the thread. Not from the executor itself.
+  void Stop();
 
  private:
   void Run();

@@ -8,7 +8,6 @@
 
 #include "absl/synchronization/notification.h"
 #include "grpc/channel.h"
-#include "http/io/system_loop.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::client {
@@ -201,7 +200,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   }
 
   const ClusterOptions options;
-  http::SystemLoop loop{"kvorum-client"};
+  http::Loop loop{"kvorum-client"};
 
  private:
   http::Headers Metadata() const {

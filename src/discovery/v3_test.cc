@@ -8,7 +8,6 @@
 #include "gmock/gmock.h"
 #include "grpc/server.h"
 #include "gtest/gtest.h"
-#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "proto/rpc.pb.h"
 
@@ -154,7 +153,7 @@ class V3Test : public ::testing::Test {
   grpc::Server grpc_{{}};
   Registry registry_{&grpc_};  // changed by the test before it joins
   std::unique_ptr<http::Server> server_;
-  http::SystemLoop loop_{"client"};
+  http::Loop loop_{"client"};
   V3Options options_;
   const Registration self_{.id = MemberId(0xab), .name = "own", .peer_urls = {"http://o:1"}};
   std::vector<int64_t> paused_;

@@ -3,7 +3,6 @@
 // that many bytes.
 #include "grpc/framing.h"
 #include "grpc/server.h"
-#include "http/io/system_loop.h"
 #include "http/testing/session_driver.h"
 
 using namespace kvorum;
@@ -53,7 +52,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     }
     return 0;
   }
-  static http::SystemLoop loop("fuzz");
+  static http::Loop loop("fuzz");
   http::ServerOptions options;
   options.grpc_handler = Methods();
   options.max_header_bytes = 4 << 10;

@@ -11,7 +11,6 @@
 
 #include "grpc/channel.h"
 #include "grpc/test_service.h"
-#include "http/io/system_loop.h"
 
 // For tests: blocking calls on a channel, and servers that are no good.
 
@@ -80,7 +79,7 @@ class Client {
     return endpoint;
   }
 
-  http::SystemLoop loop{"client"};
+  http::Loop loop{"client"};
   std::optional<Channel> channel;
 };
 

@@ -21,35 +21,6 @@ TEST(SpacePolicy, KeepsAsMuchHistoryAsFits) {
             std::nullopt);
 }
 
-TEST(SpacePolicy, ABurstDuringACompactionIsCompactedNext) {
-  const Space before{.quota = 1000, .in_use = 980, .live = 180, .revision = 100};
-  Space after{.quota = 1000, .in_use = 990, .live = 180, .revision = 155, .compacted = 54};
-  after.in_use_after = LeftByCompaction(before, after.in_use, after.revision);
-  EXPECT_EQ(after.in_use_after, 550);
-  EXPECT_TRUE(DecideCompaction(after));
-  // One that gained nothing is not repeated.
-  EXPECT_EQ(LeftByCompaction(before, 980, 100), 980);
-}
-
-TEST(SpacePolicy, SparesWhatIsHeld) {
-  Space space{.quota = 1000, .in_use = 700, .live = 100, .revision = 1001, .held = 100};
-  EXPECT_EQ(DecideCompaction(space), 100);
-  space.compacted = 100;
-  EXPECT_EQ(DecideCompaction(space), std::nullopt);
-}
-
-TEST(SpacePolicy, GoesByTheSettingsOfMostVoters) {
-  health::ClusterHealth health = health::testing::Picture("VVVL");
-  for (health::MemberHealth& one : health.members)
-    one.report = {.quota_bytes = 1000, .profile = {.maintains_space = true}};
-  health.members[0].report->quota_bytes = health.members[3].report->quota_bytes = 10;
-  EXPECT_EQ(QuotaOf(health), 1000);
-  health.members[1].report->profile.has_retention = true;
-  EXPECT_FALSE(DoMostForbidCompaction(health));
-  health.members[2].report->profile.maintains_space = false;
-  EXPECT_TRUE(DoMostForbidCompaction(health));
-}
-
 TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
   health::ClusterHealth health = health::testing::Picture("VVV");
   for (health::MemberHealth& one : health.members) {

@@ -10,8 +10,7 @@ namespace {
 using backend::Bucket;
 
 bool IsSkipped(Bucket bucket, std::string_view key) {
-  // etcd writes neither, and earlier releases not the second.
-  if (bucket == Bucket::kCluster) return key.starts_with(apply::kTimesPrefix) || key == cluster::kVotersKey;
+  if (bucket == Bucket::kCluster) return key.starts_with(apply::kTimesPrefix);  // which etcd does not write
   return bucket == Bucket::kMeta && (key == "term" || key == "consistent_index" || key == "storageVersion");
 }
 

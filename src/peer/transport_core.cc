@@ -1,6 +1,7 @@
 #include "peer/transport_core.h"
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/synchronization/notification.h"
 #include "base/check.h"
 
 namespace kvorum::peer {
@@ -74,19 +75,29 @@ void TransportCore::Start(member::PeerReceiver* receiver, const cluster::Cluster
 }
 
 void TransportCore::Stop() {
+  KVORUM_CHECK(!loop().InThread(), "a transport is not stopped from its loop");
   running_.store(false, std::memory_order_release);
-  loop().RunAndWait([this] { StopOnLoop(); });
+  RunOnLoop([this] { StopOnLoop(); });
   client_.Stop();
-  snapshot_reader_->Stop();
-  snapshot_writer_->Stop();
+  snapshot_reader_.Stop();
+  snapshot_writer_.Stop();
   // What they posted last answers requests on loops that may be gone once this has returned.
-  loop().RunAndWait([] {});
+  RunOnLoop([] {});
+}
+
+void TransportCore::RunOnLoop(absl::AnyInvocable<void()> task) {
+  absl::Notification done;
+  loop().Post([&task, &done] {
+    task();
+    done.Notify();
+  });
+  done.WaitForNotification();
 }
 
 void TransportCore::StopOnLoop() {
   receiver_ = nullptr;
   cluster_ = nullptr;
-  std::map<raft::NodeId, std::shared_ptr<Peer>> peers;
+  absl::flat_hash_map<raft::NodeId, std::shared_ptr<Peer>> peers;
   {
     absl::MutexLock lock(&mutex_);
     stopped_ = true;

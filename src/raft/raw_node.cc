@@ -280,8 +280,6 @@ void RawNode::TransferLeader(NodeId transferee) {
   raft_->Step({.type = MessageType::kTransferLeader, .from = transferee}).IgnoreError();
 }
 
-void RawNode::Resign() { raft_->Resign(); }
-
 absl::Status RawNode::ForgetLeader() { return raft_->Step({.type = MessageType::kForgetLeader}); }
 
 void RawNode::ReadIndex(Bytes context) {

@@ -1,7 +1,6 @@
 kvorum_library(replication
   SRCS
     commit_notices.cc
-    confirmations.cc
     core.cc
     elections.cc
     inbox.cc

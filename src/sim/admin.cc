@@ -24,7 +24,10 @@ bool SameVoters(const std::vector<cluster::Member>& left, const std::vector<clus
 
 }  // namespace
 
-void Admin::Begin() { Tick(); }
+void Admin::Begin() {
+  stage_.network().ExpectChanges();
+  Tick();
+}
 
 void Admin::Tick() {
   Look();

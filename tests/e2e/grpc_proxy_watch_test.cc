@@ -14,7 +14,6 @@
 #include "absl/synchronization/notification.h"
 #include "base/random.h"
 #include "grpc/client.h"
-#include "http/io/system_loop.h"
 #include "proto/rpc.pb.h"
 #include "support/server.h"
 
@@ -217,7 +216,7 @@ class RandomLoad {
 
  private:
   void Run(const ThreeMembers& members) {
-    http::SystemLoop loop("load");
+    http::Loop loop("load");
     Random random(1);
     std::unique_ptr<Connection> connection;
     for (int number = 0; !stop_; ++number) {
@@ -289,7 +288,7 @@ TEST(GrpcProxyWatch, GivesWhatMembersGiveWhileTheyDieAndComeBack) {
   ThreeMembers members;
   GrpcProxy proxy(members.endpoints());
   RandomLoad load(members);
-  http::SystemLoop loop("clients");
+  http::Loop loop("clients");
   Connection connection(loop, proxy.endpoint());
   ASSERT_NE(connection.get(), nullptr);
   Random random(7);
@@ -366,7 +365,7 @@ TEST(GrpcProxyWatch, CarriesAThousandClientsOverOneConnection) {
   constexpr int kWatches = 100;
   Server server(Server::Kind::kKvorum);
   GrpcProxy proxy(server.endpoint());
-  http::SystemLoop loop("clients");
+  http::Loop loop("clients");
   std::atomic<int> created{0};
   std::atomic<int> events{0};
   std::vector<std::unique_ptr<grpc::ClientConnection>> connections(kClients);
@@ -421,7 +420,7 @@ TEST(GrpcProxyWatch, CarriesAThousandClientsOverOneConnection) {
 TEST(GrpcProxyWatch, EndsStreamsThatRequireALeaderWithoutOne) {
   ThreeMembers members;
   GrpcProxy proxy(members.endpoints());
-  http::SystemLoop loop("clients");
+  http::Loop loop("clients");
   Connection connection(loop, proxy.endpoint());
   Watching requires_leader(connection, {{"hasleader", "true"}});
   Watching does_not(connection);

@@ -9,7 +9,6 @@
 
 #include <thread>
 
-#include "http/io/system_loop.h"
 #include "http/testing/raw_server.h"
 #include "http/testing/session_driver.h"
 
@@ -80,7 +79,7 @@ class ClientTest : public ::testing::Test {
   ServerOptions options_;
   std::unique_ptr<Server> server_;
   std::string address_;
-  SystemLoop loop_{"client"};
+  Loop loop_{"client"};
   Client client_{&loop_, {.max_response_bytes = 2 << 20}};
 };
 
@@ -336,7 +335,7 @@ class Pieces final : public BodySource {
  private:
   int left_;
   const size_t size_;
-  SystemLoop executor_{"pieces"};
+  Loop executor_{"pieces"};
 };
 
 class ClientStreamTest : public ClientTest {

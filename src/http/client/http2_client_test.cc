@@ -7,7 +7,6 @@
 #include <set>
 
 #include "http/client/nghttp2_text.h"
-#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "http/testing/scripted_server.h"
 #include "http/testing/session_driver.h"
@@ -53,7 +52,7 @@ class Http2ClientTest : public ::testing::Test {
     }
   }
 
-  SystemLoop loop_{"client"};
+  Loop loop_{"client"};
   std::string url_;
   std::optional<Client> client_;
 };

@@ -4,7 +4,6 @@
 
 #include "base/random.h"
 #include "http/client/client.h"
-#include "http/io/system_loop.h"
 #include "http/testing/scripted_server.h"
 #include "http/testing/session_driver.h"
 
@@ -78,7 +77,7 @@ class ClientPipelineTest : public ::testing::Test {
     return all;
   }
 
-  SystemLoop loop_{"client"};
+  Loop loop_{"client"};
   std::optional<Client> client_;
   std::optional<ScriptedServer> server_;
 };

@@ -4,7 +4,6 @@
 
 #include <map>
 
-#include "http/io/system_loop.h"
 #include "http/testing/raw_frames.h"
 #include "http/testing/session_driver.h"
 
@@ -192,7 +191,7 @@ class Http2SessionTest : public ::testing::Test {
     RunOn(loop_, [&] { action(*handler_.held); });
   }
 
-  SystemLoop loop_{"test"};
+  Loop loop_{"test"};
   TestHandler handler_;
   ServerOptions options_;
   std::unique_ptr<SessionDriver> driver_;

@@ -10,7 +10,6 @@
 #include <string_view>
 #include <utility>
 
-#include "http/io/system_loop.h"
 #include "http/testing/stream_end.h"
 
 namespace kvorum::http {
@@ -78,7 +77,7 @@ class ByteStreamTest : public ::testing::Test {
     return std::move(raw);
   }
 
-  std::optional<SystemLoop> loop_{std::in_place, "stream"};
+  std::optional<Loop> loop_{std::in_place, "stream"};
   std::shared_ptr<End> end_ = std::make_shared<End>(*loop_);
 };
 

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "http/io/byte_stream.h"
 
 namespace kvorum::http {
 
@@ -58,9 +57,9 @@ void Connecting::Cancel() {
   if (fd_ >= 0) ::close(std::exchange(fd_, -1));
 }
 
-std::unique_ptr<ByteStream> Connecting::Take() {
+int Connecting::Release() {
   KVORUM_CHECK(wait_ == nullptr, "it is not connected yet");
-  return NewSocketStream(loop_, std::exchange(fd_, -1));
+  return std::exchange(fd_, -1);
 }
 
 }  // namespace kvorum::http

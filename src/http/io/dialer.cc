@@ -1,6 +1,7 @@
 #include "http/io/dialer.h"
 
 #include "fmt/format.h"
+#include "http/io/host_lookup.h"
 #include "http/io/listener.h"
 #include "http/io/unix_address.h"
 #include "http/text.h"
@@ -32,12 +33,12 @@ Dialer::Dialer(Loop& loop, DialTarget target, MonotonicTime deadline, Done done,
       deadline_(deadline),
       done_(std::move(done)),
       tls_(std::move(tls)),
-      connector_(loop.NewConnector()) {}
+      connecting_(loop) {}
 
 void Dialer::Cancel() {
   const std::shared_ptr<Dialer> self = shared_from_this();
   done_ = nullptr;
-  connector_->Cancel();
+  connecting_.Cancel();
   if (std::shared_ptr<TlsHandshake> handshake = std::move(handshake_)) handshake->Cancel();
   if (timer_ != 0) loop_.CancelTimer(std::exchange(timer_, 0));
 }
@@ -50,7 +51,7 @@ void Dialer::ConnectToSocket() {
   ArmTimer(deadline_);
   const std::optional<UnixAddress> address = UnixAddressOf(target_.socket);
   if (!address) return OnConnected(EINVAL);
-  connector_->Start(address->data(), address->size,
+  connecting_.Start(address->data(), address->size,
                     [self = shared_from_this()](int error) { self->OnConnected(error); });
 }
 
@@ -62,11 +63,11 @@ void Dialer::Resolve() {
     return TryNext();
   }
   ArmTimer(deadline_);
-  loop_.LookupHost(target_.host, [self = shared_from_this(),
-                                  port](const absl::StatusOr<std::vector<std::string>>& addresses) {
-    if (!self->done_) return;
-    self->OnResolved(addresses, static_cast<uint16_t>(port));
-  });
+  LookupHostOn(loop_, target_.host,
+               [self = shared_from_this(), port](const absl::StatusOr<std::vector<std::string>>& addresses) {
+                 if (!self->done_) return;
+                 self->OnResolved(addresses, static_cast<uint16_t>(port));
+               });
 }
 
 void Dialer::OnResolved(const absl::StatusOr<std::vector<std::string>>& addresses, uint16_t port) {
@@ -89,9 +90,9 @@ void Dialer::TryNext() {
   }
   // Each address that is left gets its share of the time.
   ArmTimer(now + (deadline_ - now) / static_cast<int64_t>(addresses_.size() - next_));
-  connector_->Cancel();
+  connecting_.Cancel();
   const TcpAddress& address = addresses_[next_++];
-  connector_->Start(address.data(), address.size,
+  connecting_.Start(address.data(), address.size,
                     [self = shared_from_this()](int error) { self->OnConnected(error); });
 }
 
@@ -107,7 +108,7 @@ void Dialer::OnConnected(int error) {
     if (error_.empty()) error_ = std::move(text);
     return TryNext();
   }
-  std::unique_ptr<ByteStream> stream = connector_->Take();
+  std::unique_ptr<ByteStream> stream = NewSocketStream(loop_, connecting_.Release());
   if (tls_.context == nullptr) return Finish(std::move(stream));
   ArmTimer(MonotonicTime::max());
   handshake_ = TlsHandshake::Start(
@@ -143,7 +144,7 @@ void Dialer::ArmTimer(MonotonicTime when) {
 
 void Dialer::Finish(absl::StatusOr<std::unique_ptr<ByteStream>> result) {
   if (timer_ != 0) loop_.CancelTimer(std::exchange(timer_, 0));
-  connector_->Cancel();
+  connecting_.Cancel();
   std::exchange(done_, nullptr)(std::move(result));
 }
 

@@ -14,7 +14,6 @@
 #include "base/testing/temp_directory.h"
 #include "cluster/cluster.h"
 #include "fmt/format.h"
-#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "peer/transport.h"
 
@@ -185,7 +184,7 @@ class TestNode {
   metrics::Registry metrics;
   CountingLogger logger;
   RecordingReceiver receiver;
-  http::SystemLoop loop{"peer"};
+  http::Loop loop{"peer"};
   std::unique_ptr<Transport> transport;
 
  private:

@@ -41,7 +41,6 @@ class Scene {
 
   Scheduler& scheduler() { return scheduler_; }
   Network& network() { return network_; }
-  Tap& tap() { return tap_; }
   /// A planted bug has broken what the checkers would complain of at the end.
   void ForgetHistory() { checks_history_ = false; }
   const History& history() const { return history_; }
@@ -94,8 +93,7 @@ class Scene {
   Scheduler scheduler_{1};
   History history_;
   Recorder recorder_{&history_};
-  Network network_{&scheduler_, {}};
-  Tap tap_{&scheduler_, {}, &recorder_};
+  Network network_;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Node*> present_;
 };

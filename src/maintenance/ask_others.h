@@ -5,19 +5,17 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
-#include "absl/status/statusor.h"
-#include "base/executor.h"
 #include "cluster/cluster.h"
+#include "member/ports.h"
 
-namespace kvorum::health {
+namespace kvorum::maintenance {
 
 /// What each of the other members answered, or why it did not.
 template <typename T>
 using Answers = std::map<MemberId, absl::StatusOr<T>>;
 
-/// Calls `ask(member, answered)` for each of `others`; `answered` takes a StatusOr<T>, on any thread. `done`
-/// runs on `executor`, never inside the call.
+/// Calls `ask(member, PeerCalls::Done<T>)` for each of `others`. `done` runs on `executor`, never inside the
+/// call.
 template <typename T, typename AskOne>
 void AskOthers(const std::vector<cluster::Member>& others, Executor* executor, AskOne ask,
                absl::AnyInvocable<void(Answers<T>)> done) {
@@ -40,4 +38,4 @@ void AskOthers(const std::vector<cluster::Member>& others, Executor* executor, A
   }
 }
 
-}  // namespace kvorum::health
+}  // namespace kvorum::maintenance
