@@ -53,7 +53,9 @@ class CompressedDatabase : public ::testing::Test {
   }
   void Reopen(bool compression) {
     backend_.reset();
-    backend_ = OpenLmdbBackend({.directory = directory_.path(), .compression = compression}).value();
+    backend_ = OpenLmdbBackend(
+                   {.directory = directory_.path(), .map_size_bytes = 256 << 20, .compression = compression})
+                   .value();
   }
   void Defragment() {
     std::promise<absl::Status> done;

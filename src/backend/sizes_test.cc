@@ -34,6 +34,7 @@ std::string Revision(uint64_t main) {
 std::unique_ptr<Backend> Open(const TempDirectory& directory, bool lock_in_memory = false) {
   LmdbOptions options;
   options.directory = directory.path();
+  options.map_size_bytes = uint64_t{1} << 30;
   options.lock_in_memory = lock_in_memory;
   auto backend = OpenLmdbBackend(std::move(options));
   EXPECT_TRUE(backend.ok()) << backend.status();

@@ -39,7 +39,7 @@ class Summaries : public ::testing::Test {
   }
   void Reopen() {
     backend_.reset();
-    backend_ = OpenLmdbBackend({.directory = directory_.path()}).value();
+    backend_ = OpenLmdbBackend({.directory = directory_.path(), .map_size_bytes = 256 << 20}).value();
   }
   /// Changes a byte wherever `text` stands in the file.
   void Damage(const std::string& text) {
