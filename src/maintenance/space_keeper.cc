@@ -130,9 +130,10 @@ void SpaceKeeper::Compact(int64_t revision) {
   auto end = Begin(compacting_,
                    fmt::format("compacting to revision {}: {}% of the quota is in use", revision,
                                PercentOf(space_.in_use, space_.quota)),
-                   0, [this, took_all = revision == space_.revision] {
-                     space_.in_use_after = std::min(member_.database().sizes().in_use_bytes, space_.in_use);
-                     space_.took_all = took_all;
+                   0, [this, revision, before = space_] {
+                     space_.in_use_after = LeftByCompaction(before, member_.database().sizes().in_use_bytes,
+                                                            member_.current_revision());
+                     space_.took_all = revision == before.revision;
                    });
   if (ports_.on_compact) ports_.on_compact(revision);
   ports_.actions->Compact(revision,

@@ -38,6 +38,12 @@ std::optional<int64_t> DecideCompaction(const Space& space) {
   return space.revision - static_cast<int64_t>((1 - share) * static_cast<double>(revisions));
 }
 
+int64_t LeftByCompaction(const Space& before, int64_t in_use, int64_t revision) {
+  const int64_t bytes_a_revision =
+      (before.in_use - before.live.value_or(0)) / std::max<int64_t>(before.revision - before.compacted, 1);
+  return std::clamp<int64_t>(in_use - (revision - before.revision) * bytes_a_revision, 0, before.in_use);
+}
+
 const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health,
                                                   const std::map<MemberId, int64_t>& sizes_after) {
   const auto is_busy = [](const health::MemberHealth& one) {

@@ -30,6 +30,9 @@ struct Space {
 
 /// The revision to compact to.
 std::optional<int64_t> DecideCompaction(const Space& space);
+/// What a compaction that was decided at `before` has left. Writes that came while it ran do not count: it
+/// could not take them, and the next one can.
+int64_t LeftByCompaction(const Space& before, int64_t in_use, int64_t revision);
 /// `sizes_after`: of each member's file, after it was last defragmented.
 const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health,
                                                   const std::map<MemberId, int64_t>& sizes_after);

@@ -21,6 +21,16 @@ TEST(SpacePolicy, KeepsAsMuchHistoryAsFits) {
             std::nullopt);
 }
 
+TEST(SpacePolicy, ABurstDuringACompactionIsCompactedNext) {
+  const Space before{.quota = 1000, .in_use = 980, .live = 180, .revision = 100};
+  Space after{.quota = 1000, .in_use = 990, .live = 180, .revision = 155, .compacted = 54};
+  after.in_use_after = LeftByCompaction(before, after.in_use, after.revision);
+  EXPECT_EQ(after.in_use_after, 550);
+  EXPECT_TRUE(DecideCompaction(after));
+  // One that gained nothing is not repeated.
+  EXPECT_EQ(LeftByCompaction(before, 980, 100), 980);
+}
+
 TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
   health::ClusterHealth health = health::testing::Picture("VVV");
   for (health::MemberHealth& one : health.members) {
