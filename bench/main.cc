@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "http/io/system_loop.h"
 #include "kubernetes_load.h"
 #include "load.h"
 #include "nothing_server.h"
@@ -54,7 +55,7 @@ int Main(int argc, char** argv) {
     Replicate(options);
     return 0;
   }
-  http::Loop loop("bench");
+  http::SystemLoop loop("bench");
   // Requests at a given rate leave on time, not up to 50 µs late.
   RunOn(loop, [] { prctl(PR_SET_TIMERSLACK, 1); });
   if (options.mode == "fill") {

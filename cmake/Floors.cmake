@@ -41,7 +41,7 @@ set(KVORUM_USES_archive "base;s3;raft;wal;backend;mvcc;lease;auth;cluster;v2stor
 
 # floor 3
 set(KVORUM_USES_restore "base;config;raft;wal;snap;backend;bbolt;mvcc;v2store;cluster;apply;member;archive;bootstrap")
-set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;http;grpc;tracing;replication;apply;reads;member")
+set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;health;http;grpc;tracing;replication;apply;reads;member")
 set(KVORUM_USES_api_admin "base;raft;backend;mvcc;cluster;health;http;grpc;apply;member")
 set(KVORUM_USES_api_gateway "base;http;grpc")
 set(KVORUM_USES_console "base;backend;cluster;health;http;member")
@@ -60,12 +60,12 @@ set(KVORUM_USES_server
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
 set(KVORUM_USES_cmd_kvorum
     "base;config;wal;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server;archive;restore")
-set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;health;client;cmd_cli")
+set(KVORUM_USES_cmd_kvorumctl "base;config;http;grpc;lock;cluster;health;client;cmd_cli")
 set(KVORUM_USES_cmd_kvorumutl "base;config;cmd_cli;snap;backend;bbolt;mvcc;archive;bootstrap;restore")
 set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.
 set(KVORUM_USES_sim_check "base;raft;mvcc;v2store;lease;cluster")
-set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;server_assembly")
+set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;http;grpc;peer;api_admin;api_v2;api_v3;server_assembly")
 set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member;archive")
 set(KVORUM_USES_cmd_kvorum_sim "base;sim;sim_check")

@@ -31,6 +31,35 @@ groups:
           description: "Its writes fail. Either it cannot reach the other members, or most of them are down."
           docs: there-is-no-leader
 
+      - alert: KvorumNoFailureTolerated
+        expr: max by (job) (kvorum_cluster_failure_tolerance) == 0 and max by (job) (kvorum_cluster_voters) > 2
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} stops if one more voter fails"
+          description: "`kvorumctl status` says which voters are not well, and what the cluster waits for."
+          docs: a-member-does-not-answer
+
+      - alert: KvorumPausedForLong
+        expr: max by (job) (kvorum_cluster_paused) == 1
+        for: 2h
+        labels: { severity: warning }
+        annotations:
+          summary: "The automatic steps of {{ $labels.job }} have been paused for two hours"
+          description: "No dead voter is replaced, and no space is freed, until you run `kvorumctl resume`."
+          docs: the-cluster-is-paused
+
+      - alert: KvorumDiskFills
+        expr: >
+          kvorum_disk_free_bytes < kvorum_disk_needed_bytes
+          or predict_linear(kvorum_disk_free_bytes[1h], 4 * 3600) < 0 and kvorum_disk_free_bytes < 10 * kvorum_disk_needed_bytes
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is almost full, or will be within four hours"
+          description: "A member needs room for a second copy of its database, and stops when its disk is full."
+          docs: the-disk-fills
+
       - alert: KvorumLeaderChangesOften
         expr: max by (job) (increase(etcd_server_leader_changes_seen_total[15m])) > 4
         labels: { severity: warning }

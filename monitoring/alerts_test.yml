@@ -22,6 +22,13 @@ tests:
       - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="m1"}', values: "2e9x60" }
       - { series: 'etcd_debugging_server_alarms{job="etcd", instance="m1", alarm_type="NOSPACE"}', values: "0x60" }
       - { series: 'kvorum_archive_lag_seconds{job="etcd", instance="m1"}', values: "2x60" }
+      - { series: 'kvorum_cluster_voters{job="etcd", instance="m1"}', values: "3x60" }
+      - { series: 'kvorum_cluster_failure_tolerance{job="etcd", instance="m1"}', values: "1x5 -1 0 1x60" }
+      - { series: 'kvorum_cluster_paused{job="etcd", instance="m1"}', values: "0 1x30 0x30" }
+      - { series: 'kvorum_cluster_voters{job="a single kvorum", instance="m1"}', values: "1x60" }
+      - { series: 'kvorum_cluster_failure_tolerance{job="a single kvorum", instance="m1"}', values: "0x60" }
+      - { series: 'kvorum_disk_free_bytes{job="etcd", instance="m1"}', values: "9e9-1e6x60" }
+      - { series: 'kvorum_disk_needed_bytes{job="etcd", instance="m1"}', values: "1.1e9x60" }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: [] }
 
@@ -49,6 +56,25 @@ tests:
         exp_samples:
           - { labels: '{alertname="KvorumMajorityLost"}', value: 1 }
           - { labels: '{alertname="KvorumNoLeader"}', value: 1 }
+
+  - name: a voter is not replaced during a forgotten pause, one disk is full and one fills
+    interval: 1m
+    input_series:
+      - { series: 'kvorum_cluster_voters{job="kvorum", instance="m1"}', values: "3x130" }
+      - { series: 'kvorum_cluster_failure_tolerance{job="kvorum", instance="m1"}', values: "0x130" }
+      - { series: 'kvorum_cluster_failure_tolerance{job="kvorum", instance="m3"}', values: "-1x130" }
+      - { series: 'kvorum_cluster_paused{job="kvorum", instance="m1"}', values: "1x130" }
+      - { series: 'kvorum_disk_free_bytes{job="kvorum", instance="m1"}', values: "1e8x130" }
+      - { series: 'kvorum_disk_needed_bytes{job="kvorum", instance="m1"}', values: "1e9x130" }
+      - { series: 'kvorum_disk_free_bytes{job="kvorum", instance="m2"}', values: "9e9-4e7x130" }
+      - { series: 'kvorum_disk_needed_bytes{job="kvorum", instance="m2"}', values: "1e9x130" }
+    promql_expr_test:
+      - expr: sum by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 125m
+        exp_samples:
+          - { labels: '{alertname="KvorumDiskFills"}', value: 2 }
+          - { labels: '{alertname="KvorumNoFailureTolerated"}', value: 1 }
+          - { labels: '{alertname="KvorumPausedForLong"}', value: 1 }
 
   - name: all that is slow, full or behind
     interval: 1m

@@ -9,6 +9,23 @@ namespace {
 constexpr uint32_t kAbilityField = 101;
 constexpr uint32_t kFoundAtField = 102;
 constexpr uint32_t kPauseField = 103;
+constexpr uint32_t kVotersField = 104;
+constexpr uint32_t kHoldField = 105;
+
+std::string EncodeNumber(uint32_t number, uint64_t value) {
+  std::string request;
+  wire::AppendUint(request, number, value);
+  return request;
+}
+
+template <typename T>
+std::optional<T> ParseNumber(uint32_t number, std::string_view request) {
+  wire::Reader reader(request);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == number && field.type == wire::Type::kVarint) return static_cast<T>(field.varint);
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -35,27 +52,22 @@ std::string EncodeAbilitySwitch(const AbilitySwitch& decision) {
 }
 
 std::optional<AbilitySwitch> ParseAbilitySwitch(std::string_view request) {
-  wire::Reader reader(request);
-  for (wire::Field field; reader.Next(&field);) {
-    if (field.number == kFoundAtField && field.type == wire::Type::kVarint) {
-      return AbilitySwitch{.abilities = ParseAbilities(request), .found_at = field.varint};
-    }
-  }
-  return std::nullopt;
+  const std::optional<uint64_t> found_at = ParseNumber<uint64_t>(kFoundAtField, request);
+  if (!found_at) return std::nullopt;
+  return AbilitySwitch{.abilities = ParseAbilities(request), .found_at = *found_at};
 }
 
-std::string EncodePause(bool is_paused) {
-  std::string request;
-  wire::AppendUint(request, kPauseField, is_paused ? 1 : 0);
-  return request;
+std::string EncodePause(bool is_paused) { return EncodeNumber(kPauseField, is_paused ? 1 : 0); }
+std::optional<bool> ParsePause(std::string_view request) { return ParseNumber<bool>(kPauseField, request); }
+
+std::string EncodeVoters(uint32_t voters) { return EncodeNumber(kVotersField, voters); }
+std::optional<uint32_t> ParseVoters(std::string_view request) {
+  return ParseNumber<uint32_t>(kVotersField, request);
 }
 
-std::optional<bool> ParsePause(std::string_view request) {
-  wire::Reader reader(request);
-  for (wire::Field field; reader.Next(&field);) {
-    if (field.number == kPauseField && field.type == wire::Type::kVarint) return field.varint != 0;
-  }
-  return std::nullopt;
+std::string EncodeHold(int64_t revision) { return EncodeNumber(kHoldField, static_cast<uint64_t>(revision)); }
+std::optional<int64_t> ParseHold(std::string_view request) {
+  return ParseNumber<int64_t>(kHoldField, request);
 }
 
 }  // namespace kvorum::apply

@@ -30,5 +30,11 @@ std::optional<AbilitySwitch> ParseAbilitySwitch(std::string_view request);
 /// The operator's pause of all automatic steps, or its end, in the same kind of request.
 std::string EncodePause(bool is_paused);
 std::optional<bool> ParsePause(std::string_view request);
+/// Likewise: how many members are to vote.
+std::string EncodeVoters(uint32_t voters);
+std::optional<uint32_t> ParseVoters(std::string_view request);
+/// Likewise: see HistoryHolds.
+std::string EncodeHold(int64_t revision);
+std::optional<int64_t> ParseHold(std::string_view request);
 
 }  // namespace kvorum::apply

@@ -30,6 +30,13 @@ class Quota {
     return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
   }
 
+  /// How much more fits while it is stretched, at least 1; else 0.
+  int64_t StretchedRoom() const {
+    if (!stretches_.load(std::memory_order_relaxed)) return 0;
+    const int64_t limit = Stretched(limit_bytes_);
+    return std::max<int64_t>(limit - limit / 10 - backend_->sizes().in_use_bytes, 1);
+  }
+
   int64_t limit_bytes() const { return limit_bytes_; }
   /// What a configured limit means.
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }

@@ -210,6 +210,11 @@ absl::StatusOr<KvReply> RequestApplier::CheckpointLeases(const EntryView& entry)
     state_.cluster().SetPaused(*is_paused);
     state_.observer().OnCluster();
   }
+  if (const std::optional<uint32_t> voters = ParseVoters(entry.body)) {
+    state_.cluster().SetWantedVoters(*voters);
+    state_.observer().OnCluster();
+  }
+  if (const std::optional<int64_t> revision = ParseHold(entry.body)) state_.holds().Add(*revision);
   if (const std::optional<AbilitySwitch> decision = ParseAbilitySwitch(entry.body)) {
     const absl::Status known = cluster::CheckKnown(decision->abilities);
     if (!known.ok()) return absl::InternalError(known.message());

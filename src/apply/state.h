@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "apply/alarm_store.h"
+#include "apply/history_holds.h"
 #include "apply/observer.h"
 #include "apply/quota.h"
 #include "apply/revision_times.h"
@@ -74,6 +75,7 @@ class State {
   AlarmStore& alarms() { return alarms_; }
   const AlarmStore& alarms() const { return alarms_; }
   Quota& quota() { return quota_; }
+  HistoryHolds& holds() { return holds_; }
   V2Tree& v2() { return v2_; }
   RevisionTimes& times() { return times_; }
 
@@ -111,6 +113,7 @@ class State {
   auth::SimpleTokens tokens_;
   AlarmStore alarms_;
   Quota quota_;
+  HistoryHolds holds_{options_.clock};
   v2store::Store v2_store_;
   V2Tree v2_;
   RevisionTimes times_{options_.backend};

@@ -119,4 +119,8 @@ void ThreadExecutor::Run() {
   }
 }
 
+std::unique_ptr<Worker> StartThread(std::string name) {
+  return std::make_unique<ThreadExecutor>(std::move(name));
+}
+
 }  // namespace kvorum

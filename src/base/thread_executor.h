@@ -1,7 +1,9 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
@@ -13,9 +15,19 @@
 
 namespace kvorum {
 
+/// An Executor that its user owns and stops.
+class Worker : public Executor {
+ public:
+  /// Runs what was posted before the call, drops timers, and runs nothing more. Not from the executor itself.
+  virtual void Stop() = 0;
+};
+/// For parts that need threads of their own: StartThread, or the simulator's.
+using StartWorker = std::function<std::unique_ptr<Worker>(std::string name)>;
+std::unique_ptr<Worker> StartThread(std::string name);
+
 /// An Executor with one thread of its own. Takes everything that waits in one turn, so a burst of posts costs
 /// one wake-up.
-class ThreadExecutor final : public Executor {
+class ThreadExecutor final : public Worker {
  public:
   /// `name` is the thread's name as the system shows it, at most 15 characters.
   explicit ThreadExecutor(std::string name);
@@ -28,8 +40,7 @@ class ThreadExecutor final : public Executor {
   void CancelTimer(TimerId timer) override;
   const Clock& clock() const override { return SystemClock(); }
 
-  /// Runs what was posted before the call, drops timers, and joins the thread. Not from the executor itself.
-  void Stop();
+  void Stop() override;
 
  private:
   void Run();

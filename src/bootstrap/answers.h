@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "member/ports.h"
+#include "bootstrap/bootstrap.h"
 
 namespace kvorum::bootstrap {
 
@@ -14,7 +14,8 @@ namespace kvorum::bootstrap {
 template <typename T>
 class Answers {
  public:
-  explicit Answers(size_t count) : answers_(count) {}
+  /// Borrows `options`, as long as anybody waits.
+  Answers(size_t count, const Options& options) : options_(options), answers_(count) {}
 
   member::PeerCalls::Done<T> Taker(size_t i, const std::shared_ptr<Answers>& self) {
     return [self, i](absl::StatusOr<T> answer) {
@@ -25,19 +26,23 @@ class Answers {
     };
   }
   /// Until all are there.
-  std::vector<absl::StatusOr<T>> All() {
-    absl::MutexLock lock(&mutex_);
-    mutex_.Await(absl::Condition(this, &Answers::AllCame));
-    return Taken();
-  }
+  std::vector<absl::StatusOr<T>> All() { return Await(&Answers::AllCame); }
   /// Until one is good, or all are there.
-  std::vector<absl::StatusOr<T>> OneGood() {
-    absl::MutexLock lock(&mutex_);
-    mutex_.Await(absl::Condition(this, &Answers::Enough));
-    return Taken();
-  }
+  std::vector<absl::StatusOr<T>> OneGood() { return Await(&Answers::Enough); }
 
  private:
+  std::vector<absl::StatusOr<T>> Await(bool (Answers::*condition)() const) {
+    const absl::Condition holds(this, condition);
+    if (options_.wait) {
+      options_.wait([&] {
+        absl::MutexLock lock(&mutex_);
+        return holds.Eval();
+      });
+    }
+    absl::MutexLock lock(&mutex_);
+    if (!options_.wait) mutex_.Await(holds);
+    return Taken();
+  }
   bool AllCame() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return come_ == answers_.size(); }
   bool Enough() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return good_ || AllCame(); }
   std::vector<absl::StatusOr<T>> Taken() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
@@ -47,6 +52,7 @@ class Answers {
     return out;
   }
 
+  const Options& options_;
   absl::Mutex mutex_;
   std::vector<std::optional<absl::StatusOr<T>>> answers_ ABSL_GUARDED_BY(mutex_);
   size_t come_ ABSL_GUARDED_BY(mutex_) = 0;

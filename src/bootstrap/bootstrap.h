@@ -74,6 +74,8 @@ struct Options {
   size_t max_learners = 1;
   /// How other members are asked; borrowed. May be null where there are none.
   member::PeerCalls* calls = nullptr;
+  /// Lets the simulator's time pass until the condition holds or the process ends; null: the thread blocks.
+  std::function<void(absl::FunctionRef<bool()> condition)> wait;
   /// How long a running cluster may take to answer a member that joins it,
   std::chrono::nanoseconds fetch_timeout = std::chrono::seconds(10);
   /// and the others of a new one to say whether this member ran before.

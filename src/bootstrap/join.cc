@@ -33,7 +33,7 @@ Urls OtherUrls(const Options& options) {
 /// What the members at `urls` answered, in the order of the URLs.
 std::shared_ptr<Answers<member::PeerMembers>> AskMembers(const Options& options, const Urls& urls,
                                                          std::chrono::nanoseconds timeout) {
-  auto answers = std::make_shared<Answers<member::PeerMembers>>(urls.size());
+  auto answers = std::make_shared<Answers<member::PeerMembers>>(urls.size(), options);
   const MonotonicTime deadline = options.wal.clock->Now() + timeout;
   for (size_t i = 0; i < urls.size(); ++i) {
     options.calls->Members({urls[i]}, deadline, answers->Taker(i, answers));
@@ -104,7 +104,7 @@ absl::StatusOr<MemberId> Match(const Options& options, const member::PeerMembers
 /// Whether the others are on their way down to an older release. Asking may take a while: they answer only
 /// with a quorum, which they may be without until this member runs.
 bool IsDowngrading(const Options& options, const std::vector<cluster::Member>& others) {
-  auto downgrades = std::make_shared<Answers<bool>>(others.size());
+  auto downgrades = std::make_shared<Answers<bool>>(others.size(), options);
   const MonotonicTime deadline = options.wal.clock->Now() + options.fetch_timeout;
   for (size_t i = 0; i < others.size(); ++i) {
     options.calls->DowngradeEnabled(others[i].peer_urls, deadline, downgrades->Taker(i, downgrades));
@@ -116,7 +116,7 @@ bool IsDowngrading(const Options& options, const std::vector<cluster::Member>& o
 
 /// Whether this release may stand in the cluster.
 absl::Status CheckVersions(const Options& options, const std::vector<cluster::Member>& others) {
-  auto versions = std::make_shared<Answers<member::PeerVersions>>(others.size());
+  auto versions = std::make_shared<Answers<member::PeerVersions>>(others.size(), options);
   const MonotonicTime deadline = options.wal.clock->Now() + options.fetch_timeout;
   for (size_t i = 0; i < others.size(); ++i) {
     options.calls->Versions(others[i].peer_urls, deadline, versions->Taker(i, versions));

@@ -170,7 +170,7 @@ Round Joiner::Greet(const IdentityNote& note) {
     for (std::string& url : std::exchange(urls, {})) {
       if (asked.insert(url).second) now.push_back(std::move(url));
     }
-    const auto answers = std::make_shared<Answers<Greeting>>(now.size());
+    const auto answers = std::make_shared<Answers<Greeting>>(now.size(), options_);
     const MonotonicTime deadline = options_.wal.clock->Now() + options_.ask_timeout;
     for (size_t i = 0; i < now.size(); ++i)
       options_.calls->Greet(now[i], round.own, deadline, answers->Taker(i, answers));

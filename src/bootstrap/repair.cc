@@ -135,7 +135,7 @@ class Repairer {
   /// Asks all at once, and waits for them.
   template <typename T, typename Ask>
   std::vector<absl::StatusOr<T>> AskAll(const std::vector<Urls>& addresses, Ask ask) const {
-    const auto answers = std::make_shared<Answers<T>>(addresses.size());
+    const auto answers = std::make_shared<Answers<T>>(addresses.size(), options_);
     const MonotonicTime deadline = options_.wal.clock->Now() + options_.ask_timeout;
     for (size_t i = 0; i < addresses.size(); ++i) {
       (options_.calls->*ask)(addresses[i], deadline, answers->Taker(i, answers));

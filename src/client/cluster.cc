@@ -8,6 +8,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "grpc/channel.h"
+#include "http/io/system_loop.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::client {
@@ -200,7 +201,7 @@ class Cluster::Impl final : public std::enable_shared_from_this<Impl> {
   }
 
   const ClusterOptions options;
-  http::Loop loop{"kvorum-client"};
+  http::SystemLoop loop{"kvorum-client"};
 
  private:
   http::Headers Metadata() const {

@@ -7,6 +7,7 @@
 #include "client/client_impl.h"
 #include "client/etcd_history.h"
 #include "client/pages.h"
+#include "fmt/format.h"
 #include "proto/history.pb.h"
 
 namespace kvorum {
@@ -100,6 +101,33 @@ class Restorer {
   std::map<int64_t, bool> leases_;
 };
 
+std::shared_ptr<client::Pages> PagesAt(const Client::Impl& impl, const KeyRange& keys, int64_t revision) {
+  return std::make_shared<client::Pages>(impl.cluster, impl.encoder.Range(keys, {.revision = revision}),
+                                         client::Pages::Options{.call = {.timeout = impl.timeout}});
+}
+
+/// A rollback that filled the database would end half done, and the cluster would then compact the other
+/// half.
+absl::Status CheckRoom(Client& client, const KeyRange& keys, int64_t revision, int64_t as_of) {
+  constexpr int64_t kRecordOverhead = 60;
+  const absl::StatusOr<kvorumpb::HoldResponse> held = PagesAt(*client.impl(), keys, revision)->Hold();
+  if (absl::IsUnimplemented(held.status())) return absl::OkStatus();
+  if (!held.ok() || held->room_bytes() == 0 || held->room_bytes() > held->database_bytes_in_use())
+    return held.status();
+  int64_t bytes = 0;
+  RollbackOptions count{.dry_run = true, .as_of = as_of};
+  count.on_change = [&bytes](const KeyValue* now, const KeyValue* then) {
+    bytes += kRecordOverhead +
+             static_cast<int64_t>(then != nullptr ? then->key.size() + then->value.size() : now->key.size());
+  };
+  KVORUM_RETURN_IF_ERROR(Rollback(client, keys, revision, count).status());
+  if (bytes <= held->room_bytes()) return absl::OkStatus();
+  return absl::ResourceExhaustedError(fmt::format(
+      "this rollback would write {} bytes, and the database has room for {}; nothing was changed. Pause the "
+      "cluster, so that it keeps the history, and raise --quota-backend-bytes",
+      bytes, held->room_bytes()));
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<Change>> HistoryOf(Client& client, const std::string& key, size_t most) {
@@ -145,16 +173,15 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
   RollbackResult result;
   Restorer restorer(client, options, &result);
   const Client::Impl& impl = *client.impl();
-  const auto pairs_at = [&](int64_t at) {
-    return client::PairReader(
-        std::make_shared<client::Pages>(impl.cluster, impl.encoder.Range(keys, {.revision = at}),
-                                        client::Pages::Options{.call = {.timeout = impl.timeout}}));
-  };
+  // The reader's own hold follows this one in the log, and so any compaction that was on its way.
+  if (!options.dry_run) KVORUM_RETURN_IF_ERROR(CheckRoom(client, keys, revision, options.as_of));
   const auto decode = [&impl](mvccpb::KeyValue* pair) {
     return pair == nullptr ? nullptr : std::make_unique<KeyValue>(impl.encoder.Decode(*pair));
   };
-  client::PairReader then_pairs = pairs_at(revision);
-  client::PairReader now_pairs = pairs_at(options.as_of);
+  client::PairReader then_pairs(PagesAt(impl, keys, revision));
+  client::PairReader now_pairs(PagesAt(impl, keys, options.as_of));
+  then_pairs.HoldHistory();
+  now_pairs.HoldHistory();
   KVORUM_RETURN_IF_ERROR(
       client::ForEachOfBoth(then_pairs, now_pairs, [&](mvccpb::KeyValue* then, mvccpb::KeyValue* now) {
         const bool is_same = then != nullptr && now != nullptr && now->value() == then->value() &&

@@ -14,6 +14,7 @@ constexpr int64_t kPageBytes = 2 << 20;
 constexpr size_t kMaxPageBytes = 8 << 20;
 /// By how much the number of keys changes at most from one page to the next.
 constexpr int64_t kPageFactor = 16;
+constexpr std::chrono::seconds kHoldInterval(5);
 
 }  // namespace
 
@@ -48,6 +49,12 @@ void Pages::Take(const etcdserverpb::RangeResponse& page) {
       std::clamp<int64_t>(std::min(fitting, page.kvs_size() * kPageFactor), 1, options_.most_keys));
 }
 
+absl::StatusOr<kvorumpb::HoldResponse> Pages::Hold() const {
+  kvorumpb::HoldRequest request;
+  request.set_revision(revision());
+  return cluster_->Await<kvorumpb::HoldResponse>("/kvorumpb.History/Hold", request, options_.call);
+}
+
 void Pages::SkipTo(const std::string& key) {
   if (key > request_.key()) request_.set_key(key);
   // The next keys may well be left out, too.
@@ -55,6 +62,12 @@ void Pages::SkipTo(const std::string& key) {
 }
 
 absl::StatusOr<mvccpb::KeyValue*> PairReader::Next() {
+  if (next_hold_ != MonotonicTime::max() && pages_->more() && pages_->revision() > 0 &&
+      SystemClock().Now() >= next_hold_) {
+    // If it fails and the revision is compacted, the next page says so.
+    const bool is_unknown = absl::IsUnimplemented(pages_->Hold().status());
+    next_hold_ = is_unknown ? MonotonicTime::max() : SystemClock().Now() + kHoldInterval;
+  }
   if (at_ == page_.kvs_size() && pages_->more()) {
     page_ = {};
     at_ = 0;

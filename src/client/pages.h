@@ -7,6 +7,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "client/cluster.h"
+#include "proto/history.pb.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::client {
@@ -29,8 +30,12 @@ class Pages : public std::enable_shared_from_this<Pages> {
   /// The next page begins at `key` or later.
   void SkipTo(const std::string& key);
 
+  /// Keeps the cluster from compacting revision() by itself for a while. Blocks. Errors: Unimplemented from
+  /// etcd and earlier releases.
+  absl::StatusOr<kvorumpb::HoldResponse> Hold() const;
+
   bool more() const { return more_; }
-  /// REQUIRES: a page has come
+  /// 0 before the first page of a range at the newest revision.
   int64_t revision() const { return request_.revision(); }
 
  private:
@@ -50,6 +55,8 @@ class PairReader {
                       std::function<absl::Status(const absl::Status&)> explain = nullptr)
       : pages_(std::move(pages)), explain_(std::move(explain)) {}
 
+  /// From now on it holds its revision while it reads, where the cluster can do that.
+  void HoldHistory() { next_hold_ = MonotonicTime::min(); }
   /// Null at the end. The pair lives until the next call.
   absl::StatusOr<mvccpb::KeyValue*> Next();
   /// Leaves out the other keys that begin with `prefix`.
@@ -65,6 +72,7 @@ class PairReader {
   const std::function<absl::Status(const absl::Status&)> explain_;
   etcdserverpb::RangeResponse page_;
   int at_ = 0;
+  MonotonicTime next_hold_ = MonotonicTime::max();
 };
 
 /// Calls `visit` for each key that either has, in order, with null for the one that does not have it.

@@ -103,9 +103,15 @@ absl::Status Cluster::Load() {
   for (const auto& [id, member] : members) abilities.in_use = Common(abilities.in_use, member.abilities);
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> paused,
                           view->Get(Bucket::kCluster, kPausedKey));
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> voters,
+                          view->Get(Bucket::kCluster, kVotersKey));
+  const std::string own = IdText(id_.value()) + ":";
 
   absl::MutexLock lock(&mutex_);
   is_paused_.store(paused.has_value());
+  wanted_voters_.store(voters && voters->starts_with(own)
+                           ? static_cast<uint32_t>(ParseId(voters->substr(own.size())).value_or(0))
+                           : 0);
   replaced_ = std::move(replaced);
   abilities_ = std::move(abilities);
   members_ = std::move(members);
@@ -236,6 +242,11 @@ void Cluster::SetVersion(std::string version, Persist persist) {
   absl::MutexLock lock(&mutex_);
   version_ = std::move(version);
   NoteVersionChange();
+}
+
+void Cluster::SetWantedVoters(uint32_t voters) {
+  backend_->Put(Bucket::kCluster, kVotersKey, Bytes::Copy(IdText(id_.value()) + ":" + IdText(voters)));
+  wanted_voters_.store(voters);
 }
 
 void Cluster::SetPaused(bool is_paused) {

@@ -92,6 +92,9 @@ struct Roster {
 std::string ToJson(const raft::ConfState& state);
 absl::StatusOr<raft::ConfState> ConfStateFromJson(std::string_view json);
 
+/// In the cluster bucket: "CLUSTER:NUMBER" in hexadecimal, so that a restored cluster does not inherit it.
+inline constexpr std::string_view kVotersKey = "kvorumVoters";
+
 /// How many learners a cluster may have (--max-learners).
 inline constexpr size_t kMaxLearners = 1;
 
@@ -129,6 +132,7 @@ class Cluster {
   void UseAbilities(const Abilities& abilities, uint64_t found_at);
   void SetVersion(std::string version, Persist persist);
   void SetPaused(bool is_paused);
+  void SetWantedVoters(uint32_t voters);
   void SetDowngrade(Downgrade downgrade, Persist persist);
   /// Puts what came with a snapshot in the place of members, removed members and, where it says one, version;
   /// where something differs, in the backend too.
@@ -148,6 +152,8 @@ class Cluster {
   bool IsReplaced(MemberId id) const;
   /// Whether the operator has stopped the automatic steps.
   bool is_paused() const { return is_paused_.load(); }
+  /// As health::Profile::voters; 0 until a leader of this cluster has said it.
+  uint32_t wanted_voters() const { return wanted_voters_.load(); }
   /// Without a lock: asked for each request.
   Role local_role() const { return local_role_.load(std::memory_order_acquire); }
   /// "3.7.0"; empty until it is decided.
@@ -181,6 +187,7 @@ class Cluster {
   std::atomic<uint64_t> version_changes_{0};
   std::atomic<uint64_t> changes_{0};
   std::atomic<bool> is_paused_{false};
+  std::atomic<uint32_t> wanted_voters_{0};
 
   mutable absl::Mutex mutex_;
   std::map<MemberId, Member> members_ ABSL_GUARDED_BY(mutex_);

@@ -344,6 +344,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
   if (config.tracing && (config.tracing_sampling_rate < 0 || config.tracing_sampling_rate > 1'000'000))
     return Invalid("--distributed-tracing-sampling-rate must be 0 to 1000000");
   KVORUM_RETURN_IF_ERROR(SettleV2(given("enable-v2"), &config));
+  config.voters_given = given("voters");
   config.console_given = given("console");
   config.peer_urls_given = given("initial-advertise-peer-urls");
   if (file.empty() && given("listen-client-urls") && !given("advertise-client-urls")) {

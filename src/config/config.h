@@ -61,6 +61,7 @@ struct Config {
   std::string join_secret_file;
   bool join_trust_network = false;
   uint64_t voters = 0;
+  bool voters_given = false;
   Duration replace_after{};
   Duration promote_after{};
   std::string zone;

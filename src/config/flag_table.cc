@@ -143,7 +143,7 @@ FlagSection AutopilotSection() {
                "Let every machine join that can reach the peer port."},
               {"voters", Kind::kUint, "3", "voters", &Config::voters,
                "Number of members that vote, with --join (0: 3, 5 or 7, as many as there are). The others "
-               "stand by."},
+               "stand by. Unless it is given, a cluster keeps a higher number."},
               {"replace-after", Kind::kDuration, "5m0s", "replace-after", &Config::replace_after,
                "How long a voter has to be dead until a standby takes its place, with --join."},
               {"promote-after", Kind::kDuration, "10s", "promote-after", &Config::promote_after,

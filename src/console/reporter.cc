@@ -1,50 +1,16 @@
 #include "console/reporter.h"
 
-#include <map>
-#include <memory>
 #include <utility>
+#include <vector>
 
 #include "fmt/format.h"
+#include "health/ask_others.h"
 #include "health/report_format.h"
 
 namespace kvorum::console {
 namespace {
 
-constexpr std::chrono::milliseconds kPatience{1500};
-
-/// Collects the members' measurements while the poller asks for their state.
-class Gathering {
- public:
-  Gathering(const health::HealthPoller* health, size_t expected, absl::AnyInvocable<void(std::string)> done)
-      : health_(*health), done_(std::move(done)), missing_(expected) {}
-
-  /// The last call answers.
-  void Add(MemberId id, kvorumpb::Measurements measurements) {
-    absl::ReleasableMutexLock lock(&mutex_);
-    measurements_[id] = std::move(measurements);
-    if (--missing_ > 0) return;
-    const health::ClusterHealth health = health_.Current();
-    kvorumpb::MembersResponse response;
-    response.set_quorum(static_cast<int32_t>(health.quorum()));
-    response.set_failure_tolerance(health.FailureTolerance());
-    response.set_is_paused(health.is_paused);
-    response.set_runs_itself(health.abilities_in_use.contains(cluster::kAutopilot));
-    for (const health::MemberHealth& member : health.members) {
-      kvorumpb::MemberReport& report = *response.add_members() = health::EncodeReport(member);
-      report.set_may_stop(health.MayStop(member));
-      if (member.report) *report.mutable_measurements() = std::move(measurements_[member.id]);
-    }
-    lock.Release();
-    done_(response.SerializeAsString());
-  }
-
- private:
-  const health::HealthPoller& health_;
-  absl::AnyInvocable<void(std::string)> done_;
-  absl::Mutex mutex_;
-  size_t missing_ ABSL_GUARDED_BY(mutex_);
-  std::map<MemberId, kvorumpb::Measurements> measurements_ ABSL_GUARDED_BY(mutex_);
-};
+constexpr std::chrono::milliseconds kPatience{1000};
 
 }  // namespace
 
@@ -69,26 +35,41 @@ void Reporter::Measure() {
 }
 
 void Reporter::Report(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done) {
-  member::Member& member = *options_.member;
-  std::vector<cluster::Member> others = member.cluster().members();
-  std::erase_if(others,
-                [&](const cluster::Member& one) { return one.id == member.id() || one.peer_urls.empty(); });
-  // Shared with the questions.
-  const auto gathering = std::make_shared<Gathering>(&member.health(), others.size() + 1, std::move(done));
-  member.health().Poll(kPatience, std::nullopt, [this, gathering, since_unix_seconds] {
-    gathering->Add(options_.member->id(), Since(since_unix_seconds));
+  options_.member->health().Look([this, since_unix_seconds,
+                                  done = std::move(done)](const health::ClusterHealth& health) mutable {
+    std::vector<cluster::Member> others;
+    for (const health::MemberHealth& one : health.members) {
+      const bool has_some = one.report && !one.peer_urls.empty() && since_unix_seconds < health::kEndOfTime;
+      if (has_some && one.id != health.local.id) others.push_back(one);
+    }
+    health::AskOthers<kvorumpb::Measurements>(
+        others, options_.quick_executor,
+        [&](const cluster::Member& other, auto answered) {
+          Fetch(other, since_unix_seconds, std::move(answered));
+        },
+        [this, since_unix_seconds, view = health::EncodeView(health),
+         done = std::move(done)](health::Answers<kvorumpb::Measurements> all) mutable {
+          all[options_.member->id()] = Since(since_unix_seconds);
+          for (kvorumpb::MemberReport& report : *view.mutable_members()) {
+            if (auto& found = all[MemberId(report.id())]; found.ok())
+              *report.mutable_measurements() = *std::move(found);
+          }
+          done(view.SerializeAsString());
+        });
   });
-  for (const cluster::Member& other : others) {
-    http::ClientRequest request{.url = other.peer_urls[0],
-                                .below = fmt::format("{}?since={}", health::kReportPath, since_unix_seconds)};
-    options_.client->Call(std::move(request), SystemClock().Now() + kPatience,
-                          [gathering, id = other.id](const absl::StatusOr<http::ClientResponse>& response) {
-                            kvorumpb::MemberReport report;
-                            const bool read = response.ok() && response->status == 200 &&
-                                              report.ParseFromString(response->body);
-                            gathering->Add(id, read ? report.measurements() : kvorumpb::Measurements());
-                          });
-  }
+}
+
+void Reporter::Fetch(const cluster::Member& other, int64_t since_unix_seconds,
+                     absl::AnyInvocable<void(absl::StatusOr<kvorumpb::Measurements>)> done) const {
+  options_.client->Call(
+      {.url = other.peer_urls[0],
+       .below = fmt::format("{}?since={}", health::kReportPath, since_unix_seconds)},
+      options_.client->clock().Now() + kPatience,
+      [done = std::move(done)](const absl::StatusOr<http::ClientResponse>& response) mutable {
+        kvorumpb::MemberReport report;
+        const bool read = response.ok() && response->status == 200 && report.ParseFromString(response->body);
+        done(read ? report.measurements() : kvorumpb::Measurements());
+      });
 }
 
 }  // namespace kvorum::console

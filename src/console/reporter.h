@@ -17,8 +17,9 @@ class Reporter {
   struct Options {
     member::Member* member = nullptr;
     metrics::Registry* metrics = nullptr;
-    http::Client* client = nullptr;  ///< to other members
-    Executor* executor = nullptr;    ///< takes the samples; has stopped when this is destroyed
+    http::Client* client = nullptr;      ///< to other members
+    Executor* executor = nullptr;        ///< takes the samples; has stopped when this is destroyed
+    Executor* quick_executor = nullptr;  ///< likewise, and never waits for a disk
   };
   /// Everything is borrowed.
   explicit Reporter(const Options& options);
@@ -28,11 +29,13 @@ class Reporter {
   kvorumpb::Measurements Since(int64_t unix_seconds) const { return ring_.Since(unix_seconds); }
 
   /// Asks all members, and gives a kvorumpb.MembersResponse without a header. `done` runs once, on any
-  /// thread, within two seconds.
+  /// thread, within seconds.
   void Report(int64_t since_unix_seconds, absl::AnyInvocable<void(std::string body)> done);
 
  private:
   void Measure();
+  void Fetch(const cluster::Member& other, int64_t since_unix_seconds,
+             absl::AnyInvocable<void(absl::StatusOr<kvorumpb::Measurements>)> done) const;
 
   const Options options_;
   MeasurementRing ring_;

@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 
 namespace kvorum::discovery {
@@ -100,7 +101,7 @@ class V2Test : public ::testing::Test {
   http::LoopGroup loops_{1};
   Script script_;
   std::unique_ptr<http::Server> server_;
-  http::Loop loop_{"client"};
+  http::SystemLoop loop_{"client"};
   http::Client client_{&loop_, {}};
   V2Options options_;
   const Registration self_{.id = MemberId(0xab), .name = "own", .peer_urls = {"http://o:1"}};

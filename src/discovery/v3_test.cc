@@ -8,6 +8,7 @@
 #include "gmock/gmock.h"
 #include "grpc/server.h"
 #include "gtest/gtest.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "proto/rpc.pb.h"
 
@@ -153,7 +154,7 @@ class V3Test : public ::testing::Test {
   grpc::Server grpc_{{}};
   Registry registry_{&grpc_};  // changed by the test before it joins
   std::unique_ptr<http::Server> server_;
-  http::Loop loop_{"client"};
+  http::SystemLoop loop_{"client"};
   V3Options options_;
   const Registration self_{.id = MemberId(0xab), .name = "own", .peer_urls = {"http://o:1"}};
   std::vector<int64_t> paused_;

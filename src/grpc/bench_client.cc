@@ -8,6 +8,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "grpc/client.h"
+#include "http/io/system_loop.h"
 
 namespace {
 
@@ -66,7 +67,7 @@ int main(int argc, char** argv) {
     return 1;
   }
   const auto calls = static_cast<size_t>(std::atol(argv[4]));
-  http::Loop loop("client");
+  http::SystemLoop loop("client");
   Load load{loop, argv[1], static_cast<size_t>(std::atol(argv[3])), calls};
   const MonotonicTime begin = SystemClock().Now();
   loop.Post([&] { load.Connect(static_cast<size_t>(std::atol(argv[2]))); });

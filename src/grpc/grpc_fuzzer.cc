@@ -3,6 +3,7 @@
 // that many bytes.
 #include "grpc/framing.h"
 #include "grpc/server.h"
+#include "http/io/system_loop.h"
 #include "http/testing/session_driver.h"
 
 using namespace kvorum;
@@ -52,7 +53,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     }
     return 0;
   }
-  static http::Loop loop("fuzz");
+  static http::SystemLoop loop("fuzz");
   http::ServerOptions options;
   options.grpc_handler = Methods();
   options.max_header_bytes = 4 << 10;

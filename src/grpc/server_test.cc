@@ -8,6 +8,7 @@
 #include "grpc/framing.h"
 #include "grpc/metadata.h"
 #include "grpc/test_service.h"
+#include "http/io/system_loop.h"
 #include "http/testing/session_driver.h"
 
 namespace kvorum::grpc {
@@ -113,7 +114,7 @@ TEST(GrpcServer, ASourceWaitsForItsClientButNotForLong) {
   TestService service(&methods);
   http::ServerOptions http_options;
   http_options.grpc_handler = &methods;
-  http::Loop loop("test");
+  http::SystemLoop loop("test");
   http::SessionDriver driver(loop, http_options, &http::NewHttp2Session);
   constexpr size_t kSize = 20'000'000;
   driver.Feed(OneCall("/test.Echo/Drip", "9H", fmt::format("{} {}", kSize, kSize)));
@@ -130,7 +131,7 @@ TEST(GrpcServer, ASourceGoesWithItsCall) {
   TestService service(&methods);
   http::ServerOptions http_options;
   http_options.grpc_handler = &methods;
-  http::Loop loop("test");
+  http::SystemLoop loop("test");
   {
     http::SessionDriver driver(loop, http_options, &http::NewHttp2Session);
     driver.Feed(OneCall("/test.Echo/Drip", "9H", "20000000 20000000"));
@@ -234,7 +235,7 @@ TEST(GrpcServer, ADeadlineEndsACallWhoseRequestNeverCompletes) {
   TestService service(&methods);
   http::ServerOptions http_options;
   http_options.grpc_handler = &methods;
-  http::Loop loop("test");
+  http::SystemLoop loop("test");
   http::SessionDriver driver(loop, http_options, &http::NewHttp2Session);
   std::string cut_short = OneCall("/test.Echo/Say", "20m", "abc");
   cut_short.pop_back();
@@ -358,7 +359,7 @@ TEST(GrpcServer, ShutdownCutsCallsAfterItsGrace) {
 }
 
 TEST(GrpcClient, SaysWhyItCannotConnect) {
-  http::Loop loop("test");
+  http::SystemLoop loop("test");
   absl::Status status;
   absl::Notification done;
   ClientConnection::Connect(loop, "unix:/nowhere/at/all", [&](auto result) {

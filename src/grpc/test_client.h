@@ -11,6 +11,7 @@
 
 #include "grpc/channel.h"
 #include "grpc/test_service.h"
+#include "http/io/system_loop.h"
 
 // For tests: blocking calls on a channel, and servers that are no good.
 
@@ -79,7 +80,7 @@ class Client {
     return endpoint;
   }
 
-  http::Loop loop{"client"};
+  http::SystemLoop loop{"client"};
   std::optional<Channel> channel;
 };
 

@@ -11,6 +11,7 @@
 #include "grpc/client.h"
 #include "grpc/metadata.h"
 #include "grpc/server.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "http/testing/session_driver.h"
 
@@ -218,7 +219,7 @@ class TestServer {
   }
 
   http::LoopGroup loops{1, "server"};
-  http::Loop client_loop{"client"};
+  http::SystemLoop client_loop{"client"};
   Server methods;
   TestService service;
   HealthService health;

@@ -5,6 +5,7 @@ kvorum_library(health COLD
     health_poller.cc
     report_format.cc
     risks.cc
+    summary.cc
     verdicts.cc
   USES base
   LIBS kvorum_proto

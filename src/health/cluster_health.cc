@@ -1,6 +1,7 @@
 #include "health/cluster_health.h"
 
 #include <algorithm>
+#include <set>
 
 #include "fmt/format.h"
 
@@ -24,7 +25,7 @@ std::string_view Stall::Describe(Part part) {
 
 const Profile& MemberHealth::profile() const {
   static const auto* const unknown = new Profile();
-  return report ? report->profile : *unknown;
+  return report ? report->profile : last_profile ? *last_profile : *unknown;
 }
 
 std::string MemberHealth::label() const { return name.empty() ? fmt::format("{:x}", id.value()) : name; }
@@ -43,9 +44,45 @@ size_t ClusterHealth::voters() const {
   return CountVoters([](const MemberHealth&) { return true; });
 }
 
+const MemberHealth* ClusterHealth::leader() const {
+  const Report* newest = nullptr;
+  for (const MemberHealth& one : members) {
+    if (one.report && one.report->leader != MemberId(0) &&
+        (newest == nullptr || one.report->term > newest->term))
+      newest = &*one.report;
+  }
+  const MemberHealth* const named = newest == nullptr ? nullptr : Find(newest->leader);
+  // It is the first to know that it has stepped down.
+  const bool denies = named != nullptr && named->report && named->report->term >= newest->term &&
+                      named->report->leader != named->id;
+  return denies ? nullptr : named;
+}
+
+bool ClusterHealth::IsWell(const MemberHealth& member) const {
+  return member.is_well() &&
+         (member.progress || !member.report || member.report->leader != MemberId(0) || leader() == nullptr);
+}
+
+ClusterHealth::Service ClusterHealth::service() const {
+  const MemberHealth* const leads = leader();
+  const auto takes_entries = [this](const MemberHealth& one) {
+    return one.progress ? one.progress->confirms : IsWell(one);
+  };
+  if (IsQuorum(takes_entries)) return leads != nullptr ? Service::kWorks : Service::kNoLeader;
+  const auto is_unseen = [](const MemberHealth& one) {
+    return !one.answers && !one.is_waiting && !(one.progress && one.progress->is_heard);
+  };
+  const auto may_work_unseen = [&](const MemberHealth& one) {
+    return is_unseen(one) || (leads != nullptr && is_unseen(*leads) && IsWell(one));
+  };
+  return IsQuorum(may_work_unseen) ? Service::kUnknown : Service::kDown;
+}
+
 int ClusterHealth::FailureTolerance() const {
-  const size_t answering = CountVoters([](const MemberHealth& member) { return member.is_well(); });
-  return static_cast<int>(answering) - static_cast<int>(quorum());
+  const size_t well = CountVoters([this](const MemberHealth& member) { return IsWell(member); });
+  const int spare = static_cast<int>(well) - static_cast<int>(quorum());
+  // One whose apply thread is stuck still takes entries.
+  return spare < 0 && service() == Service::kWorks ? 0 : spare;
 }
 
 bool ClusterHealth::MayStop(const MemberHealth& member) const {
@@ -53,6 +90,24 @@ bool ClusterHealth::MayStop(const MemberHealth& member) const {
     const bool serves = !other.report || (!other.report->is_starting && other.report->leader != MemberId(0));
     return other.id != member.id && other.is_well() && serves;
   });
+}
+
+size_t ClusterHealth::VotersFor(uint32_t wanted, size_t members) {
+  return wanted == Profile::kAsManyAsFit ? std::clamp<size_t>((std::max<size_t>(members, 1) - 1) | 1, 3, 7)
+                                         : wanted;
+}
+
+std::vector<std::string> ClusterHealth::ZonesAtRisk() const {
+  std::set<std::string> zones;
+  for (const MemberHealth& one : members) {
+    if (one.votes() && !one.profile().zone.empty()) zones.insert(one.profile().zone);
+  }
+  std::vector<std::string> at_risk;
+  for (const std::string& zone : zones) {
+    const auto is_left = [&](const MemberHealth& one) { return one.profile().zone != zone && IsWell(one); };
+    if (zones.size() > 1 && !IsQuorum(is_left)) at_risk.push_back(zone);
+  }
+  return at_risk;
 }
 
 uint64_t ClusterHealth::EntriesBehind(const MemberHealth& member) const {

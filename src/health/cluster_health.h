@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -67,7 +68,22 @@ struct Profile {
   bool is_replica = false;
   uint32_t voters = 0;  ///< how many it wants; 0 without --join
   static constexpr uint32_t kAsManyAsFit = UINT32_MAX;
+  static constexpr uint32_t kDefaultVoters = 3;
   bool maintains_space = false;
+  bool are_voters_given = false;
+  bool has_retention = false;  ///< it compacts by age or number
+
+  /// Release 0.2 does not tell whether the flag was given.
+  bool insists_on_voters() const { return are_voters_given || voters != kDefaultVoters; }
+};
+
+/// What the leader's Raft knows of a member.
+struct Progress {
+  std::chrono::nanoseconds silent_for{0};
+  std::chrono::nanoseconds behind_for{0};  ///< since it last had the whole log
+  // Whether these are short.
+  bool is_heard = false;
+  bool confirms = false;
 };
 
 /// What a member says about its state.
@@ -91,6 +107,16 @@ struct Report {
   bool is_defragmenting = false;
   /// Of the leader: what it does for the cluster or waits for, and why.
   std::vector<std::string> activities{};
+  /// Of the leader, itself included. A member is missing while it is too early to tell.
+  std::map<MemberId, Progress> followers{};
+  std::optional<int64_t> free_disk_bytes{};
+  int64_t compact_revision = 0;
+  std::optional<WallTime> history_from{};
+  bool awaits_vote = false;  ///< it is to become a voter, and not ready before
+
+  /// A second copy of the database, and two segments of the log.
+  int64_t needed_disk_bytes() const { return database_bytes + (int64_t{128} << 20); }
+  bool is_sick() const { return !stall.Why().empty() || (log && log->is_refilling); }
 };
 
 /// One member: its entry in the membership, and what the observer knows about it.
@@ -104,15 +130,19 @@ struct MemberHealth : cluster::Member {
   std::optional<Versions> versions;
   /// The observer had applied the log up to here when it last asked.
   uint64_t asked_at_index = 0;
+  MonotonicTime asked_at{};
+  /// It was last asked before the cluster changed, and may be another release or elsewhere by now.
+  bool is_outdated = false;
   std::optional<Report> report;
-  std::string error;  ///< why there is no report
+  std::string error;        ///< why there is no report
+  bool is_waiting = false;  ///< what answers at its address does not serve yet
+  std::optional<Profile> last_profile;
+  /// The leader's word. Leaders of etcd and of earlier releases give none.
+  std::optional<Progress> progress;
 
-  /// It answers, and has not said that it is stalled or being repaired.
-  bool is_well() const {
-    return answers &&
-           (!report || (report->stall.Why().empty() && !(report->log && report->log->is_refilling)));
-  }
-  /// The default one while it does not tell.
+  /// It confirms entries, or else answers, and has not said that it is stalled or being repaired.
+  bool is_well() const { return (progress ? progress->confirms : answers) && !(report && report->is_sick()); }
+  /// The default one if it has never told.
   const Profile& profile() const;
   /// For people: its name, or else its ID.
   std::string label() const;
@@ -127,7 +157,7 @@ struct Alarm {
   bool is_of_removed = false;
 };
 
-/// How a cluster is, as one observer sees it at one moment. The observer is a member, or `kvorumctl doctor`.
+/// How a cluster is, as one observer sees it at one moment. The observer is a member, or `kvorumctl`.
 /// All arithmetic on quorums outside of raft/ is here.
 struct ClusterHealth {
   using Predicate = absl::FunctionRef<bool(const MemberHealth&)>;
@@ -138,6 +168,7 @@ struct ClusterHealth {
   cluster::Downgrade downgrade;
   cluster::Abilities abilities_in_use;
   bool is_paused = false;
+  uint32_t wanted_voters = 0;  ///< as the log has it; 0: not yet
 
   /// The observer, if it is a member. One that has just joined is not among `members` yet.
   struct Local {
@@ -159,10 +190,32 @@ struct ClusterHealth {
   size_t voters() const;
   size_t quorum() const { return Majority(voters()); }
   bool IsQuorum(Predicate which) const { return CountVoters(which) >= quorum(); }
-  /// How many more voters may fail before writes fail. Negative if they fail already.
+  bool runs_itself() const { return abilities_in_use.contains(cluster::kAutopilot); }
+  /// Whom the newest report names; null if none does.
+  const MemberHealth* leader() const;
+  /// As MemberHealth::is_well, but without the leader's word it also has to know the leader.
+  bool IsWell(const MemberHealth& member) const;
+
+  enum class Service : uint8_t {
+    kWorks,
+    kNoLeader,  ///< although a majority is there
+    kDown,
+    kUnknown,  ///< those whom the observer does not reach could be a majority
+  };
+  Service service() const;
+  /// How many more voters may fail before writes fail. Negative if too few are well.
   int FailureTolerance() const;
   /// Whether the cluster would go on without this member.
   bool MayStop(const MemberHealth& member) const;
+  /// What `wanted` comes to if so many members are there.
+  static size_t VotersFor(uint32_t wanted, size_t members);
+  /// Whether a standby is promoted to get from the present number of voters to `wanted`. An even number
+  /// survives no more failures than one less, and has more that can fail.
+  bool MayGrow(size_t wanted, size_t standbys) const {
+    return voters() < wanted && (voters() % 2 == 0 || voters() + 1 == wanted || standbys > 1);
+  }
+  /// Zones without which too few voters would be well. None unless the voters are in several.
+  std::vector<std::string> ZonesAtRisk() const;
   /// Whether one voter less would survive as many failures.
   bool HasUselessVoter() const { return voters() > 0 && voters() % 2 == 0; }
 

@@ -1,7 +1,9 @@
 #include "health/cluster_health.h"
 
 #include "gtest/gtest.h"
+#include "health/report_format.h"
 #include "health/risks.h"
+#include "health/summary.h"
 #include "health/testing/picture.h"
 #include "health/verdicts.h"
 
@@ -25,6 +27,65 @@ TEST(ClusterHealth, CountsOnlyVoters) {
     EXPECT_EQ(health.quorum(), row.quorum) << row.cluster;
     EXPECT_EQ(health.FailureTolerance(), row.tolerance) << row.cluster;
     EXPECT_EQ(health.HasUselessVoter(), row.useless_voter) << row.cluster;
+  }
+}
+
+TEST(ClusterHealth, CallsAMajorityLostOnlyIfTheSilentCannotBeOne) {
+  using Service = ClusterHealth::Service;
+  const auto without_leader = [](std::string_view letters) {
+    ClusterHealth health = Picture(letters);
+    for (MemberHealth& one : health.members) {
+      if (one.report) one.report->leader = {};
+    }
+    return health;
+  };
+  EXPECT_EQ(Picture("VVd").service(), Service::kWorks);
+  EXPECT_EQ(without_leader("VVd").service(), Service::kNoLeader);
+  EXPECT_EQ(without_leader("Vd").service(), Service::kDown);
+  ClusterHealth alone = without_leader("Vdd");
+  EXPECT_EQ(alone.service(), Service::kUnknown);
+  EXPECT_TRUE(IsBetterView(Picture("VVd"), alone));
+  alone.members[1].is_waiting = true;
+  EXPECT_EQ(Trouble(alone), "has lost its majority: m2 is waiting, m3 is silent");
+}
+
+TEST(ClusterHealth, BelievesRaftOverAnswers) {
+  ClusterHealth health = Picture("VVd");
+  health.members[1].progress = {.is_heard = true};
+  health.members[2].progress = {.is_heard = true, .confirms = true};
+  EXPECT_EQ(StateOf(health, health.members[1]), "behind");
+  EXPECT_EQ(StateOf(health, health.members[2]), "well");
+  EXPECT_TRUE(health.MayStop(health.members[1]));
+  EXPECT_FALSE(health.MayStop(health.members[2]));
+
+  etcdserverpb::MemberListResponse list;
+  for (const MemberHealth& one : health.members) list.add_members()->set_id(one.id.value());
+  health.members[2].error = "refused";
+  const ClusterHealth told = DecodeView(EncodeView(health), list);
+  for (size_t i = 0; i < 3; ++i)
+    EXPECT_EQ(StateOf(told, told.members[i]), StateOf(health, health.members[i]));
+}
+
+TEST(ClusterHealth, NamesTheZonesThatItCannotDoWithout) {
+  const auto at_risk = [](std::string_view zones) {
+    ClusterHealth health = Picture("VVV");
+    for (size_t i = 0; i < 3; ++i) health.members[i].report->profile.zone = zones[i];
+    return health.ZonesAtRisk();
+  };
+  EXPECT_EQ(at_risk("aab"), std::vector<std::string>{"a"});
+  EXPECT_TRUE(at_risk("abc").empty());
+  EXPECT_TRUE(at_risk("aaa").empty());
+}
+
+TEST(Verdicts, AStandbyIsNotReadyWhileItsVoteIsNeeded) {
+  const std::tuple<std::string_view, uint32_t, bool> rows[] = {{"LVVV", 3, false}, {"LVVd", 3, true},
+                                                               {"LVV", 3, true},   {"LVVV", 5, false},
+                                                               {"LVVVL", 5, true}, {"VVd", 3, false}};
+  for (const auto& [letters, voters, is_needed] : rows) {
+    ClusterHealth health = Picture(letters);
+    health.abilities_in_use = {std::string(cluster::kAutopilot)};
+    health.local.report.profile.voters = voters;
+    EXPECT_EQ(MayBeNeededAsVoter(health), is_needed) << letters << voters;
   }
 }
 

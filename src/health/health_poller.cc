@@ -1,20 +1,26 @@
 #include "health/health_poller.h"
 
 #include <algorithm>
-#include <memory>
-#include <set>
+#include <vector>
+
+#include "health/ask_others.h"
+#include "health/verdicts.h"
 
 namespace kvorum::health {
 namespace {
 
 constexpr std::chrono::seconds kRegularPatience(3);
+constexpr std::chrono::milliseconds kPatienceOfPeople(1500);
+/// Answers that come together are told together.
+constexpr std::chrono::milliseconds kListenerDelay(20);
 
 std::chrono::nanoseconds IntervalOf(const ClusterHealth& health) {
   // Members of etcd serve nobody until the version is decided.
   if (health.version.empty()) return std::chrono::milliseconds(250);
   // Writes of the v2 API may wait until every member's release is known.
   const auto is_known = [](const MemberHealth& member) { return member.is_kvorum || member.versions; };
-  if (!std::ranges::all_of(health.members, is_known)) return std::chrono::milliseconds(500);
+  if (!std::ranges::all_of(health.members, is_known) || health.local.report.awaits_vote)
+    return std::chrono::milliseconds(500);
   return std::chrono::seconds(4);
 }
 
@@ -22,83 +28,126 @@ std::chrono::nanoseconds IntervalOf(const ClusterHealth& health) {
 
 ClusterHealth HealthPoller::Current() const {
   ClusterHealth health = ports_.observe();
+  Report& own = health.local.report;
   absl::MutexLock lock(&mutex_);
+  AddAnswers(health);
+  AddProgress(health);
   for (const auto& [topic, text] : activities_) {
-    if (health.local.leading_for && !text.empty()) health.local.report.activities.push_back(text);
+    if (health.local.leading_for && !text.empty()) own.activities.push_back(text);
   }
+  own.free_disk_bytes = free_disk_bytes_;
+  // A standby stays ready when a voter fails later.
+  own.awaits_vote = !has_been_ready_ && MayBeNeededAsVoter(health);
+  has_been_ready_ = has_been_ready_ || (!own.awaits_vote && !own.is_starting);
+  for (MemberHealth& member : health.members) {
+    if (member.id != health.local.id || !member.report) continue;
+    member.report->activities = own.activities;
+    member.report->free_disk_bytes = own.free_disk_bytes;
+    member.report->awaits_vote = own.awaits_vote;
+  }
+  return health;
+}
+
+void HealthPoller::AddAnswers(ClusterHealth& health) const {
   for (MemberHealth& member : health.members) {
     if (member.id == health.local.id) {
-      if (member.report) member.report->activities = health.local.report.activities;
+      member.asked_at = ports_.executor->clock().Now();
       continue;
     }
     const auto found = notes_.find(member.id);
     if (found == notes_.end()) {
       member.error = "not asked yet";
+      member.is_outdated = true;
       continue;
     }
     const Note& note = found->second;
     member.answers = note.error.ok();
-    member.asked_at_index = note.asked_at_index;
+    member.asked_at_index = note.last.applied_index;
+    member.asked_at = note.last.time;
+    member.is_outdated = member.answers && note.last.number <= changed_at_;
+    member.is_waiting = absl::IsAborted(note.error);
     if (note.was_kvorum == member.is_kvorum) member.versions = note.versions;
-    if (note.report.ok()) member.report = *note.report;
+    if (note.report.ok()) {
+      member.report = *note.report;
+    } else {
+      member.last_profile = note.profile;
+    }
     member.error = std::string((note.error.ok() ? note.report.status() : note.error).message());
   }
-  return health;
 }
 
-void HealthPoller::Ask(std::chrono::nanoseconds patience, std::optional<MemberId> only, Wait wait,
-                       absl::AnyInvocable<void()> done) {
-  const ClusterHealth health = ports_.observe();
-  uint64_t poll = 0;
-  std::set<MemberId> not_awaited;
+void HealthPoller::AddProgress(ClusterHealth& health) const {
+  const MemberHealth* const leader = health.leader();
+  if (leader == nullptr || !leader->report) return;
+  for (MemberHealth& member : health.members) {
+    const auto found = leader->report->followers.find(member.id);
+    if (found == leader->report->followers.end()) continue;
+    Progress& progress = member.progress.emplace(found->second);
+    // A question that has failed tells sooner than Raft's silence does, unless Raft has heard from it since.
+    const std::chrono::nanoseconds since_asked = leader->asked_at - member.asked_at;
+    if (!member.answers && !member.is_outdated && since_asked >= grace() &&
+        progress.silent_for >= since_asked)
+      progress.is_heard = progress.confirms = false;
+  }
+}
+
+void HealthPoller::Ask(const cluster::Member& member, uint64_t applied_index,
+                       std::chrono::nanoseconds patience, absl::AnyInvocable<void()> done) {
+  Question question{.time = ports_.executor->clock().Now(), .applied_index = applied_index};
   {
     absl::MutexLock lock(&mutex_);
-    poll = ++polls_;
-    std::erase_if(notes_, [&health](const auto& note) { return health.Find(note.first) == nullptr; });
-    for (const auto& [id, note] : notes_) {
-      if (wait == Wait::kForThoseWhoAnswer && absl::IsDeadlineExceeded(note.error)) not_awaited.insert(id);
-    }
+    question.number = ++questions_;
   }
-  struct Round {
-    std::atomic<size_t> missing{1};  // the one is this call's
-    absl::AnyInvocable<void()> done;
-  };
-  const auto round = std::make_shared<Round>();  // shared with the questions
-  round->done = std::move(done);
-  const auto count_down = [round, executor = ports_.executor] {
-    if (--round->missing == 0) executor->Post(std::move(round->done));
-  };
-  const MonotonicTime deadline = ports_.executor->clock().Now() + patience;
-  for (const MemberHealth& member : health.members) {
-    if (member.id == health.local.id || member.id != only.value_or(member.id)) continue;
-    const bool awaited = !not_awaited.contains(member.id);
-    if (awaited) ++round->missing;
-    ports_.ask(
-        member, deadline,
-        [this, member, poll, index = health.local.report.applied_index, awaited, count_down](Answer answer) {
-          const bool is_back = answer.versions.ok();
-          Record(member, poll, index, std::move(answer));
-          if (awaited) return count_down();
-          if (is_back) PollSoon();
-        });
-  }
-  count_down();
+  ports_.ask(member, question.time + patience,
+             [this, member, question, done = std::move(done)](Answer answer) mutable {
+               Record(member, question, std::move(answer));
+               done();
+             });
 }
 
-void HealthPoller::Record(const MemberHealth& member, uint64_t poll, uint64_t asked_at_index, Answer answer) {
+void HealthPoller::Record(const cluster::Member& member, const Question& question, Answer answer) {
   absl::MutexLock lock(&mutex_);
   Note& note = notes_[member.id];
-  if (poll < (answer.versions.ok() ? note.last_answered_poll : note.last_poll)) return;
-  note.last_poll = std::max(note.last_poll, poll);
-  if (answer.versions.ok()) note.last_answered_poll = poll;
-  note.asked_at_index = asked_at_index;
+  if (question.number < (answer.versions.ok() ? note.last_answered : note.last.number)) return;
+  note.last = question;
   note.error = answer.versions.status();
   note.report = std::move(answer.report);
+  if (note.report.ok()) note.profile = note.report->profile;
   if (answer.versions.ok()) {
+    note.last_answered = question.number;
     note.versions = *std::move(answer.versions);
     note.was_kvorum = member.is_kvorum;
+    if (note.versions->kvorum.empty()) note.profile.reset();
   }
   answer_count_.fetch_add(1, std::memory_order_release);
+}
+
+void HealthPoller::Poll(std::chrono::nanoseconds patience, std::optional<MemberId> only,
+                        absl::AnyInvocable<void()> done) {
+  const ClusterHealth health = ports_.observe();
+  std::vector<cluster::Member> others;
+  for (const cluster::Member& member : health.members) {
+    if (member.id != health.local.id && member.id == only.value_or(member.id)) others.push_back(member);
+  }
+  AskOthers<bool>(
+      others, ports_.executor,
+      [&](const cluster::Member& member, auto answered) {
+        Ask(member, health.local.report.applied_index, patience,
+            [answered = std::move(answered)] { answered(true); });
+      },
+      [done = std::move(done)](const Answers<bool>&) mutable { done(); });
+}
+
+void HealthPoller::Look(absl::AnyInvocable<void(ClusterHealth)> done) {
+  Poll(kPatienceOfPeople, std::nullopt, [this, done = std::move(done)]() mutable {
+    ClusterHealth health = Current();
+    const auto is_in_doubt = [](const MemberHealth& one) { return !one.answers && one.is_well(); };
+    if (std::ranges::none_of(health.members, is_in_doubt)) return done(std::move(health));
+    ports_.executor->PostAfter(
+        grace(), [this, leader = health.leader()->id, done = std::move(done)]() mutable {
+          Poll(kPatienceOfPeople, leader, [this, done = std::move(done)]() mutable { done(Current()); });
+        });
+  });
 }
 
 void HealthPoller::SetActivity(Topic topic, std::string text) {
@@ -106,9 +155,22 @@ void HealthPoller::SetActivity(Topic topic, std::string text) {
   activities_[topic] = std::move(text);
 }
 
+void HealthPoller::SetFreeDisk(int64_t bytes) {
+  absl::MutexLock lock(&mutex_);
+  free_disk_bytes_ = bytes;
+}
+
 void HealthPoller::Start() {
   running_.store(true);
-  ports_.executor->Post([this] { PollRegularly(); });
+  PollSoon();
+}
+
+void HealthPoller::OnChange() {
+  {
+    absl::MutexLock lock(&mutex_);
+    changed_at_ = questions_;
+  }
+  PollSoon();
 }
 
 void HealthPoller::PollSoon() {
@@ -116,19 +178,45 @@ void HealthPoller::PollSoon() {
 }
 
 void HealthPoller::PollRegularly() {
-  if (!running_.load() || std::exchange(polling_, true)) return;
-  ports_.executor->CancelTimer(timer_);
+  if (!running_.load()) return;
   wanted_soon_.store(false);
-  Ask(kRegularPatience, std::nullopt, Wait::kForThoseWhoAnswer, [this] { OnRegularPollEnded(); });
+  const ClusterHealth health = Current();
+  {
+    absl::MutexLock lock(&mutex_);
+    std::erase_if(notes_, [&health](const auto& note) { return health.Find(note.first) == nullptr; });
+  }
+  ports_.executor->CancelTimer(timer_);
+  timer_ = ports_.executor->PostAfter(IntervalOf(health), [this] { PollRegularly(); });
+  for (const MemberHealth& member : health.members) {
+    if (member.id != health.local.id) AskRegularly(member, health.local.report.applied_index);
+  }
+  if (listener_) listener_();
 }
 
-void HealthPoller::OnRegularPollEnded() {
-  polling_ = false;
-  // Answers from before a change are no ground for a decision.
-  if (wanted_soon_.load()) return PollRegularly();
-  if (!running_.load()) return;
-  timer_ = ports_.executor->PostAfter(IntervalOf(Current()), [this] { PollRegularly(); });
-  if (listener_) listener_();
+void HealthPoller::AskRegularly(const cluster::Member& member, uint64_t applied_index) {
+  if (!asked_.insert(member.id).second) return;
+  Ask(member, applied_index, kRegularPatience, [this, id = member.id] {
+    ports_.executor->Post([this, id] {
+      asked_.erase(id);
+      if (!running_.load()) return;
+      TellListener();
+      absl::ReleasableMutexLock lock(&mutex_);
+      const auto note = notes_.find(id);
+      if (note == notes_.end() || note->second.last.number > changed_at_) return;
+      lock.Release();
+      const ClusterHealth health = ports_.observe();
+      if (const MemberHealth* const still = health.Find(id))
+        AskRegularly(*still, health.local.report.applied_index);
+    });
+  });
+}
+
+void HealthPoller::TellListener() {
+  if (!listener_ || std::exchange(tells_soon_, true)) return;
+  ports_.executor->PostAfter(kListenerDelay, [this] {
+    tells_soon_ = false;
+    if (running_.load()) listener_();
+  });
 }
 
 }  // namespace kvorum::health

@@ -54,14 +54,14 @@ TEST_F(HealthPollerTest, ALateAnswerDoesNotReplaceANewerOne) {
   EXPECT_EQ(Other().versions->server, "3.7.1");
 }
 
-TEST_F(HealthPollerTest, AChangeDuringAPollBringsAnotherBeforeAnybodyDecides) {
+TEST_F(HealthPollerTest, AnAnswerFromBeforeAChangeIsOutdatedAndAskedForAgain) {
   poller_.Start();
   Pass();
-  for (int i = 0; i < 100; ++i) poller_.PollSoon();
+  for (int i = 0; i < 100; ++i) poller_.OnChange();
   Reply(0, "3.7.1");
-  EXPECT_EQ(polled_, 0);
+  EXPECT_TRUE(Other().is_outdated);
   Reply(1, "3.7.1");
-  EXPECT_EQ(polled_, 1);
+  EXPECT_FALSE(Other().is_outdated);
   EXPECT_EQ(questions_.size(), 2u);
 }
 
@@ -72,16 +72,25 @@ TEST_F(HealthPollerTest, ASlowAnswerCountsAlthoughALaterPollGaveUp) {
   EXPECT_TRUE(Other().answers);
 }
 
-TEST_F(HealthPollerTest, AMemberThatHangsHoldsUpOneDecisionOnly) {
+TEST_F(HealthPollerTest, AMemberThatHangsHoldsUpNoDecision) {
+  observed_.members[1].is_kvorum = true;
   poller_.Start();
-  Pass();
-  questions_.at(0)(HealthPoller::Answer{.versions = absl::DeadlineExceededError("late")});
-  Pass();
-  poller_.PollSoon();
-  Pass();
-  EXPECT_EQ(polled_, 2);
-  Reply(1, "3.7.1");
-  EXPECT_EQ(questions_.size(), 3u) << "its return is a change";
+  Pass(seconds(9));
+  EXPECT_EQ(polled_, 3);
+  EXPECT_EQ(questions_.size(), 1u);
+}
+
+TEST_F(HealthPollerTest, RaftIsBelievedOverAQuestionThatFailedBefore) {
+  const auto well_if_silent_for = [this](seconds time) {
+    observed_.members[0].report->followers[MemberId(2)] = {
+        .silent_for = time, .is_heard = true, .confirms = true};
+    return Other().is_well();
+  };
+  poller_.Poll(seconds(1), std::nullopt, [] {});
+  questions_.at(0)(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
+  Pass(seconds(1));
+  EXPECT_TRUE(well_if_silent_for(seconds(0)));
+  EXPECT_FALSE(well_if_silent_for(seconds(1)));
 }
 
 TEST_F(HealthPollerTest, AsksNobodyAfterTheStop) {

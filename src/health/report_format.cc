@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/utf8.h"
+#include "health/summary.h"
 
 namespace kvorum::health {
 namespace {
@@ -40,6 +41,35 @@ Stall Decode(const kvorumpb::Stall& encoded) {
       .longest_of_late = milliseconds(encoded.longest_milliseconds())};
 }
 
+kvorumpb::Progress Encode(MemberId id, const Progress& progress) {
+  kvorumpb::Progress encoded;
+  encoded.set_id(id.value());
+  encoded.set_silent_milliseconds(Milliseconds(progress.silent_for));
+  encoded.set_behind_milliseconds(Milliseconds(progress.behind_for));
+  encoded.set_is_heard(progress.is_heard);
+  encoded.set_confirms(progress.confirms);
+  return encoded;
+}
+
+Progress Decode(const kvorumpb::Progress& encoded) {
+  return {.silent_for = milliseconds(encoded.silent_milliseconds()),
+          .behind_for = milliseconds(encoded.behind_milliseconds()),
+          .is_heard = encoded.is_heard(),
+          .confirms = encoded.confirms()};
+}
+
+void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
+  // Release 0.1 does not say who answers.
+  member.answers = encoded.answers() || encoded.error().empty();
+  member.error = encoded.error();
+  member.is_waiting = encoded.is_waiting();
+  if (encoded.error().empty()) member.report = DecodeReport(encoded);
+  if (encoded.has_profile()) member.last_profile = DecodeProfile(encoded.profile());
+  if (encoded.has_progress()) member.progress = Decode(encoded.progress());
+  if (!encoded.version().empty() || !encoded.api_version().empty())
+    member.versions = Versions{.server = encoded.api_version(), .kvorum = encoded.version()};
+}
+
 }  // namespace
 
 kvorumpb::Profile EncodeProfile(const Profile& profile) {
@@ -50,6 +80,8 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_is_replica(profile.is_replica);
   encoded.set_voters(profile.voters);
   encoded.set_maintains_space(profile.maintains_space);
+  encoded.set_are_voters_given(profile.are_voters_given);
+  encoded.set_has_retention(profile.has_retention);
   return encoded;
 }
 
@@ -59,19 +91,22 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
           .leader_priority = encoded.leader_priority(),
           .is_replica = encoded.is_replica(),
           .voters = encoded.voters(),
-          .maintains_space = encoded.maintains_space()};
+          .maintains_space = encoded.maintains_space(),
+          .are_voters_given = encoded.are_voters_given(),
+          .has_retention = encoded.has_retention()};
 }
 
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   kvorumpb::MemberReport encoded;
   encoded.set_id(member.id.value());
   encoded.set_answers(member.answers);
+  if (member.versions) encoded.set_version(ToUtf8(member.versions->kvorum));
   if (!member.report) {
-    encoded.set_error(member.error);
+    encoded.set_error(ToUtf8(member.error));
+    if (member.last_profile) *encoded.mutable_profile() = EncodeProfile(*member.last_profile);
     return encoded;
   }
   const Report& report = *member.report;
-  if (member.versions) encoded.set_version(member.versions->kvorum);
   encoded.set_leader(report.leader.value());
   encoded.set_term(report.term);
   encoded.set_committed_index(report.committed_index);
@@ -93,6 +128,11 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   encoded.set_is_starting(report.is_starting);
   encoded.set_is_defragmenting(report.is_defragmenting);
   for (const std::string& activity : report.activities) encoded.add_activities(ToUtf8(activity));
+  for (const auto& [id, progress] : report.followers) *encoded.add_followers() = Encode(id, progress);
+  if (report.free_disk_bytes) encoded.mutable_disk()->set_free_bytes(*report.free_disk_bytes);
+  encoded.set_compact_revision(report.compact_revision);
+  if (report.history_from) encoded.set_history_from_unix_seconds(UnixSeconds(*report.history_from));
+  encoded.set_awaits_vote(report.awaits_vote);
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
   repair.set_count(report.repair.count);
@@ -108,6 +148,9 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
                        .mark = log.mark(),
                        .is_waiting = log.is_waiting(),
                        .is_refilling = log.is_refilling()};
+  std::map<MemberId, Progress> followers;
+  for (const kvorumpb::Progress& one : encoded.followers()) followers[MemberId(one.id())] = Decode(one);
+  const int64_t history_from = encoded.history_from_unix_seconds();
   return {.leader = MemberId(encoded.leader()),
           .term = encoded.term(),
           .committed_index = encoded.committed_index(),
@@ -126,7 +169,52 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .profile = encoded.has_profile() ? DecodeProfile(encoded.profile()) : Profile(),
           .is_starting = encoded.is_starting(),
           .is_defragmenting = encoded.is_defragmenting(),
-          .activities = {encoded.activities().begin(), encoded.activities().end()}};
+          .activities = {encoded.activities().begin(), encoded.activities().end()},
+          .followers = std::move(followers),
+          .free_disk_bytes = encoded.has_disk() ? std::optional(encoded.disk().free_bytes()) : std::nullopt,
+          .compact_revision = encoded.compact_revision(),
+          .history_from = history_from == 0 ? std::nullopt : std::optional(TimeOf(history_from)),
+          .awaits_vote = encoded.awaits_vote()};
+}
+
+kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
+  kvorumpb::MembersResponse view;
+  view.set_quorum(static_cast<int32_t>(health.quorum()));
+  view.set_failure_tolerance(health.FailureTolerance());
+  view.set_is_paused(health.is_paused);
+  view.set_runs_itself(health.runs_itself());
+  view.set_service(std::string(NameOf(health.service())));
+  view.set_summary(ToUtf8(Summary(health)));
+  for (const MemberHealth& member : health.members) {
+    kvorumpb::MemberReport& report = *view.add_members() = EncodeReport(member);
+    report.clear_followers();
+    report.set_may_stop(health.MayStop(member));
+    report.set_state(std::string(StateOf(health, member)));
+    if (member.progress) *report.mutable_progress() = Encode(member.id, *member.progress);
+    report.set_is_waiting(member.is_waiting);
+    if (member.versions) report.set_api_version(ToUtf8(member.versions->server));
+  }
+  return view;
+}
+
+ClusterHealth DecodeView(const kvorumpb::MembersResponse& view,
+                         const etcdserverpb::MemberListResponse& list) {
+  ClusterHealth health;
+  health.local.id = MemberId(list.header().member_id());
+  health.local.report.cluster = ClusterId(list.header().cluster_id());
+  health.is_paused = view.is_paused();
+  if (view.runs_itself()) health.abilities_in_use.emplace(cluster::kAutopilot);
+  for (const etcdserverpb::Member& listed : list.members()) {
+    MemberHealth& member = health.members.emplace_back();
+    member.id = MemberId(listed.id());
+    member.name = listed.name();
+    member.role = listed.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
+    member.peer_urls = {listed.peerurls().begin(), listed.peerurls().end()};
+    member.client_urls = {listed.clienturls().begin(), listed.clienturls().end()};
+    const auto report = std::ranges::find(view.members(), listed.id(), &kvorumpb::MemberReport::id);
+    if (report != view.members().end()) AddReport(*report, member);
+  }
+  return health;
 }
 
 }  // namespace kvorum::health

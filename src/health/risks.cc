@@ -14,6 +14,11 @@ bool OthersHaveStarted(const ClusterHealth& health, MemberId id, size_t more) {
   return started + more >= ClusterHealth::Majority(others + more);
 }
 
+bool HasConfirmed(const MemberHealth& member, std::chrono::nanoseconds time) {
+  return member.progress ? member.progress->confirms && member.progress->behind_for <= time
+                         : time == kOfLate && member.is_well();
+}
+
 }  // namespace
 
 size_t StartedVoters(const ClusterHealth& health) {
@@ -48,6 +53,35 @@ Risk RiskOfRemoving(const ClusterHealth& health, MemberId id) {
 Risk RiskOfPromoting(const ClusterHealth& health, MemberId id) {
   // The learner counts as started.
   return OthersHaveStarted(health, id, 1) ? Risk::kNone : Risk::kTooFewStarted;
+}
+
+bool KeepsQuorumWithout(const ClusterHealth& health, MemberId voter, std::chrono::nanoseconds time) {
+  const auto stays = [&](const MemberHealth& one) { return one.id != voter && HasConfirmed(one, time); };
+  return health.CountVoters(stays) >= ClusterHealth::Majority(health.voters() - 1);
+}
+
+bool KeepsQuorumWithOneMore(const ClusterHealth& health, std::chrono::nanoseconds time) {
+  const auto counts = [time](const MemberHealth& one) { return HasConfirmed(one, time); };
+  return health.voters() == 1 || health.CountVoters(counts) >= ClusterHealth::Majority(health.voters() + 1);
+}
+
+std::optional<MemberId> StandInFor(const ClusterHealth& health, MemberId voter) {
+  const MemberHealth* const leaver = health.Find(voter);
+  const uint32_t wanted =
+      health.wanted_voters == 0 ? health.local.report.profile.voters : health.wanted_voters;
+  // One that is dead counts against the quorum, so it goes first.
+  if (!health.runs_itself() || leaver == nullptr || !leaver->votes() || !leaver->is_well() ||
+      health.voters() > ClusterHealth::VotersFor(wanted, health.members.size() - 1) ||
+      !KeepsQuorumWithOneMore(health, kOfLate))
+    return std::nullopt;
+  std::optional<MemberId> best;
+  for (const MemberHealth& one : health.members) {
+    if (one.votes() || !one.report || one.report->is_starting || one.profile().is_replica ||
+        !health.IsWell(one))
+      continue;
+    if (!best || one.profile().zone == leaver->profile().zone) best = one.id;
+  }
+  return best;
 }
 
 }  // namespace kvorum::health

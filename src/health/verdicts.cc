@@ -30,12 +30,50 @@ std::string_view WhyCorrupt(const ClusterHealth& health) {
 }
 
 std::string_view WhyNoVoter(const ClusterHealth& health) {
+  if (health.local.report.awaits_vote) return "the cluster lacks a voter, and this member does not vote yet";
   return health.local.serves ? "" : "not supported for learner";
 }
 
 std::string_view WhyNoLinearizableRead(const ClusterHealth& health) {
   if (!KnowsLeader(health)) return "etcdserver: no leader";
   return health.local.report.stall.Why();
+}
+
+bool MayBeNeededAsVoter(const ClusterHealth& health) {
+  const MemberHealth* const self = health.Find(health.local.id);
+  const Profile& own = health.local.report.profile;
+  if (own.voters == 0 || own.is_replica || !health.runs_itself() || (self != nullptr && self->votes()))
+    return false;
+  // The leader may not have missed the member that this machine was a moment ago.
+  const auto is_missing = [&](const MemberHealth& one) {
+    const bool is_in_doubt = one.is_outdated || (!one.answers && one.peer_urls == own.peer_urls);
+    return one.votes() && (is_in_doubt || !health.IsWell(one));
+  };
+  const auto is_there = [&health](const MemberHealth& one) {
+    return health.IsWell(one) || one.id == health.local.id;
+  };
+  const auto is_standby = [&](const MemberHealth& one) {
+    return !one.votes() && !one.profile().is_replica && is_there(one);
+  };
+  const size_t wanted =
+      ClusterHealth::VotersFor(health.wanted_voters == 0 ? own.voters : health.wanted_voters,
+                               std::ranges::count_if(health.members, is_there));
+  return std::ranges::any_of(health.members, is_missing) ||
+         health.MayGrow(wanted, std::ranges::count_if(health.members, is_standby));
+}
+
+std::string WhyNoPause(const ClusterHealth& health) {
+  for (const MemberHealth& one : health.members) {
+    // Abilities came with the same release as the pause.
+    const bool knows_it = one.answers && one.versions
+                              ? !one.versions->kvorum.empty() && !one.versions->kvorum.starts_with("0.1.")
+                              : !one.abilities.empty();
+    if (!knows_it)
+      return one.label() +
+             " would not keep to a pause: it is etcd or Kvorum 0.1, or has not started. Pause when all "
+             "members are newer, and give them --join after that";
+  }
+  return "";
 }
 
 std::string_view WhyNotServing(const ClusterHealth& health) {

@@ -23,6 +23,12 @@ std::string_view WhyCorrupt(const ClusterHealth& health);
 std::string_view WhyNoVoter(const ClusterHealth& health);
 std::string_view WhyNoLinearizableRead(const ClusterHealth& health);
 
+/// Whether the local member has no vote, in a cluster that runs itself and is not known to have all its
+/// voters.
+bool MayBeNeededAsVoter(const ClusterHealth& health);
+/// Empty if every member would keep to a pause when it leads.
+std::string WhyNoPause(const ClusterHealth& health);
+
 /// For gRPC's health service. An ordinary election is over before clients could move, so it is no reason.
 std::string_view WhyNotServing(const ClusterHealth& health);
 

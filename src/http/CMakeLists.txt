@@ -7,7 +7,8 @@ kvorum_library(http
     http2/frame_reader.cc http2/hpack_decoder.cc http2/hpack_encoder.cc http2/hpack_huffman.cc http2/known_heads.cc
     http2/rules.cc http2/sender.cc http2/session.cc http2/stream.cc
     io/byte_stream.cc io/bytes_queue.cc io/connecting.cc io/dialer.cc io/file_reads.cc io/host_lookup.cc
-    io/listener.cc io/loop.cc io/output_queue.cc io/poller.cc io/proxy_tunnel.cc io/tcp_address.cc
+    io/listener.cc io/loop.cc io/output_queue.cc io/poller.cc io/proxy_tunnel.cc io/system_loop.cc
+    io/tcp_address.cc
     tls/certificate.cc tls/chain.cc tls/constraints.cc tls/context.cc tls/error.cc tls/expiry.cc tls/files.cc
     tls/names.cc tls/pem.cc tls/stream.cc tls/tickets.cc
   USES base
@@ -17,7 +18,7 @@ kvorum_library(http
     client/client_test.cc client/http2_client_test.cc client/pipeline_test.cc
     http1/session_test.cc
     http2/frames_test.cc http2/hpack_test.cc http2/session_test.cc
-    io/byte_stream_test.cc io/host_lookup_test.cc io/loop_test.cc io/output_queue_test.cc
+    io/byte_stream_test.cc io/host_lookup_test.cc io/output_queue_test.cc io/system_loop_test.cc
     tls/pem_test.cc tls/stream_test.cc tls/tls_test.cc
 )
 

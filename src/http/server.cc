@@ -11,7 +11,6 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
-#include "absl/synchronization/notification.h"
 #include "base/check.h"
 #include "base/cond_var.h"
 #include "fmt/format.h"
@@ -52,7 +51,7 @@ class FirstByte final : public ByteStream::User, public std::enable_shared_from_
   /// The stream, of which nothing was read; null where nothing came in time.
   using Done = absl::AnyInvocable<void(std::unique_ptr<ByteStream>, bool is_tls)>;
 
-  FirstByte(Loop& loop, std::unique_ptr<ByteStream> stream, Done done)
+  FirstByte(SystemLoop& loop, std::unique_ptr<ByteStream> stream, Done done)
       : loop_(loop), stream_(std::move(stream)), done_(std::move(done)) {}
 
   /// Calls `done` once, not inside this call, unless `Cancel` comes first.
@@ -86,7 +85,7 @@ class FirstByte final : public ByteStream::User, public std::enable_shared_from_
   void OnWritable() override {}
 
  private:
-  Loop& loop_;
+  SystemLoop& loop_;
   std::unique_ptr<ByteStream> stream_;
   Done done_;  // empty once called or cancelled
   Executor::TimerId timer_ = 0;
@@ -125,13 +124,29 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
     }
   }
 
+  /// Closes the connection where the server stops.
+  void Serve(Loop& loop, std::unique_ptr<ByteStream> stream) {
+    auto connection = std::make_shared<Connection>(loop, std::move(stream), options_, shared_from_this());
+    {
+      absl::MutexLock lock(&mutex_);
+      if (stopping_) return;
+      connections_.emplace(connection.get(), connection);
+    }
+    connection->Start();
+  }
+
   void Shutdown(std::chrono::nanoseconds grace) {
     StopAccepting();
     CancelOpenings();
-    ForEachConnection([](Connection& connection) { connection.Drain(); });
+    for (auto& [loop, connections] : ConnectionsByLoop()) {
+      loop->Post(
+          [connections = std::move(connections)] { std::ranges::for_each(connections, &Connection::Drain); });
+    }
     if (WaitUntilEmpty(grace)) return;
-    ForEachConnection([](Connection& connection) { connection.Close(); });
-    WaitUntilEmpty(std::chrono::seconds(5));
+    for (auto& [loop, connections] : ConnectionsByLoop()) {
+      loop->RunAndWait(
+          [connections = std::move(connections)] { std::ranges::for_each(connections, &Connection::Close); });
+    }
   }
 
   size_t connection_count() const {
@@ -154,12 +169,12 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
   enum class Traffic : uint8_t { kPlain, kTls, kBoth };
 
   struct Acceptor {
-    Acceptor(Loop& l, Listener opened, std::string where)
+    Acceptor(SystemLoop& l, Listener opened, std::string where)
         : loop(l),
           place(std::move(where)),
           traffic(opened.secure() ? Traffic::kTls : Traffic::kPlain),
           listener(std::move(opened)) {}
-    Loop& loop;
+    SystemLoop& loop;
     const std::string place;
     Traffic traffic;                   // constant once started
     std::optional<Listener> listener;  // closed by StopAccepting
@@ -220,7 +235,7 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
   }
 
   void Adopt(int fd, Traffic traffic) {
-    Loop& loop = loops_->Next();
+    SystemLoop& loop = loops_->Next();
     loop.Post([self = shared_from_this(), &loop, fd, traffic] {
       std::unique_ptr<ByteStream> stream = NewSocketStream(loop, fd);
       if (traffic == Traffic::kBoth) return self->AwaitFirstByte(loop, std::move(stream));
@@ -229,7 +244,7 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
     });
   }
 
-  void AwaitFirstByte(Loop& loop, std::unique_ptr<ByteStream> stream) {
+  void AwaitFirstByte(SystemLoop& loop, std::unique_ptr<ByteStream> stream) {
     const uint64_t serial = next_opening_.fetch_add(1, std::memory_order_relaxed);
     auto first = std::make_shared<FirstByte>(
         loop, std::move(stream),
@@ -241,17 +256,6 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
         });
     first->Start(loop.clock().Now() + options_.handshake_timeout);
     AddOpening(serial, loop, first);
-  }
-
-  /// Closes the connection where the server stops.
-  void Serve(Loop& loop, std::unique_ptr<ByteStream> stream) {
-    auto connection = std::make_shared<Connection>(loop, std::move(stream), options_, shared_from_this());
-    {
-      absl::MutexLock lock(&mutex_);
-      if (stopping_) return;
-      connections_.emplace(connection.get(), connection);
-    }
-    connection->Start();
   }
 
   void Shake(Loop& loop, std::unique_ptr<ByteStream> stream) {
@@ -341,34 +345,26 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
       if (std::exchange(stopping_, true)) return;
     }
     for (auto& acceptor : acceptors_) {
-      absl::Notification stopped;
-      acceptor->loop.Post([&] {
+      acceptor->loop.RunAndWait([&] {
         acceptor->stopped = true;
         acceptor->waiter.reset();
         acceptor->listener.reset();
         if (acceptor->surplus >= 0) ::close(std::exchange(acceptor->surplus, -1));
-        stopped.Notify();
       });
-      stopped.WaitForNotification();
     }
   }
 
-  void ForEachConnection(void (*action)(Connection&)) {
-    std::vector<std::shared_ptr<Connection>> all;
-    {
-      absl::MutexLock lock(&mutex_);
-      for (const auto& [_, connection] : connections_) all.push_back(connection);
-    }
-    for (std::shared_ptr<Connection>& connection : all) {
-      Loop& loop = connection->loop();
-      loop.Post([action, connection = std::move(connection)] { action(*connection); });
-    }
+  std::map<Loop*, std::vector<std::shared_ptr<Connection>>> ConnectionsByLoop() const {
+    std::map<Loop*, std::vector<std::shared_ptr<Connection>>> all;
+    absl::MutexLock lock(&mutex_);
+    for (const auto& [_, connection] : connections_) all[&connection->loop()].push_back(connection);
+    return all;
   }
 
   bool WaitUntilEmpty(std::chrono::nanoseconds limit) {
     const MonotonicTime deadline = SystemClock().Now() + limit;
     absl::MutexLock lock(&mutex_);
-    while (!connections_.empty() && emptied_.WaitUntil(&mutex_, deadline)) {
+    while (!connections_.empty() && limit.count() > 0 && emptied_.WaitUntil(&mutex_, deadline)) {
     }
     return connections_.empty();
   }
@@ -393,6 +389,8 @@ Server::~Server() { impl_->Shutdown(std::chrono::nanoseconds(0)); }
 absl::StatusOr<std::string> Server::Listen(const ListenAddress& address) { return impl_->Listen(address); }
 
 void Server::Start() { impl_->Start(); }
+
+void Server::Serve(Loop& loop, std::unique_ptr<ByteStream> stream) { impl_->Serve(loop, std::move(stream)); }
 
 void Server::Shutdown(std::chrono::nanoseconds grace) { impl_->Shutdown(grace); }
 

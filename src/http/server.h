@@ -9,7 +9,8 @@
 #include "absl/status/statusor.h"
 #include "base/log.h"
 #include "http/handler.h"
-#include "http/io/loop.h"
+#include "http/io/byte_stream.h"
+#include "http/io/system_loop.h"
 #include "http/tls/tls.h"
 
 namespace kvorum::http {
@@ -57,7 +58,7 @@ struct ListenAddress {
 /// handshake fails is logged ("rejected connection on client endpoint") and seen by no handler.
 class Server {
  public:
-  /// Loops are borrowed and outlive the server.
+  /// Loops are borrowed and outlive the server. Null for one that never listens itself.
   Server(LoopGroup* loops, ServerOptions options);
   ~Server();
 
@@ -67,6 +68,8 @@ class Server {
   /// already in use".
   absl::StatusOr<std::string> Listen(const ListenAddress& address);
   void Start();
+  /// Takes a connection that somebody else has accepted. On its loop.
+  void Serve(Loop& loop, std::unique_ptr<ByteStream> stream);
 
   /// Stops accepting; tells HTTP/2 clients to go away (GOAWAY), closes idle connections, waits for running
   /// exchanges up to `grace`, then closes the rest. Blocks; not from a loop.

@@ -1,12 +1,13 @@
 // Feeds bytes to a server connection without a socket: the first byte of the input says how the rest is cut
 // into portions; the protocol is told as Connection tells it, by the first bytes.
+#include "http/io/system_loop.h"
 #include "http/testing/session_driver.h"
 
 using namespace kvorum::http;
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size < 2) return 0;
-  static Loop loop("fuzz");
+  static SystemLoop loop("fuzz");
   TestHandler handler;
   ServerOptions options;
   options.handler = &handler;

@@ -8,11 +8,11 @@ kvorum_library(maintenance COLD
     maintenance.cc
     membership_policy.cc
     policies.cc
+    scheduler.cc
     scrubber.cc
     self_check.cc
     space_keeper.cc
     space_policy.cc
-    task_runner.cc
     tracker.cc
   USES base mvcc cluster health apply member
   TESTS

@@ -109,6 +109,11 @@ void Actions::StepDownFor(MemberId to, const health::Stall& stall) {
   member_.membership().StepDownFor(to);
 }
 
+void Actions::Resign() {
+  KVORUM_LOG(logger_, kWarn, "giving up the leadership: heartbeats reach the others, but entries do not");
+  member_.membership().Resign();
+}
+
 void Actions::MoveLeader(MemberId to, Done done) {
   const MonotonicTime deadline = clock_.Now() + 2 * member_.options().election_timeout;
   member_.membership().MoveLeader(to, deadline,

@@ -28,6 +28,7 @@ class Actions {
   void Compact(int64_t revision, absl::AnyInvocable<void(absl::Status)> done);
   void Disarm(const health::Alarm& alarm, std::string_view why, Done done);
   void StepDownFor(MemberId to, const health::Stall& stall);
+  void Resign();
   void MoveLeader(MemberId to, Done done);
 
  private:

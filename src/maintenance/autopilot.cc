@@ -2,12 +2,11 @@
 
 #include <utility>
 
+#include "apply/ability_requests.h"
 #include "member/errors.h"
 
 namespace kvorum::maintenance {
 namespace {
-
-constexpr uint64_t kTicksPerPoll = 4;
 
 raft::ConfChangeType ChangeFor(Step::Kind kind) {
   switch (kind) {
@@ -24,16 +23,11 @@ raft::ConfChangeType ChangeFor(Step::Kind kind) {
 
 }  // namespace
 
-void Autopilot::Tick() {
-  const member::MemberStatus status = member_.status();
-  tracker_.Sample(executor_.clock().Now(), status.committed_index);
-  if (greeter_ != nullptr && status.is_leader && ++ticks_ % kTicksPerPoll == 0) member_.health().PollSoon();
-}
-
-void Autopilot::Run(TaskRunner::Done done) {
+void Autopilot::Run(Scheduler::Done done) {
+  const MonotonicTime began = executor_.clock().Now();
   const health::ClusterHealth health = member_.health().Current();
   if (!health.local.leading_for) return done();
-  const Tracks tracks = tracker_.Update(health, executor_.clock().Now());
+  const Tracks tracks = tracker_.Update(health, began);
   const std::vector<cluster::Member> applicants =
       greeter_ == nullptr ? std::vector<cluster::Member>() : greeter_->Applicants();
   const Situation situation{
@@ -45,10 +39,34 @@ void Autopilot::Run(TaskRunner::Done done) {
   if (!decision.step) decision.step = DecideLeader(situation);
   member_.health().SetActivity(health::HealthPoller::Topic::kMembers,
                                decision.step ? Describe(*decision.step) : decision.waits_for);
-  decision.step ? Carry(*decision.step, health.local.report.applied_index, std::move(done)) : done();
+  const std::optional<Intent> intent = std::exchange(intent_, std::nullopt);
+  if (!decision.step) return done();
+  const Step& step = *decision.step;
+  if (step.kind == Step::Kind::kPromote || step.kind == Step::Kind::kDemote) {
+    const uint64_t term = health.local.report.term;
+    if (!intent || intent->kind != step.kind || intent->id != step.member.id || intent->term != term)
+      return Announce(step, term, std::move(done));
+    if (!IsSafe(health, step, began - intent->written_at)) {
+      intent_ = intent;
+      return done();
+    }
+  }
+  Carry(step, health.local.report.applied_index, std::move(done));
 }
 
-void Autopilot::Carry(const Step& step, uint64_t decided_at, TaskRunner::Done done) {
+void Autopilot::Announce(const Step& step, uint64_t term, Scheduler::Done done) {
+  const Intent intent{.kind = step.kind, .id = step.member.id, .term = term};
+  member_.writes().ProposeOwn({apply::RequestKind::kLeaseCheckpoint, ""}, member::Leader::kThisMember,
+                              [this, intent, done = std::move(done)](const apply::Result& result) mutable {
+                                if (!result.status.ok()) return done();
+                                executor_.Post([this, intent, done = std::move(done)]() mutable {
+                                  intent_.emplace(intent).written_at = executor_.clock().Now();
+                                  done();
+                                });
+                              });
+}
+
+void Autopilot::Carry(const Step& step, uint64_t decided_at, Scheduler::Done done) {
   const MemberId id = step.member.id;
   KVORUM_LOG(logger_, kInfo, "automatic step", {"step", Describe(step)},
              LogField::Id("member-id", id.value()));
@@ -58,8 +76,16 @@ void Autopilot::Carry(const Step& step, uint64_t decided_at, TaskRunner::Done do
       KVORUM_LOG(logger_, kWarn, "automatic step failed", {"step", text},
                  {"error", std::string(status.message())});
     // Writes wait during a handover, so they get as much time before the next.
-    executor_.PostAfter(2 * member_.options().election_timeout, std::move(done));
+    executor_.Post([this, done = std::move(done)]() mutable {
+      scheduler_.Rest(Lane::kMembers, 2 * member_.options().election_timeout);
+      done();
+    });
   };
+  if (step.kind == Step::Kind::kSetVoters) {
+    return member_.writes().ProposeOwn(
+        {apply::RequestKind::kLeaseCheckpoint, apply::EncodeVoters(step.voters)}, member::Leader::kThisMember,
+        [end = std::move(end)](const apply::Result& result) mutable { end(result.status); });
+  }
   if (step.kind == Step::Kind::kHandOver) {
     tracker_.Distrust(id);
     return member_.membership().MoveLeader(

@@ -1,42 +1,52 @@
 #pragma once
 
-#include <functional>
+#include <optional>
 
 #include "maintenance/greeter.h"
 #include "maintenance/membership_policy.h"
-#include "maintenance/task_runner.h"
+#include "maintenance/scheduler.h"
 #include "member/member.h"
 
 namespace kvorum::maintenance {
 
-/// Carries out membership_policy.h, one step after each poll. On the executor.
+/// Carries out membership_policy.h, one step at a time. Before it changes the voters, it writes an entry and
+/// waits until those whom the step counts on have it: one of them may have failed a moment ago. On the
+/// executor.
 class Autopilot {
  public:
   /// Borrows everything. `greeter` is null without --join.
-  Autopilot(const Options* options, member::Member* member, Greeter* greeter, Executor* executor,
-            Logger* logger)
+  Autopilot(const Options* options, member::Member* member, Greeter* greeter, Scheduler* scheduler,
+            Executor* executor, Logger* logger)
       : options_(*options),
         member_(*member),
         greeter_(greeter),
+        scheduler_(*scheduler),
         executor_(*executor),
         logger_(*logger),
-        tracker_(2 * member->options().election_timeout) {}
+        tracker_(2 * member->options().election_timeout, options->promote_after) {}
 
-  /// On every member, four times in an election timeout.
-  void Tick();
-  /// On the leader, after a poll.
-  void Run(TaskRunner::Done done);
+  /// On the leader, several times in an election timeout.
+  void Run(Scheduler::Done done);
 
  private:
-  void Carry(const Step& step, uint64_t decided_at, TaskRunner::Done done);
+  /// A step that changes the voters, and when the entry for it was in the log.
+  struct Intent {
+    Step::Kind kind = Step::Kind::kPromote;
+    MemberId id{};
+    uint64_t term = 0;
+    MonotonicTime written_at{};
+  };
+  void Announce(const Step& step, uint64_t term, Scheduler::Done done);
+  void Carry(const Step& step, uint64_t decided_at, Scheduler::Done done);
 
   const Options& options_;
   member::Member& member_;
   Greeter* const greeter_;
+  Scheduler& scheduler_;
   Executor& executor_;
   Logger& logger_;
   Tracker tracker_;
-  uint64_t ticks_ = 0;
+  std::optional<Intent> intent_;
 };
 
 }  // namespace kvorum::maintenance

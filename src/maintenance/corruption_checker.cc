@@ -24,11 +24,11 @@ void CorruptionChecker::HashHere(HashDone done) {
   });
 }
 
-void CorruptionChecker::HashThere(int64_t revision, absl::AnyInvocable<void(Answers<Hash>)> done) {
+void CorruptionChecker::HashThere(int64_t revision, absl::AnyInvocable<void(health::Answers<Hash>)> done) {
   std::vector<cluster::Member> others = member_.cluster().members();
   std::erase_if(others,
                 [this](const cluster::Member& one) { return one.id == member_.id() || calls_ == nullptr; });
-  AskOthers<Hash>(
+  health::AskOthers<Hash>(
       others, &executor_,
       [this, revision](const cluster::Member& peer, member::PeerCalls::Done<Hash> answered) {
         calls_->HashKv(peer.peer_urls, member_.cluster_id(), revision, Deadline(), std::move(answered));
@@ -47,13 +47,13 @@ void CorruptionChecker::CheckInitially(absl::AnyInvocable<void(absl::Status)> do
                                                   std::string(hash.status().message()))));
     }
     HashThere(hash->revision,
-              [this, here = *hash, done = std::move(done)](const Answers<Hash>& peers) mutable {
+              [this, here = *hash, done = std::move(done)](const health::Answers<Hash>& peers) mutable {
                 done(CompareInitially(here, peers));
               });
   });
 }
 
-absl::Status CorruptionChecker::CompareInitially(const Hash& here, const Answers<Hash>& peers) const {
+absl::Status CorruptionChecker::CompareInitially(const Hash& here, const health::Answers<Hash>& peers) const {
   size_t mismatches = 0;
   for (const auto& [id, answer] : peers) {
     if (!answer.ok()) {
@@ -97,7 +97,7 @@ void CorruptionChecker::CheckStore(Done done) {
   done_ = std::move(done);
   HashHere([this](absl::StatusOr<Hash> before) {
     if (!before.ok()) return FailPeriodic(before.status());
-    HashThere(before->revision, [this, here = *before](Answers<Hash> peers) {
+    HashThere(before->revision, [this, here = *before](health::Answers<Hash> peers) {
       ConfirmPeriodic({.before = here, .peers = std::move(peers), .after = {}});
     });
   });
@@ -190,7 +190,7 @@ void CorruptionChecker::CheckCompactions(Done done) {
 void CorruptionChecker::CheckCompaction(std::vector<Hash> hashes, size_t next) {
   if (next == hashes.size()) return EndCompactions(next);
   const int64_t revision = hashes[next].revision;
-  HashThere(revision, [this, hashes = std::move(hashes), next](const Answers<Hash>& peers) mutable {
+  HashThere(revision, [this, hashes = std::move(hashes), next](const health::Answers<Hash>& peers) mutable {
     if (!peers.empty() && JudgeCompaction(hashes[next], peers)) return End();
     CheckCompaction(std::move(hashes), next + 1);
   });
@@ -202,7 +202,7 @@ void CorruptionChecker::EndCompactions(size_t checked) {
              {"number-of-hashes-checked", uint64_t{checked}});
 }
 
-bool CorruptionChecker::JudgeCompaction(const Hash& here, const Answers<Hash>& peers) {
+bool CorruptionChecker::JudgeCompaction(const Hash& here, const health::Answers<Hash>& peers) {
   std::map<uint32_t, std::vector<MemberId>> by_hash = {{here.hash, {member_.id()}}};
   size_t checked = 0;
   for (const auto& [id, peer] : peers) {

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "maintenance/ask_others.h"
+#include "health/ask_others.h"
 #include "member/member.h"
 
 namespace kvorum::maintenance {
@@ -32,7 +32,7 @@ class CorruptionChecker {
   /// One periodic check.
   struct StoreCheck {
     Hash before;
-    Answers<Hash> peers;
+    health::Answers<Hash> peers;
     Hash after;
   };
 
@@ -40,8 +40,8 @@ class CorruptionChecker {
   std::chrono::nanoseconds timeout() const { return member_.options().request_timeout(); }
   /// The store's hash as of now, on the executor.
   void HashHere(HashDone done);
-  void HashThere(int64_t revision, absl::AnyInvocable<void(Answers<Hash>)> done);
-  absl::Status CompareInitially(const Hash& here, const Answers<Hash>& peers) const;
+  void HashThere(int64_t revision, absl::AnyInvocable<void(health::Answers<Hash>)> done);
+  absl::Status CompareInitially(const Hash& here, const health::Answers<Hash>& peers) const;
   void LogInitialDifference(std::string_view message, const Hash& here, MemberId id, const Hash& there) const;
 
   void ConfirmPeriodic(StoreCheck check);
@@ -52,7 +52,7 @@ class CorruptionChecker {
 
   void CheckCompaction(std::vector<Hash> hashes, size_t next);
   /// Whether no older compaction needs to be looked at.
-  bool JudgeCompaction(const Hash& here, const Answers<Hash>& peers);
+  bool JudgeCompaction(const Hash& here, const health::Answers<Hash>& peers);
   void LogCompactionDifference(const Hash& here, const std::vector<MemberId>& members, uint32_t hash,
                                bool quorum) const;
   void EndCompactions(size_t checked);

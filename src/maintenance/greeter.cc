@@ -22,18 +22,11 @@ Greeter::Greeter(Options options, member::Member* member, member::PeerCalls* cal
       member_(*member),
       calls_(*calls),
       executor_(*executor),
-      logger_(*logger),
-      timer_(executor, member->options().election_timeout, [this] { LookAround(); }) {}
+      logger_(*logger) {}
 
 void Greeter::Start() {
   is_running_ = true;
-  timer_.Start();
   LookAround();
-}
-
-void Greeter::Stop() {
-  is_running_ = false;
-  timer_.Stop();
 }
 
 Greeting Greeter::Own() const {

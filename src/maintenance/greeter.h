@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "base/periodic.h"
 #include "member/member.h"
 
 namespace kvorum::maintenance {
@@ -27,7 +26,9 @@ class Greeter {
           Logger* logger);
 
   void Start();
-  void Stop();
+  void Stop() { is_running_ = false; }
+  /// Once in an election timeout.
+  void LookAround();
   /// Thread-safe.
   member::Greeting Answer(const member::Greeting& other);
   /// Those that have asked of late, and are no members yet.
@@ -38,7 +39,6 @@ class Greeter {
  private:
   member::Greeting Own() const;
   void OnHint(const member::Greeting& other);
-  void LookAround();
   void Greet(const std::string& url);
   void NoteListed(const std::string& url, const absl::StatusOr<member::Greeting>& answer);
   void OnAnswer(const member::Greeting& other);
@@ -58,7 +58,6 @@ class Greeter {
   member::PeerCalls& calls_;
   Executor& executor_;
   Logger& logger_;
-  Periodic timer_;
   bool is_running_ = false;
   uint64_t ticks_ = 0;
   std::set<std::string> asked_;    // and not answered yet

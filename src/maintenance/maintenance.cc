@@ -14,6 +14,11 @@ namespace {
 constexpr std::chrono::seconds kWarningInterval(4);
 constexpr std::chrono::seconds kDowngradePatience(3);
 
+/// What all members can do is not decided from answers that are older than the last change.
+bool HasOutdatedAnswer(const health::ClusterHealth& health) {
+  return std::ranges::any_of(health.members, &health::MemberHealth::is_outdated);
+}
+
 }  // namespace
 
 Maintenance::Maintenance(const Options& options, Ports ports)
@@ -21,24 +26,23 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       ports_(std::move(ports)),
       member_(*ports_.member),
       actions_(&member_, &ports_.executor->clock(), ports_.logger),
-      runner_(ports_.executor, [this] { return member_.status().is_leader; }),
-      checks_(ports_.executor, [this] { return member_.status().is_leader; }),
-      relief_(ports_.executor, [this] { return member_.status().is_leader; }),
-      steps_(ports_.executor, [this] { return member_.status().is_leader; }),
+      scheduler_(ports_.executor, [this] { return member_.status().is_leader; }),
       greeter_(ports_.greeter ? std::make_unique<Greeter>(*ports_.greeter, &member_, ports_.calls,
                                                           ports_.executor, ports_.logger)
                               : nullptr),
-      autopilot_(&options_, &member_, greeter_.get(), ports_.executor, ports_.logger),
+      autopilot_(&options_, &member_, greeter_.get(), &scheduler_, ports_.executor, ports_.logger),
       compaction_(options.retention),
       corruption_(&member_, ports_.calls, ports_.executor, ports_.logger),
       serving_(ports_.logger, ports_.on_serving) {
-  const auto task = [this](void (Maintenance::*run)(Done)) {
-    return runner_.Add(std::bind_front(run, this));
+  const std::chrono::nanoseconds election_timeout = member_.options().election_timeout;
+  const auto task = [this](void (Maintenance::*run)(Done), Lane lane = Lane::kUpkeep) {
+    return scheduler_.Add(lane, std::bind_front(run, this));
   };
-  member_.health().OnPolled([this, version = task(&Maintenance::KeepVersion),
+  const auto steer = scheduler_.Add(Lane::kMembers, std::bind_front(&Autopilot::Run, &autopilot_));
+  if (ports_.metrics != nullptr) metrics_.emplace(*ports_.metrics);
+  member_.health().OnPolled([this, steer, version = task(&Maintenance::KeepVersion),
                              abilities = task(&Maintenance::KeepAbilities),
-                             disarm = task(&Maintenance::DisarmRemoved),
-                             steer = steps_.Add(std::bind_front(&Autopilot::Run, &autopilot_))] {
+                             disarm = task(&Maintenance::DisarmRemoved)] {
     if (ports_.on_polled) ports_.on_polled();
     BecomeReady();
     disarm();
@@ -46,33 +50,44 @@ Maintenance::Maintenance(const Options& options, Ports ports)
     abilities();
     steer();
   });
+  if (greeter_ != nullptr) {
+    scheduler_.Every(election_timeout, [this] {
+      greeter_->LookAround();
+      if (member_.status().is_leader) member_.health().PollSoon();
+    });
+  }
   if (member_.options().profile.maintains_space && member_.options().quota_bytes > 0) {
     space_.emplace(SpaceKeeper::Ports{.member = &member_,
                                       .actions = &actions_,
+                                      .scheduler = &scheduler_,
                                       .calls = ports_.calls,
                                       .executor = ports_.executor,
                                       .logger = ports_.logger,
                                       .metrics = ports_.metrics,
-                                      .has_retention = compaction_.step().count() > 0,
                                       .on_compact = ports_.on_compact});
-    runner_.Every(member_.options().heartbeat_interval, [this] { space_->Tick(); });
+    scheduler_.Every(member_.options().heartbeat_interval, [this] { space_->Tick(); });
   }
-  runner_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
-  runner_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
-  runner_.Every(compaction_.step(), [this, compact = task(&Maintenance::Compact)] {
+  scheduler_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
+  scheduler_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
+  scheduler_.Every(compaction_.step(), [this, compact = task(&Maintenance::Compact)] {
     compaction_.Sample(member_.current_revision());
     compact();
   });
-  runner_.Every(options.corrupt_check_time,
-                checks_.Add([this](Done done) { corruption_.CheckStore(std::move(done)); }));
-  runner_.Every(options.compact_hash_check_time,
-                checks_.Add([this](Done done) { corruption_.CheckCompactions(std::move(done)); }));
-  runner_.Every(member_.options().election_timeout / 4,
-                [this, relieve = relief_.Add(std::bind_front(&Maintenance::Relieve, this))] {
-                  UpdateServing();
-                  autopilot_.Tick();
-                  if (member_.condition().stall.time >= member_.options().election_timeout) relieve();
-                });
+  scheduler_.Every(options.corrupt_check_time, scheduler_.Add(Lane::kHashes, [this](Done done) {
+    corruption_.CheckStore(std::move(done));
+  }));
+  scheduler_.Every(options.compact_hash_check_time, scheduler_.Add(Lane::kHashes, [this](Done done) {
+    corruption_.CheckCompactions(std::move(done));
+  }));
+  scheduler_.Every(election_timeout / 4, [this, election_timeout, steer,
+                                          relieve = task(&Maintenance::Relieve, Lane::kRelief)] {
+    const health::ClusterHealth now = health();
+    UpdateServing(now);
+    if (metrics_) metrics_->Update(now);
+    if (space_) space_->OnPolled(now);
+    steer();
+    if (now.local.report.stall.time >= election_timeout || ShouldResign(now, election_timeout)) relieve();
+  });
 }
 
 // ---- Start and stop.
@@ -96,10 +111,7 @@ void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
                {"interval", options_.corrupt_check_time});
   }
   compaction_.Sample(member_.current_revision());
-  runner_.Start();
-  checks_.Start();
-  relief_.Start();
-  steps_.Start();
+  scheduler_.Start();
   if (greeter_ != nullptr) greeter_->Start();
   member_.Start([this, alarms = InheritedAlarms(), ready = std::move(ready)]() mutable {
     for (const health::Alarm& alarm : health().alarms) {
@@ -136,17 +148,14 @@ void Maintenance::BecomeReady() {
   // A new single member has its version a moment later. Its first client should not be able to tell.
   if (member_.cluster().version().empty() && member_.cluster().members().size() == 1) return;
   ready_ = true;
-  UpdateServing();
+  UpdateServing(health());
   std::exchange(on_ready_, nullptr)();
 }
 
 void Maintenance::Stop(absl::AnyInvocable<void()> done) {
   ports_.executor->Post([this, done = std::move(done)]() mutable {
     stopped_ = true;
-    runner_.Stop();
-    checks_.Stop();
-    relief_.Stop();
-    steps_.Stop();
+    scheduler_.Stop();
     if (greeter_ != nullptr) greeter_->Stop();
     serving_.Set(false);
     done();
@@ -166,19 +175,20 @@ void Maintenance::HandOver(absl::AnyInvocable<void()> done) {
 void Maintenance::SetDefragmenting(bool under_way) {
   ports_.executor->Post([this, under_way] {
     defragmenting_ = under_way;
-    UpdateServing();
+    UpdateServing(health());
   });
 }
 
-void Maintenance::UpdateServing() {
+void Maintenance::UpdateServing(const health::ClusterHealth& now) {
   if (!ready_ || stopped_) return;
-  serving_.Update(defragmenting_ ? "the database is being defragmented" : health::WhyNotServing(health()));
+  serving_.Update(defragmenting_ ? "the database is being defragmented" : health::WhyNotServing(now));
 }
 
 // ---- On the leader.
 
 void Maintenance::KeepVersion(Done done) {
   const health::ClusterHealth now = health();
+  if (HasOutdatedAnswer(now)) return done();
   if (!options_.raises_version && !now.version.empty() && !now.downgrade.enabled) return done();
   const auto change = DecideVersion(now, member_.options().request_timeout());
   if (change.ok() && change->has_value()) return actions_.SetVersion(**change, std::move(done));
@@ -192,7 +202,9 @@ void Maintenance::KeepVersion(Done done) {
 }
 
 void Maintenance::KeepAbilities(Done done) {
-  const std::optional<apply::AbilitySwitch> change = DecideAbilities(health());
+  const health::ClusterHealth now = health();
+  const std::optional<apply::AbilitySwitch> change =
+      HasOutdatedAnswer(now) ? std::nullopt : DecideAbilities(now);
   change ? actions_.UseAbilities(*change, std::move(done)) : done();
 }
 
@@ -219,7 +231,7 @@ void Maintenance::EndDowngrade(Done done) {
 
 void Maintenance::Compact(Done done) {
   const std::optional<int64_t> due = compaction_.Decide(ports_.executor->clock().Now());
-  if (!due) return done();
+  if (!due || *due > member_.database().held_revision().value_or(*due)) return done();
   if (ports_.on_compact) ports_.on_compact(*due);
   actions_.Compact(*due, options_.retention, [this, due, done = std::move(done)](bool compacted) mutable {
     // After a failure, the next step tries again.
@@ -241,10 +253,11 @@ void Maintenance::Relieve(Done done) {
   member_.health().Poll(timeout / 2, std::nullopt, [this, timeout, done = std::move(done)]() mutable {
     const health::ClusterHealth now = health();
     const std::optional<MemberId> successor = DecideRelief(now, timeout);
-    if (!successor) return done();
-    actions_.StepDownFor(*successor, now.local.report.stall);
+    if (!successor && !ShouldResign(now, timeout)) return done();
+    successor ? actions_.StepDownFor(*successor, now.local.report.stall) : actions_.Resign();
     // Writes wait during an attempt, so they get as much time before the next.
-    ports_.executor->PostAfter(2 * timeout, std::move(done));
+    scheduler_.Rest(Lane::kRelief, 2 * timeout);
+    done();
   });
 }
 

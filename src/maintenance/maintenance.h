@@ -7,17 +7,18 @@
 #include "maintenance/auto_compaction.h"
 #include "maintenance/autopilot.h"
 #include "maintenance/corruption_checker.h"
+#include "maintenance/health_metrics.h"
 #include "maintenance/options.h"
+#include "maintenance/scheduler.h"
 #include "maintenance/serving_status.h"
 #include "maintenance/space_keeper.h"
-#include "maintenance/task_runner.h"
 #include "member/member.h"
 
 namespace kvorum::maintenance {
 
 /// What a member does on its own initiative. The constructor lists the tasks, and when each is due:
 ///
-///     HealthPoller ─▶ ClusterHealth ─▶ TaskRunner ─▶ a policy ─▶ Actions
+///     HealthPoller ─▶ ClusterHealth ─▶ Scheduler ─▶ a policy ─▶ Actions
 ///
 /// Thread-safe; everything happens on the executor, which never waits for a disk.
 class Maintenance {
@@ -48,18 +49,20 @@ class Maintenance {
   void HandOver(absl::AnyInvocable<void()> done);
   /// Sends clients elsewhere meanwhile: for the feature gate StopGRPCServiceOnDefrag.
   void SetDefragmenting(bool under_way);
+  /// For tasks that need more than the member's interfaces.
+  Scheduler& scheduler() { return scheduler_; }
   /// See Greeter::Answer. REQUIRES: Ports::greeter
   member::Greeting Answer(const member::Greeting& other) { return greeter_->Answer(other); }
 
  private:
-  using Done = TaskRunner::Done;
+  using Done = Scheduler::Done;
 
   void StartMember(absl::AnyInvocable<void()> ready);
   /// Those that came with a restore: no member of this cluster has ever served.
   std::vector<health::Alarm> InheritedAlarms() const;
   void DisarmAll(std::vector<health::Alarm> alarms, Done done);
   void BecomeReady();
-  void UpdateServing();
+  void UpdateServing(const health::ClusterHealth& now);
   health::ClusterHealth health() const { return member_.health().Current(); }
 
   // The tasks.
@@ -77,16 +80,14 @@ class Maintenance {
   Actions actions_;
 
   // Owned by the executor.
-  TaskRunner runner_;
-  TaskRunner checks_;  // for tasks that change nothing, and may wait long for a member that hangs
-  TaskRunner relief_;  // a stalled leader finishes no other task
-  TaskRunner steps_;   // of the autopilot, which must not wait for a task that waits for a member
+  Scheduler scheduler_;
   const std::unique_ptr<Greeter> greeter_;  // null without --join
   Autopilot autopilot_;
   std::optional<SpaceKeeper> space_;
   AutoCompaction compaction_;
   CorruptionChecker corruption_;
   ServingStatus serving_;
+  std::optional<HealthMetrics> metrics_;
   absl::AnyInvocable<void()> on_ready_;  // set while the member is published, and not ready yet
   bool ready_ = false;
   bool stopped_ = false;

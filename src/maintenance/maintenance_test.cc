@@ -11,11 +11,11 @@ namespace {
 using std::chrono::seconds;
 using ::testing::ElementsAre;
 
-class TaskRunnerTest : public ::testing::Test {
+class SchedulerTest : public ::testing::Test {
  protected:
   /// A task that runs until the test ends it.
-  std::function<void()> Add(char name) {
-    return runner_.Add([this, name](TaskRunner::Done done) {
+  std::function<void()> Add(char name, Lane lane = Lane::kUpkeep) {
+    return scheduler_.Add(lane, [this, name](Scheduler::Done done) {
       begun_ += name;
       running_ = std::move(done);
     });
@@ -28,24 +28,44 @@ class TaskRunnerTest : public ::testing::Test {
   kvorum::testing::ManualClock clock_;
   kvorum::testing::ManualExecutor executor_{&clock_};
   bool leads_ = true;
-  TaskRunner runner_{&executor_, [this] { return leads_; }};
+  Scheduler scheduler_{&executor_, [this] { return leads_; }};
   std::string begun_;
-  TaskRunner::Done running_;
+  Scheduler::Done running_;
 };
 
-TEST_F(TaskRunnerTest, RunsOneTaskAtATimeAndEachInItsTurn) {
-  runner_.Every(seconds(1), Add('a'));
-  runner_.Every(seconds(3), Add('b'));
-  runner_.Start();
+TEST_F(SchedulerTest, RunsOneTaskAtATimeAndEachInItsTurn) {
+  scheduler_.Every(seconds(1), Add('a'));
+  scheduler_.Every(seconds(3), Add('b'));
+  scheduler_.Start();
   executor_.RunFor(&clock_, seconds(100));
   EXPECT_EQ(begun_, "a");
   for (int i = 0; i < 3; ++i) End();
   EXPECT_EQ(begun_, "aab");
 }
 
-TEST_F(TaskRunnerTest, WhatWasDueIsDroppedWithTheLeadership) {
-  runner_.Every(seconds(1), Add('a'));
-  runner_.Start();
+TEST_F(SchedulerTest, NoLaneWaitsForAnother) {
+  scheduler_.Every(seconds(1), Add('a'));
+  scheduler_.Every(seconds(2), Add('b', Lane::kMembers));
+  scheduler_.Start();
+  executor_.RunFor(&clock_, seconds(10));
+  EXPECT_EQ(begun_, "ab");
+}
+
+TEST_F(SchedulerTest, ALaneThatRestsBeginsWhatIsDueAfterwards) {
+  leads_ = false;
+  const std::function<void()> make_due = Add('a', Lane::kScrub);
+  scheduler_.Start();
+  scheduler_.Rest(Lane::kScrub, seconds(5));
+  make_due();
+  executor_.RunFor(&clock_, seconds(4));
+  EXPECT_EQ(begun_, "");
+  executor_.RunFor(&clock_, seconds(2));
+  EXPECT_EQ(begun_, "a");
+}
+
+TEST_F(SchedulerTest, WhatWasDueIsDroppedWithTheLeadership) {
+  scheduler_.Every(seconds(1), Add('a'));
+  scheduler_.Start();
   executor_.RunFor(&clock_, seconds(5));
   leads_ = false;
   End();
@@ -53,11 +73,11 @@ TEST_F(TaskRunnerTest, WhatWasDueIsDroppedWithTheLeadership) {
   EXPECT_EQ(begun_, "a");
 }
 
-TEST_F(TaskRunnerTest, NothingBeginsAfterTheStop) {
+TEST_F(SchedulerTest, NothingBeginsAfterTheStop) {
   const std::function<void()> make_due = Add('a');
-  runner_.Every(seconds(1), make_due);
-  runner_.Start();
-  runner_.Stop();
+  scheduler_.Every(seconds(1), make_due);
+  scheduler_.Start();
+  scheduler_.Stop();
   make_due();
   executor_.RunFor(&clock_, seconds(5));
   EXPECT_EQ(begun_, "");

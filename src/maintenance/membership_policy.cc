@@ -7,6 +7,7 @@
 #include "base/planted_bug.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "health/risks.h"
 
 namespace kvorum::maintenance {
 namespace {
@@ -43,33 +44,34 @@ std::pair<int64_t, int64_t> CostOf(const Members& voters, const MemberHealth* wi
 class MembershipPolicy {
  public:
   explicit MembershipPolicy(const Situation& situation) : now_(situation), health_(situation.health) {
+    size_t there = 0;
     for (const MemberHealth& one : health_.members) {
-      wanted_ = std::max<size_t>({wanted_, one.profile().voters, TrackOf(one).voters});
-      if (one.votes() && TrackOf(one).silent && TrackOf(one).voters == 0) may_want_more_ = true;
+      const bool has_failed = !WhyFailed(one).empty();
+      there += has_failed ? 0 : 1;
+      wish_ = std::max(wish_, WishOf(one, has_failed));
       if (one.votes() && one.is_well() && !one.profile().is_replica) good_.push_back(&one);
-      if (one.votes() && !WhyFailed(one).empty()) failed_.push_back(&one);
+      if (one.votes() && has_failed) failed_.push_back(&one);
       if (one.votes() || one.profile().is_replica || one.profile().voters == 0) continue;
       (TrackOf(one).steady >= now_.options.promote_after ? ready_ : coming_).push_back(&one);
     }
-    if (wanted_ == health::Profile::kAsManyAsFit) {
-      const auto there =
-          std::ranges::count_if(health_.members, [this](const auto& one) { return WhyFailed(one).empty(); });
-      wanted_ = static_cast<size_t>(std::clamp<ptrdiff_t>((there - 1) | 1, 3, 7));
-    }
+    wanted_ = health::ClusterHealth::VotersFor(wish_, there);
   }
 
   Decision Decide() const {
     // Nothing works well without right addresses, so this is not paused.
     for (const MemberHealth& one : health_.members) {
       const std::vector<std::string>& urls = one.profile().peer_urls;
-      if (!urls.empty() && urls != one.peer_urls)
+      if (one.report && !one.is_outdated && !urls.empty() && urls != one.peer_urls)
         return Take(Kind::kReaddress, {.id = one.id, .peer_urls = urls, .name = one.name},
                     fmt::format("it is at {} now", fmt::join(urls, ",")));
     }
     if (health_.is_paused) return {};
-    for (const auto rule : {&MembershipPolicy::Demote, &MembershipPolicy::Promote, &MembershipPolicy::Remove,
-                            &MembershipPolicy::Admit}) {
-      if (Decision decision = (this->*rule)(); decision.step) return decision;
+    if (wish_ != health_.wanted_voters) return {.step = Step{.kind = Kind::kSetVoters, .voters = wish_}};
+    for (const auto rule : {&MembershipPolicy::Grow, &MembershipPolicy::Demote, &MembershipPolicy::Swap,
+                            &MembershipPolicy::Remove, &MembershipPolicy::Admit}) {
+      if (Decision decision = (this->*rule)();
+          decision.step && IsSafe(health_, *decision.step, health::kOfLate))
+        return decision;
     }
     return {.waits_for = WhatIsMissing()};
   }
@@ -77,10 +79,19 @@ class MembershipPolicy {
  private:
   const Track& TrackOf(const MemberHealth& one) const { return now_.tracks.at(one.id); }
 
+  /// The highest wish counts. Whoever has not given --voters, or has not told, wants no fewer than there are.
+  uint32_t WishOf(const MemberHealth& one, bool has_failed) const {
+    const auto so_far =
+        health_.wanted_voters != 0 ? health_.wanted_voters : static_cast<uint32_t>(health_.voters());
+    const health::Profile& profile = one.profile();
+    if (profile.voters == 0) return one.votes() && !has_failed ? so_far : 0;
+    return profile.insists_on_voters() ? profile.voters : std::max(profile.voters, so_far);
+  }
+
   /// Its machine was emptied, and has joined again.
   bool IsSuperseded(const MemberHealth& one) const {
     return TrackOf(one).silent && std::ranges::any_of(health_.members, [&one](const MemberHealth& other) {
-             return other.name == one.name && other.profile().peer_urls == one.peer_urls;
+             return other.report && other.name == one.name && other.profile().peer_urls == one.peer_urls;
            });
   }
 
@@ -101,10 +112,12 @@ class MembershipPolicy {
       }
     }
     for (const MemberHealth* one : failed_) {
-      const bool is_spare = voters > wanted_ || (is_even && voters < wanted_ && !one->is_well());
-      if (is_spare && (is_even || !one->is_well())) return DemoteOrHandOver(*one, "it " + WhyFailed(*one));
+      const bool is_spare = one->is_well()
+                                ? is_even && voters > wanted_
+                                : voters > wanted_ || (is_even && voters < wanted_) || !ready_.empty();
+      if (is_spare) return DemoteOrHandOver(*one, "it " + WhyFailed(*one));
     }
-    if (voters <= wanted_ || (may_want_more_ && !is_even)) return {};
+    if (voters <= wanted_) return {};
     const std::string reason = fmt::format("{} members vote, and {} should", voters, wanted_);
     const MemberHealth* worst = nullptr;
     for (const MemberHealth& one : health_.members) {
@@ -129,20 +142,27 @@ class MembershipPolicy {
                : Take(Kind::kHandOver, **heir, "the leader is to give up its vote: " + reason);
   }
 
-  Decision Promote() const {
-    const size_t voters = health_.voters();
-    if (ready_.empty() || voters > wanted_) return {};
-    const MemberHealth& best = **std::ranges::min_element(ready_, {}, [this](const MemberHealth* one) {
+  /// REQUIRES: one is ready
+  const MemberHealth& BestStandby() const {
+    return **std::ranges::min_element(ready_, {}, [this](const MemberHealth* one) {
       return std::pair(CostOf(good_, one, nullptr), one->profile().leader_priority == 0);
     });
+  }
+
+  Decision Grow() const {
+    if (ready_.empty() || !health_.MayGrow(wanted_, ready_.size())) return {};
+    return Take(Kind::kPromote, BestStandby(),
+                fmt::format("{} members vote, and {} should", health_.voters(), wanted_));
+  }
+
+  Decision Swap() const {
+    const size_t voters = health_.voters();
+    if (ready_.empty() || voters > wanted_) return {};
     if (!failed_.empty()) {
-      return Take(Kind::kPromote, best,
+      return Take(Kind::kPromote, BestStandby(),
                   fmt::format("it takes the place of {}, which {}", failed_.front()->label(),
                               WhyFailed(*failed_.front())));
     }
-    // An even number of voters survives no more failures than one less, and has more that can fail.
-    if (voters < wanted_ && (voters % 2 == 0 || voters + 1 == wanted_ || ready_.size() > 1))
-      return Take(Kind::kPromote, best, fmt::format("{} members vote, and {} should", voters, wanted_));
     if (voters < wanted_ || voters % 2 == 0 || good_.size() < voters) return {};
     const auto cost = CostOf(good_, nullptr, nullptr);
     for (const MemberHealth* standby : ready_) {
@@ -192,31 +212,46 @@ class MembershipPolicy {
 
   const Situation& now_;
   const health::ClusterHealth& health_;
-  size_t wanted_ = 1;
-  bool may_want_more_ = false;  // a voter has not told this leader its --voters
-  Members good_;                // voters
-  Members failed_;              // voters
-  Members ready_;               // standbys
-  Members coming_;              // the other standbys
+  uint32_t wish_ = 1;  // as health::Profile::voters
+  size_t wanted_ = 1;  // what that comes to
+  Members good_;       // voters
+  Members failed_;     // voters
+  Members ready_;      // standbys
+  Members coming_;     // the other standbys
 };
 
 }  // namespace
 
 std::string Describe(const Step& step) {
+  if (step.kind == Kind::kSetVoters) {
+    return fmt::format("noting the number of voters: {}", step.voters == health::Profile::kAsManyAsFit
+                                                              ? "as many as fit"
+                                                              : fmt::to_string(step.voters));
+  }
   constexpr std::string_view kVerbs[] = {"admitting", "readdressing", "promoting",
                                          "demoting",  "removing",     "handing the leadership to"};
   return fmt::format("{} {}: {}", kVerbs[static_cast<size_t>(step.kind)], MemberHealth{step.member}.label(),
                      step.reason);
 }
 
+bool IsSafe(const health::ClusterHealth& health, const Step& step, std::chrono::nanoseconds time) {
+  if (step.kind == Kind::kDemote) return health::KeepsQuorumWithout(health, step.member.id, time);
+  if (step.kind != Kind::kPromote) return true;
+  const std::optional<health::Progress>& newcomer = health.Find(step.member.id)->progress;
+  return health::KeepsQuorumWithOneMore(health, time) &&
+         (time == health::kOfLate || (newcomer && newcomer->behind_for <= time));
+}
+
 std::string WhyManual(const health::ClusterHealth& health) {
-  if (health.abilities_in_use.contains(cluster::kAutopilot)) return "";
+  if (health.runs_itself()) return "";
   std::vector<std::string> others;
   for (const MemberHealth& one : health.members) {
     if (!one.has_started())
       return fmt::format("waiting for {0:x}, which has never started, or for `member remove {0:x}`",
                          one.id.value());
-    if (!one.abilities.contains(cluster::kAutopilot)) others.push_back(one.label());
+    const cluster::Abilities& abilities =
+        one.answers && one.versions ? one.versions->abilities : one.abilities;
+    if (!abilities.contains(cluster::kAutopilot)) others.push_back(one.label());
   }
   if (others.empty()) return "waiting for the members to agree on their abilities";
   return fmt::format("waiting for {} to run as Kvorum with --join", fmt::join(others, ", "));

@@ -13,20 +13,21 @@ namespace kvorum::maintenance {
 
 // What the leader of a cluster that runs itself does about its members (docs/autopilot.md).
 //
-// A swap is two steps, and the second needs no memory of the first: a standby is promoted, and then there is
-// one voter too many. Neither lowers the number of failures that the cluster survives: a promotion adds a
-// well voter and at most one to the quorum, and a well voter is demoted only where the quorum falls with it.
-// The exception is asked for: a lower --voters.
+// A swap is two steps, and the second needs no memory of the first. A voter that has failed is demoted, and
+// then one is missing. For one that is well, a standby is promoted, and then there is one too many. After
+// each step, the voters that confirm the log are a quorum without the newcomer. No step lowers the number of
+// failures that the cluster survives, unless that is asked for by a lower --voters.
 
 inline constexpr size_t kMaxMembers = 64;
 /// A silent standby is removed after so many times Options::replace_after. Until then it can return cheaply.
 inline constexpr int kForgetAfter = 12;
 
 struct Step {
-  enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kHandOver };
+  enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kHandOver, kSetVoters };
   Kind kind = Kind::kAdmit;
   cluster::Member member{};  ///< as it is to be
   std::string reason{};
+  uint32_t voters = 0;  ///< of kSetVoters
 };
 /// "promoting d: it takes the place of c, …"
 std::string Describe(const Step& step);
@@ -42,6 +43,9 @@ struct Situation {
   const std::vector<cluster::Member>& applicants;  ///< empty machines that want to join
   const Options& options;
 };
+
+/// Whether the members that the step counts on have confirmed the log within `time`.
+bool IsSafe(const health::ClusterHealth& health, const Step& step, std::chrono::nanoseconds time);
 
 Decision DecideMembership(const Situation& situation);
 /// By --leader-priority, which needs no --join.

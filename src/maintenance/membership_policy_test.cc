@@ -18,6 +18,7 @@ struct Steered {
     for (char& letter : plain) letter = letter == 'D' ? 'd' : letter == 'l' || letter == 'R' ? 'L' : letter;
     health = health::testing::Picture(plain);
     health.abilities_in_use = cluster::KnownAbilities();
+    health.wanted_voters = voters;
     for (size_t i = 0; i < letters.size(); ++i) {
       health::MemberHealth& one = health.members[i];
       one.peer_urls = {"http://" + one.name};
@@ -25,7 +26,8 @@ struct Steered {
         one.report->profile = {.peer_urls = one.peer_urls,
                                .zone = zones.empty() ? "" : std::string(1, zones[i]),
                                .is_replica = letters[i] == 'R',
-                               .voters = voters};
+                               .voters = voters,
+                               .are_voters_given = voters != 3};
         tracks[one.id].steady = letters[i] == 'l' ? 1s : 60s;
       } else {
         tracks[one.id].silent = tracks[one.id].unwell = letters[i] == 'D' ? 600s : 60s;
@@ -59,11 +61,14 @@ TEST(MembershipPolicy, Cases) {
       {"VVD", 3, "", "waiting for another machine: m3 has been silent for 600 s"},
       {"VVDR", 3, "", "waiting for another machine: m3 has been silent for 600 s"},
       {"VVDl", 3, "", "waiting for m4 to keep up: m3 has been silent for 600 s"},
-      {"VVDL", 3, "", "promoting m4: it takes the place of m3, which has been silent for 600 s"},
+      {"VVDL", 3, "", "demoting m3: it has been silent for 600 s"},
+      {"VVL", 3, "", "promoting m3: 2 members vote, and 3 should"},
+      {"VVdLL", 5, "", "waiting for m3 to come back: it is replaced in 240 s, if a standby is ready"},
+      {"VVVDL", 5, "", "promoting m5: 4 members vote, and 5 should"},
       {"VVDV", 3, "", "demoting m3: it has been silent for 600 s"},
       {"VVdV", 3, "", "demoting m3: 4 members vote, and 3 should, and it is unwell"},
       {"VVVVd", 3, "", "waiting for m5 to come back: it is replaced in 240 s, if a standby is ready"},
-      {"VVDLL", 3, "abcac", "promoting m5: it takes the place of m3, which has been silent for 600 s"},
+      {"VVLL", 3, "abac", "promoting m4: 2 members vote, and 3 should"},
       {"VVVL", health::Profile::kAsManyAsFit, "", ""},
       {"VVVLL", health::Profile::kAsManyAsFit, "", "promoting m4: 3 members vote, and 5 should"},
       {"VVVDD", health::Profile::kAsManyAsFit, "", "demoting m4: it has been silent for 600 s"},
@@ -76,6 +81,18 @@ TEST(MembershipPolicy, Cases) {
   };
   for (const auto& one : cases)
     EXPECT_EQ(Steered(one.letters, one.voters, one.zones).Next(), one.next) << one.letters;
+}
+
+TEST(MembershipPolicy, KeepsTheVotersUnlessAllAskForFewer) {
+  Steered cluster("VVVVV", 3);
+  cluster.health.wanted_voters = 0;
+  EXPECT_EQ(cluster.Next(), "noting the number of voters: 5");
+  cluster.health.wanted_voters = 5;
+  for (health::MemberHealth& one : cluster.health.members) {
+    EXPECT_EQ(cluster.Next(), "");
+    one.report->profile.are_voters_given = true;
+  }
+  EXPECT_EQ(cluster.Next(), "noting the number of voters: 3");
 }
 
 TEST(MembershipPolicy, APauseStopsAllButAddresses) {
@@ -107,11 +124,15 @@ TEST(MembershipPolicy, StepsEndAndNeverLowerTheTolerance) {
       const std::optional<Step> step = DecideMembership(cluster.situation()).step;
       if (!step) break;
       ASSERT_LT(steps, 30) << letters << " " << zones;
+      ASSERT_NE(step->kind, Step::Kind::kSetVoters);
       const int before = cluster.health.FailureTolerance();
       health::MemberHealth& one = cluster.health.members[step->member.id.value() - 1];
       if (step->kind == Step::Kind::kHandOver) cluster.health.local.id = one.id;
       one.role = step->kind == Step::Kind::kDemote ? cluster::Role::kLearner : cluster::Role::kVoter;
       ASSERT_GE(cluster.health.FailureTolerance(), before) << letters << " " << Describe(*step);
+      if (step->kind == Step::Kind::kPromote && cluster.health.voters() > 2) {
+        ASSERT_TRUE(cluster.health.MayStop(one)) << letters << " " << Describe(*step);
+      }
     }
   }
 }
@@ -128,25 +149,53 @@ TEST(LeaderPolicy, WaitsForAQuietTimeUnlessAnArbiterLeads) {
 TEST(Tracker, LagIsTimeNotEntries) {
   Steered cluster("VL", 3);
   health::MemberHealth& learner = cluster.health.members[1];
-  Tracker tracker(2s);
+  Tracker tracker(2s, 10s);
   const auto steady = [&](int second, uint64_t behind) {
-    const MonotonicTime now{std::chrono::seconds(second)};
-    learner.asked_at_index = 1'000'000 * static_cast<uint64_t>(100 + second);
-    learner.report->applied_index = learner.asked_at_index - behind;
-    tracker.Sample(now, learner.asked_at_index);
-    return tracker.Update(cluster.health, now).at(learner.id).steady;
+    learner.asked_at = MonotonicTime(std::chrono::seconds(second));
+    learner.report->committed_index = 1'000'000 * static_cast<uint64_t>(100 + second);
+    learner.report->applied_index = learner.report->committed_index - behind;
+    return tracker.Update(cluster.health, learner.asked_at).at(learner.id).steady;
   };
   for (int second = 0; second < 10; ++second) EXPECT_EQ(steady(second, 0), std::chrono::seconds(second));
   EXPECT_EQ(steady(10, 1'500'000), 10s);
-  EXPECT_EQ(steady(11, 5'000'000), std::nullopt);  // more than 95 % of the leader's index
-  EXPECT_EQ(steady(12, 0), 0s);
+  EXPECT_EQ(steady(12, 5'000'000), std::nullopt);  // more than 95 % of the leader's index
+  EXPECT_EQ(steady(13, 0), 0s);
+}
+
+TEST(Tracker, ACrashLoopIsOneLongFailure) {
+  Steered cluster("VV", 3);
+  Tracker tracker(2s, 10s);
+  const auto unwell = [&](int second, bool confirms) {
+    cluster.health.members[1].progress = {.confirms = confirms};
+    return tracker.Update(cluster.health, MonotonicTime(std::chrono::seconds(second))).at(MemberId(2)).unwell;
+  };
+  EXPECT_EQ(unwell(0, false), 0s);
+  EXPECT_EQ(unwell(5, true), std::nullopt);
+  EXPECT_EQ(unwell(9, false), 9s);
+  unwell(10, true);
+  unwell(20, true);
+  EXPECT_EQ(unwell(21, false), 0s);
+}
+
+TEST(Tracker, ACrashLoopCountsHoweverQuicklyTheMemberIsBack) {
+  Steered cluster("VV", 3);
+  Tracker tracker(2s, 10s);
+  const auto unwell = [&](int second, int started) {
+    cluster.health.members[1].report->started = WallTime(std::chrono::seconds(started));
+    return tracker.Update(cluster.health, MonotonicTime(std::chrono::seconds(second))).at(MemberId(2)).unwell;
+  };
+  for (int second = 0; second < 3; ++second) unwell(second, second);
+  EXPECT_EQ(unwell(3, 2), std::nullopt);
+  unwell(4, 4);
+  EXPECT_EQ(unwell(5, 4), 4s);
+  EXPECT_EQ(unwell(15, 4), std::nullopt);
 }
 
 TEST(Tracker, ALearnerThatLoadsItsDataIsNotSilent) {
   Steered cluster("VL", 3);
   health::MemberHealth& learner = cluster.health.members[1];
   learner.report->is_starting = true;
-  Tracker tracker(2s);
+  Tracker tracker(2s, 10s);
   EXPECT_EQ(tracker.Update(cluster.health, MonotonicTime()).at(learner.id).silent, std::nullopt);
   learner.answers = false;
   learner.connected_for.reset();

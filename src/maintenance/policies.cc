@@ -67,8 +67,9 @@ std::optional<apply::AbilitySwitch> DecideAbilities(const ClusterHealth& health)
                               .found_at = health.local.report.applied_index};
   for (const MemberHealth& one : health.members) {
     // Its answer comes first, because this member may have been of an earlier release when the other
-    // published. One that has not published yet will do so, and is waited for.
-    const bool by_answer = one.answers && one.versions && one.is_kvorum;
+    // published, or of etcd. One that has not published yet will do so, and is waited for.
+    const bool has_published = one.is_kvorum || (one.report && one.report->log && !one.report->is_starting);
+    const bool by_answer = one.answers && one.versions && has_published;
     change.abilities = cluster::Common(change.abilities, by_answer ? one.versions->abilities : one.abilities);
     if (by_answer) change.found_at = std::min(change.found_at, one.asked_at_index);
   }
@@ -112,6 +113,17 @@ std::optional<MemberId> DecideRelief(const ClusterHealth& health, std::chrono::n
   }
   if (best == nullptr || kClearlyQuicker * slowness(*best) > own.time) return std::nullopt;
   return best->id;
+}
+
+bool ShouldResign(const ClusterHealth& health, std::chrono::nanoseconds election_timeout) {
+  constexpr int kTimeoutsToWait = 4;
+  return health.local.leading_for && health.IsQuorum([&](const MemberHealth& one) {
+    const bool is_starved = one.progress && one.progress->is_heard &&
+                            one.progress->behind_for > kTimeoutsToWait * election_timeout;
+    const bool is_quick = one.report && one.report->log && !one.report->is_sick() &&
+                          one.report->stall.time < election_timeout / 2;
+    return one.id != health.local.id && is_starved && is_quick;
+  });
 }
 
 std::optional<health::Alarm> DecideDisarm(const ClusterHealth& health) {

@@ -41,6 +41,8 @@ std::optional<MemberId> DecideSuccessor(const health::ClusterHealth& health);
 /// If all are slow, or the others could not elect it, nobody.
 std::optional<MemberId> DecideRelief(const health::ClusterHealth& health,
                                      std::chrono::nanoseconds election_timeout);
+/// Whether the leader should resign, because the others hear it and are quick, yet get none of its entries.
+bool ShouldResign(const health::ClusterHealth& health, std::chrono::nanoseconds election_timeout);
 
 /// An alarm of a member that was removed.
 std::optional<health::Alarm> DecideDisarm(const health::ClusterHealth& health);

@@ -17,33 +17,39 @@ constexpr std::chrono::nanoseconds kFirstRest = std::chrono::seconds(10);
 Scrubber::Scrubber(std::chrono::nanoseconds least_rest, Ports ports)
     : least_rest_(least_rest),
       ports_(std::move(ports)),
-      rounds_(ports_.metrics->NewCounter(
-          "kvorum_server_scrubs_total", "How often this member has read all its data and found no damage.")) {
-}
+      rounds_(ports_.metrics->NewCounter("kvorum_server_scrubs_total",
+                                         "How often this member has read all its data and found no damage.")),
+      make_due_(ports_.scheduler->Add(Lane::kScrub, [this](Scheduler::Done done) {
+        ports_.executor->Post([this, done = std::move(done)]() mutable {
+          began_ = ports_.executor->clock().Now();
+          is_whole_ = true;
+          Continue(0, std::move(done));
+        });
+      })) {}
 
 void Scrubber::Start() {
-  if (least_rest_ > std::chrono::nanoseconds(0)) BeginAfter(std::min(least_rest_, kFirstRest));
+  if (least_rest_ == std::chrono::nanoseconds(0)) return;
+  ports_.scheduler->Rest(Lane::kScrub, std::min(least_rest_, kFirstRest));
+  make_due_();
 }
 
-void Scrubber::BeginAfter(std::chrono::nanoseconds rest) {
-  ports_.executor->PostAfter(rest, [this] {
-    began_ = ports_.executor->clock().Now();
-    is_whole_ = true;
-    Continue(0);
-  });
-}
-
-void Scrubber::Continue(size_t step) {
-  if (stopped_.load()) return;
+void Scrubber::Continue(size_t step, Scheduler::Done done) {
+  if (!ports_.scheduler->is_running()) return done();
   if (step == ports_.steps.size()) {
     const std::chrono::nanoseconds took = ports_.executor->clock().Now() - began_;
     if (is_whole_) rounds_.Add();
-    return ports_.last([this, took] { BeginAfter(std::max(least_rest_, kRestFactor * took)); });
+    return ports_.last([this, took, done = std::move(done)]() mutable {
+      ports_.scheduler->Rest(Lane::kScrub, std::max(least_rest_, kRestFactor * took));
+      make_due_();
+      done();
+    });
   }
   const absl::StatusOr<bool> more = ports_.steps[step](kStepBytes);
   is_whole_ = is_whole_ && more.ok();
-  ports_.executor->PostAfter(kStepPause,
-                             [this, next = more.value_or(false) ? step : step + 1] { Continue(next); });
+  ports_.executor->PostAfter(
+      kStepPause, [this, next = more.value_or(false) ? step : step + 1, done = std::move(done)]() mutable {
+        Continue(next, std::move(done));
+      });
 }
 
 }  // namespace kvorum::maintenance

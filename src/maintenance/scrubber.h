@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <functional>
 #include <vector>
@@ -9,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "base/executor.h"
 #include "base/metrics.h"
+#include "maintenance/scheduler.h"
 
 namespace kvorum::maintenance {
 
@@ -21,27 +21,26 @@ class Scrubber {
   using Step = std::function<absl::StatusOr<bool>(size_t bytes)>;
   /// All borrowed.
   struct Ports {
+    Scheduler* scheduler = nullptr;
     Executor* executor = nullptr;  ///< one that may wait for the disk
     std::vector<Step> steps;
-    /// Runs after the steps of each round, and calls `done` on any thread.
+    /// Runs after the steps of each round, and calls `done` on the scheduler's executor.
     std::function<void(absl::AnyInvocable<void()> done)> last;
     metrics::Registry* metrics = nullptr;
   };
-  /// `least_rest` of 0 means never.
+  /// `least_rest` of 0 means never. REQUIRES: the scheduler has not started
   Scrubber(std::chrono::nanoseconds least_rest, Ports ports);
 
-  // Thread-safe.
+  /// On the scheduler's executor.
   void Start();
-  void Stop() { stopped_.store(true); }
 
  private:
-  void BeginAfter(std::chrono::nanoseconds rest);
-  void Continue(size_t step);
+  void Continue(size_t step, Scheduler::Done done);
 
   const std::chrono::nanoseconds least_rest_;
   const Ports ports_;
   metrics::Counter& rounds_;
-  std::atomic<bool> stopped_{false};
+  const std::function<void()> make_due_;
 
   // Of the round; owned by the executor.
   MonotonicTime began_;

@@ -48,13 +48,13 @@ void SelfCheck::Compare(const Hash& own, std::chrono::nanoseconds took, Done don
   constexpr int kPatienceFactor = 5;
   const MonotonicTime deadline =
       ports_.executor->clock().Now() + ports_.member->options().request_timeout() + kPatienceFactor * took;
-  AskOthers<Hash>(
+  health::AskOthers<Hash>(
       Others(), ports_.executor,
       [&](const cluster::Member& peer, member::PeerCalls::Done<Hash> answered) {
         ports_.calls->HashKv(peer.peer_urls, ports_.member->cluster_id(), own.revision, deadline,
                              std::move(answered));
       },
-      [this, own, done = std::move(done)](const Answers<Hash>& answers) mutable {
+      [this, own, done = std::move(done)](const health::Answers<Hash>& answers) mutable {
         Judge(own, answers);
         if (!was_outvoted_) return done();
         ports_.executor->PostAfter(ports_.member->options().election_timeout,
@@ -62,7 +62,7 @@ void SelfCheck::Compare(const Hash& own, std::chrono::nanoseconds took, Done don
       });
 }
 
-void SelfCheck::Judge(const Hash& own, const Answers<Hash>& answers) {
+void SelfCheck::Judge(const Hash& own, const health::Answers<Hash>& answers) {
   std::map<MemberId, uint32_t> others;
   for (const auto& [id, answer] : answers) {
     if (answer.ok() && answer->compact_revision == own.compact_revision) others[id] = answer->hash;

@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "maintenance/ask_others.h"
+#include "health/ask_others.h"
 #include "member/member.h"
 
 namespace kvorum::maintenance {
@@ -32,7 +32,7 @@ class SelfCheck {
 
   void Begin(Done done);
   void Compare(const Hash& own, std::chrono::nanoseconds took, Done done);
-  void Judge(const Hash& own, const Answers<Hash>& answers);
+  void Judge(const Hash& own, const health::Answers<Hash>& answers);
   /// Only Kvorum's: releases of etcd do not all hash alike.
   std::vector<cluster::Member> Others() const;
 

@@ -25,27 +25,26 @@ SpaceKeeper::SpaceKeeper(const Ports& ports)
       live_bytes_(ports.metrics->NewGauge("kvorum_live_data_bytes",
                                           "Size of the data without its history. Measured on the leader, "
                                           "while half of the quota is in use; else 0.")) {
-  member_.database().StretchQuota(!ports_.has_retention);
+  member_.database().StretchQuota(!member_.options().profile.has_retention && !member_.cluster().is_paused());
 }
 
 void SpaceKeeper::Tick() {
   member::Database& database = member_.database();
-  space_.may_compact = !ports_.has_retention && !database.IsCompactedByKubernetes();
+  space_.may_compact =
+      !member_.options().profile.has_retention && !do_most_forbid_ && !database.IsCompactedByKubernetes();
   if (member_.status().is_leader) {
     Lead(member_.health().Current());
   } else {
     space_ = {.quota = member_.options().quota_bytes, .may_compact = space_.may_compact};
   }
+  space_.is_paused = member_.cluster().is_paused();
   database.StretchQuota(space_.Stretches());
   live_bytes_.Set(space_.live.value_or(0));
 }
 
 void SpaceKeeper::Lead(const health::ClusterHealth& health) {
-  space_.quota = health.local.report.quota_bytes;
-  for (const health::MemberHealth& one : health.members) {
-    if (one.report && one.report->quota_bytes > 0)
-      space_.quota = std::min(space_.quota, one.report->quota_bytes);
-  }
+  space_.quota = QuotaOf(health);
+  space_.held = member_.database().held_revision();
   space_.in_use = health.local.report.database_bytes_in_use;
   space_.in_use_after = std::min(space_.in_use_after, space_.in_use);
   space_.revision = member_.current_revision();
@@ -57,20 +56,23 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
       space_.in_use != measured_in_use_ && PercentOf(space_.in_use, space_.live.value_or(0)) < 90;
   if (!space_.NeedsMeasuring()) {
     space_.live.reset();
-  } else if (IsFree(measuring_) && (!space_.live || measured_at_ != space_.revision || has_shrunk)) {
+  } else if (IsFree(Lane::kMeasuring) && (!space_.live || measured_at_ != space_.revision || has_shrunk)) {
     Measure();
   }
   if (!health.is_paused) {
-    if (const std::optional<int64_t> revision = DecideCompaction(space_); revision && IsFree(compacting_))
+    if (const std::optional<int64_t> revision = DecideCompaction(space_);
+        revision && IsFree(Lane::kCompacting))
       Compact(*revision);
     const health::MemberHealth* const bloated = DecideDefragmentation(health, sizes_after_);
-    if (bloated != nullptr && IsFree(defragmenting_)) Defragment(*bloated);
-    if (const std::optional<health::Alarm> alarm = DecideRoom(health, space_); alarm && IsFree(disarming_)) {
+    if (bloated != nullptr && IsFree(Lane::kDefragmenting)) Defragment(*bloated);
+    if (const std::optional<health::Alarm> alarm = DecideRoom(health, space_);
+        alarm && IsFree(Lane::kDisarming)) {
       // The member's report may be older than its alarm, so a new one comes before the next try.
-      ports_.actions->Disarm(*alarm, "its member has room again",
-                             [this, id = alarm->member, end = Begin(disarming_, "", 1, nullptr)]() mutable {
-                               member_.health().Poll(member_.options().election_timeout, id, std::move(end));
-                             });
+      ports_.actions->Disarm(
+          *alarm, "its member has room again",
+          [this, id = alarm->member, end = Begin(Lane::kDisarming, "", 1, nullptr)]() mutable {
+            member_.health().Poll(member_.options().election_timeout, id, std::move(end));
+          });
     }
   }
   std::string activity = Warning();
@@ -78,8 +80,8 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
     next_warning_ = now + kWarningInterval;
     KVORUM_LOG(*ports_.logger, kWarn, "the database is filling up", {"reason", activity});
   }
-  for (const Job* job : {&compacting_, &defragmenting_}) {
-    if (job->is_running) activity = job->activity;
+  for (const auto& [lane, text] : activities_) {
+    if (!text.empty()) activity = text;
   }
   if (space_.has_alarm) activity.insert(0, activity.empty() ? "writes are refused" : "writes are refused; ");
   member_.health().SetActivity(health::HealthPoller::Topic::kSpace, std::move(activity));
@@ -91,23 +93,24 @@ std::string SpaceKeeper::Warning() const {
                        PercentOf(*space_.live, space_.quota));
   }
   const int64_t percent = PercentOf(space_.in_use, space_.quota);
-  if (space_.may_compact || percent < 80) return "";
-  return fmt::format(
-      "{}% of the quota is in use, and {} decides how much history is kept", percent,
-      ports_.has_retention ? "--auto-compaction-retention" : "Kubernetes (the key compact_rev_key)");
+  if (percent < 80 || (space_.may_compact && !space_.held)) return "";
+  std::string_view cause = "Kubernetes (the key compact_rev_key) decides how much history is kept";
+  if (space_.may_compact) cause = "a rollback or an export holds the history";
+  if (do_most_forbid_) cause = "most voters have --auto-compaction-retention, or lack --auto-maintenance";
+  if (member_.options().profile.has_retention)
+    cause = "--auto-compaction-retention decides how much history is kept";
+  return fmt::format("{}% of the quota is in use, and {}", percent, cause);
 }
 
-bool SpaceKeeper::IsFree(const Job& job) const {
-  return !job.is_running && ports_.executor->clock().Now() >= job.rests_until;
-}
-
-Actions::Done SpaceKeeper::Begin(Job& job, std::string activity, int rest, Actions::Done then) {
+Actions::Done SpaceKeeper::Begin(Lane lane, std::string activity, int rest, Actions::Done then) {
   if (!activity.empty()) KVORUM_LOG(*ports_.logger, kInfo, "automatic step", {"step", activity});
-  job = {.is_running = true, .activity = std::move(activity)};
-  auto end = [this, &job, rest, began = ports_.executor->clock().Now(), then = std::move(then)]() mutable {
-    const MonotonicTime now = ports_.executor->clock().Now();
-    job = {.rests_until = now + rest * (now - began)};
+  activities_[lane] = std::move(activity);
+  auto end = [this, lane, rest, began = ports_.executor->clock().Now(), then = std::move(then),
+              done = ports_.scheduler->Begin(lane)]() mutable {
+    activities_.erase(lane);
+    ports_.scheduler->Rest(lane, rest * (ports_.executor->clock().Now() - began));
     if (then) then();
+    done();
   };
   return [this, end = std::move(end)]() mutable { ports_.executor->Post(std::move(end)); };
 }
@@ -115,7 +118,7 @@ Actions::Done SpaceKeeper::Begin(Job& job, std::string activity, int rest, Actio
 void SpaceKeeper::Measure() {
   const auto live = std::make_shared<absl::StatusOr<int64_t>>();
   measured_in_use_ = space_.in_use;
-  auto end = Begin(measuring_, "", kRest, [this, live, revision = space_.revision] {
+  auto end = Begin(Lane::kMeasuring, "", kRest, [this, live, revision = space_.revision] {
     if (!live->ok()) return;
     space_.live = **live;
     measured_at_ = revision;
@@ -127,7 +130,7 @@ void SpaceKeeper::Measure() {
 }
 
 void SpaceKeeper::Compact(int64_t revision) {
-  auto end = Begin(compacting_,
+  auto end = Begin(Lane::kCompacting,
                    fmt::format("compacting to revision {}: {}% of the quota is in use", revision,
                                PercentOf(space_.in_use, space_.quota)),
                    0, [this, revision, before = space_] {
@@ -148,7 +151,7 @@ void SpaceKeeper::Defragment(const health::MemberHealth& member) {
   const health::Report& report = *member.report;
   const auto outcome = std::make_shared<absl::Status>();
   auto end =
-      Begin(defragmenting_,
+      Begin(Lane::kDefragmenting,
             fmt::format("defragmenting {}: its file takes {}% of the quota, and {}% is in use",
                         member.label(), PercentOf(report.database_bytes, report.quota_bytes),
                         PercentOf(report.database_bytes_in_use, report.quota_bytes)),
@@ -159,7 +162,7 @@ void SpaceKeeper::Defragment(const health::MemberHealth& member) {
               if (outcome->ok()) return;
               KVORUM_LOG(*ports_.logger, kWarn, "automatic step failed", {"step", "defragmenting"},
                          LogField::Id("member-id", id.value()), {"error", std::string(outcome->message())});
-              defragmenting_.rests_until = ports_.executor->clock().Now() + kRestAfterFailure;
+              ports_.scheduler->Rest(Lane::kDefragmenting, kRestAfterFailure);
             });
   auto done = [this, outcome, end = std::move(end)](absl::Status status) mutable {
     *outcome = std::move(status);

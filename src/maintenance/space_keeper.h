@@ -7,6 +7,7 @@
 
 #include "base/metrics.h"
 #include "maintenance/actions.h"
+#include "maintenance/scheduler.h"
 #include "maintenance/space_policy.h"
 
 namespace kvorum::maintenance {
@@ -19,29 +20,25 @@ class SpaceKeeper {
   struct Ports {
     member::Member* member = nullptr;
     Actions* actions = nullptr;
+    Scheduler* scheduler = nullptr;
     member::PeerCalls* calls = nullptr;
     Executor* executor = nullptr;
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
-    bool has_retention = false;
     std::function<void(int64_t revision)> on_compact;  ///< before it proposes one; may be null
   };
   explicit SpaceKeeper(const Ports& ports);
 
   /// On every member, with each heartbeat.
   void Tick();
+  /// On every member.
+  void OnPolled(const health::ClusterHealth& health) { do_most_forbid_ = DoMostForbidCompaction(health); }
 
  private:
-  /// Work that is done once at a time, and rests afterwards.
-  struct Job {
-    bool is_running = false;
-    MonotonicTime rests_until{};
-    std::string activity{};
-  };
-  bool IsFree(const Job& job) const;
-  /// Logs the activity, if any. The result ends the job, from any thread: `then` runs on the executor, and
-  /// the job rests for `rest` times as long as it took.
-  Actions::Done Begin(Job& job, std::string activity, int rest, Actions::Done then);
+  bool IsFree(Lane lane) const { return ports_.scheduler->IsFree(lane); }
+  /// Logs the activity, if any. The result ends the task, from any thread: the lane rests for `rest` times as
+  /// long as it took, and `then` runs on the executor.
+  Actions::Done Begin(Lane lane, std::string activity, int rest, Actions::Done then);
 
   void Lead(const health::ClusterHealth& health);
   void Measure();
@@ -57,7 +54,8 @@ class SpaceKeeper {
   int64_t measured_in_use_ = 0;
   std::map<MemberId, int64_t> sizes_after_;
   MonotonicTime next_warning_{};
-  Job measuring_, compacting_, defragmenting_, disarming_;
+  std::map<Lane, std::string> activities_;  // of the tasks that run
+  bool do_most_forbid_ = false;
 };
 
 }  // namespace kvorum::maintenance

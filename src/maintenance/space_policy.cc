@@ -12,12 +12,28 @@ int64_t Percent(int64_t bytes, int percent) { return bytes / 100 * percent; }
 
 /// Null unless it has asked for this, and has a quota.
 const health::Report* ReportOf(const health::MemberHealth* member) {
-  const bool counts =
-      member != nullptr && member->profile().maintains_space && member->report->quota_bytes > 0;
+  const bool counts = member != nullptr && member->report && member->profile().maintains_space &&
+                      member->report->quota_bytes > 0;
   return counts ? &*member->report : nullptr;
 }
 
 }  // namespace
+
+int64_t QuotaOf(const health::ClusterHealth& health) {
+  std::vector<int64_t> quotas;
+  for (const health::MemberHealth& one : health.members) {
+    if (one.votes() && one.report && one.report->quota_bytes > 0) quotas.push_back(one.report->quota_bytes);
+  }
+  std::ranges::sort(quotas);
+  return quotas.empty() ? health.local.report.quota_bytes : quotas[quotas.size() / 2];
+}
+
+bool DoMostForbidCompaction(const health::ClusterHealth& health) {
+  return !health.IsQuorum([](const health::MemberHealth& one) {
+    const bool has_told = one.report || one.last_profile || one.answers;
+    return !has_told || (one.profile().maintains_space && !one.profile().has_retention);
+  });
+}
 
 std::optional<int64_t> DecideCompaction(const Space& space) {
   const int64_t revisions = space.revision - std::max<int64_t>(space.compacted, 1);
@@ -35,7 +51,9 @@ std::optional<int64_t> DecideCompaction(const Space& space) {
   // As if all revisions were equally large. If they are not, the next step follows.
   const double share =
       std::max(1 - static_cast<double>(kept) / static_cast<double>(history), is_over ? 0.5 : 0.1);
-  return space.revision - static_cast<int64_t>((1 - share) * static_cast<double>(revisions));
+  const int64_t target = space.revision - static_cast<int64_t>((1 - share) * static_cast<double>(revisions));
+  if (!space.held || target <= *space.held) return target;
+  return *space.held > space.compacted ? space.held : std::nullopt;
 }
 
 int64_t LeftByCompaction(const Space& before, int64_t in_use, int64_t revision) {
@@ -75,8 +93,8 @@ std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, con
         ReportOf(owner != nullptr && owner->answers ? owner : health.Find(health.local.id));
     if (alarm.name != "NOSPACE" || report == nullptr) continue;
     if (space.may_compact && (!space.live || *space.live >= Percent(space.quota, 95))) continue;
-    const int64_t limit =
-        space.may_compact ? apply::Quota::Stretched(report->quota_bytes) : report->quota_bytes;
+    const int64_t limit = space.may_compact && !space.is_paused ? apply::Quota::Stretched(report->quota_bytes)
+                                                                : report->quota_bytes;
     if (report->database_bytes_in_use < Percent(limit, 85) && report->database_bytes < Percent(limit, 120))
       return alarm;
   }

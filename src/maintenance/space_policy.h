@@ -11,13 +11,15 @@ namespace kvorum::maintenance {
 // What a leader with --auto-maintenance does about space (docs/autopilot.md). Sizes are in bytes.
 
 struct Space {
-  int64_t quota = 0;  ///< the smallest of all members
+  int64_t quota = 0;  ///< see QuotaOf
   int64_t in_use = 0;
   std::optional<int64_t> live{};  ///< without history; measured only when it matters
   int64_t revision = 0;
   int64_t compacted = 0;
   bool may_compact = true;  ///< nobody else decides how much history there is
   bool has_alarm = false;
+  bool is_paused = false;
+  std::optional<int64_t> held{};  ///< a revision that somebody is reading
   // The last compaction of this leader.
   int64_t in_use_after = 0;
   bool took_all = false;
@@ -25,8 +27,12 @@ struct Space {
   bool NeedsMeasuring() const { return has_alarm || in_use >= quota / 2; }
   bool IsLiveDataLarge() const { return live >= quota / 10 * 7; }
   /// Whether writes may cross the quota, because compacting will make room.
-  bool Stretches() const { return may_compact && live < quota; }
+  bool Stretches() const { return may_compact && !is_paused && live < quota; }
 };
+
+// History is everybody's, so the settings of most voters count, not those of one member.
+int64_t QuotaOf(const health::ClusterHealth& health);
+bool DoMostForbidCompaction(const health::ClusterHealth& health);
 
 /// The revision to compact to.
 std::optional<int64_t> DecideCompaction(const Space& space);

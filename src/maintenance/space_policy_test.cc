@@ -31,6 +31,25 @@ TEST(SpacePolicy, ABurstDuringACompactionIsCompactedNext) {
   EXPECT_EQ(LeftByCompaction(before, 980, 100), 980);
 }
 
+TEST(SpacePolicy, SparesWhatIsHeld) {
+  Space space{.quota = 1000, .in_use = 700, .live = 100, .revision = 1001, .held = 100};
+  EXPECT_EQ(DecideCompaction(space), 100);
+  space.compacted = 100;
+  EXPECT_EQ(DecideCompaction(space), std::nullopt);
+}
+
+TEST(SpacePolicy, GoesByTheSettingsOfMostVoters) {
+  health::ClusterHealth health = health::testing::Picture("VVVL");
+  for (health::MemberHealth& one : health.members)
+    one.report = {.quota_bytes = 1000, .profile = {.maintains_space = true}};
+  health.members[0].report->quota_bytes = health.members[3].report->quota_bytes = 10;
+  EXPECT_EQ(QuotaOf(health), 1000);
+  health.members[1].report->profile.has_retention = true;
+  EXPECT_FALSE(DoMostForbidCompaction(health));
+  health.members[2].report->profile.maintains_space = false;
+  EXPECT_TRUE(DoMostForbidCompaction(health));
+}
+
 TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
   health::ClusterHealth health = health::testing::Picture("VVV");
   for (health::MemberHealth& one : health.members) {

@@ -1,35 +1,23 @@
 #include "maintenance/tracker.h"
 
-#include <algorithm>
+#include <utility>
 
 #include "base/planted_bug.h"
 
 namespace kvorum::maintenance {
-namespace {
 
-constexpr size_t kMarks = 256;
+/// So many restarts without a recovery are a crash loop, however quickly it is back each time.
+constexpr int kCrashLoop = 3;
 
-}  // namespace
-
-void Tracker::Sample(MonotonicTime now, uint64_t committed_index) {
-  if (!marks_.empty() && committed_index <= marks_.back().committed_index) return;
-  marks_.push_back({.time = now, .committed_index = committed_index});
-  if (marks_.size() > kMarks) marks_.pop_front();
-}
-
-bool Tracker::KeepsUp(const health::MemberHealth& member, MonotonicTime now) const {
+bool Tracker::KeepsUp(const health::MemberHealth& member, Since& since) const {
   if (!member.is_well() || !member.report || member.report->is_starting ||
       member.report->leader == MemberId(0))
     return false;
-  const uint64_t applied = member.report->applied_index;
-  if (applied >= member.asked_at_index) return true;
-  // Since when it lacks an entry, and when it was asked.
-  const auto lacks = std::ranges::upper_bound(marks_, applied, {}, &Mark::committed_index);
-  const auto asked = std::ranges::lower_bound(marks_, member.asked_at_index, {}, &Mark::committed_index);
-  if (lacks == marks_.begin() || lacks == marks_.end()) return lacks != marks_.begin();
-  // Where nothing has been written since, the marks do not show how much time has passed.
-  return (asked == marks_.end() || std::next(asked) == marks_.end() ? now : asked->time) - lacks->time <=
-         max_lag_;
+  if (member.report->applied_index >= since.owed_index) {
+    since.owed_index = member.report->committed_index;
+    since.owed_at = member.asked_at;
+  }
+  return member.asked_at - since.owed_at <= max_lag_;
 }
 
 Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
@@ -42,13 +30,21 @@ Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
   Tracks tracks;
   for (const health::MemberHealth& member : health.members) {
     Since& since = since_[member.id];
-    const bool is_silent = IsPlanted(PlantedBug::kLoaderIsDead) ? !KeepsUp(member, now)
-                                                                : !member.answers && !member.connected_for;
-    if (member.answers && member.report) since.voters = member.profile().voters;
-    tracks[member.id] = {.silent = follow(since.silent, is_silent),
-                         .unwell = follow(since.unwell, !member.is_well()),
-                         .steady = follow(since.steady, KeepsUp(member, now)),
-                         .voters = since.voters};
+    const bool keeps_up = KeepsUp(member, since);
+    const bool is_heard = member.progress ? member.progress->is_heard : member.connected_for.has_value();
+    const bool is_silent = IsPlanted(PlantedBug::kLoaderIsDead) ? !keeps_up : !member.answers && !is_heard;
+    const bool has_restarted = member.report && since.started && since.started != member.report->started;
+    if (member.report) since.started = member.report->started;
+    since.restarts += has_restarted ? 1 : 0;
+    const Track::Span well = follow(since.well, member.is_well() && !has_restarted);
+    if (well >= recovery_) {
+      since.unwell.reset();
+      since.restarts = 0;
+    }
+    tracks[member.id] = {
+        .silent = follow(since.silent, is_silent),
+        .unwell = well && since.restarts < kCrashLoop ? std::nullopt : follow(since.unwell, true),
+        .steady = follow(since.steady, keeps_up)};
   }
   return tracks;
 }

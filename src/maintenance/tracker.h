@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 
@@ -10,42 +9,41 @@
 
 namespace kvorum::maintenance {
 
-/// For how long something has been true of a member, without a break; nothing if it is not true now.
+/// For how long something has been true of a member; nothing if it is not true now.
 struct Track {
   using Span = std::optional<std::chrono::nanoseconds>;
   Span silent{};
-  Span unwell{};        ///< silent, stalled or being repaired
-  Span steady{};        ///< well, and keeping up with the leader
-  uint32_t voters = 0;  ///< its --voters when it last answered
+  Span unwell{};  ///< short recoveries included, as in a crash loop
+  Span steady{};  ///< well, and applying what it gets
 };
 using Tracks = std::map<MemberId, Track>;
 
 /// A leader's memory of the members. Nothing counts from before its election.
 class Tracker {
  public:
-  /// A member keeps up while it has applied what was committed `max_lag` before it was asked.
-  explicit Tracker(std::chrono::nanoseconds max_lag) : max_lag_(max_lag) {}
+  /// A member keeps up while it applies what it knows to be committed within `max_lag`. It has recovered when
+  /// it has been well for `recovery`.
+  Tracker(std::chrono::nanoseconds max_lag, std::chrono::nanoseconds recovery)
+      : max_lag_(max_lag), recovery_(recovery) {}
 
   /// To be called several times within `max_lag`.
-  void Sample(MonotonicTime now, uint64_t committed_index);
-  /// To be called after each poll.
   Tracks Update(const health::ClusterHealth& health, MonotonicTime now);
   /// It has to prove itself again.
   void Distrust(MemberId id) { since_[id].steady.reset(); }
 
  private:
   struct Since {
-    std::optional<MonotonicTime> silent, unwell, steady;
-    uint32_t voters = 0;
+    std::optional<MonotonicTime> silent, unwell, well, steady;
+    std::optional<WallTime> started;
+    int restarts = 0;  // since it last recovered
+    // What it had yet to apply when it was asked.
+    uint64_t owed_index = 0;
+    MonotonicTime owed_at{};
   };
-  struct Mark {
-    MonotonicTime time;
-    uint64_t committed_index = 0;
-  };
-  bool KeepsUp(const health::MemberHealth& member, MonotonicTime now) const;
+  bool KeepsUp(const health::MemberHealth& member, Since& since) const;
 
   const std::chrono::nanoseconds max_lag_;
-  std::deque<Mark> marks_;  // oldest first
+  const std::chrono::nanoseconds recovery_;
   uint64_t term_ = 0;
   std::map<MemberId, Since> since_;
 };

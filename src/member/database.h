@@ -35,6 +35,10 @@ class Database {
   virtual bool IsCompactedByKubernetes() const = 0;
   /// See apply::Quota::Stretch.
   virtual void StretchQuota(bool stretches) = 0;
+  /// See apply::Quota::StretchedRoom.
+  virtual int64_t StretchedRoom() const = 0;
+  /// See apply::HistoryHolds.
+  virtual std::optional<int64_t> held_revision() const = 0;
 
   /// See mvcc::Store::Hash.
   virtual void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) = 0;

@@ -10,7 +10,8 @@ namespace {
 using backend::Bucket;
 
 bool IsSkipped(Bucket bucket, std::string_view key) {
-  if (bucket == Bucket::kCluster) return key.starts_with(apply::kTimesPrefix);  // which etcd does not write
+  // etcd writes neither, and earlier releases not the second.
+  if (bucket == Bucket::kCluster) return key.starts_with(apply::kTimesPrefix) || key == cluster::kVotersKey;
   return bucket == Bucket::kMeta && (key == "term" || key == "consistent_index" || key == "storageVersion");
 }
 

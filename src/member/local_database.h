@@ -21,6 +21,7 @@ class LocalDatabase final : public Database {
       : store_(state->store()),
         times_(state->times()),
         quota_(state->quota()),
+        holds_(state->holds()),
         apply_loop_(*apply_loop),
         compactor_(*compactor),
         metrics_(*metrics),
@@ -40,6 +41,8 @@ class LocalDatabase final : public Database {
     return store_.CountKeys({.key = "compact_rev_key", .end = ""}) > 0;
   }
   void StretchQuota(bool stretches) override { quota_.Stretch(stretches); }
+  int64_t StretchedRoom() const override { return quota_.StretchedRoom(); }
+  std::optional<int64_t> held_revision() const override { return holds_.Oldest(); }
   void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) override;
   void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) override;
   std::vector<mvcc::HashResult> compaction_hashes() const override { return store_.compaction_hashes(); }
@@ -53,6 +56,7 @@ class LocalDatabase final : public Database {
   mvcc::Store& store_;
   apply::RevisionTimes& times_;
   apply::Quota& quota_;
+  const apply::HistoryHolds& holds_;
   ApplyLoop& apply_loop_;
   Compactor& compactor_;
   Metrics& metrics_;

@@ -18,6 +18,7 @@
 #include "member/reads.h"
 #include "member/writes.h"
 #include "raft/storage.h"
+#include "replication/confirmations.h"
 #include "replication/peer_marks.h"
 
 namespace kvorum::member {
@@ -107,6 +108,8 @@ class Member {
   }
   virtual MemberStatus status() const = 0;
   virtual Condition condition() const = 0;
+  /// Empty unless it leads in `term`.
+  virtual replication::Confirmations::All confirmations(uint64_t /*term*/) const { return {}; }
   /// The same as in the status, but cheaper.
   virtual uint64_t applied_index() const { return status().applied_index; }
   /// Likewise.

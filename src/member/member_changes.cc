@@ -135,7 +135,20 @@ void MemberChanges::Remove(MemberId id, MonotonicTime deadline, Done done) {
   if (absl::Status status = CheckRemove(id); !status.ok()) {
     return Refuse(std::move(status), std::move(done));
   }
-  Propose({.type = ConfChangeType::kRemoveNode, .node_id = NodeOf(id)}, deadline, std::move(done));
+  deadline = Bound(deadline);
+  auto remove = [this, id, deadline](Done then) {
+    Propose({.type = ConfChangeType::kRemoveNode, .node_id = NodeOf(id)}, deadline, std::move(then));
+  };
+  const std::optional<MemberId> standby = health::StandInFor(health_->Current(), id);
+  if (!standby) return remove(std::move(done));
+  Promote(
+      *standby, deadline,
+      [remove, done = std::move(done)](const absl::StatusOr<std::vector<cluster::Member>>& members) mutable {
+        // The leader may know better than this member that it is no standby, or not ready.
+        const bool is_refused =
+            absl::IsFailedPrecondition(members.status()) || absl::IsNotFound(members.status());
+        members.ok() || is_refused ? remove(std::move(done)) : done(members.status());
+      });
 }
 
 void MemberChanges::Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime deadline,

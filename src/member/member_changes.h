@@ -49,6 +49,7 @@ class MemberChanges final : public Membership {
   void CheckPromotion(MemberId id, absl::AnyInvocable<void(absl::Status)> done) override;
   void MoveLeader(MemberId to, MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) override;
   void StepDownFor(MemberId to) override { loop_->TransferLeadership(raft::NodeId(to.value())); }
+  void Resign() override { loop_->Resign(); }
   void ChangeDowngrade(DowngradeAction action, std::string target_version, MonotonicTime deadline,
                        Downgrades::Done done) override {
     downgrades_->Change(action, std::move(target_version), deadline, std::move(done));

@@ -42,7 +42,8 @@ MemberImpl::MemberImpl(MemberOptions options, const Ports& ports, MemberId id, C
                    [this](cluster::Member peer, MonotonicTime deadline, auto done) {
                      peer.peer_urls = addresses_.Of(peer);
                      AskPeer(ports_.calls, peer, deadline, std::move(done));
-                   }}),
+                   },
+               .heartbeat_interval = options_.heartbeat_interval}),
       proposer_(options_, ports_, &state_, shared_.get(), &requests_, &metrics_,
                 [this] { return v2_gate_.Check(); }) {
   observer_.Connect(&state_);
@@ -69,7 +70,7 @@ StateObserver::Hooks MemberImpl::HooksOfState() {
   return {
       .on_removed =
           [this] { ports_.apply_executor->PostAfter(kRemovedDelay, [this] { peer_gate_->OnRemoved(); }); },
-      .on_cluster_change = [this] { health_.PollSoon(); },
+      .on_cluster_change = [this] { health_.OnChange(); },
       .on_compaction = [this] { compactor_->Run(); },
       .on_v2_time =
           [this](raft::Index index, WallTime time) {
@@ -185,7 +186,7 @@ void MemberImpl::LearnAddress(MemberId id, const std::vector<std::string>& peer_
     if (state_.cluster().IsRemoved(id) || addresses_.Of(peer) == peer_urls) return;
     addresses_.Set(id, peer_urls);
     ports_.transport->AddPeer(raft::NodeId(id.value()), peer_urls);
-    health_.PollSoon();
+    health_.OnChange();
   });
 }
 
@@ -214,7 +215,7 @@ void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
 }
 
 void MemberImpl::OnLeading() {
-  health_.PollSoon();
+  health_.OnChange();
   lease_keeper_->OnLeading();
 }
 

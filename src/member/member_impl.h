@@ -43,6 +43,9 @@ class MemberImpl final : public Member {
   const MemberOptions& options() const override { return options_; }
   MemberStatus status() const override;
   Condition condition() const override;
+  replication::Confirmations::All confirmations(uint64_t term) const override {
+    return loop_->confirmations().Current(raft::Term(term));
+  }
   void SetMarks(replication::PeerMarks::Marks marks) override { loop_->SetMarks(std::move(marks)); }
   void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) override;
   MemberId leader() const override { return MemberId(shared_->leader.load(std::memory_order_acquire)); }

@@ -28,6 +28,7 @@ class Membership {
   /// `member` has peer URLs and a role. Its id is made from the URLs and the time, so the caller finds it in
   /// the result by its URLs.
   virtual void Add(cluster::Member member, MonotonicTime deadline, MembersDone done) = 0;
+  /// In a cluster that runs itself, a standby is promoted first, if there is one.
   virtual void Remove(MemberId id, MonotonicTime deadline, MembersDone done) = 0;
   virtual void Update(MemberId id, std::vector<std::string> peer_urls, MonotonicTime deadline,
                       MembersDone done) = 0;
@@ -45,6 +46,8 @@ class Membership {
                           absl::AnyInvocable<void(absl::Status)> done) = 0;
   /// Asks `to` to take over, and waits for neither the disk nor the apply thread.
   virtual void StepDownFor(MemberId to) = 0;
+  /// See raft::RawNode::Resign.
+  virtual void Resign() = 0;
   /// `done` gets the cluster's version.
   virtual void ChangeDowngrade(DowngradeAction action, std::string target_version, MonotonicTime deadline,
                                absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) = 0;

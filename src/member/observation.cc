@@ -8,10 +8,36 @@
 namespace kvorum::member {
 namespace {
 
+std::map<MemberId, health::Progress> ObserveFollowers(const Member& member, uint64_t term,
+                                                      MonotonicTime now) {
+  const std::chrono::nanoseconds limit = 2 * member.options().election_timeout;
+  std::map<MemberId, health::Progress> followers;
+  for (const auto& [id, times] : member.confirmations(term)) {
+    if (!times.confirmed_at && now - times.known_since < limit) continue;
+    const std::chrono::nanoseconds silent_for = now - times.heard_at.value_or(times.known_since);
+    const std::chrono::nanoseconds behind_for = now - times.confirmed_at.value_or(times.known_since);
+    followers[MemberId(id.value())] = {.silent_for = silent_for,
+                                       .behind_for = behind_for,
+                                       .is_heard = silent_for < limit,
+                                       .confirms = behind_for < limit};
+  }
+  return followers;
+}
+
+/// When the oldest revision that can be read was made.
+std::optional<WallTime> HistoryFrom(const Member& member, int64_t compact_revision) {
+  // Nobody has made revision 1.
+  const std::optional<Moment> moment =
+      member.history() == nullptr ? std::nullopt
+                                  : member.history()->MomentOf(std::max<int64_t>(compact_revision, 2));
+  return moment && moment->time != WallTime() ? std::optional(moment->time) : std::nullopt;
+}
+
 health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
   const MemberStatus status = member.status();
   const Condition condition = member.condition();
   const backend::Sizes sizes = member.database().sizes();
+  const int64_t compact_revision = std::max<int64_t>(member.database().compact_revision(), 0);
   return {.id = member.id(),
           .serves = member.serves(),
           .report = {.leader = status.leader,
@@ -29,7 +55,11 @@ health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
                      .id = member.id(),
                      .profile = member.options().profile,
                      .is_starting = !status.ready,
-                     .is_defragmenting = condition.is_defragmenting},
+                     .is_defragmenting = condition.is_defragmenting,
+                     .followers = status.is_leader ? ObserveFollowers(member, status.term, now)
+                                                   : std::map<MemberId, health::Progress>(),
+                     .compact_revision = compact_revision,
+                     .history_from = HistoryFrom(member, compact_revision)},
           .is_electing = status.is_electing,
           .leading_for = status.is_leader ? std::optional(now - status.elected_at) : std::nullopt};
 }
@@ -43,6 +73,7 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
   health.local = ObserveLocal(member, now);
   health.version = cluster.version();
   health.is_paused = cluster.is_paused();
+  health.wanted_voters = cluster.wanted_voters();
   health.downgrade = cluster.downgrade();
   health.abilities_in_use = cluster.abilities_in_use();
   for (const apply::Alarm& alarm : member.alarms()) {

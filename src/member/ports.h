@@ -108,6 +108,7 @@ class PeerCalls {
   virtual void HashKv(Urls urls, ClusterId cluster, int64_t revision, MonotonicTime deadline,
                       Done<mvcc::HashResult> done) = 0;
   virtual void Members(Urls urls, MonotonicTime deadline, Done<PeerMembers> done) = 0;
+  /// Errors besides: Aborted, with the reason, from a process that does not serve yet.
   virtual void Versions(Urls urls, MonotonicTime deadline, Done<PeerVersions> done) = 0;
   /// Errors besides: NoReportError; FailedPrecondition from a member of another cluster.
   virtual void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) = 0;

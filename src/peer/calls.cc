@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "base/status.h"
 #include "cluster/members_json.h"
 #include "fmt/format.h"
@@ -58,7 +59,7 @@ void Ask(std::shared_ptr<Question<T>> question) {
   ClientRequest request = q.request;
   request.url = q.urls[q.next];
   // A URL that hangs leaves time for those after it.
-  const MonotonicTime now = SystemClock().Now();
+  const MonotonicTime now = q.client->clock().Now();
   const auto left = static_cast<int64_t>(q.urls.size() - q.next++);
   const MonotonicTime deadline = now + std::max(q.deadline - now, MonotonicTime::duration(0)) / left;
   http::Client& client = *q.client;
@@ -133,17 +134,19 @@ class Calls final : public member::PeerCalls {
   }
 
   void Versions(Urls urls, MonotonicTime deadline, Done<member::PeerVersions> done) override {
-    Start<member::PeerVersions>(std::move(urls), {.below = "/version"}, deadline, std::move(done),
-                                [](const ClientResponse& response) -> absl::StatusOr<member::PeerVersions> {
-                                  if (response.status != 200) return UnexpectedStatus(response);
-                                  return Readable(VersionsFromJson(response.body));
-                                });
+    Start<member::PeerVersions>(
+        std::move(urls), {.below = "/version"}, deadline, std::move(done),
+        [](const ClientResponse& response) -> absl::StatusOr<member::PeerVersions> {
+          if (response.status == 503)
+            return absl::AbortedError(absl::StripAsciiWhitespace(response.body.substr(0, 1024)));
+          if (response.status != 200) return UnexpectedStatus(response);
+          return Readable(VersionsFromJson(response.body));
+        });
   }
 
   void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) override {
-    // Measurements since the end of time are none.
     Start<health::Report>(
-        std::move(urls), {.below = fmt::format("{}?since={}", health::kReportPath, int64_t{1} << 60)},
+        std::move(urls), {.below = fmt::format("{}?since={}", health::kReportPath, health::kEndOfTime)},
         deadline, std::move(done), [](const ClientResponse& response) -> absl::StatusOr<health::Report> {
           if (response.status == 412)
             return absl::FailedPreconditionError("a member of another cluster answers at its peer URL");

@@ -127,7 +127,9 @@ class CallsHandler final : public http::Handler {
     back.Send(Json(cluster::MembersToJson(member_.cluster().members())));
   }
 
-  MonotonicTime Deadline() const { return SystemClock().Now() + member_.options().request_timeout(); }
+  MonotonicTime Deadline(const WayBack& back) const {
+    return back.loop().clock().Now() + member_.options().request_timeout();
+  }
 
   Response WithClusterId(Response answer) const {
     answer.headers.emplace_back("x-etcd-cluster-id", cluster_id_);
@@ -165,7 +167,7 @@ class CallsHandler final : public http::Handler {
 
   void PromoteNow(uint64_t id, const WayBack& back) {
     member_.membership().Promote(
-        MemberId(id), Deadline(),
+        MemberId(id), Deadline(back),
         [this, id, back](const absl::StatusOr<std::vector<cluster::Member>>& members) {
           if (members.ok()) return back.Send(Json(cluster::MembersToJson(*members)));
           KVORUM_LOG(logger_, kWarn, "failed to promote a member", LogField::Id("member-id", id),
@@ -226,7 +228,7 @@ class CallsHandler final : public http::Handler {
   }
 
   void DowngradeEnabled(const http::Request&, const std::string&, const WayBack& back) {
-    member_.reads().Confirm(Deadline(), [this, back](const absl::Status& status) {
+    member_.reads().Confirm(Deadline(back), [this, back](const absl::Status& status) {
       if (!status.ok()) {
         return back.Send(WithClusterId(Error(500, fmt::format("failed linearized read: {}", Text(status)))));
       }

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "member/errors.h"
 #include "member/testing/fake_member.h"
@@ -114,7 +115,7 @@ class PeerCallsTest : public ::testing::Test {
       NewPeerHandler({.transport = &canned_, .calls = calls_handler_.get(), .pages = &canned_});
   PeerListener listener_{handler_.get()};
   PeerListener other_{&canned_};
-  http::Loop loop_{"calls"};
+  http::SystemLoop loop_{"calls"};
   http::Client client_{&loop_, {}};
   std::unique_ptr<member::PeerCalls> calls_ = NewCalls(&client_, &NullLogger());
 };

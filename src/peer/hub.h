@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "base/thread_executor.h"
 #include "http/client/client.h"
 #include "peer/identity.h"
 #include "peer/message_stats.h"
@@ -24,7 +23,7 @@ class Hub {
   virtual PeerMetrics& metrics() = 0;
   virtual MessageStats& stats() = 0;
   /// Reads databases that are sent.
-  virtual ThreadExecutor& snapshot_reader() = 0;
+  virtual Executor& snapshot_reader() = 0;
 
   // To the receiver; nothing once the transport stopped.
 

@@ -1,6 +1,7 @@
 #include "peer/snapshot_file.h"
 
 #include "backend/backend_format.h"
+#include "backend/database_builder.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "snap/snapshotter.h"
@@ -12,67 +13,124 @@ namespace {
 constexpr uint64_t kSyncBytes = 16 << 20;
 constexpr uint64_t kStepBytes = 1 << 20;
 
+/// A file or directory that is removed with this.
+class Draft {
+ public:
+  explicit Draft(SnapshotPlace where)
+      : place(std::move(where)),
+        path(fmt::format("{}/db.tmp{:016x}-{}", place.directory, place.position.index, place.serial)) {}
+  ~Draft() { place.env->RemoveTree(path).IgnoreError(); }  // else the next start does it
+  Draft(const Draft&) = delete;
+  Draft& operator=(const Draft&) = delete;
+
+  /// `file`, which is durable, gets the right name.
+  absl::Status Publish(const std::string& file) const {
+    const std::string name = snap::DatabaseName(raft::Index(place.position.index));
+    KVORUM_RETURN_IF_ERROR(place.env->Rename(file, fmt::format("{}/{}", place.directory, name)));
+    return place.env->SyncDirectory(place.directory);
+  }
+
+  const SnapshotPlace place;
+  const std::string path;
+};
+
+class ReceivedFile final : public ReceivedDatabase {
+ public:
+  explicit ReceivedFile(SnapshotPlace place) : draft_(std::move(place)) {}
+
+  absl::Status Append(std::string_view data) override {
+    if (file_ == nullptr) {
+      KVORUM_ASSIGN_OR_RETURN(file_, draft_.place.env->OpenForWriting(draft_.path, Env::Create::kTruncate));
+    }
+    KVORUM_RETURN_IF_ERROR(file_->Append(data));
+    if ((unsynced_ += data.size()) < kSyncBytes) return absl::OkStatus();
+    unsynced_ = 0;
+    return file_->Sync();
+  }
+
+  absl::Status Finish() override {
+    if (file_ == nullptr) return absl::InvalidArgumentError("a snapshot without a database");
+    KVORUM_RETURN_IF_ERROR(file_->Sync());
+    KVORUM_RETURN_IF_ERROR(file_->Close());
+    file_.reset();
+    return draft_.Publish(draft_.path);
+  }
+
+ private:
+  const Draft draft_;
+  std::unique_ptr<WritableFile> file_;  // null before the first Append and after Finish
+  uint64_t unsynced_ = 0;
+};
+
+class ReceivedRecords final : public ReceivedDatabase {
+ public:
+  ReceivedRecords(std::unique_ptr<RecordSink> sink, bool come_in_blocks)
+      : sink_(std::move(sink)), come_in_blocks_(come_in_blocks) {}
+
+  absl::Status Append(std::string_view data) override {
+    const auto decode = [this](std::string_view bytes) {
+      return decoder_.Append(bytes,
+                             [this](backend::Bucket bucket, std::string_view key, std::string_view value) {
+                               return sink_->Put(bucket, key, value);
+                             });
+    };
+    return come_in_blocks_ ? blocks_.Feed(data, decode) : decode(data);
+  }
+
+  absl::Status Finish() override {
+    return decoder_.ended() ? sink_->Finish() : absl::InvalidArgumentError("a database without its end");
+  }
+
+ private:
+  const std::unique_ptr<RecordSink> sink_;
+  const bool come_in_blocks_;
+  BlockDecoder blocks_;
+  backend::RecordDecoder decoder_;
+};
+
+class DatabaseFile final : public RecordSink {
+ public:
+  DatabaseFile(SnapshotPlace place, uint64_t map_size_bytes, bool compression)
+      : draft_(std::move(place)), map_size_bytes_(map_size_bytes), compression_(compression) {}
+
+  absl::Status Put(backend::Bucket bucket, std::string_view key, std::string_view value) override {
+    if (builder_ == nullptr) KVORUM_RETURN_IF_ERROR(Begin());
+    return builder_->Put(bucket, key, value);
+  }
+
+  absl::Status Finish() override {
+    if (builder_ == nullptr) KVORUM_RETURN_IF_ERROR(Begin());
+    KVORUM_RETURN_IF_ERROR(builder_->Finish(draft_.place.position).status());
+    builder_.reset();
+    return draft_.Publish(fmt::format("{}/{}", draft_.path, backend::kDataFile));
+  }
+
+ private:
+  absl::Status Begin() {
+    KVORUM_RETURN_IF_ERROR(draft_.place.env->CreateDirectories(draft_.path));
+    KVORUM_ASSIGN_OR_RETURN(
+        builder_, backend::DatabaseBuilder::Create(draft_.path, map_size_bytes_, kStepBytes, compression_));
+    return absl::OkStatus();
+  }
+
+  const Draft draft_;
+  const uint64_t map_size_bytes_;
+  const bool compression_;
+  std::unique_ptr<backend::DatabaseBuilder> builder_;  // null before the first Put and after Finish
+};
+
 }  // namespace
 
-ReceivedDatabase::ReceivedDatabase(Env* env, std::string directory, raft::Index index, uint64_t serial)
-    : env_(env),
-      directory_(std::move(directory)),
-      temporary_path_(fmt::format("{}/db.tmp{:016x}-{}", directory_, index.value(), serial)),
-      path_(fmt::format("{}/{}", directory_, snap::DatabaseName(index))) {}
-
-ReceivedDatabase::~ReceivedDatabase() {
-  env_->RemoveTree(temporary_path_).IgnoreError();  // the next start does it
+std::unique_ptr<ReceivedDatabase> ReceiveFile(SnapshotPlace place) {
+  return std::make_unique<ReceivedFile>(std::move(place));
 }
 
-absl::Status ReceivedDatabase::Append(std::string_view data) {
-  size_ += data.size();
-  return Write(data);
+std::unique_ptr<ReceivedDatabase> ReceiveRecords(std::unique_ptr<RecordSink> sink, bool come_in_blocks) {
+  return std::make_unique<ReceivedRecords>(std::move(sink), come_in_blocks);
 }
 
-absl::Status ReceivedDatabase::GiveName(const std::string& path) {
-  KVORUM_RETURN_IF_ERROR(env_->Rename(path, path_));
-  return env_->SyncDirectory(directory_);
-}
-
-absl::Status SnapshotFile::Write(std::string_view data) {
-  if (file_ == nullptr) {
-    KVORUM_ASSIGN_OR_RETURN(file_, env().OpenForWriting(temporary_path(), Env::Create::kTruncate));
-  }
-  KVORUM_RETURN_IF_ERROR(file_->Append(data));
-  if (size() - synced_ < kSyncBytes) return absl::OkStatus();
-  synced_ = size();
-  return file_->Sync();
-}
-
-absl::Status SnapshotFile::Finish() {
-  if (file_ == nullptr) return absl::InvalidArgumentError("a snapshot without a database");
-  KVORUM_RETURN_IF_ERROR(file_->Sync());
-  KVORUM_RETURN_IF_ERROR(file_->Close());
-  file_.reset();
-  return GiveName(temporary_path());
-}
-
-absl::Status SnapshotRecords::Write(std::string_view data) {
-  if (builder_ == nullptr) {
-    KVORUM_RETURN_IF_ERROR(env().CreateDirectories(temporary_path()));
-    KVORUM_ASSIGN_OR_RETURN(
-        builder_, backend::DatabaseBuilder::Create(temporary_path(), options_.map_size_bytes, kStepBytes,
-                                                   options_.compression));
-  }
-  const auto decode = [this](std::string_view bytes) {
-    return decoder_.Append(bytes,
-                           [this](backend::Bucket bucket, std::string_view key, std::string_view value) {
-                             return builder_->Put(bucket, key, value);
-                           });
-  };
-  return options_.comes_in_blocks ? blocks_.Feed(data, decode) : decode(data);
-}
-
-absl::Status SnapshotRecords::Finish() {
-  if (!decoder_.ended()) return absl::InvalidArgumentError("a database without its end");
-  KVORUM_RETURN_IF_ERROR(builder_->Finish(position_).status());
-  builder_.reset();
-  return GiveName(fmt::format("{}/{}", temporary_path(), backend::kDataFile));
+std::unique_ptr<RecordSink> NewDatabaseFile(SnapshotPlace place, uint64_t map_size_bytes, bool compression) {
+  return std::make_unique<DatabaseFile>(std::move(place), map_size_bytes, compression);
 }
 
 }  // namespace kvorum::peer

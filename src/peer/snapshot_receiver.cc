@@ -67,15 +67,15 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
   std::unique_ptr<ReceivedDatabase> NewDatabase(DatabaseForm form) const {
     const TransportOptions& options = core_->options();
     const raft::SnapshotMetadata& metadata = message_.snapshot->metadata;
-    const uint64_t serial = core_->NextSerial();
-    if (form == DatabaseForm::kFile) {
-      return std::make_unique<SnapshotFile>(options.env, options.snap_dir, metadata.index, serial);
-    }
-    return std::make_unique<SnapshotRecords>(
-        options.env, options.snap_dir, metadata, serial,
-        SnapshotRecords::Options{.map_size_bytes = options.map_size_bytes,
-                                 .comes_in_blocks = form == DatabaseForm::kCompressedRecords,
-                                 .compression = options.compression});
+    const SnapshotPlace place{.env = options.env,
+                              .directory = options.snap_dir,
+                              .position = {.index = metadata.index.value(), .term = metadata.term.value()},
+                              .serial = core_->NextSerial()};
+    if (form == DatabaseForm::kFile) return ReceiveFile(place);
+    return ReceiveRecords(options.new_database
+                              ? options.new_database(place.position)
+                              : NewDatabaseFile(place, options.map_size_bytes, options.compression),
+                          form == DatabaseForm::kCompressedRecords);
   }
 
   void WritePiece() {
@@ -89,6 +89,7 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
 
   void Write(const std::string& piece) {
     if (database_ == nullptr) return;
+    size_ += piece.size();
     if (status_.ok()) status_ = database_->Append(piece);
     if (!status_.ok()) {
       database_.reset();
@@ -109,14 +110,13 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
     const MonotonicTime written = clock.Now();
     status_ = database_->Finish();
     const MonotonicTime saved = clock.Now();
-    const uint64_t size = database_->size();
     database_.reset();
     if (!status_.ok()) return Fail();
     KVORUM_LOG(core_->logger(), kInfo, "received and saved database snapshot",
                LogField::Id("local-member-id", core_->identity().local().value()),
                LogField::Id("remote-snapshot-sender-id", message_.from.value()),
                {"incoming-snapshot-index", message_.snapshot->metadata.index.value()},
-               {"incoming-snapshot-size-bytes", size});
+               {"incoming-snapshot-size-bytes", size_});
     received_ = true;
     core_->metrics().snapshot_receive_success.With({from_}).Add();
     core_->metrics().snapshot_receive_seconds.With({from_}).Observe(saved - begun_);
@@ -148,6 +148,7 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
   // Owned by the executor once the first piece was posted.
   raft::Message message_;
   std::unique_ptr<ReceivedDatabase> database_;  // null once finished, failed or abandoned
+  uint64_t size_ = 0;
   absl::Status status_;
   bool received_ = false;
 };

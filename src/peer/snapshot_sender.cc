@@ -35,7 +35,7 @@ class SnapshotSender::Source final : public http::BodySource, public std::enable
  public:
   using Next = absl::AnyInvocable<absl::StatusOr<Bytes>(size_t bytes)>;
 
-  Source(ThreadExecutor* executor, std::string frame, Next next)
+  Source(Executor* executor, std::string frame, Next next)
       : executor_(executor), frame_(std::move(frame)), next_(std::move(next)) {}
   ~Source() override {
     // It ends a read transaction.
@@ -51,7 +51,7 @@ class SnapshotSender::Source final : public http::BodySource, public std::enable
   }
 
  private:
-  ThreadExecutor* const executor_;
+  Executor* const executor_;
   std::string frame_;  // empty once given
   Next next_;
 };
@@ -96,7 +96,7 @@ void SnapshotSender::Start() {
   hub_->metrics().snapshot_send_inflights.With({remote_text_}).Add(1);
   KVORUM_LOG(hub_->logger(), kInfo, "sending database snapshot", {"snapshot-index", index_.value()},
              LogField::Id("remote-peer-id", remote_.value()));
-  ThreadExecutor* executor = &hub_->snapshot_reader();
+  Executor* executor = &hub_->snapshot_reader();
   executor->Post([self = shared_from_this(), executor, &loop = hub_->loop(), form = form_,
                   message = std::move(snapshot_.message),
                   database = std::move(snapshot_.database)]() mutable {

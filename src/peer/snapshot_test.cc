@@ -213,19 +213,19 @@ class SnapshotFileTest : public ::testing::Test {
 };
 
 TEST_F(SnapshotFileTest, HasItsNameWhenItIsWhole) {
-  SnapshotFile file(&PosixEnv(), directory_.path(), Index(0x1a), 3);
-  ASSERT_TRUE(file.Append("some").ok());
+  const auto file = ReceiveFile({&PosixEnv(), directory_.path(), {.index = 0x1a}, 3});
+  ASSERT_TRUE(file->Append("some").ok());
   EXPECT_THAT(Files(), ElementsAre("db.tmp000000000000001a-3"));
-  ASSERT_TRUE(file.Append("thing").ok());
-  ASSERT_TRUE(file.Finish().ok());
+  ASSERT_TRUE(file->Append("thing").ok());
+  ASSERT_TRUE(file->Finish().ok());
   EXPECT_THAT(Files(), ElementsAre("000000000000001a.snap.db"));
   EXPECT_EQ(PosixEnv().ReadFile(directory_.path() + "/" + Files()[0]).value(), "something");
 }
 
 TEST_F(SnapshotFileTest, GoesWhenItIsNot) {
   {
-    SnapshotFile file(&PosixEnv(), directory_.path(), Index(1), 1);
-    ASSERT_TRUE(file.Append("some").ok());
+    const auto file = ReceiveFile({&PosixEnv(), directory_.path(), {.index = 1}, 1});
+    ASSERT_TRUE(file->Append("some").ok());
   }
   EXPECT_THAT(Files(), IsEmpty());
 }

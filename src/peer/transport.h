@@ -10,12 +10,14 @@
 #include "base/ids.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/thread_executor.h"
 #include "cluster/cluster.h"
 #include "http/handler.h"
 #include "http/io/loop.h"
 #include "http/tls/tls.h"
 #include "member/ports.h"
 #include "member/traffic_stats.h"
+#include "peer/snapshot_file.h"
 
 namespace kvorum::peer {
 
@@ -35,6 +37,9 @@ struct TransportOptions {
   http::Loop* loop = nullptr;
   Logger* logger = nullptr;
   metrics::Registry* metrics = nullptr;
+  StartWorker start_worker = &StartThread;  ///< for reading and writing databases
+  /// Takes the records of a database that is received, in place of a file in `snap_dir`; may be null.
+  std::function<std::unique_ptr<RecordSink>(backend::AppliedPosition)> new_database = nullptr;
 };
 
 /// The wire between members (docs/reference/peer-protocol.md): to each peer two streams, a pipeline,

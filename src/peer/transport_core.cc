@@ -1,7 +1,6 @@
 #include "peer/transport_core.h"
 
 #include "absl/container/flat_hash_set.h"
-#include "absl/synchronization/notification.h"
 #include "base/check.h"
 
 namespace kvorum::peer {
@@ -75,29 +74,19 @@ void TransportCore::Start(member::PeerReceiver* receiver, const cluster::Cluster
 }
 
 void TransportCore::Stop() {
-  KVORUM_CHECK(!loop().InThread(), "a transport is not stopped from its loop");
   running_.store(false, std::memory_order_release);
-  RunOnLoop([this] { StopOnLoop(); });
+  loop().RunAndWait([this] { StopOnLoop(); });
   client_.Stop();
-  snapshot_reader_.Stop();
-  snapshot_writer_.Stop();
+  snapshot_reader_->Stop();
+  snapshot_writer_->Stop();
   // What they posted last answers requests on loops that may be gone once this has returned.
-  RunOnLoop([] {});
-}
-
-void TransportCore::RunOnLoop(absl::AnyInvocable<void()> task) {
-  absl::Notification done;
-  loop().Post([&task, &done] {
-    task();
-    done.Notify();
-  });
-  done.WaitForNotification();
+  loop().RunAndWait([] {});
 }
 
 void TransportCore::StopOnLoop() {
   receiver_ = nullptr;
   cluster_ = nullptr;
-  absl::flat_hash_map<raft::NodeId, std::shared_ptr<Peer>> peers;
+  std::map<raft::NodeId, std::shared_ptr<Peer>> peers;
   {
     absl::MutexLock lock(&mutex_);
     stopped_ = true;

@@ -1,12 +1,14 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "base/thread_executor.h"
 #include "peer/answer.h"
 #include "peer/hub.h"
@@ -60,7 +62,7 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   /// At most once a second: a peer that is refused asks again and again.
   bool MayLogRefusal();
   /// Writes databases that are received.
-  ThreadExecutor& snapshot_writer() { return snapshot_writer_; }
+  Executor& snapshot_writer() { return *snapshot_writer_; }
   /// Never the same twice.
   uint64_t NextSerial() { return next_serial_.fetch_add(1, std::memory_order_relaxed); }
   /// False: as many snapshots are being received as may be.
@@ -72,7 +74,7 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   http::Client& client() override { return client_; }
   PeerMetrics& metrics() override { return metrics_; }
   MessageStats& stats() override { return stats_; }
-  ThreadExecutor& snapshot_reader() override { return snapshot_reader_; }
+  Executor& snapshot_reader() override { return *snapshot_reader_; }
   void Receive(raft::NodeId from, raft::Message message) override;
   void ReportUnreachable(raft::NodeId id) override;
   void ReportGone(raft::NodeId id) override;
@@ -93,8 +95,6 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   std::shared_ptr<Peer> Find(raft::NodeId id) const;
   bool IsRemoved(raft::NodeId id) const;
   void StopOnLoop();
-  /// Waits for it.
-  void RunOnLoop(absl::AnyInvocable<void()> task);
   raft::NodeId local() const { return raft::NodeId(options_.local.value()); }
 
   const TransportOptions options_;
@@ -103,8 +103,8 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   PeerMetrics metrics_;
   MessageStats stats_;
   http::Client client_;
-  ThreadExecutor snapshot_reader_{"snap-send"};
-  ThreadExecutor snapshot_writer_{"snap-receive"};
+  const std::unique_ptr<Worker> snapshot_reader_ = options_.start_worker("snap-send");
+  const std::unique_ptr<Worker> snapshot_writer_ = options_.start_worker("snap-receive");
   std::atomic<bool> running_{false};
   std::atomic<uint64_t> next_serial_{1};
   std::atomic<int> uploads_{0};
@@ -113,11 +113,11 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   // Owned by the loop.
   member::PeerReceiver* receiver_ = nullptr;  // null before Start and after Stop
   const cluster::Cluster* cluster_ = nullptr;
-  absl::flat_hash_map<raft::NodeId, std::unique_ptr<Remote>> remotes_;
+  std::map<raft::NodeId, std::unique_ptr<Remote>> remotes_;
   absl::flat_hash_map<std::string, MonotonicTime> wrong_address_logged_at_;  // by URL, of the last interval
 
   mutable absl::Mutex mutex_;
-  absl::flat_hash_map<raft::NodeId, std::shared_ptr<Peer>> peers_ ABSL_GUARDED_BY(mutex_);
+  std::map<raft::NodeId, std::shared_ptr<Peer>> peers_ ABSL_GUARDED_BY(mutex_);
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

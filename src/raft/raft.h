@@ -67,6 +67,8 @@ class Raft {
   bool MayChangeMembership() const { return pending_conf_index_ <= log_.applied(); }
   /// Whether the log may have a conf change behind `index`.
   bool MayChangeMembershipAfter(Index index) const { return pending_conf_index_ > index; }
+  /// See RawNode::Resign.
+  void Resign();
   /// Of a follower.
   int64_t ticks_since_leader() const { return election_elapsed_; }
   /// See Config::floor.

@@ -440,6 +440,14 @@ void Raft::HandleTransferLeader(const Message& message, Progress& progress) {
 
 void Raft::SendTimeoutNow(NodeId to) { Send({.type = MessageType::kTimeoutNow, .to = to}); }
 
+void Raft::Resign() {
+  // Its log is the longest, so it would win again.
+  constexpr int kTimeoutsToWait = 6;
+  if (role_ != Role::kLeader) return;
+  BecomeFollower(term_, kNoNode);
+  SetRandomizedElectionTimeout(kTimeoutsToWait * election_ticks_);
+}
+
 /// A leader that a majority does not answer steps down, so that clients do not wait for it (thesis §6.2).
 void Raft::CheckQuorum() {
   Votes active;

@@ -280,6 +280,8 @@ void RawNode::TransferLeader(NodeId transferee) {
   raft_->Step({.type = MessageType::kTransferLeader, .from = transferee}).IgnoreError();
 }
 
+void RawNode::Resign() { raft_->Resign(); }
+
 absl::Status RawNode::ForgetLeader() { return raft_->Step({.type = MessageType::kForgetLeader}); }
 
 void RawNode::ReadIndex(Bytes context) {

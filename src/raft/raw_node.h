@@ -99,6 +99,8 @@ class RawNode {
   enum class SnapshotResult : uint8_t { kFinished, kFailed };
   void ReportSnapshot(NodeId id, SnapshotResult result);
   void TransferLeader(NodeId transferee);
+  /// A leader becomes a follower, and lets the others campaign first. For one that cannot hand over.
+  void Resign();
   absl::Status ForgetLeader();
   /// Asks for a ReadState with `context`. Lost without a word where there is no leader or leadership moves:
   /// the asker retries.

@@ -190,6 +190,18 @@ TEST(RawNodeTest, NothingIsAppliedAndNobodyCampaignsBeforeASnapshotIsDurable) {
   EXPECT_EQ(member.storage().FirstIndex(), Index(10));
 }
 
+TEST(RawNodeTest, ALeaderThatResignsLetsTheOthersCampaignFirst) {
+  TestMember member(1, TestMember::Voters(3));
+  member.Lead();
+  const Term term = member.raft().term();
+  member.node().Resign();
+  for (int tick = 0; tick < 2 * Config().election_ticks; ++tick) member.node().Tick();
+  EXPECT_THAT(member.Run(), IsEmpty());
+  EXPECT_EQ(member.raft().role(), Role::kFollower);
+  EXPECT_EQ(member.raft().term(), term);
+  EXPECT_THAT(member.TimeOut(), SizeIs(2)) << "if nobody else does";
+}
+
 TEST(RawNodeTest, OneReadyAtATime) {
   TestMember member(1, TestMember::Voters(1));
   ASSERT_TRUE(member.node().Campaign().ok());

@@ -1,6 +1,7 @@
 kvorum_library(replication
   SRCS
     commit_notices.cc
+    confirmations.cc
     core.cc
     elections.cc
     inbox.cc

@@ -125,6 +125,10 @@ bool RaftLoop::TransferLeadership(raft::NodeId to) {
   return inbox_.Call([this, to] { core_->node().TransferLeader(to); });
 }
 
+void RaftLoop::Resign() {
+  inbox_.Call([this] { core_->node().Resign(); });
+}
+
 void RaftLoop::SetMarks(PeerMarks::Marks marks) {
   inbox_.Call([this, marks = std::move(marks)]() mutable { outbox_.SetMarks(std::move(marks)); });
 }
@@ -250,6 +254,7 @@ void RaftLoop::Step(raft::Message&& message) {
     return Fail(ForgottenError(fmt::format("it ends at index {}, but member {:x} has seen it reach {}",
                                            raft.log().LastIndex(), message.from, had)));
   }
+  if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
   if (message.type == raft::MessageType::kProp) {
     if (!log_.IsBehind()) proposals_.AddForwarded(std::move(message));
   } else if (!log_.IsClogged() || message.type == raft::MessageType::kHeartbeat || core_->is_leader()) {
@@ -332,6 +337,7 @@ void RaftLoop::Tick() {
   tick_timer_ = ports_.executor->PostAt(now + options_.heartbeat_interval, [this] { Tick(); });
   if (failed()) return;
   Turn();  // the core does not campaign until it has heard what was applied
+  confirmations_.OnTick(now);
   elections_.OnTick();
   core_->node().Tick();
   if (!failed()) log_.FlushHardState();

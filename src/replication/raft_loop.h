@@ -8,6 +8,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "replication/confirmations.h"
 #include "replication/core.h"
 #include "replication/elections.h"
 #include "replication/inbox.h"
@@ -70,6 +71,9 @@ class RaftLoop {
   }
   /// Returns false once stopped.
   bool TransferLeadership(raft::NodeId to);
+  /// See raft::RawNode::Resign.
+  void Resign();
+  const Confirmations& confirmations() const { return confirmations_; }
   using MatchIndexes = std::map<raft::NodeId, raft::Index>;
   /// How much of the log each member has. Errors: NotLeaderError, StoppedError.
   void GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done);
@@ -137,6 +141,7 @@ class RaftLoop {
   ReadIndex reads_;
   Elections elections_;
   StatePublisher publisher_;
+  Confirmations confirmations_{core_.get()};
 
   // Owned by the Raft thread.
   uint64_t unreported_bytes_ = 0;  // handed to the state machine since the core last heard from it

@@ -79,7 +79,8 @@ void Apis::AddGrpc() {
   reporter_.emplace(console::Reporter::Options{.member = &member_,
                                                .metrics = parts_.metrics,
                                                .client = &parts_.platform->client(),
-                                               .executor = parts_.platform->threads().background});
+                                               .executor = parts_.platform->threads().background,
+                                               .quick_executor = parts_.platform->threads().maintenance});
   grpc_ = std::make_unique<grpc::Server>(services_->ServerOptions());
   services_->Register(grpc_.get());
   grpc_health_ = std::make_unique<grpc::HealthService>(grpc_.get());

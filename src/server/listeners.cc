@@ -1,20 +1,15 @@
 #include "server/listeners.h"
 
-#include "absl/synchronization/mutex.h"
 #include "health/report_format.h"
 
 #include <algorithm>
-#include <atomic>
 #include <thread>
 
 #include "base/status.h"
+#include "peer/peer_handler.h"
 
 namespace kvorum::server {
 namespace {
-
-/// A connection of another member that says nothing for so long is closed (docs/reference/peer-protocol.md,
-/// "Queues and time limits").
-constexpr std::chrono::seconds kPeerSilence(5);
 
 /// Warns of what is set and has no meaning for a URL.
 void WarnOfPlainUrls(const std::vector<config::Url>& urls, std::string_view key, bool has_certificate,
@@ -49,59 +44,6 @@ bool ServesOthersPlainly(const config::Config& config) {
   });
 }
 
-/// Stands for a handler that is made after the ports were bound: 503 until it is set.
-class Listeners::LateHandler final : public http::Handler {
- public:
-  void Set(http::Handler* target) {
-    target_.store(target, std::memory_order_relaxed);
-    set_.store(true, std::memory_order_release);
-  }
-  std::unique_ptr<http::RequestSink> Start(const http::Request& request,
-                                           http::ResponseWriter& writer) override {
-    const bool set = set_.load(std::memory_order_acquire);
-    if (door_ != nullptr && request.path == door_path_ && (!set || door_stays_))
-      return door_->Start(request, writer);
-    if (http::Handler* target = target_.load(std::memory_order_relaxed); target != nullptr) {
-      return target->Start(request, writer);
-    }
-    if (set) {
-      writer.ReplyError(404, "404 page not found");
-    } else {
-      const absl::MutexLock lock(&mutex_);
-      if (request.path == page_path_ && !page_.empty()) {
-        writer.Reply(200, {}, page_);
-      } else {
-        writer.ReplyError(503, excuse_);
-      }
-    }
-    return http::CollectBody(writer, 0, [](std::string) {});
-  }
-  /// One path that is answered from the beginning. REQUIRES: no request has come
-  void SetDoor(std::string_view path, http::Handler* handler, bool stays) {
-    door_path_ = path;
-    door_ = handler;
-    door_stays_ = stays;
-  }
-  /// With one page that does answer.
-  void Excuse(std::string excuse, std::string_view page_path, std::string page) {
-    const absl::MutexLock lock(&mutex_);
-    excuse_ = std::move(excuse);
-    page_path_ = page_path;
-    page_ = std::move(page);
-  }
-
- private:
-  absl::Mutex mutex_;
-  std::string excuse_ ABSL_GUARDED_BY(mutex_) = "the member is starting";
-  std::string page_path_ ABSL_GUARDED_BY(mutex_);
-  std::string page_ ABSL_GUARDED_BY(mutex_);
-  std::string door_path_;
-  http::Handler* door_ = nullptr;
-  bool door_stays_ = false;
-  std::atomic<http::Handler*> target_{nullptr};
-  std::atomic<bool> set_{false};
-};
-
 /// The listeners that share one server.
 struct Listeners::Group {
   std::string traffic;  ///< as the log names it: "grpc+http"
@@ -123,10 +65,10 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
       peer_loops_(peer_loops),
       client_descriptors_(client_descriptors),
       logger_(logger),
-      grpc_(std::make_unique<LateHandler>()),
-      client_(std::make_unique<LateHandler>()),
-      metrics_(std::make_unique<LateHandler>()),
-      peer_(std::make_unique<LateHandler>()) {}
+      grpc_(std::make_unique<http::LateHandler>()),
+      client_(std::make_unique<http::LateHandler>()),
+      metrics_(std::make_unique<http::LateHandler>()),
+      peer_(std::make_unique<http::LateHandler>()) {}
 
 Listeners::~Listeners() = default;
 
@@ -147,9 +89,9 @@ Listeners::Group Listeners::MakeGroup(const std::vector<config::Url>& urls, std:
   if (peer) {
     options.name = "peer endpoint";
     options.handler = peer_.get();
-    options.header_timeout = kPeerSilence;
-    options.idle_timeout = kPeerSilence;
-    options.handshake_timeout = kPeerSilence;
+    options.header_timeout = peer::kSilenceLimit;
+    options.idle_timeout = peer::kSilenceLimit;
+    options.handshake_timeout = peer::kSilenceLimit;
     options.check_client_names = !config_.peer_skip_client_san_verification;
   }
   if (!peer) options.descriptor_limit = client_descriptors_;
@@ -238,7 +180,7 @@ void Listeners::StartPeers(Joining* joining) {
 
 void Listeners::Excuse(const std::string& reason, const std::string& report) {
   peer_->Excuse(reason, health::kReportPath, report);
-  for (LateHandler* handler : {grpc_.get(), client_.get(), metrics_.get()})
+  for (http::LateHandler* handler : {grpc_.get(), client_.get(), metrics_.get()})
     handler->Excuse(reason, "/livez", "ok\n");
   for (std::vector<Group>* groups : {&inner_, &clients_}) {
     for (Group& group : *groups) group.Accept();

@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "base/log.h"
 #include "config/config.h"
+#include "http/late_handler.h"
 #include "http/server.h"
 #include "server/joining.h"
 #include "server/member_tls.h"
@@ -54,7 +55,6 @@ class Listeners {
   void ShutdownInner(std::chrono::nanoseconds grace);
 
  private:
-  class LateHandler;
   struct Group;
 
   Group MakeGroup(const std::vector<config::Url>& urls, std::string_view traffic, bool grpc);
@@ -70,10 +70,10 @@ class Listeners {
   http::LoopGroup* const peer_loops_;
   const int client_descriptors_;
   Logger* const logger_;
-  std::unique_ptr<LateHandler> grpc_;
-  std::unique_ptr<LateHandler> client_;
-  std::unique_ptr<LateHandler> metrics_;
-  std::unique_ptr<LateHandler> peer_;
+  std::unique_ptr<http::LateHandler> grpc_;
+  std::unique_ptr<http::LateHandler> client_;
+  std::unique_ptr<http::LateHandler> metrics_;
+  std::unique_ptr<http::LateHandler> peer_;
   Handlers handlers_;
   std::vector<Group> inner_;    // peers, metrics
   std::vector<Group> clients_;  // gRPC and HTTP

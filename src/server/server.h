@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "base/json_logger.h"
 #include "config/config.h"
+#include "http/io/system_loop.h"
 #include "server/apis.h"
 #include "server/assembly/assembly.h"
 #include "server/listeners.h"

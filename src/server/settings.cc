@@ -42,7 +42,8 @@ member::MemberOptions MemberOptions(const config::Config& config) {
                      .leader_priority = static_cast<uint32_t>(config.leader_priority),
                      .is_replica = config.role == "replica",
                      .voters = VotersOf(config),
-                     .maintains_space = config.auto_maintenance};
+                     .maintains_space = config.auto_maintenance,
+                     .are_voters_given = config.voters_given};
   std::ranges::sort(options.profile.peer_urls);
   options.serves_as_learner = options.profile.is_replica || !config.join.empty();
   options.snapshot_count = config.snapshot_count;

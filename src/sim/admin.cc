@@ -24,10 +24,7 @@ bool SameVoters(const std::vector<cluster::Member>& left, const std::vector<clus
 
 }  // namespace
 
-void Admin::Begin() {
-  stage_.network().ExpectChanges();
-  Tick();
-}
+void Admin::Begin() { Tick(); }
 
 void Admin::Tick() {
   Look();

@@ -6,6 +6,7 @@
 #include "base/wire.h"
 #include "sim/client.h"
 #include "sim/users.h"
+#include "sim/wire.h"
 
 namespace kvorum::sim {
 
@@ -29,6 +30,12 @@ void Propose(member::Member& member, apply::RequestKind kind, const google::prot
                             if (!result.status.ok()) return done(result.status);
                             done(Decode<Response>(result.body, result.revision));
                           });
+}
+
+/// A read of the newest revision that a compaction has overtaken says nothing about the store.
+absl::Status ErrorOfRange(const absl::Status& status, int64_t revision) {
+  const bool overtaken = absl::IsOutOfRange(status) && revision <= 0;
+  return overtaken ? absl::UnavailableError("overtaken by a compaction") : status;
 }
 
 /// Confirms that a read is linearizable, then does it.
@@ -83,9 +90,7 @@ class RangeCall : public std::enable_shared_from_this<RangeCall> {
   bool Take(absl::StatusOr<reads::RangeAnswer> answer) {
     const absl::Status status = answer.ok() ? Copy(answer->records) : answer.status();
     if (!status.ok()) {
-      // A read of the newest revision that a compaction has overtaken says nothing about the store.
-      const bool overtaken = mvcc::IsCompacted(status) && apply::ParseRangeRequest(*encoded_)->revision <= 0;
-      done_(overtaken ? absl::UnavailableError("overtaken by a compaction") : status);
+      done_(ErrorOfRange(status, apply::ParseRangeRequest(*encoded_)->revision));
       return false;
     }
     if (!answer->last) return true;
@@ -179,9 +184,58 @@ struct Asker {
   }
 };
 
+/// The same through the API.
+struct WireAsker {
+  Node& node;
+  const std::string& user;
+  Done done;
+
+  template <typename Response>
+  void Call(const std::string& as, const char* method, const google::protobuf::MessageLite& request) {
+    node.wire()->Call(node, as, method, request, [done = std::move(done)](const auto& messages) mutable {
+      Response response;
+      if (!messages.ok()) return done(messages.status());
+      KVORUM_CHECK(messages->size() == 1 && response.ParseFromString(messages->front()));
+      done(Operation::Response(std::move(response)));
+    });
+  }
+
+  void operator()(const etcdserverpb::RangeRequest& request) {
+    done = [revision = request.revision(),
+            done = std::move(done)](absl::StatusOr<Operation::Response> answer) mutable {
+      done(answer.ok() ? std::move(answer) : ErrorOfRange(answer.status(), revision));
+    };
+    if (node.running()->applied_index() % 4 != 0)
+      return Call<etcdserverpb::RangeResponse>(user, "/etcdserverpb.KV/Range", request);
+    node.wire()->Call(node, user, "/etcdserverpb.KV/RangeStream", request,
+                      [done = std::move(done)](const auto& messages) mutable {
+                        etcdserverpb::RangeStreamResponse whole;
+                        if (!messages.ok()) return done(messages.status());
+                        for (const std::string& message : *messages)
+                          KVORUM_CHECK(whole.MergeFromString(message));
+                        done(Operation::Response(whole.range_response()));
+                      });
+  }
+  void operator()(const etcdserverpb::TxnRequest& request) {
+    Call<etcdserverpb::TxnResponse>(user, "/etcdserverpb.KV/Txn", request);
+  }
+  void operator()(const etcdserverpb::PutRequest& request) {
+    Call<etcdserverpb::PutResponse>(user, "/etcdserverpb.KV/Put", request);
+  }
+  void operator()(const etcdserverpb::DeleteRangeRequest& request) {
+    Call<etcdserverpb::DeleteRangeResponse>(user, "/etcdserverpb.KV/DeleteRange", request);
+  }
+  void operator()(const etcdserverpb::CompactionRequest& request) {
+    Call<etcdserverpb::CompactionResponse>(std::string(auth::kRoot), "/etcdserverpb.KV/Compact", request);
+  }
+};
+
 }  // namespace
 
 void Ask(Node& node, const Operation::Request& request, Done done, const std::string& user) {
+  // The API turns a learner's clients away.
+  if (node.wire() != nullptr && node.ready())
+    return std::visit(WireAsker{.node = node, .user = user, .done = std::move(done)}, request);
   std::visit(Asker{.node = node, .member = *node.running(), .user = user, .done = std::move(done)}, request);
 }
 

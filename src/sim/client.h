@@ -52,8 +52,8 @@ class Client {
   uint64_t answered_ = 0;
 };
 
-/// Sends `request` of `user` to the member, as the v3 API does behind its checks; `done` runs once, at any
-/// time, while the process lives.
+/// Sends `request` of `user` to the v3 API, or to the member where the node has none; `done` runs once, at
+/// any time, while the process lives.
 void Ask(Node& node, const Operation::Request& request,
          absl::AnyInvocable<void(absl::StatusOr<Operation::Response>)> done,
          const std::string& user = std::string(auth::kRoot));

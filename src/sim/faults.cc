@@ -48,6 +48,8 @@ void Faults::Begin() {
   Recurring(plan.rot_every, [this] { disks_.Rot(); });
   Recurring(plan.hang_every, [this] { disks_.Hang(); });
   if (plan.sickness_only) progress_.Begin();
+  if (plan.autopilot.has_outages) outages_.Begin();
+  status_.Begin();
   Recurring(plan.clock_jump_every, [this] { JumpClock(); });
   Recurring(plan.slow_every, [this] { Slow(); });
   Recurring(plan.snapshot_every, [this] { upkeep_.TakeSnapshot(); });
@@ -61,11 +63,11 @@ void Faults::Begin() {
     scheduler.After(scheduler.Between(0, 8 * kSecond), [this] { stage_.vault().SetReachable(true); });
   });
   Recurring(plan.odd_entry_every, [this] { ProposeOddEntry(); });
-  Recurring(plan.reuse_every, [this] {
+  Recurring(plan.reuse_every, [this] { ReuseAddress(); });
+  Recurring(plan.reset_every, [this] {
     Node& node = stage_.Any();
-    stage_.Say("somebody else has the address of {}", node.name());
-    stage_.network().ReuseAddress(node.id());
-    HealLater();
+    stage_.Say("the connections of {} are reset", node.name());
+    node.host().ResetConnections();
   });
   Recurring(plan.damage_every, [this] { disks_.DamageValue(); });
   Recurring(plan.terminate_every, [this] { Terminate(); });
@@ -150,17 +152,31 @@ void Faults::Cut() {
   if (random.OneIn(1, 3)) return Split();
   const bool in = random.OneIn(2, 3);
   const bool out = !in || random.OneIn(2, 3);
-  CutOff(stage_.Any(), in, out);
+  const auto trouble =
+      random.OneIn(1, 2) ? Network::Trouble::kDrops : static_cast<Network::Trouble>(random.Below(3));
+  CutOff(stage_.Any(), in, out, trouble);
   HealLater();
 }
 
-void Faults::CutOff(const Node& alone, bool in, bool out) {
-  stage_.Say("{} is cut off{}{}", alone.name(), in ? " in" : "", out ? " out" : "");
+void Faults::CutOff(const Node& alone, bool in, bool out, Network::Trouble trouble) {
+  constexpr std::string_view kHow[] = {"in silence", "by refusals", "for what is large"};
+  stage_.Say("{} is cut off{}{}, {}", alone.name(), in ? " in" : "", out ? " out" : "",
+             kHow[static_cast<size_t>(trouble)]);
   for (Node* other : stage_.present()) {
     if (other == &alone || stage_.scheduler().chance().OneIn(1, 6)) continue;
-    if (in) stage_.network().Cut(other->id(), alone.id());
-    if (out) stage_.network().Cut(alone.id(), other->id());
+    if (in) stage_.network().Cut(other->host(), alone.host(), trouble);
+    if (out) stage_.network().Cut(alone.host(), other->host(), trouble);
   }
+}
+
+void Faults::ReuseAddress() {
+  Node& node = stage_.Any();
+  Node& other = stage_.Any();
+  const bool is_stranger = &other == &node || stage_.scheduler().chance().OneIn(1, 2);
+  stage_.Say("{} has the address of {}", is_stranger ? "a stranger" : other.name(), node.name());
+  stage_.network().LendAddress(node.host(), is_stranger ? stage_.stranger().host() : other.host());
+  node.host().ResetConnections();
+  HealLater();
 }
 
 void Faults::Split() {
@@ -172,8 +188,8 @@ void Faults::Split() {
   }
   for (const Node* one : here) {
     for (const Node* other : there) {
-      stage_.network().Cut(one->id(), other->id());
-      stage_.network().Cut(other->id(), one->id());
+      stage_.network().Cut(one->host(), other->host());
+      stage_.network().Cut(other->host(), one->host());
     }
   }
   HealLater();
@@ -204,10 +220,13 @@ void Faults::End() {
   over_ = true;
   stage_.Say("the faults end");
   progress_.End();
+  outages_.End();
+  status_.End();
   admin_.Finish();
   stage_.network().HealAll();
-  stage_.network().manner().lost_one_in = 0;
-  stage_.network().manner().late_one_in = 0;
+  stage_.network().manner().lookup_fails_one_in = 0;
+  stage_.tap().manner().lost_one_in = 0;
+  stage_.tap().manner().late_one_in = 0;
   disks_.End();
   stage_.vault().SetReachable(true);
   for (Node* node : stage_.present()) {

@@ -6,8 +6,10 @@
 #include "sim/disk_faults.h"
 #include "sim/fleet.h"
 #include "sim/odd_entries.h"
+#include "sim/outages.h"
 #include "sim/progress_check.h"
 #include "sim/stage.h"
+#include "sim/status_check.h"
 #include "sim/upgrades.h"
 #include "sim/upkeep.h"
 
@@ -38,7 +40,8 @@ class Faults {
   void ChangeAbilities();
   void JumpClock();
   void Cut();
-  void CutOff(const Node& alone, bool in, bool out);
+  void CutOff(const Node& alone, bool in, bool out, Network::Trouble trouble = Network::Trouble::kDrops);
+  void ReuseAddress();
   void Split();
   void HealLater();
   void ProposeOddEntry();
@@ -52,6 +55,8 @@ class Faults {
   DiskFaults disks_;
   Upkeep upkeep_;
   ProgressCheck progress_{&stage_, &disks_};
+  StatusCheck status_{&stage_};
+  Outages outages_{&stage_, &fleet_.check(), &progress_, &status_};
   OddEntries odd_entries_{&stage_.scheduler().chance()};
   bool over_ = false;
 };

@@ -14,11 +14,10 @@ constexpr Instant kOneSecond = 1'000'000'000;
 void Fleet::Build() {
   const Plan::Autopilot& plan = stage_.plan().autopilot;
   Random& chance = scheduler_.chance();
-  stage_.network().ExpectChanges();
   for (uint64_t i = 0; i < stage_.plan().members + plan.replicas; ++i) {
     // Not among the arguments: compilers evaluate those in different orders.
     const Instant start = scheduler_.Between(0, 4 * kOneSecond);
-    stage_.AddJoiner(
+    Node& node = stage_.AddJoiner(
         NewUrl(),
         {.zone = fmt::format("z{}", chance.Below(plan.zones)),
          .leader_priority = plan.priorities == 1 ? 1 : static_cast<uint32_t>(chance.Below(plan.priorities)),
@@ -26,6 +25,7 @@ void Fleet::Build() {
          .voters = plan.voters,
          .maintains_space = true},
         start);
+    if (node.profile().is_replica) node.host().SetDistance(plan.replica_distance);
   }
   check_.Begin();
   if (plan.needs_init) InitUntilFounded();
@@ -40,7 +40,8 @@ void Fleet::InitUntilFounded() {
 void Fleet::Strike() {
   const uint64_t what = scheduler_.chance().Below(9);
   if (what < 2) {
-    if (MayLoseData()) Wipe(what == 0 ? *stage_.present().front() : stage_.Any());
+    Node& node = what == 0 ? *stage_.present().front() : stage_.Any();
+    if (MayLoseData(node)) Wipe(node);
     return;
   }
   // Until then the list of machines is fixed.
@@ -63,20 +64,22 @@ void Fleet::Strike() {
   }
 }
 
-bool Fleet::MayLoseData() const {
-  // For a moment the first founder has the only copy. Without it the others rightly wait for a person.
-  if (lost_at_ == kNever) return std::ranges::count_if(stage_.present(), &Node::has_run) != 1;
-  const auto is_lost = [this](const cluster::Member& one) {
-    return one.votes() && check_.MachineOf(one.id) == nullptr;
+/// No leader can be elected once half of the voters have lost their data. While the voters change, either set
+/// may come to count. And for a moment the first founder has the only copy.
+bool Fleet::MayLoseData(const Node& node) const {
+  const std::vector<cluster::Member>& members = check_.members();
+  if (members.empty()) return !has_lost_ && std::ranges::count_if(stage_.present(), &Node::has_run) != 1;
+  const auto is_lost = [&](const cluster::Member& one) {
+    const Node* const machine = check_.MachineOf(one.id);
+    return one.votes() && (machine == nullptr || machine == &node || check_.IsBanned(*machine));
   };
-  // A standby may be promoted just after its loss.
-  return scheduler_.now() > lost_at_ + 8 * kOneSecond && !check_.members().empty() &&
-         std::ranges::none_of(check_.members(), is_lost);
+  return !check_.AreVotersChanging() && 2 * std::ranges::count_if(members, is_lost) <
+                                            std::ranges::count_if(members, &cluster::Member::votes);
 }
 
 void Fleet::Wipe(Node& node) {
   stage_.Say("{} is emptied", node.name());
-  lost_at_ = scheduler_.now();
+  has_lost_ = true;
   stage_.Shut(node, scheduler_.Between(0, 4 * kOneSecond));
   check_.OnWiped(node);
   node.Wipe();
@@ -85,7 +88,7 @@ void Fleet::Wipe(Node& node) {
 
 void Fleet::Lose() {
   Node& node = stage_.Any();
-  if (!MayLoseData()) return;
+  if (!MayLoseData(node)) return;
   Wipe(node);
   stage_.Retire(node);
   stage_.AddJoiner(NewUrl(), node.profile(), scheduler_.Between(0, 10 * kOneSecond));
@@ -104,8 +107,16 @@ void Fleet::Clone() {
   }
   stage_.Say("{} has a copy of the volume of {}", clone.name(), original.name());
   clone.TakeBirthmark(original);
-  if (!absl::IsFailedPrecondition(clone.Start())) stage_.violations().push_back("a clone is not refused");
+  // It can be told from a member that has moved only while the original answers.
   stage_.Retire(clone);
+  clone.Rehearse();
+  clone.Start([this, &original, began = scheduler_.now()](const absl::Status& status) {
+    const bool is_heard = check_.IsWellSince(original, began) &&
+                          stage_.plan().network.lookup_fails_one_in == 0 && stage_.plan().reset_every == 0;
+    if (is_heard && !absl::IsFailedPrecondition(status))
+      stage_.violations().push_back("a clone is not refused");
+  });
+  scheduler_.After(4 * kOneSecond, [&clone] { clone.Kill(/*power_cut=*/true); });
 }
 
 void Fleet::Readdress(const std::vector<Node*>& nodes) {
@@ -156,9 +167,8 @@ void Fleet::LoadSlowly() {
 void Fleet::Ban() {
   Node* const node = AnyLearner();
   Node& asked = stage_.Any();
-  if (node == nullptr || !asked.published() || !MayLoseData()) return;
+  if (node == nullptr || !asked.published() || !MayLoseData(*node)) return;
   stage_.Say("a person removes {}", node->name());
-  lost_at_ = scheduler_.now();
   check_.OnBan(*node);
   asked.member()->membership().Remove(node->id(), MonotonicTime::max(), [](const auto&) {});
 }

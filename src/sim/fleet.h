@@ -19,14 +19,15 @@ class Fleet {
   void Strike();
   /// Ends what goes on, and empties the machines that are refused.
   void End();
+  const FleetCheck& check() const { return check_; }
   std::string Ailments() const {
     return is_tidy_ ? check_.Ailments() : " refused machines are not emptied yet;";
   }
 
  private:
   void InitUntilFounded();
-  /// Whether most voters would still have their data.
-  bool MayLoseData() const;
+  /// Whether Raft survives it.
+  bool MayLoseData(const Node& node) const;
   void Wipe(Node& node);
   void Lose();
   void Clone();
@@ -42,7 +43,7 @@ class Fleet {
   FleetCheck check_;
   std::vector<Node*> clones_;
   uint64_t urls_ = 0;
-  Instant lost_at_ = kNever;
+  bool has_lost_ = false;
   bool is_over_ = false;
   bool is_tidy_ = false;
 };

@@ -30,14 +30,33 @@ void FleetCheck::OnWiped(const Node& node) {
   banned_.erase(&node);
 }
 
+bool FleetCheck::AreVotersChanging() const {
+  const auto has_decided = [](Node* node) {
+    const auto is_step = [](const std::string& text) {
+      return text.starts_with("promoting") || text.starts_with("demoting");
+    };
+    return node->up() &&
+           std::ranges::any_of(node->running()->health().Current().local.report.activities, is_step);
+  };
+  return stage_.recorder().last_conf_change() > seen_ || std::ranges::any_of(stage_.present(), has_decided);
+}
+
+bool FleetCheck::IsTroubled(Node& node) const {
+  const auto is_cut = [&](const Node* other) {
+    return !stage_.network().Passes(node.host(), other->host()) ||
+           !stage_.network().Passes(other->host(), node.host());
+  };
+  return node.member() == nullptr || std::ranges::any_of(stage_.present(), is_cut);
+}
+
+bool FleetCheck::IsWellSince(Node& node, Instant time) const {
+  const auto troubled = troubled_at_.find(&node);
+  return !IsTroubled(node) && (troubled == troubled_at_.end() || troubled->second < time);
+}
+
 void FleetCheck::Look() {
   for (Node* node : stage_.present()) {
-    const auto is_cut = [&](const Node* other) {
-      return !stage_.network().Passes(node->id(), other->id()) ||
-             !stage_.network().Passes(other->id(), node->id());
-    };
-    if (node->member() == nullptr || std::ranges::any_of(stage_.present(), is_cut))
-      troubled_at_[node] = stage_.scheduler().now();
+    if (IsTroubled(*node)) troubled_at_[node] = stage_.scheduler().now();
     if (!node->up()) continue;
     const member::Member& member = *node->running();
     if (cluster_ == ClusterId(0)) cluster_ = member.cluster_id();
@@ -54,8 +73,15 @@ void FleetCheck::Look() {
 
 void FleetCheck::Follow(const cluster::Cluster& cluster) {
   const std::vector<cluster::Member> before = std::exchange(members_, cluster.members());
-  if (VotersOf(members_) < std::min<size_t>(VotersOf(before), stage_.plan().autopilot.voters) &&
-      bans_.empty())
+  // A dead voter makes way for a standby, and an even number of voters is of no use.
+  const auto was_standby = [this](const cluster::Member& one) {
+    const Node* const node = MachineOf(one.id);
+    return !one.votes() && (node == nullptr || !node->profile().is_replica);
+  };
+  const bool may_shrink =
+      VotersOf(before) % 2 == 0 || std::ranges::any_of(before, was_standby) || !bans_.empty();
+  if (VotersOf(members_) + (may_shrink ? 1 : 0) <
+      std::min<size_t>(VotersOf(before), stage_.plan().autopilot.voters))
     return Fail("the cluster goes from {} to {} voters", VotersOf(before), VotersOf(members_));
   for (const cluster::Member& member : members_) {
     const Node* const node = MachineOf(member.id);

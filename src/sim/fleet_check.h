@@ -28,10 +28,15 @@ class FleetCheck {
   }
   bool IsBanned(const Node& node) const { return banned_.contains(&node); }
   bool IsRemoved(MemberId id) const { return removed_.contains(id); }
+  /// A leader has decided on a change, or one is in a log and not applied yet.
+  bool AreVotersChanging() const;
+  /// It has run, and has been in reach of all.
+  bool IsWellSince(Node& node, Instant time) const;
   /// What is not as it should be in the end; empty if all is.
   std::string Ailments() const;
 
  private:
+  bool IsTroubled(Node& node) const;
   void Look();
   void Follow(const cluster::Cluster& cluster);
   std::string PlacementAilments() const;

@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "sim/users.h"
+#include "sim/wire.h"
 
 namespace kvorum::sim {
 
@@ -17,10 +18,62 @@ constexpr int64_t kLongestPauseSeconds = 9;
 constexpr Instant kMinWay = 20'000;
 constexpr Instant kMaxWay = 500'000;
 
-template <typename Request>
-void Propose(member::Member& member, apply::RequestKind kind, const Request& request, apply::Done done) {
+template <typename Response, typename Take>
+void CallApi(Node& node, std::string_view method, const google::protobuf::MessageLite& request, Take take) {
+  node.wire()->Call(node, "root", fmt::format("/etcdserverpb.Lease/{}", method), request,
+                    [take = std::move(take)](const auto& messages) mutable {
+                      Response response;
+                      if (messages.ok() && response.ParseFromString(messages->front())) take(response);
+                    });
+}
+
+// Through the API, or by calling the member. `take` runs only where there is an answer.
+
+template <typename Response, typename Take>
+void Propose(Node& node, apply::RequestKind kind, std::string_view method,
+             const google::protobuf::MessageLite& request, Take take) {
+  if (node.wire() != nullptr) return CallApi<Response>(node, method, request, std::move(take));
+  member::Member& member = *node.member();
   member.writes().Propose({kind, request.SerializeAsString()}, IdentityAt(member, "root"),
-                          MonotonicTime::max(), std::move(done));
+                          MonotonicTime::max(),
+                          [take = std::move(take)](const apply::Result& result) mutable {
+                            Response response;
+                            if (!result.status.ok() || !response.ParseFromString(result.body)) return;
+                            response.mutable_header()->set_revision(result.revision);
+                            take(response);
+                          });
+}
+
+void ListLeases(Node& node, absl::AnyInvocable<void(std::set<int64_t>)> take) {
+  if (node.wire() != nullptr) {
+    return CallApi<etcdserverpb::LeaseLeasesResponse>(node, "LeaseLeases", etcdserverpb::LeaseLeasesRequest(),
+                                                      [take = std::move(take)](const auto& response) mutable {
+                                                        std::set<int64_t> ids;
+                                                        for (const auto& lease : response.leases())
+                                                          ids.insert(lease.id());
+                                                        take(std::move(ids));
+                                                      });
+  }
+  node.member()->leases().List(MonotonicTime::max(), [take = std::move(take)](const auto& leases) mutable {
+    if (!leases.ok()) return;
+    std::set<int64_t> ids;
+    for (const LeaseId id : *leases) ids.insert(id.value());
+    take(std::move(ids));
+  });
+}
+
+/// `take` gets 0 where there is no such lease.
+void RenewLease(Node& node, LeaseId id, absl::AnyInvocable<void(int64_t ttl)> take) {
+  if (node.wire() != nullptr) {
+    etcdserverpb::LeaseKeepAliveRequest request;
+    request.set_id(id.value());
+    return CallApi<etcdserverpb::LeaseKeepAliveResponse>(
+        node, "LeaseKeepAlive", request,
+        [take = std::move(take)](const auto& response) mutable { take(response.ttl()); });
+  }
+  node.member()->leases().Renew(id, [take = std::move(take)](const absl::StatusOr<int64_t>& ttl) mutable {
+    if (ttl.ok() || ttl.status().message() == "lease not found") take(ttl.value_or(0));
+  });
 }
 
 }  // namespace
@@ -35,14 +88,10 @@ void Leaser::Start() {
 void Leaser::Again() {
   Call(
       [this, invoked = scheduler_->now()](Node& node, auto answer) {
-        member::Member& member = *node.member();
-        member.leases().List(MonotonicTime::max(), [this, invoked, answer = std::move(answer)](
-                                                       absl::StatusOr<std::vector<LeaseId>> leases) mutable {
-          if (!leases.ok()) return;
-          answer([this, invoked, leases = *std::move(leases)] {
-            LeaseListing listing{.invoked = invoked, .returned = scheduler_->now()};
-            for (const LeaseId id : leases) listing.leases.insert(id.value());
-            history_->lease_listings.push_back(std::move(listing));
+        ListLeases(node, [this, invoked, answer = std::move(answer)](std::set<int64_t> leases) mutable {
+          answer([this, invoked, leases = std::move(leases)] {
+            history_->lease_listings.push_back(
+                {.invoked = invoked, .returned = scheduler_->now(), .leases = leases});
           });
         });
       },
@@ -91,16 +140,14 @@ void Leaser::Grant() {
   request.set_ttl(lease().ttl_seconds);
   Call(
       [this, request](Node& node, auto answer) mutable {
-        member::Member& member = *node.member();
-        Propose(member, apply::RequestKind::kLeaseGrant, request,
-                [this, answer = std::move(answer)](apply::Result result) mutable {
-                  if (!result.status.ok()) return;
-                  answer([this, body = std::move(result.body)] {
-                    etcdserverpb::LeaseGrantResponse response;
-                    if (response.ParseFromString(body)) lease().ttl_seconds = response.ttl();
-                    lease().granted = scheduler_->now();
-                  });
-                });
+        Propose<etcdserverpb::LeaseGrantResponse>(
+            node, apply::RequestKind::kLeaseGrant, "LeaseGrant", request,
+            [this, answer = std::move(answer)](const auto& response) mutable {
+              answer([this, ttl = response.ttl()] {
+                lease().ttl_seconds = ttl;
+                lease().granted = scheduler_->now();
+              });
+            });
       },
       [this](bool answered) {
         if (!answered) return Again();
@@ -154,15 +201,12 @@ void Leaser::Renew(uint64_t left) {
     lease().renewals.push_back({.invoked = scheduler_->now()});
     Call(
         [this, at, id = LeaseId(lease().id)](Node& node, auto answer) {
-          member::Member& member = *node.member();
-          member.leases().Renew(id,
-                                [this, at, answer = std::move(answer)](absl::StatusOr<int64_t> ttl) mutable {
-                                  if (!ttl.ok() && ttl.status().message() != "lease not found") return;
-                                  answer([this, at, ttl = ttl.value_or(0)] {
-                                    lease().renewals[at].returned = scheduler_->now();
-                                    lease().renewals[at].ttl_seconds = ttl;
-                                  });
-                                });
+          RenewLease(node, id, [this, at, answer = std::move(answer)](int64_t ttl) mutable {
+            answer([this, at, ttl] {
+              lease().renewals[at].returned = scheduler_->now();
+              lease().renewals[at].ttl_seconds = ttl;
+            });
+          });
         },
         [this, left](bool) { Renew(left - 1); });
   });
@@ -174,15 +218,14 @@ void Leaser::Revoke() {
   lease().revoke_invoked = scheduler_->now();
   Call(
       [this, request](Node& node, auto answer) mutable {
-        member::Member& member = *node.member();
-        Propose(member, apply::RequestKind::kLeaseRevoke, request,
-                [this, answer = std::move(answer)](apply::Result result) mutable {
-                  if (!result.status.ok()) return;
-                  answer([this, revision = result.revision] {
-                    lease().revoked = scheduler_->now();
-                    lease().revoked_revision = revision;
-                  });
-                });
+        Propose<etcdserverpb::LeaseRevokeResponse>(
+            node, apply::RequestKind::kLeaseRevoke, "LeaseRevoke", request,
+            [this, answer = std::move(answer)](const auto& response) mutable {
+              answer([this, revision = response.header().revision()] {
+                lease().revoked = scheduler_->now();
+                lease().revoked_revision = revision;
+              });
+            });
       },
       [this](bool answered) {
         revoked_ = answered;

@@ -1,139 +1,132 @@
 #pragma once
 
+#include <netinet/in.h>
+
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
-#include "backend/memory_backend.h"
-#include "member/member.h"
-#include "member/ports.h"
-#include "sim/node_clock.h"
-#include "sim/recorder.h"
+#include "http/io/byte_stream.h"
 #include "sim/scheduler.h"
 
 namespace kvorum::sim {
 
-/// How messages between machines fare.
+class Network;
+class Socket;
+
+/// How packets and lookups fare while nothing is broken.
 struct NetworkManner {
   Instant min_delay = 50'000;
   Instant max_delay = 1'000'000;
-  /// One message in so many (0: none):
-  uint64_t lost_one_in = 0;
-  uint64_t doubled_one_in = 0;
-  /// is overtaken by those behind it.
-  uint64_t late_one_in = 0;
-  Instant late = 300'000'000;
+  size_t window = 256 << 10;  ///< bytes that a connection takes before its reader has read them
+  /// One lookup of a name in so many fails after seconds (0: none).
+  uint64_t lookup_fails_one_in = 0;
 };
 
-/// A machine as the network sees it.
-class Machine {
+/// A machine as the network sees it: a kernel with TCP, on which one process runs at a time.
+class Host {
  public:
-  virtual ~Machine() = default;
-  /// Null while no process runs there that listens.
-  virtual member::Member* member() = 0;
-  /// What it answers while it waits for its repair.
-  virtual std::optional<health::Report> waiting_report() const { return std::nullopt; }
-  /// Its answer, if a process with --join listens there.
-  virtual std::optional<member::Greeting> Answer(const member::Greeting& /*other*/) { return std::nullopt; }
-  /// As which member it ran last.
-  virtual MemberId id() const = 0;
-  /// A database for the disk, which came with a snapshot. False where there is no room.
-  virtual bool TakeDatabase(raft::Index index, std::unique_ptr<backend::MemoryBackend> database) = 0;
-  virtual const std::vector<std::string>& peer_urls() const = 0;
-};
+  using Accept = std::function<void(std::unique_ptr<http::ByteStream>)>;
 
-/// The wire between all machines, and the questions that members ask each other over it. One thread.
-class Network {
- public:
-  Network(Scheduler* scheduler, NetworkManner manner, Recorder* recorder)
-      : scheduler_(scheduler), manner_(manner), recorder_(recorder) {}
+  Host(Network* network, size_t number) : network_(*network), number_(number) {}
 
-  void Add(MemberId id, Machine* machine) { machines_[id.value()] = machine; }
-  /// Nobody is there any more. REQUIRES: no process runs there
-  void Remove(Machine* machine);
-  /// A machine with --join, which is found by its address before it has an ID.
-  void AddHost(Machine* machine) { hosts_.push_back(machine); }
-  /// A process is about to run there as `id`. False if one runs elsewhere under that ID.
-  bool Claim(MemberId id, Machine* machine);
-  /// A process ended, but its machine runs: whoever was connected sees that soon.
-  void ProcessEnded(MemberId id);
-  /// From now on members may be removed or move: the wire looks at who somebody is and where.
-  void ExpectChanges() { changes_ = true; }
-  NetworkManner& manner() { return manner_; }
-  /// Notes what passes here.
-  Recorder* recorder() { return recorder_; }
+  Network& network() const { return network_; }
+  /// One that no name stands for.
+  std::string address() const;
+  /// As if its connections showed a client certificate.
+  void SetCommonName(std::string name) { common_name_ = std::move(name); }
+  /// Everything to and from it takes so much longer.
+  void SetDistance(Instant distance) { distance_ = distance; }
 
-  /// The ports of one process at that machine, until they are destroyed.
-  std::unique_ptr<member::PeerTransport> NewTransport(MemberId local);
-  std::unique_ptr<member::PeerCalls> NewCalls(MemberId local, const NodeClock* clock);
-  /// Questions of one that is about to start and waits for the answers: they come at once.
-  std::unique_ptr<member::PeerCalls> NewFirstCalls(std::string local_url);
-
-  /// From now on nothing goes from `from` to `to`.
-  void Cut(MemberId from, MemberId to) { cut_.insert({from.value(), to.value()}); }
-  /// From now on somebody else answers at the member's address: another member, or one of another cluster
-  /// that has removed members with these ids.
-  void ReuseAddress(MemberId id) { reused_.insert(id.value()); }
-  void HealAll() {
-    cut_.clear();
-    reused_.clear();
+  /// `accept` runs on `loop`.
+  void Listen(uint16_t port, http::Loop* loop, Accept accept) {
+    listeners_[port] = {loop, std::move(accept)};
   }
-  bool Passes(MemberId from, MemberId to) const { return !cut_.contains({from.value(), to.value()}); }
-
-  // For scripts.
-
-  /// Shown each message when it would arrive; one that it returns false for is not delivered.
-  using Filter = absl::AnyInvocable<bool(const raft::Message& message)>;
-  void SetFilter(Filter filter) { filter_ = std::move(filter); }
-  /// Hands `message` to its receiver now, whatever holds of the wire.
-  void Inject(raft::Message message);
-
-  uint64_t messages() const { return messages_; }
-  uint64_t snapshots() const { return snapshots_; }
+  /// The kernel closes the sockets of the process. Without power they just vanish, and nothing is answered
+  /// until PowerOn.
+  void EndProcess(bool power_cut);
+  /// Lets go of whoever still waits for a socket. REQUIRES: EndProcess
+  void ForgetProcess();
+  void PowerOn() { has_power_ = true; }
+  /// As by a firewall that has lost its state.
+  void ResetConnections();
 
  private:
-  class Transport;
-  class Calls;
-  class FirstCalls;
-  class Report;
-  using Link = std::pair<uint64_t, uint64_t>;
+  friend class Network;
+  friend class Socket;
+  friend class SimConnector;
+  struct Listener {
+    http::Loop* loop = nullptr;
+    Accept accept;
+  };
+  std::vector<std::shared_ptr<Socket>> AllSockets() const;
 
-  member::Member* MemberAt(uint64_t id);
-  /// A number that no other process has; 0: none runs there.
-  uint64_t ProcessAt(uint64_t id);
-  /// Soon, or once it is not stopped any more; never where that process ends.
-  void WhenAwake(uint64_t id, uint64_t process, std::function<void(member::Member&)> tell);
-  Machine* HostOf(const std::string& url);
-  Machine* MachineOf(const std::vector<std::string>& urls, uint64_t* id);
-  /// Whether one of the two knows where the other is: connections are made from both sides.
-  bool Meet(uint64_t a, uint64_t b);
-  /// Tells a process that it is none of the cluster's any more.
-  void TellRemoved(uint64_t id, uint64_t by);
-  void RefuseAsStranger(uint64_t sender);
-  /// When a message that leaves now arrives; nullopt where it is lost.
-  std::optional<Instant> Arrival(Link link);
-  void Deliver(raft::Message&& message);
+  Network& network_;
+  const size_t number_;  // of its address
+  std::string common_name_;
+  Instant distance_ = 0;
+  bool has_power_ = true;
+  std::map<uint16_t, Listener> listeners_;
+  std::map<uint64_t, std::weak_ptr<Socket>> sockets_;  // by age
+};
 
-  Scheduler* const scheduler_;
+/// The names, addresses and links of all machines. One thread.
+class Network {
+ public:
+  /// What is wrong with the way from one machine to another.
+  enum class Trouble : uint8_t {
+    kDrops,    ///< in silence
+    kRefuses,  ///< with a reset
+    kIsFull,   ///< what is written in pieces of more than kSmallBytes does not get through
+  };
+  static constexpr size_t kSmallBytes = 700;
+
+  Network(Scheduler* scheduler, NetworkManner manner) : scheduler_(*scheduler), manner_(manner) {}
+
+  Scheduler& scheduler() { return scheduler_; }
+  NetworkManner& manner() { return manner_; }
+
+  /// It lives as long as the network.
+  Host& NewHost();
+  /// The addresses that these names stand for are the host's from now on, and no others.
+  void SetNames(Host& host, const std::vector<std::string>& names);
+  /// The answer, and how long it takes.
+  std::pair<http::Loop::Addresses, Instant> LookUp(const std::string& name);
+
+  // Faults, which last until HealAll.
+
+  void Cut(const Host& from, const Host& to, Trouble trouble = Trouble::kDrops) {
+    troubles_[{from.number_, to.number_}] = trouble;
+  }
+  /// New connections to the names of `owner` reach `borrower`.
+  void LendAddress(const Host& owner, Host& borrower) { lent_[owner.number_] = &borrower; }
+  void HealAll();
+  bool Passes(const Host& from, const Host& to) const {
+    return !troubles_.contains({from.number_, to.number_}) && !lent_.contains(to.number_);
+  }
+
+ private:
+  friend class Socket;
+  friend class SimConnector;
+  enum class Fate : uint8_t { kArrives, kLost, kRefused };
+
+  Fate FateOf(const Host& from, const Host& to, size_t bytes) const;
+  Instant Delay(const Host& from, const Host& to);
+  /// Null if nobody has the address.
+  Host* HostAt(const sockaddr_in& address) const;
+
+  Scheduler& scheduler_;
   NetworkManner manner_;
-  Recorder* const recorder_;
-  std::map<uint64_t, Machine*> machines_;
-  std::vector<Machine*> hosts_;
-  std::set<Link> cut_;
-  std::set<uint64_t> reused_;
-  std::map<Link, Instant> last_arrival_;
-  std::map<uint64_t, Transport*> transports_;  // of the processes that run
-  Filter filter_;
-  bool changes_ = false;
-  uint64_t processes_ = 0;
-  uint64_t messages_ = 0;
-  uint64_t snapshots_ = 0;
+  std::vector<std::unique_ptr<Host>> hosts_;
+  std::vector<Host*> owners_;  // by the number of the address
+  std::map<std::string, size_t> names_;
+  std::map<std::pair<size_t, size_t>, Trouble> troubles_;
+  std::map<size_t, Host*> lent_;
+  uint64_t sockets_ = 0;
 };
 
 }  // namespace kvorum::sim

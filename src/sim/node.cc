@@ -26,26 +26,92 @@ wal::Options WalOptions(testing::FaultEnv* env, const Clock* clock) {
 
 }  // namespace
 
-Node::Node(Scheduler* scheduler, sim::Network* network, Options options)
-    : scheduler_(scheduler),
-      network_(network),
+Node::Node(sim::Network* network, Tap* tap, Options options)
+    : scheduler_(&network->scheduler()),
+      host_(network->NewHost()),
+      tap_(*tap),
       options_(std::move(options)),
-      peer_urls_({options_.peer_url}),
       id_(options_.joins_as != MemberId(0) ? options_.joins_as
-                                           : cluster::MemberIdOf(peer_urls_, "etcd-cluster")),
-      clock_(scheduler),
-      disk_(scheduler, options_.disk),
+                                           : cluster::MemberIdOf({options_.peer_url}, "etcd-cluster")),
+      clock_(scheduler_),
+      disk_(scheduler_, options_.disk),
       backend_(backend::MemoryBackend::CreateCompressing()) {
-  network_->Add(id_, this);
-  if (options_.join) network_->AddHost(this);
+  SetPeerUrls({options_.peer_url});
 }
 
-Node::~Node() {
-  Kill(false);
-  network_->Remove(this);
+Node::~Node() { Kill(false); }
+
+void Node::SetPeerUrls(std::vector<std::string> urls) {
+  if (urls == peer_urls_) return;
+  peer_urls_ = std::move(urls);
+  std::vector<std::string> names;
+  for (const std::string& url : peer_urls_) {
+    const size_t begin = url.find("//") + 2;
+    names.push_back(url.substr(begin, url.rfind(':') - begin));
+  }
+  host_.network().SetNames(host_, names);
 }
 
-absl::Status Node::Bring() {
+// ---- The start.
+
+void Node::Start(absl::AnyInvocable<void(absl::Status)> done) {
+  KVORUM_CHECK(!up() && !starting());
+  ++starts_;
+  if (endpoints_ == nullptr) BeginProcess();
+  on_started_ = std::move(done);
+  starter_ = std::make_unique<Fiber>([this] { prepared_ = Prepare(); });
+  ResumeStart();
+}
+
+absl::Status Node::Start() {
+  constexpr Instant kStep = 100'000;
+  std::optional<absl::Status> result;
+  Start([&result](absl::Status status) { result = std::move(status); });
+  while (!result) scheduler_->RunUntil(scheduler_->now() + kStep);
+  return *result;
+}
+
+void Node::BeginProcess() {
+  fatal_ = absl::OkStatus();
+  removed_ = terminating_ = terminated_ = damaged_ = dropped_ = apply_hangs_ = false;
+  host_.PowerOn();
+  for (auto& thread : threads_) thread = std::make_unique<SimExecutor>(&host_, &clock_);
+  threads_[kRaft]->AfterEachTask([this] {
+    if (up()) member::Inspect::CheckReplication(*member_);
+    if (!starter_awaits_ || !(*starter_awaits_)()) return;
+    starter_awaits_.reset();
+    scheduler_->After(0, [this, start = starts_] {
+      if (starts_ == start && starting()) ResumeStart();
+    });
+  });
+  metrics_ = std::make_unique<metrics::Registry>();
+  Endpoints::Parts parts{.host = &host_,
+                         .tap = &tap_,
+                         .disk = &disk_,
+                         .metrics = metrics_.get(),
+                         .peer_loop = threads_[kRaft].get(),
+                         .client_loop = threads_[kIo].get(),
+                         .bulk = threads_[kBulk].get(),
+                         .snapshots = threads_[kSnapshots].get(),
+                         .compression = options_.compression};
+  if (options_.join) {
+    parts.greet = [this](const member::Greeting& other) {
+      return up() ? assembly_->maintenance().Answer(other) : joiner_->Answer(other);
+    };
+  }
+  endpoints_ = std::make_unique<Endpoints>(std::move(parts));
+  options_.member.name = options_.name;
+  options_.member.profile.peer_urls = peer_urls_;
+  if (!options_.join) return;
+  joiner_ = std::make_unique<bootstrap::Joiner>(
+      BootstrapOptions(), options_.member,
+      bootstrap::Joiner::Ports{.addresses = options_.join,
+                               .is_fixed = options_.is_join_fixed,
+                               .entropy = [this] { return scheduler_->chance().Next(); },
+                               .birthmark = [this](const std::string&) { return birthmark_; }});
+}
+
+bootstrap::Options Node::BootstrapOptions() {
   bootstrap::Options options;
   options.name = options_.name;
   options.data_dir = kDataDirectory;
@@ -54,24 +120,45 @@ absl::Status Node::Bring() {
   options.force_new_cluster = force_new_cluster_;
   options.wal = WalOptions(&disk_.env(), &clock_);
   if (options_.joins_as != MemberId(0)) options.initial_cluster_state = bootstrap::ClusterState::kExisting;
-  if (joiner_ == nullptr) first_calls_ = network_->NewFirstCalls(peer_urls_.front());
-  options.calls = first_calls_.get();
-  options_.member.name = options_.name;
-  options_.member.profile.peer_urls = peer_urls_;
-  waiting_report_.reset();
-  options.on_waiting = [this](const health::Report& report) { waiting_report_ = report; };
+  options.calls = endpoints_->first_calls();
+  options.wait = [this](absl::FunctionRef<bool()> condition) { Wait(condition); };
+  options.on_waiting = [this](const health::Report& report) { endpoints_->SetWaiting(report); };
+  return options;
+}
+
+absl::StatusOr<bootstrap::Prepared> Node::Prepare() {
   if (!waiting_since_) waiting_since_ = scheduler_->now();
   const bool has_waited =
       std::chrono::nanoseconds(scheduler_->now() - *waiting_since_) > 2 * options_.member.election_timeout;
-  KVORUM_ASSIGN_OR_RETURN(
-      bootstrap::Prepared prepared,
-      options_.join ? Join(options, has_waited) : bootstrap::RepairAndPrepare(options, has_waited));
+  return options_.join ? joiner_->Prepare(has_waited)
+                       : bootstrap::RepairAndPrepare(BootstrapOptions(), has_waited);
+}
+
+void Node::Wait(absl::FunctionRef<bool()> condition) {
+  if (on_started_ == nullptr || condition()) return;
+  starter_awaits_.emplace(condition);
+  starter_->Yield();
+}
+
+void Node::ResumeStart() {
+  if (!starter_->Resume()) return;
+  starter_.reset();
+  absl::StatusOr<bootstrap::Prepared> prepared = *std::exchange(prepared_, std::nullopt);
+  const absl::Status status = prepared.ok() ? Open(*std::move(prepared)) : prepared.status();
+  has_run_ = has_run_ || status.ok();
+  auto done = std::exchange(on_started_, nullptr);
+  if (!status.ok() && !bootstrap::IsWaiting(status)) Kill(false);
+  done(status);
+}
+
+absl::Status Node::Open(bootstrap::Prepared prepared) {
   waiting_since_.reset();
+  if (rehearses_) return absl::AlreadyExistsError("it would run");
   // The database is not in the simulated files, but goes with its marker.
   if ((prepared.is_being_repaired || options_.join) && !env().Exists(kDatabaseMarker)) EmptyDatabase();
   KVORUM_RETURN_IF_ERROR(env().CreateDirectories(kDatabaseMarker));
   if (options_.join) {
-    if (!network_->Claim(prepared.start.id, this))
+    if (tap_.Runs(prepared.start.id))
       return absl::AlreadyExistsError("it runs beside another process with its ID");
     id_ = prepared.start.id;
   }
@@ -81,9 +168,7 @@ absl::Status Node::Bring() {
   if (prepared.start.id != id_)
     return absl::FailedPreconditionError("the cluster knows this machine as another member");
 
-  for (auto& thread : threads_) thread = std::make_unique<SimExecutor>(scheduler_, &clock_);
   random_ = std::make_unique<Random>(scheduler_->chance().Next());
-  metrics_ = std::make_unique<metrics::Registry>();
   server::Assembly::Options parts{.member = options_.member,
                                   .maintenance = options_.maintenance,
                                   .scrub_interval = options_.scrub_interval,
@@ -110,33 +195,20 @@ absl::Status Node::Bring() {
                                   },
                               .joiner = joiner_.get(),
                               .on_unwanted = [this](bool can_stop) { Reopen(can_stop); }});
-  KVORUM_RETURN_IF_ERROR(assembly_->Open(options, std::move(prepared)));
+  KVORUM_RETURN_IF_ERROR(assembly_->Open(BootstrapOptions(), std::move(prepared)));
   member_ = &assembly_->member();
-  threads_[kRaft]->AfterEachTask([this] { member::Inspect::CheckReplication(*member_); });
   threads_[kApply]->AfterEachTask([this] { CheckState(); });
-  assembly_->Start([this] { ready_ = true; });
+  threads_[kMaintenance]->AfterEachTask([this] { assembly_->maintenance().scheduler().CheckInvariants(); });
+  endpoints_->ServePeers(member_);
+  assembly_->Start([this] {
+    if (options_.wire != nullptr) endpoints_->ServeClients(member_);
+    ready_ = true;
+  });
   return absl::OkStatus();
-}
-
-absl::StatusOr<bootstrap::Prepared> Node::Join(const bootstrap::Options& options, bool has_waited) {
-  if (joiner_ == nullptr) {
-    joiner_ = std::make_unique<bootstrap::Joiner>(
-        options, options_.member,
-        bootstrap::Joiner::Ports{.addresses = options_.join,
-                                 .is_fixed = options_.is_join_fixed,
-                                 .entropy = [this] { return scheduler_->chance().Next(); },
-                                 .birthmark = [this](const std::string&) { return birthmark_; }});
-  }
-  return joiner_->Prepare(has_waited);
 }
 
 void Node::Init() {
   if (joiner_ != nullptr) joiner_->Init();
-}
-
-std::optional<member::Greeting> Node::Answer(const member::Greeting& other) {
-  if (joiner_ == nullptr || paused_) return std::nullopt;
-  return up() ? assembly_->maintenance().Answer(other) : joiner_->Answer(other);
 }
 
 void Node::Reopen(bool can_stop) {
@@ -169,7 +241,7 @@ absl::StatusOr<backend::Backend*> Node::OpenBackend(const bootstrap::Prepared& p
   KVORUM_RETURN_IF_ERROR(FinishInstall(prepared.start));
   if (options_.wrap_database) wrapped_ = options_.wrap_database(backend_.get());
   database_ = std::make_unique<RecordingBackend>(wrapped_ != nullptr ? wrapped_.get() : backend_.get(),
-                                                 network_->recorder(), id_, &durable_, &rotten_,
+                                                 tap_.recorder(), id_, &durable_, &rotten_,
                                                  std::move(hooks.on_damage));
   return database_.get();
 }
@@ -192,7 +264,7 @@ absl::StatusOr<std::unique_ptr<archive::Target>> Node::OpenArchive() {
 }
 
 wal::LogStorage* Node::OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) {
-  Recorder* const recorder = network_->recorder();
+  Recorder* const recorder = tap_.recorder();
   recorder->Started(id_, *prepared.start.log, applied_at_start_, durable_);
   const backend::AppliedPosition now = backend_->applied();
   if (now.index != applied_at_start_) recorder->Installed(id_, now.index, now.term);
@@ -202,44 +274,31 @@ wal::LogStorage* Node::OpenLog(bootstrap::Prepared& prepared, size_t keep_segmen
   return &disk_;
 }
 
-server::Platform::Network Node::OpenNetwork(const bootstrap::Prepared&) {
-  transport_ = network_->NewTransport(id_);
-  calls_ = network_->NewCalls(id_, &clock_);
-  return {.transport = transport_.get(), .calls = calls_.get()};
+server::Platform::Network Node::OpenNetwork(const bootstrap::Prepared& prepared) {
+  return endpoints_->Open(prepared.start, peer_urls_);
 }
 
 // ---- What happens to the machine.
 
-absl::Status Node::Start() {
-  KVORUM_CHECK(!up());
-  ++starts_;
-  fatal_ = absl::OkStatus();
-  ready_ = false;
-  removed_ = false;
-  terminating_ = false;
-  terminated_ = false;
-  damaged_ = false;
-  dropped_ = false;
-  apply_hangs_ = false;
-  paused_ = false;
-  absl::Status status = Bring();
-  has_run_ = has_run_ || status.ok();
-  if (!status.ok()) bootstrap::IsWaiting(status) ? Drop(false) : Kill(false);
-  return status;
-}
-
 void Node::Kill(bool power_cut) {
-  Drop(power_cut);
-  joiner_.reset();
-}
-
-void Node::Drop(bool power_cut) {
-  calls_.reset();
-  transport_.reset();
-  for (auto& thread : threads_) thread.reset();
+  host_.EndProcess(power_cut);
+  on_started_ = nullptr;
+  if (endpoints_ != nullptr) {
+    for (auto& thread : threads_) thread->Halt();
+    // Its stack has to be unwound. To the disk that looks as if no more answers had come before the end.
+    starter_awaits_.reset();
+    if (starting()) KVORUM_CHECK(starter_->Resume());
+    starter_.reset();
+    prepared_.reset();
+    endpoints_->Close();
+    host_.ForgetProcess();
+  }
   disk_.Detach(true, power_cut);
   member_ = nullptr;
   assembly_.reset();
+  endpoints_.reset();
+  joiner_.reset();
+  for (auto& thread : threads_) thread.reset();
   lock_.reset();
   database_.reset();
   wrapped_.reset();
@@ -291,6 +350,7 @@ void Node::CommitDatabase() {
 
 void Node::Wipe() {
   KVORUM_CHECK(!up());
+  if (endpoints_ != nullptr) Kill(false);
   disk_.Wipe();
   if (options_.join) birthmark_ = scheduler_->chance().Next();
   has_run_ = false;
@@ -301,7 +361,7 @@ void Node::EmptyDatabase() {
   backend_ = backend::MemoryBackend::CreateCompressing();
   durable_ = 0;
   rotten_.clear();
-  network_->recorder()->Forgot(id_);
+  tap_.recorder()->Forgot(id_);
 }
 
 void Node::JoinAgain() {

@@ -10,7 +10,9 @@
 #include "base/metrics.h"
 #include "server/assembly/assembly.h"
 #include "sim/disk.h"
+#include "sim/endpoints.h"
 #include "sim/executor.h"
+#include "sim/fiber.h"
 #include "sim/network.h"
 #include "sim/node_clock.h"
 #include "sim/recording_backend.h"
@@ -18,8 +20,10 @@
 
 namespace kvorum::sim {
 
+class Wire;
+
 /// One machine: a clock, a disk, and at times a process with a member in it.
-class Node final : public Machine, server::Platform {
+class Node final : server::Platform {
  public:
   struct Options {
     std::string name;
@@ -39,19 +43,27 @@ class Node final : public Machine, server::Platform {
     /// Before the member proposes an automatic compaction; may be null.
     std::function<void(Node&, int64_t revision)> on_compact;
     DiskManner disk;
-    Vault* vault = nullptr;  ///< where it keeps an archive; null: nowhere
+    bool compression = false;  ///< between members
+    Wire* wire = nullptr;      ///< how clients reach its APIs; null: it has none, and they call the member
+    Vault* vault = nullptr;    ///< where it keeps an archive; null: nowhere
     std::chrono::nanoseconds archive_keep{0};
     /// Stands between the member and its database; null: nothing does. For scripts.
     std::function<std::unique_ptr<backend::Backend>(backend::MemoryBackend*)> wrap_database;
   };
 
-  Node(Scheduler* scheduler, sim::Network* network, Options options);
+  Node(sim::Network* network, Tap* tap, Options options);
   /// Kills the process.
   ~Node() override;
 
   /// Starts a process from what the disk has. Errors: why it does not start; FailedPrecondition also where
   /// the member was removed, and where one that joins finds nobody to ask.
+  /// A process that waits for others lives on, and this is its next attempt. `done` may run inside the call,
+  /// and does not if the process is killed first.
+  void Start(absl::AnyInvocable<void(absl::Status)> done);
+  /// The same for scripts: time passes until it is done.
   absl::Status Start();
+  /// From now on its processes end where they would become members.
+  void Rehearse() { rehearses_ = true; }
   /// SIGKILL; or, with `power_cut`, what was not synced is lost as well.
   void Kill(bool power_cut);
   /// SIGTERM. The process has ended() when it is done.
@@ -87,7 +99,7 @@ class Node final : public Machine, server::Platform {
   bool is_sick() const;
   /// The database is this one from the next start on. REQUIRES: !up()
   void PutDatabase(std::unique_ptr<backend::MemoryBackend> database);
-  static constexpr size_t kThreads = 7;
+  static constexpr size_t kThreads = 8;
   /// One of the process's threads takes up to `lag` longer each time before it gets going.
   void Slow(size_t thread, Instant lag);
   /// The release that the process says it is of, from the next start on.
@@ -97,7 +109,7 @@ class Node final : public Machine, server::Platform {
   /// Whether the next value that applying an entry reads has a wrong checksum. REQUIRES: up()
   void DamageNextValue(bool damage) { database_->DamageNextValue(damage); }
   /// Where it is to be found from now on.
-  void SetPeerUrls(std::vector<std::string> urls) { peer_urls_ = std::move(urls); }
+  void SetPeerUrls(std::vector<std::string> urls);
   /// --force-new-cluster of the next starts.
   void SetForceNewCluster(bool force) { force_new_cluster_ = force; }
   /// What --initial-cluster says at the next start.
@@ -106,6 +118,7 @@ class Node final : public Machine, server::Platform {
   }
 
   bool up() const { return member_ != nullptr; }
+  bool starting() const { return starter_ != nullptr; }
   bool paused() const { return paused_; }
   /// Has published itself.
   bool published() const { return ready_ && up() && !paused_; }
@@ -124,10 +137,12 @@ class Node final : public Machine, server::Platform {
   /// It was added to a cluster that runs, and has not yet started once.
   bool IsJoining() const { return options_.joins_as != MemberId(0) && !has_run_; }
 
-  MemberId id() const override { return id_; }
+  MemberId id() const { return id_; }
   const health::Profile& profile() const { return options_.member.profile; }
   const std::string& name() const { return options_.name; }
   NodeClock& clock() { return clock_; }
+  Host& host() const { return host_; }
+  Wire* wire() const { return options_.wire; }
   Disk& disk() { return disk_; }
   /// Commits the database, as its own thread does ever and again; the end of the process where the disk is
   /// full.
@@ -141,22 +156,21 @@ class Node final : public Machine, server::Platform {
   /// The member, also while the process is stopped; null where none is up.
   member::Member* running() { return member_; }
 
-  // Machine
-  member::Member* member() override { return paused_ ? nullptr : member_; }
-  bool TakeDatabase(raft::Index index, std::unique_ptr<backend::MemoryBackend> database) override {
-    return disk_.TakeDatabase(index, std::move(database));
-  }
-  std::optional<member::Greeting> Answer(const member::Greeting& other) override;
-  std::optional<health::Report> waiting_report() const override { return waiting_report_; }
-  const std::vector<std::string>& peer_urls() const override { return peer_urls_; }
+  /// The same, but null while it is stopped.
+  member::Member* member() { return paused_ ? nullptr : member_; }
+  const std::vector<std::string>& peer_urls() const { return peer_urls_; }
 
  private:
-  enum Thread : uint8_t { kRaft, kApply, kBackground, kIo, kBulk, kMaintenance, kArchive };
+  enum Thread : uint8_t { kRaft, kApply, kBackground, kIo, kBulk, kMaintenance, kArchive, kSnapshots };
 
-  absl::Status Bring();
-  absl::StatusOr<bootstrap::Prepared> Join(const bootstrap::Options& options, bool has_waited);
+  void BeginProcess();
+  bootstrap::Options BootstrapOptions();
+  /// Blocks, in the starter.
+  absl::StatusOr<bootstrap::Prepared> Prepare();
+  void Wait(absl::FunctionRef<bool()> condition);
+  void ResumeStart();
+  absl::Status Open(bootstrap::Prepared prepared);
   void Reopen(bool can_stop);
-  void Drop(bool power_cut);
   void EmptyDatabase();
   absl::Status FinishInstall(const member::StartState& start);
   void CheckState();
@@ -174,7 +188,8 @@ class Node final : public Machine, server::Platform {
   Platform::Network OpenNetwork(const bootstrap::Prepared& prepared) override;
 
   Scheduler* const scheduler_;
-  sim::Network* const network_;
+  Host& host_;
+  Tap& tap_;
   Options options_;
   std::vector<std::string> peer_urls_;
   MemberId id_;
@@ -185,22 +200,24 @@ class Node final : public Machine, server::Platform {
   uint64_t apply_tasks_ = 0;
   bool has_run_ = false;
   bool force_new_cluster_ = false;
-  std::string rotten_;  // see RecordingBackend
-  std::optional<health::Report> waiting_report_;
+  bool rehearses_ = false;
+  std::string rotten_;                    // see RecordingBackend
   std::optional<Instant> waiting_since_;  // for others, before a repair
   uint64_t durable_ = 0;                  // the database had everything up to this index on its disk
 
   uint64_t birthmark_ = 1;
 
   // Of the process.
-  std::unique_ptr<member::PeerCalls> first_calls_;
-  std::unique_ptr<bootstrap::Joiner> joiner_;  // also while it waits
+  std::unique_ptr<Fiber> starter_;  // while it makes an attempt to start
+  std::optional<absl::FunctionRef<bool()>> starter_awaits_;
+  std::optional<absl::StatusOr<bootstrap::Prepared>> prepared_;
+  absl::AnyInvocable<void(absl::Status)> on_started_;  // null once it is being killed
+  std::unique_ptr<bootstrap::Joiner> joiner_;
   std::unique_ptr<FileLock> lock_;
   std::array<std::unique_ptr<SimExecutor>, kThreads> threads_;
   std::unique_ptr<Random> random_;
   std::unique_ptr<metrics::Registry> metrics_;
-  std::unique_ptr<member::PeerTransport> transport_;
-  std::unique_ptr<member::PeerCalls> calls_;
+  std::unique_ptr<Endpoints> endpoints_;  // null where no process runs
   std::unique_ptr<backend::Backend> wrapped_;
   std::unique_ptr<RecordingBackend> database_;  // as the member sees it
   uint64_t applied_at_start_ = 0;

@@ -15,7 +15,7 @@ constexpr Instant kSecond = 1'000'000'000;
 /// Machines alone, with nobody who looks after them.
 struct Group {
   explicit Group(uint64_t members, uint64_t snapshot_count = 10'000)
-      : scheduler(1), network(&scheduler, NetworkManner(), &recorder) {
+      : scheduler(1), network(&scheduler, NetworkManner()) {
     Node::Options options;
     options.member.snapshot_count = snapshot_count;
     options.member.snapshot_catchup_entries = 5;
@@ -25,7 +25,7 @@ struct Group {
     for (const auto& [name, urls] : options.initial_cluster) {
       options.name = name;
       options.peer_url = urls.front();
-      nodes.push_back(std::make_unique<Node>(&scheduler, &network, options));
+      nodes.push_back(std::make_unique<Node>(&network, &tap, options));
     }
     for (const auto& node : nodes) EXPECT_TRUE(node->Start().ok());
     scheduler.RunUntil(5 * kSecond);
@@ -46,6 +46,7 @@ struct Group {
   History history;
   Recorder recorder{&history};
   Network network;
+  Tap tap{&scheduler, {}, &recorder};
   std::vector<std::unique_ptr<Node>> nodes;
 };
 
@@ -77,7 +78,6 @@ TEST(SimNode, ARemovedMemberEndsAndStaysEnded) {
 TEST(SimNode, OneThatWasDownHearsOfItsRemovalFromTheOthers) {
   Group group(3);
   Node& gone = *group.nodes[0];
-  group.network.ExpectChanges();
   gone.Kill(false);
   group.scheduler.RunUntil(15 * kSecond);  // there is a leader again, if it was that one
   absl::Status status = absl::UnknownError("no answer");

@@ -27,6 +27,8 @@ Plan RunsItself(const Plan& usual, Random& random) {
             .v2_workload = usual.v2_workload,
             .disk = usual.disk,
             .network = usual.network,
+            .messages = usual.messages,
+            .apis = usual.apis,
             .snapshot_count = usual.snapshot_count,
             .snapshot_catchup_entries = usual.snapshot_catchup_entries,
             .faulty = 60 * kSecond,
@@ -35,6 +37,7 @@ Plan RunsItself(const Plan& usual, Random& random) {
             .power_cut_every = 3 * usual.power_cut_every,
             .pause_every = 3 * usual.pause_every,
             .cut_every = 2 * usual.cut_every,
+            .reset_every = usual.reset_every,
             .all_down_every = 3 * usual.all_down_every,
             .terminate_every = 3 * usual.terminate_every,
             .commit_every = usual.commit_every,
@@ -49,6 +52,30 @@ Plan RunsItself(const Plan& usual, Random& random) {
                           .quota_bytes = 32 << 10}};
   plan.workload.think = std::max(plan.workload.think, 20 * kMillisecond);
   plan.workload.compact = 0;
+  return plan;
+}
+
+Plan WithOutages(const Plan& usual, Random& random) {
+  const Plan fleet = RunsItself(usual, random);
+  Plan plan{.members = fleet.autopilot.voters + 1,
+            .clients = 2,
+            .watchers = 0,
+            .leasers = 0,
+            .workload = fleet.workload,
+            .apis = fleet.apis,
+            .snapshot_count = 10 * fleet.snapshot_count,
+            .snapshot_catchup_entries = 10 * fleet.snapshot_catchup_entries,
+            .faulty = 70 * kSecond,
+            .patience = fleet.patience,
+            .autopilot = {.voters = fleet.autopilot.voters,
+                          .replicas = random.Below(2),
+                          .replace_after = 3 * kSecond + fleet.autopilot.replace_after,
+                          .promote_after = fleet.autopilot.promote_after,
+                          .quota_bytes = 1 << 20,
+                          .has_outages = true,
+                          .replica_distance = static_cast<Instant>(random.Below(200)) * kMillisecond}};
+  plan.workload.think = 50 * kMillisecond;
+  plan.workload.value_bytes = Network::kSmallBytes;
   return plan;
 }
 
@@ -68,7 +95,8 @@ Plan Plan::Draw(uint64_t seed) {
   plan.leasers = random.Below(8);
   plan.workload.think = between(kMillisecond, 50 * kMillisecond);
   plan.workload.keys = 1 + random.Below(40);
-  if (seed % 10 == 1) plan.workload.value_bytes = 600;  // large enough to be compressed
+  plan.compression = seed % 10 == 1;
+  if (plan.compression) plan.workload.value_bytes = 600;  // large enough to be compressed
   if (chance(3)) plan.workload.stay = 2 + random.Below(100);
   plan.snapshot_count = chance(4) ? 1 + random.Below(10) : 10 + random.Below(300);
   plan.snapshot_catchup_entries = random.Below(chance(3) ? 4 : 60);
@@ -78,9 +106,9 @@ Plan Plan::Draw(uint64_t seed) {
   plan.disk.max_sync = between(kMillisecond, 20 * kMillisecond);
   if (chance(3)) plan.disk.stall_one_in = 50 + random.Below(500);
   plan.network.max_delay = between(kMillisecond, 30 * kMillisecond);
-  if (chance(2)) plan.network.lost_one_in = 5 + random.Below(200);
-  if (chance(2)) plan.network.doubled_one_in = 5 + random.Below(200);
-  if (chance(2)) plan.network.late_one_in = 5 + random.Below(100);
+  if (chance(2)) plan.messages.lost_one_in = 5 + random.Below(200);
+  if (chance(2)) plan.messages.doubled_one_in = 5 + random.Below(200);
+  if (chance(2)) plan.messages.late_one_in = 5 + random.Below(100);
   const auto every = [&](Instant low, Instant high) { return chance(2) ? between(low, high) : Instant{0}; };
   plan.kill_every = every(kSecond, 10 * kSecond);
   plan.power_cut_every = every(kSecond, 10 * kSecond);
@@ -145,7 +173,12 @@ Plan Plan::Draw(uint64_t seed) {
   plan.rot_every = chance(3) ? between(2 * kSecond, 10 * kSecond) : 0;
   plan.hang_every = chance(4) ? between(3 * kSecond, 15 * kSecond) : 0;
   plan.scrub_every = plan.rot_every != 0 || chance(3) ? between(kSecond, 5 * kSecond) : 0;
+  plan.apis = chance(3);
+  plan.reset_every = chance(3) ? between(kSecond / 2, 8 * kSecond) : 0;
+  if (chance(4)) plan.network.window = 2048 + random.Below(8192);
+  if (chance(4)) plan.network.lookup_fails_one_in = 10 + random.Below(100);
   if (seed % 5 == 4) return RunsItself(plan, random);
+  if (seed % 10 == 7) return WithOutages(plan, random);
   if (plan.members == 1 || !chance(5)) return plan;
 
   // One kind at a time, so that the sick are a minority.
@@ -154,6 +187,7 @@ Plan Plan::Draw(uint64_t seed) {
             .watchers = plan.watchers,
             .leasers = plan.leasers,
             .workload = plan.workload,
+            .apis = plan.apis,
             .snapshot_count = plan.snapshot_count,
             .snapshot_catchup_entries = plan.snapshot_catchup_entries,
             .scrub_every = 2 * kSecond,
@@ -179,11 +213,11 @@ std::string Plan::Text() const {
       "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms pieces={}+{} "
       "terminate={}ms retention={}ms/{} pending={} keep={}ms inspect={}ms empty={}ms old_image={}ms rot={}ms "
       "hang={}ms scrub={}ms sickness_only={} voters={} replicas={} zones={} priorities={} init={} "
-      "replace={}ms",
+      "replace={}ms outages={} apis={} reset={}ms window={} lookup_fails=1/{}",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
-      clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), network.lost_one_in,
-      network.doubled_one_in, network.late_one_in, ms(kill_every), ms(power_cut_every), ms(pause_every),
+      clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), messages.lost_one_in,
+      messages.doubled_one_in, messages.late_one_in, ms(kill_every), ms(power_cut_every), ms(pause_every),
       ms(cut_every), ms(write_error_every), ms(all_down_every), ms(commit_every), ms(transfer_every),
       ms(change_every), ms(disk_loss_every), ms(full_every), ms(flip_every), ms(set_back_every),
       ms(log_loss_every), ms(clock_jump_every), ms(slow_every), ms(snapshot_every), ms(defragment_every),
@@ -193,7 +227,8 @@ std::string Plan::Text() const {
       ms(retention.period.count()), retention.revisions, max_pending_bytes, ms(archive_keep),
       ms(inspect_every), ms(empty_every), ms(old_image_every), ms(rot_every), ms(hang_every), ms(scrub_every),
       sickness_only, autopilot.voters, autopilot.replicas, autopilot.zones, autopilot.priorities,
-      autopilot.needs_init, ms(autopilot.replace_after));
+      autopilot.needs_init, ms(autopilot.replace_after), autopilot.has_outages, apis, ms(reset_every),
+      network.window, network.lookup_fails_one_in);
 }
 
 }  // namespace kvorum::sim

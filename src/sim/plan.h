@@ -14,8 +14,9 @@ namespace kvorum::sim {
 // The fault model: what may happen to a cluster, and what it owes in spite of it.
 //
 // - Messages between members may be lost, delayed, reordered and, but for proposals that are forwarded,
-//   repeated; links may be cut one way or both ways, for any time. Nothing acknowledged is lost, and no
-//   read goes back, whatever the network does.
+//   repeated. Links may drop or refuse everything, or let only small things pass, one way or both ways, for
+//   any time. Connections may be reset, and lookups fail. Nothing acknowledged is lost, and no read goes
+//   back, whatever the network does.
 // - Processes may be asked to end, which they must do within a minute, whatever else goes wrong.
 // - Members compact by themselves, and keep what their retention says.
 // - Processes may be killed at any instant and stopped for any time. What was written to the file system
@@ -85,6 +86,10 @@ namespace kvorum::sim {
 //   processes have one ID. It keeps its voters, takes nobody for dead who is not, and lets nobody back whom a
 //   person has removed. In the end it is at full strength, spread over its zones, led by priority, and within
 //   its quota.
+// - One voter of such a cluster may fail for good in any way, and the standby with it. Reads and writes go
+// on,
+//   and the cluster is at full strength again while the fault lasts. A member that may be stopped can be.
+// - No member calls another one well that has been down for seconds.
 // - Messages and files are not forged: whoever can write a correct checksum is no fault but an attack.
 //
 // When the faults end, every member must answer within `patience`, and all come to the same revision.
@@ -101,6 +106,9 @@ struct Plan {
   V2Workload v2_workload;
   DiskManner disk;
   NetworkManner network;
+  MessageManner messages;
+  bool apis = false;         ///< clients come through the v3 and v2 APIs
+  bool compression = false;  ///< between members
   uint64_t snapshot_count = 100;
   uint64_t snapshot_catchup_entries = 20;
   uint64_t max_pending_bytes = member::MemberOptions().max_pending_bytes;  ///< beyond it, writes are refused
@@ -115,6 +123,7 @@ struct Plan {
   Instant power_cut_every = 0;
   Instant pause_every = 0;
   Instant cut_every = 0;
+  Instant reset_every = 0;  ///< all connections of a machine
   Instant write_error_every = 0;
   Instant all_down_every = 0;
   Instant transfer_every = 0;  ///< of the leadership
@@ -163,6 +172,8 @@ struct Plan {
     Instant promote_after = 0;
     Instant fault_every = 0;  ///< see Fleet
     int64_t quota_bytes = 0;
+    bool has_outages = false;  ///< see Outages; there are no other faults then
+    Instant replica_distance = 0;
   };
   Autopilot autopilot{};
 

@@ -13,7 +13,8 @@ constexpr Instant kLongestPause = 5 * kSecond;
 
 }  // namespace
 
-void ProgressCheck::Begin() {
+void ProgressCheck::Begin(Instant time_to_notice) {
+  longest_pause_ = kLongestPause + time_to_notice;
   last_read_ = last_write_ = stage_.scheduler().now();
   Look();
 }
@@ -42,7 +43,7 @@ void ProgressCheck::Probe(Node& node) {
 void ProgressCheck::Look() {
   if (over_) return;
   const Instant now = stage_.scheduler().now();
-  if (now - std::min(last_read_, last_write_) > kLongestPause) {
+  if (now - std::min(last_read_, last_write_) > longest_pause_) {
     return Complain("the cluster stands still, although only a minority is sick");
   }
   for (Node* node : stage_.present()) {

@@ -11,7 +11,8 @@ class ProgressCheck {
  public:
   ProgressCheck(Stage* stage, const DiskFaults* disks) : stage_(*stage), disks_(*disks) {}
 
-  void Begin();
+  /// `time_to_notice`: what a fault may take before an election begins.
+  void Begin(Instant time_to_notice = 0);
   void End() { over_ = true; }
 
  private:
@@ -21,6 +22,7 @@ class ProgressCheck {
 
   Stage& stage_;
   const DiskFaults& disks_;
+  Instant longest_pause_ = 0;
   Instant last_read_ = 0;
   Instant last_write_ = 0;
   bool over_ = false;

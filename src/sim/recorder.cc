@@ -43,6 +43,8 @@ void Recorder::Started(MemberId member, const raft::MemoryStorage& storage, uint
 }
 
 void Recorder::NoteEntry(MemberId member, const raft::Entry& entry, Log* log) {
+  if (entry.type != raft::EntryType::kNormal)
+    last_conf_change_ = std::max(last_conf_change_, entry.index.value());
   const uint64_t index = entry.index.value();
   KVORUM_CHECK(index > log->model.base() && index <= log->model.last() + 1,
                "{:x} writes entry {} to a log of the entries {} to {}", member.value(), index,

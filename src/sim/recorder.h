@@ -39,6 +39,8 @@ class Recorder {
   void SyncFailed(MemberId member);
 
   void Sent(const raft::Message& message);
+  /// The highest index at which any log has had a change of the membership.
+  uint64_t last_conf_change() const { return last_conf_change_; }
 
   /// `content`: a hash of what it wrote.
   void Applied(MemberId member, uint64_t index, uint64_t term, uint64_t content);
@@ -72,6 +74,7 @@ class Recorder {
 
   History* const history_;
   std::map<MemberId, Log> logs_;
+  uint64_t last_conf_change_ = 0;
   std::function<void(MemberId)> on_rare_;
   std::function<void(MemberId, uint64_t)> on_applied_;
 };

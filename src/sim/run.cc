@@ -287,8 +287,8 @@ Result Run::Play() {
   result.events = scheduler_.events();
   for (const auto& client : stage_.clients()) result.answered += client->answered();
   for (const auto& client : stage_.v2_clients()) result.v2_answered += client->answered();
-  result.messages = stage_.network().messages();
-  result.snapshots = stage_.network().snapshots();
+  result.messages = stage_.tap().messages();
+  result.snapshots = stage_.tap().snapshots();
   result.kills = stage_.kills();
   result.revisions = stage_.truth().last();
   result.v2_index = stage_.v2_truth().last();

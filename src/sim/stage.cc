@@ -19,7 +19,7 @@ Stage::Stage(uint64_t seed, const Plan& plan, const Observer& observer)
     : plan_(plan),
       observer_(observer),
       scheduler_(seed),
-      network_(&scheduler_, plan.network, &recorder_),
+      network_(&scheduler_, plan.network),
       truth_(&scheduler_),
       v2_truth_(&scheduler_) {}
 
@@ -27,6 +27,7 @@ Stage::~Stage() { EndAll(); }
 
 void Stage::EndAll() {
   for (auto& node : nodes_) End(*node, false);
+  wire_.Close();
 }
 
 void Stage::Build() {
@@ -41,6 +42,8 @@ void Stage::Build() {
 
 Node& Stage::AddMachine(Node::Options options) {
   options.disk = plan_.disk;
+  options.compression = plan_.compression;
+  if (plan_.apis) options.wire = &wire_;
   if (plan_.archive) options.vault = &vault_;
   options.member.snapshot_count = plan_.snapshot_count;
   options.member.snapshot_catchup_entries = plan_.snapshot_catchup_entries;
@@ -62,7 +65,7 @@ Node& Stage::AddMachine(Node::Options options) {
     options.maintenance.compact_hash_check_time = options.maintenance.corrupt_check_time;
   }
   if (!release_.empty()) options.member.release = release_;
-  nodes_.push_back(std::make_unique<Node>(&scheduler_, &network_, std::move(options)));
+  nodes_.push_back(std::make_unique<Node>(&network_, &tap_, std::move(options)));
   Node& node = *nodes_.back();
   present_.push_back(&node);
   const double part = static_cast<double>(scheduler_.chance().Below(2001)) / 1000 - 1;
@@ -97,13 +100,14 @@ Node& Stage::AddJoiner(std::string url, health::Profile profile, Instant delay) 
   options.maintenance.promote_after = std::chrono::nanoseconds(plan_.autopilot.promote_after);
   Node& node = AddMachine(std::move(options));
   node.Wipe();
-  down_until_[&node] = scheduler_.now() + delay;
+  node.Kill(/*power_cut=*/true);
+  KeepDown(node, delay);
   return node;
 }
 
 void Stage::Shut(Node& node, Instant delay) {
   node.up() ? Kill(node, scheduler_.chance().OneIn(1, 2)) : End(node, true);
-  down_until_[&node] = scheduler_.now() + delay;
+  KeepDown(node, delay);
 }
 
 void Stage::BuildMachines() {
@@ -210,7 +214,10 @@ Instant Stage::most_drift() const {
 }
 
 void Stage::Start(Node& node) {
-  const absl::Status status = node.Start();
+  node.Start([this, &node](const absl::Status& status) { OnStarted(node, status); });
+}
+
+void Stage::OnStarted(Node& node, const absl::Status& status) {
   Say("{} starts{}", node.name(), status.ok() ? "" : ": " + std::string(status.message()));
   if (status.ok()) {
     truth_.Follow(node);
@@ -246,7 +253,6 @@ void Stage::Kill(Node& node, bool power_cut) {
   ++kills_;
   Say("{} {}", node.name(), power_cut ? "loses power" : "is killed");
   End(node, power_cut);
-  if (!power_cut) network_.ProcessEnded(node.id());
   down_until_[&node] = scheduler_.now() + scheduler_.Between(0, 5 * kSecond);
 }
 
@@ -262,8 +268,8 @@ void Stage::End(Node& node, bool power_cut) {
 
 void Stage::Retire(Node& node) {
   Say("{} is taken away", node.name());
-  End(node, false);
-  network_.Remove(&node);
+  End(node, true);
+  network_.SetNames(node.host(), {});
   broken_.erase(node.id());
   suspects_.erase(node.id());
   std::erase(present_, &node);
@@ -321,7 +327,7 @@ void Stage::Supervise() {
     if (IsSuspect(*node) && !node->is_sick()) suspects_.erase(node->id());
     if (node->up() && node->removed()) EndRemoved(*node);
     if (node->up() && node->ended()) Kill(*node, false);
-    if (!node->up() && scheduler_.now() >= down_until_[node]) Start(*node);
+    if (!node->up() && !node->starting() && scheduler_.now() >= down_until_[node]) Start(*node);
   }
   if (plan_.retention.period.count() > 0) auto_compactions_.NoteRevision(scheduler_.now(), revision);
   scheduler_.After(50 * kMillisecond, [this] { Supervise(); });

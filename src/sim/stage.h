@@ -19,6 +19,7 @@
 #include "sim/node.h"
 #include "sim/plan.h"
 #include "sim/scheduler.h"
+#include "sim/stranger.h"
 #include "sim/truth.h"
 #include "sim/user_watcher.h"
 #include "sim/users.h"
@@ -27,6 +28,7 @@
 #include "sim/v2_watcher.h"
 #include "sim/vault.h"
 #include "sim/watcher.h"
+#include "sim/wire.h"
 
 namespace kvorum::sim {
 
@@ -51,13 +53,15 @@ class Stage {
 
   /// The process dies, and is started again within seconds.
   void Kill(Node& node, bool power_cut);
+  /// No process starts there for so long.
+  void KeepDown(Node& node, Instant time) { down_until_[&node] = scheduler_.now() + time; }
   /// A new machine, which joins the cluster as `id`; it is started as soon as it can be.
   Node& Join(MemberId id, std::string url);
   /// A new machine with --join; it is started after `delay`.
   Node& AddJoiner(std::string url, health::Profile profile, Instant delay);
   /// Its process ends, also one that waits to join, and the next one starts after `delay`.
   void Shut(Node& node, Instant delay);
-  /// The process ends, if one runs, and none starts there any more.
+  /// The machine is switched off, and no process starts there any more.
   void Retire(Node& node);
   /// The process dies, and what its disk holds is gone: it can be used again only as a new member.
   void LoseDisk(Node& node);
@@ -88,6 +92,8 @@ class Stage {
   const Plan& plan() const { return plan_; }
   Scheduler& scheduler() { return scheduler_; }
   Network& network() { return network_; }
+  Tap& tap() { return tap_; }
+  Stranger& stranger() { return stranger_; }
   const Truth& truth() const { return truth_; }
   V2Truth& v2_truth() { return v2_truth_; }
   History& history() { return history_; }
@@ -121,6 +127,7 @@ class Stage {
   void BuildUsers();
   void BuildLockers();
   void Start(Node& node);
+  void OnStarted(Node& node, const absl::Status& status);
   void End(Node& node, bool power_cut);
   void EndRemoved(Node& node);
   void CheckNotAccused(Node& node);
@@ -136,6 +143,9 @@ class Stage {
   Vault vault_;
   Recorder recorder_{&history_};
   Network network_;
+  Tap tap_{&scheduler_, plan_.messages, &recorder_};
+  Stranger stranger_{&network_};
+  Wire wire_{&network_};
   Truth truth_;
   V2Truth v2_truth_;
   std::vector<std::unique_ptr<Node>> nodes_;

@@ -6,6 +6,8 @@
 #include "base/check.h"
 #include "fmt/format.h"
 #include "sim/check/v2_notes.h"
+#include "sim/v2_http.h"
+#include "sim/wire.h"
 
 namespace kvorum::sim {
 
@@ -274,6 +276,16 @@ void V2Client::Arrive(size_t at, const Errand::Trip& trip, std::optional<uint64_
   }
   V2Operation& operation = history_->v2_operations[at];
   operation.outcome = Operation::Outcome::kUnknown;
+  // Through the API, nobody but the member would know when a node is to end.
+  if (!ttl && trip.node->wire() != nullptr) {
+    return trip.node->wire()->CallHttp(
+        *trip.node, V2RequestOf(operation), [this, at, trip](const auto& response) {
+          if (!errand_.IsAwaited(trip)) return;
+          V2Operation& asked = history_->v2_operations[at];
+          if (response.ok() && !trip.IsCutShort() && NoteV2Response(*response, &asked)) OnAnswered(asked);
+          Finish();
+        });
+  }
   if (ttl) {
     const WallTime end = trip.node->member()->v2_store().clock().WallNow() + std::chrono::seconds(*ttl);
     operation.request.expiration = end.time_since_epoch().count();
@@ -292,15 +304,19 @@ void V2Client::Return(size_t at, const Errand::Trip& trip, member::V2Outcome out
   if (outcome.status.ok()) {
     if (trip.IsCutShort()) return Finish();
     NoteV2Answer(outcome.result, &operation);
-    operation.returned = scheduler_->now();
-    ++answered_;
-    scheduler_->Note(operation.etcd_index);
-    Remember(operation);
+    OnAnswered(operation);
   } else if (NeverHappened(outcome.status)) {
     operation.outcome = Operation::Outcome::kRefused;
     operation.returned = scheduler_->now();
   }
   Finish();
+}
+
+void V2Client::OnAnswered(V2Operation& operation) {
+  operation.returned = scheduler_->now();
+  ++answered_;
+  scheduler_->Note(operation.etcd_index);
+  Remember(operation);
 }
 
 void V2Client::Remember(const V2Operation& operation) {

@@ -62,6 +62,7 @@ class V2Client {
   void Begin(Question question);
   void Arrive(size_t at, const Errand::Trip& trip, std::optional<uint64_t> ttl);
   void Return(size_t at, const Errand::Trip& trip, member::V2Outcome outcome);
+  void OnAnswered(V2Operation& operation);
   void Finish();
 
   Question Pick();

@@ -1,7 +1,9 @@
 #include "sim/watcher.h"
-#include "member/inspect.h"
 
 #include <utility>
+
+#include "member/inspect.h"
+#include "sim/wire.h"
 
 namespace kvorum::sim {
 
@@ -40,15 +42,48 @@ void Watcher::Open() {
     return;
   }
   const uint64_t attempt = ++attempt_;
-  stream_ = member::Inspect::Store(*node_->member()).watch_hub().NewStream([this, attempt] {
-    scheduler_->After(scheduler_->Between(0, kSlow), [this, attempt] { Take(attempt); });
-  });
+  is_open_ = true;
   at_ = history_->watches.size();
   history_->watches.emplace_back();
   watch().client = id_;
   watch().member = node_->id();
   watch().created = scheduler_->now();
   watch().request = PickWatch(random, truth_->last(), next_revision_);
+  node_->wire() != nullptr ? OpenAtApi(attempt) : OpenAtStore(attempt);
+  scheduler_->After(scheduler_->Between(0, kLong), [this, attempt] {
+    if (attempt == attempt_ && is_open_ && !stopped_) End();
+  });
+}
+
+void Watcher::OpenAtApi(uint64_t attempt) {
+  etcdserverpb::WatchRequest request;
+  *request.mutable_create_request() = watch().request;
+  call_ = node_->wire()->Open(*node_, "/etcdserverpb.Watch/Watch", request,
+                              {.on_message =
+                                   [this, attempt](std::string_view message) {
+                                     if (attempt == attempt_ && is_open_) TakeMessage(message);
+                                   },
+                               .on_end =
+                                   [this, attempt](const absl::Status&) {
+                                     if (attempt == attempt_ && is_open_) End();
+                                   }});
+}
+
+void Watcher::TakeMessage(std::string_view message) {
+  etcdserverpb::WatchResponse response;
+  KVORUM_CHECK(response.ParseFromArray(message.data(), static_cast<int>(message.size())));
+  // Such as a refusal while the users change.
+  if (response.canceled() && response.compact_revision() == 0) return End();
+  if (response.canceled()) next_revision_ = response.compact_revision();
+  if (!response.events().empty()) next_revision_ = response.events().rbegin()->kv().mod_revision() + 1;
+  Note(std::move(response));
+  if (watch().responses.back().canceled()) End();
+}
+
+void Watcher::OpenAtStore(uint64_t attempt) {
+  stream_ = member::Inspect::Store(*node_->member()).watch_hub().NewStream([this, attempt] {
+    scheduler_->After(scheduler_->Between(0, kSlow), [this, attempt] { Take(attempt); });
+  });
   const etcdserverpb::WatchCreateRequest& request = watch().request;
   mvcc::WatchSpec spec{.key = request.key(),
                        .end = request.range_end(),
@@ -64,9 +99,6 @@ void Watcher::Open() {
   created.mutable_header()->set_revision(revision);
   Note(std::move(created));
   stream_->Watch(1, std::move(spec)).status().IgnoreError();
-  scheduler_->After(scheduler_->Between(0, kLong), [this, attempt] {
-    if (attempt == attempt_ && stream_ != nullptr && !stopped_) End();
-  });
 }
 
 void Watcher::Take(uint64_t attempt) {
@@ -103,21 +135,26 @@ void Watcher::Take(uint64_t attempt) {
 }
 
 void Watcher::End() {
-  if (stream_ != nullptr && (watch().responses.empty() || !watch().responses.back().canceled())) {
+  if (watch().responses.empty() || !watch().responses.back().canceled())
     watch().cancel_invoked = scheduler_->now();
-  }
-  stream_.reset();
+  Drop();
   scheduler_->After(scheduler_->Between(0, 500 * kMillisecond), [this] { Open(); });
 }
 
+void Watcher::Drop() {
+  is_open_ = false;
+  stream_.reset();
+  if (node_->wire() != nullptr) node_->wire()->Cancel(call_);
+}
+
 void Watcher::Leave(const Node& node) {
-  if (stream_ != nullptr && node_ == &node) End();
+  if (is_open_ && node_ == &node) End();
 }
 
 void Watcher::Close() {
-  if (stream_ == nullptr) return;
+  if (!is_open_) return;
   watch().open_at_end = true;
-  stream_.reset();
+  Drop();
 }
 
 }  // namespace kvorum::sim

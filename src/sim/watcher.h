@@ -27,7 +27,11 @@ class Watcher {
 
  private:
   void Open();
+  void OpenAtApi(uint64_t attempt);
+  void OpenAtStore(uint64_t attempt);
+  void TakeMessage(std::string_view message);
   void End();
+  void Drop();
   void Take(uint64_t attempt);
   WatchHistory& watch() { return history_->watches[at_]; }
   void Note(etcdserverpb::WatchResponse response);
@@ -42,7 +46,10 @@ class Watcher {
   size_t at_ = 0;              // of history_->watches
   int64_t next_revision_ = 0;  // of the events that come
   Node* node_ = nullptr;
-  std::unique_ptr<mvcc::WatchStream> stream_;  // null: none is open
+  bool is_open_ = false;
+  // One of these, while it is.
+  uint64_t call_ = 0;
+  std::unique_ptr<mvcc::WatchStream> stream_;
 };
 
 }  // namespace kvorum::sim

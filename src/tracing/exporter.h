@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "grpc/channel.h"
+#include "http/io/system_loop.h"
 #include "tracing/trace.h"
 
 namespace kvorum::tracing {
@@ -47,7 +48,7 @@ class Exporter {
   absl::Mutex mutex_;
   Spans waiting_ ABSL_GUARDED_BY(mutex_);
 
-  http::Loop loop_{"tracing"};
+  http::SystemLoop loop_{"tracing"};
   std::optional<grpc::Channel> channel_;  // nothing after the end
   absl::AnyInvocable<void()> on_idle_;    // set at the end, until all is sent or the time is up
   bool is_sending_ = false;

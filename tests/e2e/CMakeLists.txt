@@ -33,7 +33,8 @@ kvorum_cluster_tests(requests requests_test.py BUSY returns_too_much)
 kvorum_cluster_tests(discovery discovery_test.py)
 kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
 kvorum_cluster_tests(sick sick_test.py BUSY flipped_bits)
-kvorum_cluster_tests(autopilot autopilot_test.py)
+kvorum_cluster_tests(autopilot autopilot_test.py BUSY fills_the_quota)
+kvorum_cluster_tests(truth truth_test.py BUSY rollback)
 kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 
 # The v2 API: clusters, client libraries, bad input.
@@ -109,6 +110,9 @@ kvorum_add_test(sick.many_flipped_bits PART sweeps ALONE TIMEOUT 1800 ENVIRONMEN
 
 # Programs of others on the installed library.
 kvorum_cluster_tests(package package_test.py BUSY .)
+
+# Machines that lose power, each in a network namespace.
+kvorum_cluster_tests(power power_test.py PART containers BUSY . TIMEOUT 600)
 
 # The Debian packages on a system of their own.
 set(make_system packages_and_a_bare_system_are_made)

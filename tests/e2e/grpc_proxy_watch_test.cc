@@ -14,6 +14,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/random.h"
 #include "grpc/client.h"
+#include "http/io/system_loop.h"
 #include "proto/rpc.pb.h"
 #include "support/server.h"
 
@@ -216,7 +217,7 @@ class RandomLoad {
 
  private:
   void Run(const ThreeMembers& members) {
-    http::Loop loop("load");
+    http::SystemLoop loop("load");
     Random random(1);
     std::unique_ptr<Connection> connection;
     for (int number = 0; !stop_; ++number) {
@@ -288,7 +289,7 @@ TEST(GrpcProxyWatch, GivesWhatMembersGiveWhileTheyDieAndComeBack) {
   ThreeMembers members;
   GrpcProxy proxy(members.endpoints());
   RandomLoad load(members);
-  http::Loop loop("clients");
+  http::SystemLoop loop("clients");
   Connection connection(loop, proxy.endpoint());
   ASSERT_NE(connection.get(), nullptr);
   Random random(7);
@@ -365,7 +366,7 @@ TEST(GrpcProxyWatch, CarriesAThousandClientsOverOneConnection) {
   constexpr int kWatches = 100;
   Server server(Server::Kind::kKvorum);
   GrpcProxy proxy(server.endpoint());
-  http::Loop loop("clients");
+  http::SystemLoop loop("clients");
   std::atomic<int> created{0};
   std::atomic<int> events{0};
   std::vector<std::unique_ptr<grpc::ClientConnection>> connections(kClients);
@@ -420,7 +421,7 @@ TEST(GrpcProxyWatch, CarriesAThousandClientsOverOneConnection) {
 TEST(GrpcProxyWatch, EndsStreamsThatRequireALeaderWithoutOne) {
   ThreeMembers members;
   GrpcProxy proxy(members.endpoints());
-  http::Loop loop("clients");
+  http::SystemLoop loop("clients");
   Connection connection(loop, proxy.endpoint());
   Watching requires_leader(connection, {{"hasleader", "true"}});
   Watching does_not(connection);

@@ -6,7 +6,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/random.h"
 #include "grpc/client.h"
-#include "http/io/loop.h"
+#include "http/io/system_loop.h"
 #include "proto/rpc.pb.h"
 #include "support/server.h"
 
@@ -129,7 +129,7 @@ TEST(Kill, NothingAcknowledgedIsLost) {
   constexpr int kWriters = 16;
   // Small segments of the raft log in memory and frequent snapshots, so that kills meet all of them.
   Server server(Server::Kind::kKvorum, {"--snapshot-count=500", "--snapshot-catchup-entries=100"});
-  http::Loop loop("writers");
+  http::SystemLoop loop("writers");
   Random random(SystemEntropy());
   std::map<std::string, int64_t> acknowledged;
   std::set<int64_t> revisions;

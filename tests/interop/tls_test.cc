@@ -8,6 +8,7 @@
 #include "grpc/metadata.h"
 #include "grpc/server.h"
 #include "http/client/client.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "http/testing/session_driver.h"
 #include "http/testing/test_certificates.h"
@@ -114,7 +115,7 @@ class TlsInteropTest : public ::testing::Test {
   http::TestCertificates files_;
   const TempDir directory_;
   const int port_ = FreePort();
-  http::Loop loop_{"client"};
+  http::SystemLoop loop_{"client"};
   std::unique_ptr<Process> etcd_;
   std::unique_ptr<grpc::ClientConnection> connection_;
 };

@@ -6,6 +6,7 @@
 #include "base/arguments.h"
 #include "fmt/format.h"
 #include "git_revision.h"
+#include "http/io/system_loop.h"
 #include "robustness/report.h"
 #include "robustness/run.h"
 
@@ -84,7 +85,7 @@ int Main(const std::vector<std::string>& words) {
   if (const absl::Status status = ReadOptions(*arguments, &options); !status.ok()) {
     return Usage(MessageOf(status));
   }
-  http::Loop loop("clients");
+  http::SystemLoop loop("clients");
   absl::Notification finished;
   Verdict verdict;
   std::unique_ptr<Run> run;

@@ -65,6 +65,7 @@ constexpr Entry kEntries[] = {
     {"/v3/auth/role/revoke", "/etcdserverpb.Auth/RoleRevokePermission"},
     {"/v3/history/changes", "/kvorumpb.History/Changes"},
     {"/v3/history/at", "/kvorumpb.History/At"},
+    {"/v3/history/hold", "/kvorumpb.History/Hold"},
     {"/v3/console/session", "/kvorumpb.Console/Session"},
     {"/v3/console/level", "/kvorumpb.Console/Level"},
     {"/v3/console/search", "/kvorumpb.Console/Search"},

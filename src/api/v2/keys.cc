@@ -121,8 +121,8 @@ KeyMetrics::Method MetricOf(const KeyRequest& key) {
 /// A request on its way through the member: it counts itself, from when it is known to be allowed to its end.
 class Execution {
  public:
-  Execution(KeyService* service, KeyMetrics::Method method)
-      : service_(*service), method_(method), begun_(SystemClock().Now()) {
+  Execution(KeyService* service, KeyMetrics::Method method, MonotonicTime now)
+      : service_(*service), method_(method), begun_(now) {
     service_.metrics.Received(method);
   }
 
@@ -141,7 +141,7 @@ class Execution {
     ReplyBody body;
     listing.Append(&*body, kWholeReplyBytes);
     const KeyReplies::Position position = service_.replies.PositionNow(index);
-    Succeed(SystemClock().Now());
+    Succeed(writer.loop().clock().Now());
     if (listing.done()) {
       service_.replies.Success(writer, 200, position, *body);
       return nullptr;
@@ -278,7 +278,7 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
       rest_ = service_.Watch(key.request, writer_);
       return;
     }
-    execution_.emplace(&service_, MetricOf(key));
+    execution_.emplace(&service_, MetricOf(key), writer_.loop().clock().Now());
     if (key.IsQuorumRead()) return ReadConfirmed(key);
     if (key.IsWrite()) return Propose(key);
     rest_ = execution_->Read(key, writer_);
@@ -385,7 +385,8 @@ class KeysEndpoint final : public Endpoint {
     const auto& key = std::get<KeyRequest>(parsed);
     if (key.IsWatch()) return service_.Watch(key.request, call.writer);
     if (key.IsQuorumRead()) return StartCall(call, method);
-    std::unique_ptr<http::RequestSink> rest = Execution(&service_, MetricOf(key)).Read(key, call.writer);
+    std::unique_ptr<http::RequestSink> rest =
+        Execution(&service_, MetricOf(key), call.writer.loop().clock().Now()).Read(key, call.writer);
     return rest != nullptr ? std::move(rest) : IgnoreBody();
   }
 

@@ -99,7 +99,7 @@ void Call::FailWith(const absl::Status& status) {
 }
 
 MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, size_t size, int64_t count) {
-  const MonotonicTime now = SystemClock().Now();
+  const MonotonicTime now = core_->Now();
   const auto elapsed = now - start_;
   core_->Audit(call_->info(), call_->request(), status);
   if (trace_ != nullptr)

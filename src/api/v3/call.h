@@ -19,7 +19,7 @@ namespace kvorum::api_v3 {
 class Call {
  public:
   Call(Core* core, MethodStats* stats, std::unique_ptr<grpc::UnaryCall> call)
-      : core_(core), stats_(stats), call_(std::move(call)), start_(SystemClock().Now()) {
+      : core_(core), stats_(stats), call_(std::move(call)), start_(core->Now()) {
     if (const Tracing* const tracing = core->options().tracing) trace_ = tracing->Begin(call_->info());
   }
 
@@ -140,7 +140,7 @@ void WhenReadConfirmed(Call call, Read read) {
   reads.ConfirmOn(loop, deadline,
                   [call = std::move(call), read = std::move(read)](const absl::Status& status) mutable {
                     if (!status.ok()) return call.Fail(status);
-                    call.SetReady(SystemClock().Now());
+                    call.SetReady(call.core().Now());
                     read(std::move(call));
                   });
 }

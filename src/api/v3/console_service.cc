@@ -6,6 +6,7 @@
 #include "api/v3/long_read.h"
 #include "apply/ability_requests.h"
 #include "base/version.h"
+#include "health/verdicts.h"
 #include "proto/console.pb.h"
 
 namespace kvorum::api_v3 {
@@ -205,6 +206,9 @@ void Pause(Call call) {
   kvorumpb::PauseRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   member::Member& member = call.member();
+  if (const std::string why = request.pause() ? health::WhyNoPause(member.health().Current()) : "";
+      !why.empty())
+    return call.FailWith(absl::FailedPreconditionError("kvorum: " + why));
   http::Loop& loop = call.loop();
   member.writes().ProposeOwn(
       {apply::RequestKind::kLeaseCheckpoint, apply::EncodePause(request.pause())}, member::Leader::kAny,

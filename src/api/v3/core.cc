@@ -120,11 +120,11 @@ Core::Core(const ServicesOptions& options)
                                              "The total number of client requests per client version.",
                                              {"type", "client_api_version"}),
           "stream"),
-      passwords_(&password_executor_, options.bcrypt_cost) {
+      passwords_(password_executor_.get(), options.bcrypt_cost) {
   AddMethods();
   const size_t threads = std::min<size_t>(CpuLimit(), 8);
   for (size_t i = 0; i < threads; ++i) {
-    bulk_.push_back(std::make_unique<ThreadExecutor>(fmt::format("bulk-read-{}", i)));
+    bulk_.push_back(options.start_worker(fmt::format("bulk-read-{}", i)));
   }
 }
 
@@ -237,7 +237,7 @@ void Core::Finished(const grpc::ServerOptions::Finished& finished) {
   // Call has the spans of unary calls.
   if (Tracing* const tracing = options_.tracing;
       tracing != nullptr && finished.kind != grpc::MethodKind::kUnary) {
-    const MonotonicTime now = SystemClock().Now();
+    const MonotonicTime now = Now();
     if (const std::unique_ptr<tracing::Trace> trace = tracing->Begin(finished.info))
       tracing->exporter.Add(trace->End(stats->path, now - finished.duration, now, {finished.code, ""}));
   }
@@ -273,8 +273,8 @@ void Core::WriteAudit(const grpc::CallInfo& info, std::string_view request,
 
 void Core::StopReaders() {
   for (const auto& executor : bulk_) executor->Stop();
-  snapshot_executor_.Stop();
-  password_executor_.Stop();
+  snapshot_executor_->Stop();
+  password_executor_->Stop();
 }
 
 Services::Services(const ServicesOptions& options) {

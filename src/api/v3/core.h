@@ -40,6 +40,7 @@ class Services::Core {
 
   const ServicesOptions& options() const { return options_; }
   member::Member& member() const { return *options_.member; }
+  MonotonicTime Now() const { return options_.clock->Now(); }
   Logger& logger() const { return *options_.logger; }
   ResponseHeader header() const { return header_.With(member().leader()); }
   const Gate& gate() const { return gate_; }
@@ -66,7 +67,7 @@ class Services::Core {
   /// Where long reads run, so that no I/O loop stands still for them.
   Executor& bulk_executor();
   /// Where the whole database is read, which may take minutes: apart from the ranges.
-  Executor& snapshot_executor() { return snapshot_executor_; }
+  Executor& snapshot_executor() { return *snapshot_executor_; }
   void StopReaders();
 
   // Counters of streams that count themselves (docs/reference/metrics.md, "Network").
@@ -127,9 +128,9 @@ class Services::Core {
   std::atomic<uint64_t> capable_at_{0};
   std::atomic<size_t> next_bulk_{0};
   // Last: their tasks use the rest.
-  std::vector<std::unique_ptr<ThreadExecutor>> bulk_;
-  ThreadExecutor snapshot_executor_{"read-snapshot"};
-  ThreadExecutor password_executor_{"password"};
+  std::vector<std::unique_ptr<Worker>> bulk_;
+  const std::unique_ptr<Worker> snapshot_executor_ = options_.start_worker("read-snapshot");
+  const std::unique_ptr<Worker> password_executor_ = options_.start_worker("password");
   auth::Passwords passwords_;
 };
 

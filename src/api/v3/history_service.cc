@@ -3,6 +3,7 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
+#include "apply/ability_requests.h"
 #include "fmt/format.h"
 #include "proto/history.pb.h"
 
@@ -83,11 +84,29 @@ void At(Call call) {
   });
 }
 
+void Hold(Call call) {
+  kvorumpb::HoldRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  member::Member& member = call.member();
+  if (request.revision() < std::max<int64_t>(member.database().compact_revision(), 1))
+    return call.Fail(mvcc::CompactedError());
+  auto answer = AnswerOnLoop<absl::Status>(std::move(call), [](Call held, const absl::Status&) {
+    kvorumpb::HoldResponse response;
+    response.set_database_bytes_in_use(held.member().database().sizes().in_use_bytes);
+    response.set_room_bytes(held.member().database().StretchedRoom());
+    held.Reply(held.member().current_revision(), held.member().status().term, response.SerializeAsString());
+  });
+  member.writes().ProposeOwn(
+      {apply::RequestKind::kLeaseCheckpoint, apply::EncodeHold(request.revision())}, member::Leader::kAny,
+      [answer = std::move(answer)](const apply::Result& result) mutable { answer(result.status); });
+}
+
 }  // namespace
 
 void RegisterHistory(Core* core, grpc::Server* server) {
   AddUnary(core, server, "/kvorumpb.History/Changes", &Changes);
   AddUnary(core, server, "/kvorumpb.History/At", &At);
+  AddUnary(core, server, "/kvorumpb.History/Hold", &Hold);
 }
 
 }  // namespace kvorum::api_v3

@@ -45,7 +45,7 @@ class RangeSource final : public grpc::MessageSource {
 void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer>& answer) {
   metrics::Histogram& duration = call.core().range_duration(answer.ok());
   if (!answer.ok()) {
-    duration.Observe(SystemClock().Now() - call.ready());
+    duration.Observe(call.core().Now() - call.ready());
     return call.Fail(answer.status());
   }
   const ResponseHeader header = call.core().header();
@@ -57,7 +57,7 @@ void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer
     });
     return duration.Observe(end - call.ready());
   }
-  duration.Observe(SystemClock().Now() - call.ready());
+  duration.Observe(call.core().Now() - call.ready());
   if (size > kMaxSendBytes) {
     return call.FailWith(absl::ResourceExhaustedError(
         fmt::format("grpc: trying to send message larger than max ({} vs. {})", size, kMaxSendBytes)));

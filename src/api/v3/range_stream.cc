@@ -42,7 +42,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     }
     request_ = *request;
     if (request->serializable) return Begin();
-    core_->member().reads().ConfirmOn(writer_.loop(), core_->Deadline(writer_.info(), SystemClock().Now()),
+    core_->member().reads().ConfirmOn(writer_.loop(), core_->Deadline(writer_.info(), core_->Now()),
                                       [this, alive = alive_.handle()](const absl::Status& status) {
                                         if (!alive || ended_) return;
                                         status.ok() ? Begin() : End(ToClientError(status));

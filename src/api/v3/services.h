@@ -10,6 +10,7 @@
 #include "api/v3/user_limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/thread_executor.h"
 #include "grpc/server.h"
 #include "http/root_check.h"
 #include "member/member.h"
@@ -42,6 +43,8 @@ struct ServicesOptions {
   std::function<bool()> v2_open = {};
   /// Told when a defragmentation that a client asked for begins, and when it ended. Any thread; may be null.
   std::function<void(bool under_way)> on_defragmentation = {};
+  const Clock* clock = &SystemClock();  ///< borrowed; that of the member and the loops
+  StartWorker start_worker = &StartThread;
 };
 
 /// The services of etcd's v3 API (docs/reference/v3-api.md): KV, Watch, Lease, Cluster, Maintenance, Auth, as

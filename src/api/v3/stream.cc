@@ -61,7 +61,7 @@ void GuardedStream::OnCancel() {
 void GuardedStream::Begin() {
   if (std::exchange(begun_, true)) return;
   if (!core_->gate().IsAhead(writer_.info())) return Admit();
-  core_->member().reads().ConfirmOn(writer_.loop(), core_->Deadline(writer_.info(), SystemClock().Now()),
+  core_->member().reads().ConfirmOn(writer_.loop(), core_->Deadline(writer_.info(), core_->Now()),
                                     [this, alive = alive_.handle()](const absl::Status& status) {
                                       if (!alive || ended_) return;
                                       status.ok() ? Admit() : Finish(ToClientError(status));

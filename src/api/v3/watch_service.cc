@@ -109,7 +109,7 @@ class WatchHandler final : public grpc::StreamHandler {
       core_->stream_failures().With({"receive", "watch"}).Add();
       return End(MalformedRequestError());
     }
-    const MonotonicTime begin = SystemClock().Now();
+    const MonotonicTime begin = core_->Now();
     switch (request.request_union_case()) {
       case etcdserverpb::WatchRequest::kCreateRequest:
         Create(request.create_request());
@@ -124,7 +124,7 @@ class WatchHandler final : public grpc::StreamHandler {
       case etcdserverpb::WatchRequest::REQUEST_UNION_NOT_SET:
         return;
     }
-    metrics_->control.Observe(SystemClock().Now() - begin);
+    metrics_->control.Observe(core_->Now() - begin);
     if (!ended_ && writer_.buffered() > kMaxBufferedBytes) {
       core_->stream_failures().With({"send", "watch"}).Add();
       End(absl::ResourceExhaustedError("etcdserver: the watch stream's responses are not being read"));
@@ -235,7 +235,7 @@ class WatchHandler final : public grpc::StreamHandler {
   }
 
   void NotifyProgress() {
-    const MonotonicTime begin = SystemClock().Now();
+    const MonotonicTime begin = core_->Now();
     ticking_ = false;
     Pump();
     if (ended_) return;
@@ -248,7 +248,7 @@ class WatchHandler final : public grpc::StreamHandler {
       if (revision != 0) Send({.revision = revision, .watch_id = id});
     }
     if (any) Tick();
-    metrics_->progress.Observe(SystemClock().Now() - begin);
+    metrics_->progress.Observe(core_->Now() - begin);
   }
 
   /// Sends what is there, as long as the client takes it.
@@ -266,7 +266,7 @@ class WatchHandler final : public grpc::StreamHandler {
               .cancel_reason = ReasonOf(taken.why)});
       }
       if (taken.batches.empty()) break;
-      if (events == 0) begin = SystemClock().Now();
+      if (events == 0) begin = core_->Now();
       const uint64_t term = core_->member().status().term;
       for (mvcc::WatchBatch& batch : taken.batches) {
         events += std::max<size_t>(batch.event_count, 1);
@@ -275,7 +275,7 @@ class WatchHandler final : public grpc::StreamHandler {
     }
     AnswerProgressRequest();
     if (events == 0) return;
-    const std::chrono::nanoseconds elapsed = SystemClock().Now() - begin;
+    const std::chrono::nanoseconds elapsed = core_->Now() - begin;
     metrics_->watch.Observe(elapsed);
     metrics_->per_event.Observe(elapsed / static_cast<int64_t>(events));
   }

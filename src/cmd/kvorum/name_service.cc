@@ -11,6 +11,7 @@
 #include "fmt/format.h"
 #include "http/io/dialer.h"
 #include "http/io/host_lookup.h"
+#include "http/io/system_loop.h"
 #include "http/tls/tls.h"
 
 namespace kvorum::cmd {
@@ -64,7 +65,7 @@ std::vector<SrvEndpoint> Trusted(const std::vector<SrvEndpoint>& endpoints,
                                  const EndpointDiscovery& discovery, std::string* errors) {
   std::vector<Trial> trials(endpoints.size());
   absl::BlockingCounter pending(static_cast<int>(endpoints.size()));
-  http::Loop loop("srv-check");
+  http::SystemLoop loop("srv-check");
   for (size_t i = 0; i < endpoints.size(); ++i) {
     Trial* trial = &trials[i];
     const std::string& url = endpoints[i].url;

@@ -13,6 +13,7 @@
 #include "discovery/v2.h"
 #include "dns/resolver.h"
 #include "http/client/client.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "proxy/http/reverse_proxy.h"
 #include "server/initial_cluster.h"
@@ -44,7 +45,7 @@ std::string ClusterFileOf(const config::Config& config) { return config.data_dir
 /// The members as --initial-cluster would have them, from wherever the flags say. Blocks.
 absl::StatusOr<std::string> MembersText(const config::Config& config, Logger& logger) {
   if (!config.discovery.empty()) {
-    http::Loop loop("discovery");
+    http::SystemLoop loop("discovery");
     http::Client client(&loop,
                         {.dial_timeout = kDiscoveryDialTimeout, .max_response_bytes = kMaxDiscoveryBytes});
     return discovery::ClusterV2(

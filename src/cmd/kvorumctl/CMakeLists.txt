@@ -3,6 +3,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     autopilot_commands.cc batch.cc
     certificate_end.cc
     check_commands.cc
+    cluster_view.cc
     commands.cc
     completion.cc
     context_commands.cc

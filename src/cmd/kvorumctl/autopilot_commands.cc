@@ -1,15 +1,18 @@
 #include <algorithm>
-#include <map>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
+#include "base/go_json.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
+#include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
+#include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/http_call.h"
+#include "config/time_text.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "health/summary.h"
 #include "proto/console.pb.h"
 
 namespace kvorum::ctl {
@@ -17,169 +20,112 @@ namespace {
 
 constexpr std::chrono::seconds kInitTimeout(30);
 
-/// What the first endpoint waits for before it serves; empty if that is not the trouble.
-std::string Excuse(const cli::Settings& settings) {
-  const absl::StatusOr<http::ClientResponse> response = CallHttp(settings, "GET", "/health");
-  if (!response.ok() || response->status != 503 || response->body.starts_with('{')) return "";
-  return std::string(absl::StripAsciiWhitespace(response->body));
+using health::ClusterHealth;
+using health::MemberHealth;
+
+bool Works(const ClusterHealth& health) { return health.service() == ClusterHealth::Service::kWorks; }
+
+cli::JsonObject JsonOf(const ClusterHealth& health, const MemberHealth& member) {
+  cli::JsonObject object;
+  object.Text("name", member.name)
+      .Text("id", fmt::format("{:x}", member.id.value()))
+      .Text("role", health::RoleOf(health, member));
+  object.Text("zone", member.profile().zone)
+      .Text("state", health::StateOf(health, member))
+      .Add("may_stop", health.MayStop(member));
+  object.Text("release", health::ReleaseName(member)).Text("detail", health::DetailOf(health, member));
+  if (member.report && member.report->free_disk_bytes)
+    object.Add("free_disk_bytes", *member.report->free_disk_bytes);
+  return object;
 }
 
-class ClusterView {
- public:
-  struct Line {
-    const etcdserverpb::Member& member;
-    const kvorumpb::MemberReport& report;
-  };
+/// Null unless the observer tells how far back its history reaches.
+const health::Report* HistoryIn(const ClusterHealth& health) {
+  const MemberHealth* const own = health.Find(health.local.id);
+  return own != nullptr && own->report && (own->report->compact_revision > 0 || own->report->history_from)
+             ? &*own->report
+             : nullptr;
+}
 
-  absl::Status Read(Session& session) {
-    auto reports = session.Read<kvorumpb::MembersResponse>("/kvorumpb.Console/Members", NoMeasurements());
-    if (absl::StrContains(reports.status().message(), "unknown service"))
-      return cli::ExitWith(cli::kExitError,
-                           "this member is etcd: ask one of Kvorum, or use `endpoint status`");
-    KVORUM_ASSIGN_OR_RETURN(reports_, std::move(reports));
-    KVORUM_ASSIGN_OR_RETURN(
-        list_, session.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
-                                                              etcdserverpb::MemberListRequest()));
-    for (const kvorumpb::MemberReport& report : reports_.members()) {
-      if (report.leader() == report.id() && (leader_ == nullptr || report.term() > leader_->term()))
-        leader_ = &report;
-    }
-    return absl::OkStatus();
+/// The lines below the table.
+std::string Remarks(const ClusterHealth& health) {
+  std::string text;
+  const auto add = [&text](const std::string& line) { text += "\n" + cli::Shown(line); };
+  for (const MemberHealth& member : health.members) {
+    if (const std::string detail = health::DetailOf(health, member); !detail.empty())
+      add(member.label() + ": " + detail);
   }
-
-  std::vector<Line> lines() const {
-    std::vector<Line> lines;
-    for (const etcdserverpb::Member& member : list_.members()) {
-      const auto report = std::ranges::find(reports_.members(), member.id(), &kvorumpb::MemberReport::id);
-      if (report != reports_.members().end()) lines.push_back({member, *report});
-    }
-    return lines;
+  if (const std::vector<std::string> zones = health.ZonesAtRisk(); Works(health) && !zones.empty())
+    add(fmt::format("Writes fail if the zone {} fails.", fmt::join(zones, " or ")));
+  if (const health::Report* const report = HistoryIn(health)) {
+    add(fmt::format("History reaches back to revision {}{}.", std::max<int64_t>(report->compact_revision, 1),
+                    report->history_from ? ", " + config::TimeText(*report->history_from) : ""));
   }
+  return text;
+}
 
-  bool works() const {
-    const auto knows_leader = [](const kvorumpb::MemberReport& one) { return one.leader() != 0; };
-    return reports_.failure_tolerance() >= 0 && std::ranges::any_of(reports_.members(), knows_leader);
-  }
-
-  std::string Sentence() const {
-    const int tolerance = reports_.failure_tolerance();
-    if (tolerance < 0)
-      return "The cluster has lost its majority. Bring members back; only a person can do more (`kvorumctl "
-             "doctor`).";
-    if (!works()) return "The cluster has no leader.";
-    const std::vector<std::string> doing = Activities();
-    return fmt::format("The cluster can take {} failure{}{}{}.",
-                       tolerance == 0 ? "no" : fmt::to_string(tolerance), tolerance > 1 ? "s" : "",
-                       doing.empty() ? "" : "; ", fmt::join(doing, "; "));
-  }
-
-  std::vector<std::string> Activities() const {
-    std::vector<std::string> doing;
-    if (reports_.is_paused()) doing.emplace_back("automatic steps are paused");
-    if (leader_ != nullptr)
-      doing.insert(doing.end(), leader_->activities().begin(), leader_->activities().end());
-    if (!doing.empty() || !reports_.runs_itself()) return doing;
-    // A new leader has not looked at the members yet.
-    const auto is_well = [](const kvorumpb::MemberReport& one) { return StateOf(one) == "well"; };
-    doing.emplace_back(std::ranges::all_of(reports_.members(), is_well)
-                           ? "it runs itself, and has nothing to do"
-                           : "it runs itself");
-    return doing;
-  }
-
-  std::string RoleOf(const Line& line) const {
-    if (&line.report == leader_) return "leader";
-    if (!line.member.islearner())
-      return line.report.has_profile() && line.report.profile().leader_priority() == 0 ? "arbiter" : "voter";
-    return line.report.profile().is_replica() ? "replica" : reports_.runs_itself() ? "standby" : "learner";
-  }
-
-  static std::string StateOf(const kvorumpb::MemberReport& report) {
-    if (!report.answers()) return "silent";
-    if (!report.stall().why().empty()) return "stalled";
-    if (report.log().is_refilling()) return "being repaired";
-    return report.is_starting() ? "catching up" : "well";
-  }
-
-  cli::JsonObject JsonOf(const Line& line) const {
-    cli::JsonObject object;
-    object.Text("name", line.member.name())
-        .Text("id", fmt::format("{:x}", line.member.id()))
-        .Text("role", RoleOf(line));
-    object.Text("zone", line.report.profile().zone())
-        .Text("state", StateOf(line.report))
-        .Add("may_stop", line.report.may_stop());
-    return object;
-  }
-
-  const kvorumpb::MembersResponse& reports() const { return reports_; }
-
- private:
-  static kvorumpb::MembersRequest NoMeasurements() {
-    kvorumpb::MembersRequest request;
-    request.set_since_unix_seconds(int64_t{1} << 60);
-    return request;
-  }
-
-  kvorumpb::MembersResponse reports_;
-  etcdserverpb::MemberListResponse list_;
-  const kvorumpb::MemberReport* leader_ = nullptr;
-};
-
-absl::Status ShowCluster(Session& session, const ClusterView& view) {
+absl::Status ShowCluster(Session& session, const ClusterHealth& health) {
   Rows rows;
   std::vector<std::string> members;
-  for (const ClusterView::Line& line : view.lines()) {
-    rows.push_back({line.member.name(), fmt::format("{:x}", line.member.id()), view.RoleOf(line),
-                    line.report.profile().zone(), ClusterView::StateOf(line.report),
-                    line.report.may_stop() ? "yes" : "no"});
-    members.push_back(view.JsonOf(line).text());
+  for (const MemberHealth& member : health.members) {
+    const std::optional<int64_t> free = member.report ? member.report->free_disk_bytes : std::nullopt;
+    rows.push_back({member.name, fmt::format("{:x}", member.id.value()),
+                    std::string(health::RoleOf(health, member)), member.profile().zone,
+                    std::string(health::StateOf(health, member)), health.MayStop(member) ? "yes" : "no",
+                    health::ReleaseName(member), free ? cli::HumanBytes(static_cast<uint64_t>(*free)) : ""});
+    members.push_back(JsonOf(health, member).text());
   }
   std::ranges::sort(rows);
-  std::string table = Table({"name", "id", "role", "zone", "state", "may stop"}, std::move(rows));
+  std::string table =
+      Table({"name", "id", "role", "zone", "state", "may stop", "release", "free disk"}, std::move(rows));
   if (table.ends_with('\n')) table.pop_back();
-  session.Say(cli::Shown(view.Sentence()) + "\n" + table,
-              cli::JsonObject()
-                  .Text("summary", view.Sentence())
-                  .Add("failure_tolerance", view.reports().failure_tolerance())
-                  .Add("runs_itself", view.reports().runs_itself())
-                  .Add("paused", view.reports().is_paused())
-                  .Raw("members", fmt::format("[{}]", fmt::join(members, ","))));
-  return view.works() ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
+  std::vector<std::string> zones;
+  for (const std::string& zone : health.ZonesAtRisk()) AppendJsonString(zones.emplace_back(), zone);
+  cli::JsonObject object;
+  object.Text("summary", health::Summary(health))
+      .Add("failure_tolerance", health.FailureTolerance())
+      .Add("runs_itself", health.runs_itself())
+      .Add("paused", health.is_paused)
+      .Raw("members", fmt::format("[{}]", fmt::join(members, ",")))
+      .Text("service", health::NameOf(health.service()))
+      .Raw("zones_at_risk", fmt::format("[{}]", fmt::join(zones, ",")));
+  if (const health::Report* const report = HistoryIn(health))
+    object.Add("oldest_revision", std::max<int64_t>(report->compact_revision, 1));
+  session.Say(cli::Shown(health::Summary(health)) + "\n" + table + Remarks(health), object);
+  return Works(health) ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
 
 /// While a machine is being replaced, two members have its name.
-absl::Status ShowMember(Session& session, const ClusterView& view, const std::string& name) {
+absl::Status ShowMember(Session& session, const ClusterHealth& health, const std::string& name) {
   std::optional<bool> may_stop;
-  for (const ClusterView::Line& line : view.lines()) {
-    if (line.member.name() == name || fmt::format("{:x}", line.member.id()) == absl::AsciiStrToLower(name))
-      may_stop = may_stop.value_or(true) && line.report.may_stop();
+  for (const MemberHealth& member : health.members) {
+    if (member.name == name || fmt::format("{:x}", member.id.value()) == absl::AsciiStrToLower(name))
+      may_stop = may_stop.value_or(true) && health.MayStop(member);
   }
   if (!may_stop) return BadArguments(fmt::format("there is no member {}", Quoted(name)));
-  session.Say(
-      cli::Shown(fmt::format("{} {}. {}", name, *may_stop ? "may be stopped now" : "must not be stopped now",
-                             view.Sentence())),
-      cli::JsonObject().Text("member", name).Add("may_stop", *may_stop).Text("summary", view.Sentence()));
+  const std::string summary = health::Summary(health);
+  session.Say(cli::Shown(fmt::format("{} {}. {}", name,
+                                     *may_stop ? "may be stopped now" : "must not be stopped now", summary)),
+              cli::JsonObject().Text("member", name).Add("may_stop", *may_stop).Text("summary", summary));
   return *may_stop ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
 
 absl::Status ShowStatus(Session& session) {
   if (session.words().size() > 1) return BadArguments("status takes one member, or none");
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
-  if (const std::string excuse = settings->cluster.endpoints.size() == 1 ? Excuse(*settings) : "";
-      !excuse.empty())
-    return cli::ExitWith(cli::kExitError,
-                         fmt::format("{} does not serve yet: {}", settings->cluster.endpoints[0], excuse));
-  ClusterView view;
-  if (absl::Status read = view.Read(session); !read.ok()) {
-    // Nobody can log in without a majority.
-    const absl::StatusOr<http::ClientResponse> health = CallHttp(*settings, "GET", "/health");
-    if (!health.ok() || !absl::StrContains(health->body, "NO LEADER")) return read;
-    return cli::ExitWith(cli::kExitError,
-                         fmt::format("{} has no leader: the cluster may have lost its majority ({})",
-                                     settings->cluster.endpoints[0], std::string(read.message())));
-  }
-  return session.words().empty() ? ShowCluster(session, view) : ShowMember(session, view, session.words()[0]);
+  const absl::StatusOr<ClusterView> view = ReadView(session);
+  if (view.ok())
+    return session.words().empty() ? ShowCluster(session, view->health)
+                                   : ShowMember(session, view->health, session.words()[0]);
+  const std::optional<Glimpse> glimpse = ReadGlimpse(*settings);
+  if (!glimpse) return view.status();
+  if (!glimpse->failure_tolerance || !session.words().empty())
+    return cli::ExitWith(cli::kExitError, glimpse->what, glimpse->advice);
+  const std::string summary = glimpse->what + ". " + glimpse->advice;
+  session.Say(
+      cli::Shown(summary),
+      cli::JsonObject().Text("summary", summary).Add("failure_tolerance", *glimpse->failure_tolerance));
+  return absl::OkStatus();
 }
 
 absl::Status InitCluster(Session& session) {

@@ -241,7 +241,7 @@ absl::Status CheckMemory(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   KVORUM_RETURN_IF_ERROR(CheckIsEmpty(*connection, prefix));
   const auto memory = [&](const char* when) -> absl::StatusOr<double> {
-    const absl::StatusOr<Metrics> metrics = ReadMetrics(*connection);
+    const absl::StatusOr<Metrics> metrics = ReadMetrics(connection->settings());
     const double bytes = metrics.ok() ? metrics->Sum("process_resident_memory_bytes") : 0;
     if (bytes > 0) return bytes;
     fmt::print(session.out, "FAIL: Could not read process_resident_memory_bytes {} the put operations.\n",

@@ -6,11 +6,13 @@
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/certificate_end.h"
+#include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/open_accounts.h"
 #include "cmd/kvorumctl/patients.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
+#include "health/summary.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -92,17 +94,29 @@ std::optional<History> MeasureHistory(cli::Connection& connection, const std::ve
   return is_most.ok() && compacted < history.revision ? std::optional(history) : std::nullopt;
 }
 
-void PrintReport(Session& session, const std::vector<Patient>& patients,
-                 const absl::StatusOr<KeyCount>& count, const std::vector<Finding>& findings) {
+void PrintFindings(Session& session, const std::vector<Finding>& findings) {
+  for (const Finding& finding : findings) {
+    static constexpr std::pair<const char*, int> kNames[] = {{"CRITICAL", 31}, {"WARNING", 33}, {"note", 36}};
+    const auto& [name, color] = kNames[static_cast<size_t>(finding.severity)];
+    const std::string head = cli::IsTerminal(1) ? fmt::format("\x1b[{}m{}\x1b[0m", color, name) : name;
+    fmt::print(session.out, "\n{}: {}\n  {}\n", head, cli::Shown(finding.what), cli::Shown(finding.advice));
+  }
+}
+
+void PrintReport(Session& session, const health::ClusterHealth& health, const std::vector<Patient>& patients,
+                 const absl::StatusOr<KeyCount>& count) {
   Rows rows;
   for (const Patient& patient : patients) {
     const etcdserverpb::StatusResponse& status = patient.status;
+    const health::MemberHealth* const seen = health.Find(MemberId(patient.member.id()));
     const bool up = patient.error.empty();
-    rows.push_back({patient.member.name(), patient.endpoint, up ? status.version() : "does not answer",
-                    up && status.leader() == status.header().member_id() ? "leader" : "",
-                    up ? cli::HumanBytes(static_cast<uint64_t>(status.dbsize())) : ""});
+    const char* const why_not = seen != nullptr && health.IsWell(*seen) ? "not asked" : "does not answer";
+    rows.push_back({patient.member.name(), patient.endpoint, up ? status.version() : why_not,
+                    seen != nullptr && health::RoleOf(health, *seen) == "leader" ? "leader" : "",
+                    up ? cli::HumanBytes(static_cast<uint64_t>(status.dbsize())) : "",
+                    seen == nullptr ? "" : health::ReleaseName(*seen)});
   }
-  session.out << Table({"name", "endpoint", "version", "role", "database"}, std::move(rows));
+  session.out << Table({"name", "endpoint", "version", "role", "database", "release"}, std::move(rows));
   if (count.ok()) {
     std::vector<std::string> most;
     for (const auto& [prefix, keys] : count->most)
@@ -112,12 +126,6 @@ void PrintReport(Session& session, const std::vector<Patient>& patients,
   } else {
     fmt::print(session.out, "failed to count the keys: {}\n",
                cli::Shown(std::string(count.status().message())));
-  }
-  for (const Finding& finding : findings) {
-    static constexpr std::pair<const char*, int> kNames[] = {{"CRITICAL", 31}, {"WARNING", 33}, {"note", 36}};
-    const auto& [name, color] = kNames[static_cast<size_t>(finding.severity)];
-    const std::string head = cli::IsTerminal(1) ? fmt::format("\x1b[{}m{}\x1b[0m", color, name) : name;
-    fmt::print(session.out, "\n{}: {}\n  {}\n", head, cli::Shown(finding.what), cli::Shown(finding.advice));
   }
 }
 
@@ -152,27 +160,57 @@ cli::JsonObject JsonReport(const std::vector<Patient>& patients, const absl::Sta
   return report.Raw("findings", fmt::format("[{}]", absl::StrJoin(found, ",")));
 }
 
+/// Where there is no view.
+absl::Status ShowGlimpse(Session& session, const Glimpse& glimpse) {
+  const std::vector<Finding> findings = {{glimpse.works ? Severity::kWarning : Severity::kCritical,
+                                          glimpse.what + (glimpse.works ? "; nothing else is checked" : ""),
+                                          glimpse.advice}};
+  session.json()
+      ? session.PrintJson(JsonReport({}, absl::UnavailableError(""), findings).Add("healthy", false).text())
+      : PrintFindings(session, findings);
+  return cli::ExitWith(cli::kExitError, "");
+}
+
 absl::Status Doctor(Session& session) {
   if (!session.words().empty()) return BadArguments("doctor takes no arguments");
-  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
-  KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> patients, LookAtAll(session));
+  KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
+  const absl::StatusOr<ClusterView> view = ReadView(session);
+  if (!view.ok()) {
+    const std::optional<Glimpse> glimpse = ReadGlimpse(*settings);
+    return glimpse ? ShowGlimpse(session, *glimpse) : view.status();
+  }
+  const bool works = view->health.service() == health::ClusterHealth::Service::kWorks;
+  KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(view->endpoint));
+  KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> patients, LookAtAll(session, *connection));
   for (Patient& patient : patients) AddCertificates(&patient);
   std::vector<etcdserverpb::AlarmMember> alarms;
-  const auto raised = connection->Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm",
-                                                                    etcdserverpb::AlarmRequest());
+  const auto raised = works ? connection->Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm",
+                                                                            etcdserverpb::AlarmRequest())
+                            : etcdserverpb::AlarmResponse();
   if (raised.ok()) alarms.assign(raised->alarms().begin(), raised->alarms().end());
   const absl::StatusOr<KeyCount> count = CountKeys(*connection);
 
-  std::vector<Finding> findings = Examine(patients, alarms, MeasureHistory(*connection, patients));
+  std::vector<Finding> findings =
+      Examine(view->health, patients, alarms, MeasureHistory(*connection, patients));
+  if (!raised.ok()) {
+    findings.push_back(
+        {Severity::kCritical,
+         fmt::format("{} cannot list the alarms: {}", view->endpoint, std::string(raised.status().message())),
+         "Run the command again. If this persists, its log says why."});
+  }
   std::ranges::move(ExamineOwnCertificates(connection->settings()), std::back_inserter(findings));
-  std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));
+  if (works) std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));
   std::ranges::stable_sort(findings, {}, &Finding::severity);
   const bool ill = !findings.empty() && findings[0].severity != Severity::kNote;
   if (session.json()) {
     session.PrintJson(JsonReport(patients, count, findings).Add("healthy", !ill).text());
   } else {
-    PrintReport(session, patients, count, findings);
-    if (!ill) session.out << "\nNo problems found.\n";
+    PrintReport(session, view->health, patients, count);
+    PrintFindings(session, findings);
+    const bool has_asked_all = std::ranges::all_of(patients, &std::string::empty, &Patient::error);
+    if (!ill)
+      session.out << (has_asked_all ? "\nNo problems found.\n"
+                                    : "\nNo problems found in what could be checked from here.\n");
   }
   return ill ? cli::ExitWith(cli::kExitError, "") : absl::OkStatus();
 }

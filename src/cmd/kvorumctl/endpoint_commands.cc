@@ -5,11 +5,13 @@
 #include "base/clock.h"
 #include "base/go_json.h"
 #include "base/status.h"
+#include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/endpoints.h"
 #include "cmd/kvorumctl/go_json.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
+#include "health/summary.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -50,6 +52,7 @@ struct Health {
   std::string endpoint;
   std::string took;
   std::string error;
+  MemberId answered_by{};
 };
 
 /// Empty unless the member says that it is stalled.
@@ -72,6 +75,7 @@ Health HealthOf(Session& session, const std::string& endpoint) {
                           ->Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
                                                                etcdserverpb::StatusRequest());
   if (status.ok()) health.error = StallOf(*status);
+  if (status.ok()) health.answered_by = MemberId(status->header().member_id());
   // Nobody answers, and the read would only wait as long again.
   if (status.status().message() == "context deadline exceeded")
     health.error = std::string(status.status().message());
@@ -102,10 +106,31 @@ Health HealthOf(Session& session, const std::string& endpoint) {
   return health;
 }
 
+/// An endpoint may answer as another member, or serve reads for one that confirms nothing.
+absl::Status CompareWithView(Session& session, std::vector<Health>& all) {
+  KVORUM_ASSIGN_OR_RETURN(const ClusterView view, ReadView(session));
+  // Members that have the same URL stand in the same order in both.
+  auto line = all.begin();
+  for (const health::MemberHealth& member : view.health.members) {
+    for (const std::string& url : member.client_urls) {
+      const auto found = std::ranges::find(line, all.end(), url, &Health::endpoint);
+      if (found == all.end()) continue;
+      line = std::next(found);
+      // etcd has no view of its own that could know better.
+      const bool is_known = member.progress || found->answered_by != member.id;
+      if (found->error.empty() && is_known && !view.health.IsWell(member))
+        found->error = fmt::format("{} is {}", member.label(), health::StateOf(view.health, member));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ShowHealth(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
-  const std::vector<Health> all =
+  std::vector<Health> all =
       AskEach<Health>(endpoints, [&](const std::string& endpoint) { return HealthOf(session, endpoint); });
+  if (session.IsOn("cluster") && std::ranges::any_of(all, &std::string::empty, &Health::error))
+    KVORUM_RETURN_IF_ERROR(CompareWithView(session, all));
   const auto simple = [&] {
     for (const Health& health : all) {
       if (health.error.empty()) {

@@ -15,8 +15,8 @@ inline constexpr CommandFlag kAllOfCluster = {"cluster", "false", "Ask all membe
 absl::StatusOr<std::vector<std::string>> EndpointsOf(Session& session);
 
 /// Runs `ask` for each endpoint at once, in threads of their own; the results are in the endpoints' order.
-template <typename Result, typename Ask>
-std::vector<Result> AskEach(const std::vector<std::string>& endpoints, const Ask& ask) {
+template <typename Result, typename Endpoint, typename Ask>
+std::vector<Result> AskEach(const std::vector<Endpoint>& endpoints, const Ask& ask) {
   std::vector<Result> results(endpoints.size());
   std::vector<std::thread> threads;
   for (size_t i = 0; i < endpoints.size(); ++i) {

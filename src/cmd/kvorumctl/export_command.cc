@@ -31,7 +31,9 @@ absl::Status Export(Session& session) {
   etcdserverpb::RangeRequest range = PrefixRange(session.words().empty() ? "" : session.words()[0]);
   range.set_revision(revision);
   std::map<int64_t, int64_t> ttls;
-  return connection->ReadPairs(range).ForEach([&](mvccpb::KeyValue& found) -> absl::Status {
+  client::PairReader pairs = connection->ReadPairs(range);
+  pairs.HoldHistory();
+  return pairs.ForEach([&](mvccpb::KeyValue& found) -> absl::Status {
     cli::Pair pair{std::move(*found.mutable_key()), std::move(*found.mutable_value()), found.lease()};
     if (pair.lease != 0) {
       const auto [ttl, is_new] = ttls.try_emplace(pair.lease);

@@ -1,7 +1,8 @@
 #include "cmd/kvorumctl/findings.h"
 
 #include <algorithm>
-#include <set>
+#include <array>
+#include <map>
 
 #include "absl/strings/str_join.h"
 #include "base/shell_word.h"
@@ -9,7 +10,7 @@
 #include "cmd/cli/readable.h"
 #include "config/time_text.h"
 #include "fmt/format.h"
-#include "health/cluster_health.h"
+#include "health/summary.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -39,62 +40,27 @@ int64_t QuotaOf(const Patient& patient) {
   return static_cast<int64_t>(patient.metrics->Sum("etcd_server_quota_backend_bytes"));
 }
 
-bool RunsItself(const Patient& patient) {
-  return patient.metrics && patient.metrics->Sum(R"(kvorum_ability_in_use{name="autopilot"})") > 0;
-}
-
-/// The cluster as it looks from here, with the members in the same order.
-health::ClusterHealth HealthOf(const std::vector<Patient>& patients) {
-  health::ClusterHealth health;
-  for (const Patient& patient : patients) {
-    health::MemberHealth& member = health.members.emplace_back();
-    member.id = MemberId(patient.member.id());
-    member.role = patient.member.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
-    member.answers = patient.error.empty();
-    if (!member.answers) continue;
-    member.report = {.leader = MemberId(patient.status.leader()),
-                     .committed_index = patient.status.raftindex(),
-                     .applied_index = patient.status.raftappliedindex()};
-  }
-  return health;
-}
-
 class Examination {
  public:
   Examination(const std::vector<Patient>& patients, const health::ClusterHealth& health)
-      : patients_(patients), health_(health), runs_itself_(std::ranges::any_of(patients, RunsItself)) {}
+      : patients_(patients), health_(health), runs_itself_(health.runs_itself()) {}
 
   void Quorum() {
     const size_t voters = health_.voters();
-    std::set<uint64_t> leaders;
-    std::set<std::string> versions;
-    for (const Patient& patient : patients_) {
-      if (!patient.error.empty()) {
-        Add(Severity::kCritical, fmt::format("{} does not answer: {}", NameOf(patient), patient.error),
-            runs_itself_
-                ? "Check its log and restart it. If it is lost for good, start a new machine with --join."
-                : "Check its log and restart it. If it is lost for good, remove it and add a new one.");
-        continue;
-      }
-      leaders.insert(patient.status.leader());
-      versions.insert(patient.status.version());
+    for (const health::MemberHealth& member : health_.members) State(member);
+    if (health_.service() != health::ClusterHealth::Service::kWorks) {
+      Add(Severity::kCritical, "the cluster " + health::Trouble(health_),
+          std::string(health::kAdviceOnMajority));
+    } else if (const std::vector<std::string> zones = health_.ZonesAtRisk(); !zones.empty()) {
+      Add(Severity::kNote, fmt::format("writes fail if the zone {} fails", absl::StrJoin(zones, " or ")),
+          "Run voters in three zones, with fewer than half of them in each.");
     }
-    if (voters > 0 && health_.FailureTolerance() < 0) {
-      const size_t up = health_.CountVoters([](const health::MemberHealth& voter) { return voter.answers; });
-      Add(Severity::kCritical, fmt::format("only {} of {} voting members answer, so writes fail", up, voters),
-          "Start members until more than half of them are running.");
-    } else if (leaders.contains(0)) {
-      Add(Severity::kCritical, "there is no leader, so writes fail",
-          "If this persists, check that the members can reach each other's peer URLs.");
-    } else if (leaders.size() > 1) {
-      Add(Severity::kWarning, "the members disagree about who is the leader",
-          "Run the command again. If this persists, the network is partitioned.");
+    if (health_.is_paused) {
+      Add(Severity::kWarning,
+          "automatic steps are paused: no dead member is replaced, and nothing is compacted for space",
+          "resume");
     }
-    if (versions.size() > 1) {
-      Add(Severity::kNote,
-          fmt::format("the members run different versions: {}", absl::StrJoin(versions, ", ")),
-          "Finish the upgrade.");
-    }
+    Releases();
     if (voters == 1) {
       Add(Severity::kNote, "there is only one voting member: if it fails, the cluster is down",
           "Run three members.");
@@ -173,11 +139,9 @@ class Examination {
           fmt::format("member promote {:x}", status.header().member_id()));
     }
     for (const std::string& error : status.errors()) {
-      if (error.find("is stalled") != std::string::npos) {
-        Add(Severity::kCritical, fmt::format("{} reports: {}", NameOf(patient), error), "Check its disk.");
-      } else if (error.find("NOSPACE") == std::string::npos && error.find("CORRUPT") == std::string::npos) {
+      const auto is_about = [&error](std::string_view told) { return error.find(told) != std::string::npos; };
+      if (std::ranges::none_of(std::array{"is stalled", "NOSPACE", "CORRUPT"}, is_about))
         Add(Severity::kWarning, fmt::format("{} reports: {}", NameOf(patient), error), "Check its log.");
-      }
     }
     for (const Certificate& certificate : patient.certificates) {
       if (std::optional<Finding> finding = Examine(certificate, NameOf(patient)))
@@ -187,12 +151,72 @@ class Examination {
     if (patient.metrics) Archive(patient, *patient.metrics);
   }
 
+  /// It is well, but nothing more could be found out.
+  void Unreached(const Patient& patient) {
+    const auto others = std::ranges::count_if(patients_, [this](const Patient& one) {
+      return one.error.empty() && one.member.id() != health_.local.id.value();
+    });
+    Add(others > 0 && !patient.is_elsewhere ? Severity::kWarning : Severity::kNote,
+        fmt::format("{} takes part in the cluster, but cannot be asked from here: {}", NameOf(patient),
+                    patient.error),
+        "Its certificates, clock and speed are not checked. Run doctor on its machine, or check "
+        "--advertise-client-urls.");
+  }
+
   std::vector<Finding> Take() {
     std::ranges::stable_sort(findings_, {}, &Finding::severity);
     return std::move(findings_);
   }
 
  private:
+  void State(const health::MemberHealth& member) {
+    const std::string name = member.client_urls.empty()
+                                 ? member.label()
+                                 : fmt::format("{} ({})", member.label(), member.client_urls[0]);
+    const std::string_view state = health::StateOf(health_, member);
+    const std::string detail = health::DetailOf(health_, member);
+    const std::string what = fmt::format("{} is {}{}{}", name, state, detail.empty() ? "" : ": ", detail);
+    if (state == "silent") {
+      Add(Severity::kCritical, fmt::format("{} does not answer: {}", name, detail), AdviceOnSilent());
+    } else if (state == "stalled") {
+      Add(Severity::kCritical, what, "Check its disk.");
+    } else if (state == "cut off" || state == "behind") {
+      Add(Severity::kCritical, what,
+          "Check the network between it and the leader, also with large packets, and its disk.");
+    } else if (state != "well") {
+      Add(Severity::kWarning, what, "If this persists, its log says why.");
+    }
+    if (!member.report ||
+        member.report->free_disk_bytes.value_or(INT64_MAX) >= member.report->needed_disk_bytes())
+      return;
+    Add(Severity::kWarning,
+        fmt::format("the disk of {} has {} free, and should have {}", name,
+                    cli::HumanBytes(static_cast<uint64_t>(*member.report->free_disk_bytes)),
+                    cli::HumanBytes(static_cast<uint64_t>(member.report->needed_disk_bytes()))),
+        "Enlarge it, or make room outside of the data directory. A member ends when it cannot write.");
+  }
+
+  std::string AdviceOnSilent() const {
+    const std::string restart = "Check its machine and its log, and restart it with its data.";
+    if (health_.service() != health::ClusterHealth::Service::kWorks) return restart;
+    return restart + (runs_itself_ ? " If it is lost for good, start a new machine with --join."
+                                   : " If it is lost for good, remove it and add a new one.");
+  }
+
+  void Releases() {
+    std::map<std::string, std::vector<std::string>> names;
+    for (const health::MemberHealth& member : health_.members) {
+      if (std::string release = health::ReleaseName(member); !release.empty())
+        names[release].push_back(member.label());
+    }
+    if (names.size() < 2) return;
+    std::vector<std::string> parts;
+    for (const auto& [release, of] : names)
+      parts.push_back(fmt::format("{} ({})", release, absl::StrJoin(of, ", ")));
+    Add(Severity::kNote, fmt::format("the members run different versions: {}", absl::StrJoin(parts, ", ")),
+        "Finish the upgrade.");
+  }
+
   void Machine(const Patient& patient, const Metrics& metrics) {
     const auto slowest = [&metrics](const std::string& name) {
       return metrics.Sum(name + "_count") < kEnough ? std::nullopt : metrics.Quantile(name, 0.99);
@@ -299,17 +323,42 @@ std::optional<Finding> Examine(const Certificate& certificate, std::string_view 
                  "Replace it in its file. Members of Kvorum reload it without a restart."};
 }
 
-std::vector<Finding> Examine(const std::vector<Patient>& patients,
+health::ClusterHealth HealthOf(const std::vector<Patient>& patients) {
+  health::ClusterHealth health;
+  for (const Patient& patient : patients) {
+    health::MemberHealth& member = health.members.emplace_back();
+    member.id = MemberId(patient.member.id());
+    member.name = patient.member.name();
+    member.client_urls = {patient.member.clienturls().begin(), patient.member.clienturls().end()};
+    member.role = patient.member.islearner() ? cluster::Role::kLearner : cluster::Role::kVoter;
+    member.error = patient.error;
+    member.answers = patient.error.empty();
+    if (!member.answers) continue;
+    member.versions = {.server = patient.status.version(), .kvorum = patient.release};
+    member.report = {.leader = MemberId(patient.status.leader()),
+                     .term = patient.status.raftterm(),
+                     .committed_index = patient.status.raftindex(),
+                     .applied_index = patient.status.raftappliedindex()};
+  }
+  return health;
+}
+
+std::vector<Finding> Examine(const health::ClusterHealth& health, const std::vector<Patient>& patients,
                              const std::vector<etcdserverpb::AlarmMember>& alarms,
                              const std::optional<History>& history) {
-  const health::ClusterHealth health = HealthOf(patients);
+  const health::ClusterHealth outside = HealthOf(patients);
   Examination examination(patients, health);
   examination.Quorum();
   examination.Alarms(alarms);
   examination.Compression();
   if (history) examination.OldVersions(*history);
   for (size_t i = 0; i < patients.size(); ++i) {
-    if (health.members[i].answers) examination.Member(patients[i], health.EntriesBehind(health.members[i]));
+    const health::MemberHealth* const seen = health.Find(outside.members[i].id);
+    if (outside.members[i].answers) {
+      examination.Member(patients[i], outside.EntriesBehind(outside.members[i]));
+    } else if (seen != nullptr && health.IsWell(*seen)) {
+      examination.Unreached(patients[i]);
+    }
   }
   return examination.Take();
 }

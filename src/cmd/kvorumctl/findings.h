@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cmd/kvorumctl/metrics.h"
+#include "health/cluster_health.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl {
@@ -19,10 +20,12 @@ struct Certificate {
 struct Patient {
   etcdserverpb::Member member;
   std::string endpoint;
-  std::string error{};  ///< why it does not answer; empty: it does
+  std::string error{};        ///< why it does not answer; empty: it does
+  bool is_elsewhere = false;  ///< another member answers at its client URL
   etcdserverpb::StatusResponse status{};
   std::optional<Metrics> metrics{};
   std::vector<Certificate> certificates{};
+  std::string release{};        ///< of Kvorum; empty for etcd
   std::string archive_error{};  ///< told to administrators only
 };
 
@@ -41,8 +44,11 @@ struct Finding {
   std::string advice;
 };
 
-/// What is wrong with a cluster, the worst first.
-std::vector<Finding> Examine(const std::vector<Patient>& patients,
+/// The cluster as it looks from here.
+health::ClusterHealth HealthOf(const std::vector<Patient>& patients);
+
+/// What is wrong with a cluster, the worst first. Who is well is taken from `health` alone.
+std::vector<Finding> Examine(const health::ClusterHealth& health, const std::vector<Patient>& patients,
                              const std::vector<etcdserverpb::AlarmMember>& alarms,
                              const std::optional<History>& history = std::nullopt);
 std::optional<Finding> Examine(const Certificate& certificate, std::string_view whose);

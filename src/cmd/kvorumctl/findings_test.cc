@@ -17,6 +17,8 @@ std::vector<Patient> Healthy(int members) {
     Patient patient;
     patient.member.set_name(std::string(1, static_cast<char>('a' + i - 1)));
     patient.endpoint = "http://" + patient.member.name();
+    patient.member.set_id(static_cast<uint64_t>(i));
+    patient.member.add_clienturls(patient.endpoint);
     patient.status.mutable_header()->set_member_id(static_cast<uint64_t>(i));
     patient.status.set_leader(1);
     patient.status.set_version("3.7.1");
@@ -30,7 +32,7 @@ std::vector<Patient> Healthy(int members) {
 std::vector<std::string> Texts(const std::vector<Patient>& patients,
                                const std::vector<etcdserverpb::AlarmMember>& alarms = {}) {
   std::vector<std::string> texts;
-  for (const Finding& finding : Examine(patients, alarms)) texts.push_back(finding.what);
+  for (const Finding& finding : Examine(HealthOf(patients), patients, alarms)) texts.push_back(finding.what);
   return texts;
 }
 
@@ -43,9 +45,9 @@ TEST(KvorumctlFindings, ComeWorstFirst) {
   patients[2].error = "connection refused";
   EXPECT_THAT(Texts(patients), ElementsAre(HasSubstr("c (http://c) does not answer: connection refused"),
                                            HasSubstr("b (http://b) is 9999 entries behind"),
-                                           HasSubstr("different versions: 3.6.0, 3.7.1")));
+                                           HasSubstr("different versions: etcd 3.6.0 (a), etcd 3.7.1 (b)")));
   patients[1].error = "connection refused";
-  EXPECT_THAT(Texts(patients)[2], HasSubstr("only 1 of 3 voting members answer"));
+  EXPECT_THAT(Texts(patients)[2], HasSubstr("b is silent, c is silent. Unless they work without it"));
 }
 
 TEST(KvorumctlFindings, KnowWhatWearsOut) {

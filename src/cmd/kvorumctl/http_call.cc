@@ -4,6 +4,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "fmt/format.h"
+#include "http/io/system_loop.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -28,8 +29,8 @@ http::ClientRequest RequestFor(const std::string& endpoint, bool secure, std::st
 
 absl::StatusOr<http::ClientResponse> CallHttp(const cli::Settings& settings, std::string method,
                                               std::string path) {
-  http::Loop loop("http");
-  http::Client client(&loop, {.tls = settings.cluster.tls});
+  http::SystemLoop loop("http");
+  http::Client client(&loop, {.dial_timeout = settings.cluster.dial_timeout, .tls = settings.cluster.tls});
   http::ClientRequest request =
       RequestFor(settings.cluster.endpoints[0], settings.cluster.tls != nullptr, std::move(path));
   request.method = std::move(method);

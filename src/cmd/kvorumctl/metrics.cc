@@ -66,8 +66,8 @@ std::optional<double> Metrics::Quantile(const std::string& name, double share, c
   return std::nullopt;
 }
 
-absl::StatusOr<Metrics> ReadMetrics(cli::Connection& connection) {
-  const absl::StatusOr<http::ClientResponse> response = CallHttp(connection.settings(), "GET", "/metrics");
+absl::StatusOr<Metrics> ReadMetrics(const cli::Settings& settings) {
+  const absl::StatusOr<http::ClientResponse> response = CallHttp(settings, "GET", "/metrics");
   if (!response.ok()) return response.status();
   if (response->status != 200) {
     return absl::UnavailableError(fmt::format("/metrics returned status {}", response->status));

@@ -17,6 +17,8 @@ class Metrics {
  public:
   explicit Metrics(std::string_view text);
 
+  /// Of one without labels.
+  bool Has(std::string_view name) const { return series_.contains(name); }
   /// The values of all series of a name together; 0 where there is none.
   double Sum(std::string_view name) const;
   /// The bound under which `share` of a histogram's observations are, of those since `before` where given;
@@ -31,7 +33,7 @@ class Metrics {
   std::map<std::string, double, std::less<>> series_;  // "name{label=…}"
 };
 
-/// Asks the connection's (first) member, within the command's time-out. Errors: Unavailable and so on.
-absl::StatusOr<Metrics> ReadMetrics(cli::Connection& connection);
+/// Asks the first endpoint, within the command's time-out. Errors: Unavailable and so on.
+absl::StatusOr<Metrics> ReadMetrics(const cli::Settings& settings);
 
 }  // namespace kvorum::ctl

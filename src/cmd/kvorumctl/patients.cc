@@ -25,36 +25,45 @@ Patient LookAt(Session& session, const etcdserverpb::Member& member, const std::
     patient.error = std::string(status.status().message());
     return patient;
   }
+  if (status->header().member_id() != member.id()) {
+    patient.error = fmt::format("member {:x} answers there", status->header().member_id());
+    patient.is_elsewhere = true;
+    return patient;
+  }
   patient.status = *std::move(status);
-  if (auto metrics = ReadMetrics(**connection); metrics.ok()) patient.metrics = *std::move(metrics);
-  if (patient.metrics && patient.metrics->Sum("kvorum_archive_failing") > 0) {
-    const auto told =
-        (*connection)
-            ->Read<kvorumpb::SessionResponse>("/kvorumpb.Console/Session", kvorumpb::SessionRequest());
-    if (told.ok()) patient.archive_error = told->archive_error();
+  if (auto metrics = ReadMetrics((*connection)->settings()); metrics.ok())
+    patient.metrics = *std::move(metrics);
+  kvorumpb::SessionRequest request;
+  request.set_serializable(true);
+  if (const auto told = (*connection)->Read<kvorumpb::SessionResponse>("/kvorumpb.Console/Session", request);
+      told.ok()) {
+    patient.release = told->version();
+    patient.archive_error = told->archive_error();
   }
   return patient;
 }
 
 }  // namespace
 
-absl::StatusOr<std::vector<Patient>> LookAtAll(Session& session) {
-  KVORUM_ASSIGN_OR_RETURN(const auto members,
-                          session.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
-                                                                         etcdserverpb::MemberListRequest()));
-  std::map<std::string, etcdserverpb::Member> by_endpoint;
-  std::vector<std::string> endpoints;
-  for (const etcdserverpb::Member& member : members.members()) {
-    const std::string endpoint =
-        member.clienturls().empty() ? fmt::format("member {:x}", member.id()) : member.clienturls(0);
-    by_endpoint[endpoint] = member;
-    endpoints.push_back(endpoint);
-  }
-  return AskEach<Patient>(endpoints, [&](const std::string& endpoint) {
-    const etcdserverpb::Member& member = by_endpoint.at(endpoint);
-    if (!member.clienturls().empty()) return LookAt(session, member, endpoint);
-    return Patient{.member = member, .endpoint = endpoint, .error = "it was added but never started"};
+std::vector<Patient> LookAtAll(Session& session, const etcdserverpb::MemberListResponse& list,
+                               const std::string& endpoint) {
+  const std::vector<etcdserverpb::Member> members(list.members().begin(), list.members().end());
+  return AskEach<Patient>(members, [&](const etcdserverpb::Member& member) {
+    if (member.clienturls().empty())
+      return Patient{.member = member,
+                     .endpoint = fmt::format("member {:x}", member.id()),
+                     .error = "it was added but never started"};
+    Patient patient = LookAt(session, member, member.clienturls(0));
+    const bool has_other_way = member.id() == list.header().member_id() && endpoint != patient.endpoint;
+    return !patient.error.empty() && has_other_way ? LookAt(session, member, endpoint) : patient;
   });
+}
+
+absl::StatusOr<std::vector<Patient>> LookAtAll(Session& session, cli::Connection& connection) {
+  KVORUM_ASSIGN_OR_RETURN(
+      const auto list, connection.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
+                                                                         etcdserverpb::MemberListRequest()));
+  return LookAtAll(session, list, connection.settings().cluster.endpoints[0]);
 }
 
 std::string PrefixOf(const std::string& key) {

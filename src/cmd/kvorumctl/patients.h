@@ -8,8 +8,11 @@
 
 namespace kvorum::ctl {
 
-/// Asks each member for its status and metrics, at the first of its client URLs.
-absl::StatusOr<std::vector<Patient>> LookAtAll(Session& session);
+/// Asks each member for its status and metrics, at the first of its client URLs. The one that gave the list
+/// is asked at `endpoint` where that fails.
+std::vector<Patient> LookAtAll(Session& session, const etcdserverpb::MemberListResponse& list,
+                               const std::string& endpoint);
+absl::StatusOr<std::vector<Patient>> LookAtAll(Session& session, cli::Connection& connection);
 
 /// "config/" of "config/nginx/port", "/registry/" of "/registry/pods/a".
 std::string PrefixOf(const std::string& key);

@@ -104,11 +104,11 @@ absl::Status Top(Session& session) {
   std::unique_ptr<HotPrefixes> prefixes;
   if (session.IsOn("prefixes")) prefixes = std::make_unique<HotPrefixes>(*connection);
   const std::chrono::seconds pause(std::max<int64_t>(interval, 1));
-  KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> before, LookAtAll(session));
+  KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> before, LookAtAll(session, *connection));
   MonotonicTime last = SystemClock().Now();
   for (int64_t i = 0; count == 0 || i < count; ++i) {
     cli::Pause(pause);
-    KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> now, LookAtAll(session));
+    KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> now, LookAtAll(session, *connection));
     const MonotonicTime time = SystemClock().Now();
     const double seconds = std::chrono::duration<double>(time - std::exchange(last, time)).count();
     PrintMembers(session, now, before, seconds);

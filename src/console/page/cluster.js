@@ -24,6 +24,16 @@ const PLOTS = [
   [t('Database size'), 'database_megabytes', (value) => size(value * 2 ** 20), (most) => (most < 1 ? ceiling(most * 1024) / 1024 : most < 1024 ? ceiling(most) : ceiling(most / 1024) * 1024)],
 ];
 
+const TROUBLES = {
+  'catching up': t('catching up'),
+  behind: t('behind'),
+  'cut off': t('cut off'),
+  stalled: t('stalled'),
+  'being repaired': t('being repaired'),
+  waiting: t('waiting'),
+  silent: t('no answer'),
+};
+
 /** Entries of the log that some member knows to be committed and this one has not applied. */
 function behind(member) {
   const committed = Math.max(...state.members.map(({ report }) => Number(report?.committed_index ?? 0)));
@@ -64,7 +74,7 @@ export class ClusterView {
   render() {
     const { members } = state;
     const leads = leader();
-    const down = members.filter((member) => !member.answers);
+    const down = members.filter((member) => member.state === 'silent');
     const voters = members.filter((member) => !member.isLearner);
     const { quorum: needed, failureTolerance: spare } = state;
     this.sentence.textContent = [
@@ -97,9 +107,9 @@ function memberTable(members, leads) {
     const { report } = member;
     const lag = report ? behind(member) : 0;
     const role = member === leads ? tag(t('leader'), 'accent') : roleTag(member);
-    const condition = report?.stall?.why ? h('span', { class: ['verb', 'bad'] }, t('stalled')) : report
-      ? lag < 10 ? t('up to date') : counted(lag, '{n} entry behind', '{n} entries behind')
-      : h('span', { class: ['verb', !member.answers && 'bad'], title: member.error }, member.answers ? t('answers') : t('no answer'));
+    const condition = member.state !== 'well' ? h('span', { class: ['verb', 'bad'], title: member.error }, TROUBLES[member.state])
+      : !report ? h('span', { class: 'verb', title: member.error }, t('answers'))
+        : lag < 10 ? t('up to date') : counted(lag, '{n} entry behind', '{n} entries behind');
     return h('tr', { class: !member.answers && 'down' },
       h('td', { class: 'member-name' }, member.answers ? h('span', { class: `swatch line-${(i % COLORS) + 1}` }) : icon('warning'),
         h('strong', {}, visibleText(member.name) || t('(not started)')), role, report?.profile?.zone && tag(visibleText(report.profile.zone))),

@@ -80,6 +80,7 @@ function joinMembers(listed, reports, isAll) {
       report: report.error ? null : report,
       error: report.error ?? '',
       answers: report.answers ?? false,
+      state: report.state ?? 'silent',
       measurements: joinMeasurements(known.get(member.ID)?.measurements, report.measurements, isAll),
     };
   });
@@ -95,6 +96,7 @@ export async function refreshMembers() {
     call('maintenance/status').catch(() => ({})), // tells alarms also without a leader
   ]);
   state.members = joinMembers(list.members ?? [], reports.members ?? [], since === 0);
+  state.service = reports.service;
   state.quorum = reports.quorum ?? 0;
   state.failureTolerance = reports.failure_tolerance ?? 0;
   state.isPaused = Boolean(reports.is_paused);
@@ -110,8 +112,8 @@ export const leader = () => {
   return state.members?.find((member) => member.ID === newest?.leader) ?? null;
 };
 
-/** A leader may still take itself for one then, for an election timeout. */
-export const hasLostMajority = () => state.members !== null && state.members.filter((member) => member.answers && !member.isLearner).length < state.quorum;
+/** For all that this member can tell. */
+export const hasLostMajority = () => state.members !== null && ['down', 'unknown'].includes(state.service);
 
 let stopped = true;
 

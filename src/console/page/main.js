@@ -4,6 +4,7 @@ import { forgetLogin, login, logIn } from './api.js';
 import { button, field, fill, h, icon, openDialog, openMenu, sayError, submitButton } from './dom.js';
 import { Keys } from './keys.js';
 import { hasLostMajority, leader, live, refreshSession, start, state, stop } from './live.js';
+import { majorityTitle } from './majority.js';
 import { language, languages, setLanguage, t } from './text.js';
 
 const IDLE_MS = 30 * 60 * 1000; // without a key or a click, then the login is forgotten
@@ -74,8 +75,8 @@ addEventListener('beforeunload', (event) => {
 function renderSummary() {
   const members = state.members ?? [];
   const leads = leader();
-  const down = members.filter((member) => !member.answers).length;
-  const health = !leads || hasLostMajority() || state.alarms.length > 0 ? 'bad' : down > 0 || members.some(({ report }) => report?.stall?.why) ? 'warning' : 'good';
+  const down = members.filter((member) => member.state === 'silent').length;
+  const health = !leads || hasLostMajority() || state.alarms.length > 0 ? 'bad' : members.some((member) => member.state !== 'well') ? 'warning' : 'good';
   const text = members.length === 0 ? '…' : leads ? t('{name} leads', { name: leads.name }) : t('No leader');
   const detail = state.alarms.length > 0 ? t('Alarm') : down > 0
     ? t('{up} of {all} members answer', { up: members.length - down, all: members.length })
@@ -90,7 +91,7 @@ function renderBanner() {
   banner.classList.toggle('bad', isStuck);
   if (banner.hidden) return fill(banner);
   if (isStuck) {
-    return fill(banner, icon('warning'), h('span', {}, t('The cluster has lost its majority')), h('a', { href: '#/cluster' }, t('What to do')));
+    return fill(banner, icon('warning'), h('span', {}, majorityTitle()), h('a', { href: '#/cluster' }, t('What to do')));
   }
   if (state.reachable) {
     return fill(banner, icon('warning'),

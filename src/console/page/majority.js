@@ -14,15 +14,17 @@ function newest(voters) {
   return whole.sort((a, b) => reach(b)[0] - reach(a)[0] || reach(b)[1] - reach(a)[1])[0];
 }
 
+export const majorityTitle = () => (state.service === 'down' ? t('The cluster has lost its majority') : t('The cluster may have lost its majority'));
+
 export function lostMajority() {
   const voters = state.members.filter((member) => !member.isLearner);
-  const missing = voters.filter((member) => !member.answers);
+  const missing = voters.filter((member) => !['well', 'catching up'].includes(member.state));
   const up = voters.length - missing.length;
   const best = newest(voters);
   const step = (title, ...content) => h('li', { class: 'current' }, h('h3', {}, title), content);
   const endpoints = voters.flatMap((member) => (member.clientURLs ?? []).slice(0, 1));
   return h('section', { class: 'lost-majority', role: 'alert' },
-    h('h2', {}, icon('warning'), t('The cluster has lost its majority')),
+    h('h2', {}, icon('warning'), majorityTitle()),
     h('p', {}, t('{up} of {all} voting members answer, and it needs {n}. Writes fail, and so do reads unless they are serializable.',
       { up: number(up), all: number(voters.length), n: number(state.quorum) })),
     h('ol', { class: 'steps' },

@@ -1,7 +1,6 @@
 #include "http/client/client.h"
 
 #include "absl/container/flat_hash_set.h"
-#include "absl/synchronization/notification.h"
 #include "base/check.h"
 #include "fmt/format.h"
 #include "http/client/connection.h"
@@ -87,9 +86,7 @@ class Client::Impl final : public ClientPool, public std::enable_shared_from_thi
   }
 
   void Stop() {
-    KVORUM_CHECK(!loop_.InThread(), "a client is not stopped from its loop");
-    absl::Notification stopped;
-    loop_.Post([this, &stopped] {
+    loop_.RunAndWait([this] {
       stopped_ = true;
       while (!active_.empty()) {
         const std::shared_ptr<ClientExchange> exchange = *active_.begin();
@@ -102,9 +99,7 @@ class Client::Impl final : public ClientPool, public std::enable_shared_from_thi
           connection->Close();
         }
       }
-      stopped.Notify();
     });
-    stopped.WaitForNotification();
   }
 
   Loop& loop() override { return loop_; }
@@ -200,6 +195,8 @@ std::shared_ptr<Exchange> Client::Open(ClientRequest request, const ExchangeOpti
                                        std::shared_ptr<BodySource> source) {
   return impl_->Open(std::move(request), options, std::move(sink), std::move(source));
 }
+
+const Clock& Client::clock() const { return impl_->loop().clock(); }
 
 void Client::Stop() {
   if (!std::exchange(stopped_, true)) impl_->Stop();

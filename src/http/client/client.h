@@ -127,6 +127,9 @@ class Client {
                                  std::shared_ptr<ResponseSink> sink,
                                  std::shared_ptr<BodySource> source = nullptr);
 
+  /// What deadlines are measured by.
+  const Clock& clock() const;
+
   /// Fails what is under way and closes every connection. Not from the loop, which must still run.
   void Stop();
 

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "http/client/connection.h"
+#include "http/io/system_loop.h"
 #include "http/testing/client_fuzzing.h"
 #include "http/testing/session_driver.h"
 
@@ -96,7 +97,7 @@ void AnswerSeveral(Loop& loop, std::string_view data, size_t step) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kvorum::http;
-  static Loop loop("fuzz");
+  static SystemLoop loop("fuzz");
   if (size < 2) return 0;
   const std::string_view input(reinterpret_cast<const char*>(data + 2), size - 2);
   const size_t step = size_t{data[0]} + 1;

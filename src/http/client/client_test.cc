@@ -9,6 +9,7 @@
 
 #include <thread>
 
+#include "http/io/system_loop.h"
 #include "http/testing/raw_server.h"
 #include "http/testing/session_driver.h"
 
@@ -79,7 +80,7 @@ class ClientTest : public ::testing::Test {
   ServerOptions options_;
   std::unique_ptr<Server> server_;
   std::string address_;
-  Loop loop_{"client"};
+  SystemLoop loop_{"client"};
   Client client_{&loop_, {.max_response_bytes = 2 << 20}};
 };
 
@@ -335,7 +336,7 @@ class Pieces final : public BodySource {
  private:
   int left_;
   const size_t size_;
-  Loop executor_{"pieces"};
+  SystemLoop executor_{"pieces"};
 };
 
 class ClientStreamTest : public ClientTest {

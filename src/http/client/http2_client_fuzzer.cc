@@ -4,6 +4,7 @@
 
 #include "http/client/connection.h"
 #include "http/client/http2_client_connection.h"
+#include "http/io/system_loop.h"
 #include "http/testing/client_fuzzing.h"
 #include "http/testing/session_driver.h"
 
@@ -70,7 +71,7 @@ void Answer(Loop& loop, std::string_view data, size_t step, uint8_t what) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kvorum::http;
-  static Loop loop("fuzz");
+  static SystemLoop loop("fuzz");
   if (size < 2) return 0;
   const std::string_view input(reinterpret_cast<const char*>(data + 2), size - 2);
   RunOn(loop, [&] { Answer(loop, input, size_t{data[0]} * 64 + 1, data[1]); });

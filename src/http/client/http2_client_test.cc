@@ -7,6 +7,7 @@
 #include <set>
 
 #include "http/client/nghttp2_text.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "http/testing/scripted_server.h"
 #include "http/testing/session_driver.h"
@@ -52,7 +53,7 @@ class Http2ClientTest : public ::testing::Test {
     }
   }
 
-  Loop loop_{"client"};
+  SystemLoop loop_{"client"};
   std::string url_;
   std::optional<Client> client_;
 };

@@ -4,6 +4,7 @@
 
 #include "base/random.h"
 #include "http/client/client.h"
+#include "http/io/system_loop.h"
 #include "http/testing/scripted_server.h"
 #include "http/testing/session_driver.h"
 
@@ -77,7 +78,7 @@ class ClientPipelineTest : public ::testing::Test {
     return all;
   }
 
-  Loop loop_{"client"};
+  SystemLoop loop_{"client"};
   std::optional<Client> client_;
   std::optional<ScriptedServer> server_;
 };

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "http/io/system_loop.h"
 #include "http/testing/session_driver.h"
 
 namespace kvorum::http {
@@ -34,7 +35,7 @@ class Http1SessionTest : public ::testing::Test {
     return fmt::format("GET {} HTTP/1.1\r\nHost: a\r\n{}\r\n", path, headers);
   }
 
-  Loop loop_{"test"};
+  SystemLoop loop_{"test"};
   TestHandler handler_;
   ServerOptions options_;
   std::unique_ptr<SessionDriver> driver_;

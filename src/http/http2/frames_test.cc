@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "http/io/system_loop.h"
 #include "http/testing/nghttp2_hpack.h"
 #include "http/testing/raw_frames.h"
 #include "http/testing/session_driver.h"
@@ -105,7 +106,7 @@ class RawClient {
     stream.fields.insert(stream.fields.end(), fields.begin(), fields.end());
   }
 
-  Loop loop_{"test"};
+  SystemLoop loop_{"test"};
   ServerOptions options_;
   std::unique_ptr<SessionDriver> driver_;
   TheirDecoder decoder_;

@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "http/io/system_loop.h"
 #include "http/testing/raw_frames.h"
 #include "http/testing/session_driver.h"
 
@@ -191,7 +192,7 @@ class Http2SessionTest : public ::testing::Test {
     RunOn(loop_, [&] { action(*handler_.held); });
   }
 
-  Loop loop_{"test"};
+  SystemLoop loop_{"test"};
   TestHandler handler_;
   ServerOptions options_;
   std::unique_ptr<SessionDriver> driver_;

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "fmt/format.h"
 #include "http/io/poller.h"
+#include "http/io/system_loop.h"
 #include "http/io/tcp_address.h"
 
 namespace kvorum::http {
@@ -29,7 +30,7 @@ constexpr int kProbes = 3;
 
 class SocketStream final : public ByteStream, private Poller::Descriptor {
  public:
-  SocketStream(Loop& loop, int fd) : loop_(loop), fd_(fd) {
+  SocketStream(SystemLoop& loop, int fd) : loop_(loop), fd_(fd) {
     sockaddr_storage address{};
     socklen_t length = sizeof address;
     getpeername(fd, reinterpret_cast<sockaddr*>(&address), &length);
@@ -164,7 +165,7 @@ class SocketStream final : public ByteStream, private Poller::Descriptor {
     if (writer != nullptr) writer->OnAbandoned();
   }
 
-  Loop& loop_;
+  SystemLoop& loop_;
   int fd_;  // -1 when it is closed
   std::string remote_;
 
@@ -179,7 +180,7 @@ class SocketStream final : public ByteStream, private Poller::Descriptor {
 
 }  // namespace
 
-std::unique_ptr<ByteStream> NewSocketStream(Loop& loop, int fd) {
+std::unique_ptr<ByteStream> NewSocketStream(SystemLoop& loop, int fd) {
   return std::make_unique<SocketStream>(loop, fd);
 }
 

@@ -11,6 +11,8 @@
 
 namespace kvorum::http {
 
+class SystemLoop;
+
 /// Whom the other side of a TLS connection says to be.
 struct TlsPeer {
   std::string server_name;  ///< whom a client asks for (SNI)
@@ -72,6 +74,6 @@ class ByteStream {
 };
 
 /// Takes over a connected socket. REQUIRES: on the loop's thread.
-std::unique_ptr<ByteStream> NewSocketStream(Loop& loop, int fd);
+std::unique_ptr<ByteStream> NewSocketStream(SystemLoop& loop, int fd);
 
 }  // namespace kvorum::http

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "http/io/system_loop.h"
 #include "http/testing/stream_end.h"
 
 namespace kvorum::http {
@@ -77,7 +78,7 @@ class ByteStreamTest : public ::testing::Test {
     return std::move(raw);
   }
 
-  std::optional<Loop> loop_{std::in_place, "stream"};
+  std::optional<SystemLoop> loop_{std::in_place, "stream"};
   std::shared_ptr<End> end_ = std::make_shared<End>(*loop_);
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "http/io/byte_stream.h"
 
 namespace kvorum::http {
 
@@ -57,9 +58,9 @@ void Connecting::Cancel() {
   if (fd_ >= 0) ::close(std::exchange(fd_, -1));
 }
 
-int Connecting::Release() {
+std::unique_ptr<ByteStream> Connecting::Take() {
   KVORUM_CHECK(wait_ == nullptr, "it is not connected yet");
-  return std::exchange(fd_, -1);
+  return NewSocketStream(loop_, std::exchange(fd_, -1));
 }
 
 }  // namespace kvorum::http

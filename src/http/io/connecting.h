@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "http/io/loop.h"
 #include "http/io/poller.h"
+#include "http/io/system_loop.h"
 
 namespace kvorum::http {
 
@@ -16,7 +16,7 @@ namespace kvorum::http {
 class DescriptorWait final : private Poller::Descriptor {
  public:
   /// `events`: Poller::kInputOnce or kOutputOnce.
-  DescriptorWait(Loop& loop, int fd, uint32_t events) : loop_(loop), fd_(fd), events_(events) {}
+  DescriptorWait(SystemLoop& loop, int fd, uint32_t events) : loop_(loop), fd_(fd), events_(events) {}
   ~DescriptorWait() { loop_.poller().Remove(fd_, this); }
   DescriptorWait(const DescriptorWait&) = delete;
   DescriptorWait& operator=(const DescriptorWait&) = delete;
@@ -31,35 +31,29 @@ class DescriptorWait final : private Poller::Descriptor {
   void OnLoopEnd() override { const absl::AnyInvocable<void()> dropped = std::exchange(ready_, nullptr); }
   void Tell();
 
-  Loop& loop_;
+  SystemLoop& loop_;
   const int fd_;
   const uint32_t events_;
   bool added_ = false;
   absl::AnyInvocable<void()> ready_;
 };
 
-/// Connects a socket. On the loop only.
-class Connecting {
+/// The system's Connector.
+class Connecting final : public Connector {
  public:
-  using Done = absl::AnyInvocable<void(int error)>;
+  explicit Connecting(SystemLoop& loop) : loop_(loop) {}
+  ~Connecting() override { Cancel(); }
 
-  explicit Connecting(Loop& loop) : loop_(loop) {}
-  ~Connecting() { Cancel(); }
-
-  /// Calls `done` with 0 or an errno, not inside this call, unless Cancel comes first. Cancels what is under
-  /// way.
-  void Start(const sockaddr* address, socklen_t size, Done done);
-  /// Also closes what was connected and not released.
-  void Cancel();
-  /// The connected socket, which the caller closes from now on.
-  int Release();
+  void Start(const sockaddr* address, socklen_t size, Done done) override;
+  void Cancel() override;
+  std::unique_ptr<ByteStream> Take() override;
 
  private:
   /// Of the attempt.
   int Error() const;
 
   // Whoever is to be told is owned by what the loop holds: it may own this.
-  Loop& loop_;
+  SystemLoop& loop_;
   int fd_ = -1;
   int error_ = 0;  // before there was anything to wait for
   std::unique_ptr<DescriptorWait> wait_;

@@ -1,7 +1,6 @@
 #include "http/io/dialer.h"
 
 #include "fmt/format.h"
-#include "http/io/host_lookup.h"
 #include "http/io/listener.h"
 #include "http/io/unix_address.h"
 #include "http/text.h"
@@ -33,12 +32,12 @@ Dialer::Dialer(Loop& loop, DialTarget target, MonotonicTime deadline, Done done,
       deadline_(deadline),
       done_(std::move(done)),
       tls_(std::move(tls)),
-      connecting_(loop) {}
+      connector_(loop.NewConnector()) {}
 
 void Dialer::Cancel() {
   const std::shared_ptr<Dialer> self = shared_from_this();
   done_ = nullptr;
-  connecting_.Cancel();
+  connector_->Cancel();
   if (std::shared_ptr<TlsHandshake> handshake = std::move(handshake_)) handshake->Cancel();
   if (timer_ != 0) loop_.CancelTimer(std::exchange(timer_, 0));
 }
@@ -51,7 +50,7 @@ void Dialer::ConnectToSocket() {
   ArmTimer(deadline_);
   const std::optional<UnixAddress> address = UnixAddressOf(target_.socket);
   if (!address) return OnConnected(EINVAL);
-  connecting_.Start(address->data(), address->size,
+  connector_->Start(address->data(), address->size,
                     [self = shared_from_this()](int error) { self->OnConnected(error); });
 }
 
@@ -63,11 +62,11 @@ void Dialer::Resolve() {
     return TryNext();
   }
   ArmTimer(deadline_);
-  LookupHostOn(loop_, target_.host,
-               [self = shared_from_this(), port](const absl::StatusOr<std::vector<std::string>>& addresses) {
-                 if (!self->done_) return;
-                 self->OnResolved(addresses, static_cast<uint16_t>(port));
-               });
+  loop_.LookupHost(target_.host, [self = shared_from_this(),
+                                  port](const absl::StatusOr<std::vector<std::string>>& addresses) {
+    if (!self->done_) return;
+    self->OnResolved(addresses, static_cast<uint16_t>(port));
+  });
 }
 
 void Dialer::OnResolved(const absl::StatusOr<std::vector<std::string>>& addresses, uint16_t port) {
@@ -90,9 +89,9 @@ void Dialer::TryNext() {
   }
   // Each address that is left gets its share of the time.
   ArmTimer(now + (deadline_ - now) / static_cast<int64_t>(addresses_.size() - next_));
-  connecting_.Cancel();
+  connector_->Cancel();
   const TcpAddress& address = addresses_[next_++];
-  connecting_.Start(address.data(), address.size,
+  connector_->Start(address.data(), address.size,
                     [self = shared_from_this()](int error) { self->OnConnected(error); });
 }
 
@@ -108,7 +107,7 @@ void Dialer::OnConnected(int error) {
     if (error_.empty()) error_ = std::move(text);
     return TryNext();
   }
-  std::unique_ptr<ByteStream> stream = NewSocketStream(loop_, connecting_.Release());
+  std::unique_ptr<ByteStream> stream = connector_->Take();
   if (tls_.context == nullptr) return Finish(std::move(stream));
   ArmTimer(MonotonicTime::max());
   handshake_ = TlsHandshake::Start(
@@ -144,7 +143,7 @@ void Dialer::ArmTimer(MonotonicTime when) {
 
 void Dialer::Finish(absl::StatusOr<std::unique_ptr<ByteStream>> result) {
   if (timer_ != 0) loop_.CancelTimer(std::exchange(timer_, 0));
-  connecting_.Cancel();
+  connector_->Cancel();
   std::exchange(done_, nullptr)(std::move(result));
 }
 

@@ -8,7 +8,6 @@
 #include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "http/io/byte_stream.h"
-#include "http/io/connecting.h"
 #include "http/io/loop.h"
 #include "http/io/tcp_address.h"
 #include "http/tls/tls.h"
@@ -63,7 +62,7 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   const MonotonicTime deadline_;
   Done done_;  // empty once called or cancelled
   const DialTls tls_;
-  Connecting connecting_;
+  const std::unique_ptr<Connector> connector_;
   std::vector<TcpAddress> addresses_;
   size_t next_ = 0;                          // of addresses_
   std::string error_;                        // of the first attempt that failed

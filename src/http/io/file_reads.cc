@@ -13,12 +13,13 @@ namespace {
 class LoopReader final : public Poller::Descriptor, public TurnEnd {
  public:
   /// Null where the system gives none. On the loop.
-  static LoopReader* Of(Loop& loop) {
+  static LoopReader* Of(SystemLoop& loop) {
     thread_local LoopReader* const reader = Make(loop);
     return reader;
   }
 
-  LoopReader(Loop& loop, std::unique_ptr<DirectReader> reader) : loop_(loop), reader_(std::move(reader)) {}
+  LoopReader(SystemLoop& loop, std::unique_ptr<DirectReader> reader)
+      : loop_(loop), reader_(std::move(reader)) {}
 
   void Add(DirectRead* read, absl::AnyInvocable<void()> done) {
     reader_->Add(read, std::move(done));
@@ -34,7 +35,7 @@ class LoopReader final : public Poller::Descriptor, public TurnEnd {
   void OnLoopEnd() override { std::exchange(self_, nullptr); }
 
  private:
-  static LoopReader* Make(Loop& loop) {
+  static LoopReader* Make(SystemLoop& loop) {
     std::unique_ptr<DirectReader> reader = DirectReader::New();
     if (reader == nullptr) return nullptr;
     const int event_fd = reader->event_fd();
@@ -44,7 +45,7 @@ class LoopReader final : public Poller::Descriptor, public TurnEnd {
     return made.get();
   }
 
-  Loop& loop_;
+  SystemLoop& loop_;
   const std::unique_ptr<DirectReader> reader_;
   std::shared_ptr<LoopReader> self_;  // until the loop's end; shared with the loop for the end of a turn
   bool submits_ = false;
@@ -52,7 +53,7 @@ class LoopReader final : public Poller::Descriptor, public TurnEnd {
 
 }  // namespace
 
-void ReadFileOn(Loop& loop, DirectRead* read, Executor::Task done) {
+void ReadFileOn(SystemLoop& loop, DirectRead* read, Executor::Task done) {
   LoopReader* const reader = LoopReader::Of(loop);
   if (reader == nullptr) return loop.Post(std::move(done));
   reader->Add(read, std::move(done));

@@ -1,10 +1,10 @@
 #pragma once
 
-#include "http/io/loop.h"
+#include "http/io/system_loop.h"
 
 namespace kvorum::http {
 
 /// Implements Loop::Read.
-void ReadFileOn(Loop& loop, DirectRead* read, Executor::Task done);
+void ReadFileOn(SystemLoop& loop, DirectRead* read, Executor::Task done);
 
 }  // namespace kvorum::http

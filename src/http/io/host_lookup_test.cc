@@ -7,6 +7,7 @@
 #include "absl/synchronization/notification.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "http/io/system_loop.h"
 
 namespace kvorum::http {
 namespace {
@@ -21,7 +22,7 @@ TEST(HostLookupTest, AsksTheSystem) {
 }
 
 TEST(HostLookupTest, AnswersOnTheLoop) {
-  Loop loop("loop");
+  SystemLoop loop("loop");
   absl::Notification answered;
   bool in_thread = false;
   loop.Post([&] {
@@ -48,7 +49,7 @@ void UseAnother() {
     return std::vector<std::string>{"of." + address};
   };
   SetHostLookup(hosts, addresses);
-  auto gone = std::make_unique<Loop>("gone");
+  auto gone = std::make_unique<SystemLoop>("gone");
   auto owned = std::make_shared<std::string>("owned by what waits");
   std::weak_ptr<std::string> watched = owned;
   gone->Post([loop = gone.get(), owned = std::move(owned)] {
@@ -58,7 +59,7 @@ void UseAnother() {
   gone.reset();  // while its lookup is under way
   if (!watched.expired()) abort();
 
-  Loop loop("loop");
+  SystemLoop loop("loop");
   std::atomic<int> answers{0};
   absl::Notification asked_all;
   loop.Post([&] {

@@ -1,16 +1,18 @@
 #pragma once
 
-#include <atomic>
+#include <sys/socket.h>
+
 #include <memory>
 #include <string>
-#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "base/io_executor.h"
 
 namespace kvorum::http {
 
-class Poller;
+class ByteStream;
 
 /// Work that is left for the end of a turn, so that it is done once for everything the turn brought.
 class TurnEnd {
@@ -19,29 +21,37 @@ class TurnEnd {
   virtual void OnTurnEnd() = 0;
 };
 
-/// An I/O thread. Everything that belongs to a connection happens on its connection's loop, without locks. It
-/// goes round: what is ready to be read or written (some of it, in one turn), the posted tasks and due timers
-/// (one turn), what was put off (a turn each); and waits where there is nothing. Posts from other threads
-/// share one wake-up. Timers are late by some 50 µs, or up to a millisecond before Linux 5.11.
-class Loop final : public IoExecutor {
+/// Connects a socket. On its loop only.
+class Connector {
  public:
-  /// `name` is the thread's name, at most 15 characters.
-  explicit Loop(std::string name);
-  /// Stops as `Stop()` does.
-  ~Loop() override;
+  using Done = absl::AnyInvocable<void(int error)>;
 
-  void Post(Task task) override;
-  TimerId PostAt(MonotonicTime deadline, Task task) override;
-  void CancelTimer(TimerId timer) override;
-  const Clock& clock() const override { return SystemClock(); }
-  void Read(DirectRead* read, Task done) override;
+  /// Cancels.
+  virtual ~Connector() = default;
+  /// Calls `done` with 0 or an errno, not inside this call, unless Cancel comes first. Cancels what is under
+  /// way. `done` may own the connector.
+  virtual void Start(const sockaddr* address, socklen_t size, Done done) = 0;
+  /// Also closes what was connected and not taken.
+  virtual void Cancel() = 0;
+  /// REQUIRES: `done` was called with 0
+  virtual std::unique_ptr<ByteStream> Take() = 0;
+};
 
+/// An I/O thread, with the names and sockets of its machine: a SystemLoop, or the simulator's. Everything
+/// that belongs to a connection happens on its connection's loop, without locks.
+class Loop : public IoExecutor {
+ public:
   /// Runs `task` in a turn of its own behind the input that waits and the tasks that are posted. On the loop
   /// only; when its thread has ended, the task is destroyed sooner or later.
-  void PutOff(Task task);
+  virtual void PutOff(Task task) = 0;
+  /// Returns when `task` has run, or was dropped because the loop has ended. Not from the loop.
+  virtual void RunAndWait(Task task) = 0;
 
-  /// Its sockets.
-  Poller& poller();
+  using Addresses = absl::StatusOr<std::vector<std::string>>;
+  /// As LookupHostOn of host_lookup.h. On the loop only.
+  virtual void LookupHost(const std::string& host, absl::AnyInvocable<void(const Addresses&)> done) = 0;
+  virtual std::unique_ptr<Connector> NewConnector() = 0;
+
   /// True on the loop's own thread.
   bool InThread() const;
 
@@ -51,8 +61,11 @@ class Loop final : public IoExecutor {
   /// A stretch that counts as one turn. Everything that runs on a loop runs inside one.
   class Turn {
    public:
-    explicit Turn(Loop& loop);
-    ~Turn();
+    explicit Turn(Loop& loop) : loop_(loop) { ++loop_.turn_depth_; }
+    ~Turn() {
+      if (loop_.turn_depth_ == 1) loop_.RunTurnEnds();
+      --loop_.turn_depth_;
+    }
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
 
@@ -60,34 +73,28 @@ class Loop final : public IoExecutor {
     Loop& loop_;
   };
 
-  /// Lets the thread end after what is posted, and joins it. Not from the loop.
-  void Stop();
-  /// Destroys the tasks, timers and reads that still wait, which may hold what lives shorter than the loop.
-  /// REQUIRES: Stop
-  void DropWaiting();
+ protected:
+  /// While it lives, the calling thread is the loop's.
+  class OwnThread {
+   public:
+    explicit OwnThread(const Loop* loop);
+    ~OwnThread();
+    OwnThread(const OwnThread&) = delete;
+    OwnThread& operator=(const OwnThread&) = delete;
+
+   private:
+    const Loop* const before_;
+  };
+
+  /// For a loop that has ended.
+  std::vector<std::shared_ptr<TurnEnd>> TakeTurnEnds() { return std::exchange(turn_ends_, {}); }
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
-};
+  void RunTurnEnds();
 
-/// The I/O threads of a process.
-class LoopGroup {
- public:
-  /// REQUIRES: threads > 0
-  explicit LoopGroup(size_t threads, std::string_view name = "io");
-  ~LoopGroup();
-
-  size_t size() const { return loops_.size(); }
-  Loop& at(size_t i) { return *loops_[i]; }
-  /// The next loop, in turn; thread-safe.
-  Loop& Next();
-  void Stop();
-  void DropWaiting();
-
- private:
-  std::vector<std::unique_ptr<Loop>> loops_;
-  std::atomic<size_t> next_{0};
+  int turn_depth_ = 0;
+  std::vector<std::shared_ptr<TurnEnd>> turn_ends_;
+  std::vector<std::shared_ptr<TurnEnd>> running_turn_ends_;  // its memory is that of the next ones
 };
 
 }  // namespace kvorum::http

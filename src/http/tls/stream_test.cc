@@ -6,6 +6,7 @@
 
 #include <optional>
 
+#include "http/io/system_loop.h"
 #include "http/testing/stream_end.h"
 #include "http/testing/test_certificates.h"
 #include "http/tls/tls.h"
@@ -50,7 +51,7 @@ class Pair {
   void Cut() { ::shutdown(raw_[0], SHUT_WR); }
 
  private:
-  Loop loop_{"pair"};
+  SystemLoop loop_{"pair"};
   int raw_[2];
 
  public:
@@ -158,7 +159,7 @@ TEST_F(TlsStreamTest, AHandshakeGoesWithItsLoop) {
   const auto tls = TlsContext::ForClient({.trusted_ca_file = *files_ / "ca.pem"}).value();
   std::weak_ptr<TlsHandshake> handshake;
   {
-    Loop loop("handshake");
+    SystemLoop loop("handshake");
     RunOn(loop, [&] {
       handshake =
           TlsHandshake::Start(loop, NewTlsClientStream(loop, NewSocketStream(loop, fds[0]), tls, "localhost"),

@@ -12,6 +12,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "http/client/client.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "http/testing/raw_server.h"
 #include "http/testing/session_driver.h"
@@ -154,7 +155,7 @@ class TlsTest : public ::testing::Test {
   KeepingLogger log_;
   TestHandler handler_;
   LoopGroup loops_{1};
-  Loop loop_{"client"};
+  SystemLoop loop_{"client"};
   ServerOptions options_;
   std::unique_ptr<Server> server_;
   std::string address_;

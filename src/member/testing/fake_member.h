@@ -125,6 +125,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
     stall_ = stall;
   }
   void StepDownFor(MemberId) override {}
+  void Resign() override {}
   member::MemberStatus status() const override {
     absl::MutexLock lock(&mutex_);
     return state_;
@@ -144,6 +145,8 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override { done(0); }
   bool IsCompactedByKubernetes() const override { return false; }
   void StretchQuota(bool) override {}
+  int64_t StretchedRoom() const override { return 0; }
+  std::optional<int64_t> held_revision() const override { return std::nullopt; }
   void ChangeAsLeader(raft::ConfChangeType, cluster::Member, uint64_t, MembersDone done) override {
     done(change_status);
   }

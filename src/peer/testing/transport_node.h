@@ -14,6 +14,7 @@
 #include "base/testing/temp_directory.h"
 #include "cluster/cluster.h"
 #include "fmt/format.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "peer/transport.h"
 
@@ -184,7 +185,7 @@ class TestNode {
   metrics::Registry metrics;
   CountingLogger logger;
   RecordingReceiver receiver;
-  http::Loop loop{"peer"};
+  http::SystemLoop loop{"peer"};
   std::unique_ptr<Transport> transport;
 
  private:

@@ -3,6 +3,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/wire.h"
 #include "gtest/gtest.h"
+#include "http/io/system_loop.h"
 
 namespace kvorum::proxy_grpc {
 namespace {
@@ -63,8 +64,8 @@ class ProxyClientPort : public ::testing::Test {
     On(client_, work);
   }
 
-  http::Loop upstream_{"upstream"};
-  http::Loop client_{"client"};
+  http::SystemLoop upstream_{"upstream"};
+  http::SystemLoop client_{"client"};
   FakeWriter writer_{&client_};
   const std::shared_ptr<PortOffice> office_ = std::make_shared<PortOffice>(&upstream_);
   const std::shared_ptr<ClientPort> port_ = std::make_shared<ClientPort>(&client_, &upstream_, office_.get());

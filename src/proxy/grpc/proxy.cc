@@ -12,6 +12,7 @@
 #include "grpc/relay.h"
 #include "grpc/server.h"
 #include "http/client/client.h"
+#include "http/io/system_loop.h"
 #include "proto/rpc.pb.h"
 #include "proxy/grpc/cluster_proxy.h"
 #include "proxy/grpc/kv_proxy.h"
@@ -95,7 +96,7 @@ class ProxyImpl final : public Proxy {
   bool stopped_ = false;
 
   http::LoopGroup loops_;
-  http::Loop upstream_loop_{"upstream"};
+  http::SystemLoop upstream_loop_{"upstream"};
   absl::flat_hash_map<const http::Loop*, std::unique_ptr<grpc::Channel>> channels_;  // fixed once started
 
   // Of the upstream's loop.

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "grpc/channel.h"
 #include "http/handler.h"
-#include "http/io/loop.h"
+#include "http/io/system_loop.h"
 #include "http/tls/tls.h"
 
 namespace kvorum::proxy_http {

@@ -13,7 +13,7 @@
 #include "base/metrics.h"
 #include "http/client/client.h"
 #include "http/handler.h"
-#include "http/io/loop.h"
+#include "http/io/system_loop.h"
 #include "http/tls/tls.h"
 
 namespace kvorum::proxy_http {

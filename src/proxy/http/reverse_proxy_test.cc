@@ -9,6 +9,7 @@
 #include "absl/synchronization/blocking_counter.h"
 #include "base/testing/temp_directory.h"
 #include "http/client/client.h"
+#include "http/io/system_loop.h"
 #include "http/server.h"
 #include "http/testing/session_driver.h"
 
@@ -184,7 +185,7 @@ class ReverseProxyTest : public ::testing::Test {
   std::unique_ptr<ReverseProxy> proxy_;
   std::unique_ptr<http::Server> server_;
   std::string url_;
-  http::Loop loop_{"client"};
+  http::SystemLoop loop_{"client"};
   http::Client client_{&loop_, {}};
 };
 

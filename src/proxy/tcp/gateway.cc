@@ -12,10 +12,10 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
-#include "absl/synchronization/notification.h"
 #include "base/check.h"
 #include "base/status.h"
 #include "fmt/format.h"
+#include "http/io/connecting.h"
 #include "http/io/dialer.h"
 #include "http/io/listener.h"
 #include "proxy/tcp/balancer.h"
@@ -96,7 +96,7 @@ class Core final : public std::enable_shared_from_this<Core> {
   }
 
   void Stop() {
-    Run(loop_, [this] {
+    loop_.RunAndWait([this] {
       stopped_ = true;
       waiter_.reset();
       listener_.reset();
@@ -106,7 +106,7 @@ class Core final : public std::enable_shared_from_this<Core> {
       if (timer_ != 0) loop_.CancelTimer(timer_);
     });
     for (auto& worker : workers_) {
-      Run(worker->loop, [this, worker = worker.get()] {
+      worker->loop.RunAndWait([this, worker = worker.get()] {
         for (const std::shared_ptr<Client>& client : std::exchange(worker->dialing, {})) {
           client->dialer->Cancel();
           CloseClient(client->fd);
@@ -133,15 +133,6 @@ class Core final : public std::enable_shared_from_this<Core> {
     absl::flat_hash_set<std::shared_ptr<Client>> dialing;
     bool stopped = false;
   };
-
-  static void Run(Loop& loop, absl::AnyInvocable<void()> work) {
-    absl::Notification done;
-    loop.Post([&] {
-      work();
-      done.Notify();
-    });
-    done.WaitForNotification();
-  }
 
   void WaitForClients() {
     if (stopped_) return;
@@ -305,7 +296,7 @@ class Core final : public std::enable_shared_from_this<Core> {
   const std::chrono::nanoseconds retry_delay_;
   std::vector<HostPort> targets_;
   std::vector<std::unique_ptr<Worker>> workers_;
-  Loop& loop_;
+  http::SystemLoop& loop_;
 
   // On `loop_` only.
   std::optional<http::Listener> listener_;

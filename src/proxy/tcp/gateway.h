@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/log.h"
-#include "http/io/loop.h"
+#include "http/io/system_loop.h"
 
 namespace kvorum::proxy_tcp {
 

@@ -177,6 +177,7 @@ void SimulatedGroup::StepRarely(Node& node) {
       node.raw->Campaign().IgnoreError();
       break;
     case 5:
+      if (random_.Below(4) == 0) node.raw->Resign();
       node.raw->TransferLeader(NodeId(1 + random_.Below(nodes_.size())));
       break;
     case 6:

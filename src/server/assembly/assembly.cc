@@ -115,7 +115,11 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   OpenRecorder(prepared, std::move(archive));
   ports.history = recorder_.get();
 
-  KVORUM_ASSIGN_OR_RETURN(member_, member::Member::Create(options_.member, ports, std::move(prepared.start)));
+  member::MemberOptions member_options = options_.member;
+  const maintenance::Retention& retention = options_.maintenance.retention;
+  member_options.profile.has_retention = retention.period.count() > 0 || retention.revisions > 0;
+  KVORUM_ASSIGN_OR_RETURN(
+      member_, member::Member::Create(std::move(member_options), ports, std::move(prepared.start)));
   maintenance_ = std::make_unique<maintenance::Maintenance>(
       options_.maintenance,
       maintenance::Maintenance::Ports{.member = member_.get(),
@@ -135,7 +139,25 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                                                 options_.marks_interval, threads.background, owner_.logger);
   }
   OpenScrubber(prepared.layout, ports.backend, network.calls);
+  if (bootstrap_.free_bytes) WatchFreeDisk();
   return absl::OkStatus();
+}
+
+void Assembly::WatchFreeDisk() {
+  maintenance::Scheduler& scheduler = maintenance_->scheduler();
+  const auto measure = [this] {
+    if (const uint64_t bytes = bootstrap_.free_bytes(); bytes <= INT64_MAX)
+      member_->health().SetFreeDisk(static_cast<int64_t>(bytes));
+  };
+  measure();
+  scheduler.Every(
+      std::chrono::seconds(2),
+      scheduler.Add(maintenance::Lane::kFreeDisk, [this, measure](maintenance::Scheduler::Done done) {
+        platform_.threads().background->Post([measure, done = std::move(done)]() mutable {
+          measure();
+          done();
+        });
+      }));
 }
 
 void Assembly::OpenScrubber(const bootstrap::Layout& layout, backend::Backend* backend,
@@ -172,7 +194,8 @@ void Assembly::OpenScrubber(const bootstrap::Layout& layout, backend::Backend* b
   };
   scrubber_ = std::make_unique<maintenance::Scrubber>(
       options_.scrub_interval,
-      maintenance::Scrubber::Ports{.executor = platform_.threads().background,
+      maintenance::Scrubber::Ports{.scheduler = &maintenance_->scheduler(),
+                                   .executor = platform_.threads().background,
                                    .steps = {database, log, small_files},
                                    .last = std::bind_front(&maintenance::SelfCheck::Run, self_check_.get()),
                                    .metrics = owner_.metrics});
@@ -238,7 +261,6 @@ void Assembly::Start(absl::AnyInvocable<void()> ready) {
 }
 
 void Assembly::StopServing(absl::AnyInvocable<void()> done) {
-  scrubber_->Stop();
   maintenance_->Stop([this, done = std::move(done)]() mutable {
     peer_memory_->Flush();
     done();

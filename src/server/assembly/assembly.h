@@ -80,6 +80,7 @@ class Assembly {
   void OnFatal(absl::Status status);
   void OnRemoved();
   std::optional<maintenance::Greeter::Options> GreeterOptions();
+  void WatchFreeDisk();
   void OpenScrubber(const bootstrap::Layout& layout, backend::Backend* backend, member::PeerCalls* calls);
   /// For damage in files that a running member does not read: it is of more use running than waiting.
   void ReportWhenRepairable(const absl::Status& damage);

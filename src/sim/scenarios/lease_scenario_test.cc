@@ -75,7 +75,7 @@ bool ARenewalByADeposedLeaderIsKept() {
   scene.Grant(old, kLease, kTtl);
   scene.Put(old, "k", "v", kLease);
   scene.Settle();
-  scene.network().SetFilter([&old](const raft::Message& message) {
+  scene.tap().SetFilter([&old](const raft::Message& message) {
     return message.from.value() != old.id().value() && message.to.value() != old.id().value();
   });
   old.Pause();
@@ -88,7 +88,7 @@ bool ARenewalByADeposedLeaderIsKept() {
                                [&told](const absl::StatusOr<int64_t>& ttl) { told = ttl.status(); });
   const Instant asked = scene.scheduler().now();
   scene.Let(50 * kMillisecond);
-  scene.network().SetFilter(nullptr);
+  scene.tap().SetFilter(nullptr);
   EXPECT_TRUE(scene.Until([&] { return told.has_value(); }));
   EXPECT_TRUE(told->ok()) << *told;
   scene.scheduler().RunUntil(asked + (kTtl - 1) * kSecond);

@@ -126,10 +126,10 @@ TEST(MembershipScenario, AMemberThatCameByASnapshotJudgesEntriesAsTheOthersDo) {
   alarm.set_memberid(leader.id().value());
   alarm.set_alarm(etcdserverpb::NOSPACE);
   ASSERT_TRUE(scene.Propose(leader, apply::RequestKind::kAlarm, alarm).ok());
-  const uint64_t before = scene.network().snapshots();
+  const uint64_t before = scene.tap().snapshots();
   scene.network().HealAll();
   scene.Settle();
-  ASSERT_GT(scene.network().snapshots(), before);
+  ASSERT_GT(scene.tap().snapshots(), before);
   etcdserverpb::PutRequest put;
   put.set_key("a");
   for (const int64_t lease : {0, 7, 8}) {

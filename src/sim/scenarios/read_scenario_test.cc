@@ -36,7 +36,7 @@ TEST(ReadScenario, ALeaderThatWasStoppedDoesNotAnswerFromThePast) {
     Scene scene(members);
     Node& old = scene.Leader();
     scene.Put(old, "x", "old");
-    scene.network().SetFilter([&old](const raft::Message& message) {
+    scene.tap().SetFilter([&old](const raft::Message& message) {
       return message.to != raft::NodeId(old.id().value()) && message.from != raft::NodeId(old.id().value());
     });
     WriteBehindItsBack(scene, old, "new");
@@ -46,7 +46,7 @@ TEST(ReadScenario, ALeaderThatWasStoppedDoesNotAnswerFromThePast) {
     told.Ask(old, "x");
     scene.Let(20 * kMillisecond);
     EXPECT_EQ(told.text, "");
-    scene.network().SetFilter(nullptr);
+    scene.tap().SetFilter(nullptr);
     EXPECT_TRUE(scene.Until([&] { return !told.text.empty(); }));
     EXPECT_NE(told.text, "old");
   }
@@ -61,7 +61,7 @@ std::string ReadByALeaderWith(Scene& scene, Node& follower) {
   const auto is_here = [&](raft::NodeId id) {
     return id.value() == old.id().value() || id.value() == follower.id().value();
   };
-  scene.network().SetFilter(
+  scene.tap().SetFilter(
       [&](const raft::Message& message) { return is_here(message.from) == is_here(message.to); });
   follower.Pause();
   WriteBehindItsBack(scene, old, "new");
@@ -72,7 +72,7 @@ std::string ReadByALeaderWith(Scene& scene, Node& follower) {
   Told told;
   told.Ask(follower, "x");
   scene.Let(50 * kMillisecond);
-  scene.network().SetFilter(nullptr);
+  scene.tap().SetFilter(nullptr);
   EXPECT_TRUE(scene.Until([&] { return !told.text.empty(); }));
   return told.text;
 }
@@ -104,7 +104,7 @@ TEST(ReadScenario, ARepeatedQuestionDoesNotConfirmReadsThatCameBeforeItsRepetiti
   std::optional<raft::Message> again;
   bool lost = false;
   bool cut = false;
-  scene.network().SetFilter([&](const raft::Message& message) {
+  scene.tap().SetFilter([&](const raft::Message& message) {
     if (cut && (is(message.from, old) || is(message.to, old))) return false;
     const bool slow = is(message.from, *others[2]) || is(message.from, *others[3]);
     if (message.type == MessageType::kHeartbeatResp && !message.context.empty() && slow) {
@@ -131,12 +131,12 @@ TEST(ReadScenario, ARepeatedQuestionDoesNotConfirmReadsThatCameBeforeItsRepetiti
   Told told;
   told.Ask(old, "x");
   scene.Let(kMillisecond);
-  scene.network().Inject(*again);
+  scene.tap().Inject(*again);
   scene.Let(kMillisecond);
-  for (const raft::Message& message : late) scene.network().Inject(message);
+  for (const raft::Message& message : late) scene.tap().Inject(message);
   scene.Let(kMillisecond);
   EXPECT_EQ(told.text, "");
-  scene.network().SetFilter(nullptr);
+  scene.tap().SetFilter(nullptr);
   EXPECT_TRUE(scene.Until([&] { return !told.text.empty(); }));
   EXPECT_NE(told.text, "old");
 }

@@ -64,7 +64,7 @@ TEST(RepairScenario, AMemberThatIsNotRefilledYetElectsNobodyWhoLacksAWrite) {
   Node& leader = scene.Leader();
   Node& forgetful = scene.Other(leader);
   Node& behind = scene.Other(leader, &forgetful);
-  scene.network().SetFilter([&behind](const raft::Message& message) {
+  scene.tap().SetFilter([&behind](const raft::Message& message) {
     return message.type != raft::MessageType::kApp || message.to.value() != behind.id().value();
   });
   scene.Put(leader, "k", "acknowledged");
@@ -73,7 +73,7 @@ TEST(RepairScenario, AMemberThatIsNotRefilledYetElectsNobodyWhoLacksAWrite) {
   forgetful.JoinAgain();
   EXPECT_TRUE(forgetful.Start().ok());
   leader.Kill(false);
-  scene.network().SetFilter(nullptr);
+  scene.tap().SetFilter(nullptr);
   scene.Let(15 * kSecond);
   if (behind.member()->status().is_leader) {
     scene.ForgetHistory();
@@ -101,7 +101,7 @@ TEST(RepairScenario, MembersThatWereAllSetBackGoOnWithTheNewestData) {
   for (Node* node : scene.nodes()) node->Kill(false);
   for (size_t i = 0; i < images.size(); ++i) scene.node(i).PutImage(std::move(images[i]));
   // Without the newest, the others could not know better.
-  scene.network().Cut(scene.node(0).id(), scene.node(1).id());
+  scene.network().Cut(scene.node(0).host(), scene.node(1).host());
   Supervise(scene, scene.nodes(), 5 * kSecond);
   scene.network().HealAll();
   Supervise(scene, scene.nodes(), 20 * kSecond);

@@ -21,7 +21,7 @@ std::string UrlOf(size_t i) { return fmt::format("http://m{}:2380", i); }
 
 }  // namespace
 
-Scene::Scene(Options options) : options_(std::move(options)), network_(&scheduler_, {}, &recorder_) {
+Scene::Scene(Options options) : options_(std::move(options)) {
   std::map<std::string, std::vector<std::string>> cluster;
   for (size_t i = 1; i <= options_.members; ++i) cluster[fmt::format("m{}", i)] = {UrlOf(i)};
   for (size_t i = 1; i <= options_.members; ++i) {
@@ -33,8 +33,7 @@ Scene::Scene(Options options) : options_(std::move(options)), network_(&schedule
                        .disk = options_.disk,
                        .vault = options_.vault};
     if (i == 1) node.wrap_database = options_.wrap_first_database;
-    present_.push_back(
-        nodes_.emplace_back(std::make_unique<Node>(&scheduler_, &network_, std::move(node))).get());
+    present_.push_back(nodes_.emplace_back(std::make_unique<Node>(&network_, &tap_, std::move(node))).get());
   }
   for (Node* node : present_) KVORUM_CHECK(node->Start().ok());
   for (Node* node : present_)
@@ -174,8 +173,8 @@ absl::Status Scene::Renew(Node& node, int64_t lease) {
 void Scene::CutOff(const Node& node) {
   for (const Node* other : present_) {
     if (other == &node) continue;
-    network_.Cut(node.id(), other->id());
-    network_.Cut(other->id(), node.id());
+    network_.Cut(node.host(), other->host());
+    network_.Cut(other->host(), node.host());
   }
 }
 
@@ -221,8 +220,7 @@ Node& Scene::Join(bool learner) {
                      .joins_as = own,
                      .member = options_.member,
                      .disk = options_.disk};
-  present_.push_back(
-      nodes_.emplace_back(std::make_unique<Node>(&scheduler_, &network_, std::move(node))).get());
+  present_.push_back(nodes_.emplace_back(std::make_unique<Node>(&network_, &tap_, std::move(node))).get());
   Start(*present_.back());
   return *present_.back();
 }

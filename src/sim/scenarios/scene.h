@@ -41,6 +41,7 @@ class Scene {
 
   Scheduler& scheduler() { return scheduler_; }
   Network& network() { return network_; }
+  Tap& tap() { return tap_; }
   /// A planted bug has broken what the checkers would complain of at the end.
   void ForgetHistory() { checks_history_ = false; }
   const History& history() const { return history_; }
@@ -93,7 +94,8 @@ class Scene {
   Scheduler scheduler_{1};
   History history_;
   Recorder recorder_{&history_};
-  Network network_;
+  Network network_{&scheduler_, {}};
+  Tap tap_{&scheduler_, {}, &recorder_};
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Node*> present_;
 };

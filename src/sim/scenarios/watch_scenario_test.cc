@@ -33,12 +33,12 @@ void PutUpTo(Scene& scene, Node& node, int64_t to) {
 struct Laggard {
   explicit Laggard(Scene& scene) : leader(scene.Leader()), node(scene.Other(leader)) {}
   void GoesOn(Scene& scene, int64_t to) const {
-    const uint64_t before = scene.network().snapshots();
+    const uint64_t before = scene.tap().snapshots();
     scene.CutOff(node);
     PutUpTo(scene, leader, to);
     scene.network().HealAll();
     ASSERT_TRUE(scene.Until([&] { return node.member()->current_revision() == to; }));
-    ASSERT_GT(scene.network().snapshots(), before);
+    ASSERT_GT(scene.tap().snapshots(), before);
     scene.Let(kSecond);
   }
   Node& leader;

@@ -1,4 +1,4 @@
-#include "http/io/loop.h"
+#include "http/io/system_loop.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
@@ -16,7 +16,7 @@ namespace {
 using std::chrono::milliseconds;
 
 TEST(HttpLoop, RunsPostedTasksInOrder) {
-  Loop loop("test");
+  SystemLoop loop("test");
   std::vector<int> order;
   for (int i = 0; i < 1000; ++i) loop.Post([&order, i] { order.push_back(i); });
   RunOn(loop, [] {});
@@ -25,7 +25,7 @@ TEST(HttpLoop, RunsPostedTasksInOrder) {
 }
 
 TEST(HttpLoop, NeverRunsATaskInsidePost) {
-  Loop loop("test");
+  SystemLoop loop("test");
   RunOn(loop, [&] {
     bool ran = false;
     loop.Post([&ran] { ran = true; });
@@ -34,7 +34,7 @@ TEST(HttpLoop, NeverRunsATaskInsidePost) {
 }
 
 TEST(HttpLoop, TakesPostsFromManyThreads) {
-  Loop loop("test");
+  SystemLoop loop("test");
   int count = 0;
   std::vector<std::thread> threads;
   for (int t = 0; t < 4; ++t) {
@@ -49,7 +49,7 @@ TEST(HttpLoop, TakesPostsFromManyThreads) {
 
 TEST(HttpLoop, RunsWhatWasPostedBeforeStop) {
   bool ran = false;
-  Loop loop("test");
+  SystemLoop loop("test");
   loop.Post([&] { ran = true; });
   loop.Stop();
   EXPECT_TRUE(ran);
@@ -57,7 +57,7 @@ TEST(HttpLoop, RunsWhatWasPostedBeforeStop) {
 
 TEST(HttpLoop, RunsWhatIsPutOffByTheLastTasks) {
   int ran = 0;
-  Loop loop("test");
+  SystemLoop loop("test");
   loop.Post([&] {
     loop.PutOff([&] {
       ++ran;
@@ -74,13 +74,13 @@ void GoOnForEver(Loop& loop) {
 }
 
 TEST(HttpLoop, StopsThoughSomethingIsPutOffAgainAndAgain) {
-  Loop loop("test");
+  SystemLoop loop("test");
   RunOn(loop, [&] { GoOnForEver(loop); });
   loop.Stop();
 }
 
 TEST(HttpLoop, DestroysATaskThatIsPostedAfterStop) {
-  Loop loop("test");
+  SystemLoop loop("test");
   loop.Stop();
   auto held = std::make_shared<int>(1);
   loop.Post([held] { FAIL(); });
@@ -88,7 +88,7 @@ TEST(HttpLoop, DestroysATaskThatIsPostedAfterStop) {
 }
 
 TEST(HttpLoop, TimersRunByDeadlineAndCancelledOnesDoNot) {
-  Loop loop("test");
+  SystemLoop loop("test");
   std::vector<int> order;
   absl::Notification last;
   const MonotonicTime now = loop.clock().Now();
@@ -103,7 +103,7 @@ TEST(HttpLoop, TimersRunByDeadlineAndCancelledOnesDoNot) {
 }
 
 TEST(HttpLoop, ATimerMayCancelAnotherThatIsDue) {
-  Loop loop("test");
+  SystemLoop loop("test");
   bool ran = false;
   RunOn(loop, [&] {
     const MonotonicTime past = loop.clock().Now() - milliseconds(1);
@@ -123,7 +123,7 @@ struct CountTurnEnds final : TurnEnd {
 };
 
 TEST(HttpLoop, TurnEndComesAfterTheWholeBurst) {
-  Loop loop("test");
+  SystemLoop loop("test");
   auto work = std::make_shared<CountTurnEnds>();
   absl::Notification go;
   loop.Post([&] { go.WaitForNotification(); });  // so that the next two are one burst
@@ -137,7 +137,7 @@ TEST(HttpLoop, TurnEndComesAfterTheWholeBurst) {
 }
 
 TEST(HttpLoop, WhatIsPutOffComesBehindTheTasksThatArePosted) {
-  Loop loop("test");
+  SystemLoop loop("test");
   std::vector<int> order;
   absl::Notification done;
   RunOn(loop, [&] {
@@ -156,7 +156,7 @@ TEST(HttpLoop, WhatIsPutOffComesBehindTheTasksThatArePosted) {
 }
 
 TEST(HttpLoop, WhatIsPutOffHasATurnOfItsOwn) {
-  Loop loop("test");
+  SystemLoop loop("test");
   auto work = std::make_shared<CountTurnEnds>();
   std::vector<int> seen;
   absl::Notification done;
@@ -174,7 +174,7 @@ TEST(HttpLoop, WhatIsPutOffHasATurnOfItsOwn) {
 }
 
 TEST(HttpLoop, AnEarlierTimerWakesALoopThatWaitsForALaterOne) {
-  Loop loop("test");
+  SystemLoop loop("test");
   const MonotonicTime now = loop.clock().Now();
   loop.PostAt(now + std::chrono::hours(1), [] { FAIL(); });
   RunOn(loop, [] {});
@@ -199,7 +199,7 @@ TEST(HttpLoop, LetsGoOfAllThatWaits) {
   std::weak_ptr<int> put_off;
   std::weak_ptr<int> timed;
   {
-    Loop loop("test");
+    SystemLoop loop("test");
     loop.Stop();
     auto one = std::make_shared<LastWish>(&loop);
     auto two = std::make_shared<LastWish>(&loop);

@@ -5,17 +5,19 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "base/executor.h"
 #include "cluster/cluster.h"
-#include "member/ports.h"
 
-namespace kvorum::maintenance {
+namespace kvorum::health {
 
 /// What each of the other members answered, or why it did not.
 template <typename T>
 using Answers = std::map<MemberId, absl::StatusOr<T>>;
 
-/// Calls `ask(member, PeerCalls::Done<T>)` for each of `others`. `done` runs on `executor`, never inside the
-/// call.
+/// Calls `ask(member, answered)` for each of `others`; `answered` takes a StatusOr<T>, on any thread. `done`
+/// runs on `executor`, never inside the call.
 template <typename T, typename AskOne>
 void AskOthers(const std::vector<cluster::Member>& others, Executor* executor, AskOne ask,
                absl::AnyInvocable<void(Answers<T>)> done) {
@@ -38,4 +40,4 @@ void AskOthers(const std::vector<cluster::Member>& others, Executor* executor, A
   }
 }
 
-}  // namespace kvorum::maintenance
+}  // namespace kvorum::health

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "absl/synchronization/mutex.h"
+#include "base/clock.h"
+
+namespace kvorum::apply {
+
+/// The revisions that clients have said they are reading, so that automatic compaction spares them. They come
+/// through the log, for the next leader's sake, and are kept in memory for one to two periods. Thread-safe.
+class HistoryHolds {
+ public:
+  static constexpr std::chrono::seconds kPeriod{30};
+
+  explicit HistoryHolds(const Clock* clock) : clock_(clock) {}
+
+  void Add(int64_t revision) {
+    const absl::MutexLock lock(&mutex_);
+    const int64_t period = Period();
+    Slot& slot = slots_[static_cast<size_t>(period) % slots_.size()];
+    slot = {.period = period,
+            .revision = slot.period == period ? std::min(slot.revision, revision) : revision};
+  }
+
+  std::optional<int64_t> Oldest() const {
+    const absl::MutexLock lock(&mutex_);
+    std::optional<int64_t> oldest;
+    for (const Slot& slot : slots_) {
+      if (slot.period >= Period() - 1) oldest = std::min(oldest.value_or(slot.revision), slot.revision);
+    }
+    return oldest;
+  }
+
+ private:
+  struct Slot {
+    int64_t period = INT64_MIN;
+    int64_t revision = 0;
+  };
+
+  int64_t Period() const { return clock_->Now().time_since_epoch() / kPeriod; }
+
+  const Clock* const clock_;
+  mutable absl::Mutex mutex_;
+  std::array<Slot, 2> slots_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::apply

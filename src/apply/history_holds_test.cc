@@ -1,0 +1,25 @@
+#include "apply/history_holds.h"
+
+#include "base/testing/manual_executor.h"
+#include "gtest/gtest.h"
+
+namespace kvorum::apply {
+namespace {
+
+TEST(HistoryHolds, TheOldestCountsUntilItIsNoLongerRenewed) {
+  ManualClock clock;
+  HistoryHolds holds(&clock);
+  EXPECT_EQ(holds.Oldest(), std::nullopt);
+  holds.Add(5);
+  holds.Add(9);
+  clock.Set(clock.Now() + HistoryHolds::kPeriod);
+  holds.Add(9);
+  EXPECT_EQ(holds.Oldest(), 5);
+  clock.Set(clock.Now() + HistoryHolds::kPeriod);
+  EXPECT_EQ(holds.Oldest(), 9);
+  clock.Set(clock.Now() + HistoryHolds::kPeriod);
+  EXPECT_EQ(holds.Oldest(), std::nullopt);
+}
+
+}  // namespace
+}  // namespace kvorum::apply

@@ -1,0 +1,145 @@
+#include "cmd/kvorumctl/cluster_view.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "base/status.h"
+#include "cmd/kvorumctl/endpoints.h"
+#include "cmd/kvorumctl/http_call.h"
+#include "cmd/kvorumctl/patients.h"
+#include "fmt/format.h"
+#include "health/report_format.h"
+#include "health/summary.h"
+
+namespace kvorum::ctl {
+namespace {
+
+using health::ClusterHealth;
+using MaybeView = absl::StatusOr<ClusterView>;
+
+/// Members of etcd have no view, so one is put together from outside.
+ClusterHealth ViewOfEtcd(Session& session, cli::Connection& connection,
+                         const etcdserverpb::MemberListResponse& list) {
+  ClusterHealth view = HealthOf(LookAtAll(session, list, connection.settings().cluster.endpoints[0]));
+  view.local.id = MemberId(list.header().member_id());
+  view.local.report.cluster = ClusterId(list.header().cluster_id());
+  if (std::ranges::all_of(view.members, &health::MemberHealth::answers)) return view;
+  // Those whose client URLs are out of reach.
+  const absl::StatusOr<Metrics> metrics = ReadMetrics(connection.settings());
+  for (health::MemberHealth& one : view.members) {
+    const std::string series = fmt::format(R"(etcd_network_active_peers{{Local="{:x}",Remote="{:x}"}})",
+                                           view.local.id.value(), one.id.value());
+    one.answers = one.answers || (metrics.ok() && metrics->Sum(series) > 0);
+  }
+  return view;
+}
+
+MaybeView ViewThrough(Session& session, cli::Connection& connection) {
+  kvorumpb::MembersRequest request;
+  request.set_since_unix_seconds(health::kEndOfTime);
+  const auto members = connection.cluster()->Await<kvorumpb::MembersResponse>(
+      "/kvorumpb.Console/Members", request,
+      connection.OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes));
+  if (!members.ok() && !absl::IsUnimplemented(members.status())) return connection.Explain(members.status());
+  KVORUM_ASSIGN_OR_RETURN(
+      const auto list, connection.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
+                                                                         etcdserverpb::MemberListRequest()));
+  return ClusterView{
+      .health = members.ok() ? health::DecodeView(*members, list) : ViewOfEtcd(session, connection, list),
+      .endpoint = connection.settings().cluster.endpoints[0]};
+}
+
+cli::Settings OnlyAt(cli::Settings settings, const std::string& endpoint) {
+  settings.cluster.endpoints = {endpoint};
+  return settings;
+}
+
+/// Cancelled where nothing serves, which a call would take its whole time to find out.
+std::vector<MaybeView> ViewsAt(Session& session, const cli::Settings& settings,
+                               const std::vector<std::string>& endpoints) {
+  return AskEach<MaybeView>(endpoints, [&](const std::string& endpoint) -> MaybeView {
+    const absl::StatusOr<http::ClientResponse> probe =
+        CallHttp(OnlyAt(settings, endpoint), "GET", "/version");
+    if (!probe.ok()) return absl::CancelledError("");
+    if (probe->status == 503)
+      return cli::ExitWith(cli::kExitError, fmt::format("{} does not serve yet", endpoint));
+    KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(endpoint));
+    return ViewThrough(session, *connection);
+  });
+}
+
+void KeepBest(std::vector<MaybeView> views, MaybeView& best) {
+  for (MaybeView& view : views) {
+    const bool is_better =
+        best.ok() ? view.ok() && view->health.local.report.cluster == best->health.local.report.cluster &&
+                        health::IsBetterView(view->health, best->health)
+                  : view.ok() || absl::IsCancelled(best.status());
+    if (is_better) best = std::move(view);
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<ClusterView> ReadView(Session& session) {
+  KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
+  const std::vector<std::string>& given = settings->cluster.endpoints;
+  MaybeView best = absl::CancelledError("");
+  KeepBest(ViewsAt(session, *settings, given), best);
+  if (absl::IsCancelled(best.status())) {
+    // A proxy may pass nothing but gRPC. Otherwise this gives the usual error.
+    KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
+    best = ViewThrough(session, *connection);
+  }
+  if (!best.ok() || best->health.service() == ClusterHealth::Service::kWorks) return best;
+  std::set<std::string> others;
+  for (const health::MemberHealth& one : best->health.members) {
+    if (one.id != best->health.local.id && one.votes() && !one.client_urls.empty() &&
+        std::ranges::count(given, one.client_urls[0]) == 0)
+      others.insert(one.client_urls[0]);
+  }
+  KeepBest(ViewsAt(session, *settings, {others.begin(), others.end()}), best);
+  return best;
+}
+
+std::string Excuse(const cli::Settings& settings) {
+  const absl::StatusOr<http::ClientResponse> response = CallHttp(settings, "GET", "/version");
+  return response.ok() && response->status == 503 ? std::string(absl::StripAsciiWhitespace(response->body))
+                                                  : "";
+}
+
+std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
+  const auto glimpses = AskEach<std::optional<Glimpse>>(
+      settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<Glimpse> {
+        const cli::Settings there = OnlyAt(settings, endpoint);
+        if (const std::string excuse = Excuse(there); !excuse.empty())
+          return Glimpse{.what = fmt::format("{} does not serve yet: {}", endpoint, excuse),
+                         .advice = "It goes on by itself when that has come about."};
+        const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
+        if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
+        if (metrics->Sum("etcd_server_has_leader") == 0) {
+          return Glimpse{
+              .what = fmt::format("{} has no leader: the cluster may have lost its majority", endpoint),
+              .advice = std::string(health::kAdviceOnMajority)};
+        }
+        const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
+                                   ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
+                                   : -1;
+        Glimpse glimpse{.works = true,
+                        .what = fmt::format("{} has a leader", endpoint),
+                        .advice = "Log in with --user to see more."};
+        if (tolerance < 0) return glimpse;
+        glimpse.failure_tolerance = tolerance;
+        glimpse.what += fmt::format(", and says that {} more voters may fail", tolerance);
+        return glimpse;
+      });
+  std::optional<Glimpse> best;
+  for (const std::optional<Glimpse>& one : glimpses) {
+    if (one && (!best || (one->works && !best->works))) best = one;
+  }
+  return best && best->works && !settings.cluster.user.empty() ? std::nullopt : best;
+}
+
+}  // namespace kvorum::ctl

@@ -1,0 +1,112 @@
+#include "health/summary.h"
+
+#include <algorithm>
+#include <tuple>
+#include <vector>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+
+namespace kvorum::health {
+namespace {
+
+using Service = ClusterHealth::Service;
+
+std::vector<std::string> Activities(const ClusterHealth& health) {
+  std::vector<std::string> doing;
+  if (health.is_paused) doing.emplace_back("automatic steps are paused");
+  if (const MemberHealth* const leader = health.leader(); leader->report)
+    doing.insert(doing.end(), leader->report->activities.begin(), leader->report->activities.end());
+  if (!doing.empty() || !health.runs_itself()) return doing;
+  // A new leader has not looked at the members yet.
+  const auto is_settled = [&health](const MemberHealth& one) {
+    return StateOf(health, one) == "well" && !(one.report && one.report->awaits_vote);
+  };
+  doing.emplace_back(std::ranges::all_of(health.members, is_settled) ? "it runs itself, and has nothing to do"
+                                                                     : "it runs itself");
+  return doing;
+}
+
+}  // namespace
+
+std::string_view StateOf(const ClusterHealth& health, const MemberHealth& member) {
+  const Report* const report = member.report ? &*member.report : nullptr;
+  const bool is_heard = member.progress && member.progress->is_heard;
+  if (!member.answers && !is_heard) return member.is_waiting ? "waiting" : "silent";
+  if (report != nullptr && !report->stall.Why().empty()) return "stalled";
+  if (report != nullptr && report->is_sick()) return "being repaired";
+  if (report != nullptr && report->is_starting) return "catching up";
+  return health.IsWell(member) ? "well" : is_heard ? "behind" : "cut off";
+}
+
+std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
+  const std::string_view state = StateOf(health, member);
+  if (!member.has_started() && state == "silent") return "it was added but never started";
+  if (state == "silent" || state == "waiting") return member.error;
+  if (state == "stalled") return std::string(member.report->stall.Why());
+  if (state == "being repaired") return member.report->repair.reason;
+  if (state == "cut off") return "it answers, but Raft's messages do not get through";
+  if (state == "behind")
+    return fmt::format("it lacks entries that are {} s old",
+                       member.progress->behind_for / std::chrono::seconds(1));
+  return member.report && member.report->awaits_vote ? "it is not ready before it votes" : "";
+}
+
+std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member) {
+  if (&member == health.leader() && member.answers) return "leader";
+  if (member.votes()) return member.profile().leader_priority == 0 ? "arbiter" : "voter";
+  return member.profile().is_replica ? "replica" : health.runs_itself() ? "standby" : "learner";
+}
+
+std::string ReleaseName(const MemberHealth& member) {
+  if (!member.versions) return "";
+  if (!member.versions->kvorum.empty()) return "Kvorum " + member.versions->kvorum;
+  return member.versions->server.empty() ? "" : "etcd " + member.versions->server;
+}
+
+std::string_view NameOf(Service service) {
+  constexpr std::string_view kNames[] = {"works", "no leader", "down", "unknown"};
+  return kNames[static_cast<size_t>(service)];
+}
+
+std::string Trouble(const ClusterHealth& health) {
+  const Service service = health.service();
+  if (service == Service::kNoLeader) return "has no leader";
+  std::vector<std::string> missing;
+  for (const MemberHealth& one : health.members) {
+    if (one.votes() && !health.IsWell(one))
+      missing.push_back(fmt::format("{} is {}", one.label(), StateOf(health, one)));
+  }
+  const std::string list = fmt::format("{}", fmt::join(missing, ", "));
+  if (service == Service::kDown) return "has lost its majority: " + list;
+  const MemberHealth* const observer = health.Find(health.local.id);
+  return fmt::format(
+      "is in an unknown state: as {} sees it, {}. Unless they work without it, the cluster has lost its "
+      "majority",
+      observer == nullptr ? "the member that was asked" : observer->label(), list);
+}
+
+std::string Summary(const ClusterHealth& health) {
+  const Service service = health.service();
+  if (service == Service::kNoLeader) return "The cluster has no leader.";
+  if (service != Service::kWorks)
+    return fmt::format("The cluster {}. {}", Trouble(health), kAdviceOnMajority);
+  const int tolerance = health.FailureTolerance();
+  const std::vector<std::string> doing = Activities(health);
+  return fmt::format("The cluster can take {} failure{}{}{}.",
+                     tolerance == 0 ? "no" : fmt::to_string(tolerance), tolerance > 1 ? "s" : "",
+                     doing.empty() ? "" : "; ", fmt::join(doing, "; "));
+}
+
+bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b) {
+  const auto rank = [](const ClusterHealth& view) {
+    const MemberHealth* const leader = view.leader();
+    const bool has_word = leader != nullptr && leader->report;
+    return std::tuple(view.service() == Service::kWorks, view.service() != Service::kUnknown,
+                      has_word ? leader->report->term : 0, has_word && leader->id == view.local.id,
+                      std::ranges::count(view.members, true, &MemberHealth::answers));
+  };
+  return rank(a) > rank(b);
+}
+
+}  // namespace kvorum::health

@@ -1,0 +1,34 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "health/cluster_health.h"
+
+namespace kvorum::health {
+
+// A view in the words of `kvorumctl status`, `doctor` and the console.
+
+/// "well", "catching up", "behind", "cut off", "stalled", "being repaired", "waiting" or "silent".
+std::string_view StateOf(const ClusterHealth& health, const MemberHealth& member);
+/// Why it is in that state, or why it waits; may be empty.
+std::string DetailOf(const ClusterHealth& health, const MemberHealth& member);
+/// "leader", "voter", "arbiter", "standby", "replica" or "learner".
+std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member);
+/// "Kvorum 0.2.0" or "etcd 3.7.1"; empty if it is not known.
+std::string ReleaseName(const MemberHealth& member);
+
+std::string_view NameOf(ClusterHealth::Service service);
+/// What keeps the cluster from working, as far as that is known. REQUIRES: it does not work
+std::string Trouble(const ClusterHealth& health);
+inline constexpr std::string_view kAdviceOnMajority =
+    "Start the members again with their data, and check the network between them. Only if most voters are "
+    "gone "
+    "for good, follow \"Recover from a lost majority\" in docs/members.md (--force-new-cluster).";
+/// What the cluster can take and what it is doing, or what is wrong and what to do.
+std::string Summary(const ClusterHealth& health);
+
+/// Whether `a` is more to be believed than `b`, which another member of the cluster has.
+bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b);
+
+}  // namespace kvorum::health

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/synchronization/mutex.h"
+#include "http/handler.h"
+
+namespace kvorum::http {
+
+/// Stands for a handler that is made after the ports were bound: 503 until it is set.
+class LateHandler final : public Handler {
+ public:
+  void Set(Handler* target) {
+    target_.store(target, std::memory_order_relaxed);
+    set_.store(true, std::memory_order_release);
+  }
+  std::unique_ptr<RequestSink> Start(const Request& request, ResponseWriter& writer) override {
+    const bool set = set_.load(std::memory_order_acquire);
+    if (door_ != nullptr && request.path == door_path_ && (!set || door_stays_))
+      return door_->Start(request, writer);
+    if (Handler* target = target_.load(std::memory_order_relaxed); target != nullptr) {
+      return target->Start(request, writer);
+    }
+    if (set) {
+      writer.ReplyError(404, "404 page not found");
+    } else {
+      const absl::MutexLock lock(&mutex_);
+      if (request.path == page_path_ && !page_.empty()) {
+        writer.Reply(200, {}, page_);
+      } else {
+        writer.ReplyError(503, excuse_);
+      }
+    }
+    return CollectBody(writer, 0, [](const std::string&) {});
+  }
+  /// One path that is answered from the beginning. REQUIRES: no request has come
+  void SetDoor(std::string_view path, Handler* handler, bool stays) {
+    door_path_ = path;
+    door_ = handler;
+    door_stays_ = stays;
+  }
+  /// With one page that does answer.
+  void Excuse(std::string excuse, std::string_view page_path, std::string page) {
+    const absl::MutexLock lock(&mutex_);
+    excuse_ = std::move(excuse);
+    page_path_ = page_path;
+    page_ = std::move(page);
+  }
+
+ private:
+  absl::Mutex mutex_;
+  std::string excuse_ ABSL_GUARDED_BY(mutex_) = "the member is starting";
+  std::string page_path_ ABSL_GUARDED_BY(mutex_);
+  std::string page_ ABSL_GUARDED_BY(mutex_);
+  std::string door_path_;
+  Handler* door_ = nullptr;
+  bool door_stays_ = false;
+  std::atomic<Handler*> target_{nullptr};
+  std::atomic<bool> set_{false};
+};
+
+}  // namespace kvorum::http

@@ -1,0 +1,42 @@
+#pragma once
+
+#include "base/metrics.h"
+#include "health/cluster_health.h"
+
+namespace kvorum::maintenance {
+
+/// A member's view of the cluster, for alerts.
+class HealthMetrics {
+ public:
+  explicit HealthMetrics(metrics::Registry& registry)
+      : tolerance_(
+            registry.NewGauge("kvorum_cluster_failure_tolerance",
+                              "How many more voters may fail; -1 unless this member sees the cluster work.")),
+        voters_(registry.NewGauge("kvorum_cluster_voters", "The number of members that vote.")),
+        paused_(registry.NewGauge("kvorum_cluster_paused", "Whether the automatic steps are paused.")),
+        free_disk_(
+            registry.NewGauge("kvorum_disk_free_bytes", "Free space on the disk of the data directory.")),
+        needed_disk_(registry.NewGauge("kvorum_disk_needed_bytes", "How much should be free there.")) {
+    tolerance_.Set(-1);
+  }
+
+  void Update(const health::ClusterHealth& health) {
+    tolerance_.Set(health.service() == health::ClusterHealth::Service::kWorks ? health.FailureTolerance()
+                                                                              : -1);
+    voters_.Set(static_cast<int64_t>(health.voters()));
+    paused_.Set(health.is_paused ? 1 : 0);
+    const health::Report& own = health.local.report;
+    if (!own.free_disk_bytes) return;
+    free_disk_.Set(*own.free_disk_bytes);
+    needed_disk_.Set(own.needed_disk_bytes());
+  }
+
+ private:
+  metrics::Gauge& tolerance_;
+  metrics::Gauge& voters_;
+  metrics::Gauge& paused_;
+  metrics::Gauge& free_disk_;
+  metrics::Gauge& needed_disk_;
+};
+
+}  // namespace kvorum::maintenance

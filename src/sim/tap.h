@@ -1,0 +1,97 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "member/ports.h"
+#include "sim/recorder.h"
+#include "sim/scheduler.h"
+
+namespace kvorum::sim {
+
+/// What becomes of single Raft messages, in one of so many (0: none). TCP does that to them only when
+/// connections break at the right moment, which a run sees too seldom.
+struct MessageManner {
+  uint64_t lost_one_in = 0;
+  uint64_t doubled_one_in = 0;
+  uint64_t late_one_in = 0;  ///< it is overtaken by those behind it
+  Instant late = 300'000'000;
+};
+
+/// Stands between each member and its transport: notes what is sent, and meddles with what arrives. One
+/// thread.
+class Tap {
+ public:
+  /// Of one process.
+  class Line final : public member::PeerTransport, public member::PeerReceiver {
+   public:
+    /// All borrowed. `loop` is the transport's.
+    Line(Tap* tap, MemberId id, member::PeerTransport* transport, Executor* loop);
+    ~Line() override { tap_.lines_.erase(id_); }
+    void Connect(member::PeerReceiver* receiver) { receiver_ = receiver; }
+
+    void Send(std::vector<raft::Message> messages) override;
+    void SendSnapshot(member::OutgoingSnapshot snapshot) override;
+    void AddPeer(raft::NodeId id, const std::vector<std::string>& urls) override {
+      transport_.AddPeer(id, urls);
+    }
+    void RemovePeer(raft::NodeId id) override { transport_.RemovePeer(id); }
+    void UpdatePeer(raft::NodeId id, const std::vector<std::string>& urls) override {
+      transport_.UpdatePeer(id, urls);
+    }
+    std::optional<MonotonicTime> ActiveSince(raft::NodeId id) const override {
+      return transport_.ActiveSince(id);
+    }
+    bool LooksAtTerms(raft::NodeId id) const override { return transport_.LooksAtTerms(id); }
+
+    void Receive(raft::Message message) override;
+    void ReceiveSnapshot(raft::Message message, absl::AnyInvocable<void(absl::Status)> done) override {
+      receiver_->ReceiveSnapshot(std::move(message), std::move(done));
+    }
+    void ReportUnreachable(raft::NodeId id) override { receiver_->ReportUnreachable(id); }
+    void ReportGone(raft::NodeId id) override { receiver_->ReportGone(id); }
+    void ReportSnapshot(raft::NodeId id, bool finished) override { receiver_->ReportSnapshot(id, finished); }
+    void OnRefused(const member::Refusal& refusal) override { receiver_->OnRefused(refusal); }
+
+   private:
+    friend class Tap;
+    void Deliver(raft::Message message);
+
+    Tap& tap_;
+    const MemberId id_;
+    member::PeerTransport& transport_;
+    Executor& loop_;
+    member::PeerReceiver* receiver_ = nullptr;
+  };
+
+  Tap(Scheduler* scheduler, MessageManner manner, Recorder* recorder)
+      : scheduler_(*scheduler), manner_(manner), recorder_(*recorder) {}
+
+  MessageManner& manner() { return manner_; }
+  Recorder* recorder() { return &recorder_; }
+  /// Whether a process runs as this member.
+  bool Runs(MemberId id) const { return lines_.contains(id); }
+  uint64_t messages() const { return messages_; }
+  uint64_t snapshots() const { return snapshots_; }
+
+  // For scripts.
+
+  /// Shown each message when it arrives; one that it returns false for is not delivered.
+  using Filter = absl::AnyInvocable<bool(const raft::Message& message)>;
+  void SetFilter(Filter filter) { filter_ = std::move(filter); }
+  /// Hands `message` to its receiver now, whatever holds of the network.
+  void Inject(raft::Message message);
+
+ private:
+  Scheduler& scheduler_;
+  MessageManner manner_;
+  Recorder& recorder_;
+  std::map<MemberId, Line*> lines_;
+  Filter filter_;
+  uint64_t messages_ = 0;
+  uint64_t snapshots_ = 0;
+};
+
+}  // namespace kvorum::sim
