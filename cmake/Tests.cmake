@@ -123,7 +123,7 @@ function(kvorum_cluster_tests prefix script)
 endfunction()
 
 # kvorum_fuzzer(NAME SRCS… LIBS… CORPUS folder): a libFuzzer program, which sees what its inputs reach in LIBS and in base,
-# and tests that run its corpus and then look further: for a few seconds, and longer among the sweeps.
+# and tests that run its corpus and then look further: for a few seconds from a fixed seed, and among the sweeps from a new one.
 function(kvorum_fuzzer name)
   if(NOT KVORUM_FUZZERS)
     return()
@@ -139,8 +139,9 @@ function(kvorum_fuzzer name)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   set_property(TARGET ${ARG_LIBS} kvorum_base PROPERTY KVORUM_FUZZED ON)
   file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/fuzz/${name})
-  set(fuzz ${name} -timeout=10 -rss_limit_mb=2048 -print_final_stats=0
+  # libFuzzer's own status for a find is 77, which means "skipped" here.
+  set(fuzz ${name} -timeout=10 -rss_limit_mb=2048 -print_final_stats=0 -error_exitcode=1
            ${PROJECT_BINARY_DIR}/fuzz/${name} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS})
-  kvorum_add_test(fuzz.${name} COMMAND ${fuzz} -max_total_time=3)
+  kvorum_add_test(fuzz.${name} COMMAND ${fuzz} -seed=1 -max_total_time=3)
   kvorum_add_test(fuzz.${name}.longer COMMAND ${fuzz} -max_total_time=10 PART sweeps)
 endfunction()

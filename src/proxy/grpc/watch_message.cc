@@ -96,13 +96,16 @@ bool ParseCancel(std::string_view bytes, WatchRequest* request) {
 
 /// Reads a KeyValue's revision; false where it is malformed or its key is not behind the prefix.
 bool ParseKeyValue(std::string_view bytes, std::string_view prefix, int64_t* revision) {
-  std::string_view key;
+  bool has_key = false;
   wire::Reader reader(bytes);
   for (wire::Field field; reader.Next(&field);) {
-    if (Is(field, kKvKey, Type::kLength)) key = field.bytes;
+    if (Is(field, kKvKey, Type::kLength)) {
+      if (!field.bytes.starts_with(prefix)) return false;  // a field may come twice, and each is stripped
+      has_key = true;
+    }
     if (Is(field, kKvModRevision, Type::kVarint)) *revision = static_cast<int64_t>(field.varint);
   }
-  return reader.ok() && key.starts_with(prefix);
+  return reader.ok() && (has_key || prefix.empty());
 }
 
 bool ParseEvent(std::string_view prefix, UpstreamEvent* event) {
