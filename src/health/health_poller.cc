@@ -9,6 +9,7 @@
 namespace kvorum::health {
 namespace {
 
+constexpr std::chrono::seconds kUsualInterval(4);
 constexpr std::chrono::seconds kRegularPatience(3);
 constexpr std::chrono::milliseconds kPatienceOfPeople(1500);
 /// Answers that come together are told together.
@@ -21,7 +22,11 @@ std::chrono::nanoseconds IntervalOf(const ClusterHealth& health) {
   const auto is_known = [](const MemberHealth& member) { return member.is_kvorum || member.versions; };
   if (!std::ranges::all_of(health.members, is_known) || health.local.report.awaits_vote)
     return std::chrono::milliseconds(500);
-  return std::chrono::seconds(4);
+  // The leader counts restarts, which only a report tells.
+  const auto is_settled = [](const MemberHealth& member) { return member.connected_for >= kUsualInterval; };
+  if (health.local.leading_for && !std::ranges::all_of(health.members, is_settled))
+    return std::chrono::seconds(1);
+  return kUsualInterval;
 }
 
 }  // namespace

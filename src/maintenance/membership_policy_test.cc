@@ -182,6 +182,7 @@ TEST(Tracker, ACrashLoopCountsHoweverQuicklyTheMemberIsBack) {
   Tracker tracker(2s, 10s);
   const auto unwell = [&](int second, int started) {
     cluster.health.members[1].report->started = WallTime(std::chrono::seconds(started));
+    cluster.health.members[1].asked_at = MonotonicTime(std::chrono::seconds(second));
     return tracker.Update(cluster.health, MonotonicTime(std::chrono::seconds(second))).at(MemberId(2)).unwell;
   };
   for (int second = 0; second < 3; ++second) unwell(second, second);

@@ -37,7 +37,9 @@ Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
     if (member.report) since.started = member.report->started;
     since.restarts += has_restarted ? 1 : 0;
     const Track::Span well = follow(since.well, member.is_well() && !has_restarted);
-    if (well >= recovery_) {
+    // Only a report tells that it has not restarted once more.
+    if (well >= recovery_ &&
+        (since.restarts == 0 || (member.report && member.asked_at - *since.well >= recovery_))) {
       since.unwell.reset();
       since.restarts = 0;
     }

@@ -116,6 +116,7 @@ void AskPeer(PeerCalls* calls, const cluster::Member& peer, MonotonicTime deadli
       peer.peer_urls, deadline,
       [calls, peer, deadline, done = std::move(done)](absl::StatusOr<PeerVersions> versions) mutable {
         if (versions.ok() && versions->member != MemberId(0) && versions->member != peer.id) {
+          calls->Disconnect(peer.peer_urls);
           versions = absl::UnavailableError(
               fmt::format("member {:x} answers at its peer URL", versions->member.value()));
         }
@@ -123,9 +124,12 @@ void AskPeer(PeerCalls* calls, const cluster::Member& peer, MonotonicTime deadli
           return done({.versions = std::move(versions), .report = NoReportError()});
         }
         calls->Report(peer.peer_urls, deadline,
-                      [versions = std::move(versions),
+                      [calls, urls = peer.peer_urls, versions = std::move(versions),
                        done = std::move(done)](absl::StatusOr<health::Report> report) mutable {
-                        if (absl::IsFailedPrecondition(report.status())) versions = report.status();
+                        if (absl::IsFailedPrecondition(report.status())) {
+                          calls->Disconnect(urls);
+                          versions = report.status();
+                        }
                         done({.versions = std::move(versions), .report = std::move(report)});
                       });
       });

@@ -112,6 +112,8 @@ class PeerCalls {
   virtual void Versions(Urls urls, MonotonicTime deadline, Done<PeerVersions> done) = 0;
   /// Errors besides: NoReportError; FailedPrecondition from a member of another cluster.
   virtual void Report(Urls urls, MonotonicTime deadline, Done<health::Report> done) = 0;
+  /// Somebody else has answered there: the next call is not to use the same connection.
+  virtual void Disconnect(const Urls& /*urls*/) {}
   virtual void DowngradeEnabled(Urls urls, MonotonicTime deadline, Done<bool> done) = 0;
   /// Errors besides: Unimplemented from a server that was not started with --join; PermissionDenied if the
   /// two have different secrets.

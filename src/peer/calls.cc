@@ -160,6 +160,10 @@ class Calls final : public member::PeerCalls {
         });
   }
 
+  void Disconnect(const Urls& urls) override {
+    for (const std::string& url : urls) client_->CloseIdle(url);
+  }
+
   void DowngradeEnabled(Urls urls, MonotonicTime deadline, Done<bool> done) override {
     Start<bool>(std::move(urls), {.below = "/downgrade/enabled"}, deadline, std::move(done),
                 [](const ClientResponse& response) -> absl::StatusOr<bool> {

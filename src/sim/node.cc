@@ -180,7 +180,7 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
   parts.member.advertise_client_urls = {"http://" + options_.name + ":2379"};
   assembly_ = std::make_unique<server::Assembly>(
       std::move(parts), static_cast<Platform*>(this),
-      server::Assembly::Owner{.logger = &NullLogger(),
+      server::Assembly::Owner{.logger = &logger_,
                               .metrics = metrics_.get(),
                               .on_fatal = [this](absl::Status status) { fatal_ = std::move(status); },
                               .on_damage =

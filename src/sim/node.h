@@ -15,6 +15,7 @@
 #include "sim/fiber.h"
 #include "sim/network.h"
 #include "sim/node_clock.h"
+#include "sim/node_logger.h"
 #include "sim/recording_backend.h"
 #include "sim/vault.h"
 
@@ -42,6 +43,7 @@ class Node final : server::Platform {
     std::chrono::nanoseconds scrub_interval{0};
     /// Before the member proposes an automatic compaction; may be null.
     std::function<void(Node&, int64_t revision)> on_compact;
+    std::function<void(const std::string& line)> on_log;  ///< may be null
     DiskManner disk;
     bool compression = false;  ///< between members
     Wire* wire = nullptr;      ///< how clients reach its APIs; null: it has none, and they call the member
@@ -194,6 +196,7 @@ class Node final : server::Platform {
   std::vector<std::string> peer_urls_;
   MemberId id_;
   NodeClock clock_;
+  NodeLogger logger_{options_.on_log};
   Disk disk_;
   std::unique_ptr<backend::MemoryBackend> backend_;
   uint64_t starts_ = 0;

@@ -115,6 +115,7 @@ struct Plan {
   uint64_t compaction_batch = 1000;                                        ///< records
   reads::Limits read_limits;
   bool pre_vote = true;
+  bool logs = false;  ///< the observer is told what the members log; it changes nothing of the run
   double clock_drift = 0.01;
   Instant faulty = 30'000'000'000;    ///< how long faults go on
   Instant patience = 30'000'000'000;  ///< how long the cluster may take to be well again

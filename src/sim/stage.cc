@@ -43,6 +43,8 @@ void Stage::Build() {
 Node& Stage::AddMachine(Node::Options options) {
   options.disk = plan_.disk;
   options.compression = plan_.compression;
+  if (plan_.logs)
+    options.on_log = [this, name = options.name](const std::string& line) { Say("{} logs: {}", name, line); };
   if (plan_.apis) options.wire = &wire_;
   if (plan_.archive) options.vault = &vault_;
   options.member.snapshot_count = plan_.snapshot_count;

@@ -47,6 +47,7 @@ const std::vector<CommandFlag> kFlags = {
     {"jobs", "1", "Number of parallel processes."},
     {"time-limit", "0", "Start no more seeds after this many seconds (0: no limit)."},
     {"trace", "false", "Print what happens.", true},
+    {"logs", "false", "Print what happens, and what the members log.", true},
     {"measure", "false", "Measure the speed, with 1,000 requests per second and no faults.", true},
     {"failures", "", "Append the seeds that fail to this file."},
 #if KVORUM_PLANTED_BUGS
@@ -74,8 +75,9 @@ struct Totals {
 
 /// Runs one seed in this process. `totals`: those of the range that it is of, where only failures are told;
 /// null where it is run by itself.
-int RunSeed(uint64_t seed, bool trace, Totals* totals) {
-  const sim::Plan plan = sim::Plan::Draw(seed);
+int RunSeed(uint64_t seed, bool trace, bool logs, Totals* totals) {
+  sim::Plan plan = sim::Plan::Draw(seed);
+  plan.logs = logs;
   if (trace) fmt::print("seed {} revision {}\n{}\n", seed, kGitRevision, plan.Text());
   std::deque<std::string> last;
   const auto observer = [&last, trace](sim::Instant now, const std::string& what) {
@@ -184,7 +186,7 @@ class Range {
       // One that never ends dies of this, which is a crash.
       const rlimit limit{.rlim_cur = kMostSeconds, .rlim_max = kMostSeconds};
       setrlimit(RLIMIT_CPU, &limit);
-      _exit(RunSeed(seed, false, totals_));
+      _exit(RunSeed(seed, false, false, totals_));
     }
     running_[pid] = seed;
   }
@@ -268,7 +270,8 @@ int Main(const std::vector<std::string>& words) {
   uint64_t to = 0;
   if (const std::string& seed = arguments->Text("seed"); !seed.empty()) {
     if (!ReadNumber(seed, &from)) return Usage("--seed is not a number");
-    return RunSeed(from, arguments->IsOn("trace"), nullptr);
+    const bool logs = arguments->IsOn("logs");
+    return RunSeed(from, logs || arguments->IsOn("trace"), logs, nullptr);
   }
   const std::string& range = arguments->Text("seeds");
   const size_t dash = range.find('-');

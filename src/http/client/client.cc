@@ -85,6 +85,12 @@ class Client::Impl final : public ClientPool, public std::enable_shared_from_thi
     return exchange;
   }
 
+  void CloseIdle(const std::string& server) {
+    loop_.Post([self = shared_from_this(), server] {
+      while (const std::shared_ptr<ClientConnection> idle = self->TakeIdle(server)) idle->Close();
+    });
+  }
+
   void Stop() {
     loop_.RunAndWait([this] {
       stopped_ = true;
@@ -194,6 +200,11 @@ std::shared_ptr<Exchange> Client::Open(ClientRequest request, const ExchangeOpti
                                        std::shared_ptr<ResponseSink> sink,
                                        std::shared_ptr<BodySource> source) {
   return impl_->Open(std::move(request), options, std::move(sink), std::move(source));
+}
+
+void Client::CloseIdle(std::string_view url) {
+  if (const absl::StatusOr<HttpUrl> parsed = ParseHttpUrl(url); parsed.ok())
+    impl_->CloseIdle(ClientExchange::ServerAt(*parsed));
 }
 
 const Clock& Client::clock() const { return impl_->loop().clock(); }

@@ -127,6 +127,9 @@ class Client {
                                  std::shared_ptr<ResponseSink> sink,
                                  std::shared_ptr<BodySource> source = nullptr);
 
+  /// Closes the idle connections to that server, so that its name is looked up again.
+  void CloseIdle(std::string_view url);
+
   /// What deadlines are measured by.
   const Clock& clock() const;
 

@@ -66,9 +66,13 @@ void ClientExchange::Start() {
   Attach(std::move(idle));
 }
 
+std::string ClientExchange::ServerAt(const HttpUrl& url) {
+  const std::string place = url.socket.empty() ? url.authority : fmt::format("unix:{}", url.socket);
+  return url.secure ? fmt::format("https://{}", place) : place;
+}
+
 std::string ClientExchange::Server() const {
-  const std::string place = url_.socket.empty() ? url_.authority : fmt::format("unix:{}", url_.socket);
-  const std::string server = url_.secure ? fmt::format("https://{}", place) : place;
+  const std::string server = ServerAt(url_);
   if (!proxy_) return server;
   return url_.secure ? fmt::format("proxy {} {}", proxy_->authority, server)
                      : fmt::format("proxy {}", proxy_->authority);

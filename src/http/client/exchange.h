@@ -89,10 +89,13 @@ class ClientExchange final : public Exchange, public std::enable_shared_from_thi
   bool paused() const { return paused_; }
   bool ended() const { return sink_ == nullptr; }
 
+  /// By what connections are told apart that are kept for later requests.
+  static std::string ServerAt(const HttpUrl& url);
+
  private:
   /// False where there was something wrong with the request, which has failed then.
   bool Prepare();
-  /// By what connections are told apart that are kept for later requests.
+  /// As ServerAt, but it may be a proxy.
   std::string Server() const;
   void Dial();
   void FailToDial(const absl::Status& status);
