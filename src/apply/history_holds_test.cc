@@ -7,7 +7,7 @@ namespace kvorum::apply {
 namespace {
 
 TEST(HistoryHolds, TheOldestCountsUntilItIsNoLongerRenewed) {
-  ManualClock clock;
+  testing::ManualClock clock;
   HistoryHolds holds(&clock);
   EXPECT_EQ(holds.Oldest(), std::nullopt);
   holds.Add(5);

@@ -72,6 +72,7 @@ void Ask(std::shared_ptr<Question<T>> question) {
                 KVORUM_LOG(*asked.logger, kDebug, "a member did not answer",
                            {"url", asked.urls[asked.next - 1] + asked.request.below},
                            {"error", std::string(answer.status().message())});
+                asked.client->CloseIdle(asked.urls[asked.next - 1]);  // it may lead to a stranger
                 asked.last = answer.status();
                 Ask(std::move(question));
               });

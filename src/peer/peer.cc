@@ -67,6 +67,7 @@ void Peer::SendSnapshot(member::OutgoingSnapshot snapshot) {
                                                           self->hub_->ReportUnreachable(self->id_);
                                                         self->hub_->ReportSnapshot(self->id_, finished);
                                                       });
+  had_stream_ = message_writer_ != nullptr;
   snapshot_sender_->Start();
 }
 
@@ -89,6 +90,8 @@ void Peer::Attach(std::shared_ptr<StreamWriter> stream) {
   std::shared_ptr<StreamWriter>& slot = Writer(stream->type());
   if (slot != nullptr) slot->Close();
   slot = std::move(stream);
+  if (&slot == &message_writer_ && std::exchange(had_stream_, true) && snapshot_sender_ != nullptr)
+    snapshot_sender_->OnReconnected();
 }
 
 void Peer::OnStreamClosed(const StreamWriter* stream, bool lost_messages) {

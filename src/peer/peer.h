@@ -57,6 +57,7 @@ class Peer final : public std::enable_shared_from_this<Peer> {
   std::shared_ptr<Pipeline> pipeline_;
   std::shared_ptr<Prober> prober_;
   std::shared_ptr<SnapshotSender> snapshot_sender_;  // while one is sent
+  bool had_stream_ = false;                          // since that snapshot began
 };
 
 /// A member that is no peer, or not yet, but posts to us: our answers go by posts as well. On the transport's

@@ -1,5 +1,7 @@
 #include "peer/snapshot_sender.h"
 
+#include <atomic>
+
 #include "backend/record_stream.h"
 #include "base/status.h"
 #include "bbolt/bbolt.h"
@@ -46,14 +48,18 @@ class SnapshotSender::Source final : public http::BodySource, public std::enable
     executor_->Post([self = shared_from_this(), piece = std::move(piece)]() mutable {
       if (std::string frame = std::exchange(self->frame_, {}); !frame.empty())
         return piece(Bytes::Copy(frame));
-      piece(self->next_(kPieceBytes));
+      absl::StatusOr<Bytes> next = self->next_(kPieceBytes);
+      if (next.ok() && next->empty()) self->has_ended_.store(true);
+      piece(std::move(next));
     });
   }
+  bool has_ended() const { return has_ended_.load(); }
 
  private:
   Executor* const executor_;
   std::string frame_;  // empty once given
   Next next_;
+  std::atomic<bool> has_ended_{false};
 };
 
 SnapshotSender::SnapshotSender(Hub* hub, member::OutgoingSnapshot snapshot, UrlPicker* urls,
@@ -118,8 +124,17 @@ void SnapshotSender::Cancel() {
   if (const auto exchange = std::move(exchange_)) exchange->Cancel();
 }
 
+void SnapshotSender::OnReconnected() {
+  const std::shared_ptr<Source> source = source_.lock();
+  if (exchange_ == nullptr || (source != nullptr && !source->has_ended())) return;
+  const std::shared_ptr<SnapshotSender> self = shared_from_this();
+  exchange_->Cancel();
+  Fail("the peer has connected anew without an answer");
+}
+
 void SnapshotSender::Post(std::shared_ptr<Source> source) {
   if (!done_) return;
+  source_ = source;
   url_ = urls_->Pick();
   http::Headers headers = hub_->identity().request_headers();
   headers.emplace_back("content-type", ContentType(form_));

@@ -22,6 +22,9 @@ class SnapshotSender final : public http::ResponseSink, public std::enable_share
   void Start();
   /// Nothing is told any more.
   void Cancel();
+  /// The peer may have started again. After a loss of power nothing ends the wait for its answer but TCP's
+  /// keepalive, a minute later, so that is given up. While there is more to send, sending finds it out.
+  void OnReconnected();
 
  private:
   class Source;
@@ -48,6 +51,7 @@ class SnapshotSender final : public http::ResponseSink, public std::enable_share
   MonotonicTime begun_{};
   DatabaseForm form_ = DatabaseForm::kFile;  // how the database goes
   std::string url_;
+  std::weak_ptr<Source> source_;
   std::shared_ptr<http::Exchange> exchange_;
   http::ClientResponse answer_;
 };

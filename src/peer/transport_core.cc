@@ -369,6 +369,7 @@ void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const st
   receiver_->OnRefused(refusal);
   const std::string_view who = StrangerBehind(response, options_.cluster);
   if (who.empty()) return;
+  client().CloseIdle(url);
   const MonotonicTime now = loop().clock().Now();
   absl::erase_if(wrong_address_logged_at_,
                  [now](const auto& logged) { return now > logged.second + kWrongAddressLogInterval; });

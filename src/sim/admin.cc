@@ -128,12 +128,13 @@ void Admin::Adopt(const cluster::Member& member) {
   stage_.Join(member.id, url);
 }
 
-/// The machine listens where the members look for it, and one that joins is told who they are.
+/// The machine listens where the members look for it, and one that joins is told who they are. So is one
+/// that has long waited for its repair: all the addresses that an old image knows may be gone.
 void Admin::Follow(Node& node, const cluster::Member& member) {
   const bool moves = !orders_.empty() && orders_.front().kind == Order::Kind::kUpdate &&
                      orders_.front().id == member.id && !IsOver(orders_.front());
   if (!moves) node.SetPeerUrls(member.peer_urls);
-  if (!node.IsJoining()) return;
+  if (!node.IsJoining() && !node.HasWaitedLong()) return;
   std::map<std::string, std::vector<std::string>> cluster;
   for (const cluster::Member& other : members_) {
     const Node* const machine = MachineOf(other.id);

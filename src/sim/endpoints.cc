@@ -40,7 +40,7 @@ class ReceivedInMemory final : public peer::RecordSink {
 Endpoints::Endpoints(Parts parts)
     : parts_(std::move(parts)),
       client_(parts_.peer_loop, {.dial_timeout = peer::TransportOptions().dial_timeout}),
-      first_calls_(peer::NewCalls(&client_, &NullLogger())) {
+      first_calls_(peer::NewCalls(&client_, parts_.logger)) {
   if (parts_.greet) {
     handlers_.push_back(peer::NewGreetingHandler({}, parts_.greet));
     late_.SetDoor(peer::kGreetPath, handlers_.back().get(), /*stays=*/true);
@@ -76,7 +76,7 @@ server::Platform::Network Endpoints::Open(const member::StartState& start,
        .compression = parts_.compression,
        .env = &parts_.disk->env(),
        .loop = parts_.peer_loop,
-       .logger = &NullLogger(),
+       .logger = parts_.logger,
        .metrics = parts_.metrics,
        .start_worker = [this](const std::string&) { return parts_.snapshots->NewWorker(); },
        .new_database =
@@ -84,7 +84,7 @@ server::Platform::Network Endpoints::Open(const member::StartState& start,
              return std::make_unique<ReceivedInMemory>(parts_.disk, position);
            }});
   line_ = std::make_unique<Tap::Line>(parts_.tap, start.id, transport_.get(), parts_.peer_loop);
-  calls_ = peer::NewCalls(&client_, &NullLogger(), start.cluster_id);
+  calls_ = peer::NewCalls(&client_, parts_.logger, start.cluster_id);
   return {.transport = line_.get(), .calls = calls_.get()};
 }
 
@@ -94,7 +94,7 @@ void Endpoints::ServePeers(member::Member* member) {
   };
   late_.Set(keep(peer::NewPeerHandler(
       {.transport = &transport_->handler(),
-       .calls = keep(peer::NewCallsHandler(member, &NullLogger())),
+       .calls = keep(peer::NewCallsHandler(member, parts_.logger)),
        .pages = keep(api_admin::NewPeerHandler({.member = member, .metrics = parts_.metrics}))})));
   line_->Connect(&member->peers());
   transport_->Start(line_.get(), &member->cluster());

@@ -31,6 +31,7 @@ class Endpoints {
     Tap* tap = nullptr;
     Disk* disk = nullptr;
     metrics::Registry* metrics = nullptr;
+    Logger* logger = nullptr;
     SimExecutor* peer_loop = nullptr;
     SimExecutor* client_loop = nullptr;
     SimExecutor* bulk = nullptr;

@@ -89,6 +89,7 @@ void Node::BeginProcess() {
                          .tap = &tap_,
                          .disk = &disk_,
                          .metrics = metrics_.get(),
+                         .logger = &logger_,
                          .peer_loop = threads_[kRaft].get(),
                          .client_loop = threads_[kIo].get(),
                          .bulk = threads_[kBulk].get(),

@@ -114,6 +114,10 @@ class Node final : server::Platform {
   void SetPeerUrls(std::vector<std::string> urls);
   /// --force-new-cluster of the next starts.
   void SetForceNewCluster(bool force) { force_new_cluster_ = force; }
+  /// For others, before it can start.
+  bool HasWaitedLong() const {
+    return waiting_since_ && scheduler_->now() - *waiting_since_ > 10'000'000'000;
+  }
   /// What --initial-cluster says at the next start.
   void SetInitialCluster(std::map<std::string, std::vector<std::string>> cluster) {
     options_.initial_cluster = std::move(cluster);

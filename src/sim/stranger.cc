@@ -19,8 +19,7 @@ Stranger::~Stranger() {
 std::unique_ptr<http::RequestSink> Stranger::Start(const http::Request& request,
                                                    http::ResponseWriter& writer) {
   return http::CollectBody(writer, SIZE_MAX, [&request, &writer](const std::string&) {
-    // Connections of its own would outlast its having the address.
-    const http::Headers headers = {{"x-etcd-cluster-id", "bad"}, {"connection", "close"}};
+    const http::Headers headers = {{"x-etcd-cluster-id", "bad"}};
     if (request.path.starts_with("/raft/stream/"))
       return writer.Reply(410, headers, std::string(peer::kRemovedMember) + "\n");
     if (request.path.starts_with("/raft"))
