@@ -6,18 +6,19 @@
 namespace kvorum::apply {
 
 Quota::Quota(int64_t limit_bytes, MemberId local, backend::Backend* backend, const AlarmStore* alarms,
-             std::function<void()> raise)
+             std::function<void()> raise, std::function<bool()> is_strict)
     : limit_bytes_(Effective(limit_bytes)),
       local_(local),
       backend_(backend),
       alarms_(alarms),
-      raise_(std::move(raise)) {}
+      raise_(std::move(raise)),
+      is_strict_(std::move(is_strict)) {}
 
 bool Quota::Fits(int64_t cost_bytes) {
   if (limit_bytes_ < 0 || cost_bytes == 0) return true;
   const backend::Sizes sizes = backend_->sizes();
   if (sizes.total_bytes + cost_bytes < limit_bytes_) return true;
-  const int64_t limit = stretches_.load(std::memory_order_relaxed) ? Stretched(limit_bytes_) : limit_bytes_;
+  const int64_t limit = IsStretched() ? Stretched(limit_bytes_) : limit_bytes_;
   if (sizes.total_bytes + cost_bytes < limit) return true;
   // Free pages are used before the file grows, unless they are too scattered for large values.
   const bool has_free_pages = sizes.in_use_bytes + cost_bytes < limit - limit / 10;

@@ -14,9 +14,11 @@ namespace kvorum::apply {
 class Quota {
  public:
   /// `limit_bytes` negative: none; 0: the default. `raise`: proposes the NOSPACE alarm of this member; called
-  /// once until the alarm is there, on any thread, and must not block.
-  Quota(int64_t limit_bytes, MemberId local, backend::Backend* backend, const AlarmStore* alarms,
-        std::function<void()> raise);
+  /// once until the alarm is there, on any thread, and must not block. While `is_strict` says so,
+  /// Stretch has no effect; any thread.
+  Quota(
+      int64_t limit_bytes, MemberId local, backend::Backend* backend, const AlarmStore* alarms,
+      std::function<void()> raise, std::function<bool()> is_strict = [] { return false; });
 
   /// Whether a write of `cost_bytes` fits; raises the alarm where not. A write that costs nothing fits
   /// always.
@@ -32,7 +34,7 @@ class Quota {
 
   /// How much more fits while it is stretched, at least 1; else 0.
   int64_t StretchedRoom() const {
-    if (!stretches_.load(std::memory_order_relaxed)) return 0;
+    if (!IsStretched()) return 0;
     const int64_t limit = Stretched(limit_bytes_);
     return std::max<int64_t>(limit - limit / 10 - backend_->sizes().in_use_bytes, 1);
   }
@@ -42,11 +44,14 @@ class Quota {
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
 
  private:
+  bool IsStretched() const { return stretches_.load(std::memory_order_relaxed) && !is_strict_(); }
+
   const int64_t limit_bytes_;
   const MemberId local_;
   backend::Backend* const backend_;
   const AlarmStore* const alarms_;
   const std::function<void()> raise_;
+  const std::function<bool()> is_strict_;
   std::atomic<bool> raising_{false};
   std::atomic<bool> stretches_{false};
 };

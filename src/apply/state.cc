@@ -18,8 +18,11 @@ State::State(const StateOptions& options, Observer* observer)
       auth_(options.backend, options.logger),
       tokens_(options.clock, options.auth_token_ttl),
       alarms_(options.backend),
-      quota_(options.quota_bytes, options.local, options.backend, &alarms_,
-             [observer] { observer->OnQuotaExceeded(); }),
+      quota_(
+          options.quota_bytes, options.local, options.backend, &alarms_,
+          [observer] { observer->OnQuotaExceeded(); },
+          // Nobody makes room during a pause, but people pause before an undo, which must not end half done.
+          [this] { return cluster_.is_paused() && !holds_.Oldest(); }),
       v2_store_(options.v2_clock),
       v2_(&v2_store_, options.local, options.cluster, options.max_learners) {}
 

@@ -52,6 +52,8 @@ void Pages::Take(const etcdserverpb::RangeResponse& page) {
 absl::StatusOr<kvorumpb::HoldResponse> Pages::Hold() const {
   kvorumpb::HoldRequest request;
   request.set_revision(revision());
+  request.set_key(request_.key());
+  request.set_range_end(request_.range_end());
   return cluster_->Await<kvorumpb::HoldResponse>("/kvorumpb.History/Hold", request, options_.call);
 }
 

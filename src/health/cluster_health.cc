@@ -28,6 +28,11 @@ const Profile& MemberHealth::profile() const {
   return report ? report->profile : last_profile ? *last_profile : *unknown;
 }
 
+bool MemberHealth::IsApartFrom(const MemberHealth& other) const {
+  return report && other.report && std::ranges::count(report->unreached, other.id) > 0 &&
+         std::ranges::count(other.report->unreached, id) > 0;
+}
+
 std::string MemberHealth::label() const { return name.empty() ? fmt::format("{:x}", id.value()) : name; }
 
 const MemberHealth* ClusterHealth::Find(MemberId id) const {
@@ -79,17 +84,35 @@ ClusterHealth::Service ClusterHealth::service() const {
 }
 
 int ClusterHealth::FailureTolerance() const {
-  const size_t well = CountVoters([this](const MemberHealth& member) { return IsWell(member); });
-  const int spare = static_cast<int>(well) - static_cast<int>(quorum());
+  const auto spare_of = [this](const MemberHealth* centre, const MemberHealth* without) {
+    const auto counts = [&](const MemberHealth& one) {
+      return IsWell(one) && &one != without && (centre == nullptr || !one.IsApartFrom(*centre));
+    };
+    return static_cast<int>(CountVoters(counts)) - static_cast<int>(quorum());
+  };
+  int spare = spare_of(nullptr, nullptr);
+  // The leader may be the first to fail, and its successor has only those whom it reaches.
+  if (const MemberHealth* const leads = leader(); leads != nullptr && spare > 0) {
+    int after = -1;
+    for (const MemberHealth& heir : members) {
+      if (&heir != leads && heir.votes() && IsWell(heir)) after = std::max(after, spare_of(&heir, leads));
+    }
+    spare = std::min(spare, after + 1);
+  }
   // One whose apply thread is stuck still takes entries.
   return spare < 0 && service() == Service::kWorks ? 0 : spare;
 }
 
 bool ClusterHealth::MayStop(const MemberHealth& member) const {
-  return !member.votes() || IsQuorum([&member](const MemberHealth& other) {
+  const auto stays = [&member](const MemberHealth& other) {
     const bool serves = !other.report || (!other.report->is_starting && other.report->leader != MemberId(0));
-    return other.id != member.id && other.is_well() && serves;
-  });
+    return other.votes() && other.id != member.id && other.is_well() && serves;
+  };
+  const auto could_lead = [&](const MemberHealth& heir) {
+    return stays(heir) &&
+           IsQuorum([&](const MemberHealth& one) { return stays(one) && !one.IsApartFrom(heir); });
+  };
+  return !member.votes() || std::ranges::any_of(members, could_lead);
 }
 
 size_t ClusterHealth::VotersFor(uint32_t wanted, size_t members) {

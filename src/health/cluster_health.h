@@ -113,6 +113,8 @@ struct Report {
   int64_t compact_revision = 0;
   std::optional<WallTime> history_from{};
   bool awaits_vote = false;  ///< it is to become a voter, and not ready before
+  /// Members that do not answer it, and to which it has no connection.
+  std::vector<MemberId> unreached{};
 
   /// A second copy of the database, and two segments of the log.
   int64_t needed_disk_bytes() const { return database_bytes + (int64_t{128} << 20); }
@@ -144,6 +146,8 @@ struct MemberHealth : cluster::Member {
   bool is_well() const { return (progress ? progress->confirms : answers) && !(report && report->is_sick()); }
   /// The default one if it has never told.
   const Profile& profile() const;
+  /// Each of the two says that it cannot reach the other.
+  bool IsApartFrom(const MemberHealth& other) const;
   /// For people: its name, or else its ID.
   std::string label() const;
   /// It has published itself at least once.

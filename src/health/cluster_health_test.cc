@@ -158,5 +158,16 @@ TEST(Verdicts, OfEachProtocol) {
   }
 }
 
+TEST(ClusterHealth, FollowersThatCannotReachEachOtherNeedTheirLeader) {
+  ClusterHealth health = Picture("VVV");
+  health.members[1].report->unreached = {MemberId(3)};
+  EXPECT_TRUE(health.MayStop(health.members[0])) << "one side's word may be old";
+  health.members[2].report->unreached = {MemberId(2)};
+  EXPECT_FALSE(health.MayStop(health.members[0]));
+  EXPECT_TRUE(health.MayStop(health.members[1]));
+  EXPECT_EQ(health.FailureTolerance(), 0);
+  EXPECT_EQ(DetailOf(health, health.members[1]), "it cannot reach m3");
+}
+
 }  // namespace
 }  // namespace kvorum::health

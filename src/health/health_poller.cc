@@ -41,6 +41,9 @@ ClusterHealth HealthPoller::Current() const {
     if (health.local.leading_for && !text.empty()) own.activities.push_back(text);
   }
   own.free_disk_bytes = free_disk_bytes_;
+  for (const MemberHealth& one : health.members) {
+    if (!one.answers && !one.is_outdated && !one.connected_for) own.unreached.push_back(one.id);
+  }
   // A standby stays ready when a voter fails later.
   own.awaits_vote = !has_been_ready_ && MayBeNeededAsVoter(health);
   has_been_ready_ = has_been_ready_ || (!own.awaits_vote && !own.is_starting);
@@ -49,6 +52,7 @@ ClusterHealth HealthPoller::Current() const {
     member.report->activities = own.activities;
     member.report->free_disk_bytes = own.free_disk_bytes;
     member.report->awaits_vote = own.awaits_vote;
+    member.report->unreached = own.unreached;
   }
   return health;
 }

@@ -133,6 +133,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   encoded.set_compact_revision(report.compact_revision);
   if (report.history_from) encoded.set_history_from_unix_seconds(UnixSeconds(*report.history_from));
   encoded.set_awaits_vote(report.awaits_vote);
+  for (const MemberId id : report.unreached) encoded.add_unreached(id.value());
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
   repair.set_count(report.repair.count);
@@ -150,6 +151,8 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
                        .is_refilling = log.is_refilling()};
   std::map<MemberId, Progress> followers;
   for (const kvorumpb::Progress& one : encoded.followers()) followers[MemberId(one.id())] = Decode(one);
+  std::vector<MemberId> unreached;
+  for (const uint64_t id : encoded.unreached()) unreached.emplace_back(id);
   const int64_t history_from = encoded.history_from_unix_seconds();
   return {.leader = MemberId(encoded.leader()),
           .term = encoded.term(),
@@ -174,7 +177,8 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .free_disk_bytes = encoded.has_disk() ? std::optional(encoded.disk().free_bytes()) : std::nullopt,
           .compact_revision = encoded.compact_revision(),
           .history_from = history_from == 0 ? std::nullopt : std::optional(TimeOf(history_from)),
-          .awaits_vote = encoded.awaits_vote()};
+          .awaits_vote = encoded.awaits_vote(),
+          .unreached = std::move(unreached)};
 }
 
 kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {

@@ -49,6 +49,9 @@ std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
   if (state == "behind")
     return fmt::format("it lacks entries that are {} s old",
                        member.progress->behind_for / std::chrono::seconds(1));
+  for (const MemberHealth& other : health.members) {
+    if (member.IsApartFrom(other)) return "it cannot reach " + other.label();
+  }
   return member.report && member.report->awaits_vote ? "it is not ready before it votes" : "";
 }
 

@@ -56,7 +56,9 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       if (member_.status().is_leader) member_.health().PollSoon();
     });
   }
-  if (member_.options().profile.maintains_space && member_.options().quota_bytes > 0) {
+  // One that was told not to may have to lead others that were.
+  if ((member_.options().profile.maintains_space || greeter_ != nullptr) &&
+      member_.options().quota_bytes > 0) {
     space_.emplace(SpaceKeeper::Ports{.member = &member_,
                                       .actions = &actions_,
                                       .scheduler = &scheduler_,
@@ -230,8 +232,10 @@ void Maintenance::EndDowngrade(Done done) {
 }
 
 void Maintenance::Compact(Done done) {
-  const std::optional<int64_t> due = compaction_.Decide(ports_.executor->clock().Now());
-  if (!due || *due > member_.database().held_revision().value_or(*due)) return done();
+  std::optional<int64_t> due = compaction_.Decide(ports_.executor->clock().Now());
+  if (const std::optional<int64_t> held = member_.database().held_revision(); held && due > held)
+    due = *held > member_.database().compact_revision() ? held : std::nullopt;
+  if (!due) return done();
   if (ports_.on_compact) ports_.on_compact(*due);
   actions_.Compact(*due, options_.retention, [this, due, done = std::move(done)](bool compacted) mutable {
     // After a failure, the next step tries again.

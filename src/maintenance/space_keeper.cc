@@ -25,20 +25,21 @@ SpaceKeeper::SpaceKeeper(const Ports& ports)
       live_bytes_(ports.metrics->NewGauge("kvorum_live_data_bytes",
                                           "Size of the data without its history. Measured on the leader, "
                                           "while half of the quota is in use; else 0.")) {
-  member_.database().StretchQuota(!member_.options().profile.has_retention && !member_.cluster().is_paused());
+  member_.database().StretchQuota(AllowsCompaction(member_.options().profile));
 }
 
 void SpaceKeeper::Tick() {
   member::Database& database = member_.database();
-  space_.may_compact =
-      !member_.options().profile.has_retention && !do_most_forbid_ && !database.IsCompactedByKubernetes();
-  if (member_.status().is_leader) {
+  const health::Profile& own = member_.options().profile;
+  space_.may_compact = do_most_allow_.value_or(AllowsCompaction(own)) && !database.IsCompactedByKubernetes();
+  if (member_.status().is_leader && (own.maintains_space || space_.may_compact)) {
     Lead(member_.health().Current());
   } else {
     space_ = {.quota = member_.options().quota_bytes, .may_compact = space_.may_compact};
+    member_.health().SetActivity(health::HealthPoller::Topic::kSpace, "");
   }
   space_.is_paused = member_.cluster().is_paused();
-  database.StretchQuota(space_.Stretches());
+  database.StretchQuota(own.maintains_space && space_.Stretches());
   live_bytes_.Set(space_.live.value_or(0));
 }
 
@@ -75,7 +76,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
           });
     }
   }
-  std::string activity = Warning();
+  std::string activity = Warning(health);
   if (const MonotonicTime now = ports_.executor->clock().Now(); !activity.empty() && now >= next_warning_) {
     next_warning_ = now + kWarningInterval;
     KVORUM_LOG(*ports_.logger, kWarn, "the database is filling up", {"reason", activity});
@@ -87,7 +88,13 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   member_.health().SetActivity(health::HealthPoller::Topic::kSpace, std::move(activity));
 }
 
-std::string SpaceKeeper::Warning() const {
+std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
+  for (const health::MemberHealth& one : health.members) {
+    const int64_t quota = one.report ? one.report->quota_bytes : 0;
+    if (quota > 0 && quota < space_.quota && PercentOf(one.report->database_bytes_in_use, quota) >= 80)
+      return one.label() +
+             " has a smaller quota than most voters, and is filling it: raise its --quota-backend-bytes";
+  }
   if (space_.live && space_.IsLiveDataLarge()) {
     return fmt::format("live data takes {}% of the quota: delete keys, or raise --quota-backend-bytes",
                        PercentOf(*space_.live, space_.quota));
@@ -96,8 +103,9 @@ std::string SpaceKeeper::Warning() const {
   if (percent < 80 || (space_.may_compact && !space_.held)) return "";
   std::string_view cause = "Kubernetes (the key compact_rev_key) decides how much history is kept";
   if (space_.may_compact) cause = "a rollback or an export holds the history";
-  if (do_most_forbid_) cause = "most voters have --auto-compaction-retention, or lack --auto-maintenance";
-  if (member_.options().profile.has_retention)
+  if (do_most_allow_ == false)
+    cause = "most voters have --auto-compaction-retention, or lack --auto-maintenance";
+  if (!space_.may_compact && member_.options().profile.has_retention)
     cause = "--auto-compaction-retention decides how much history is kept";
   return fmt::format("{}% of the quota is in use, and {}", percent, cause);
 }

@@ -32,7 +32,7 @@ class SpaceKeeper {
   /// On every member, with each heartbeat.
   void Tick();
   /// On every member.
-  void OnPolled(const health::ClusterHealth& health) { do_most_forbid_ = DoMostForbidCompaction(health); }
+  void OnPolled(const health::ClusterHealth& health) { do_most_allow_ = DoMostAllowCompaction(health); }
 
  private:
   bool IsFree(Lane lane) const { return ports_.scheduler->IsFree(lane); }
@@ -44,7 +44,7 @@ class SpaceKeeper {
   void Measure();
   void Compact(int64_t revision);
   void Defragment(const health::MemberHealth& member);
-  std::string Warning() const;
+  std::string Warning(const health::ClusterHealth& health) const;
 
   const Ports ports_;
   member::Member& member_;
@@ -55,7 +55,7 @@ class SpaceKeeper {
   std::map<MemberId, int64_t> sizes_after_;
   MonotonicTime next_warning_{};
   std::map<Lane, std::string> activities_;  // of the tasks that run
-  bool do_most_forbid_ = false;
+  std::optional<bool> do_most_allow_;       // compaction for space
 };
 
 }  // namespace kvorum::maintenance

@@ -28,10 +28,10 @@ int64_t QuotaOf(const health::ClusterHealth& health) {
   return quotas.empty() ? health.local.report.quota_bytes : quotas[quotas.size() / 2];
 }
 
-bool DoMostForbidCompaction(const health::ClusterHealth& health) {
-  return !health.IsQuorum([](const health::MemberHealth& one) {
+bool DoMostAllowCompaction(const health::ClusterHealth& health) {
+  return health.IsQuorum([&health](const health::MemberHealth& one) {
     const bool has_told = one.report || one.last_profile || one.answers;
-    return !has_told || (one.profile().maintains_space && !one.profile().has_retention);
+    return AllowsCompaction(has_told ? one.profile() : health.local.report.profile);
   });
 }
 

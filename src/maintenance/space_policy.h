@@ -27,12 +27,16 @@ struct Space {
   bool NeedsMeasuring() const { return has_alarm || in_use >= quota / 2; }
   bool IsLiveDataLarge() const { return live >= quota / 10 * 7; }
   /// Whether writes may cross the quota, because compacting will make room.
-  bool Stretches() const { return may_compact && !is_paused && live < quota; }
+  bool Stretches() const { return may_compact && live < quota; }
 };
 
 // History is everybody's, so the settings of most voters count, not those of one member.
 int64_t QuotaOf(const health::ClusterHealth& health);
-bool DoMostForbidCompaction(const health::ClusterHealth& health);
+inline bool AllowsCompaction(const health::Profile& profile) {
+  return profile.maintains_space && !profile.has_retention;
+}
+/// Who has not told yet is taken to agree with the observer.
+bool DoMostAllowCompaction(const health::ClusterHealth& health);
 
 /// The revision to compact to.
 std::optional<int64_t> DecideCompaction(const Space& space);

@@ -45,9 +45,9 @@ TEST(SpacePolicy, GoesByTheSettingsOfMostVoters) {
   health.members[0].report->quota_bytes = health.members[3].report->quota_bytes = 10;
   EXPECT_EQ(QuotaOf(health), 1000);
   health.members[1].report->profile.has_retention = true;
-  EXPECT_FALSE(DoMostForbidCompaction(health));
+  EXPECT_TRUE(DoMostAllowCompaction(health));
   health.members[2].report->profile.maintains_space = false;
-  EXPECT_TRUE(DoMostForbidCompaction(health));
+  EXPECT_FALSE(DoMostAllowCompaction(health));
 }
 
 TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {

@@ -136,6 +136,15 @@ void MemberChanges::Remove(MemberId id, MonotonicTime deadline, Done done) {
     return Refuse(std::move(status), std::move(done));
   }
   deadline = Bound(deadline);
+  if (!health::StandInFor(health_->Current(), id)) return RemoveAfterStandIn(id, deadline, std::move(done));
+  // The standby may have died since it was last heard.
+  health_->Poll(options_.election_timeout, std::nullopt,
+                [this, id, deadline, done = std::move(done)]() mutable {
+                  RemoveAfterStandIn(id, deadline, std::move(done));
+                });
+}
+
+void MemberChanges::RemoveAfterStandIn(MemberId id, MonotonicTime deadline, Done done) {
   auto remove = [this, id, deadline](Done then) {
     Propose({.type = ConfChangeType::kRemoveNode, .node_id = NodeOf(id)}, deadline, std::move(then));
   };

@@ -20,7 +20,7 @@ namespace kvorum::member {
 class MemberChanges final : public Membership {
  public:
   using Done = MembersDone;
-  MemberChanges(const cluster::Cluster* cluster, const health::HealthPoller* health, Proposer* proposer,
+  MemberChanges(const cluster::Cluster* cluster, health::HealthPoller* health, Proposer* proposer,
                 Downgrades* downgrades, const SharedState* state, Metrics* metrics,
                 const MemberOptions& options, const Ports& ports)
       : cluster_(cluster),
@@ -64,6 +64,8 @@ class MemberChanges final : public Membership {
   absl::Status CheckPromote(MemberId id) const;
 
   void ProposePromotion(MemberId id, MonotonicTime deadline, Done done);
+  /// A standby takes its vote first, if one is fit for that.
+  void RemoveAfterStandIn(MemberId id, MonotonicTime deadline, Done done);
   void PromoteAsLeader(MemberId id, MonotonicTime deadline, Done done);
   Done Counted(Done done);
   void PromoteThroughLeader(MemberId id, MonotonicTime deadline, Done done);
@@ -74,7 +76,7 @@ class MemberChanges final : public Membership {
   void OnTimer();
 
   const cluster::Cluster* const cluster_;
-  const health::HealthPoller* const health_;
+  health::HealthPoller* const health_;
   Proposer* const proposer_;
   Downgrades* const downgrades_;
   const SharedState* const state_;

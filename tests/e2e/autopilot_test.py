@@ -252,7 +252,8 @@ def a_dead_voter_is_swapped_when_a_standby_is_ready():
         fleet.says("paused")
         fleet.tool().run("resume")
         fleet.says("can take 1 failure")
-        assert f"promoting m4: it takes the place of {dead.name}" in "".join(member.log() for member in fleet.members)
+        said = "".join(member.log() for member in fleet.members)
+        assert f"demoting {dead.name}: it has been silent" in said and "promoting m4" in said
         assert "may be stopped now" in fleet.tool().run("status", "m4")
 
         wait_until(lambda: len(fleet.roles()) == 3, "the dead one is forgotten")

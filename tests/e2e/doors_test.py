@@ -79,7 +79,7 @@ METHODS = {
     "v3electionpb.Election/Observe": (ROOT, "election/observe", *NAME),
     "kvorumpb.History/Changes": (ROOT, "history/changes", *KEY),
     "kvorumpb.History/At": (USERS, "history/at", *EMPTY),
-    "kvorumpb.History/Hold": (USERS, "history/hold", *EMPTY),
+    "kvorumpb.History/Hold": (ROOT, "history/hold", *KEY),
     "kvorumpb.Console/Session": (ANYBODY, "console/session", *EMPTY),
     "kvorumpb.Console/Level": (USERS, "console/level", *EMPTY),
     "kvorumpb.Console/Search": (USERS, "console/search", {"text": SECRET}, fields("secret")),

@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import sys
+import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
@@ -126,17 +127,60 @@ def a_standby_votes_before_a_voter_is_removed():
         assert leaving.wait() == 0
 
 
-def a_rollback_keeps_the_history_that_it_reads():
+def a_standby_that_has_just_failed_takes_no_vote():
+    with Fleet() as fleet:
+        standby = fleet.boot().grow()
+        fleet.says("nothing to do")
+        leader, leaving = fleet.leader(), fleet.followers()[0]
+        wait_until(lambda: time.time() - metric(standby, "process_start_time_seconds") > 7, "connections count as stable")
+        standby.signal(signal.SIGSTOP)
+        wait_until(lambda: "removed" in fleet.tool(leader).run("member", "remove", leaving.name, status=None), "it is removed")
+        assert [one["name"] for one in leader.client().members() if one.get("isLearner")] == [standby.name]
+
+
+def roll_back(*, is_paused):
     with alone("kvorum", "--auto-maintenance", "--quota-backend-bytes=20000000", "--unsafe-no-fsync") as tool:
-        keys = 20_000
+        keys = 24_000 if is_paused else 20_000
         Path(tool.folder, "keys").write_text(
             "".join(json.dumps({"key": f"shop/{i:05}", "value": cluster.noise(400)}) + "\n" for i in range(keys)), encoding="ascii")
         tool.run("import", "keys")
         (member,) = tool.members
         before = member.client().revision()
+        if is_paused:
+            tool.run("pause")
         tool.run("del", "--prefix", "shop/")
         tool.run("rollback", "shop/", "--to", str(before), "--yes")
         assert len(member.client().prefix("shop/")) == keys
+
+
+def a_rollback_keeps_the_history_that_it_reads():
+    roll_back(is_paused=False)
+
+
+def a_rollback_has_room_during_a_pause():
+    roll_back(is_paused=True)
+
+
+def retention_goes_up_to_what_is_held():
+    with alone("kvorum", "--auto-compaction-retention=2s") as tool:
+        (member,) = tool.members
+        client = member.client()
+        client.put("k", "v")
+        held = client.revision()
+        client.call("history/hold", {"revision": held, "key": "aw=="})
+        client.put("k", "w")
+        wait_until(lambda: metric(member, "etcd_debugging_mvcc_compact_revision") == held, "what is older is compacted")
+
+
+def a_leader_with_other_settings_makes_room_for_the_others():
+    with Fleet(flags=["--quota-backend-bytes=8000000"]) as fleet:
+        odd = fleet.members[0]
+        odd.flags = [*odd.flags, "--auto-maintenance=false", "--leader-priority=2"]
+        fleet.boot().says("can take 1 failure")
+        wait_until(lambda: fleet.leader() is odd, "it leads")
+        for _ in range(62):
+            odd.client().put("k", cluster.noise(100_000))
+        wait_until(lambda: metric(odd, "etcd_debugging_mvcc_compact_revision") > 0, "it compacts")
 
 
 if __name__ == "__main__":
@@ -145,4 +189,6 @@ if __name__ == "__main__":
         the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong, a_pause_is_shown_and_its_advice_works,
         a_pause_that_a_member_would_ignore_is_refused, five_voters_stay_five_until_fewer_are_asked_for,
         a_replacement_is_not_ready_before_it_votes, a_standby_votes_before_a_voter_is_removed,
-        a_rollback_keeps_the_history_that_it_reads])
+        a_standby_that_has_just_failed_takes_no_vote, a_rollback_keeps_the_history_that_it_reads,
+        a_rollback_has_room_during_a_pause, retention_goes_up_to_what_is_held,
+        a_leader_with_other_settings_makes_room_for_the_others])

@@ -56,7 +56,7 @@ Door DoorOf(std::string_view method) {
       {"/etcdserverpb.Auth/RoleGet", {kByRequest, kAlways}},
       {"/kvorumpb.History/Changes", {kByRequest, kNone}},
       {"/kvorumpb.History/At", {kUsers, kAlways, kvorumpb::AtRequest::kSerializableFieldNumber}},
-      {"/kvorumpb.History/Hold", {kUsers, kAlways}},
+      {"/kvorumpb.History/Hold", {kByRequest, kAlways}},
       {"/kvorumpb.Console/Session", {kAnybody, kAlways, kvorumpb::SessionRequest::kSerializableFieldNumber}},
       {"/kvorumpb.Console/Level", {kByRequest, kAlways, kvorumpb::LevelRequest::kSerializableFieldNumber}},
       {"/kvorumpb.Console/Search", {kByRequest, kAlways, kvorumpb::SearchRequest::kSerializableFieldNumber}},

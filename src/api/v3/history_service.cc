@@ -84,16 +84,34 @@ void At(Call call) {
   });
 }
 
+/// As HoldResponse::room_bytes.
+int64_t RoomOf(member::Member& member) {
+  const health::ClusterHealth health = member.health().Current();
+  const health::MemberHealth* const leader = health.leader();
+  // A leader of release 0.2 knows no holds, and compacts at 70 % of its quota.
+  const bool ignores_holds = leader != nullptr && leader->id != member.id() && leader->report &&
+                             leader->profile().maintains_space && leader->report->leader == leader->id &&
+                             leader->report->followers.empty() && !leader->report->free_disk_bytes;
+  const int64_t room = member.database().StretchedRoom();
+  if (room == 0 || !ignores_holds || health.is_paused) return room;
+  return std::max<int64_t>(leader->report->quota_bytes / 100 * 65 - health.local.report.database_bytes_in_use,
+                           1);
+}
+
 void Hold(Call call) {
   kvorumpb::HoldRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   member::Member& member = call.member();
+  const absl::StatusOr<auth::Identity> caller = call.Identify();
+  if (!caller.ok()) return call.Fail(caller.status());
+  if (const auto permit = member.auth().PermitRead(*caller, request.key(), request.range_end()); !permit.ok())
+    return call.Fail(permit.status());
   if (request.revision() < std::max<int64_t>(member.database().compact_revision(), 1))
     return call.Fail(mvcc::CompactedError());
   auto answer = AnswerOnLoop<absl::Status>(std::move(call), [](Call held, const absl::Status&) {
     kvorumpb::HoldResponse response;
     response.set_database_bytes_in_use(held.member().database().sizes().in_use_bytes);
-    response.set_room_bytes(held.member().database().StretchedRoom());
+    response.set_room_bytes(RoomOf(held.member()));
     held.Reply(held.member().current_revision(), held.member().status().term, response.SerializeAsString());
   });
   member.writes().ProposeOwn(

@@ -23,16 +23,35 @@ using MaybeView = absl::StatusOr<ClusterView>;
 /// Members of etcd have no view, so one is put together from outside.
 ClusterHealth ViewOfEtcd(Session& session, cli::Connection& connection,
                          const etcdserverpb::MemberListResponse& list) {
-  ClusterHealth view = HealthOf(LookAtAll(session, list, connection.settings().cluster.endpoints[0]));
+  const std::vector<Patient> patients = LookAtAll(session, list, connection.settings().cluster.endpoints[0]);
+  ClusterHealth view = HealthOf(patients);
   view.local.id = MemberId(list.header().member_id());
   view.local.report.cluster = ClusterId(list.header().cluster_id());
   if (std::ranges::all_of(view.members, &health::MemberHealth::answers)) return view;
-  // Those whose client URLs are out of reach.
+  // Those whose client URLs lead elsewhere. Not the silent: etcd goes on counting a peer without power as
+  // active.
   const absl::StatusOr<Metrics> metrics = ReadMetrics(connection.settings());
-  for (health::MemberHealth& one : view.members) {
+  for (size_t i = 0; i < patients.size(); ++i) {
+    if (!patients[i].is_elsewhere) continue;
+    health::MemberHealth& one = view.members[i];
     const std::string series = fmt::format(R"(etcd_network_active_peers{{Local="{:x}",Remote="{:x}"}})",
                                            view.local.id.value(), one.id.value());
     one.answers = one.answers || (metrics.ok() && metrics->Sum(series) > 0);
+  }
+  return view;
+}
+
+/// A member of etcd tells its peers nothing of its state, and a leader of etcd nothing of its followers.
+ClusterHealth WithWordOfEtcd(Session& session, const std::string& endpoint, ClusterHealth view,
+                             const etcdserverpb::MemberListResponse& list) {
+  etcdserverpb::MemberListResponse untold;
+  for (const etcdserverpb::Member& listed : list.members()) {
+    const health::MemberHealth& one = *view.Find(MemberId(listed.id()));
+    if (one.answers && !one.report && !one.progress) *untold.add_members() = listed;
+  }
+  const ClusterHealth outside = HealthOf(LookAtAll(session, untold, endpoint));
+  for (health::MemberHealth& one : view.members) {
+    if (const health::MemberHealth* const asked = outside.Find(one.id)) one.report = asked->report;
   }
   return view;
 }
@@ -47,9 +66,11 @@ MaybeView ViewThrough(Session& session, cli::Connection& connection) {
   KVORUM_ASSIGN_OR_RETURN(
       const auto list, connection.Read<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
                                                                          etcdserverpb::MemberListRequest()));
+  const std::string& endpoint = connection.settings().cluster.endpoints[0];
   return ClusterView{
-      .health = members.ok() ? health::DecodeView(*members, list) : ViewOfEtcd(session, connection, list),
-      .endpoint = connection.settings().cluster.endpoints[0]};
+      .health = members.ok() ? WithWordOfEtcd(session, endpoint, health::DecodeView(*members, list), list)
+                             : ViewOfEtcd(session, connection, list),
+      .endpoint = endpoint};
 }
 
 cli::Settings OnlyAt(cli::Settings settings, const std::string& endpoint) {

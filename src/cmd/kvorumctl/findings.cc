@@ -186,6 +186,13 @@ class Examination {
     } else if (state != "well") {
       Add(Severity::kWarning, what, "If this persists, its log says why.");
     }
+    for (const health::MemberHealth& other : health_.members) {
+      if (member.id < other.id && member.IsApartFrom(other)) {
+        Add(Severity::kWarning,
+            fmt::format("{} and {} cannot reach each other", member.label(), other.label()),
+            "Check the network between their peer URLs.");
+      }
+    }
     if (!member.report ||
         member.report->free_disk_bytes.value_or(INT64_MAX) >= member.report->needed_disk_bytes())
       return;
