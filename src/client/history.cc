@@ -124,7 +124,7 @@ absl::Status CheckRoom(Client& client, const KeyRange& keys, int64_t revision, i
   if (bytes <= held->room_bytes()) return absl::OkStatus();
   return absl::ResourceExhaustedError(fmt::format(
       "this rollback would write {} bytes, and the database has room for {}; nothing was changed. Pause the "
-      "cluster, so that it keeps the history, and try again. If there is still no room, raise "
+      "cluster, so that it keeps the history, try again, and resume. If there is still no room, raise "
       "--quota-backend-bytes",
       bytes, held->room_bytes()));
 }

@@ -29,8 +29,15 @@ const Profile& MemberHealth::profile() const {
 }
 
 bool MemberHealth::IsApartFrom(const MemberHealth& other) const {
-  return report && other.report && std::ranges::count(report->unreached, other.id) > 0 &&
-         std::ranges::count(other.report->unreached, id) > 0;
+  const auto misses = [](const MemberHealth& one, MemberId whom) {
+    return one.report && std::ranges::count(one.report->unreached, whom) > 0;
+  };
+  // Releases that do not tell their free disk do not tell this either.
+  const auto cannot_tell = [](const MemberHealth& one) {
+    return one.is_well() && (!one.report || !one.report->free_disk_bytes);
+  };
+  if (misses(*this, other.id)) return misses(other, id) || cannot_tell(other);
+  return misses(other, id) && cannot_tell(*this);
 }
 
 std::string MemberHealth::label() const { return name.empty() ? fmt::format("{:x}", id.value()) : name; }
@@ -106,7 +113,7 @@ int ClusterHealth::FailureTolerance() const {
 bool ClusterHealth::MayStop(const MemberHealth& member) const {
   const auto stays = [&member](const MemberHealth& other) {
     const bool serves = !other.report || (!other.report->is_starting && other.report->leader != MemberId(0));
-    return other.votes() && other.id != member.id && other.is_well() && serves;
+    return other.votes() && other.id != member.id && other.answers && other.is_well() && serves;
   };
   const auto could_lead = [&](const MemberHealth& heir) {
     return stays(heir) &&

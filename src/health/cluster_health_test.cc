@@ -161,6 +161,8 @@ TEST(Verdicts, OfEachProtocol) {
 TEST(ClusterHealth, FollowersThatCannotReachEachOtherNeedTheirLeader) {
   ClusterHealth health = Picture("VVV");
   health.members[1].report->unreached = {MemberId(3)};
+  EXPECT_FALSE(health.MayStop(health.members[0])) << "an earlier release does not tell";
+  health.members[2].report->free_disk_bytes = 1;
   EXPECT_TRUE(health.MayStop(health.members[0])) << "one side's word may be old";
   health.members[2].report->unreached = {MemberId(2)};
   EXPECT_FALSE(health.MayStop(health.members[0]));

@@ -76,7 +76,7 @@ TEST_F(HealthPollerTest, AMemberThatHangsHoldsUpNoDecision) {
   observed_.members[1].is_kvorum = true;
   poller_.Start();
   Pass(seconds(9));
-  EXPECT_EQ(polled_, 3);
+  EXPECT_EQ(polled_, 10);
   EXPECT_EQ(questions_.size(), 1u);
 }
 

@@ -268,8 +268,9 @@ Decision DecideMembership(const Situation& situation) {
 std::optional<Step> DecideLeader(const Situation& situation) {
   const health::ClusterHealth& health = situation.health;
   const uint32_t own = health.local.report.profile.leader_priority;
-  // An arbiter waits for one poll, so that whoever has handed over to it sees that.
-  const auto quiet = own == 0 ? std::chrono::nanoseconds(1) : kQuietTime * situation.options.promote_after;
+  // An arbiter waits a moment, so that whoever has handed over to it sees that.
+  const std::chrono::nanoseconds quiet =
+      own == 0 ? std::chrono::milliseconds(500) : kQuietTime * situation.options.promote_after;
   const MemberHealth* best = nullptr;
   for (const MemberHealth& one : health.members) {
     const bool is_better =

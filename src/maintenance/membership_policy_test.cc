@@ -67,7 +67,7 @@ TEST(MembershipPolicy, Cases) {
       {"VVVDL", 5, "", "promoting m5: 4 members vote, and 5 should"},
       {"VVDV", 3, "", "demoting m3: it has been silent for 600 s"},
       {"VVdV", 3, "", "demoting m3: 4 members vote, and 3 should, and it is unwell"},
-      {"VVVVd", 3, "", "waiting for m5 to come back: it is replaced in 240 s, if a standby is ready"},
+      {"VVVVd", 3, "", "demoting m5: 5 members vote, and 3 should, and it is unwell"},
       {"VVLL", 3, "abac", "promoting m4: 2 members vote, and 3 should"},
       {"VVVL", health::Profile::kAsManyAsFit, "", ""},
       {"VVVLL", health::Profile::kAsManyAsFit, "", "promoting m4: 3 members vote, and 5 should"},

@@ -39,7 +39,7 @@ void SpaceKeeper::Tick() {
     member_.health().SetActivity(health::HealthPoller::Topic::kSpace, "");
   }
   space_.is_paused = member_.cluster().is_paused();
-  database.StretchQuota(own.maintains_space && space_.Stretches());
+  database.StretchQuota(space_.Stretches());
   live_bytes_.Set(space_.live.value_or(0));
 }
 

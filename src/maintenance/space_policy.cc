@@ -21,11 +21,14 @@ const health::Report* ReportOf(const health::MemberHealth* member) {
 
 int64_t QuotaOf(const health::ClusterHealth& health) {
   std::vector<int64_t> quotas;
+  int64_t most = INT64_MAX;  // beyond which some member refuses writes for all
   for (const health::MemberHealth& one : health.members) {
-    if (one.votes() && one.report && one.report->quota_bytes > 0) quotas.push_back(one.report->quota_bytes);
+    if (!one.report || one.report->quota_bytes <= 0) continue;
+    most = std::min(most, apply::Quota::Stretched(std::min(one.report->quota_bytes, INT64_MAX / 2)));
+    if (one.votes()) quotas.push_back(one.report->quota_bytes);
   }
   std::ranges::sort(quotas);
-  return quotas.empty() ? health.local.report.quota_bytes : quotas[quotas.size() / 2];
+  return std::min(most, quotas.empty() ? health.local.report.quota_bytes : quotas[quotas.size() / 2]);
 }
 
 bool DoMostAllowCompaction(const health::ClusterHealth& health) {

@@ -27,6 +27,12 @@ absl::Status CheckReady(const replication::RaftLoop::MatchIndexes& indexes, Memb
   return has < all * 0.9 ? LearnerNotReadyError() : absl::OkStatus();
 }
 
+/// Whether removing `id` takes a vote from a cluster that runs itself. Others keep to etcd's checks.
+bool TakesAVote(const health::ClusterHealth& health, MemberId id) {
+  const health::MemberHealth* const member = health.Find(id);
+  return health.runs_itself() && member != nullptr && member->votes();
+}
+
 }  // namespace
 
 MonotonicTime MemberChanges::Bound(MonotonicTime deadline) const {
@@ -136,9 +142,9 @@ void MemberChanges::Remove(MemberId id, MonotonicTime deadline, Done done) {
     return Refuse(std::move(status), std::move(done));
   }
   deadline = Bound(deadline);
-  if (!health::StandInFor(health_->Current(), id)) return RemoveAfterStandIn(id, deadline, std::move(done));
-  // The standby may have died since it was last heard.
-  health_->Poll(options_.election_timeout, std::nullopt,
+  if (!TakesAVote(health_->Current(), id)) return RemoveAfterStandIn(id, deadline, std::move(done));
+  // Anybody may have lost power since it was last heard.
+  health_->Poll(2 * options_.election_timeout, std::nullopt,
                 [this, id, deadline, done = std::move(done)]() mutable {
                   RemoveAfterStandIn(id, deadline, std::move(done));
                 });
@@ -146,6 +152,13 @@ void MemberChanges::Remove(MemberId id, MonotonicTime deadline, Done done) {
 
 void MemberChanges::RemoveAfterStandIn(MemberId id, MonotonicTime deadline, Done done) {
   auto remove = [this, id, deadline](Done then) {
+    const health::ClusterHealth health = health_->Current();
+    const size_t staying = health.CountVoters([id](const health::MemberHealth& one) {
+      return one.id != id && (one.answers || (one.is_outdated && one.is_well()));
+    });
+    if (options_.strict_reconfig_check && TakesAVote(health, id) &&
+        staying < health::ClusterHealth::Majority(health.voters() - 1))
+      return Refuse(UnhealthyError(), std::move(then));
     Propose({.type = ConfChangeType::kRemoveNode, .node_id = NodeOf(id)}, deadline, std::move(then));
   };
   const std::optional<MemberId> standby = health::StandInFor(health_->Current(), id);

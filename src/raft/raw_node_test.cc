@@ -199,7 +199,8 @@ TEST(RawNodeTest, ALeaderThatResignsLetsTheOthersCampaignFirst) {
   EXPECT_THAT(member.Run(), IsEmpty());
   EXPECT_EQ(member.raft().role(), Role::kFollower);
   EXPECT_EQ(member.raft().term(), term);
-  EXPECT_THAT(member.TimeOut(), SizeIs(2)) << "if nobody else does";
+  for (int tick = 0; tick < 4 * Config().election_ticks; ++tick) member.node().Tick();
+  EXPECT_THAT(member.Run(), SizeIs(2)) << "if nobody else does";
 }
 
 TEST(RawNodeTest, OneReadyAtATime) {

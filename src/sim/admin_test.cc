@@ -30,7 +30,7 @@ TEST(SimAdmin, ChangesTheMembershipWhileClientsWork) {
   Plan plan;
   plan.snapshot_count = 50;
   plan.change_every = kSecond;
-  plan.faulty = 90 * kSecond;
+  plan.faulty = 240 * kSecond;
   plan.clients = 1;
   const Told told(1, plan);
   EXPECT_GT(told.Times("to add voter"), 0u);

@@ -1,31 +1,45 @@
 #include "sim/fiber.h"
 
+#include <utility>
+
 namespace kvorum::sim {
+namespace {
+
+void AwaitTurn(sem_t* turn) {
+  while (sem_wait(turn) != 0) {  // a signal has come
+  }
+}
+
+}  // namespace
+
+Fiber::Fiber(absl::AnyInvocable<void()> work) : work_(std::move(work)) {
+  sem_init(&fiber_turn_, 0, 0);
+  sem_init(&caller_turn_, 0, 0);
+}
+
+Fiber::~Fiber() {
+  sem_destroy(&fiber_turn_);
+  sem_destroy(&caller_turn_);
+}
 
 bool Fiber::Resume() {
-  std::unique_lock lock(mutex_);
   if (!thread_.joinable()) {
     thread_ = std::thread([this] {
-      std::unique_lock<std::mutex>{mutex_}.unlock();  // until Resume has come to rest
+      AwaitTurn(&fiber_turn_);
       work_();
-      const std::lock_guard last(mutex_);
       has_ended_ = true;
-      changed_.notify_one();
+      sem_post(&caller_turn_);
     });
   }
-  fiber_runs_ = true;
-  changed_.notify_one();
-  changed_.wait(lock, [this] { return !fiber_runs_ || has_ended_; });
-  lock.unlock();
+  sem_post(&fiber_turn_);
+  AwaitTurn(&caller_turn_);
   if (has_ended_) thread_.join();
   return has_ended_;
 }
 
 void Fiber::Yield() {
-  std::unique_lock lock(mutex_);
-  fiber_runs_ = false;
-  changed_.notify_one();
-  changed_.wait(lock, [this] { return fiber_runs_; });
+  sem_post(&caller_turn_);
+  AwaitTurn(&fiber_turn_);
 }
 
 }  // namespace kvorum::sim

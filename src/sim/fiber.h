@@ -1,7 +1,7 @@
 #pragma once
 
-#include <condition_variable>
-#include <mutex>
+#include <semaphore.h>
+
 #include <thread>
 
 #include "absl/functional/any_invocable.h"
@@ -12,7 +12,10 @@ namespace kvorum::sim {
 /// one that has called Resume.
 class Fiber {
  public:
-  explicit Fiber(absl::AnyInvocable<void()> work) : work_(std::move(work)) {}
+  explicit Fiber(absl::AnyInvocable<void()> work);
+  ~Fiber();
+  Fiber(const Fiber&) = delete;
+  Fiber& operator=(const Fiber&) = delete;
 
   /// Runs the work until it calls Yield, or ends: then true is returned, and only then may this be destroyed.
   bool Resume();
@@ -21,9 +24,9 @@ class Fiber {
 
  private:
   absl::AnyInvocable<void()> work_;
-  std::mutex mutex_;  // not absl's, which kvorum-sim replaces
-  std::condition_variable changed_;
-  bool fiber_runs_ = true;
+  // Whose turn it is. kvorum-sim replaces absl's mutex with one that cannot wait.
+  sem_t fiber_turn_{};
+  sem_t caller_turn_{};
   bool has_ended_ = false;
   std::thread thread_;
 };

@@ -64,6 +64,7 @@ TEST(SimNode, AWipedMachineDoesNotComeBackUnderItsOldId) {
 TEST(SimNode, ARemovedMemberEndsAndStaysEnded) {
   Group group(3);
   Node& gone = *group.nodes[0];
+  group.scheduler.RunUntil(8 * kSecond);  // connections count once they have lasted
   absl::Status status = absl::UnknownError("no answer");
   group.nodes[1]->member()->membership().Remove(gone.id(), MonotonicTime::max(),
                                                 [&](const auto& members) { status = members.status(); });

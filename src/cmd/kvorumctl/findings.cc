@@ -58,7 +58,7 @@ class Examination {
     if (health_.is_paused) {
       Add(Severity::kWarning,
           "automatic steps are paused: no dead member is replaced, and nothing is compacted for space",
-          "resume");
+          "Run `kvorumctl resume`.");
     }
     Releases();
     if (voters == 1) {
@@ -204,7 +204,7 @@ class Examination {
   }
 
   std::string AdviceOnSilent() const {
-    const std::string restart = "Check its machine and its log, and restart it with its data.";
+    std::string restart = "Check its machine and its log, and restart it with its data.";
     if (health_.service() != health::ClusterHealth::Service::kWorks) return restart;
     return restart + (runs_itself_ ? " If it is lost for good, start a new machine with --join."
                                    : " If it is lost for good, remove it and add a new one.");

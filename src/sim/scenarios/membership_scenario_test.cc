@@ -116,6 +116,7 @@ TEST(MembershipScenario, AMemberThatCameByASnapshotJudgesEntriesAsTheOthersDo) {
   scene.Grant(leader, 7, 1000);
   scene.Settle();
   scene.CutOff(behind);
+  behind.host().ResetConnections();  // or TCP would deliver everything later
   scene.Grant(leader, 8, 1000);
   etcdserverpb::LeaseRevokeRequest revoke;
   revoke.set_id(7);

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "fmt/format.h"
+#include "health/risks.h"
 #include "member/inspect.h"
 #include "sim/check/member_checker.h"
 #include "sim/check/raft_checker.h"
@@ -196,6 +197,10 @@ Node& Scene::Join(bool learner) {
   cluster::Member added;
   added.peer_urls = {UrlOf(number)};
   added.role = learner ? cluster::Role::kLearner : cluster::Role::kVoter;
+  // Connections count once they have lasted.
+  Until([&] {
+    return health::RiskOfAdding(leader.member()->health().Current(), added.role) == health::Risk::kNone;
+  });
   leader.member()->membership().Add(
       added, MonotonicTime::max(),
       [members](absl::StatusOr<std::vector<cluster::Member>> now) { *members = std::move(now); });

@@ -35,6 +35,7 @@ struct Laggard {
   void GoesOn(Scene& scene, int64_t to) const {
     const uint64_t before = scene.tap().snapshots();
     scene.CutOff(node);
+    node.host().ResetConnections();  // or TCP would deliver everything later
     PutUpTo(scene, leader, to);
     scene.network().HealAll();
     ASSERT_TRUE(scene.Until([&] { return node.member()->current_revision() == to; }));
