@@ -55,7 +55,7 @@ TEST(ClusterHealth, BelievesRaftOverAnswers) {
   health.members[2].progress = {.is_heard = true, .confirms = true};
   EXPECT_EQ(StateOf(health, health.members[1]), "behind");
   EXPECT_EQ(StateOf(health, health.members[2]), "well");
-  EXPECT_TRUE(health.MayStop(health.members[1]));
+  EXPECT_FALSE(health.MayStop(health.members[1])) << "Raft's word on m3 may be two seconds old";
   EXPECT_FALSE(health.MayStop(health.members[2]));
 
   etcdserverpb::MemberListResponse list;

@@ -201,7 +201,10 @@ TEST(MembershipScenario, AlarmsAreListedWholeWhileASnapshotBringsOthers) {
     const MemberId leader = other.member()->status().leader;
     return leader != MemberId(0) && leader != scene.node(0).id();
   }));
+  scene.node(0).host().ResetConnections();  // or TCP would deliver everything later
+  scene.Let(kSecond);
   raise(4, 8);
+  scene.node(0).host().ResetConnections();
   for (int i = 0; i < 30; ++i) scene.Delete(other, "a");
   behind = &scene.node(0);
   scene.network().HealAll();
