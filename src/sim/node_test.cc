@@ -1,5 +1,6 @@
 #include "sim/node.h"
 
+#include <algorithm>
 #include <set>
 
 #include "absl/strings/match.h"
@@ -63,11 +64,13 @@ TEST(SimNode, AWipedMachineDoesNotComeBackUnderItsOldId) {
 
 TEST(SimNode, ARemovedMemberEndsAndStaysEnded) {
   Group group(3);
-  Node& gone = *group.nodes[0];
   group.scheduler.RunUntil(8 * kSecond);  // connections count once they have lasted
+  // The leader is sure to apply its removal. Another may hear of it only by being refused.
+  const auto leads = [](const auto& node) { return node->member()->status().is_leader; };
+  Node& gone = **std::ranges::find_if(group.nodes, leads);
   absl::Status status = absl::UnknownError("no answer");
-  group.nodes[1]->member()->membership().Remove(gone.id(), MonotonicTime::max(),
-                                                [&](const auto& members) { status = members.status(); });
+  gone.member()->membership().Remove(gone.id(), MonotonicTime::max(),
+                                     [&](const auto& members) { status = members.status(); });
   group.scheduler.RunUntil(15 * kSecond);
   EXPECT_TRUE(status.ok()) << status;
   ASSERT_TRUE(gone.up() && gone.ended() && gone.removed());
