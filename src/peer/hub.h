@@ -56,7 +56,8 @@ class UrlPicker {
   size_t picked_ = 0;
 };
 
-/// Whether a peer can be reached, as its last exchange says.
+/// Whether a peer can be reached, as the streams from it say. A single request says nothing: it may fail
+/// late, long after the streams are back, and then nothing would make the peer active again.
 class PeerStatus {
  public:
   PeerStatus(Hub* hub, raft::NodeId remote);

@@ -12,7 +12,7 @@ Peer::Peer(Hub* hub, raft::NodeId id, std::vector<std::string> urls)
       meter_(hub->stats().AddFollower(MemberId(id.value()))),
       message_reader_(std::make_shared<StreamReader>(hub, id, StreamType::kMessage, &urls_, &status_)),
       msgapp_reader_(std::make_shared<StreamReader>(hub, id, StreamType::kMsgApp, &urls_, &status_)),
-      pipeline_(std::make_shared<Pipeline>(hub, id, &urls_, &status_, meter_)),
+      pipeline_(std::make_shared<Pipeline>(hub, id, &urls_, meter_)),
       prober_(std::make_shared<Prober>(hub, id, &urls_)) {}
 
 void Peer::Start() {
@@ -111,6 +111,6 @@ void Peer::OnStreamClosed(const StreamWriter* stream, bool lost_messages) {
 }
 
 Remote::Remote(Hub* hub, raft::NodeId id, std::vector<std::string> urls)
-    : urls_(std::move(urls)), pipeline_(std::make_shared<Pipeline>(hub, id, &urls_, nullptr, nullptr)) {}
+    : urls_(std::move(urls)), pipeline_(std::make_shared<Pipeline>(hub, id, &urls_, nullptr)) {}
 
 }  // namespace kvorum::peer

@@ -15,9 +15,8 @@ constexpr int kNoContent = 204;
 
 }  // namespace
 
-Pipeline::Pipeline(Hub* hub, raft::NodeId remote, UrlPicker* urls, PeerStatus* status,
-                   std::shared_ptr<FollowerMeter> meter)
-    : hub_(hub), remote_(remote), urls_(urls), status_(status), meter_(std::move(meter)) {}
+Pipeline::Pipeline(Hub* hub, raft::NodeId remote, UrlPicker* urls, std::shared_ptr<FollowerMeter> meter)
+    : hub_(hub), remote_(remote), urls_(urls), meter_(std::move(meter)) {}
 
 bool Pipeline::Send(raft::Message message) {
   if (stopped_ || waiting_.size() >= kMaxWaiting) return false;
@@ -62,7 +61,6 @@ void Pipeline::OnResponse(const Post& post, absl::StatusOr<http::ClientResponse>
       one.Add(hub_->loop().clock().Now() - post.begun);
       meter_->Succeed(one);
     }
-    if (status_ != nullptr) status_->Activate();
   } else {
     OnFailure(post, fmt::format("unexpected http status {} while posting to \"{}/raft\"", response->status,
                                 post.url));
@@ -75,8 +73,9 @@ void Pipeline::OnFailure(const Post& post, std::string_view error) {
   if (post.append) meter_->Fail();
   hub_->metrics().sent_failures.With({cluster::IdText(remote_.value())}).Add();
   urls_->Rotate(post.url);
-  if (status_ == nullptr) return;
-  status_->Deactivate(fmt::format("failed to write {} on pipeline", cluster::IdText(remote_.value())), error);
+  if (meter_ == nullptr) return;
+  KVORUM_LOG(hub_->logger(), kDebug, "failed to write on pipeline", LogField::Id("peer-id", remote_.value()),
+             {"error", error});
   hub_->ReportUnreachable(remote_);
 }
 

@@ -12,10 +12,8 @@ namespace kvorum::peer {
 /// transport's loop only; shared between its peer and the posts under way.
 class Pipeline final : public std::enable_shared_from_this<Pipeline> {
  public:
-  /// `urls` and `status` live until `Stop`; `status` and `meter` are null for one that is no peer: then
-  /// nobody is told of failures.
-  Pipeline(Hub* hub, raft::NodeId remote, UrlPicker* urls, PeerStatus* status,
-           std::shared_ptr<FollowerMeter> meter);
+  /// `urls` lives until `Stop`. `meter` is null for one that is no peer: then nobody is told of failures.
+  Pipeline(Hub* hub, raft::NodeId remote, UrlPicker* urls, std::shared_ptr<FollowerMeter> meter);
 
   /// False when too much waits: the message was not taken.
   bool Send(raft::Message message);
@@ -37,7 +35,6 @@ class Pipeline final : public std::enable_shared_from_this<Pipeline> {
   Hub* const hub_;
   const raft::NodeId remote_;
   UrlPicker* const urls_;
-  PeerStatus* const status_;
   const std::shared_ptr<FollowerMeter> meter_;
   bool stopped_ = false;
   size_t under_way_ = 0;

@@ -163,7 +163,6 @@ void SnapshotSender::OnEnd(absl::Status status) {
              LogField::Id("remote-peer-id", remote_.value()), {"took", hub_->loop().clock().Now() - begun_});
   hub_->metrics().snapshot_send_success.With({remote_text_}).Add();
   hub_->metrics().snapshot_send_seconds.With({remote_text_}).Observe(hub_->loop().clock().Now() - begun_);
-  status_->Activate();
   Finish(true);
 }
 
@@ -173,7 +172,6 @@ void SnapshotSender::Fail(std::string_view error) {
              LogField::Id("remote-peer-id", remote_.value()), {"error", error});
   hub_->metrics().snapshot_send_failures.With({remote_text_}).Add();
   hub_->metrics().sent_failures.With({remote_text_}).Add();
-  status_->Deactivate(fmt::format("failed to write {} on pipeline", remote_text_), error);
   urls_->Rotate(url_);
   Finish(false);
 }

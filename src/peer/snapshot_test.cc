@@ -1,6 +1,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+
 #include "absl/synchronization/notification.h"
 #include "backend/database_file.h"
 #include "bbolt/bbolt.h"
@@ -148,6 +150,16 @@ TEST_F(SnapshotTest, IsReportedWhenThePeerCannotBeReached) {
   EXPECT_THAT(one_.receiver.AwaitReports(1), ElementsAre(Pair(NodeId(2), false)));
   EXPECT_TRUE(one_.receiver.AwaitUnreachable());
   EXPECT_THAT(one_.metrics.Text(), HasSubstr("etcd_network_snapshot_send_failures{To=\"2\"} 1"));
+}
+
+TEST_F(SnapshotTest, AFailureLeavesThePeerActiveWhileItsStreamsLast) {
+  StartBoth();
+  ASSERT_TRUE(one_.AwaitActive(2));
+  std::filesystem::remove_all(two_.directory.path());
+  Fill(10, 10);
+  SendSnapshot();
+  EXPECT_THAT(one_.receiver.AwaitReports(1), ElementsAre(Pair(NodeId(2), false)));
+  EXPECT_TRUE(one_.transport->ActiveSince(NodeId(2)));
 }
 
 TEST_F(SnapshotTest, LeavesNothingBehindWhenTheSenderBreaksOff) {
