@@ -84,11 +84,7 @@ def exercise(cluster, tag):
 
 def check_versions(cluster, version):
     for member in cluster.members:
-        def agreed(member=member):
-            connection = http.client.HTTPConnection("127.0.0.1", member.client_port, timeout=5)
-            connection.request("GET", "/version")
-            return json.loads(connection.getresponse().read())["etcdcluster"] == version
-        wait_until(agreed, f"{member.name} says that the cluster is {version}")
+        wait_until(lambda member=member: member.cluster_version() == version, f"{member.name} says that the cluster is {version}")
 
 
 def etcd_version(program=ETCD):

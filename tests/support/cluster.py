@@ -247,6 +247,14 @@ class Member(Running):
         finally:
             client.close()
 
+    def cluster_version(self):
+        connection = http.client.HTTPConnection("127.0.0.1", self.client_port, timeout=PATIENCE)
+        try:
+            connection.request("GET", "/version")
+            return json.loads(connection.getresponse().read())["etcdcluster"]
+        finally:
+            connection.close()
+
     def status(self):
         """The status, or None where it does not answer."""
         client = self.client()
@@ -313,6 +321,9 @@ class Cluster:
         for member in self.members:
             member.start(self.initial_cluster(), extra=extra)
         self.wait_ready()
+        # Until then nobody can join, as with etcd.
+        for member in self.members:
+            wait_until(lambda member=member: member.cluster_version() != "not_decided", f"{member.name} knows the version")
         return self
 
     def wait_ready(self, members=None, patience=PATIENCE):
@@ -669,6 +680,12 @@ class Proxies:
                     if (a in inside) != (b in inside):
                         self.blocked.add((a, b))
             self.change.notify_all()
+
+    def close_port(self, member):
+        """As cut_off, and also for requests that do not say whose they are."""
+        with self.change:
+            self.blocked.add(("?", member.name))
+        self.cut_off(member)
 
     def heal(self):
         with self.change:
