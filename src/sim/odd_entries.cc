@@ -95,7 +95,8 @@ std::string OddEntries::Txn(int depth) {
     if (random_.OneIn(1, 4)) {
       AppendBytes(compare, 7, "vv");
     } else {
-      AppendUint(compare, 4 + static_cast<uint32_t>(random_.Below(3)), random_.Below(6));
+      const uint32_t field = 4 + static_cast<uint32_t>(random_.Below(3));
+      AppendUint(compare, field, random_.Below(6));
     }
     AppendBytes(out, 1, compare);
   }
@@ -200,9 +201,11 @@ std::string OddEntries::Broken() {
     case 0:
       out.resize(random_.Below(out.size()) + 1);
       break;
-    case 1:
-      out.insert(random_.Below(out.size()), 1, static_cast<char>(random_.Below(256)));
+    case 1: {
+      const size_t at = random_.Below(out.size());
+      out.insert(at, 1, static_cast<char>(random_.Below(256)));
       break;
+    }
     case 2:
       for (char& byte : out) byte = static_cast<char>(random_.Below(256));
       break;

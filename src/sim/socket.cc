@@ -179,6 +179,10 @@ void Socket::HangUp() {
 void Socket::Vanish() {
   is_open_ = false;
   unsent_.clear();
+  // A sender whose window is closed probes it.
+  network_.scheduler_.After(kFirstRetransmission, [peer = peer_] {
+    if (const std::shared_ptr<Socket> there = peer.lock(); there && !there->is_writable()) there->Send({});
+  });
   network_.scheduler_.After(kKeepAlive, [peer = peer_] {
     if (const std::shared_ptr<Socket> there = peer.lock()) there->Break();
   });
