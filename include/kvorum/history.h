@@ -49,7 +49,7 @@ struct RollbackResult {
 /// Gives keys the values and leases that they had at a revision, and deletes keys that did not exist then. A
 /// key whose lease has ended since is left as it is: it may be a lock, or say that a service is alive. This
 /// uses transactions with conditions, so it never overwrites what others write during the call. Errors:
-/// OutOfRange if the revision was compacted.
+/// OutOfRange if the revision was compacted; ResourceExhausted, before any change, if it is too large.
 absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, int64_t revision,
                                         const RollbackOptions& options = {});
 

@@ -11,6 +11,7 @@ constexpr uint32_t kFoundAtField = 102;
 constexpr uint32_t kPauseField = 103;
 constexpr uint32_t kVotersField = 104;
 constexpr uint32_t kHoldField = 105;
+constexpr uint32_t kRollbackField = 106;
 
 std::string EncodeNumber(uint32_t number, uint64_t value) {
   std::string request;
@@ -65,9 +66,16 @@ std::optional<uint32_t> ParseVoters(std::string_view request) {
   return ParseNumber<uint32_t>(kVotersField, request);
 }
 
-std::string EncodeHold(int64_t revision) { return EncodeNumber(kHoldField, static_cast<uint64_t>(revision)); }
-std::optional<int64_t> ParseHold(std::string_view request) {
-  return ParseNumber<int64_t>(kHoldField, request);
+std::string EncodeHold(const Hold& hold) {
+  return EncodeNumber(kHoldField, static_cast<uint64_t>(hold.revision)) +
+         EncodeNumber(kRollbackField, static_cast<uint64_t>(hold.rollback));
+}
+
+std::optional<Hold> ParseHold(std::string_view request) {
+  const std::optional<int64_t> revision = ParseNumber<int64_t>(kHoldField, request);
+  if (!revision) return std::nullopt;
+  return Hold{*revision,
+              ParseNumber<Hold::Rollback>(kRollbackField, request).value_or(Hold::Rollback::kNone)};
 }
 
 }  // namespace kvorum::apply

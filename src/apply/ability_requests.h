@@ -34,7 +34,12 @@ std::optional<bool> ParsePause(std::string_view request);
 std::string EncodeVoters(uint32_t voters);
 std::optional<uint32_t> ParseVoters(std::string_view request);
 /// Likewise: see HistoryHolds.
-std::string EncodeHold(int64_t revision);
-std::optional<int64_t> ParseHold(std::string_view request);
+struct Hold {
+  enum class Rollback : uint8_t { kNone, kBegun, kDone };
+  int64_t revision = 0;
+  Rollback rollback = Rollback::kNone;
+};
+std::string EncodeHold(const Hold& hold);
+std::optional<Hold> ParseHold(std::string_view request);
 
 }  // namespace kvorum::apply

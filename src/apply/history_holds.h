@@ -16,6 +16,7 @@ namespace kvorum::apply {
 class HistoryHolds {
  public:
   static constexpr std::chrono::seconds kPeriod{30};
+  static constexpr std::chrono::hours kLongestRollback{1};
 
   explicit HistoryHolds(const Clock* clock) : clock_(clock) {}
 
@@ -36,6 +37,22 @@ class HistoryHolds {
     return oldest;
   }
 
+  /// Of rollbacks that overlap, the oldest revision is kept.
+  void NoteRollback(int64_t revision, bool is_done) {
+    const absl::MutexLock lock(&mutex_);
+    const MonotonicTime now = clock_->Now();
+    if (now < rollback_until_ && rollback_to_ < revision) return;
+    if (is_done && rollback_to_ != revision) return;
+    rollback_to_ = revision;
+    rollback_until_ = is_done ? now : now + kLongestRollback;
+  }
+
+  /// The revision of one that was begun and not done.
+  std::optional<int64_t> Unfinished() const {
+    const absl::MutexLock lock(&mutex_);
+    return clock_->Now() < rollback_until_ ? std::optional(rollback_to_) : std::nullopt;
+  }
+
  private:
   struct Slot {
     int64_t period = INT64_MIN;
@@ -47,6 +64,8 @@ class HistoryHolds {
   const Clock* const clock_;
   mutable absl::Mutex mutex_;
   std::array<Slot, 2> slots_ ABSL_GUARDED_BY(mutex_);
+  int64_t rollback_to_ ABSL_GUARDED_BY(mutex_) = 0;
+  MonotonicTime rollback_until_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::min();
 };
 
 }  // namespace kvorum::apply

@@ -21,5 +21,20 @@ TEST(HistoryHolds, TheOldestCountsUntilItIsNoLongerRenewed) {
   EXPECT_EQ(holds.Oldest(), std::nullopt);
 }
 
+TEST(HistoryHolds, ARollbackCountsUntilItIsDoneOrGivenUp) {
+  testing::ManualClock clock;
+  HistoryHolds holds(&clock);
+  holds.NoteRollback(5, /*is_done=*/false);
+  holds.NoteRollback(9, /*is_done=*/false);
+  holds.NoteRollback(9, /*is_done=*/true);
+  EXPECT_EQ(holds.Unfinished(), 5);
+  holds.NoteRollback(5, /*is_done=*/true);
+  EXPECT_EQ(holds.Unfinished(), std::nullopt);
+  holds.NoteRollback(9, /*is_done=*/false);
+  EXPECT_EQ(holds.Unfinished(), 9);
+  clock.Set(clock.Now() + HistoryHolds::kLongestRollback);
+  EXPECT_EQ(holds.Unfinished(), std::nullopt);
+}
+
 }  // namespace
 }  // namespace kvorum::apply

@@ -32,11 +32,17 @@ class Quota {
     return limit_bytes + std::max(limit_bytes / 2, int64_t{256} << 20);
   }
 
-  /// How much more fits while it is stretched, at least 1; else 0.
-  int64_t StretchedRoom() const {
-    if (!IsStretched()) return 0;
-    const int64_t limit = Stretched(limit_bytes_);
+  /// How much more fits for certain, at least 1; 0 without a limit. `may_stretch`: as far as others go along.
+  int64_t Room(bool may_stretch) const {
+    if (limit_bytes_ < 0) return 0;
+    const int64_t limit = may_stretch && IsStretched() ? Stretched(limit_bytes_) : limit_bytes_;
     return std::max<int64_t>(limit - limit / 10 - backend_->sizes().in_use_bytes, 1);
+  }
+
+  /// Four fifths of what fits.
+  bool IsNearlyUsedUp() const {
+    const int64_t limit = IsStretched() ? Stretched(limit_bytes_) : limit_bytes_;
+    return limit_bytes_ >= 0 && backend_->sizes().in_use_bytes > limit - limit / 5;
   }
 
   int64_t limit_bytes() const { return limit_bytes_; }

@@ -214,7 +214,11 @@ absl::StatusOr<KvReply> RequestApplier::CheckpointLeases(const EntryView& entry)
     state_.cluster().SetWantedVoters(*voters);
     state_.observer().OnCluster();
   }
-  if (const std::optional<int64_t> revision = ParseHold(entry.body)) state_.holds().Add(*revision);
+  if (const std::optional<Hold> hold = ParseHold(entry.body)) {
+    state_.holds().Add(hold->revision);
+    if (hold->rollback != Hold::Rollback::kNone)
+      state_.holds().NoteRollback(hold->revision, hold->rollback == Hold::Rollback::kDone);
+  }
   if (const std::optional<AbilitySwitch> decision = ParseAbilitySwitch(entry.body)) {
     const absl::Status known = cluster::CheckKnown(decision->abilities);
     if (!known.ok()) return absl::InternalError(known.message());

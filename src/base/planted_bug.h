@@ -84,6 +84,8 @@
   X(kLoaderIsDead, "loader-is-dead", "a learner that loads its data is taken for dead")                      \
   X(kRemovedReturns, "removed-returns", "a member that the operator has removed joins again")                \
   X(kFirstFoundsAgain, "first-founds-again", "the first machine of the list founds when it is empty")        \
+  X(kApartIgnored, "apart-ignored", "followers that cannot reach each other count as a majority") \
+  X(kRemovalUnasked, "removal-unasked", "a voter is removed without asking whether the others still run") \
   X(kHistoryKept, "history-kept", "history is kept although it fills the quota")                             \
   X(kCloneTrusted, "clone-trusted", "a copy of a data directory runs beside its original")                   \
   X(kReplicaWitnesses, "replica-witnesses", "a replica's word confirms a read")                              \

@@ -14,6 +14,8 @@ namespace kvorum {
 namespace {
 
 constexpr size_t kMaxBytes = size_t{1} << 20;
+/// Of the changes that are kept in memory, where history cannot be held.
+constexpr int64_t kMostReadAhead = int64_t{512} << 20;
 
 /// Writes changes that hold only if nobody was quicker.
 class Restorer {
@@ -106,27 +108,58 @@ std::shared_ptr<client::Pages> PagesAt(const Client::Impl& impl, const KeyRange&
                                          client::Pages::Options{.call = {.timeout = impl.timeout}});
 }
 
+/// A key as it is and as it was; null where it does not exist.
+struct Difference {
+  std::unique_ptr<KeyValue> now;
+  std::unique_ptr<KeyValue> then;
+
+  /// What restoring it adds to the database.
+  int64_t bytes() const {
+    constexpr size_t kRecordOverhead = 80;
+    constexpr size_t kUnit = 2048;  // to which large records are rounded up
+    const size_t size = kRecordOverhead + (then ? then->key.size() + then->value.size() : now->key.size());
+    // Of small ones, as many share a page as fit.
+    return static_cast<int64_t>(size > kUnit ? (size / kUnit + 1) * kUnit + kRecordOverhead
+                                             : 2 * kUnit / (2 * kUnit / size));
+  }
+};
+
+/// Holds both revisions meanwhile. Returns the one that `as_of` stands for.
+absl::StatusOr<int64_t> ForEachDifference(const Client::Impl& impl, const KeyRange& keys, int64_t revision,
+                                          int64_t as_of, absl::FunctionRef<absl::Status(Difference)> visit) {
+  const auto decode = [&impl](mvccpb::KeyValue* pair) {
+    return pair == nullptr ? nullptr : std::make_unique<KeyValue>(impl.encoder.Decode(*pair));
+  };
+  client::PairReader then_pairs(PagesAt(impl, keys, revision));
+  client::PairReader now_pairs(PagesAt(impl, keys, as_of));
+  then_pairs.HoldHistory();
+  now_pairs.HoldHistory();
+  KVORUM_RETURN_IF_ERROR(
+      client::ForEachOfBoth(then_pairs, now_pairs, [&](mvccpb::KeyValue* then, mvccpb::KeyValue* now) {
+        const bool is_same = then != nullptr && now != nullptr && now->value() == then->value() &&
+                             now->lease() == then->lease();
+        return is_same ? absl::OkStatus() : visit({.now = decode(now), .then = decode(then)});
+      }));
+  return now_pairs.revision();
+}
+
 /// A rollback that filled the database would end half done, and the cluster would then compact the other
 /// half.
-absl::Status CheckRoom(Client& client, const KeyRange& keys, int64_t revision, int64_t as_of) {
-  constexpr int64_t kRecordOverhead = 60;
-  const absl::StatusOr<kvorumpb::HoldResponse> held = PagesAt(*client.impl(), keys, revision)->Hold();
-  if (absl::IsUnimplemented(held.status())) return absl::OkStatus();
-  if (!held.ok() || held->room_bytes() == 0 || held->room_bytes() > held->database_bytes_in_use())
-    return held.status();
+absl::Status CheckRoom(const Client::Impl& impl, const KeyRange& keys, int64_t revision, int64_t as_of,
+                       const kvorumpb::HoldResponse& terms) {
+  if (terms.room_bytes() == 0 || terms.room_bytes() > terms.database_bytes_in_use()) return absl::OkStatus();
   int64_t bytes = 0;
-  RollbackOptions count{.dry_run = true, .as_of = as_of};
-  count.on_change = [&bytes](const KeyValue* now, const KeyValue* then) {
-    bytes += kRecordOverhead +
-             static_cast<int64_t>(then != nullptr ? then->key.size() + then->value.size() : now->key.size());
-  };
-  KVORUM_RETURN_IF_ERROR(Rollback(client, keys, revision, count).status());
-  if (bytes <= held->room_bytes()) return absl::OkStatus();
-  return absl::ResourceExhaustedError(fmt::format(
-      "this rollback would write {} bytes, and the database has room for {}; nothing was changed. Pause the "
-      "cluster, so that it keeps the history, try again, and resume. If there is still no room, raise "
-      "--quota-backend-bytes",
-      bytes, held->room_bytes()));
+  KVORUM_RETURN_IF_ERROR(ForEachDifference(impl, keys, revision, as_of, [&bytes](const Difference& one) {
+                           bytes += one.bytes();
+                           return absl::OkStatus();
+                         }).status());
+  // A few keys are worth a try, also in the last tenth of the quota.
+  if (bytes <= std::max<int64_t>(terms.room_bytes(), kMaxBytes)) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      fmt::format("this rollback would write {} bytes, and the database has room for {}; nothing was "
+                  "changed. Save the keys "
+                  "with `export --rev {}`, or raise --quota-backend-bytes",
+                  bytes, terms.room_bytes(), revision));
 }
 
 }  // namespace
@@ -174,23 +207,33 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
   RollbackResult result;
   Restorer restorer(client, options, &result);
   const Client::Impl& impl = *client.impl();
-  // The reader's own hold follows this one in the log, and so any compaction that was on its way.
-  if (!options.dry_run) KVORUM_RETURN_IF_ERROR(CheckRoom(client, keys, revision, options.as_of));
-  const auto decode = [&impl](mvccpb::KeyValue* pair) {
-    return pair == nullptr ? nullptr : std::make_unique<KeyValue>(impl.encoder.Decode(*pair));
+  bool reads_ahead = false;
+  if (!options.dry_run) {
+    // The reader's own hold follows this one in the log, and so any compaction that was on its way.
+    const absl::StatusOr<kvorumpb::HoldResponse> terms =
+        PagesAt(impl, keys, revision)->Hold(kvorumpb::HoldRequest::BEGUN);
+    if (!terms.ok() && !absl::IsUnimplemented(terms.status())) return terms.status();
+    if (terms.ok()) KVORUM_RETURN_IF_ERROR(CheckRoom(impl, keys, revision, options.as_of, *terms));
+    reads_ahead = !terms.ok() || terms->may_be_ignored();
+  }
+  // History that is not held may be compacted at any time, so all of it is read before the first write.
+  std::vector<Difference> ahead;
+  int64_t bytes = 0;
+  const auto take = [&](Difference one) {
+    if (!reads_ahead) return restorer.Add(one.now.get(), one.then.get());
+    bytes += one.bytes() + (one.now ? std::ssize(one.now->value) : 0);
+    ahead.push_back(std::move(one));
+    return bytes <= kMostReadAhead ? absl::OkStatus()
+                                   : absl::ResourceExhaustedError(
+                                         "members of etcd or of earlier releases cannot hold history, and "
+                                         "these changes are more than 512 MiB; "
+                                         "nothing was changed. Roll back smaller prefixes");
   };
-  client::PairReader then_pairs(PagesAt(impl, keys, revision));
-  client::PairReader now_pairs(PagesAt(impl, keys, options.as_of));
-  then_pairs.HoldHistory();
-  now_pairs.HoldHistory();
-  KVORUM_RETURN_IF_ERROR(
-      client::ForEachOfBoth(then_pairs, now_pairs, [&](mvccpb::KeyValue* then, mvccpb::KeyValue* now) {
-        const bool is_same = then != nullptr && now != nullptr && now->value() == then->value() &&
-                             now->lease() == then->lease();
-        return is_same ? absl::OkStatus() : restorer.Add(decode(now).get(), decode(then).get());
-      }));
-  result.as_of = now_pairs.revision();
+  KVORUM_ASSIGN_OR_RETURN(result.as_of, ForEachDifference(impl, keys, revision, options.as_of, take));
+  for (const Difference& one : ahead) KVORUM_RETURN_IF_ERROR(restorer.Add(one.now.get(), one.then.get()));
   KVORUM_RETURN_IF_ERROR(restorer.Flush());
+  // Otherwise it ends by itself.
+  if (!options.dry_run) PagesAt(impl, keys, revision)->Hold(kvorumpb::HoldRequest::DONE).IgnoreError();
   return result;
 }
 

@@ -49,8 +49,9 @@ void Pages::Take(const etcdserverpb::RangeResponse& page) {
       std::clamp<int64_t>(std::min(fitting, page.kvs_size() * kPageFactor), 1, options_.most_keys));
 }
 
-absl::StatusOr<kvorumpb::HoldResponse> Pages::Hold() const {
+absl::StatusOr<kvorumpb::HoldResponse> Pages::Hold(kvorumpb::HoldRequest::Rollback rollback) const {
   kvorumpb::HoldRequest request;
+  request.set_rollback(rollback);
   request.set_revision(revision());
   request.set_key(request_.key());
   request.set_range_end(request_.range_end());

@@ -32,7 +32,7 @@ class Pages : public std::enable_shared_from_this<Pages> {
 
   /// Keeps the cluster from compacting revision() by itself for a while. Blocks. Errors: Unimplemented from
   /// etcd and earlier releases.
-  absl::StatusOr<kvorumpb::HoldResponse> Hold() const;
+  absl::StatusOr<kvorumpb::HoldResponse> Hold(kvorumpb::HoldRequest::Rollback rollback = {}) const;
 
   bool more() const { return more_; }
   /// 0 before the first page of a range at the newest revision.

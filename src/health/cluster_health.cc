@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/planted_bug.h"
 #include "fmt/format.h"
 
 namespace kvorum::health {
@@ -29,12 +30,12 @@ const Profile& MemberHealth::profile() const {
 }
 
 bool MemberHealth::IsApartFrom(const MemberHealth& other) const {
+  if (IsPlanted(PlantedBug::kApartIgnored)) return false;
   const auto misses = [](const MemberHealth& one, MemberId whom) {
     return one.report && std::ranges::count(one.report->unreached, whom) > 0;
   };
-  // Releases that do not tell their free disk do not tell this either.
   const auto cannot_tell = [](const MemberHealth& one) {
-    return one.is_well() && (!one.report || !one.report->free_disk_bytes);
+    return one.is_well() && !(one.report && one.profile().is_after_0_2);
   };
   if (misses(*this, other.id)) return misses(other, id) || cannot_tell(other);
   return misses(other, id) && cannot_tell(*this);
@@ -110,16 +111,17 @@ int ClusterHealth::FailureTolerance() const {
   return spare < 0 && service() == Service::kWorks ? 0 : spare;
 }
 
-bool ClusterHealth::MayStop(const MemberHealth& member) const {
+bool ClusterHealth::CouldElectWithout(const MemberHealth& member, size_t votes) const {
   const auto stays = [&member](const MemberHealth& other) {
     const bool serves = !other.report || (!other.report->is_starting && other.report->leader != MemberId(0));
     return other.votes() && other.id != member.id && other.answers && other.is_well() && serves;
   };
   const auto could_lead = [&](const MemberHealth& heir) {
-    return stays(heir) &&
-           IsQuorum([&](const MemberHealth& one) { return stays(one) && !one.IsApartFrom(heir); });
+    return stays(heir) && CountVoters([&](const MemberHealth& one) {
+                            return stays(one) && !one.IsApartFrom(heir);
+                          }) >= votes;
   };
-  return !member.votes() || std::ranges::any_of(members, could_lead);
+  return std::ranges::any_of(members, could_lead);
 }
 
 size_t ClusterHealth::VotersFor(uint32_t wanted, size_t members) {

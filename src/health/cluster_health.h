@@ -72,6 +72,8 @@ struct Profile {
   bool maintains_space = false;
   bool are_voters_given = false;
   bool has_retention = false;  ///< it compacts by age or number
+  /// Earlier releases tell neither `has_retention` nor Report::unreached, and spare no history that is held.
+  bool is_after_0_2 = false;
 
   /// Release 0.2 does not tell whether the flag was given.
   bool insists_on_voters() const { return are_voters_given || voters != kDefaultVoters; }
@@ -210,7 +212,13 @@ struct ClusterHealth {
   /// How many more voters may fail before writes fail. Negative if too few are well.
   int FailureTolerance() const;
   /// Whether the cluster would go on without this member.
-  bool MayStop(const MemberHealth& member) const;
+  bool MayStop(const MemberHealth& member) const {
+    return !member.votes() || CouldElectWithout(member, quorum());
+  }
+  /// The same for its removal, after which the quorum may be smaller.
+  bool MayRemove(const MemberHealth& member) const {
+    return !member.votes() || CouldElectWithout(member, Majority(voters() - 1));
+  }
   /// What `wanted` comes to if so many members are there.
   static size_t VotersFor(uint32_t wanted, size_t members);
   /// Whether a standby is promoted to get from the present number of voters to `wanted`. An even number
@@ -226,6 +234,8 @@ struct ClusterHealth {
   /// The entries that some member knows to be committed, and that this one has not applied. REQUIRES: a
   /// report
   uint64_t EntriesBehind(const MemberHealth& member) const;
+  /// Whether one of the other voters serves, and reaches so many that do, itself included.
+  bool CouldElectWithout(const MemberHealth& member, size_t votes) const;
 };
 
 }  // namespace kvorum::health

@@ -162,11 +162,13 @@ TEST(ClusterHealth, FollowersThatCannotReachEachOtherNeedTheirLeader) {
   ClusterHealth health = Picture("VVV");
   health.members[1].report->unreached = {MemberId(3)};
   EXPECT_FALSE(health.MayStop(health.members[0])) << "an earlier release does not tell";
-  health.members[2].report->free_disk_bytes = 1;
+  health.members[2].report->profile.is_after_0_2 = true;
   EXPECT_TRUE(health.MayStop(health.members[0])) << "one side's word may be old";
   health.members[2].report->unreached = {MemberId(2)};
   EXPECT_FALSE(health.MayStop(health.members[0]));
   EXPECT_TRUE(health.MayStop(health.members[1]));
+  EXPECT_FALSE(health.MayRemove(health.members[0]));
+  EXPECT_TRUE(health.MayRemove(health.members[1]));
   EXPECT_EQ(health.FailureTolerance(), 0);
   EXPECT_EQ(DetailOf(health, health.members[1]), "it cannot reach m3");
 }

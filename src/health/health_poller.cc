@@ -41,6 +41,7 @@ ClusterHealth HealthPoller::Current() const {
     if (health.local.leading_for && !text.empty()) own.activities.push_back(text);
   }
   own.free_disk_bytes = free_disk_bytes_;
+  own.profile.is_after_0_2 = true;
   for (const MemberHealth& one : health.members) {
     if (!one.answers && !one.is_outdated && !one.connected_for) own.unreached.push_back(one.id);
   }
@@ -48,11 +49,7 @@ ClusterHealth HealthPoller::Current() const {
   own.awaits_vote = !has_been_ready_ && MayBeNeededAsVoter(health);
   has_been_ready_ = has_been_ready_ || (!own.awaits_vote && !own.is_starting);
   for (MemberHealth& member : health.members) {
-    if (member.id != health.local.id || !member.report) continue;
-    member.report->activities = own.activities;
-    member.report->free_disk_bytes = own.free_disk_bytes;
-    member.report->awaits_vote = own.awaits_vote;
-    member.report->unreached = own.unreached;
+    if (member.id == health.local.id && member.report) member.report = own;
   }
   return health;
 }

@@ -82,6 +82,7 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_maintains_space(profile.maintains_space);
   encoded.set_are_voters_given(profile.are_voters_given);
   encoded.set_has_retention(profile.has_retention);
+  encoded.set_is_after_0_2(profile.is_after_0_2);
   return encoded;
 }
 
@@ -93,7 +94,8 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
           .voters = encoded.voters(),
           .maintains_space = encoded.maintains_space(),
           .are_voters_given = encoded.are_voters_given(),
-          .has_retention = encoded.has_retention()};
+          .has_retention = encoded.has_retention(),
+          .is_after_0_2 = encoded.is_after_0_2()};
 }
 
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
@@ -189,6 +191,7 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
   view.set_runs_itself(health.runs_itself());
   view.set_service(std::string(NameOf(health.service())));
   view.set_summary(ToUtf8(Summary(health)));
+  for (const Alarm& alarm : health.alarms) view.add_alarms(alarm.name);
   for (const MemberHealth& member : health.members) {
     kvorumpb::MemberReport& report = *view.add_members() = EncodeReport(member);
     report.clear_followers();
@@ -207,6 +210,7 @@ ClusterHealth DecodeView(const kvorumpb::MembersResponse& view,
   health.local.id = MemberId(list.header().member_id());
   health.local.report.cluster = ClusterId(list.header().cluster_id());
   health.is_paused = view.is_paused();
+  for (const std::string& name : view.alarms()) health.alarms.push_back({.name = name});
   if (view.runs_itself()) health.abilities_in_use.emplace(cluster::kAutopilot);
   for (const etcdserverpb::Member& listed : list.members()) {
     MemberHealth& member = health.members.emplace_back();

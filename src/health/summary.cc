@@ -1,6 +1,7 @@
 #include "health/summary.h"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 #include <vector>
 
@@ -14,6 +15,10 @@ using Service = ClusterHealth::Service;
 
 std::vector<std::string> Activities(const ClusterHealth& health) {
   std::vector<std::string> doing;
+  std::set<std::string> alarms;
+  for (const Alarm& alarm : health.alarms) {
+    if (alarms.insert(alarm.name).second) doing.push_back(fmt::format("the alarm {} is raised", alarm.name));
+  }
   if (health.is_paused) doing.emplace_back("automatic steps are paused");
   if (const MemberHealth* const leader = health.leader(); leader->report)
     doing.insert(doing.end(), leader->report->activities.begin(), leader->report->activities.end());

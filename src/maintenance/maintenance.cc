@@ -56,9 +56,8 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       if (member_.status().is_leader) member_.health().PollSoon();
     });
   }
-  // One that was told not to may have to lead others that were.
-  if ((member_.options().profile.maintains_space || greeter_ != nullptr) &&
-      member_.options().quota_bytes > 0) {
+  // Also without --auto-maintenance: most of the others may have it.
+  if (member_.options().quota_bytes > 0) {
     space_.emplace(SpaceKeeper::Ports{.member = &member_,
                                       .actions = &actions_,
                                       .scheduler = &scheduler_,
@@ -67,7 +66,6 @@ Maintenance::Maintenance(const Options& options, Ports ports)
                                       .logger = ports_.logger,
                                       .metrics = ports_.metrics,
                                       .on_compact = ports_.on_compact});
-    scheduler_.Every(member_.options().heartbeat_interval, [this] { space_->Tick(); });
   }
   scheduler_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
   scheduler_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
@@ -86,7 +84,7 @@ Maintenance::Maintenance(const Options& options, Ports ports)
     const health::ClusterHealth now = health();
     UpdateServing(now);
     if (metrics_) metrics_->Update(now);
-    if (space_) space_->OnPolled(now);
+    if (space_) space_->Tick(now);
     steer();
     if (now.local.report.stall.time >= election_timeout || ShouldResign(now, election_timeout)) relieve();
   });
@@ -232,6 +230,8 @@ void Maintenance::EndDowngrade(Done done) {
 }
 
 void Maintenance::Compact(Done done) {
+  // History is everybody's, and most voters keep as much of it as fits.
+  if (space_ && ConsentToCompaction(health()) != Consent::kRefused) return done();
   std::optional<int64_t> due = compaction_.Decide(ports_.executor->clock().Now());
   if (const std::optional<int64_t> held = member_.database().held_revision(); held && due > held)
     due = *held > member_.database().compact_revision() ? held : std::nullopt;

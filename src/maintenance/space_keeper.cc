@@ -25,21 +25,24 @@ SpaceKeeper::SpaceKeeper(const Ports& ports)
       live_bytes_(ports.metrics->NewGauge("kvorum_live_data_bytes",
                                           "Size of the data without its history. Measured on the leader, "
                                           "while half of the quota is in use; else 0.")) {
-  member_.database().StretchQuota(AllowsCompaction(member_.options().profile));
+  const health::Profile& own = member_.options().profile;
+  member_.database().StretchQuota(own.maintains_space && !own.has_retention);
 }
 
-void SpaceKeeper::Tick() {
+void SpaceKeeper::Tick(const health::ClusterHealth& health) {
   member::Database& database = member_.database();
-  const health::Profile& own = member_.options().profile;
-  space_.may_compact = do_most_allow_.value_or(AllowsCompaction(own)) && !database.IsCompactedByKubernetes();
-  if (member_.status().is_leader && (own.maintains_space || space_.may_compact)) {
-    Lead(member_.health().Current());
+  const Consent consent =
+      database.IsCompactedByKubernetes() ? Consent::kRefused : ConsentToCompaction(health);
+  space_.may_compact = consent == Consent::kGiven;
+  space_.is_paused = health.is_paused;
+  if (health.local.leading_for && (member_.options().profile.maintains_space || space_.may_compact)) {
+    Lead(health);
   } else {
-    space_ = {.quota = member_.options().quota_bytes, .may_compact = space_.may_compact};
+    space_ = {.quota = member_.options().quota_bytes};
     member_.health().SetActivity(health::HealthPoller::Topic::kSpace, "");
   }
-  space_.is_paused = member_.cluster().is_paused();
-  database.StretchQuota(space_.Stretches());
+  // Writes may cross the quota while compacting can make room.
+  database.StretchQuota(consent != Consent::kRefused && space_.live < space_.quota);
   live_bytes_.Set(space_.live.value_or(0));
 }
 
@@ -51,7 +54,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   space_.revision = member_.current_revision();
   space_.compacted = member_.database().compact_revision();
   space_.has_alarm = std::ranges::count(health.alarms, "NOSPACE", &health::Alarm::name) > 0;
-  std::erase_if(sizes_after_, [&health](const auto& one) { return health.Find(one.first) == nullptr; });
+  std::erase_if(defragmented_, [&health](const auto& one) { return health.Find(one.first) == nullptr; });
   // A defragmentation that compresses shrinks live data, too.
   const bool has_shrunk =
       space_.in_use != measured_in_use_ && PercentOf(space_.in_use, space_.live.value_or(0)) < 90;
@@ -60,11 +63,16 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   } else if (IsFree(Lane::kMeasuring) && (!space_.live || measured_at_ != space_.revision || has_shrunk)) {
     Measure();
   }
+  // A machine without power would keep the call, and with it the lane, for as long as it may take.
+  if (const health::MemberHealth* one = health.Find(defragmenting_);
+      one == nullptr || !(one->answers || one->is_well()))
+    EndDefragmentation(absl::UnavailableError("the member does not answer"));
   if (!health.is_paused) {
     if (const std::optional<int64_t> revision = DecideCompaction(space_);
         revision && IsFree(Lane::kCompacting))
       Compact(*revision);
-    const health::MemberHealth* const bloated = DecideDefragmentation(health, sizes_after_);
+    const health::MemberHealth* const bloated =
+        DecideDefragmentation(health, space_, defragmented_, ports_.executor->clock().Now());
     if (bloated != nullptr && IsFree(Lane::kDefragmenting)) Defragment(*bloated);
     if (const std::optional<health::Alarm> alarm = DecideRoom(health, space_);
         alarm && IsFree(Lane::kDisarming)) {
@@ -103,10 +111,14 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
   if (percent < 80 || (space_.may_compact && !space_.held)) return "";
   std::string_view cause = "Kubernetes (the key compact_rev_key) decides how much history is kept";
   if (space_.may_compact) cause = "a rollback or an export holds the history";
-  if (do_most_allow_ == false)
-    cause = "most voters have --auto-compaction-retention, or lack --auto-maintenance";
-  if (!space_.may_compact && member_.options().profile.has_retention)
-    cause = "--auto-compaction-retention decides how much history is kept";
+  if (const Consent consent = ConsentToCompaction(health); consent == Consent::kUndecided) {
+    cause = "the voters that answer disagree on --auto-maintenance or --auto-compaction-retention";
+  } else if (consent == Consent::kRefused) {
+    cause = member_.options().profile.has_retention
+                ? "--auto-compaction-retention decides how much history is kept"
+                : "nothing is compacted: most voters lack --auto-maintenance, or have an "
+                  "--auto-compaction-retention that the leader lacks. Give all members the same";
+  }
   return fmt::format("{}% of the quota is in use, and {}", percent, cause);
 }
 
@@ -157,29 +169,40 @@ void SpaceKeeper::Compact(int64_t revision) {
 
 void SpaceKeeper::Defragment(const health::MemberHealth& member) {
   const health::Report& report = *member.report;
-  const auto outcome = std::make_shared<absl::Status>();
-  auto end =
+  defragmenting_ = member.id;
+  end_defragmentation_ =
       Begin(Lane::kDefragmenting,
             fmt::format("defragmenting {}: its file takes {}% of the quota, and {}% is in use",
                         member.label(), PercentOf(report.database_bytes, report.quota_bytes),
                         PercentOf(report.database_bytes_in_use, report.quota_bytes)),
-            kRest, [this, outcome, id = member.id] {
-              const health::ClusterHealth health = member_.health().Current();
-              if (const health::MemberHealth* one = health.Find(id); one != nullptr && one->report)
-                sizes_after_[id] = one->report->database_bytes;
-              if (outcome->ok()) return;
-              KVORUM_LOG(*ports_.logger, kWarn, "automatic step failed", {"step", "defragmenting"},
-                         LogField::Id("member-id", id.value()), {"error", std::string(outcome->message())});
-              ports_.scheduler->Rest(Lane::kDefragmenting, kRestAfterFailure);
-            });
-  auto done = [this, outcome, end = std::move(end)](absl::Status status) mutable {
-    *outcome = std::move(status);
-    member_.health().Poll(member_.options().election_timeout, std::nullopt, std::move(end));
+            kRest, nullptr);
+  auto done = [this, id = member.id, call = ++defragmentations_](absl::Status status) {
+    member_.health().Poll(member_.options().election_timeout, id, [this, call, status = std::move(status)] {
+      ports_.executor->Post([this, call, status] {
+        if (call == defragmentations_) EndDefragmentation(status);
+      });
+    });
   };
   if (member.id == member_.id()) return member_.database().Defragment(std::move(done));
   ports_.calls->Defragment(
       member.peer_urls, ports_.executor->clock().Now() + kLongestDefragmentation,
       [done = std::move(done)](const absl::StatusOr<bool>& answer) mutable { done(answer.status()); });
+}
+
+void SpaceKeeper::EndDefragmentation(const absl::Status& outcome) {
+  if (end_defragmentation_ == nullptr) return;
+  const health::ClusterHealth health = member_.health().Current();
+  const health::MemberHealth* const one = health.Find(defragmenting_);
+  if (!outcome.ok()) {
+    KVORUM_LOG(*ports_.logger, kWarn, "automatic step failed", {"step", "defragmenting"},
+               LogField::Id("member-id", defragmenting_.value()), {"error", std::string(outcome.message())});
+    // One that was away gets its turn as soon as it is back.
+    if (one != nullptr && one->answers)
+      defragmented_[defragmenting_].not_before = ports_.executor->clock().Now() + kRestAfterFailure;
+  } else if (one != nullptr && one->report) {
+    defragmented_[defragmenting_] = {.size = one->report->database_bytes};
+  }
+  std::exchange(end_defragmentation_, nullptr)();
 }
 
 }  // namespace kvorum::maintenance

@@ -29,10 +29,8 @@ class SpaceKeeper {
   };
   explicit SpaceKeeper(const Ports& ports);
 
-  /// On every member, with each heartbeat.
-  void Tick();
-  /// On every member.
-  void OnPolled(const health::ClusterHealth& health) { do_most_allow_ = DoMostAllowCompaction(health); }
+  /// On every member, several times a second.
+  void Tick(const health::ClusterHealth& health);
 
  private:
   bool IsFree(Lane lane) const { return ports_.scheduler->IsFree(lane); }
@@ -44,6 +42,8 @@ class SpaceKeeper {
   void Measure();
   void Compact(int64_t revision);
   void Defragment(const health::MemberHealth& member);
+  /// Does nothing unless one is under way.
+  void EndDefragmentation(const absl::Status& outcome);
   std::string Warning(const health::ClusterHealth& health) const;
 
   const Ports ports_;
@@ -52,10 +52,13 @@ class SpaceKeeper {
   Space space_;
   int64_t measured_at_ = 0;  // revision
   int64_t measured_in_use_ = 0;
-  std::map<MemberId, int64_t> sizes_after_;
+  std::map<MemberId, Defragmented> defragmented_;
+  // The last defragmentation: its number, its member, and while it is under way, its end.
+  uint64_t defragmentations_ = 0;
+  MemberId defragmenting_;
+  Actions::Done end_defragmentation_;
   MonotonicTime next_warning_{};
   std::map<Lane, std::string> activities_;  // of the tasks that run
-  std::optional<bool> do_most_allow_;       // compaction for space
 };
 
 }  // namespace kvorum::maintenance

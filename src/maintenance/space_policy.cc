@@ -10,11 +10,11 @@ namespace {
 
 int64_t Percent(int64_t bytes, int percent) { return bytes / 100 * percent; }
 
-/// Null unless it has asked for this, and has a quota.
-const health::Report* ReportOf(const health::MemberHealth* member) {
-  const bool counts = member != nullptr && member->report && member->profile().maintains_space &&
-                      member->report->quota_bytes > 0;
-  return counts ? &*member->report : nullptr;
+/// Null unless it has a quota, and has asked for this or goes along with the others.
+const health::Report* ReportOf(const health::MemberHealth* member, bool do_most_ask = false) {
+  if (member == nullptr || !member->report || member->report->quota_bytes <= 0) return nullptr;
+  const health::Profile& profile = member->profile();
+  return profile.maintains_space || (do_most_ask && profile.is_after_0_2) ? &*member->report : nullptr;
 }
 
 }  // namespace
@@ -31,11 +31,17 @@ int64_t QuotaOf(const health::ClusterHealth& health) {
   return std::min(most, quotas.empty() ? health.local.report.quota_bytes : quotas[quotas.size() / 2]);
 }
 
-bool DoMostAllowCompaction(const health::ClusterHealth& health) {
-  return health.IsQuorum([&health](const health::MemberHealth& one) {
-    const bool has_told = one.report || one.last_profile || one.answers;
-    return AllowsCompaction(has_told ? one.profile() : health.local.report.profile);
-  });
+Consent ConsentToCompaction(const health::ClusterHealth& health) {
+  const auto allows = [&health](const health::MemberHealth& one) {
+    const health::Profile& told = one.profile();
+    return told.maintains_space && !(told.is_after_0_2 ? told : health.local.report.profile).has_retention;
+  };
+  const auto may_allow = [&allows](const health::MemberHealth& one) {
+    return allows(one) || !(one.report || one.last_profile || one.answers);
+  };
+  if (health.IsQuorum(allows)) return Consent::kGiven;
+  const bool is_open = health.IsQuorum(may_allow) && std::ranges::any_of(health.members, allows);
+  return is_open ? Consent::kUndecided : Consent::kRefused;
 }
 
 std::optional<int64_t> DecideCompaction(const Space& space) {
@@ -44,13 +50,13 @@ std::optional<int64_t> DecideCompaction(const Space& space) {
   if (!space.may_compact || !space.live || revisions <= 0 || space.in_use < Percent(space.quota, 70))
     return std::nullopt;
   if (IsPlanted(PlantedBug::kHistoryKept)) return std::nullopt;
-  const bool is_over = space.in_use >= space.quota;
-  const bool has_grown = space.in_use >= space.in_use_after + Percent(space.quota, 5);
-  if (!has_grown && !space.has_alarm && (!is_over || space.took_all)) return std::nullopt;
   const int64_t history = space.in_use - *space.live;
   const int64_t kept =
       std::max({Percent(space.quota, 55) - *space.live, (space.quota - *space.live) / 4, int64_t{0}});
-  if (history <= kept) return std::nullopt;
+  const bool is_over = space.in_use >= space.quota;
+  const bool has_grown = space.in_use >= space.in_use_after + Percent(space.quota, 5);
+  const bool fell_short = !space.took_all && (is_over || history >= kept + Percent(space.quota, 25));
+  if (history <= kept || !(has_grown || fell_short || space.has_alarm)) return std::nullopt;
   // As if all revisions were equally large. If they are not, the next step follows.
   const double share =
       std::max(1 - static_cast<double>(kept) / static_cast<double>(history), is_over ? 0.5 : 0.1);
@@ -65,8 +71,9 @@ int64_t LeftByCompaction(const Space& before, int64_t in_use, int64_t revision) 
   return std::clamp<int64_t>(in_use - (revision - before.revision) * bytes_a_revision, 0, before.in_use);
 }
 
-const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health,
-                                                  const std::map<MemberId, int64_t>& sizes_after) {
+const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health, const Space& space,
+                                                  const std::map<MemberId, Defragmented>& last,
+                                                  MonotonicTime now) {
   const auto is_busy = [](const health::MemberHealth& one) {
     return one.report && one.report->is_defragmenting;
   };
@@ -74,13 +81,14 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
   const health::MemberHealth* chosen = nullptr;
   for (const health::MemberHealth& one : health.members) {
     const health::Report* const report = ReportOf(&one);
-    if (report == nullptr || !one.is_well()) continue;
+    const Defragmented before = last.contains(one.id) ? last.at(one.id) : Defragmented{};
+    if (report == nullptr || !one.is_well() || now < before.not_before) continue;
     const int64_t quota = report->quota_bytes;
     const int64_t size = report->database_bytes;
     const int64_t free = size - report->database_bytes_in_use;
-    const auto after = sizes_after.find(one.id);
-    // Pages that are nearly empty count as used, so only trying shows what they hold.
-    const bool has_grown = size >= (after == sizes_after.end() ? 0 : after->second) + Percent(quota, 10);
+    // Pages that are nearly empty count as used, so only trying shows what they hold. History that is held
+    // fills its pages.
+    const bool has_grown = !space.held && size >= before.size + Percent(quota, 10);
     const bool is_due = (size >= Percent(quota, 80) && free >= Percent(quota, 15)) ||
                         (size >= quota && has_grown) || (free >= size / 2 && free >= Percent(quota, 25));
     if (is_due && (chosen == nullptr || size > chosen->report->database_bytes)) chosen = &one;
@@ -92,8 +100,8 @@ std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, con
   for (const health::Alarm& alarm : health.alarms) {
     // A silent member must not keep the others from writing. It raises its alarm again if it has to.
     const health::MemberHealth* const owner = health.Find(alarm.member);
-    const health::Report* const report =
-        ReportOf(owner != nullptr && owner->answers ? owner : health.Find(health.local.id));
+    const health::Report* const report = ReportOf(
+        owner != nullptr && owner->answers ? owner : health.Find(health.local.id), space.may_compact);
     if (alarm.name != "NOSPACE" || report == nullptr) continue;
     if (space.may_compact && (!space.live || *space.live >= Percent(space.quota, 95))) continue;
     const int64_t limit = space.may_compact && !space.is_paused ? apply::Quota::Stretched(report->quota_bytes)

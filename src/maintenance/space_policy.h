@@ -26,26 +26,31 @@ struct Space {
 
   bool NeedsMeasuring() const { return has_alarm || in_use >= quota / 2; }
   bool IsLiveDataLarge() const { return live >= quota / 10 * 7; }
-  /// Whether writes may cross the quota, because compacting will make room.
-  bool Stretches() const { return may_compact && live < quota; }
 };
 
 // History is everybody's, so the settings of most voters count, not those of one member.
 int64_t QuotaOf(const health::ClusterHealth& health);
-inline bool AllowsCompaction(const health::Profile& profile) {
-  return profile.maintains_space && !profile.has_retention;
-}
-/// Who has not told yet is taken to agree with the observer.
-bool DoMostAllowCompaction(const health::ClusterHealth& health);
+/// Whether most voters have --auto-maintenance and no retention.
+enum class Consent : uint8_t {
+  kGiven,
+  kRefused,
+  kUndecided,  ///< it depends on voters that have not told, so no history is taken by either rule
+};
+Consent ConsentToCompaction(const health::ClusterHealth& health);
 
 /// The revision to compact to.
 std::optional<int64_t> DecideCompaction(const Space& space);
 /// What a compaction that was decided at `before` has left. Writes that came while it ran do not count: it
 /// could not take them, and the next one can.
 int64_t LeftByCompaction(const Space& before, int64_t in_use, int64_t revision);
-/// `sizes_after`: of each member's file, after it was last defragmented.
-const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health,
-                                                  const std::map<MemberId, int64_t>& sizes_after);
+/// A member's last defragmentation.
+struct Defragmented {
+  int64_t size = 0;            ///< of its file afterwards
+  MonotonicTime not_before{};  ///< the next one
+};
+const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health, const Space& space,
+                                                  const std::map<MemberId, Defragmented>& last,
+                                                  MonotonicTime now);
 /// A NOSPACE alarm whose member has room again.
 std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, const Space& space);
 

@@ -31,6 +31,14 @@ TEST(SpacePolicy, ABurstDuringACompactionIsCompactedNext) {
   EXPECT_EQ(LeftByCompaction(before, 980, 100), 980);
 }
 
+TEST(SpacePolicy, GoesOnWhenTheNewestRevisionHasAllTheHistory) {
+  Space space{
+      .quota = 1000, .in_use = 990, .live = 180, .revision = 12, .compacted = 11, .in_use_after = 990};
+  EXPECT_EQ(DecideCompaction(space), 12);
+  space.took_all = true;
+  EXPECT_EQ(DecideCompaction(space), std::nullopt);
+}
+
 TEST(SpacePolicy, SparesWhatIsHeld) {
   Space space{.quota = 1000, .in_use = 700, .live = 100, .revision = 1001, .held = 100};
   EXPECT_EQ(DecideCompaction(space), 100);
@@ -44,10 +52,54 @@ TEST(SpacePolicy, GoesByTheSettingsOfMostVoters) {
     one.report = {.quota_bytes = 1000, .profile = {.maintains_space = true}};
   health.members[0].report->quota_bytes = health.members[3].report->quota_bytes = 10;
   EXPECT_EQ(QuotaOf(health), 1000);
-  health.members[1].report->profile.has_retention = true;
-  EXPECT_TRUE(DoMostAllowCompaction(health));
-  health.members[2].report->profile.maintains_space = false;
-  EXPECT_FALSE(DoMostAllowCompaction(health));
+  // No more than every member stretches to.
+  health.members[1].report->quota_bytes = health.members[2].report->quota_bytes = int64_t{2} << 30;
+  EXPECT_EQ(QuotaOf(health), 10 + (256 << 20));
+}
+
+TEST(SpacePolicy, TakesNoHistoryOnAGuess) {
+  // The first one asks. a: --auto-maintenance, r: a retention, too; -: neither, 2: release 0.2, ?: silent.
+  const auto consent = [](std::string_view voters) {
+    health::ClusterHealth health = health::testing::Picture(std::string(voters.size(), 'V'));
+    for (size_t i = 0; i < voters.size(); ++i) {
+      health::MemberHealth& one = health.members[i];
+      one.report->profile = {.maintains_space = voters[i] != '-',
+                             .has_retention = voters[i] == 'r',
+                             .is_after_0_2 = voters[i] != '2'};
+      one.answers = voters[i] != '?';
+      if (!one.answers) one.report.reset();
+    }
+    health.local.report = *health.members[0].report;
+    return ConsentToCompaction(health);
+  };
+  for (const char* voters : {"aaa", "aa?", "raa", "-aa", "a22"})
+    EXPECT_EQ(consent(voters), Consent::kGiven) << voters;
+  for (const char* voters : {"arr", "a--", "r22", "r??", "rr?"})
+    EXPECT_EQ(consent(voters), Consent::kRefused) << voters;
+  for (const char* voters : {"ra?", "ar?", "a??"}) EXPECT_EQ(consent(voters), Consent::kUndecided) << voters;
+}
+
+TEST(SpacePolicy, ClearsTheAlarmOfAMemberThatGoesAlongWithTheOthers) {
+  health::ClusterHealth health = health::testing::Picture("VVV");
+  health.members[1].report = {.quota_bytes = 1000, .profile = {.is_after_0_2 = true}};
+  health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
+  EXPECT_TRUE(DecideRoom(health, {.quota = 1000, .live = 100}));
+  EXPECT_FALSE(DecideRoom(health, {.quota = 1000, .live = 100, .may_compact = false}));
+}
+
+TEST(SpacePolicy, AFailedDefragmentationDelaysOnlyItsMember) {
+  health::ClusterHealth health = health::testing::Picture("VV");
+  for (health::MemberHealth& one : health.members) {
+    one.report = {.database_bytes = 1100,
+                  .database_bytes_in_use = 1090,
+                  .quota_bytes = 1000,
+                  .profile = {.maintains_space = true}};
+  }
+  const MonotonicTime later = MonotonicTime{} + std::chrono::seconds(1);
+  const std::map<MemberId, Defragmented> last = {{health.members[0].id, {.not_before = later}}};
+  EXPECT_EQ(DecideDefragmentation(health, {}, last, {}), &health.members[1]);
+  EXPECT_EQ(DecideDefragmentation(health, {}, last, later), &health.members[0]);
+  EXPECT_EQ(DecideDefragmentation(health, {.held = 5}, last, later), nullptr);
 }
 
 TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
@@ -58,14 +110,14 @@ TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
                   .quota_bytes = 1000,
                   .profile = {.maintains_space = true}};
   }
-  EXPECT_EQ(DecideDefragmentation(health, {}), nullptr);
+  EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), nullptr);
   health.members[1].report->database_bytes = 1300;
   health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
   const Space space{.quota = 1000, .may_compact = false};
-  EXPECT_EQ(DecideDefragmentation(health, {}), &health.members[1]);
+  EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), &health.members[1]);
   EXPECT_FALSE(DecideRoom(health, space));
   health.members[2].report->is_defragmenting = true;
-  EXPECT_EQ(DecideDefragmentation(health, {}), nullptr);
+  EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), nullptr);
   health.members[1].report->database_bytes = 550;
   EXPECT_TRUE(DecideRoom(health, space));
   EXPECT_FALSE(DecideRoom(health, {.quota = 1000, .live = 990}));

@@ -35,8 +35,8 @@ class Database {
   virtual bool IsCompactedByKubernetes() const = 0;
   /// See apply::Quota::Stretch.
   virtual void StretchQuota(bool stretches) = 0;
-  /// See apply::Quota::StretchedRoom.
-  virtual int64_t StretchedRoom() const = 0;
+  /// See apply::Quota::Room.
+  virtual int64_t Room(bool may_stretch) const = 0;
   /// See apply::HistoryHolds.
   virtual std::optional<int64_t> held_revision() const = 0;
 

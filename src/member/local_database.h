@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <utility>
 
@@ -41,8 +42,14 @@ class LocalDatabase final : public Database {
     return store_.CountKeys({.key = "compact_rev_key", .end = ""}) > 0;
   }
   void StretchQuota(bool stretches) override { quota_.Stretch(stretches); }
-  int64_t StretchedRoom() const override { return quota_.StretchedRoom(); }
-  std::optional<int64_t> held_revision() const override { return holds_.Oldest(); }
+  int64_t Room(bool may_stretch) const override { return quota_.Room(may_stretch); }
+  std::optional<int64_t> held_revision() const override {
+    const std::optional<int64_t> read = holds_.Oldest();
+    const std::optional<int64_t> unfinished = holds_.Unfinished();
+    // Nobody may come back for that one, so writes go first.
+    if (!unfinished || quota_.IsNearlyUsedUp()) return read;
+    return std::min(read.value_or(*unfinished), *unfinished);
+  }
   void WaitCompacted(int64_t revision, absl::AnyInvocable<void(absl::Status)> done) override;
   void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) override;
   std::vector<mvcc::HashResult> compaction_hashes() const override { return store_.compaction_hashes(); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted_bug.h"
 #include "base/status.h"
 #include "health/risks.h"
 #include "member/errors.h"
@@ -153,11 +154,8 @@ void MemberChanges::Remove(MemberId id, MonotonicTime deadline, Done done) {
 void MemberChanges::RemoveAfterStandIn(MemberId id, MonotonicTime deadline, Done done) {
   auto remove = [this, id, deadline](Done then) {
     const health::ClusterHealth health = health_->Current();
-    const size_t staying = health.CountVoters([id](const health::MemberHealth& one) {
-      return one.id != id && (one.answers || (one.is_outdated && one.is_well()));
-    });
-    if (options_.strict_reconfig_check && TakesAVote(health, id) &&
-        staying < health::ClusterHealth::Majority(health.voters() - 1))
+    if (options_.strict_reconfig_check && TakesAVote(health, id) && !health.MayRemove(*health.Find(id)) &&
+        !IsPlanted(PlantedBug::kRemovalUnasked))
       return Refuse(UnhealthyError(), std::move(then));
     Propose({.type = ConfChangeType::kRemoveNode, .node_id = NodeOf(id)}, deadline, std::move(then));
   };

@@ -138,14 +138,63 @@ def a_standby_that_has_just_failed_takes_no_vote():
         assert [one["name"] for one in leader.client().members() if one.get("isLearner")] == [standby.name]
 
 
+def a_removal_that_would_cost_the_majority_is_refused():
+    with Fleet() as fleet:
+        fleet.boot().grow()
+        fleet.says("nothing to do")
+        leader, (frozen, leaving, *_) = fleet.leader(), [one for one in fleet.followers() if not one.status().get("isLearner")]
+        wait_until(lambda: time.time() - metric(frozen, "process_start_time_seconds") > 7, "connections count as stable")
+        frozen.signal(signal.SIGSTOP)
+        assert "Nothing was changed" in fleet.tool(leader).run("member", "remove", leaving.name, status=1)
+        leader.client().put("k", "v")
+        assert len(leader.client().members()) == 4
+
+
+def no_voter_may_stop_just_after_another_has_ended():
+    with Fleet() as fleet:
+        fleet.boot()
+        for _ in range(3):
+            fleet.says("can take 1 failure")
+            leader, (ended, other) = fleet.leader(), fleet.followers()
+            ended.kill()
+            assert "must not be stopped" in fleet.tool(leader).run("status", other.name, status=1)
+            fleet.boot(ended)
+
+
+def members_that_reach_only_their_clients_are_not_called_dead():
+    with cluster.Cluster(["kvorum"] * 3, proxied=True).start() as members:
+        tool = Fleet.tool(members, members.leader())
+        members.proxies.close_port(members.followers()[0])
+        said = wait_until(lambda: "not the other members" in (said := tool.run("doctor", status=None)) and said, "doctor knows")
+        assert "restart it" not in said
+        for member in members.members:
+            members.proxies.close_port(member)
+        wait_until(lambda: "The cluster has no leader" in tool.run("status", status=None), "the status knows")
+        assert "cannot reach each other" in tool.run("doctor", status=1)
+        members.proxies.heal()
+        wait_until(lambda: "can take 1 failure" in tool.run("status", status=None), "the advice works")
+
+
+def the_status_names_an_alarm():
+    with alone() as tool:
+        (member,) = tool.members
+        member.client().call("maintenance/alarm", {"action": "ACTIVATE", "memberID": str(member.id()), "alarm": "NOSPACE"})
+        assert "the alarm NOSPACE is raised" in tool.run("status")
+
+
+def stock(tool, keys, size=400):
+    """Returns the revision that has them all."""
+    Path(tool.folder, "keys").write_text(
+        "".join(json.dumps({"key": f"shop/{i:05}", "value": cluster.noise(size)}) + "\n" for i in range(keys)), encoding="ascii")
+    tool.run("import", "keys")
+    return tool.members[0].client().revision()
+
+
 def roll_back(*, is_paused):
     with alone("kvorum", "--auto-maintenance", "--quota-backend-bytes=20000000", "--unsafe-no-fsync") as tool:
         keys = 24_000 if is_paused else 20_000
-        Path(tool.folder, "keys").write_text(
-            "".join(json.dumps({"key": f"shop/{i:05}", "value": cluster.noise(400)}) + "\n" for i in range(keys)), encoding="ascii")
-        tool.run("import", "keys")
         (member,) = tool.members
-        before = member.client().revision()
+        before = stock(tool, keys)
         if is_paused:
             tool.run("pause")
         tool.run("del", "--prefix", "shop/")
@@ -159,6 +208,70 @@ def a_rollback_keeps_the_history_that_it_reads():
 
 def a_rollback_has_room_during_a_pause():
     roll_back(is_paused=True)
+
+
+def a_rollback_is_not_stopped_by_one_members_flag():
+    with cluster.Cluster(["kvorum"] * 3, ["--quota-backend-bytes=10000000", "--unsafe-no-fsync"]) as members:
+        odd, *others = members.members
+        for member in others:
+            member.flags.append("--auto-maintenance")
+        tool = Fleet.tool(members.start(), odd)
+        wait_until(lambda: "can take 1 failure" in tool.run("status", status=None), "all are known")
+        before = stock(tool, 10_000)
+        tool.run("del", "--prefix", "shop/")
+        tool.run("rollback", "shop/", "--to", str(before), "--yes")
+        assert len(odd.client().prefix("shop/")) == 10_000
+        odd.client().put("k", "v")
+
+
+def a_rollback_without_room_changes_nothing():
+    # Values of 2100 bytes take twice as much.
+    for keys, size in ((12_000, 400), (1400, 2100)):
+        with alone("kvorum", "--quota-backend-bytes=10000000", "--unsafe-no-fsync") as tool:
+            before = stock(tool, keys, size)
+            tool.run("del", "--prefix", "shop/")
+            said = tool.run("rollback", "shop/", "--to", str(before), "--yes", status=1)
+            assert "nothing was changed" in said and "may have been rolled back" not in said, said
+            assert not tool.members[0].client().prefix("shop/")
+            assert tool.run("export", "shop/", "--rev", str(before)).count('"shop/') == keys
+
+
+def a_rollback_on_etcd_outlasts_a_compaction():
+    with alone("etcd", "--unsafe-no-fsync") as tool:
+        client = tool.members[0].client()
+        before = stock(tool, 20_000)
+        tool.run("del", "--prefix", "shop/")
+        with tool.running("rollback", "shop/", "--to", str(before), "--yes") as rollback:
+            wait_until(lambda: client.get("shop/00000"), "it writes")
+            tool.run("compaction", str(client.revision()))
+            assert rollback.wait() == 0, rollback.said()[-500:]
+        assert len(client.prefix("shop/")) == 20_000
+
+
+def one_members_retention_costs_the_others_no_history():
+    with Fleet() as fleet:
+        odd = fleet.members[0]
+        fleet.boot().says("nothing to do")
+        odd.terminate()
+        odd.flags = [*odd.flags, "--auto-compaction-retention=2s", "--leader-priority=2"]
+        fleet.boot(odd)
+        wait_until(lambda: fleet.leader() is odd, "it leads")
+        first, since = odd.client().put("k", "v"), time.monotonic()
+        wait_until(lambda: odd.client().put("k", "w") and time.monotonic() > since + 6, "three periods have passed")
+        assert fleet.tool(odd).run("get", "k", f"--rev={first}") == "k\nv\n"
+
+
+def an_interrupted_undo_keeps_its_history():
+    with alone("kvorum", "--auto-compaction-retention=2s") as tool:
+        (member,) = tool.members
+        client = member.client()
+        before = client.put("k", "v")
+        client.call("history/hold", {"revision": before, "key": "aw==", "rollback": "BEGUN"})
+        since = time.monotonic()
+        client.put("k", "w")
+        wait_until(lambda: time.monotonic() > since + 65, "the hold of a reader has ended", 90)
+        tool.run("rollback", "k", "--to", str(before), "--yes")
+        assert client.get("k") == "v"
 
 
 def retention_goes_up_to_what_is_held():
@@ -191,4 +304,8 @@ if __name__ == "__main__":
         a_replacement_is_not_ready_before_it_votes, a_standby_votes_before_a_voter_is_removed,
         a_standby_that_has_just_failed_takes_no_vote, a_rollback_keeps_the_history_that_it_reads,
         a_rollback_has_room_during_a_pause, retention_goes_up_to_what_is_held,
-        a_leader_with_other_settings_makes_room_for_the_others])
+        a_leader_with_other_settings_makes_room_for_the_others, a_removal_that_would_cost_the_majority_is_refused,
+        no_voter_may_stop_just_after_another_has_ended, members_that_reach_only_their_clients_are_not_called_dead,
+        the_status_names_an_alarm, a_rollback_is_not_stopped_by_one_members_flag, a_rollback_without_room_changes_nothing,
+        a_rollback_on_etcd_outlasts_a_compaction, one_members_retention_costs_the_others_no_history,
+        an_interrupted_undo_keeps_its_history])

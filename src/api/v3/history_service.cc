@@ -84,18 +84,17 @@ void At(Call call) {
   });
 }
 
-/// As HoldResponse::room_bytes.
-int64_t RoomOf(member::Member& member) {
-  const health::ClusterHealth health = member.health().Current();
-  const health::MemberHealth* const leader = health.leader();
-  // A leader of release 0.2 knows no holds, and compacts at 70 % of its quota.
-  const bool ignores_holds = leader != nullptr && leader->id != member.id() && leader->report &&
-                             leader->profile().maintains_space && leader->report->leader == leader->id &&
-                             leader->report->followers.empty() && !leader->report->free_disk_bytes;
-  const int64_t room = member.database().StretchedRoom();
-  if (room == 0 || !ignores_holds || health.is_paused) return room;
-  return std::max<int64_t>(leader->report->quota_bytes / 100 * 65 - health.local.report.database_bytes_in_use,
-                           1);
+kvorumpb::HoldResponse TermsOfHold(member::Member& member) {
+  kvorumpb::HoldResponse response;
+  bool do_all_stretch = true;
+  for (const health::MemberHealth& one : member.health().Current().members) {
+    if (one.profile().is_after_0_2 || !(one.answers || one.is_well())) continue;
+    if (one.votes()) response.set_may_be_ignored(true);
+    do_all_stretch = do_all_stretch && one.profile().maintains_space;
+  }
+  response.set_database_bytes_in_use(member.database().sizes().in_use_bytes);
+  response.set_room_bytes(member.database().Room(do_all_stretch));
+  return response;
 }
 
 void Hold(Call call) {
@@ -109,13 +108,13 @@ void Hold(Call call) {
   if (request.revision() < std::max<int64_t>(member.database().compact_revision(), 1))
     return call.Fail(mvcc::CompactedError());
   auto answer = AnswerOnLoop<absl::Status>(std::move(call), [](Call held, const absl::Status&) {
-    kvorumpb::HoldResponse response;
-    response.set_database_bytes_in_use(held.member().database().sizes().in_use_bytes);
-    response.set_room_bytes(RoomOf(held.member()));
-    held.Reply(held.member().current_revision(), held.member().status().term, response.SerializeAsString());
+    const std::string response = TermsOfHold(held.member()).SerializeAsString();
+    held.Reply(held.member().current_revision(), held.member().status().term, response);
   });
   member.writes().ProposeOwn(
-      {apply::RequestKind::kLeaseCheckpoint, apply::EncodeHold(request.revision())}, member::Leader::kAny,
+      {apply::RequestKind::kLeaseCheckpoint,
+       apply::EncodeHold({request.revision(), static_cast<apply::Hold::Rollback>(request.rollback())})},
+      member::Leader::kAny,
       [answer = std::move(answer)](const apply::Result& result) mutable { answer(result.status); });
 }
 

@@ -75,7 +75,11 @@ absl::Status Connection::Explain(const absl::Status& status) const {
     advice = fmt::format("{} did not answer in time{}", absl::StrJoin(settings_.cluster.endpoints, ", "),
                          text == "context deadline exceeded" ? "" : ": " + text);
   }
-  if (client::MayHaveHappened(status)) {
+  if (text == "etcdserver: unhealthy cluster") {
+    advice =
+        "Nothing was changed: too few of the other voters answer, or have only just begun to. `kvorumctl "
+        "status` names them.";
+  } else if (client::MayHaveHappened(status)) {
     advice += std::string(advice.empty() ? "" : "\n") +
               "The change may have been made anyway. Check before you try again.";
   }

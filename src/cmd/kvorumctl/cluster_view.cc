@@ -1,6 +1,7 @@
 #include "cmd/kvorumctl/cluster_view.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 #include <vector>
@@ -92,13 +93,25 @@ std::vector<MaybeView> ViewsAt(Session& session, const cli::Settings& settings,
   });
 }
 
-void KeepBest(std::vector<MaybeView> views, MaybeView& best) {
-  for (MaybeView& view : views) {
+void KeepBest(const std::vector<MaybeView>& views, MaybeView& best) {
+  for (const MaybeView& view : views) {
     const bool is_better =
         best.ok() ? view.ok() && view->health.local.report.cluster == best->health.local.report.cluster &&
                         health::IsBetterView(view->health, best->health)
                   : view.ok() || absl::IsCancelled(best.status());
-    if (is_better) best = std::move(view);
+    if (is_better) best = view;
+  }
+}
+
+/// Members that cannot reach each other may all answer here. Then it is known that none of them leads.
+void AddOwnWords(const std::vector<MaybeView>& views, ClusterHealth& best) {
+  for (const MaybeView& view : views) {
+    if (!view.ok() || view->health.local.report.cluster != best.local.report.cluster) continue;
+    const health::MemberHealth* const own = view->health.Find(view->health.local.id);
+    if (own == nullptr || !own->report || own->report->leader != MemberId(0)) continue;
+    for (health::MemberHealth& one : best.members) {
+      if (one.id == own->id && !one.answers) one = *own;
+    }
   }
 }
 
@@ -108,7 +121,8 @@ absl::StatusOr<ClusterView> ReadView(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   const std::vector<std::string>& given = settings->cluster.endpoints;
   MaybeView best = absl::CancelledError("");
-  KeepBest(ViewsAt(session, *settings, given), best);
+  std::vector<MaybeView> views = ViewsAt(session, *settings, given);
+  KeepBest(views, best);
   if (absl::IsCancelled(best.status())) {
     // A proxy may pass nothing but gRPC. Otherwise this gives the usual error.
     KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
@@ -121,7 +135,9 @@ absl::StatusOr<ClusterView> ReadView(Session& session) {
         std::ranges::count(given, one.client_urls[0]) == 0)
       others.insert(one.client_urls[0]);
   }
-  KeepBest(ViewsAt(session, *settings, {others.begin(), others.end()}), best);
+  std::ranges::move(ViewsAt(session, *settings, {others.begin(), others.end()}), std::back_inserter(views));
+  KeepBest(views, best);
+  if (best->health.service() == ClusterHealth::Service::kUnknown) AddOwnWords(views, best->health);
   return best;
 }
 

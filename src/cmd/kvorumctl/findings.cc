@@ -47,7 +47,6 @@ class Examination {
 
   void Quorum() {
     const size_t voters = health_.voters();
-    for (const health::MemberHealth& member : health_.members) State(member);
     if (health_.service() != health::ClusterHealth::Service::kWorks) {
       Add(Severity::kCritical, "the cluster " + health::Trouble(health_),
           std::string(health::kAdviceOnMajority));
@@ -55,6 +54,7 @@ class Examination {
       Add(Severity::kNote, fmt::format("writes fail if the zone {} fails", absl::StrJoin(zones, " or ")),
           "Run voters in three zones, with fewer than half of them in each.");
     }
+    for (const health::MemberHealth& member : health_.members) State(member);
     if (health_.is_paused) {
       Add(Severity::kWarning,
           "automatic steps are paused: no dead member is replaced, and nothing is compacted for space",
@@ -176,7 +176,13 @@ class Examination {
     const std::string_view state = health::StateOf(health_, member);
     const std::string detail = health::DetailOf(health_, member);
     const std::string what = fmt::format("{} is {}{}{}", name, state, detail.empty() ? "" : ": ", detail);
-    if (state == "silent") {
+    const auto is_running = [&member](const Patient& patient) {
+      return patient.member.id() == member.id.value() && patient.error.empty();
+    };
+    if (state == "silent" && std::ranges::any_of(patients_, is_running)) {
+      Add(Severity::kCritical, fmt::format("{} answers clients, but not the other members: {}", name, detail),
+          "Check the network between their peer URLs, and their peer certificates.");
+    } else if (state == "silent") {
       Add(Severity::kCritical, fmt::format("{} does not answer: {}", name, detail), AdviceOnSilent());
     } else if (state == "stalled") {
       Add(Severity::kCritical, what, "Check its disk.");

@@ -127,7 +127,11 @@ absl::Status Roll(Session& session) {
   if (result.ok()) return PrintRolledBack(session, *result, revision, options.dry_run);
   absl::Status error = connection->Explain(result.status());
   if (options.dry_run || seen == 0) return error;
-  return cli::WithAdvice(error, "Some keys may have been rolled back. Run the command again for the rest.");
+  return cli::WithAdvice(
+      error,
+      fmt::format("Some keys may have been rolled back. Run the command again for the rest, through any "
+                  "member, or save them with `export --rev {}`. The history is spared for an hour at most.",
+                  revision));
 }
 
 }  // namespace

@@ -8,17 +8,37 @@ import { counted, t } from './text.js';
 const PAGE_BYTES = 2 << 20;
 const MOST_BYTES = 200 << 20; // of one state of a prefix, in a browser's memory
 const BYTES_PER_KEY = 200;
+const UNIT_BYTES = 2048;
 const TXN_KEYS = 64;
 const TXN_BYTES = 1 << 20;
 const EXAMPLES = 8;
 const TYPING_MS = 300;
+const HOLD_MS = 5000;
 
 const bytesOf = (pair) => BYTES_PER_KEY + pair.key.length + (pair.value?.length ?? 0);
+
+/** In the database, where large records are rounded up, and small ones share pages. */
+function storedBytesOf(pair) {
+  const size = bytesOf(pair) * 3 / 4;
+  return size > UNIT_BYTES ? Math.ceil(size / UNIT_BYTES) * UNIT_BYTES : 2 * UNIT_BYTES / Math.floor(2 * UNIT_BYTES / size);
+}
+
+/** Keeps automatic compaction from a revision, as long as the result is called every few seconds. That gives the terms, or nothing. */
+function holder(prefix) {
+  let next = 0;
+  return async (revision, rollback) => {
+    if (Date.now() < next && !rollback) return {};
+    next = Date.now() + HOLD_MS;
+    // If the revision is gone, reading it says so.
+    return call('history/hold', { ...rangeOf(prefix), revision: String(revision), rollback }).catch(() => ({}));
+  };
+}
 
 /** The pairs below a prefix at one revision (0: now), as the gateway has them, by their keys. */
 async function readAll(prefix, revision = 0) {
   const pairs = new Map();
   const request = { ...rangeOf(prefix), revision: String(revision), limit: '4' };
+  const hold = holder(prefix);
   for (let bytes = 0; bytes < MOST_BYTES;) {
     const { kvs = [], more, header } = await call('kv/range', request);
     for (const pair of kvs) pairs.set(pair.key, pair);
@@ -30,6 +50,7 @@ async function readAll(prefix, revision = 0) {
       revision: request.revision === '0' ? header.revision : request.revision,
       limit: String(Math.ceil(Math.min(1000, kvs.length * Math.min(4, PAGE_BYTES / pageBytes)))),
     });
+    await hold(request.revision);
   }
   throw new Error(t('These keys are too large for a browser. Use the command.'));
 }
@@ -85,16 +106,24 @@ async function planUndo(prefix, revision) {
 }
 
 /** Takes the steps off the list as they are done, and counts in `result` those that others were ahead of. */
-async function carryOut(steps, result) {
+async function carryOut(prefix, { revision, steps }, result) {
+  const hold = holder(prefix);
+  const room = Number((await hold(revision, 'BEGUN')).room_bytes ?? Infinity);
+  // What is left of an undo that has filled the database would soon be compacted.
+  if (steps.reduce((sum, { pair }) => sum + storedBytesOf(pair), 0) > Math.max(room, TXN_BYTES)) {
+    throw new Error(t('The database has no room for these keys. Raise --quota-backend-bytes.'));
+  }
   const attempt = async (some) =>
     (await call('kv/txn', { compare: some.map(({ guard }) => guard), success: some.map(({ operation }) => operation) })).succeeded;
   for (let most = TXN_KEYS; steps.length > 0;) {
     let bytes = 0;
     const some = steps.slice(0, most).filter(({ pair }, i) => (bytes += bytesOf(pair)) < TXN_BYTES || i === 0);
+    await hold(revision);
     const isDone = await attempt(some);
     most = isDone ? Math.min(2 * most, TXN_KEYS) : 1;
     if (isDone || some.length === 1) result[isDone ? 'changed' : 'conflicts'] += steps.splice(0, some.length).length;
   }
+  await hold(revision, 'DONE');
 }
 
 function describePlan({ steps, leftOut }) {
@@ -138,7 +167,7 @@ export function undoPrefix(prefix, revision) {
     actions: [submitButton(t('Undo'), { danger: true })],
     submit: async () => {
       if (!plan) return false;
-      await carryOut(plan.steps, result).catch((error) => {
+      await carryOut(prefix, plan, result).catch((error) => {
         throw new Error(`${explain(error)} ${t('Keys rolled back before that: {n}.', { n: number(result.changed) })}`);
       });
       say(counted(result.changed, '{n} key was rolled back.', '{n} keys were rolled back.'));

@@ -334,6 +334,7 @@ export default {
   'and {n} more key': '及另外 {n} 个键',
   'and {n} more keys': '及另外 {n} 个键',
   'Undo from here': '从这里撤销',
+  'The database has no room for these keys. Raise --quota-backend-bytes.': '数据库没有空间容纳这些键，请调大 --quota-backend-bytes。',
   'These keys are too large for a browser. Use the command.': '这些键对浏览器来说太大，请使用命令。',
   'Export the keys': '导出键',
   'A file with a line for each key, which kvorumctl import takes.': '每个键占一行的文件，可用 kvorumctl import 导入。',

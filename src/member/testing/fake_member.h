@@ -145,7 +145,7 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override { done(0); }
   bool IsCompactedByKubernetes() const override { return false; }
   void StretchQuota(bool) override {}
-  int64_t StretchedRoom() const override { return 0; }
+  int64_t Room(bool) const override { return 0; }
   std::optional<int64_t> held_revision() const override { return std::nullopt; }
   void ChangeAsLeader(raft::ConfChangeType, cluster::Member, uint64_t, MembersDone done) override {
     done(change_status);
