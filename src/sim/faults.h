@@ -56,7 +56,7 @@ class Faults {
   Upkeep upkeep_;
   ProgressCheck progress_{&stage_, &disks_};
   StatusCheck status_{&stage_};
-  Outages outages_{&stage_, &fleet_.check(), &progress_, &status_};
+  Outages outages_{&stage_, &fleet_, &progress_, &status_};
   OddEntries odd_entries_{&stage_.scheduler().chance()};
   bool over_ = false;
 };

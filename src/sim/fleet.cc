@@ -14,6 +14,9 @@ constexpr Instant kOneSecond = 1'000'000'000;
 void Fleet::Build() {
   const Plan::Autopilot& plan = stage_.plan().autopilot;
   Random& chance = scheduler_.chance();
+  // What one member was told about space must not stop the others.
+  const uint64_t odd_one = chance.Below(2 * stage_.plan().members);
+  const bool lacks_flag = chance.OneIn(1, 2);
   for (uint64_t i = 0; i < stage_.plan().members + plan.replicas; ++i) {
     // Not among the arguments: compilers evaluate those in different orders.
     const Instant start = scheduler_.Between(0, 4 * kOneSecond);
@@ -23,7 +26,8 @@ void Fleet::Build() {
          .leader_priority = plan.priorities == 1 ? 1 : static_cast<uint32_t>(chance.Below(plan.priorities)),
          .is_replica = i >= stage_.plan().members,
          .voters = plan.voters,
-         .maintains_space = true},
+         .maintains_space = i != odd_one || !lacks_flag,
+         .has_retention = i == odd_one && !lacks_flag},
         start);
     if (node.profile().is_replica) node.host().SetDistance(plan.replica_distance);
   }
@@ -171,6 +175,20 @@ void Fleet::Ban() {
   stage_.Say("a person removes {}", node->name());
   check_.OnBan(*node);
   asked.member()->membership().Remove(node->id(), MonotonicTime::max(), [](const auto&) {});
+}
+
+void Fleet::Dismiss(Node& node, std::function<void()> done) {
+  if (is_over_) return;
+  if (check_.IsRemoved(node.id())) {
+    Wipe(node);
+    return done();
+  }
+  if (Node& asked = stage_.Any(); asked.published()) {
+    stage_.Say("a person asks {} to remove {}", asked.name(), node.name());
+    check_.OnBan(node);
+    asked.member()->membership().Remove(node.id(), MonotonicTime::max(), [](const auto&) {});
+  }
+  scheduler_.After(2 * kOneSecond, [this, &node, done = std::move(done)] { Dismiss(node, done); });
 }
 
 void Fleet::End() {

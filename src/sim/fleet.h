@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,8 @@ class Fleet {
   void Build();
   /// One of the things below, by chance.
   void Strike();
+  /// A person asks for the member's removal until it is done, and then empties its machine.
+  void Dismiss(Node& node, std::function<void()> done);
   /// Ends what goes on, and empties the machines that are refused.
   void End();
   const FleetCheck& check() const { return check_; }

@@ -27,10 +27,11 @@ void Outages::Later(Instant delay, std::function<void()> step) {
 
 void Outages::Begin() {
   const auto is_ready = [](const Node* node) { return node->ready(); };
-  if (!fleet_.Ailments().empty() || !std::ranges::all_of(stage_.present(), is_ready))
+  if (is_removing_ || !fleet_.Ailments().empty() || !std::ranges::all_of(stage_.present(), is_ready))
     return Later(kOutageSecond, [this] { Begin(); });
   if (outage_ == 0) progress_.Begin(kTimeToNotice);
-  Later(scheduler_.Between(2 * kOutageSecond, 4 * kOutageSecond), [this] { Strike(); });
+  Later(scheduler_.Between(2 * kOutageSecond, 4 * kOutageSecond),
+        [this] { scheduler_.chance().OneIn(1, 5) ? SeparateFollowers() : Strike(); });
 }
 
 void Outages::End() {
@@ -55,17 +56,42 @@ void Outages::Strike() {
   const auto kind = static_cast<Kind>(scheduler_.chance().Below(static_cast<uint64_t>(Kind::kFullLink) + 1));
   Break(kind);
   // One that crashes again and again is well in between.
+  const bool is_down = kind == Kind::kPowerOff || kind == Kind::kKilled;
   const uint64_t besides = kind == Kind::kCrashLoop ? 3 : scheduler_.chance().Below(3);
-  if (besides == 0) {
+  if (is_down && scheduler_.chance().OneIn(1, 2)) {
+    Later(scheduler_.Between(0, 4 * kOutageSecond), [this] { RemoveAnotherVoter(); });
+  } else if (besides == 0) {
     Later(plan.replace_after + scheduler_.Between(-kOutageSecond, 3 * kOutageSecond),
           [this, &standby = AnyMember(false)] { StopForAWhile(standby); });
   } else if (besides == 1) {
-    const Instant first = kind == Kind::kPowerOff || kind == Kind::kKilled ? 0 : kTimeToNotice;
+    const Instant first = is_down ? 0 : kTimeToNotice;
     Later(first + scheduler_.Between(0, 4 * kOutageSecond), [this] { StopWhomStatusAllows(); });
   } else if (besides == 2) {
     Later(2 * kTimeToNotice, [this] { CheckStatus(); });
   }
   Later(2 * kTimeToNotice + 2 * kOutageSecond, [this] { AwaitStrength(); });
+}
+
+/// Both confirm the leader's entries, but without it neither could be elected.
+void Outages::SeparateFollowers() {
+  std::vector<Node*> followers;
+  for (const cluster::Member& member : fleet_.members()) {
+    Node* const node = fleet_.MachineOf(member.id);
+    if (member.votes() && !node->member()->status().is_leader) followers.push_back(node);
+  }
+  stage_.Say("the followers cannot reach each other");
+  for (Node* from : followers) {
+    for (Node* to : followers) {
+      if (from != to) stage_.network().Cut(from->host(), to->host());
+    }
+  }
+  Later(2 * kTimeToNotice,
+        [this] { scheduler_.chance().OneIn(1, 2) ? StopWhomStatusAllows() : RemoveAnotherVoter(); });
+  Later(3 * kTimeToNotice + kAWhile, [this] {
+    ++outage_;
+    stage_.network().HealAll();
+    Later(kTimeToNotice, [this] { Begin(); });
+  });
 }
 
 void Outages::Break(Kind kind) {
@@ -130,11 +156,23 @@ void Outages::StopWhomStatusAllows() {
   status_.Ask([this, outage = outage_](const health::ClusterHealth& view) {
     std::vector<Node*> allowed;
     for (const health::MemberHealth& one : view.members) {
-      if (outage == outage_ && !is_over_ && one.id != victim_->id() && view.MayStop(one))
+      if (outage == outage_ && !is_over_ && fleet_.MachineOf(one.id) != victim_ && view.MayStop(one))
         allowed.push_back(fleet_.MachineOf(one.id));
     }
-    if (!allowed.empty()) StopForAWhile(*allowed[scheduler_.chance().Below(allowed.size())]);
+    if (allowed.empty()) return;
+    // The leader is missed most.
+    const auto leader = std::ranges::find_if(
+        allowed, [](Node* node) { return node->member() != nullptr && node->member()->status().is_leader; });
+    StopForAWhile(leader != allowed.end() ? **leader : *allowed[scheduler_.chance().Below(allowed.size())]);
   });
+}
+
+void Outages::RemoveAnotherVoter() {
+  Node* node = victim_;
+  while (node == victim_) node = &AnyMember(true);
+  is_removing_ = true;
+  due_ += kTimeToReplace + stage_.plan().autopilot.promote_after;
+  machines_.Dismiss(*node, [this] { is_removing_ = false; });
 }
 
 void Outages::AwaitStrength() {
@@ -142,7 +180,7 @@ void Outages::AwaitStrength() {
     return one.votes() && one.id != victim_->id();
   };
   const auto good = static_cast<uint32_t>(std::ranges::count_if(fleet_.members(), is_good_voter));
-  if (good >= stage_.plan().autopilot.voters) {
+  if (good >= stage_.plan().autopilot.voters && !is_removing_) {
     Mend();
     return Begin();
   }

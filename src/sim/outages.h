@@ -2,21 +2,23 @@
 
 #include <functional>
 
-#include "sim/fleet_check.h"
+#include "sim/fleet.h"
 #include "sim/progress_check.h"
 #include "sim/status_check.h"
 
 namespace kvorum::sim {
 
 /// Lets one voter of a cluster that runs itself fail, and keeps it so until the cluster is at full strength
-/// without it; then the next one. Meanwhile the standby may die, or a person may stop whom the status allows.
+/// without it; then the next one. Meanwhile the standby may die, or a person may stop whom the status allows,
+/// or remove another voter. In between, two followers may lose sight of each other.
 class Outages {
  public:
   /// All borrowed.
-  Outages(Stage* stage, const FleetCheck* fleet, ProgressCheck* progress, StatusCheck* status)
+  Outages(Stage* stage, Fleet* fleet, ProgressCheck* progress, StatusCheck* status)
       : stage_(*stage),
         scheduler_(stage->scheduler()),
-        fleet_(*fleet),
+        machines_(*fleet),
+        fleet_(fleet->check()),
         progress_(*progress),
         status_(*status) {}
 
@@ -41,17 +43,20 @@ class Outages {
   void Later(Instant delay, std::function<void()> step);
   Node& AnyMember(bool voter);
   void Strike();
+  void SeparateFollowers();
   void Break(Kind kind);
   void CutOff(bool in, bool out, Network::Trouble trouble);
   void Crash();
   void StopForAWhile(Node& node);
   void CheckStatus();
   void StopWhomStatusAllows();
+  void RemoveAnotherVoter();
   void AwaitStrength();
   void Mend();
 
   Stage& stage_;
   Scheduler& scheduler_;
+  Fleet& machines_;
   const FleetCheck& fleet_;
   ProgressCheck& progress_;
   StatusCheck& status_;
@@ -59,6 +64,7 @@ class Outages {
   Node* victim_ = nullptr;  // null between outages
   Instant struck_at_ = 0;
   Instant due_ = 0;  // full strength
+  bool is_removing_ = false;
   bool is_over_ = false;
 };
 

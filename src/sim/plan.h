@@ -87,8 +87,8 @@ namespace kvorum::sim {
 //   person has removed. In the end it is at full strength, spread over its zones, led by priority, and within
 //   its quota.
 // - One voter of such a cluster may fail for good in any way, and the standby with it. Reads and writes go
-// on,
-//   and the cluster is at full strength again while the fault lasts. A member that may be stopped can be.
+//   on, and the cluster is at full strength again while the fault lasts, also if a person removes another
+//   voter just then. A member that may be stopped can be, also while followers cannot reach each other.
 // - No member calls another one well that has been down for seconds.
 // - Messages and files are not forged: whoever can write a correct checksum is no fault but an attack.
 //

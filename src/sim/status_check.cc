@@ -37,8 +37,11 @@ void StatusCheck::Ask(Done done) {
           Check(*node, views->emplace_back(std::move(view)), asked_at);
         });
   }
-  stage_.scheduler().After(kLongestLook, [views, done = std::move(done)] {
-    if (!views->empty()) done(*std::ranges::min_element(*views, &health::IsBetterView));
+  stage_.scheduler().After(kLongestLook, [this, views, done = std::move(done)] {
+    if (views->empty()) return;
+    const health::ClusterHealth& first = views->at(stage_.scheduler().chance().Below(views->size()));
+    const bool will_do = first.service() == health::ClusterHealth::Service::kWorks;
+    done(will_do ? first : *std::ranges::min_element(*views, &health::IsBetterView));
   });
 }
 

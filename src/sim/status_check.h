@@ -17,7 +17,7 @@ class StatusCheck {
   /// From now on it asks every few seconds.
   void Begin();
   void End() { is_over_ = true; }
-  /// `done` gets the view that the command would show, unless nobody answers.
+  /// `done` gets the view that the command would show if it were given one member, unless nobody answers.
   void Ask(Done done);
 
  private:
