@@ -46,10 +46,13 @@ def unit_tests_pass():
 
 
 def seeds_have_the_same_traces():
+    def trace_of(*program):
+        done = subprocess.run(program, capture_output=True, text=True, check=True, timeout=1200)
+        return re.findall(r"trace \w+", done.stdout)[-1]
+
     def trace(seed):
-        here, there = (re.findall(r"trace \w+", run(*program, "--seed", seed))[-1]
-                       for program in ([Path(cluster.KVORUM).with_name("kvorum-sim")], [*QEMU, BUILD / "bin/kvorum-sim"]))
-        return here == there
+        here = trace_of(Path(cluster.KVORUM).with_name("kvorum-sim"), "--seed", str(seed))
+        return here == trace_of(*QEMU, BUILD / "bin/kvorum-sim", "--seed", str(seed))
 
     same = in_parallel(trace, SEEDS)
     assert all(same), dict(zip(SEEDS, same, strict=True))
