@@ -83,7 +83,8 @@ def a_cluster_has_both_and_its_directories_move():
                 member.program = programs[(i + turn) % 3]
                 member.start(members.initial_cluster())
                 members.wait_ready()
-            tool.run("defrag", "--command-timeout=60s")
+            # The emulator stops all threads while it maps a database.
+            tool.run("defrag", "--command-timeout=60s", "--keepalive-timeout=60s")
             assert all(member.client().prefix("k/") == values for member in members.members)
         assert len({one["HashKV"]["hash"] for one in json.loads(tool.run("endpoint", "hashkv", "-w", "json"))}) == 1
         assert not any("damaged" in member.log() for member in members.members)
