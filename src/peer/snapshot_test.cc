@@ -156,6 +156,7 @@ TEST_F(SnapshotTest, AFailureLeavesThePeerActiveWhileItsStreamsLast) {
   StartBoth();
   ASSERT_TRUE(one_.AwaitActive(2));
   std::filesystem::remove_all(two_.directory.path());
+  std::filesystem::create_symlink("/dev/null", two_.directory.path());  // where nothing can be saved
   Fill(10, 10);
   SendSnapshot();
   EXPECT_THAT(one_.receiver.AwaitReports(1), ElementsAre(Pair(NodeId(2), false)));

@@ -163,7 +163,7 @@ TEST_F(TransportTest, PostsWhileThereIsNoStream) {
   one_.Send(Vote(1, 2));
   one_.Send(App(1, 2, 5));
   ASSERT_TRUE(two_.receiver.AwaitMessages(2));
-  EXPECT_TRUE(one_.AwaitActive(2));
+  EXPECT_FALSE(one_.transport->ActiveSince(NodeId(2))) << "only a stream tells that";
 }
 
 TEST_F(TransportTest, AnswersAMemberThatIsNoPeer) {

@@ -47,7 +47,7 @@ TEST(KvorumctlFindings, ComeWorstFirst) {
                                            HasSubstr("b (http://b) is 9999 entries behind"),
                                            HasSubstr("different versions: etcd 3.6.0 (a), etcd 3.7.1 (b)")));
   patients[1].error = "connection refused";
-  EXPECT_THAT(Texts(patients)[2], HasSubstr("b is silent, c is silent. Unless they work without it"));
+  EXPECT_THAT(Texts(patients)[0], HasSubstr("b is silent, c is silent. Unless they work without it"));
 }
 
 TEST(KvorumctlFindings, KnowWhatWearsOut) {
