@@ -18,7 +18,7 @@ bool Quota::Fits(int64_t cost_bytes) {
   if (limit_bytes_ < 0 || cost_bytes == 0) return true;
   const backend::Sizes sizes = backend_->sizes();
   if (sizes.total_bytes + cost_bytes < limit_bytes_) return true;
-  const int64_t limit = IsStretched() ? Stretched(limit_bytes_) : limit_bytes_;
+  const int64_t limit = PresentLimit();
   if (sizes.total_bytes + cost_bytes < limit) return true;
   // Free pages are used before the file grows, unless they are too scattered for large values.
   const bool has_free_pages = sizes.in_use_bytes + cost_bytes < limit - limit / 10;

@@ -35,13 +35,13 @@ class Quota {
   /// How much more fits for certain, at least 1; 0 without a limit. `may_stretch`: as far as others go along.
   int64_t Room(bool may_stretch) const {
     if (limit_bytes_ < 0) return 0;
-    const int64_t limit = may_stretch && IsStretched() ? Stretched(limit_bytes_) : limit_bytes_;
-    return std::max<int64_t>(limit - limit / 10 - backend_->sizes().in_use_bytes, 1);
+    const int64_t limit = may_stretch ? PresentLimit() : limit_bytes_;
+    return std::max<int64_t>(limit - limit / 10 - backend_->sizes().most_in_use(), 1);
   }
 
   /// Four fifths of what fits.
   bool IsNearlyUsedUp() const {
-    const int64_t limit = IsStretched() ? Stretched(limit_bytes_) : limit_bytes_;
+    const int64_t limit = PresentLimit();
     return limit_bytes_ >= 0 && backend_->sizes().in_use_bytes > limit - limit / 5;
   }
 
@@ -50,7 +50,10 @@ class Quota {
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
 
  private:
-  bool IsStretched() const { return stretches_.load(std::memory_order_relaxed) && !is_strict_(); }
+  int64_t PresentLimit() const {
+    return stretches_.load(std::memory_order_relaxed) && !is_strict_() ? Stretched(limit_bytes_)
+                                                                       : limit_bytes_;
+  }
 
   const int64_t limit_bytes_;
   const MemberId local_;

@@ -15,6 +15,7 @@
 #include "backend/cold_values.h"
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/record_room.h"
 
 namespace kvorum::backend {
 
@@ -102,18 +103,14 @@ struct Sizes {
   int64_t total_bytes = 0;
   int64_t in_use_bytes = 0;     ///< the same without pages that are free
   int64_t uncounted_bytes = 0;  ///< what the file takes beyond `total_bytes`
+  int64_t buffered_bytes = 0;   ///< of `in_use_bytes`, not committed yet
+
+  /// Records take up to twice their size once they are in pages.
+  int64_t most_in_use() const { return in_use_bytes + buffered_bytes; }
 };
 
-/// Of the files that are made here, whatever the system has.
-inline constexpr uint32_t kPageBytes = 4096;
-
-/// About what a record of Bucket::kKey adds to Sizes::in_use_bytes, among records like it.
-constexpr int64_t RoomFor(int64_t value_bytes) {
-  constexpr int64_t kHalf = kPageBytes / 2;
-  constexpr int64_t kOverhead = 32;  // its revision, its checksum and its place in a page
-  const int64_t bytes = value_bytes + kOverhead;
-  return bytes <= kHalf ? kPageBytes / (kPageBytes / bytes) : (bytes + kHalf - 1) / kHalf * kHalf + kOverhead;
-}
+inline constexpr uint32_t kPageBytes = kDatabasePageBytes;
+using kvorum::RoomFor;
 
 /// The position of the replicated log up to which the database has everything.
 struct AppliedPosition {

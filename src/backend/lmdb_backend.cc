@@ -292,7 +292,8 @@ Sizes LmdbBackend::sizes() const {
   const int64_t in_use = in_use_bytes_.load(std::memory_order_relaxed) + buffered;
   return {.total_bytes = std::max(total_bytes_.load(std::memory_order_relaxed), in_use),
           .in_use_bytes = in_use,
-          .uncounted_bytes = uncounted_bytes_.load(std::memory_order_relaxed)};
+          .uncounted_bytes = uncounted_bytes_.load(std::memory_order_relaxed),
+          .buffered_bytes = buffered};
 }
 
 absl::Status LmdbBackend::Close() {

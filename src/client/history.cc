@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "base/record_room.h"
 #include "base/status.h"
 #include "client/client_impl.h"
 #include "client/etcd_history.h"
@@ -115,12 +116,9 @@ struct Difference {
 
   /// What restoring it adds to the database.
   int64_t bytes() const {
-    constexpr size_t kRecordOverhead = 80;
-    constexpr size_t kUnit = 2048;  // to which large records are rounded up
-    const size_t size = kRecordOverhead + (then ? then->key.size() + then->value.size() : now->key.size());
-    // Of small ones, as many share a page as fit.
-    return static_cast<int64_t>(size > kUnit ? (size / kUnit + 1) * kUnit + kRecordOverhead
-                                             : 2 * kUnit / (2 * kUnit / size));
+    constexpr int64_t kOtherFields = 48;
+    return RoomFor(kOtherFields +
+                   (then ? std::ssize(then->key) + std::ssize(then->value) : std::ssize(now->key)));
   }
 };
 
@@ -157,8 +155,7 @@ absl::Status CheckRoom(const Client::Impl& impl, const KeyRange& keys, int64_t r
   if (bytes <= std::max<int64_t>(terms.room_bytes(), kMaxBytes)) return absl::OkStatus();
   return absl::ResourceExhaustedError(
       fmt::format("this rollback would write {} bytes, and the database has room for {}; nothing was "
-                  "changed. Save the keys "
-                  "with `export --rev {}`, or raise --quota-backend-bytes",
+                  "changed. Save the keys with `export --rev {}`, or raise --quota-backend-bytes",
                   bytes, terms.room_bytes(), revision));
 }
 
@@ -223,11 +220,11 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
     if (!reads_ahead) return restorer.Add(one.now.get(), one.then.get());
     bytes += one.bytes() + (one.now ? std::ssize(one.now->value) : 0);
     ahead.push_back(std::move(one));
-    return bytes <= kMostReadAhead ? absl::OkStatus()
-                                   : absl::ResourceExhaustedError(
-                                         "members of etcd or of earlier releases cannot hold history, and "
-                                         "these changes are more than 512 MiB; "
-                                         "nothing was changed. Roll back smaller prefixes");
+    return bytes <= kMostReadAhead
+               ? absl::OkStatus()
+               : absl::ResourceExhaustedError(
+                     "members of etcd or of earlier releases cannot hold history, and "
+                     "these changes are more than 512 MiB; nothing was changed. Roll back smaller prefixes");
   };
   KVORUM_ASSIGN_OR_RETURN(result.as_of, ForEachDifference(impl, keys, revision, options.as_of, take));
   for (const Difference& one : ahead) KVORUM_RETURN_IF_ERROR(restorer.Add(one.now.get(), one.then.get()));

@@ -35,7 +35,7 @@ class Maintenance {
     std::function<void(int64_t revision)> on_compact;  ///< before an automatic compaction; may be null
     std::function<void()> on_polled;                   ///< the member's health is fresh; may be null
     bool is_being_repaired = false;                    ///< it has given up its data for that of the others
-    metrics::Registry* metrics = nullptr;              ///< needed with --auto-maintenance
+    metrics::Registry* metrics = nullptr;              ///< may be null
     std::optional<Greeter::Options> greeter{};         ///< with --join
   };
   Maintenance(const Options& options, Ports ports);

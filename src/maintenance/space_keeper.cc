@@ -19,12 +19,12 @@ int64_t PercentOf(int64_t part, int64_t whole) { return part / std::max<int64_t>
 
 }  // namespace
 
-SpaceKeeper::SpaceKeeper(const Ports& ports)
-    : ports_(ports),
-      member_(*ports.member),
-      live_bytes_(ports.metrics->NewGauge("kvorum_live_data_bytes",
-                                          "Size of the data without its history. Measured on the leader, "
-                                          "while half of the quota is in use; else 0.")) {
+SpaceKeeper::SpaceKeeper(const Ports& ports) : ports_(ports), member_(*ports.member) {
+  if (ports.metrics != nullptr) {
+    live_bytes_ = &ports.metrics->NewGauge("kvorum_live_data_bytes",
+                                           "Size of the data without its history. Measured on the leader, "
+                                           "while half of the quota is in use; else 0.");
+  }
   const health::Profile& own = member_.options().profile;
   member_.database().StretchQuota(own.maintains_space && !own.has_retention);
 }
@@ -43,7 +43,7 @@ void SpaceKeeper::Tick(const health::ClusterHealth& health) {
   }
   // Writes may cross the quota while compacting can make room.
   database.StretchQuota(consent != Consent::kRefused && space_.live < space_.quota);
-  live_bytes_.Set(space_.live.value_or(0));
+  if (live_bytes_ != nullptr) live_bytes_->Set(space_.live.value_or(0));
 }
 
 void SpaceKeeper::Lead(const health::ClusterHealth& health) {

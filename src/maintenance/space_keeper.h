@@ -24,7 +24,7 @@ class SpaceKeeper {
     member::PeerCalls* calls = nullptr;
     Executor* executor = nullptr;
     Logger* logger = nullptr;
-    metrics::Registry* metrics = nullptr;
+    metrics::Registry* metrics = nullptr;              ///< may be null
     std::function<void(int64_t revision)> on_compact;  ///< before it proposes one; may be null
   };
   explicit SpaceKeeper(const Ports& ports);
@@ -48,7 +48,7 @@ class SpaceKeeper {
 
   const Ports ports_;
   member::Member& member_;
-  metrics::Gauge& live_bytes_;
+  metrics::Gauge* live_bytes_ = nullptr;
   Space space_;
   int64_t measured_at_ = 0;  // revision
   int64_t measured_in_use_ = 0;

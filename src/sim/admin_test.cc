@@ -90,7 +90,7 @@ TEST(SimFaults, FullDisksJumpingClocksAndSlowThreadsBreakNothing) {
   plan.clock_jump_every = 2 * kSecond;
   plan.slow_every = kSecond;
   plan.snapshot_every = kSecond;
-  plan.defragment_every = kSecond;
+  plan.defragment_every = kSecond / 3;
   const Told told(1, plan);
   EXPECT_GT(told.Times("is full"), 3u);
   EXPECT_GT(told.Times("is killed"), 1u);

@@ -253,8 +253,11 @@ def a_prefix_is_measured_exported_and_undone() -> None:
             page.click(".prefix .version:nth-child(2) .button", "Undo from here")
             page.wait("103 keys will be changed", "dialog")
             client.put("zoo/0/0", "theirs")
+            page.driver.execute_script("performance.clearResourceTimings()")
             page.click("dialog footer .button", "Undo")
             page.wait("102 keys were rolled back", ".messages")
+            holds = "return performance.getEntriesByType('resource').filter((one) => one.name.endsWith('/history/hold'))"
+            assert set(page.driver.execute_script(holds + ".map((one) => one.responseStatus)")) == {200}
             page.wait("1 key was changed in the meantime", ".messages")
             exported[0]["value"] = "theirs"
             assert [json.loads(line) for line in tool.run("export", "zoo/").splitlines()] == exported

@@ -242,7 +242,7 @@ class Dialled(threading.Thread):
                 try:
                     with self.context.wrap_socket(self.listener.accept()[0], server_side=True):
                         self.taken = True
-                except (ssl.SSLEOFError, ConnectionError):
+                except (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError):
                     pass  # the member gave up for another reason, and comes again
                 except ssl.SSLError:
                     self.taken = False

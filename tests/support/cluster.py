@@ -248,7 +248,7 @@ class Member(Running):
             client.close()
 
     def cluster_version(self):
-        connection = http.client.HTTPConnection("127.0.0.1", self.client_port, timeout=PATIENCE)
+        connection = self.client().connect(PATIENCE)
         try:
             connection.request("GET", "/version")
             return json.loads(connection.getresponse().read())["etcdcluster"]

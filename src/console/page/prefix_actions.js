@@ -14,6 +14,8 @@ const TXN_BYTES = 1 << 20;
 const EXAMPLES = 8;
 const TYPING_MS = 300;
 const HOLD_MS = 5000;
+const OUT_OF_RANGE = 11;
+const UNIMPLEMENTED = 12;
 
 const bytesOf = (pair) => BYTES_PER_KEY + pair.key.length + (pair.value?.length ?? 0);
 
@@ -29,8 +31,11 @@ function holder(prefix) {
   return async (revision, rollback) => {
     if (Date.now() < next && !rollback) return {};
     next = Date.now() + HOLD_MS;
-    // If the revision is gone, reading it says so.
-    return call('history/hold', { ...rangeOf(prefix), revision: String(revision), rollback }).catch(() => ({}));
+    // If the revision is gone, reading it says so, and a plan that was read before is still good.
+    return call('history/hold', { ...rangeOf(prefix), revision: String(revision), rollback }).catch((error) => {
+      if (rollback === 'BEGUN' && ![OUT_OF_RANGE, UNIMPLEMENTED].includes(error.code)) throw error;
+      return {};
+    });
   };
 }
 
