@@ -157,7 +157,13 @@ void MemberChanges::RemoveAfterStandIn(MemberId id, MonotonicTime deadline, Done
     if (options_.strict_reconfig_check && TakesAVote(health, id) && !health.MayRemove(*health.Find(id)) &&
         !IsPlanted(PlantedBug::kRemovalUnasked))
       return Refuse(UnhealthyError(), std::move(then));
-    Propose({.type = ConfChangeType::kRemoveNode, .node_id = NodeOf(id)}, deadline, std::move(then));
+    Propose({.type = ConfChangeType::kRemoveNode, .node_id = NodeOf(id)}, deadline,
+            [id, then = std::move(then)](absl::StatusOr<std::vector<cluster::Member>> members) mutable {
+              // A member may have heard of its own removal without applying it.
+              if (members.ok())
+                std::erase_if(*members, [id](const cluster::Member& one) { return one.id == id; });
+              then(std::move(members));
+            });
   };
   const std::optional<MemberId> standby = health::StandInFor(health_->Current(), id);
   if (!standby) return remove(std::move(done));

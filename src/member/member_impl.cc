@@ -159,8 +159,8 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   reads_ = std::make_unique<ConfirmedReads>(&state_, loop_.get(), shared_.get(), &options_, ports_.clock);
   database_ =
       std::make_unique<LocalDatabase>(&state_, apply_loop_.get(), compactor_.get(), &metrics_, ports_);
-  peer_gate_ = std::make_unique<PeerGate>(&state_, loop_.get(), shared_.get(), options_.election_timeout,
-                                          start.heeds_marks, &ports_);
+  peer_gate_ = std::make_unique<PeerGate>(&state_, loop_.get(), &proposer_, shared_.get(),
+                                          options_.election_timeout, start.heeds_marks, &ports_);
   lease_keeper_ = std::make_unique<LeaseKeeper>(&state_.lessor(), &proposer_, &metrics_, ports_,
                                                 options_.election_timeout);
   changes_.Connect(loop_.get(), lease_keeper_.get());

@@ -133,6 +133,23 @@ TEST_F(MembershipTest, TheLeaderCanBeRemoved) {
   EXPECT_TRUE(group_.Put(leader(), "a", seconds(5))->status.ok());
 }
 
+TEST_F(MembershipTest, AMemberThatOnlyHearsOfItsRemovalAnswersWhoAskedForIt) {
+  Member& gone = group_.Follower().member();
+  const raft::NodeId node(gone.id().value());
+  group_.Watch([&](const raft::Message& message) {
+    if (message.type == raft::MessageType::kProp) group_.CutOff(node.value());
+  });
+  const Group::Members members = group_.DoChange([&](auto done) {
+    gone.membership().Remove(gone.id(), MonotonicTime::max(), done);
+    EXPECT_TRUE(group_.PassUntil([&] { return leader().member().cluster().IsRemoved(gone.id()); }));
+    gone.peers().OnRefused(
+        {.reason = Refusal::Reason::kSenderRemoved, .cluster = gone.cluster_id(), .sender = node});
+  });
+  EXPECT_FALSE(gone.cluster().IsRemoved(gone.id()));
+  ASSERT_TRUE(members.ok()) << members.status();
+  EXPECT_EQ(members->size(), 2u);
+}
+
 TEST_F(MembershipTest, OnlyItsOwnClusterCanTellAMemberThatItWasRemoved) {
   Member& member = group_.Follower().member();
   const Refusal removed{.reason = Refusal::Reason::kSenderRemoved,

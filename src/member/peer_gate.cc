@@ -71,6 +71,7 @@ void PeerGate::OnRefused(const Refusal& refusal) {
 
 void PeerGate::OnRemoved() {
   if (ending_.exchange(true)) return;
+  proposer_.OnRemoved();
   const absl::Status status = apply::RemovedError();
   KVORUM_LOG(*ports_.logger, kWarn, "server error", {"error", std::string(status.message())});
   KVORUM_LOG(*ports_.logger, kWarn, "data-dir used by this member must be removed");

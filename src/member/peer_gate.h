@@ -5,6 +5,7 @@
 
 #include "apply/state.h"
 #include "member/ports.h"
+#include "member/proposer.h"
 #include "replication/raft_loop.h"
 
 namespace kvorum::member {
@@ -14,10 +15,12 @@ namespace kvorum::member {
 class PeerGate final : public PeerReceiver {
  public:
   /// Borrows everything.
-  PeerGate(apply::State* state, replication::RaftLoop* loop, const replication::SharedState* shared,
-           std::chrono::nanoseconds election_timeout, bool heeds_marks, const Ports* ports)
+  PeerGate(apply::State* state, replication::RaftLoop* loop, Proposer* proposer,
+           const replication::SharedState* shared, std::chrono::nanoseconds election_timeout,
+           bool heeds_marks, const Ports* ports)
       : state_(*state),
         loop_(*loop),
+        proposer_(*proposer),
         shared_(*shared),
         election_timeout_(election_timeout),
         heeds_marks_(heeds_marks),
@@ -40,6 +43,7 @@ class PeerGate final : public PeerReceiver {
 
   apply::State& state_;
   replication::RaftLoop& loop_;
+  Proposer& proposer_;
   const replication::SharedState& shared_;
   const std::chrono::nanoseconds election_timeout_;
   const bool heeds_marks_;

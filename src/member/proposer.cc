@@ -134,7 +134,16 @@ void Proposer::ProposeConfChange(raft::ConfChange change, MonotonicTime deadline
   const apply::RequestId id = NextRequestId();
   change.id = id.value();
   requests_.Add({.id = id, .start = ports_.clock->Now(), .deadline = deadline, .done = std::move(done)});
+  if (change.type == raft::ConfChangeType::kRemoveNode &&
+      change.node_id.value() == state_.cluster().local().value())
+    own_removal_.store(id);
   loop_->ProposeConfChange(change, deadline);
+}
+
+void Proposer::OnRemoved() {
+  ports_.apply_executor->Post([this] {
+    if (PendingRequest request = requests_.Take(own_removal_.load()); request.done) request.done({});
+  });
 }
 
 void Proposer::ProposeDecision(raft::ConfChangeType type, cluster::Member member, uint64_t decided_at,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <span>
 #include <string_view>
@@ -34,6 +35,9 @@ class Proposer final : public Writes {
   /// See Membership::ChangeAsLeader.
   void ProposeDecision(raft::ConfChangeType type, cluster::Member member, uint64_t decided_at,
                        apply::Done done);
+  /// Answers the request that asked for this member's removal. The others may hang up on it before it has
+  /// heard that the entry is committed.
+  void OnRemoved();
 
  private:
   absl::Status CheckLimits(const Proposal& proposal) const;
@@ -51,6 +55,7 @@ class Proposer final : public Writes {
   const std::function<absl::Status()> check_v2_;
   replication::RaftLoop* loop_ = nullptr;
   const uint64_t id_prefix_;
+  std::atomic<apply::RequestId> own_removal_{};
 };
 
 }  // namespace kvorum::member
