@@ -141,10 +141,11 @@ absl::Status LmdbEnv::Create(const std::string& directory) {
 absl::Status LmdbEnv::Validate(const std::string& directory) { return ValidateFile(DataPath(directory)); }
 
 absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::Open(const std::string& directory, uint64_t map_size_bytes,
-                                                       Durability durability) {
+                                                       Durability durability, Readers readers) {
   std::shared_ptr<LmdbEnv> env(new LmdbEnv);
   env->data_path_ = DataPath(directory);
-  const unsigned flags = durability == Durability::kOnSync ? MDB_NOSYNC : 0;
+  const unsigned flags =
+      (durability == Durability::kOnSync ? MDB_NOSYNC : 0) | (readers == Readers::kNone ? MDB_NOLOCK : 0);
   KVORUM_ASSIGN_OR_RETURN(env->env_, OpenEnv(directory, map_size_bytes, flags));
   env->map_size_bytes_ = map_size_bytes;
   KVORUM_RETURN_IF_ERROR(env->OpenTables(0));
