@@ -69,6 +69,12 @@ absl::StatusOr<MDB_env*> OpenEnv(const std::string& directory, uint64_t map_size
       (rc = mdb_env_set_mapsize(env, map_size_bytes)) != 0 ||
       (rc = mdb_env_open(env, directory.c_str(), flags | MDB_NOTLS, kFileMode)) != 0) {
     mdb_env_close(env);
+    if (rc == ENOMEM) {
+      return absl::ResourceExhaustedError(
+          fmt::format("open {}: its map needs {} GiB of address space, which is not memory, and twice that "
+                      "while it is defragmented or replaced: raise `ulimit -v` or LimitAS=",
+                      DataPath(directory), map_size_bytes >> 30));
+    }
     return LmdbError(rc, "open", DataPath(directory));
   }
   // No other process shares the table of readers. Without a name, nothing can damage it.
