@@ -42,8 +42,7 @@ absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files) {
 
 absl::Status RemoveAside(Env& env, const Layout& layout) {
   for (const std::string& directory : Directories(layout)) {
-    KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(AsideOf(directory)));
-    if (!exists) continue;
+    if (!env.Exists(AsideOf(directory))) continue;
     KVORUM_RETURN_IF_ERROR(env.RemoveTree(AsideOf(directory)));
     KVORUM_RETURN_IF_ERROR(env.SyncDirectory(directory));
   }

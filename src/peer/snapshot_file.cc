@@ -108,10 +108,8 @@ class DatabaseFile final : public RecordSink {
  private:
   absl::Status Begin() {
     KVORUM_RETURN_IF_ERROR(draft_.place.env->CreateDirectories(draft_.path));
-    // At a stop, another thread drops it.
     KVORUM_ASSIGN_OR_RETURN(
-        builder_, backend::DatabaseBuilder::Create(draft_.path, map_size_bytes_, kStepBytes, compression_,
-                                                   backend::Readers::kNone));
+        builder_, backend::DatabaseBuilder::Create(draft_.path, map_size_bytes_, kStepBytes, compression_));
     return absl::OkStatus();
   }
 

@@ -67,9 +67,8 @@ absl::StatusOr<std::vector<Segment>> SelectSegments(std::vector<Segment> segment
   return segments;
 }
 
-absl::StatusOr<bool> Exists(Env& env, const std::string& directory) {
+bool Exists(Env& env, const std::string& directory) {
   const auto names = env.ListDirectory(directory);
-  if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
   return names.ok() && std::any_of(names->begin(), names->end(), [](const std::string& name) {
            return ParseSegmentName(name).has_value();
          });

@@ -62,8 +62,7 @@ std::vector<std::string> Contexts::Names() const {
 
 absl::StatusOr<Contexts::Flags> Contexts::Read(const std::string& name) const {
   KVORUM_ASSIGN_OR_RETURN(const std::string path, PathOf(name));
-  KVORUM_ASSIGN_OR_RETURN(const bool exists, PosixEnv().Exists(path));
-  if (!exists)
+  if (!PosixEnv().Exists(path))
     return ExitWith(kExitBadArguments, fmt::format("there is no context {}", name),
                     "`context list` shows those that there are.");
   KVORUM_ASSIGN_OR_RETURN(const std::string content, PosixEnv().ReadFile(path));
@@ -99,17 +98,14 @@ absl::Status Contexts::Write(const std::string& name, const Flags& flags) const 
 
 absl::Status Contexts::Remove(const std::string& name) const {
   KVORUM_ASSIGN_OR_RETURN(const std::string path, PathOf(name));
-  KVORUM_ASSIGN_OR_RETURN(const bool exists, PosixEnv().Exists(path));
-  if (!exists) return Read(name).status();
+  if (!PosixEnv().Exists(path)) return Read(name).status();
   if (Current().value_or("") == name) KVORUM_RETURN_IF_ERROR(SetCurrent(""));
   return PosixEnv().RemoveFile(path);
 }
 
 absl::StatusOr<std::string> Contexts::Current() const {
   const std::string path = folder_ + "/current";
-  const absl::StatusOr<bool> exists = folder_.empty() ? false : PosixEnv().Exists(path);
-  // Under sudo, the home directory may be somebody else's.
-  if (!exists.value_or(!absl::IsPermissionDenied(exists.status()))) return "";
+  if (folder_.empty() || !PosixEnv().Exists(path)) return "";
   KVORUM_ASSIGN_OR_RETURN(const std::string content, PosixEnv().ReadFile(path));
   return std::string(absl::StripAsciiWhitespace(content));
 }

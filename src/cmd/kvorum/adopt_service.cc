@@ -169,8 +169,7 @@ class Reader {
     for (const std::string& name : FileNames()) {
       for (const std::string_view folder : kUnitFolders) {
         const std::string path = fmt::format("{}/{}.service", folder, name);
-        KVORUM_ASSIGN_OR_RETURN(const bool exists, env_.Exists(Path(path)));
-        if (!exists) continue;
+        if (!env_.Exists(Path(path))) continue;
         files_.unit_path = path;
         return absl::OkStatus();
       }
