@@ -37,6 +37,7 @@ set(KVORUM_USES_member "base;raft;replication;wal;snap;backend;mvcc;v2store;leas
 set(KVORUM_USES_maintenance "base;raft;mvcc;cluster;health;apply;member")
 set(KVORUM_USES_peer "base;raft;backend;bbolt;snap;http;cluster;health;lease;mvcc;apply;member")
 set(KVORUM_USES_bootstrap "base;raft;wal;snap;backend;bbolt;v2store;cluster;health;apply;replication;member")
+set(KVORUM_USES_repair "base;raft;wal;snap;backend;health;apply;replication;member;maintenance;bootstrap")
 set(KVORUM_USES_archive "base;s3;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
 
 # floor 3
@@ -52,7 +53,7 @@ set(KVORUM_USES_proxy_http "base;http;grpc;api_v2;api_admin;api_gateway")
 set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 
 # floor 4
-set(KVORUM_USES_server_assembly "base;raft;wal;snap;backend;health;apply;replication;member;maintenance;archive;bootstrap")
+set(KVORUM_USES_server_assembly "base;raft;wal;snap;backend;health;apply;replication;member;maintenance;archive;bootstrap;repair")
 set(KVORUM_USES_server
     "base;config;wal;snap;backend;auth;health;http;grpc;tracing;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
 

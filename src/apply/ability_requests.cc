@@ -12,6 +12,7 @@ constexpr uint32_t kPauseField = 103;
 constexpr uint32_t kVotersField = 104;
 constexpr uint32_t kHoldField = 105;
 constexpr uint32_t kRollbackField = 106;
+constexpr uint32_t kDigestField = 107;
 
 std::string EncodeNumber(uint32_t number, uint64_t value) {
   std::string request;
@@ -65,6 +66,10 @@ std::string EncodeVoters(uint32_t voters) { return EncodeNumber(kVotersField, vo
 std::optional<uint32_t> ParseVoters(std::string_view request) {
   return ParseNumber<uint32_t>(kVotersField, request);
 }
+
+// The number says how the state is hashed: a release that does it differently takes another.
+std::string EncodeDigestRequest() { return EncodeNumber(kDigestField, 1); }
+bool IsDigestRequest(std::string_view request) { return ParseNumber<uint64_t>(kDigestField, request) == 1; }
 
 std::string EncodeHold(const Hold& hold) {
   return EncodeNumber(kHoldField, static_cast<uint64_t>(hold.revision)) +

@@ -33,6 +33,9 @@ std::optional<bool> ParsePause(std::string_view request);
 /// Likewise: how many members are to vote.
 std::string EncodeVoters(uint32_t voters);
 std::optional<uint32_t> ParseVoters(std::string_view request);
+/// Likewise: every member is to hash its state after this entry.
+std::string EncodeDigestRequest();
+bool IsDigestRequest(std::string_view request);
 /// Likewise: see HistoryHolds.
 struct Hold {
   enum class Rollback : uint8_t { kNone, kBegun, kDone };

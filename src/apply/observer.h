@@ -31,6 +31,8 @@ class Observer {
 
   /// The store has a compaction to run.
   virtual void OnCompaction() {}
+  /// See EncodeDigestRequest.
+  virtual void OnDigestRequest(uint64_t /*index*/) {}
   /// The leader says in the entry at `index` at which time keys of the v2 API end.
   virtual void OnV2Time(raft::Index /*index*/, WallTime /*time*/) {}
   /// A write does not fit: the NOSPACE alarm is to be proposed. Called once until Quota::RaiseEnded; on any

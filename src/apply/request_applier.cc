@@ -214,6 +214,7 @@ absl::StatusOr<KvReply> RequestApplier::CheckpointLeases(const EntryView& entry)
     state_.cluster().SetWantedVoters(*voters);
     state_.observer().OnCluster();
   }
+  if (IsDigestRequest(entry.body)) state_.observer().OnDigestRequest(Index());
   if (const std::optional<Hold> hold = ParseHold(entry.body)) {
     state_.holds().Add(hold->revision);
     if (hold->rollback != Hold::Rollback::kNone)

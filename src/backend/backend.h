@@ -163,6 +163,9 @@ class Backend {
 
   /// Thread-safe; as of the last commit, plus what waits in the buffer.
   virtual Sizes sizes() const = 0;
+  /// NotFound if its file was deleted, which no read or write would show. Thread-safe.
+  virtual absl::Status FindFile() const { return absl::OkStatus(); }
+  virtual bool compresses() const { return false; }
 
   /// Rewrites the file without its free pages while reads and writes go on; none of them waits longer than
   /// for the final swap. `done` runs on another thread. Errors: FailedPrecondition while one is running,

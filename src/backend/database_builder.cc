@@ -12,9 +12,9 @@ namespace kvorum::backend {
 absl::StatusOr<std::unique_ptr<DatabaseBuilder>> DatabaseBuilder::Create(const std::string& directory,
                                                                          uint64_t map_size_bytes,
                                                                          uint64_t step_bytes,
-                                                                         bool compression) {
+                                                                         bool compression, Readers readers) {
   KVORUM_RETURN_IF_ERROR(LmdbEnv::Create(directory));
-  KVORUM_ASSIGN_OR_RETURN(auto env, LmdbEnv::Open(directory, map_size_bytes, Durability::kOnSync));
+  KVORUM_ASSIGN_OR_RETURN(auto env, LmdbEnv::Open(directory, map_size_bytes, Durability::kOnSync, readers));
   if (compression) env->compression().TurnOn();
   return std::unique_ptr<DatabaseBuilder>(new DatabaseBuilder(std::move(env), step_bytes));
 }

@@ -17,7 +17,8 @@ class DatabaseBuilder {
   /// `directory` exists and is empty. `step_bytes` are written out at a time.
   static absl::StatusOr<std::unique_ptr<DatabaseBuilder>> Create(const std::string& directory,
                                                                  uint64_t map_size_bytes, uint64_t step_bytes,
-                                                                 bool compression = false);
+                                                                 bool compression = false,
+                                                                 Readers readers = Readers::kAny);
   ~DatabaseBuilder();
   DatabaseBuilder(const DatabaseBuilder&) = delete;
   DatabaseBuilder& operator=(const DatabaseBuilder&) = delete;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "backend/backend_format.h"
 #include "backend/lmdb_env.h"
 #include "backend/records.h"
 #include "base/env.h"
@@ -48,16 +49,34 @@ class FileView final : public ReadView {
 
 }  // namespace
 
-bool IsDatabaseFile(const std::string& path) {
+absl::StatusOr<bool> IsDatabaseFile(const std::string& path) {
   std::string bytes;
-  return PosixEnv().ReadRange(path, sizeof(lmdb::PageHead), sizeof(lmdb::kMagic), &bytes).ok() &&
-         lmdb::Load<uint32_t>(bytes) == lmdb::kMagic;
+  KVORUM_RETURN_IF_ERROR(PosixEnv().ReadRange(path, sizeof(lmdb::PageHead), sizeof(lmdb::kMagic), &bytes));
+  return lmdb::Load<uint32_t>(bytes) == lmdb::kMagic;
 }
 
 absl::StatusOr<std::unique_ptr<ReadView>> OpenDatabaseFile(const std::string& path) {
   KVORUM_ASSIGN_OR_RETURN(auto env, LmdbEnv::OpenFile(path));
   KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, env->BeginRead());
   return std::make_unique<FileView>(path, std::move(env), txn);
+}
+
+absl::StatusOr<uint64_t> VerifyDatabaseFile(const std::string& path) {
+  constexpr size_t kPieceBytes = 1 << 20;
+  // Not through the map at first, where a bad sector is a signal.
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t size, PosixEnv().FileSize(path));
+  std::string piece;
+  for (uint64_t at = 0; at < size; at += kPieceBytes) {
+    piece.clear();
+    KVORUM_RETURN_IF_ERROR(PosixEnv().ReadRange(path, at, kPieceBytes, &piece));
+  }
+  KVORUM_ASSIGN_OR_RETURN(const std::unique_ptr<ReadView> view, OpenDatabaseFile(path));
+  for (size_t i = 0; i < kBucketCount; ++i) {
+    KVORUM_RETURN_IF_ERROR(
+        view->Scan(static_cast<Bucket>(i), "", "", [](std::string_view, std::string_view) { return true; }));
+  }
+  KVORUM_ASSIGN_OR_RETURN(const auto index, view->Get(Bucket::kMeta, kConsistentIndexKey));
+  return index && index->size() == sizeof(uint64_t) ? DecodeBigEndian64(*index) : 0;
 }
 
 }  // namespace kvorum::backend

@@ -15,6 +15,7 @@
 #include "backend/records.h"
 #include "backend/tree_check.h"
 #include "base/env.h"
+#include "base/file_state.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -24,7 +25,6 @@ namespace {
 using lmdb::Load;
 using Record = TreeCheck::Record;
 
-constexpr size_t kSmallestPage = 4096;
 constexpr size_t kLargestPage = 32768;
 
 class FileCheck {
@@ -65,28 +65,26 @@ class FileCheck {
       const ssize_t read =
           ::pread(fd_, buffer.data() + done, bytes - done, static_cast<off_t>(offset + done));
       if (read == 0) return CutOff();
-      if (read < 0 && errno != EINTR)
-        return Damaged(fmt::format("cannot be read at {}: {}", offset, mdb_strerror(errno)));
+      if (const int error = errno; read < 0 && error != EINTR)
+        return OfFailedRead(error, LmdbError(error, "read", path_));
       done += static_cast<size_t>(std::max<ssize_t>(read, 0));
     }
     return buffer;
   }
 
-  lmdb::MetaPage MetaAt(uint64_t offset) const {
-    std::string buffer;
-    return Load<lmdb::MetaPage>(Read(offset, sizeof(lmdb::MetaPage), buffer).value_or(""))
-        .value_or(lmdb::MetaPage{});
-  }
-
   absl::Status ReadMeta() {
-    const lmdb::MetaPage first = MetaAt(0);
-    bool is_lmdb = first.magic == lmdb::kMagic;
-    for (size_t at = kSmallestPage; at <= kLargestPage; at *= 2)
-      is_lmdb = is_lmdb || MetaAt(at).magic == lmdb::kMagic;
-    if (!is_lmdb) return LmdbError(MDB_INVALID, "open", path_);
+    std::string buffer;
+    KVORUM_ASSIGN_OR_RETURN(
+        const std::string_view head,
+        Read(0, std::min<uint64_t>(size_, kLargestPage + sizeof(lmdb::MetaPage)), buffer));
+    const auto meta_at = [head](size_t offset) {
+      return Load<lmdb::MetaPage>(head.substr(std::min(offset, head.size()))).value_or(lmdb::MetaPage{});
+    };
+    const lmdb::MetaPage first = meta_at(0);
+    if (first.magic != lmdb::kMagic) return Damaged("its head is damaged, or it is not an LMDB file");
 
     page_bytes_ = first.free_pages.page_bytes;
-    const lmdb::MetaPage second = MetaAt(page_bytes_);
+    const lmdb::MetaPage second = meta_at(page_bytes_);
     const auto is_meta = [this](const lmdb::MetaPage& page) {
       constexpr uint16_t kMetaPage = 8;
       return page.head.flags == kMetaPage && page.magic == lmdb::kMagic && page.version == 1 &&
@@ -186,7 +184,7 @@ absl::StatusOr<uint64_t> CheckFile(const std::string& path) {
   KVORUM_ASSIGN_OR_RETURN(const uint64_t size, PosixEnv().FileSize(path));
   if (size == 0) return absl::DataLossError(fmt::format("{}: empty file", path));
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return LmdbError(errno, "open", path);
+  if (const int error = errno; fd < 0) return OfFailedRead(error, LmdbError(error, "open", path));
   const absl::Cleanup close = [fd] { ::close(fd); };
   return FileCheck(path, fd, size).Run();
 }

@@ -1,5 +1,8 @@
 #include "backend/lmdb_backend.h"
 
+#include <linux/magic.h>
+#include <sys/vfs.h>
+
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -29,6 +32,18 @@ absl::Status CreateInPlace(const std::string& directory) {
   return files.SyncDirectory(directory + "/..");
 }
 
+void WarnOfRemoteDisk(const std::string& path, Logger& logger) {
+  struct statfs disk {};
+  if (::statfs(path.c_str(), &disk) != 0) return;
+  constexpr uint32_t kRemote[] = {NFS_SUPER_MAGIC,  CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC,
+                                  CEPH_SUPER_MAGIC, V9FS_MAGIC,       FUSE_SUPER_MAGIC};
+  if (std::ranges::count(kRemote, static_cast<uint32_t>(disk.f_type)) == 0) return;
+  KVORUM_LOG(logger, kWarn,
+             "the database is on a remote or FUSE file system, where LMDB cannot rely on its map and its "
+             "locks; use a local disk or a block device",
+             {"path", path});
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Backend>> OpenLmdbBackend(LmdbOptions options) {
@@ -37,10 +52,11 @@ absl::StatusOr<std::unique_ptr<Backend>> OpenLmdbBackend(LmdbOptions options) {
   const MonotonicTime start = SystemClock().Now();
   KVORUM_RETURN_IF_ERROR(files.CreateDirectories(directory));
   const std::string lock_path = fmt::format("{}/{}", directory, kOwnerLockFile);
-  const bool lock_is_new = !files.Exists(lock_path);
+  const bool lock_is_new = !files.Exists(lock_path).value_or(true);
   KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<FileLock> lock, files.LockFile(lock_path));
 
-  const bool exists = files.Exists(fmt::format("{}/{}", directory, kDataFile));
+  const std::string path = fmt::format("{}/{}", directory, kDataFile);
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, files.Exists(path));
   if (exists) {
     const absl::Status valid = LmdbEnv::Validate(directory);
     if (!valid.ok()) {
@@ -51,6 +67,15 @@ absl::StatusOr<std::unique_ptr<Backend>> OpenLmdbBackend(LmdbOptions options) {
   }
   KVORUM_RETURN_IF_ERROR(files.RemoveTree(fmt::format("{}/{}", directory, kNewDatabaseDirectory)));
   if (!exists) KVORUM_RETURN_IF_ERROR(CreateInPlace(directory));
+  WarnOfRemoteDisk(path, *options.logger);
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t file_bytes, files.FileSize(path));
+  if (file_bytes > options.map_size_bytes) {
+    // LMDB would map just the file, and fail at the first commit: not even a compaction could shrink it.
+    KVORUM_LOG(*options.logger, kWarn,
+               "the database is larger than the map that its quota calls for; using a larger map",
+               {"path", path}, {"file-bytes", file_bytes}, {"map-bytes", options.map_size_bytes});
+    options.map_size_bytes = 2 * file_bytes;
+  }
 
   KVORUM_ASSIGN_OR_RETURN(
       auto env, LmdbEnv::Open(directory, options.map_size_bytes,
@@ -285,6 +310,10 @@ void LmdbBackend::Commit(Done done) {
     commit_now_ = true;
   }
   wake_.SignalAll();
+}
+
+absl::Status LmdbBackend::FindFile() const {
+  return PosixEnv().FileSize(fmt::format("{}/{}", options_.directory, kDataFile)).status();
 }
 
 Sizes LmdbBackend::sizes() const {

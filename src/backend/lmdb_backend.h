@@ -31,6 +31,9 @@ struct LmdbOptions {
   uint64_t replace_step_bytes = kGentleStepBytes;
   static constexpr uint64_t kGentleStepBytes = 1 << 20;
   static constexpr uint64_t kQuickStepBytes = 32 << 20;  ///< where nobody waits
+  /// Whether Replace may go on writing in the very file that it is given. The caller then removes the old
+  /// name.
+  bool takes_files = true;
   /// Nothing is safe from a power cut before Close: for a database that is only being made.
   bool durable_at_close = false;
   /// Whether to compress the records that are written; by default, if the file has compressed ones. With

@@ -61,6 +61,8 @@ class LmdbBackend final : public Backend, private ViewOwner {
     if (options_.on_damage) options_.on_damage(damage);
   }
   Sizes sizes() const override;
+  absl::Status FindFile() const override;
+  bool compresses() const override { return options_.compression == true; }
   void Replace(std::unique_ptr<ReadView> content, AppliedPosition position, Done done) override;
   void Defragment(Done done) override;
   absl::Status Close() override;

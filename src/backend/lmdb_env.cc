@@ -69,6 +69,12 @@ absl::StatusOr<MDB_env*> OpenEnv(const std::string& directory, uint64_t map_size
       (rc = mdb_env_set_mapsize(env, map_size_bytes)) != 0 ||
       (rc = mdb_env_open(env, directory.c_str(), flags | MDB_NOTLS, kFileMode)) != 0) {
     mdb_env_close(env);
+    if (rc == ENOMEM) {
+      return absl::ResourceExhaustedError(
+          fmt::format("open {}: its map needs {} GiB of address space, which is not memory, and twice that "
+                      "while it is defragmented or replaced: raise `ulimit -v` or LimitAS=",
+                      DataPath(directory), map_size_bytes >> 30));
+    }
     return LmdbError(rc, "open", DataPath(directory));
   }
   // No other process shares the table of readers. Without a name, nothing can damage it.
@@ -141,10 +147,11 @@ absl::Status LmdbEnv::Create(const std::string& directory) {
 absl::Status LmdbEnv::Validate(const std::string& directory) { return ValidateFile(DataPath(directory)); }
 
 absl::StatusOr<std::shared_ptr<LmdbEnv>> LmdbEnv::Open(const std::string& directory, uint64_t map_size_bytes,
-                                                       Durability durability) {
+                                                       Durability durability, Readers readers) {
   std::shared_ptr<LmdbEnv> env(new LmdbEnv);
   env->data_path_ = DataPath(directory);
-  const unsigned flags = durability == Durability::kOnSync ? MDB_NOSYNC : 0;
+  const unsigned flags =
+      (durability == Durability::kOnSync ? MDB_NOSYNC : 0) | (readers == Readers::kNone ? MDB_NOLOCK : 0);
   KVORUM_ASSIGN_OR_RETURN(env->env_, OpenEnv(directory, map_size_bytes, flags));
   env->map_size_bytes_ = map_size_bytes;
   KVORUM_RETURN_IF_ERROR(env->OpenTables(0));

@@ -26,6 +26,9 @@ enum class Durability : uint8_t {
   kOnSync,  ///< of a database that is being made: after Sync() only
 };
 
+/// With readers, a write transaction holds a lock that only the thread which began it may give back.
+enum class Readers : uint8_t { kAny, kNone };
+
 enum class WaitFor : uint8_t { kNothing, kWhatWasBegun, kAll };
 
 /// An open LMDB environment with our tables, and a pool of read transactions, so that a new view costs no
@@ -40,7 +43,8 @@ class LmdbEnv {
   static absl::Status Validate(const std::string& directory);
   /// REQUIRES: Validate was OK
   static absl::StatusOr<std::shared_ptr<LmdbEnv>> Open(const std::string& directory, uint64_t map_size_bytes,
-                                                       Durability durability);
+                                                       Durability durability,
+                                                       Readers readers = Readers::kAny);
   /// For reading, a database that nobody writes, wherever its file lies. Errors: as Validate.
   static absl::StatusOr<std::shared_ptr<LmdbEnv>> OpenFile(const std::string& path);
   /// REQUIRES: no transaction is open

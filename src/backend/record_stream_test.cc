@@ -178,7 +178,7 @@ class DatabaseFileTest : public ::testing::Test {
 
 TEST_F(DatabaseFileTest, IsTakenIntoUseWithoutACopy) {
   const std::string path = Build();
-  ASSERT_TRUE(IsDatabaseFile(path));
+  ASSERT_TRUE(IsDatabaseFile(path).value());
   ExpectExample(**OpenDatabaseFile(path));
   const uint64_t inode = InodeOf(path);
   auto backend = Open();
@@ -226,8 +226,8 @@ TEST_F(DatabaseFileTest, IsRefusedWhereItIsCutOffOrNone) {
   ASSERT_EQ(truncate(path.c_str(), 40960), 0);
   EXPECT_THAT(OpenDatabaseFile(path).status().message(), HasSubstr("cut off"));
   ASSERT_EQ(truncate(path.c_str(), 10), 0);
-  EXPECT_FALSE(IsDatabaseFile(path));
-  EXPECT_FALSE(IsDatabaseFile(path + ".none"));
+  EXPECT_FALSE(IsDatabaseFile(path).value());
+  EXPECT_TRUE(absl::IsNotFound(IsDatabaseFile(path + ".none").status()));
 }
 
 }  // namespace

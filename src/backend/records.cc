@@ -16,6 +16,7 @@
 #include "base/crc32c.h"
 #include "base/prefetch.h"
 #include "base/status.h"
+#include "base/status_tag.h"
 #include "fmt/format.h"
 
 namespace kvorum::backend {
@@ -276,7 +277,7 @@ absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::str
 
 absl::Status CheckRecord(const Table& table, std::string_view key, std::string_view value) {
   if (LoadLittleEndian32(value.data() + value.size()) == Checksum(key, value)) return absl::OkStatus();
-  return DamagedRecord(table, key, "checksum mismatch");
+  return Tagged(StatusTag::kBadChecksum, DamagedRecord(table, key, "checksum mismatch"));
 }
 
 absl::StatusOr<std::string_view> DecompressRecord(const Table& table, std::string_view key,

@@ -67,7 +67,7 @@ absl::Status LmdbBackend::RunReplace(ReadView& content, AppliedPosition position
   KVORUM_ASSIGN_OR_RETURN(const std::string directory, MakeDirectoryForNewDatabase());
   const absl::Cleanup remove = [&] { PosixEnv().RemoveTree(directory).IgnoreError(); };
   std::shared_ptr<LmdbEnv> env;
-  if (TakeFile(content, position, directory)) {
+  if (options_.takes_files && TakeFile(content, position, directory)) {
     KVORUM_ASSIGN_OR_RETURN(env, LmdbEnv::Open(directory, options_.map_size_bytes, Durability::kOnSync));
     if (options_.compression == true) env->compression().TurnOn();
   } else {

@@ -58,6 +58,7 @@ class FileLock {
 /// Errors: NotFound where the path does not exist, AlreadyExists where it must not, ResourceExhausted for a
 /// full disk (ENOSPC, EDQUOT), PermissionDenied for EACCES, EPERM and EROFS, Unavailable for a lock that
 /// another process holds, Internal for everything else (EIO and so on); the text names call, path and cause.
+/// base/file_state.h tells what they say about a file.
 class Env {
  public:
   virtual ~Env() = default;
@@ -74,8 +75,11 @@ class Env {
 
   /// Names in the directory, sorted, without "." and "..".
   virtual absl::StatusOr<std::vector<std::string>> ListDirectory(const std::string& path) = 0;
-  virtual bool Exists(const std::string& path) = 0;
+  /// False only if the system says that there is none.
+  virtual absl::StatusOr<bool> Exists(const std::string& path) = 0;
   virtual absl::StatusOr<uint64_t> FileSize(const std::string& path) = 0;
+  /// The same without space at the end that is known to be only reserved.
+  virtual absl::StatusOr<uint64_t> WrittenSize(const std::string& path) { return FileSize(path); }
 
   /// Makes the directory and its parents, so that the names of those that are new are durable; those that
   /// exist are left as they are.

@@ -76,6 +76,8 @@
   X(kFloorIgnored, "floor-ignored", "a member that has lost its log votes for any candidate")                \
   X(kMatchKept, "match-kept", "a leader goes on believing in the log that a follower has lost")              \
   X(kOldCopyTrusted, "old-copy-trusted", "a member does not notice that its directory was set back")         \
+  X(kCopyVotes, "copy-votes", "a copy of a member with wrong data counts as a second opinion")               \
+  X(kClaimIgnored, "claim-ignored", "two members stop for their repairs at the same time")                   \
   X(kSurveyOfOne, "survey-of-one", "a member that has forgotten takes the word of any one other")            \
   X(kStalledLeaderStays, "stalled-leader-stays", "a leader whose disk hangs goes on leading")                \
   X(kDamageUnreported, "damage-unreported", "a member that has read a damaged record goes on with it")       \

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/env.h"
+#include "base/file_state.h"
 #include "base/removed_file.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -46,6 +47,10 @@ absl::Status ErrnoStatus(int error, std::string_view call, const std::string& pa
                       fmt::format("{} {}: {}", call, path, std::generic_category().message(error)));
 }
 
+absl::Status ReadError(int error, std::string_view call, const std::string& path) {
+  return OfFailedRead(error, ErrnoStatus(error, call, path));
+}
+
 /// A file descriptor that closes itself.
 class Descriptor {
  public:
@@ -67,7 +72,7 @@ absl::StatusOr<Descriptor> Open(const std::string& path, int flags, mode_t mode 
   for (;;) {
     const int fd = ::open(path.c_str(), flags | O_CLOEXEC, mode);
     if (fd >= 0) return Descriptor(fd);
-    if (errno != EINTR) return ErrnoStatus(errno, "open", path);
+    if (errno != EINTR) return (flags == O_RDONLY ? ReadError : ErrnoStatus)(errno, "open", path);
   }
 }
 
@@ -170,7 +175,7 @@ absl::Status Read(const Descriptor& fd, const std::string& path, uint64_t offset
     if (n == 0) break;
     if (n < 0) {
       if (errno == EINTR) continue;
-      return ErrnoStatus(errno, "read", path);
+      return ReadError(errno, "read", path);
     }
     done += static_cast<size_t>(n);
   }
@@ -219,7 +224,7 @@ class RealEnv final : public Env {
   absl::StatusOr<std::string> ReadFile(const std::string& path) override {
     KVORUM_ASSIGN_OR_RETURN(const Descriptor fd, Open(path, O_RDONLY));
     struct stat info;
-    if (::fstat(fd.get(), &info) != 0) return ErrnoStatus(errno, "fstat", path);
+    if (::fstat(fd.get(), &info) != 0) return ReadError(errno, "fstat", path);
     std::string content;
     // One byte more than expected, so that the end shows without another allocation.
     for (size_t want = static_cast<size_t>(info.st_size) + 1;; want *= 2) {
@@ -236,7 +241,7 @@ class RealEnv final : public Env {
 
   absl::StatusOr<std::vector<std::string>> ListDirectory(const std::string& path) override {
     DIR* directory = ::opendir(path.c_str());
-    if (directory == nullptr) return ErrnoStatus(errno, "opendir", path);
+    if (directory == nullptr) return ReadError(errno, "opendir", path);
     std::vector<std::string> names;
     errno = 0;
     while (const dirent* entry = ::readdir(directory)) {
@@ -246,19 +251,30 @@ class RealEnv final : public Env {
     }
     const int error = errno;
     ::closedir(directory);
-    if (error != 0) return ErrnoStatus(error, "readdir", path);
+    if (error != 0) return ReadError(error, "readdir", path);
     std::sort(names.begin(), names.end());
     return names;
   }
 
-  bool Exists(const std::string& path) override {
-    struct stat info;
-    return ::stat(path.c_str(), &info) == 0;
+  absl::StatusOr<bool> Exists(const std::string& path) override {
+    absl::Status status = FileSize(path).status();
+    if (status.ok() || absl::IsNotFound(status)) return status.ok();
+    return status;
+  }
+
+  absl::StatusOr<uint64_t> WrittenSize(const std::string& path) override {
+    KVORUM_ASSIGN_OR_RETURN(const Descriptor fd, Open(path, O_RDONLY));
+    for (off_t end = 0; end >= 0;) {
+      const off_t data = ::lseek(fd.get(), end, SEEK_DATA);
+      if (data < 0 && errno == ENXIO) return static_cast<uint64_t>(end);
+      end = data < 0 ? data : ::lseek(fd.get(), data, SEEK_HOLE);
+    }
+    return FileSize(path);
   }
 
   absl::StatusOr<uint64_t> FileSize(const std::string& path) override {
     struct stat info;
-    if (::stat(path.c_str(), &info) != 0) return ErrnoStatus(errno, "stat", path);
+    if (::stat(path.c_str(), &info) != 0) return ReadError(errno, "stat", path);
     return static_cast<uint64_t>(info.st_size);
   }
 

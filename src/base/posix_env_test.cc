@@ -150,13 +150,13 @@ TEST_F(BasePosixEnv, MakesListsRenamesAndRemoves) {
   OpenNew("a/b/k");
   EXPECT_THAT(env_.ListDirectory(Path("a/b")).value(), ElementsAre("c", "k", "z"));
   ASSERT_TRUE(env_.Rename(Path("a/b"), Path("a/d")).ok());
-  EXPECT_FALSE(env_.Exists(Path("a/b")));
+  EXPECT_FALSE(env_.Exists(Path("a/b")).value());
   ASSERT_TRUE(env_.RemoveFile(Path("a/d/z")).ok());
   EXPECT_TRUE(absl::IsNotFound(env_.RemoveFile(Path("a/d/z"))));
   ASSERT_TRUE(env_.SyncDirectory(Path("a/d")).ok());
   ASSERT_TRUE(env_.RemoveTree(Path("a")).ok());
   ASSERT_TRUE(env_.RemoveTree(Path("a")).ok());
-  EXPECT_FALSE(env_.Exists(Path("a")));
+  EXPECT_FALSE(env_.Exists(Path("a")).value());
   EXPECT_TRUE(absl::IsNotFound(env_.ListDirectory(Path("a")).status()));
 }
 

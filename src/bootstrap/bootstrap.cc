@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/damaged_files.h"
+#include "base/file_state.h"
 #include "base/status.h"
 #include "bootstrap/config_check.h"
 #include "bootstrap/force_new_cluster.h"
@@ -24,6 +25,7 @@ using raft::Index;
 constexpr std::string_view kMemberName = "member";
 constexpr std::string_view kProxyName = "proxy";
 constexpr std::string_view kFixturesName = "fixtures";  // certificates that were made
+constexpr std::string_view kRestoringName = "restoring";
 constexpr std::string_view kLockName = "/kvorum.lock";
 
 absl::Status Annotated(const absl::Status& status, std::string_view what) {
@@ -33,12 +35,16 @@ absl::Status Annotated(const absl::Status& status, std::string_view what) {
 /// Looks at what lies in the data directory, without changing it.
 absl::Status CheckDirectory(const Options& options, const Layout& layout) {
   Env& env = *options.wal.env;
-  if (!env.Exists(layout.data_dir)) return absl::OkStatus();
   const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(layout.data_dir);
+  if (absl::IsNotFound(names.status())) return absl::OkStatus();
   if (!names.ok()) return Annotated(names.status(), "cannot access data directory");
   bool member = false;
   bool proxy = false;
   for (const std::string& name : *names) {
+    if (name == kRestoringName) {
+      return absl::FailedPreconditionError(fmt::format(
+          "the restore into {} has not come to its end: give its command again", layout.data_dir));
+    }
     member = member || name == kMemberName;
     proxy = proxy || name == kProxyName;
     if (name == kMemberName || name == kProxyName || name == kFixturesName) continue;
@@ -53,6 +59,29 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
         fmt::format("the data directory {} is that of a proxy", layout.data_dir));
   }
   return absl::OkStatus();
+}
+
+/// Only etcd notes a snapshot without writing its file. A single member needs it for the keys of the v2 API
+/// alone.
+absl::Status CheckMayLackFile(const Options& options, const Layout& layout,
+                              const wal::SnapshotRecord& snapshot) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                          options.wal.env->ListDirectory(layout.snap_dir));
+  const std::optional<PeerNote> peers = ReadPeerNote(*options.wal.env, layout.member_dir);
+  const bool is_alone = snapshot.conf_state->voters.size() <= 1;
+  const bool needs_it = peers && (!is_alone || peers->has_v2_keys);
+  const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) > 0; };
+  const std::string name = snap::FileName(snapshot.term, snapshot.index);
+  if (has(name + ".broken")) {
+    return absl::DataLossError(fmt::format(
+        "the snapshot file {}/{}.broken is damaged, and there is no older one", layout.snap_dir, name));
+  }
+  if (!needs_it || options.force_new_cluster || has(snap::kEtcdDatabaseName) ||
+      has(snap::kImportedDatabaseName))
+    return absl::OkStatus();
+  return absl::DataLossError(
+      fmt::format("the snapshot file {}/{} is missing{}", layout.snap_dir, name,
+                  is_alone ? " (--force-new-cluster starts without the v2 keys that were in it)" : ""));
 }
 
 /// The newest snapshot from which the log can be read on, and its note in the log.
@@ -74,30 +103,16 @@ absl::StatusOr<From> FindSnapshot(const Options& options, const Layout& layout) 
     from.snapshot = *std::move(snapshot);
     return from;
   }
-  if (snapshot.status().code() != absl::StatusCode::kNotFound) return snapshot.status();
-  // Without a file, the log's own note says all that is needed: the data is in the database.
-  const auto newest = std::max_element(records.begin(), records.end(),
-                                       [](const auto& a, const auto& b) { return a.index < b.index; });
+  const FileState state = Classify(snapshot.status());
+  if (state != FileState::kAbsent && state != FileState::kDamaged) return snapshot.status();
+  const auto newest = std::ranges::max_element(records, {}, &wal::SnapshotRecord::index);
   if (newest == records.end() || newest->index == Index(0) || !newest->conf_state) {
     KVORUM_LOG(*options.wal.logger, kInfo, "No snapshot found. Recovering WAL from scratch!");
     return from;
   }
-  // But for the v2 store, which is in that file alone: one that was there and is damaged is missed.
-  const std::string broken = fmt::format("{}/{:016x}-{:016x}.snap.broken", layout.snap_dir,
-                                         newest->term.value(), newest->index.value());
-  if (options.wal.env->Exists(broken)) {
-    return absl::DataLossError(
-        fmt::format("the snapshot file {} is damaged, and there is no older one", broken));
-  }
-  // Only etcd leaves a log like this, and only the others can help.
-  Env& env = *options.wal.env;
-  const bool is_of_etcd = env.Exists(fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName)) ||
-                          env.Exists(fmt::format("{}/{}", layout.snap_dir, snap::kImportedDatabaseName));
-  if (!is_of_etcd && newest->conf_state->voters.size() > 1 && ReadPeerNote(env, layout.member_dir) &&
-      !options.force_new_cluster) {
-    return absl::DataLossError(fmt::format("the snapshot file {}/{} is missing", layout.snap_dir,
-                                           snap::FileName(newest->term, newest->index)));
-  }
+  if (state == FileState::kDamaged) return snapshot.status();
+  // Without a file, the log's own note says all that is needed, but for the keys of the v2 API.
+  KVORUM_RETURN_IF_ERROR(CheckMayLackFile(options, layout, *newest));
   KVORUM_LOG(*options.wal.logger, kWarn, "found no file of the snapshot that the WAL notes",
              {"snapshot-index", newest->index.value()}, {"snap-dir", layout.snap_dir});
   from.record = *newest;
@@ -169,9 +184,11 @@ absl::Status FillFirst(const Options& options, Attempt attempt, Prepared& prepar
 /// The first start ended before the first write was on disk whole: nothing was agreed on yet.
 absl::Status FillOnEmptyLog(const Options& options, const wal::Metadata& metadata, Prepared& prepared) {
   member::StartState& start = prepared.start;
+  const std::optional<PeerNote> peers = ReadPeerNote(*options.wal.env, prepared.layout.member_dir);
+  if (peers && (options.place || peers->id.value() == metadata.node_id))
+    return replication::ForgottenError(
+        fmt::format("it has run before, but its log is empty in {}", prepared.layout.wal_dir));
   if (options.place) {
-    if (ReadPeerNote(*options.wal.env, prepared.layout.member_dir))
-      return replication::ForgottenError("it has run before, but its log is empty");
     FillPlaced(*options.place, start);
     start.id = MemberId(metadata.node_id);
     start.cluster_id = ClusterId(metadata.cluster_id);
@@ -223,18 +240,32 @@ void KeepPromises(const Options& options, const RepairNote& note, Prepared& prep
         {.term = note.term, .vote = raft::NodeId(start.id.value()), .commit = state.commit});
   }
   PeerNote peers = ReadPeerNote(*options.wal.env, prepared.layout.member_dir).value_or(PeerNote());
+  prepared.compressed_before = peers.compresses;
   for (auto& [id, peer] : peers.others) {
     start.known_members.push_back({.id = id, .peer_urls = std::move(peer.urls)});
   }
 }
 
+absl::Status CheckNoLogIsLost(Env& env, const Layout& layout) {
+  KVORUM_ASSIGN_OR_RETURN(const bool has_served, HasServed(env, layout.member_dir));
+  KVORUM_ASSIGN_OR_RETURN(const bool has_database, env.Exists(layout.backend_dir));
+  if (!has_served || !has_database) return absl::OkStatus();
+  return absl::DataLossError(
+      fmt::format("this member has run before, but there is no log in {}", layout.wal_dir));
+}
+
+/// Errors of the log that say "not found" do not always say where.
+absl::Status OfLog(const Layout& layout, const absl::Status& read) {
+  return Classify(read) == FileState::kAbsent ? AbsentIsDamaged(Annotated(read, layout.wal_dir)) : read;
+}
+
 absl::Status ReadLog(const Options& options, Prepared& prepared) {
   KVORUM_ASSIGN_OR_RETURN(From from, FindSnapshot(options, prepared.layout));
-  KVORUM_ASSIGN_OR_RETURN(wal::Wal::Opened opened,
-                          wal::Wal::Open(prepared.layout.wal_dir, from.record, options.wal));
-  wal::Recovered& recovered = opened.recovered;
+  absl::StatusOr<wal::Wal::Opened> opened = wal::Wal::Open(prepared.layout.wal_dir, from.record, options.wal);
+  KVORUM_RETURN_IF_ERROR(OfLog(prepared.layout, opened.status()));
+  wal::Recovered& recovered = opened->recovered;
   member::StartState& start = prepared.start;
-  prepared.wal = std::move(opened.wal);
+  prepared.wal = std::move(opened->wal);
   if (recovered.hard_state.empty() && from.record.index == Index(0) && !prepared.is_being_repaired) {
     return FillOnEmptyLog(options, recovered.metadata, prepared);
   }
@@ -271,6 +302,7 @@ Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir) {
   layout.wal_dir = wal_dir.empty() ? layout.member_dir + "/wal" : wal_dir;
   layout.snap_dir = layout.member_dir + "/snap";
   layout.backend_dir = layout.member_dir + "/backend";
+  layout.restoring = data_dir + "/" + std::string(kRestoringName);
   return layout;
 }
 
@@ -291,7 +323,8 @@ absl::StatusOr<Prepared> Prepare(const Options& options) {
   prepared.layout = LayoutOf(options.data_dir, options.wal_dir);
   const Layout& layout = prepared.layout;
   KVORUM_RETURN_IF_ERROR(CheckDirectory(options, layout));
-  prepared.initialized = wal::Exists(env, layout.wal_dir);
+  KVORUM_ASSIGN_OR_RETURN(prepared.initialized, wal::Exists(env, layout.wal_dir));
+  KVORUM_ASSIGN_OR_RETURN(prepared.origin, ReadOrigin(env, layout.member_dir));
   KVORUM_ASSIGN_OR_RETURN(const RepairNote note, ReadRepairNote(env, layout.member_dir));
   prepared.is_being_repaired = note.stage == RepairNote::Stage::kRefilling;
   if (prepared.is_being_repaired) {
@@ -299,6 +332,7 @@ absl::StatusOr<Prepared> Prepare(const Options& options) {
   } else if (!prepared.initialized && options.place) {
     FillPlaced(*options.place, prepared.start);
   } else if (!prepared.initialized) {
+    KVORUM_RETURN_IF_ERROR(CheckNoLogIsLost(env, layout));
     KVORUM_RETURN_IF_ERROR(CheckConfiguration(options));
     KVORUM_RETURN_IF_ERROR(FillFirst(options, Attempt::kFirst, prepared));
   }
@@ -318,6 +352,20 @@ absl::StatusOr<Prepared> Prepare(const Options& options) {
   return prepared;
 }
 
+absl::Status VerifyLog(const Options& options, uint64_t applied) {
+  const Layout layout = LayoutOf(options.data_dir, options.wal_dir);
+  KVORUM_ASSIGN_OR_RETURN(const From from, FindSnapshot(options, layout));
+  KVORUM_ASSIGN_OR_RETURN(const wal::Recovered log, wal::ReadOnly(layout.wal_dir, from.record, options.wal));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                          options.wal.env->ListDirectory(layout.snap_dir));
+  const bool has_other_database = std::ranges::count(names, snap::kEtcdDatabaseName) > 0 ||
+                                  std::ranges::count(names, snap::DatabaseName(from.record.index)) > 0;
+  const uint64_t first = from.record.index.value();
+  if ((applied >= first || has_other_database) && applied <= first + log.entries.size())
+    return absl::OkStatus();
+  return absl::DataLossError(fmt::format("the log in {} does not meet the database", layout.wal_dir));
+}
+
 absl::Status Finish(const Options& options, backend::Backend& backend, Prepared& prepared) {
   KVORUM_RETURN_IF_ERROR(ImportDatabase(options, backend, prepared));
   const bool empty = prepared.start.log->LastIndex() == Index(0);
@@ -326,14 +374,20 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
         fmt::format("the database in {} has log entries up to index {}, but there is no log in {}",
                     prepared.layout.backend_dir, backend.applied().index, prepared.layout.wal_dir));
   }
+  if (const Index last = prepared.start.log->LastIndex(); backend.applied().index > last.value()) {
+    return absl::DataLossError(
+        fmt::format("{}: the database has the log up to index {}, but the log ends at {}",
+                    prepared.layout.wal_dir, backend.applied().index, last));
+  }
   if (prepared.wal != nullptr) {
     return options.force_new_cluster && !empty ? ForceNewCluster(options, backend, prepared)
                                                : absl::OkStatus();
   }
   const wal::Metadata metadata{.node_id = prepared.start.id.value(),
                                .cluster_id = prepared.start.cluster_id.value()};
-  const bool has_old_files =
-      options.wal.env->Exists(fmt::format("{}/{}", prepared.layout.wal_dir, kDamagedDirectory));
+  KVORUM_ASSIGN_OR_RETURN(
+      const bool has_old_files,
+      options.wal.env->Exists(fmt::format("{}/{}", prepared.layout.wal_dir, kDamagedDirectory)));
   KVORUM_ASSIGN_OR_RETURN(prepared.wal,
                           prepared.is_being_repaired || has_old_files
                               ? wal::Wal::CreateInside(prepared.layout.wal_dir, metadata, options.wal)

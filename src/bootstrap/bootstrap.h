@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "backend/backend.h"
+#include "backend/database_file.h"
 #include "base/env.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -29,6 +30,7 @@ struct Layout {
   std::string wal_dir;      ///< data_dir/member/wal, or --wal-dir
   std::string snap_dir;     ///< data_dir/member/snap
   std::string backend_dir;  ///< data_dir/member/backend
+  std::string restoring;    ///< data_dir/restoring: a file that is there until a restore is whole
 };
 /// `wal_dir` empty: the default.
 Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir);
@@ -87,6 +89,11 @@ struct Options {
   std::function<void(const health::Report&)> on_waiting;
   /// Of the data directory's disk; null: there is always room.
   std::function<uint64_t()> free_bytes;
+  /// Of the log's disk; nothing if that is the same one. REQUIRES: not null unless `free_bytes` is
+  std::function<std::optional<uint64_t>()> free_log_bytes;
+  /// See backend::VerifyDatabaseFile.
+  std::function<absl::StatusOr<uint64_t>(const std::string& path)> verify_database =
+      &backend::VerifyDatabaseFile;
   /// env (borrowed, REQUIRES: not null), logger, metrics and segment size of the log.
   wal::Options wal;
 };
@@ -97,6 +104,8 @@ struct Prepared {
   std::unique_ptr<FileLock> lock;  ///< held as long as the member runs
   bool initialized = false;        ///< the directory held a member already: a restart
   bool is_being_repaired = false;
+  bool compressed_before = false;  ///< that repair
+  std::string origin;              ///< see ReadOrigin
   member::StartState start;
   std::unique_ptr<wal::Wal> wal;  ///< null until Finish where there was none
 };
@@ -109,6 +118,10 @@ struct Prepared {
 /// for a bad configuration; Unavailable where another process has the directory; FailedPrecondition where the
 /// others refuse this one, and for a directory of another program; DataLoss for a damaged one.
 absl::StatusOr<Prepared> Prepare(const Options& options);
+
+/// Reads the log and its snapshot as Prepare does, and checks that they fit a database that has `applied` so
+/// much.
+absl::Status VerifyLog(const Options& options, uint64_t applied);
 
 /// Second half, with the database at `layout.backend_dir` open: takes a database over that etcd, or a crash,
 /// left beside it (import.h), makes the log of a new member, and of a forced one a cluster of its own.

@@ -30,10 +30,10 @@ class BootstrapTest : public ::testing::Test {
   }
   /// What is wrong, and nothing was made on the way.
   std::string Refusal() {
-    const bool was_there = env_.Exists("data");
+    const bool was_there = env_.Exists("data").value();
     const absl::StatusOr<Prepared> prepared = Start();
     EXPECT_FALSE(prepared.ok());
-    EXPECT_EQ(env_.Exists("data"), was_there);
+    EXPECT_EQ(env_.Exists("data").value(), was_there);
     return std::string(prepared.status().message());
   }
   /// A first run that got as far as `commit` and then ended.
@@ -60,7 +60,7 @@ TEST_F(BootstrapTest, MakesAClusterOfOne) {
   EXPECT_EQ(cluster::IdText(prepared->start.cluster_id.value()), "dc50b8daae93b3e0");
   ASSERT_EQ(prepared->start.bootstrap_members.size(), 1u);
   EXPECT_NE(prepared->wal, nullptr);
-  EXPECT_TRUE(wal::Exists(env_, "data/member/wal"));
+  EXPECT_TRUE(wal::Exists(env_, "data/member/wal").value());
 }
 
 TEST_F(BootstrapTest, GoesOnWhereTheLogEnds) {

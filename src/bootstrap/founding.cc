@@ -7,6 +7,7 @@
 #include "apply/errors.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
+#include "bootstrap/repair.h"
 #include "cluster/members_json.h"
 #include "fmt/format.h"
 
@@ -20,7 +21,7 @@ using Machines = std::map<MemberId, const Greeting*>;
 
 template <typename... Args>
 absl::Status Wait(fmt::format_string<Args...> format, Args&&... args) {
-  return absl::UnavailableError("waiting " + fmt::format(format, std::forward<Args>(args)...));
+  return WaitingError(fmt::format(format, std::forward<Args>(args)...));
 }
 
 const Greeting* Find(const Round& round, absl::FunctionRef<bool(const Greeting&)> which) {

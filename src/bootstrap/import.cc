@@ -66,7 +66,7 @@ class Importer {
 
   absl::Status Run() {
     KVORUM_RETURN_IF_ERROR(RemoveEmptyFile());
-    const bool from_etcd = files_.Exists(etcd_path_);
+    KVORUM_ASSIGN_OR_RETURN(const bool from_etcd, files_.Exists(etcd_path_));
     if (!from_etcd && backend_.applied().index >= snapshot_index_.value()) return absl::OkStatus();
     Source source;
     if (from_etcd) {
@@ -104,7 +104,8 @@ class Importer {
  private:
   /// What `etcdctl backup --with-v3` leaves where it looked for a database of etcd, beside one of our own.
   absl::Status RemoveEmptyFile() {
-    if (backend_.applied().index == 0 || !files_.Exists(etcd_path_)) return absl::OkStatus();
+    KVORUM_ASSIGN_OR_RETURN(const bool exists, files_.Exists(etcd_path_));
+    if (backend_.applied().index == 0 || !exists) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(const uint64_t size, files_.FileSize(etcd_path_));
     if (size > 0) return absl::OkStatus();
     KVORUM_LOG(logger_, kWarn, "removing an empty file where etcd's database should be",
@@ -153,14 +154,15 @@ class Importer {
     const AppliedPosition position = {.index = snapshot_index_.value(), .term = term.value()};
     if (received.ok()) {
       *source = *std::move(received);
-      source->position = position;
+      // It may have been in use since, under its other name.
+      if (source->position.index <= position.index) source->position = position;
       return absl::OkStatus();
     }
     if (!absl::IsNotFound(received.status())) return received.status();
     if (source->view == nullptr || source->position.index != 0) {
       return absl::DataLossError(fmt::format(
-          "the database (index {}) does not match with the snapshot (index {}), and there is no {}",
-          source->position.index, snapshot_index_, path));
+          "{}: the database (index {}) does not match with the snapshot (index {}), and there is no {}",
+          prepared_.layout.backend_dir, source->position.index, snapshot_index_, path));
     }
     KVORUM_LOG(logger_, kWarn, "the database has no log index; using that of the snapshot",
                {"path", source->path}, {"snapshot-index", snapshot_index_.value()});
@@ -252,7 +254,10 @@ absl::Status CheckUsable(backend::ReadView& database, const std::string& path) {
 }
 
 absl::Status ImportDatabase(const Options& options, backend::Backend& backend, Prepared& prepared) {
-  return Importer(options, backend, prepared).Run();
+  KVORUM_RETURN_IF_ERROR(Importer(options, backend, prepared).Run());
+  // A crash, or an earlier release, may have left the database a second name.
+  return snap::Snapshotter(options.wal.env, prepared.layout.snap_dir, options.wal.logger, nullptr)
+      .ReleaseDatabases(Index(backend.applied().index));
 }
 
 }  // namespace kvorum::bootstrap

@@ -141,8 +141,8 @@ TEST_F(ImportTest, TakesEtcdsDatabaseInThePlaceOfTheOwnOne) {
   EXPECT_EQ(Get(Bucket::kKey, "old"), "(none)");
   EXPECT_EQ(backend_->applied().index, 6u);
   EXPECT_EQ(Members().size(), 1u);  // since 3.6 what the database says is so
-  EXPECT_FALSE(PosixEnv().Exists(Path("db")));
-  EXPECT_TRUE(PosixEnv().Exists(Path("db.etcd-imported")));
+  EXPECT_FALSE(PosixEnv().Exists(Path("db")).value());
+  EXPECT_TRUE(PosixEnv().Exists(Path("db.etcd-imported")).value());
   backend_->Put(Bucket::kKey, "k", Bytes::Copy("later"));
   ASSERT_TRUE(Start().ok());
   EXPECT_EQ(Get(Bucket::kKey, "k"), "later");
@@ -205,7 +205,7 @@ TEST_F(ImportTest, TakesTheDatabaseThatCameWithTheSnapshot) {
     EXPECT_EQ(Get(Bucket::kKey, "k"), "received");
     EXPECT_EQ(backend_->applied().index, 5u);
     EXPECT_EQ(backend_->applied().term, 2u);
-    EXPECT_FALSE(PosixEnv().Exists(Path("db")));
+    EXPECT_FALSE(PosixEnv().Exists(Path("db")).value());
     backend_->Put(Bucket::kKey, "k", Bytes::Copy("later"));
     ASSERT_TRUE(Start().ok());
     EXPECT_EQ(Get(Bucket::kKey, "k"), "later");
@@ -218,7 +218,7 @@ TEST_F(ImportTest, RefusesWhatItCannotBeAndLeavesItThere) {
     const absl::Status status = Start();
     EXPECT_EQ(status.code(), code) << status;
     EXPECT_THAT(std::string(status.message()), HasSubstr(text));
-    EXPECT_TRUE(PosixEnv().Exists(Path("db")));
+    EXPECT_TRUE(PosixEnv().Exists(Path("db")).value());
     EXPECT_EQ(backend_->applied().index, 0u);
   };
   ASSERT_NO_FATAL_FAILURE(WriteFile("db", {.index = kLast + 1}));
@@ -241,12 +241,12 @@ TEST_F(ImportTest, AnEmptyFileHidesNoDatabaseOfOurOwn) {
   ASSERT_NO_FATAL_FAILURE(WriteLog());
   const std::ofstream empty(Path("db"));
   EXPECT_TRUE(absl::IsDataLoss(Start()));  // it may have been all that there was
-  EXPECT_TRUE(PosixEnv().Exists(Path("db")));
+  EXPECT_TRUE(PosixEnv().Exists(Path("db")).value());
   backend_->Put(Bucket::kKey, "k", Bytes::Copy("ours"));
   backend_->BeginEntry();
   backend_->EndEntry({.index = 5, .term = 2});
   ASSERT_TRUE(Start().ok());
-  EXPECT_FALSE(PosixEnv().Exists(Path("db")));
+  EXPECT_FALSE(PosixEnv().Exists(Path("db")).value());
   EXPECT_EQ(Get(Bucket::kKey, "k"), "ours");
 }
 
@@ -262,7 +262,7 @@ TEST_F(ImportTest, AnEmptyDatabaseWithoutALogIsAFirstStartThatEndedEarly) {
   ASSERT_TRUE(PosixEnv().CreateDirectories(Path("")).ok());
   ASSERT_NO_FATAL_FAILURE(WriteFile("db", {}));
   ASSERT_TRUE(Start().ok());
-  EXPECT_FALSE(PosixEnv().Exists(Path("db")));
+  EXPECT_FALSE(PosixEnv().Exists(Path("db")).value());
 }
 
 }  // namespace

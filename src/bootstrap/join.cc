@@ -36,7 +36,13 @@ std::shared_ptr<Answers<member::PeerMembers>> AskMembers(const Options& options,
   auto answers = std::make_shared<Answers<member::PeerMembers>>(urls.size(), options);
   const MonotonicTime deadline = options.wal.clock->Now() + timeout;
   for (size_t i = 0; i < urls.size(); ++i) {
-    options.calls->Members({urls[i]}, deadline, answers->Taker(i, answers));
+    options.calls->Members(
+        {urls[i]}, deadline,
+        [take = answers->Taker(i, answers)](absl::StatusOr<member::PeerMembers> answer) mutable {
+          // One that is being refilled knows nobody yet.
+          if (answer.ok() && answer->members.empty()) answer = absl::NotFoundError("it knows no members");
+          take(std::move(answer));
+        });
   }
   return answers;
 }
@@ -47,15 +53,14 @@ absl::StatusOr<member::PeerMembers> FetchCluster(const Options& options) {
   std::vector<absl::StatusOr<member::PeerMembers>> answers =
       AskMembers(options, urls, options.fetch_timeout)->OneGood();
   for (size_t i = 0; i < urls.size(); ++i) {
-    if (answers[i].ok()) {
-      if (!answers[i]->members.empty()) return std::move(answers[i]);
-      return Refused(fmt::format("{}failed to get raft cluster member(s) from the given URLs", kOuter));
-    }
+    if (answers[i].ok()) return std::move(answers[i]);
     if (absl::IsUnavailable(answers[i].status()) && answers[i].status().message() == "no answer yet")
       continue;
     KVORUM_LOG(*options.wal.logger, kWarn, "failed to get cluster response", {"address", urls[i]},
                {"error", std::string(answers[i].status().message())});
   }
+  if (std::ranges::any_of(answers, [](const auto& answer) { return absl::IsNotFound(answer.status()); }))
+    return Refused(fmt::format("{}failed to get raft cluster member(s) from the given URLs", kOuter));
   return Refused(fmt::format("{}could not retrieve cluster information from the given URLs", kOuter));
 }
 

@@ -76,7 +76,7 @@ class JoinTest : public ::testing::Test {
   }
   std::string Refusal() {
     const absl::StatusOr<Prepared> prepared = Start();
-    EXPECT_FALSE(env_.Exists("data"));
+    EXPECT_FALSE(env_.Exists("data").value());
     return std::string(prepared.status().message());
   }
 
@@ -100,6 +100,11 @@ TEST_F(JoinTest, TakesItsPlaceInARunningCluster) {
   EXPECT_EQ(prepared->start.log->LastIndex(), raft::Index(0));
   ASSERT_EQ(prepared->start.known_members.size(), 3u);
   EXPECT_EQ(prepared->start.known_members[0].name, "a");
+}
+
+TEST_F(JoinTest, PassesOverAMemberThatKnowsNobodyYet) {
+  calls_.others[kA].members.cluster_id = running_.cluster_id;
+  EXPECT_EQ(Start().status(), absl::OkStatus());
 }
 
 TEST_F(JoinTest, AStartThatWasCutOffKeepsThePlaceEvenWithoutTheOthers) {

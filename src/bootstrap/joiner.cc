@@ -44,7 +44,7 @@ absl::Status Joiner::FindPlace(bool has_waited) {
   KVORUM_ASSIGN_OR_RETURN(const RepairNote repair, ReadRepairNote(env_, layout_.member_dir));
   const bool is_in_repair =
       repair.stage == RepairNote::Stage::kDecided || repair.stage == RepairNote::Stage::kRefilling;
-  const bool has_log = wal::Exists(env_, layout_.wal_dir) || is_in_repair;
+  KVORUM_ASSIGN_OR_RETURN(const bool has_log, is_in_repair ? true : wal::Exists(env_, layout_.wal_dir));
   if (options_.force_new_cluster && !has_log)
     return absl::FailedPreconditionError("--force-new-cluster needs the data of a member");
   KVORUM_ASSIGN_OR_RETURN(const IdentityNote before, ReadIdentity(has_log));
@@ -98,13 +98,14 @@ absl::Status Joiner::FinishRestore(IdentityNote& note) {
 }
 
 absl::StatusOr<IdentityNote> Joiner::ReadIdentity(bool has_log) {
-  const std::optional<IdentityNote> saved = ReadIdentityNote(env_, layout_.member_dir);
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<IdentityNote> saved,
+                          ReadIdentityNote(env_, layout_.member_dir));
   IdentityNote note = saved.value_or(IdentityNote());
   const uint64_t birthmark = ports_.birthmark(layout_.member_dir);
   const PeerNote peers = ReadPeerNote(env_, layout_.member_dir).value_or(PeerNote());
   if (note.stage == Stage::kLeaving) {
-    if (has_log || env_.Exists(layout_.backend_dir))
-      KVORUM_RETURN_IF_ERROR(SetAside(env_, layout_, OldFiles::kKept));
+    KVORUM_ASSIGN_OR_RETURN(const bool has_database, env_.Exists(layout_.backend_dir));
+    if (has_log || has_database) KVORUM_RETURN_IF_ERROR(SetAside(env_, layout_, OldFiles::kKept));
     KVORUM_RETURN_IF_ERROR(RemoveNotes(env_, layout_.member_dir));
     note = {.cluster = note.cluster};
   } else if (note.stage == Stage::kEmpty && (has_log || peers.id != MemberId(0))) {
@@ -212,7 +213,8 @@ void Joiner::Init() {
 }
 
 absl::Status Joiner::NoteStarted(MemberId id, ClusterId cluster) const {
-  const std::optional<IdentityNote> saved = ReadIdentityNote(env_, layout_.member_dir);
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<IdentityNote> saved,
+                          ReadIdentityNote(env_, layout_.member_dir));
   IdentityNote note = saved && saved->id == id ? *saved : IdentityNote{.id = id};
   note.stage = Stage::kStarted;
   note.cluster = cluster;
@@ -222,7 +224,7 @@ absl::Status Joiner::NoteStarted(MemberId id, ClusterId cluster) const {
 }
 
 absl::Status Joiner::NoteRemoved() const {
-  std::optional<IdentityNote> note = ReadIdentityNote(env_, layout_.member_dir);
+  KVORUM_ASSIGN_OR_RETURN(std::optional<IdentityNote> note, ReadIdentityNote(env_, layout_.member_dir));
   if (!note) return absl::OkStatus();
   note->stage = Stage::kRemoved;
   return WriteNote(env_, layout_.member_dir, *note);

@@ -109,7 +109,9 @@ class Migration {
         database_path_(fmt::format("{}/{}", layout_.snap_dir, snap::kEtcdDatabaseName)) {}
 
   absl::Status Run() {
-    if (!env_.Exists(layout_.backend_dir + "/data.mdb") || !wal::Exists(env_, layout_.wal_dir)) {
+    KVORUM_ASSIGN_OR_RETURN(const bool has_database, env_.Exists(layout_.backend_dir + "/data.mdb"));
+    KVORUM_ASSIGN_OR_RETURN(const bool has_log, wal::Exists(env_, layout_.wal_dir));
+    if (!has_database || !has_log) {
       return absl::FailedPreconditionError(
           fmt::format("{} is not a data directory of Kvorum", options_.data_dir));
     }
@@ -150,7 +152,8 @@ class Migration {
           "the database is at log index {}, but the log has entries {} to {}: start the member once", applied,
           log.FirstIndex(), log.LastIndex()));
     }
-    if (env_.Exists(database_path_)) {
+    KVORUM_ASSIGN_OR_RETURN(const bool has_etcds, env_.Exists(database_path_));
+    if (has_etcds) {
       KVORUM_ASSIGN_OR_RETURN(const auto other, bbolt::OpenFile(database_path_, &logger_));
       KVORUM_ASSIGN_OR_RETURN(const backend::AppliedPosition there, bbolt::PositionOf(*other));
       if (there.index > position.index) {

@@ -3,9 +3,13 @@
 #include <algorithm>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "base/crc32c.h"
+#include "base/file_state.h"
 #include "base/status.h"
 #include "base/wire.h"
+#include "replication/errors.h"
 
 namespace kvorum::bootstrap {
 namespace {
@@ -13,6 +17,7 @@ namespace {
 constexpr const char* kIdentityName = "/identity";
 constexpr const char* kPeersName = "/peers";
 constexpr const char* kRepairName = "/repair";
+constexpr const char* kCopyName = "/copy";
 constexpr const char* kOriginName = "/origin";
 
 enum FileField : uint8_t { kChecksum = 1, kData };
@@ -26,7 +31,7 @@ enum IdentityField : uint8_t {
   kMember,
   kOwesRestore
 };
-enum PeersField : uint8_t { kPeersCluster = 1, kPeersId, kPeer };
+enum PeersField : uint8_t { kPeersCluster = 1, kPeersId, kPeer, kCompresses, kHasV2Keys };
 enum PeerField : uint8_t { kPeerId = 1, kUrl, kVotes, kMark, kRepairs };
 enum RepairField : uint8_t {
   kStage = 1,
@@ -40,6 +45,8 @@ enum RepairField : uint8_t {
   kTerm,
   kFloorTerm,
   kFloorIndex,
+  kEvidence,
+  kErases,
 };
 
 bool ForEachField(std::string_view message, absl::FunctionRef<void(const wire::Field&)> take) {
@@ -61,6 +68,20 @@ std::optional<std::string_view> Unseal(std::string_view content) {
     if (field.number == kData) data = field.bytes;
   });
   return Seal(data) == content ? std::optional(data) : std::nullopt;
+}
+
+/// Nothing if there is no such file.
+absl::StatusOr<std::optional<std::string>> ReadNote(Env& env, const std::string& path) {
+  absl::StatusOr<std::string> content = env.ReadFile(path);
+  if (Classify(content.status()) == FileState::kUnreadable) content = env.ReadFile(path);
+  if (Classify(content.status()) == FileState::kAbsent) return std::nullopt;
+  KVORUM_RETURN_IF_ERROR(content.status());
+  return *std::move(content);
+}
+
+absl::Status RemoveNote(Env& env, const std::string& path) {
+  const absl::Status removed = env.RemoveFile(path);
+  return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
 }
 
 absl::Status Replace(Env& env, const std::string& path, std::string_view content) {
@@ -122,6 +143,8 @@ std::string EncodeNote(const PeerNote& note) {
     wire::AppendUint(one, kRepairs, peer.repairs);
     wire::AppendBytes(data, kPeer, one);
   }
+  if (note.compresses) wire::AppendUint(data, kCompresses, 1);
+  if (note.has_v2_keys) wire::AppendUint(data, kHasV2Keys, 1);
   return Seal(data);
 }
 
@@ -130,6 +153,8 @@ std::optional<PeerNote> DecodePeerNote(std::string_view content) {
   const auto take = [&note](const wire::Field& field) {
     if (field.number == kPeersCluster) note.cluster = ClusterId(field.varint);
     if (field.number == kPeersId) note.id = MemberId(field.varint);
+    if (field.number == kCompresses) note.compresses = field.varint != 0;
+    if (field.number == kHasV2Keys) note.has_v2_keys = field.varint != 0;
     if (field.number != kPeer) return;
     MemberId id;
     PeerNote::Peer peer;
@@ -160,6 +185,9 @@ std::string EncodeNote(const RepairNote& note) {
   wire::AppendUint(data, kTerm, note.term.value());
   wire::AppendUint(data, kFloorTerm, note.floor.term.value());
   wire::AppendUint(data, kFloorIndex, note.floor.index.value());
+  if (note.evidence != RepairNote::Evidence::kReported)
+    wire::AppendUint(data, kEvidence, static_cast<uint64_t>(note.evidence));
+  if (note.erases) wire::AppendUint(data, kErases, 1);
   return Seal(data);
 }
 
@@ -172,9 +200,16 @@ std::optional<RepairNote> DecodeRepairNote(std::string_view content) {
   }
   const auto number = [&fields](RepairField field) { return fields[field].varint; };
   if (number(kStage) > static_cast<uint64_t>(RepairNote::Stage::kDone)) return std::nullopt;
+  using Evidence = RepairNote::Evidence;
+  // Release 0.2 has only the words for it.
+  if (!fields.contains(kEvidence) &&
+      absl::StartsWith(std::string(fields[kReason].bytes), replication::kForgottenPrefix))
+    fields[kEvidence].varint = static_cast<uint64_t>(Evidence::kForgotten);
+  if (number(kEvidence) > static_cast<uint64_t>(Evidence::kForgotten)) return std::nullopt;
   return RepairNote{
       .stage = static_cast<RepairNote::Stage>(number(kStage)),
       .cause = number(kCause) == 0 ? RepairNote::Cause::kDatabase : RepairNote::Cause::kLog,
+      .evidence = static_cast<Evidence>(number(kEvidence)),
       .repair = {.count = number(kCount),
                  .time = WallTime(std::chrono::seconds(std::min(number(kSeconds), kLastSecond))),
                  .reason = std::string(fields[kReason].bytes)},
@@ -182,11 +217,13 @@ std::optional<RepairNote> DecodeRepairNote(std::string_view content) {
       .cluster = ClusterId(number(kCluster)),
       .id = MemberId(number(kId)),
       .term = raft::Term(number(kTerm)),
-      .floor = {.term = raft::Term(number(kFloorTerm)), .index = raft::Index(number(kFloorIndex))}};
+      .floor = {.term = raft::Term(number(kFloorTerm)), .index = raft::Index(number(kFloorIndex))},
+      .erases = number(kErases) != 0};
 }
 
-std::optional<IdentityNote> ReadIdentityNote(Env& env, const std::string& member_dir) {
-  return DecodeIdentityNote(env.ReadFile(member_dir + kIdentityName).value_or(""));
+absl::StatusOr<std::optional<IdentityNote>> ReadIdentityNote(Env& env, const std::string& member_dir) {
+  KVORUM_ASSIGN_OR_RETURN(const auto content, ReadNote(env, member_dir + kIdentityName));
+  return DecodeIdentityNote(content.value_or(""));
 }
 
 absl::Status WriteNote(Env& env, const std::string& member_dir, const IdentityNote& note) {
@@ -194,21 +231,35 @@ absl::Status WriteNote(Env& env, const std::string& member_dir, const IdentityNo
 }
 
 absl::Status RemoveNotes(Env& env, const std::string& member_dir) {
-  for (const char* name : {kPeersName, kRepairName}) {
-    if (env.Exists(member_dir + name)) KVORUM_RETURN_IF_ERROR(env.RemoveFile(member_dir + name));
-  }
+  for (const char* name : {kPeersName, kRepairName, kCopyName})
+    KVORUM_RETURN_IF_ERROR(RemoveNote(env, member_dir + name));
   return env.SyncDirectory(member_dir);
 }
 
 std::optional<PeerNote> ReadPeerNote(Env& env, const std::string& member_dir) {
-  return DecodePeerNote(env.ReadFile(member_dir + kPeersName).value_or(""));
+  return DecodePeerNote(ReadNote(env, member_dir + kPeersName).value_or("").value_or(""));
+}
+
+absl::StatusOr<bool> HasServed(Env& env, const std::string& member_dir) {
+  return env.Exists(member_dir + kPeersName);
+}
+
+uint64_t ReadCopyNote(Env& env, const std::string& member_dir) {
+  const std::optional<std::string> content = ReadNote(env, member_dir + kCopyName).value_or("");
+  uint64_t index = 0;
+  return !content || absl::SimpleAtoi(std::string(Unseal(*content).value_or("")), &index) ? index : 1;
+}
+
+absl::Status WriteCopyNote(Env& env, const std::string& member_dir, uint64_t index) {
+  const std::string path = member_dir + kCopyName;
+  return index == 0 ? RemoveNote(env, path) : Replace(env, path, Seal(std::to_string(index)));
 }
 
 absl::StatusOr<RepairNote> ReadRepairNote(Env& env, const std::string& member_dir) {
   const std::string path = member_dir + kRepairName;
-  if (!env.Exists(path)) return RepairNote();
-  KVORUM_ASSIGN_OR_RETURN(const std::string content, env.ReadFile(path));
-  return DecodeRepairNote(content).value_or(RepairNote{
+  KVORUM_ASSIGN_OR_RETURN(const auto content, ReadNote(env, path));
+  if (!content) return RepairNote();
+  return DecodeRepairNote(*content).value_or(RepairNote{
       .stage = RepairNote::Stage::kFound, .repair = {.reason = path + " is damaged"}, .interrupts = true});
 }
 
@@ -221,9 +272,9 @@ absl::Status WriteNote(Env& env, const std::string& member_dir, const RepairNote
   return env.RemoveFile(member_dir + kRepairName);
 }
 
-std::string ReadOrigin(Env& env, const std::string& member_dir) {
-  const std::string content = env.ReadFile(member_dir + kOriginName).value_or("");
-  return std::string(Unseal(content).value_or(""));
+absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir) {
+  KVORUM_ASSIGN_OR_RETURN(const auto content, ReadNote(env, member_dir + kOriginName));
+  return std::string(content ? Unseal(*content).value_or("") : "");
 }
 
 absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin) {

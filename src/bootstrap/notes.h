@@ -29,6 +29,8 @@ struct PeerNote {
   ClusterId cluster;
   MemberId id;
   std::map<MemberId, Peer> others;
+  bool compresses = false;  ///< its database does, and so must the one that a repair puts in its place
+  bool has_v2_keys = false;
   bool operator==(const PeerNote&) const = default;
 };
 
@@ -45,8 +47,15 @@ struct RepairNote {
     kDatabase,  ///< the log still tells what the member has promised
     kLog,       ///< it is damaged, or older than it should be, or gone
   };
+  enum class Evidence : uint8_t {
+    kReported,    ///< by the running member, which may have known more than the files show
+    kInFiles,     ///< so it is void if they are sound when they are read again
+    kUnreadable,  ///< likewise, and it counts only if it lasts
+    kForgotten,   ///< the others have seen more of the log
+  };
   Stage stage = Stage::kNone;
   Cause cause = Cause::kLog;
+  Evidence evidence = Evidence::kReported;
   health::Repair repair;
   /// It was found before the last repair was done, so the files that were set aside then are the better ones.
   bool interrupts = false;
@@ -56,6 +65,7 @@ struct RepairNote {
   MemberId id;
   raft::Term term;      ///< the member may have voted in it, but in no later one
   raft::EntryId floor;  ///< see raft::Config
+  bool erases = false;  ///< there is no room for the old files, and another member has proved a sound copy
 };
 
 /// Who a machine that was started with --join is.
@@ -89,8 +99,11 @@ std::optional<PeerNote> DecodePeerNote(std::string_view content);
 std::optional<RepairNote> DecodeRepairNote(std::string_view content);
 
 // Nothing if it is missing or damaged.
-std::optional<IdentityNote> ReadIdentityNote(Env& env, const std::string& member_dir);
+absl::StatusOr<std::optional<IdentityNote>> ReadIdentityNote(Env& env, const std::string& member_dir);
+/// Also if it stays unreadable: a running member writes it anew.
 std::optional<PeerNote> ReadPeerNote(Env& env, const std::string& member_dir);
+/// Whether that file is there, in whatever state.
+absl::StatusOr<bool> HasServed(Env& env, const std::string& member_dir);
 /// One that is damaged asks for another repair, because the floor is lost with it.
 absl::StatusOr<RepairNote> ReadRepairNote(Env& env, const std::string& member_dir);
 absl::Status WriteNote(Env& env, const std::string& member_dir, const IdentityNote& note);
@@ -98,12 +111,17 @@ absl::Status WriteNote(Env& env, const std::string& member_dir, const PeerNote& 
 /// Removes the file for Stage::kNone.
 absl::Status WriteNote(Env& env, const std::string& member_dir, const RepairNote& note);
 
-/// Of the peers and of repairs.
+/// The index of the last database that came from another member, until the rest have confirmed it; else 0
+/// (repair/verdicts.h). A note that cannot be read says that there was one.
+uint64_t ReadCopyNote(Env& env, const std::string& member_dir);
+absl::Status WriteCopyNote(Env& env, const std::string& member_dir, uint64_t index);
+
+/// Of the peers, of repairs and of a copy.
 absl::Status RemoveNotes(Env& env, const std::string& member_dir);
 
 /// The point that a restore has made this member from, in words; empty if there was none, or the note is
 /// damaged. Members of different origins have different data under the same log.
-std::string ReadOrigin(Env& env, const std::string& member_dir);
+absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir);
 absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin);
 
 }  // namespace kvorum::bootstrap

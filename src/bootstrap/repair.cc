@@ -4,9 +4,9 @@
 #include <memory>
 #include <set>
 
-#include "absl/strings/match.h"
 #include "backend/backend_format.h"
 #include "base/damaged_files.h"
+#include "base/file_state.h"
 #include "base/status.h"
 #include "bootstrap/answers.h"
 #include "bootstrap/config_check.h"
@@ -21,12 +21,16 @@ namespace kvorum::bootstrap {
 namespace {
 
 using Stage = RepairNote::Stage;
+using Evidence = RepairNote::Evidence;
 using Urls = std::vector<std::string>;
 
-constexpr absl::string_view kWaiting = "waiting for other members before the repair: ";
+/// For reading a whole database.
+constexpr std::chrono::minutes kProofPatience(10);
 
-bool IsForgotten(const RepairNote& note) {
-  return replication::IsForgotten(absl::DataLossError(note.repair.reason));
+Evidence EvidenceOf(const absl::Status& damage) {
+  if (replication::IsForgotten(damage)) return Evidence::kForgotten;
+  if (Classify(damage) == FileState::kUnreadable) return Evidence::kUnreadable;
+  return HasTag(damage, StatusTag::kBadChecksum) ? Evidence::kInFiles : Evidence::kReported;
 }
 
 /// One attempt to get a repair from Stage::kFound to Stage::kRefilling.
@@ -41,13 +45,56 @@ class Repairer {
 
   absl::Status Run(bool has_waited) {
     KVORUM_ASSIGN_OR_RETURN(const auto lock, TakeLock(env_, layout_));
-    if (note_.stage == Stage::kFound) KVORUM_RETURN_IF_ERROR(Decide(has_waited));
+    if (note_.stage == Stage::kFound) {
+      KVORUM_ASSIGN_OR_RETURN(const bool holds, CheckAgain(has_waited));
+      if (!holds) return DropNote();
+      KVORUM_RETURN_IF_ERROR(Decide(has_waited));
+    }
     if (note_.stage == Stage::kDecided) KVORUM_RETURN_IF_ERROR(MakeRoom());
     note_.stage = Stage::kRefilling;
     return WriteNote(env_, layout_.member_dir, note_);
   }
 
  private:
+  std::string database_path() const { return fmt::format("{}/{}", layout_.backend_dir, backend::kDataFile); }
+
+  /// Whether the note still holds.
+  absl::StatusOr<bool> CheckAgain(bool has_waited) {
+    const bool is_reported = note_.evidence == Evidence::kReported;
+    if (note_.interrupts || note_.evidence == Evidence::kForgotten || (is_reported && has_waited))
+      return true;
+    const absl::StatusOr<uint64_t> applied = options_.verify_database(database_path());
+    // A start judges whether there should be a database yet, and a log.
+    const bool has_database = Classify(applied.status()) != FileState::kAbsent;
+    absl::Status read =
+        has_database && !applied.ok() ? applied.status() : VerifyLog(options_, applied.value_or(0));
+    if (Classify(read) == FileState::kAbsent && note_.evidence == Evidence::kUnreadable) return false;
+    switch (Classify(read)) {
+      case FileState::kSound:
+        if (!is_reported)
+          KVORUM_LOG(*options_.wal.logger, kWarn, "the files are sound now, and need no repair",
+                     {"was", note_.repair.reason});
+        return is_reported;
+      case FileState::kUnreadable:
+        if (has_waited) return true;
+        return WaitingError(absl::StrCat("for a file that cannot be read: ", read.message()));
+      case FileState::kAbsent:
+      case FileState::kDamaged:
+        note_.evidence = Evidence::kInFiles;
+        if (is_reported) KVORUM_RETURN_IF_ERROR(WriteNote(env_, layout_.member_dir, note_));
+        return true;
+      case FileState::kForeign:
+      case FileState::kUnknown:
+        break;
+    }
+    return read;
+  }
+
+  absl::Status DropNote() {
+    note_.stage = note_.repair.count > 0 ? Stage::kDone : Stage::kNone;
+    return WriteNote(env_, layout_.member_dir, note_);
+  }
+
   absl::Status Decide(bool has_waited) {
     const std::optional<OwnLog> own = Recollect();
     absl::StatusOr<health::ClusterHealth> health = Survey();
@@ -58,6 +105,15 @@ class Repairer {
     // A disk that damages all it gets should not keep the leader sending.
     if (note_.interrupts && !has_waited) return Wait(own, "the last one has not succeeded");
 
+    if (!verdict->keeps_files) {
+      if (!note_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
+      note_.erases = !HasRoomForBoth(*health);
+      if (note_.erases && !IsCopyProved(*health))
+        return Wait(own,
+                    "the disk has no room for the old and the new files, and no member has proved that it "
+                    "has a sound copy");
+    }
+
     KVORUM_RETURN_IF_ERROR(RememberPeers(*health));
     note_.term = std::max(note_.term, verdict->bounds.term);
     note_.floor = verdict->bounds.floor;
@@ -67,10 +123,6 @@ class Repairer {
           *options_.wal.logger, kWarn,
           "a majority of the members was set back; going on with this member's data, which is the newest");
       return absl::OkStatus();
-    }
-    if (!note_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
-    for (const health::MemberHealth& one : health->members) {
-      if (one.report) needed_bytes_ = std::max(needed_bytes_, one.report->database_bytes_in_use);
     }
     KVORUM_LOG(*options_.wal.logger, kWarn, "repairing this member with the data of the others",
                {"reason", note_.repair.reason},
@@ -91,7 +143,7 @@ class Repairer {
                            .cluster = note_.cluster,
                            .id = note_.id});
     }
-    return absl::UnavailableError(absl::StrCat(kWaiting, why));
+    return WaitingError(absl::StrCat("for other members before the repair: ", why));
   }
 
   /// Finds out who the member and its peers are, and what its log says.
@@ -114,7 +166,7 @@ class Repairer {
     OwnLog own{.bounds = {.term = salvage.log->first, .floor = salvage.log->second}};
     if (note_.interrupts) own.bounds.floor = std::max(own.bounds.floor, note_.floor);
     if (note_.cause == RepairNote::Cause::kDatabase) own.state = OwnLog::State::kCurrent;
-    if (IsForgotten(note_) && !note_.interrupts) own.state = OwnLog::State::kOld;
+    if (note_.evidence == Evidence::kForgotten && !note_.interrupts) own.state = OwnLog::State::kOld;
     return own;
   }
 
@@ -219,7 +271,7 @@ class Repairer {
 
   /// Until it has a log again, the member knows the others only from this note.
   absl::Status RememberPeers(const health::ClusterHealth& health) {
-    PeerNote note{.cluster = note_.cluster, .id = note_.id};
+    PeerNote note{.cluster = note_.cluster, .id = note_.id, .compresses = peers_ && peers_->compresses};
     for (const health::MemberHealth& one : health.members) {
       if (one.id == note_.id) continue;
       PeerNote::Peer& peer = note.others[one.id];
@@ -230,11 +282,38 @@ class Repairer {
     return WriteNote(env_, layout_.member_dir, note);
   }
 
+  bool HasRoomForBoth(const health::ClusterHealth& health) const {
+    if (!options_.free_bytes) return true;
+    constexpr uint64_t kForLog = health::Report::kNeededLogBytes;
+    uint64_t needed = kForLog;
+    for (const health::MemberHealth& one : health.members) {
+      if (one.report) needed = std::max<uint64_t>(needed, one.report->needed_disk_bytes());
+    }
+    const std::optional<uint64_t> free_for_log = options_.free_log_bytes();
+    return free_for_log ? *free_for_log >= kForLog && options_.free_bytes() >= needed - kForLog
+                        : options_.free_bytes() >= needed;
+  }
+
+  /// Has the member that would send the data read all its keys. Its hash is of no interest, only that there
+  /// is one.
+  bool IsCopyProved(const health::ClusterHealth& health) const {
+    const auto rank = [](const health::MemberHealth& one) {
+      const bool has_data = one.votes() && one.report && one.report->log && !one.report->log->is_waiting &&
+                            !one.report->log->is_refilling;
+      return has_data ? std::tuple(true, one.report->leader == one.id, one.report->applied_index)
+                      : std::tuple(false, false, uint64_t{0});
+    };
+    const health::MemberHealth& source = *std::ranges::max_element(health.members, {}, rank);
+    if (!std::get<0>(rank(source)) || source.report->integrity.is_disputed) return false;
+    const auto answers = std::make_shared<Answers<mvcc::HashResult>>(1, options_);
+    options_.calls->HashKv(source.peer_urls, note_.cluster, 0, options_.wal.clock->Now() + kProofPatience,
+                           answers->Taker(0, answers));
+    return answers->All().front().ok();
+  }
+
   absl::Status MakeRoom() {
     KVORUM_RETURN_IF_ERROR(SetAside(env_, layout_, note_.interrupts ? OldFiles::kRemoved : OldFiles::kKept));
-    // The file of a database may be twice as long as what is counted, and the log needs two segments.
-    const uint64_t needed = 2 * (static_cast<uint64_t>(needed_bytes_) + options_.wal.segment_size_bytes);
-    if (!options_.free_bytes || options_.free_bytes() >= needed) return absl::OkStatus();
+    if (!note_.erases) return absl::OkStatus();
     KVORUM_LOG(*options_.wal.logger, kWarn,
                "removing the damaged files, because the disk has no room for them");
     return RemoveAside(env_, layout_);
@@ -250,14 +329,14 @@ class Repairer {
       advice =
           "restore it with `kvorumutl restore` from its archive, or with `kvorumutl snapshot restore` from a "
           "snapshot";
-      if (reason.find(backend::kDataFile) == std::string::npos && note_.cause == RepairNote::Cause::kLog) {
-        advice += fmt::format(" or from {}/{}, which lacks at most the last writes before a crash",
-                              layout_.backend_dir, backend::kDataFile);
-      }
+      if (options_.verify_database(database_path()).value_or(0) > 0)
+        advice +=
+            fmt::format(" or from {}, which lacks at most the last writes before a crash", database_path());
+      if (note_.evidence == Evidence::kUnreadable)
+        advice = "start it again when the disk works, or " + advice;
       if (peers_ && !peers_->others.empty()) advice += "; or start a learner with --force-new-cluster";
       // The next start, or whoever restores into this directory, looks for itself.
-      note_.stage = note_.repair.count > 0 ? Stage::kDone : Stage::kNone;
-      KVORUM_RETURN_IF_ERROR(WriteNote(env_, layout_.member_dir, note_));
+      KVORUM_RETURN_IF_ERROR(DropNote());
     }
     return absl::FailedPreconditionError(fmt::format("{}; the member cannot repair itself, because {}; {}",
                                                      reason, std::string(why.message()), advice));
@@ -268,7 +347,6 @@ class Repairer {
   const Layout layout_;
   std::optional<PeerNote> peers_;
   RepairNote note_;
-  int64_t needed_bytes_ = 0;
 };
 
 /// The operator's word counts, and the floor belongs to the cluster that is left behind.
@@ -305,6 +383,7 @@ absl::Status NoteDamage(const Options& options, RepairNote::Cause cause, const a
   if (note.stage != Stage::kFound) note.interrupts = note.stage == Stage::kRefilling;
   note.stage = Stage::kFound;
   note.cause = cause;
+  note.evidence = EvidenceOf(damage);
   note.repair.time = options.wal.clock->WallNow();
   note.repair.reason = std::string(damage.message());
   return WriteNote(env, directory, note);
@@ -314,16 +393,17 @@ absl::StatusOr<Prepared> RepairAndPrepare(const Options& options, bool has_waite
   KVORUM_RETURN_IF_ERROR(RepairIfNoted(options, has_waited));
   absl::StatusOr<Prepared> prepared = Prepare(options);
   const absl::Status& status = prepared.status();
-  const bool lacks_segment = absl::IsNotFound(status) && absl::StartsWith(status.message(), "wal:");
-  if (options.force_new_cluster || (!absl::IsDataLoss(status) && !lacks_segment)) return prepared;
+  if (options.force_new_cluster || !CallsForRepair(status)) return prepared;
   KVORUM_RETURN_IF_ERROR(NoteDamage(options, RepairNote::Cause::kLog, status));
   KVORUM_RETURN_IF_ERROR(RepairIfNoted(options, has_waited));
   return Prepare(options);
 }
 
-bool IsWaiting(const absl::Status& status) {
-  return absl::IsUnavailable(status) && absl::StartsWith(status.message(), "waiting ");
+absl::Status WaitingError(std::string_view what) {
+  return Tagged(StatusTag::kWaiting, absl::UnavailableError(fmt::format("waiting {}", what)));
 }
+
+bool IsWaiting(const absl::Status& status) { return HasTag(status, StatusTag::kWaiting); }
 
 absl::Status NoteRepaired(const Options& options) {
   const std::string directory = LayoutOf(options.data_dir, options.wal_dir).member_dir;

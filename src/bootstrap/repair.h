@@ -10,14 +10,16 @@ namespace kvorum::bootstrap {
 // leader fills as it would a new member's. survey.h says when that is safe. The steps are in RepairNote, so
 // a crash at any of them loses nothing.
 
-/// Asks for a repair at the next start, unless one is asked for already and this says no worse.
+/// Has the next start look at the files again and repair them, unless that is asked for already and this says
+/// no worse.
 absl::Status NoteDamage(const Options& options, RepairNote::Cause cause, const absl::Status& damage);
 
 /// Prepare, after the repair that was asked for, or that Prepare finds necessary. `has_waited` says that the
 /// member has been down for two election timeouts. Errors besides: one for which IsWaiting;
 /// FailedPrecondition if the member cannot be repaired, with what the operator can do.
 absl::StatusOr<Prepared> RepairAndPrepare(const Options& options, bool has_waited);
-/// Other machines may make the start possible later. The text of such an error begins with "waiting".
+/// The start may be possible later. The text is "waiting " and `what`.
+absl::Status WaitingError(std::string_view what);
 bool IsWaiting(const absl::Status& status);
 
 /// The member has its log on the disk up to the floor.

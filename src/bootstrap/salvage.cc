@@ -14,7 +14,7 @@ namespace {
 
 std::vector<cluster::Member> MembersInDatabase(const Layout& layout, Env& env) {
   const std::string path = fmt::format("{}/{}", layout.backend_dir, backend::kDataFile);
-  if (!env.Exists(path)) return {};
+  if (!env.Exists(path).value_or(false)) return {};
   const auto database = backend::OpenDatabaseFile(path);
   std::vector<cluster::Member> members;
   const auto take = [&members](std::string_view, std::string_view json) {

@@ -42,7 +42,8 @@ absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files) {
 
 absl::Status RemoveAside(Env& env, const Layout& layout) {
   for (const std::string& directory : Directories(layout)) {
-    if (!env.Exists(AsideOf(directory))) continue;
+    KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(AsideOf(directory)));
+    if (!exists) continue;
     KVORUM_RETURN_IF_ERROR(env.RemoveTree(AsideOf(directory)));
     KVORUM_RETURN_IF_ERROR(env.SyncDirectory(directory));
   }

@@ -49,6 +49,23 @@ struct Repair {
   std::string reason;
 };
 
+/// A hash of all replicated state after one log entry.
+struct Digest {
+  uint64_t index = 0;
+  uint32_t hash = 0;
+};
+
+/// How far a member's data can be trusted.
+struct alignas(4) Integrity {
+  bool is_copy = false;        ///< it has come from one other member, and the rest have not confirmed it
+  bool is_disputed = false;    ///< a voter has other data, and no majority says whose is right
+  bool claims_repair = false;  ///< the member is about to stop for a repair
+  bool is_doomed = false;      ///< the member could not start again, and nobody could repair it
+};
+
+inline constexpr std::string_view kDoomed =
+    "files are damaged or gone: do not stop this member, but save a snapshot now, and restore it";
+
 /// How far a member's log reaches.
 struct LogReach {
   // Its end, or that of the log that it has lost.
@@ -117,9 +134,13 @@ struct Report {
   bool awaits_vote = false;  ///< it is to become a voter, and not ready before
   /// Members that do not answer it, and to which it has no connection.
   std::vector<MemberId> unreached{};
+  std::vector<Digest> digests{};  ///< the last few, oldest first
+  bool is_hashing = false;
+  Integrity integrity{};
 
-  /// A second copy of the database, and two segments of the log.
-  int64_t needed_disk_bytes() const { return database_bytes + (int64_t{128} << 20); }
+  static constexpr int64_t kNeededLogBytes = int64_t{128} << 20;  ///< two segments
+  /// That, and a second database, whose file can be twice as long as what is counted.
+  int64_t needed_disk_bytes() const { return 2 * database_bytes_in_use + kNeededLogBytes; }
   bool is_sick() const { return !stall.Why().empty() || (log && log->is_refilling); }
 };
 

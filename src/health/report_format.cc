@@ -41,6 +41,20 @@ Stall Decode(const kvorumpb::Stall& encoded) {
       .longest_of_late = milliseconds(encoded.longest_milliseconds())};
 }
 
+void Encode(const Integrity& integrity, kvorumpb::Integrity& encoded) {
+  encoded.set_is_copy(integrity.is_copy);
+  encoded.set_is_disputed(integrity.is_disputed);
+  encoded.set_claims_repair(integrity.claims_repair);
+  encoded.set_is_doomed(integrity.is_doomed);
+}
+
+Integrity Decode(const kvorumpb::Integrity& encoded) {
+  return {.is_copy = encoded.is_copy(),
+          .is_disputed = encoded.is_disputed(),
+          .claims_repair = encoded.claims_repair(),
+          .is_doomed = encoded.is_doomed()};
+}
+
 kvorumpb::Progress Encode(MemberId id, const Progress& progress) {
   kvorumpb::Progress encoded;
   encoded.set_id(id.value());
@@ -136,6 +150,13 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   if (report.history_from) encoded.set_history_from_unix_seconds(UnixSeconds(*report.history_from));
   encoded.set_awaits_vote(report.awaits_vote);
   for (const MemberId id : report.unreached) encoded.add_unreached(id.value());
+  for (const Digest& digest : report.digests) {
+    kvorumpb::Digest& added = *encoded.add_digests();
+    added.set_index(digest.index);
+    added.set_hash(digest.hash);
+  }
+  encoded.set_is_hashing(report.is_hashing);
+  Encode(report.integrity, *encoded.mutable_integrity());
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
   repair.set_count(report.repair.count);
@@ -155,6 +176,8 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
   for (const kvorumpb::Progress& one : encoded.followers()) followers[MemberId(one.id())] = Decode(one);
   std::vector<MemberId> unreached;
   for (const uint64_t id : encoded.unreached()) unreached.emplace_back(id);
+  std::vector<Digest> digests;
+  for (const kvorumpb::Digest& one : encoded.digests()) digests.push_back({one.index(), one.hash()});
   const int64_t history_from = encoded.history_from_unix_seconds();
   return {.leader = MemberId(encoded.leader()),
           .term = encoded.term(),
@@ -180,7 +203,10 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .compact_revision = encoded.compact_revision(),
           .history_from = history_from == 0 ? std::nullopt : std::optional(TimeOf(history_from)),
           .awaits_vote = encoded.awaits_vote(),
-          .unreached = std::move(unreached)};
+          .unreached = std::move(unreached),
+          .digests = std::move(digests),
+          .is_hashing = encoded.is_hashing(),
+          .integrity = Decode(encoded.integrity())};
 }
 
 kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {

@@ -39,6 +39,7 @@ std::string_view StateOf(const ClusterHealth& health, const MemberHealth& member
   const bool is_heard = member.progress && member.progress->is_heard;
   if (!member.answers && !is_heard) return member.is_waiting ? "waiting" : "silent";
   if (report != nullptr && !report->stall.Why().empty()) return "stalled";
+  if (report != nullptr && report->integrity.is_doomed) return "damaged";
   if (report != nullptr && report->is_sick()) return "being repaired";
   if (report != nullptr && report->is_starting) return "catching up";
   return health.IsWell(member) ? "well" : is_heard ? "behind" : "cut off";
@@ -49,6 +50,7 @@ std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
   if (!member.has_started() && state == "silent") return "it was added but never started";
   if (state == "silent" || state == "waiting") return member.error;
   if (state == "stalled") return std::string(member.report->stall.Why());
+  if (state == "damaged") return std::string(kDoomed);
   if (state == "being repaired") return member.report->repair.reason;
   if (state == "cut off") return "it answers, but Raft's messages do not get through";
   if (state == "behind")
@@ -56,6 +58,10 @@ std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
                        member.progress->behind_for / std::chrono::seconds(1));
   for (const MemberHealth& other : health.members) {
     if (member.IsApartFrom(other)) return "it cannot reach " + other.label();
+  }
+  if (member.report && member.report->integrity.is_disputed) {
+    return member.report->integrity.is_copy ? "another voter has other data; its own is only a copy"
+                                            : "another voter has other data";
   }
   return member.report && member.report->awaits_vote ? "it is not ready before it votes" : "";
 }

@@ -9,7 +9,7 @@ namespace kvorum::health {
 
 // A view in the words of `kvorumctl status`, `doctor` and the console.
 
-/// "well", "catching up", "behind", "cut off", "stalled", "being repaired", "waiting" or "silent".
+/// "well", "catching up", "behind", "cut off", "stalled", "damaged", "being repaired", "waiting" or "silent".
 std::string_view StateOf(const ClusterHealth& health, const MemberHealth& member);
 /// Why it is in that state, or why it waits; may be empty.
 std::string DetailOf(const ClusterHealth& health, const MemberHealth& member);

@@ -16,6 +16,8 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   }
   const std::string_view stuck = serializable ? WhyNotAlive(health) : health.local.report.stall.Why();
   if (!stuck.empty()) return "STALLED: " + std::string(stuck);
+  // Probes that restart a member ask for a serializable read, and a restart would be its end.
+  if (!serializable && health.local.report.integrity.is_doomed) return "DAMAGED: " + std::string(kDoomed);
   return serializable || KnowsLeader(health) ? "" : "RAFT NO LEADER";
 }
 
@@ -25,6 +27,7 @@ std::string_view WhyNotAlive(const ClusterHealth& health) {
 }
 
 std::string_view WhyCorrupt(const ClusterHealth& health) {
+  if (health.local.report.integrity.is_doomed) return kDoomed;
   const bool corrupt = std::ranges::count(health.alarms, "CORRUPT", &Alarm::name) > 0;
   return corrupt ? "alarm activated: CORRUPT" : "";
 }

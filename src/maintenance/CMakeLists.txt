@@ -3,21 +3,17 @@ kvorum_library(maintenance COLD
     actions.cc
     auto_compaction.cc
     autopilot.cc
-    corruption_checker.cc
     greeter.cc
     maintenance.cc
     membership_policy.cc
     policies.cc
     scheduler.cc
-    scrubber.cc
-    self_check.cc
     space_keeper.cc
     space_policy.cc
     tracker.cc
   USES base mvcc cluster health apply member
   TESTS
     auto_compaction_test.cc
-    corruption_test.cc
     maintenance_test.cc
     membership_policy_test.cc
     policies_test.cc

@@ -32,7 +32,6 @@ Maintenance::Maintenance(const Options& options, Ports ports)
                               : nullptr),
       autopilot_(&options_, &member_, greeter_.get(), &scheduler_, ports_.executor, ports_.logger),
       compaction_(options.retention),
-      corruption_(&member_, ports_.calls, ports_.executor, ports_.logger),
       serving_(ports_.logger, ports_.on_serving) {
   const std::chrono::nanoseconds election_timeout = member_.options().election_timeout;
   const auto task = [this](void (Maintenance::*run)(Done), Lane lane = Lane::kUpkeep) {
@@ -73,12 +72,6 @@ Maintenance::Maintenance(const Options& options, Ports ports)
     compaction_.Sample(member_.current_revision());
     compact();
   });
-  scheduler_.Every(options.corrupt_check_time, scheduler_.Add(Lane::kHashes, [this](Done done) {
-    corruption_.CheckStore(std::move(done));
-  }));
-  scheduler_.Every(options.compact_hash_check_time, scheduler_.Add(Lane::kHashes, [this](Done done) {
-    corruption_.CheckCompactions(std::move(done));
-  }));
   scheduler_.Every(election_timeout / 4, [this, election_timeout, steer,
                                           relieve = task(&Maintenance::Relieve, Lane::kRelief)] {
     const health::ClusterHealth now = health();
@@ -93,23 +86,11 @@ Maintenance::Maintenance(const Options& options, Ports ports)
 // ---- Start and stop.
 
 void Maintenance::Start(absl::AnyInvocable<void()> ready) {
-  ports_.executor->Post([this, ready = std::move(ready)]() mutable {
-    if (!options_.initial_corrupt_check || member_.applied_index() == 0) return StartMember(std::move(ready));
-    corruption_.CheckInitially([this, ready = std::move(ready)](const absl::Status& status) mutable {
-      if (stopped_ || status.ok()) return StartMember(std::move(ready));
-      KVORUM_LOG(*ports_.logger, kError, "the member cannot continue", {"error", status.ToString()});
-      ports_.on_fatal(status);
-    });
-  });
+  ports_.executor->Post([this, ready = std::move(ready)]() mutable { StartMember(std::move(ready)); });
 }
 
 void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
   if (stopped_) return;
-  if (options_.corrupt_check_time > std::chrono::nanoseconds(0)) {
-    KVORUM_LOG(*ports_.logger, kInfo, "enabled corruption checking",
-               LogField::Id("local-member-id", member_.id().value()),
-               {"interval", options_.corrupt_check_time});
-  }
   compaction_.Sample(member_.current_revision());
   scheduler_.Start();
   if (greeter_ != nullptr) greeter_->Start();

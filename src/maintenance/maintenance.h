@@ -6,7 +6,6 @@
 #include "maintenance/actions.h"
 #include "maintenance/auto_compaction.h"
 #include "maintenance/autopilot.h"
-#include "maintenance/corruption_checker.h"
 #include "maintenance/health_metrics.h"
 #include "maintenance/options.h"
 #include "maintenance/scheduler.h"
@@ -29,8 +28,6 @@ class Maintenance {
     Executor* executor = nullptr;        ///< the member's maintenance_executor
     member::PeerCalls* calls = nullptr;  ///< null if nobody can be asked
     Logger* logger = nullptr;
-    /// The member must not start, because its data differs from that of the others.
-    std::function<void(absl::Status)> on_fatal;
     std::function<void(bool serving)> on_serving;      ///< see ServingStatus; may be null
     std::function<void(int64_t revision)> on_compact;  ///< before an automatic compaction; may be null
     std::function<void()> on_polled;                   ///< the member's health is fresh; may be null
@@ -40,7 +37,7 @@ class Maintenance {
   };
   Maintenance(const Options& options, Ports ports);
 
-  /// Checks the member's data if the options say so, and then starts the member and the tasks. `ready` runs
+  /// Starts the member and the tasks. `ready` runs
   /// on the executor when clients may be served.
   void Start(absl::AnyInvocable<void()> ready);
   /// Begins no more tasks, and reports that the member does not serve. `ready` is not called after `done`.
@@ -85,7 +82,6 @@ class Maintenance {
   Autopilot autopilot_;
   std::optional<SpaceKeeper> space_;
   AutoCompaction compaction_;
-  CorruptionChecker corruption_;
   ServingStatus serving_;
   std::optional<HealthMetrics> metrics_;
   absl::AnyInvocable<void()> on_ready_;  // set while the member is published, and not ready yet

@@ -24,11 +24,6 @@ struct Options {
   std::chrono::nanoseconds replace_after = std::chrono::minutes(5);
   /// How long a standby has to keep up with the leader until it may vote.
   std::chrono::nanoseconds promote_after = std::chrono::seconds(10);
-
-  // Comparing hashes of the store with other members.
-  bool initial_corrupt_check = false;  ///< before a member with data starts
-  std::chrono::nanoseconds corrupt_check_time{0};
-  std::chrono::nanoseconds compact_hash_check_time{0};  ///< of compactions
 };
 
 }  // namespace kvorum::maintenance

@@ -131,19 +131,4 @@ std::optional<health::Alarm> DecideDisarm(const ClusterHealth& health) {
   return found == health.alarms.end() ? std::nullopt : std::optional(*found);
 }
 
-HashVerdict JudgeOwnHash(const ClusterHealth& health, uint32_t own,
-                         const std::map<MemberId, uint32_t>& others) {
-  HashVerdict verdict = others.empty() ? HashVerdict::kUnknown : HashVerdict::kAgreed;
-  for (const auto& other : others) {
-    if (other.second == own) continue;
-    const auto has_it = [&](const MemberHealth& one) {
-      const auto found = others.find(one.id);
-      return found != others.end() && found->second == other.second;
-    };
-    if (health.IsQuorum(has_it)) return HashVerdict::kOutvoted;
-    verdict = HashVerdict::kDisputed;
-  }
-  return verdict;
-}
-
 }  // namespace kvorum::maintenance

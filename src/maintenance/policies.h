@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <optional>
 
 #include "absl/status/statusor.h"
@@ -46,17 +45,5 @@ bool ShouldResign(const health::ClusterHealth& health, std::chrono::nanoseconds 
 
 /// An alarm of a member that was removed.
 std::optional<health::Alarm> DecideDisarm(const health::ClusterHealth& health);
-
-// What any member should do about itself.
-
-enum class HashVerdict : uint8_t {
-  kUnknown,  ///< no other member's hash can be compared
-  kAgreed,
-  kDisputed,  ///< some differ, but no majority agrees against this member
-  kOutvoted,
-};
-/// `others` has the hashes of the same revisions as `own`.
-HashVerdict JudgeOwnHash(const health::ClusterHealth& health, uint32_t own,
-                         const std::map<MemberId, uint32_t>& others);
 
 }  // namespace kvorum::maintenance

@@ -148,25 +148,5 @@ TEST(Policies, Relief) {
   }
 }
 
-TEST(Policies, OnlyAMajorityOfVotersOutvotesAHash) {
-  const struct {
-    std::string_view picture;
-    std::string_view hashes;  // of the members, this one's first
-    HashVerdict verdict;
-  } cases[] = {
-      {"VVV", "a", HashVerdict::kUnknown},      {"VVV", "aaa", HashVerdict::kAgreed},
-      {"VVV", "abb", HashVerdict::kOutvoted},   {"VVV", "aab", HashVerdict::kDisputed},
-      {"VVV", "abc", HashVerdict::kDisputed},   {"VVd", "ab", HashVerdict::kDisputed},
-      {"VV", "ab", HashVerdict::kDisputed},     {"VVLL", "abbb", HashVerdict::kDisputed},
-      {"VVVdd", "abb", HashVerdict::kDisputed}, {"VVVVV", "aabbb", HashVerdict::kOutvoted},
-  };
-  for (const auto& one : cases) {
-    std::map<MemberId, uint32_t> others;
-    for (size_t i = 1; i < one.hashes.size(); ++i)
-      others[MemberId(i + 1)] = static_cast<uint8_t>(one.hashes[i]);
-    EXPECT_EQ(JudgeOwnHash(health::testing::Picture(one.picture), 'a', others), one.verdict) << one.hashes;
-  }
-}
-
 }  // namespace
 }  // namespace kvorum::maintenance

@@ -18,13 +18,15 @@ enum class Lane : uint8_t {
   kUpkeep,  ///< versions, abilities, retention, alarms of removed members
   kMembers,
   kRelief,  ///< a stalled leader finishes no other task
-  kHashes,
   kMeasuring,
   kCompacting,
   kDefragmenting,
   kDisarming,
   // On every member.
   kScrub,
+  kHashes,
+  kFileNames,
+  kRepair,
   kFreeDisk,
 };
 

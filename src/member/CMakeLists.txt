@@ -2,6 +2,7 @@ kvorum_library(member
   SRCS
     apply_loop.cc
     compactor.cc
+    digests.cc
     downgrades.cc
     errors.cc
     lease_keeper.cc

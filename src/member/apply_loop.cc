@@ -210,6 +210,13 @@ void ApplyLoop::WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPo
 
 void ApplyLoop::SendSnapshot(raft::Message message) {
   const MemberId to(message.to.value());
+  if (parts_.shared->integrity.load().is_disputed) {
+    KVORUM_LOG(*ports_.logger, kWarn, "sending no snapshot while another voter has other data",
+               LogField::Id("remote-peer-id", to.value()));
+    ports_.apply_executor->PostAfter(options_.request_timeout(),
+                                     [this, node = message.to] { loop_->ReportSnapshot(node, false); });
+    return;
+  }
   parts_.v2_gate->MayHaveKeys(to, [this, message = std::move(message)](bool may) mutable {
     ports_.apply_executor->Post([this, may, message = std::move(message)]() mutable {
       if (stopped_ || parts_.shared->failed.load() || ports_.transport == nullptr) return;
@@ -249,7 +256,10 @@ void ApplyLoop::CopyHere(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> 
 
 void ApplyLoop::CutIfDue(raft::Term term) {
   const uint64_t applied = parts_.shared->applied.load();
-  const bool snapshot_due = !snapshot_running_ && applied > last_snapshot_ + options_.snapshot_count;
+  // With its directory gone, the attempt would end the member.
+  const bool snapshot_due = !snapshot_running_ &&
+                            !parts_.shared->integrity.load(std::memory_order_relaxed).is_doomed &&
+                            applied > last_snapshot_ + options_.snapshot_count;
   const bool cut_due = applied >= last_cut_ + kCutIntervalEntries || bytes_since_cut_ >= kCutIntervalBytes;
   if (!snapshot_due && !cut_due) return;
   last_cut_ = applied;

@@ -42,8 +42,6 @@ class Database {
 
   /// See mvcc::Store::Hash.
   virtual void HashKv(int64_t revision, absl::AnyInvocable<void(absl::StatusOr<mvcc::HashResult>)> done) = 0;
-  /// See mvcc::Store::compaction_hashes.
-  virtual std::vector<mvcc::HashResult> compaction_hashes() const = 0;
   /// Of all buckets (docs/reference/v3-api.md, "Hash").
   virtual void Hash(absl::AnyInvocable<void(absl::StatusOr<uint32_t>)> done) = 0;
 

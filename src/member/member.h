@@ -63,6 +63,9 @@ struct Condition {
   health::Stall stall;
   health::Repair repair;
   bool is_defragmenting = false;
+  bool is_hashing = false;
+  std::vector<health::Digest> digests{};
+  health::Integrity integrity{};
 };
 
 /// One member of a cluster: the replicated log, the state that it is applied to, and a narrow interface for
@@ -94,6 +97,9 @@ class Member {
   virtual PeerReceiver& peers() = 0;
   /// See replication::PeerMarks.
   virtual void SetMarks(replication::PeerMarks::Marks /*marks*/) {}
+  /// For its report. It sends no snapshot while it is disputed, and takes no write from a client while it is
+  /// doomed.
+  virtual void SetIntegrity(health::Integrity /*integrity*/) {}
   /// See AddressBook.
   virtual void LearnAddress(MemberId /*id*/, const std::vector<std::string>& /*peer_urls*/) {}
 

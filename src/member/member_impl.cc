@@ -72,6 +72,11 @@ StateObserver::Hooks MemberImpl::HooksOfState() {
           [this] { ports_.apply_executor->PostAfter(kRemovedDelay, [this] { peer_gate_->OnRemoved(); }); },
       .on_cluster_change = [this] { health_.OnChange(); },
       .on_compaction = [this] { compactor_->Run(); },
+      .on_digest_request =
+          [this](uint64_t index) {
+            // Nobody waits any longer for those that it meets while it catches up.
+            if (ready_.load()) digests_.Take(index);
+          },
       .on_v2_time =
           [this](raft::Index index, WallTime time) {
             if (!shared_->is_leader()) v2_clock_.Follow(index, time);
@@ -271,7 +276,10 @@ Condition MemberImpl::condition() const {
                   .is_refilling = shared_->below_floor.load(std::memory_order_acquire)},
           .stall = stalls_.Current(),
           .repair = repair_,
-          .is_defragmenting = database_->is_defragmenting()};
+          .is_defragmenting = database_->is_defragmenting(),
+          .is_hashing = digests_.is_hashing(),
+          .digests = digests_.Recent(),
+          .integrity = shared_->integrity.load()};
 }
 
 void MemberImpl::RaiseNoSpace() {

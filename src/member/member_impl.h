@@ -8,6 +8,7 @@
 #include "member/apply_loop.h"
 #include "member/compactor.h"
 #include "member/confirmed_reads.h"
+#include "member/digests.h"
 #include "member/downgrades.h"
 #include "member/lease_keeper.h"
 #include "member/lease_requests.h"
@@ -47,6 +48,7 @@ class MemberImpl final : public Member {
     return loop_->confirmations().Current(raft::Term(term));
   }
   void SetMarks(replication::PeerMarks::Marks marks) override { loop_->SetMarks(std::move(marks)); }
+  void SetIntegrity(health::Integrity integrity) override { shared_->integrity.store(integrity); }
   void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) override;
   MemberId leader() const override { return MemberId(shared_->leader.load(std::memory_order_acquire)); }
   uint64_t applied_index() const override { return shared_->applied.load(std::memory_order_acquire); }
@@ -102,6 +104,7 @@ class MemberImpl final : public Member {
                          shared_.get(),     &metrics_, options_,   ports_};
   Publisher publisher_{&state_.cluster(), &health_, &proposer_, options_, ports_};
   StallMonitor stalls_{options_, PortsOfStalls()};
+  Digests digests_{&state_, ports_};
   health::Repair repair_;  // constant after Open
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<SnapshotInstaller> installer_;

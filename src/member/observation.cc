@@ -59,7 +59,10 @@ health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
                      .followers = status.is_leader ? ObserveFollowers(member, status.term, now)
                                                    : std::map<MemberId, health::Progress>(),
                      .compact_revision = compact_revision,
-                     .history_from = HistoryFrom(member, compact_revision)},
+                     .history_from = HistoryFrom(member, compact_revision),
+                     .digests = condition.digests,
+                     .is_hashing = condition.is_hashing,
+                     .integrity = condition.integrity},
           .is_electing = status.is_electing,
           .leading_for = status.is_leader ? std::optional(now - status.elected_at) : std::nullopt};
 }

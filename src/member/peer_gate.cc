@@ -57,6 +57,7 @@ void PeerGate::ReceiveSnapshot(raft::Message message, absl::AnyInvocable<void(ab
   raft::Snapshot snapshot = *message.snapshot;
   ports_.snapshots->Save(std::move(snapshot), [this, message = std::move(message),
                                                done = std::move(done)](absl::Status status) mutable {
+    if (status.ok() && ports_.on_copy) status = ports_.on_copy(message.snapshot->metadata.index.value());
     if (status.ok()) loop_.Receive(std::move(message));
     done(std::move(status));
   });

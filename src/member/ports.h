@@ -159,6 +159,9 @@ struct Ports {
   /// This member was removed from the cluster for good and has said so in the log: the process has to end,
   /// with exit status 0. Called once, from any thread, without locks; must return at once. Null: as on_fatal.
   std::function<void()> on_removed;
+  /// Another member's database, of this index, is about to replace this one's, unless this fails. Called on
+  /// the thread of `snapshots`, and may wait for the disk. May be null.
+  std::function<absl::Status(uint64_t index)> on_copy = nullptr;
 };
 
 }  // namespace kvorum::member

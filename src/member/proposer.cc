@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
+#include "apply/entry_view.h"
 #include "apply/errors.h"
 #include "base/status.h"
 #include "base/wire.h"
@@ -21,6 +22,13 @@ constexpr size_t kUsualBatch = 64;
 bool IsLeaseRevocation(const Bytes& entry) {
   constexpr auto kField = static_cast<uint32_t>(apply::RequestKind::kLeaseRevoke);
   return entry.data()[0] == static_cast<char>(wire::Tag(kField, wire::Type::kLength));
+}
+
+/// Saving a snapshot may need one.
+bool IsLogin(const Proposal& proposal) {
+  const std::optional<apply::EntryView> entry =
+      proposal.is_v2 ? std::nullopt : apply::ParseEntry(proposal.entry.view());
+  return entry && entry->kind == static_cast<uint32_t>(apply::RequestKind::kAuthenticate);
 }
 
 }  // namespace
@@ -49,6 +57,8 @@ absl::Status Proposer::CheckBacklog(uint64_t max_lag) const {
 }
 
 absl::Status Proposer::CheckLimits(const Proposal& proposal) const {
+  if (shared_.integrity.load(std::memory_order_relaxed).is_doomed && !IsLogin(proposal))
+    return apply::CorruptError();
   if (proposal.is_v2) {
     KVORUM_RETURN_IF_ERROR(check_v2_());
     return CheckBacklog(kMaxApplyLag);

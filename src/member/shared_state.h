@@ -4,13 +4,15 @@
 #include <atomic>
 #include <cstdint>
 
+#include "health/cluster_health.h"
 #include "replication/shared_state.h"
 
 namespace kvorum::member {
 
 /// What the parts of one member show each other and the metrics without a lock.
 struct SharedState : replication::SharedState {
-  std::atomic<bool> installing{false};  ///< a snapshot; written by SnapshotInstaller
+  std::atomic<bool> installing{false};         ///< a snapshot; written by SnapshotInstaller
+  std::atomic<health::Integrity> integrity{};  ///< see Member::SetIntegrity
   /// The bytes of the proposals that somebody waits for, but for what PendingRequests has not told yet.
   std::atomic<int64_t> pending_bytes{0};
   /// How many there are, by its shards: each is written under its shard's lock.

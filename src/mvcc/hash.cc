@@ -12,6 +12,7 @@ constexpr size_t kHashedPerHold = 2048;
 /// A step looks at so many keys of the index, or records of the history; a few milliseconds.
 constexpr size_t kKeysPerStep = 16 * kHashedPerHold;
 constexpr size_t kRecordsPerStep = 10'000;
+constexpr size_t kBytesPerStep = 4 << 20;
 
 }  // namespace
 
@@ -51,8 +52,9 @@ absl::StatusOr<bool> StoreImpl::RecordStep(Hashing* hashing) {
   absl::Status bad;
   bool more = false;
   size_t seen = 0;
+  size_t bytes = 0;
   const auto visit = [&](std::string_view key, std::string_view value) {
-    if (seen++ == kRecordsPerStep) {
+    if (seen++ == kRecordsPerStep || std::exchange(bytes, bytes + value.size()) >= kBytesPerStep) {
       hashing->next_record.assign(key);
       more = true;
       return false;
@@ -136,6 +138,15 @@ absl::StatusOr<HashResult> StoreImpl::Hash(int64_t revision) {
     if (clock_ != nullptr) metrics_.hash_duration.Observe(clock_->Now() - start);
     return result;
   }
+}
+
+Store::HashSteps StoreImpl::BeginHash() {
+  const ToHash what{
+      .at = current_revision(), .compacted = compact_revision(), .generation = generation_.load()};
+  return [this, hashing = Hashing{.what = what}]() mutable -> absl::StatusOr<std::optional<uint32_t>> {
+    KVORUM_ASSIGN_OR_RETURN(const bool more, HashStep(&hashing));
+    return more ? std::nullopt : std::optional(hashing.crc);
+  };
 }
 
 absl::StatusOr<bool> StoreImpl::HashCompactionStep() {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -143,6 +144,10 @@ class Store {
   /// The hash of the history up to `revision` (0: current), equal to etcd's for the same history.
   /// Thread-safe; reads everything, so not on a request thread. Errors: as Range.
   virtual absl::StatusOr<HashResult> Hash(int64_t revision) = 0;
+  /// The same for the store as it is now, in calls of a few milliseconds on any one thread. The last gives
+  /// the hash. Errors: Aborted after a compaction or a reload; DataLoss. To be made by the writer.
+  using HashSteps = absl::AnyInvocable<absl::StatusOr<std::optional<uint32_t>>()>;
+  virtual HashSteps BeginHash() = 0;
 
   /// The backend's content is about to be replaced by another database's: until `Reload`, reads and watchers
   /// go on with the content of now. Writer only. REQUIRES: no transaction is open

@@ -54,6 +54,7 @@ class StoreImpl final : public Store, public WatchHistory {
   bool CompactStep(size_t max_records) override;
   bool compacting() const override { return compacting_.load(std::memory_order_acquire); }
   absl::StatusOr<HashResult> Hash(int64_t revision) override;
+  HashSteps BeginHash() override;
   void BeginReload() override;
   absl::Status Reload() override;
   absl::StatusOr<bool> HashCompactionStep() override;

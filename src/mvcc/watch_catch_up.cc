@@ -173,8 +173,15 @@ size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
   const absl::StatusOr<int64_t> complete =
       history_->ReadChanges(*view, from, turn->to, max_records, &changes);
   if (complete.ok()) {
+    // A view keeps all that it has decompressed, and the events have their own copy.
+    std::unique_ptr<backend::ReadView> later_view;
+    int64_t renewed_at = turn->total_bytes;
     for (const HistoryChange& change : changes) {
-      ServeChange(turn, view.get(), change);
+      if (turn->total_bytes > renewed_at + kFirstTurnBytes) {
+        later_view = history_->NewView();
+        renewed_at = turn->total_bytes;
+      }
+      ServeChange(turn, later_view == nullptr ? view.get() : later_view.get(), change);
       if (turn->events > kTurnEvents && turn->serving > 1) turn->Shed(change.revision.main);
     }
     turn->complete = *complete;
@@ -203,9 +210,18 @@ void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView* view, const Histor
   turn->table.ForEachMatch(change.key, [&](WatchGroup& group) {
     for (Watcher* watcher : group.synced) {
       Turn::Entry& entry = turn->entries[watcher->turn_slot];
-      if (main < entry.next || main > entry.last() || !watcher->Wants(change.tombstone)) continue;
+      if (main < entry.next || main > entry.last() || !entry.failure.ok() ||
+          !watcher->Wants(change.tombstone))
+        continue;
       turn->Add(entry, forms.For(*watcher, previous), main);
-      if (forms.NeedsPrevious(*watcher)) entry.failure.Update(previous_read);
+      if (!forms.NeedsPrevious(*watcher)) continue;
+      entry.failure.Update(previous_read);
+      if (entry.bytes > kMaxRevisionBytes && entry.revisions == 1) {
+        entry.failure =
+            absl::ResourceExhaustedError(fmt::format("etcdserver: the previous values of revision {} are too "
+                                                     "large for a watch: read it without prev_kv",
+                                                     main));
+      }
     }
   });
 }

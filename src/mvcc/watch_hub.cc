@@ -92,6 +92,7 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
     if (view == nullptr) view = history_->NewView();
     readable = ReadPrevious(*view, main, changes, &previous);
   }
+  view.reset();
   if (tell) on_behind_.Call();
   for (size_t i = 0; i < ready.size(); ++i) {
     if (i + 4 < ready.size()) __builtin_prefetch(&ready[i + 4]->ready);
@@ -119,15 +120,17 @@ void WatchHubImpl::LeaveToCatchUp(int64_t main, const std::vector<PublishedChang
   });
 }
 
-/// False where a record that is wanted cannot be read.
+/// False where a record that is wanted cannot be read, or there are too many.
 bool WatchHubImpl::ReadPrevious(backend::ReadView& view, int64_t main,
                                 const std::vector<PublishedChange>& changes,
                                 std::vector<Previous>* previous) {
+  size_t bytes = 0;
   for (size_t i = 0; i < changes.size(); ++i) {
     Previous& p = (*previous)[i];
     if (!p.wanted || p.read) continue;
     const auto record = history_->RecordAt(view, changes[i].key, main - 1);
-    if (!record.ok()) return false;
+    if (!record.ok() || bytes > kMaxRevisionBytes) return false;
+    bytes += record->value_or("").size();
     p.record = *record;
     p.read = true;
   }

@@ -38,6 +38,7 @@ void Peer::Stop() {
     sender->Cancel();
     hub_->ReportSnapshot(id_, false);
   }
+  EndSnapshotPause();
   status_.Forget();
   KVORUM_LOG(hub_->logger(), kInfo, "stopped remote peer", LogField::Id("remote-peer-id", id_.value()));
 }
@@ -60,15 +61,33 @@ void Peer::Send(raft::Message message) {
 
 void Peer::SendSnapshot(member::OutgoingSnapshot snapshot) {
   if (stopped_ || snapshot_sender_ != nullptr) return hub_->ReportSnapshot(id_, false);
-  snapshot_sender_ = std::make_shared<SnapshotSender>(hub_, std::move(snapshot), &urls_, &status_,
-                                                      [self = shared_from_this()](bool finished) {
-                                                        self->snapshot_sender_.reset();
-                                                        if (!finished)
-                                                          self->hub_->ReportUnreachable(self->id_);
-                                                        self->hub_->ReportSnapshot(self->id_, finished);
-                                                      });
+  if (snapshot_timer_ != 0) hub_->loop().CancelTimer(std::exchange(snapshot_timer_, 0));
+  snapshot_sender_ = std::make_shared<SnapshotSender>(
+      hub_, std::move(snapshot), &urls_, &status_,
+      [self = shared_from_this()](bool finished) { self->OnSnapshotEnded(finished); });
   had_stream_ = message_writer_ != nullptr;
   snapshot_sender_->Start();
+}
+
+void Peer::OnSnapshotEnded(bool finished) {
+  constexpr std::chrono::milliseconds kFirstPause(100);
+  constexpr std::chrono::milliseconds kLongestPause(30'000);
+  snapshot_sender_.reset();
+  if (finished) {
+    snapshot_pause_ = {};
+    return hub_->ReportSnapshot(id_, true);
+  }
+  hub_->ReportUnreachable(id_);
+  snapshot_timer_ = hub_->loop().PostAfter(snapshot_pause_, [weak = weak_from_this()] {
+    if (const std::shared_ptr<Peer> self = weak.lock()) self->EndSnapshotPause();
+  });
+  snapshot_pause_ = std::clamp(2 * snapshot_pause_, kFirstPause, kLongestPause);
+}
+
+void Peer::EndSnapshotPause() {
+  if (snapshot_timer_ == 0) return;
+  hub_->loop().CancelTimer(std::exchange(snapshot_timer_, 0));
+  hub_->ReportSnapshot(id_, false);
 }
 
 bool Peer::Route(raft::Message message) {
@@ -90,6 +109,7 @@ void Peer::Attach(std::shared_ptr<StreamWriter> stream) {
   std::shared_ptr<StreamWriter>& slot = Writer(stream->type());
   if (slot != nullptr) slot->Close();
   slot = std::move(stream);
+  EndSnapshotPause();  // it may have started again
   if (&slot == &message_writer_ && std::exchange(had_stream_, true) && snapshot_sender_ != nullptr)
     snapshot_sender_->OnReconnected();
 }

@@ -42,6 +42,10 @@ class Peer final : public std::enable_shared_from_this<Peer> {
     return type == StreamType::kMsgApp ? msgapp_writer_ : message_writer_;
   }
   bool Route(raft::Message message);
+  /// Raft sends the next snapshot when it hears that one has failed, so it hears of each failure later than
+  /// of the last.
+  void OnSnapshotEnded(bool finished);
+  void EndSnapshotPause();
 
   Hub* const hub_;
   const raft::NodeId id_;
@@ -58,6 +62,8 @@ class Peer final : public std::enable_shared_from_this<Peer> {
   std::shared_ptr<Prober> prober_;
   std::shared_ptr<SnapshotSender> snapshot_sender_;  // while one is sent
   bool had_stream_ = false;                          // since that snapshot began
+  std::chrono::milliseconds snapshot_pause_{0};
+  Executor::TimerId snapshot_timer_ = 0;  // during that pause
 };
 
 /// A member that is no peer, or not yet, but posts to us: our answers go by posts as well. On the transport's

@@ -108,8 +108,10 @@ class DatabaseFile final : public RecordSink {
  private:
   absl::Status Begin() {
     KVORUM_RETURN_IF_ERROR(draft_.place.env->CreateDirectories(draft_.path));
+    // At a stop, another thread drops it.
     KVORUM_ASSIGN_OR_RETURN(
-        builder_, backend::DatabaseBuilder::Create(draft_.path, map_size_bytes_, kStepBytes, compression_));
+        builder_, backend::DatabaseBuilder::Create(draft_.path, map_size_bytes_, kStepBytes, compression_,
+                                                   backend::Readers::kNone));
     return absl::OkStatus();
   }
 

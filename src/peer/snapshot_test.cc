@@ -115,7 +115,7 @@ TEST_F(SnapshotTest, ArrivesReadyForUseBeforeThereIsAStream) {
   Fill(10, 10);
   SendSnapshot();
   ASSERT_TRUE(two_.receiver.AwaitSnapshots(1));
-  EXPECT_TRUE(backend::IsDatabaseFile(two_.directory.path() + "/0000000000000007.snap.db"));
+  EXPECT_TRUE(backend::IsDatabaseFile(two_.directory.path() + "/0000000000000007.snap.db").value());
 }
 
 TEST_F(SnapshotTest, MessagesPassASnapshot) {

@@ -31,7 +31,8 @@ struct TransportOptions {
   std::shared_ptr<const http::TlsContext> tls;  ///< for URLs of https; null: as the system trusts
   std::string snap_dir;                         ///< where databases that are received go: `%016x.snap.db`
   uint64_t map_size_bytes = backend::LmdbOptions().map_size_bytes;  ///< how large these may be
-  bool compression = false;  ///< of those, and of what is sent to members that take it
+  bool stores_compressed = false;                                   ///< likewise
+  bool compression = false;  ///< of what is sent to members that take it
   Env* env = nullptr;        ///< borrowed, as all that follow
   /// Its connections: one loop of their own, so that no client's request stands before a heartbeat.
   http::Loop* loop = nullptr;

@@ -61,7 +61,7 @@ absl::StatusOr<RangeAnswer> RangeRead::ReadLong(const std::atomic<bool>& cancell
     absl::Status status;
     if (attempt > 1) {
       reader_.Restart();
-      status = reader_.Next(limits_.piece_records);
+      status = reader_.Next(limits_.piece_records, limits_.inline_bytes);
     }
     absl::StatusOr<RangeAnswer> answer = status.ok() ? ReadRest(cancelled) : status;
     const bool overtaken = mvcc::IsCompacted(answer.status()) && reader_.request().revision <= 0;

@@ -7,6 +7,31 @@
 #include "mvcc/keys_only.h"
 
 namespace kvorum::reads {
+namespace {
+
+/// A selection reads so much at a time, by the plain size of the records.
+constexpr size_t kSelectionPieceBytes = 8 << 20;
+
+size_t BytesOf(std::span<const std::string_view> records) {
+  size_t bytes = 0;
+  for (const std::string_view record : records) bytes += record.size();
+  return bytes;
+}
+
+/// Lets go of the records that can no longer be in the answer, if that frees half of `bytes`. The rest stay
+/// in key order. Returns their size.
+size_t Thin(const apply::RangeRequestView& request, size_t bytes, RangeReader::Selected& so_far) {
+  apply::RangeSelection best = apply::SelectRecords(request, so_far.selection.records, 0);
+  if (BytesOf(best.records) > bytes / 2) return bytes;
+  std::ranges::sort(best.records, {}, [](std::string_view record) { return apply::ParseRecord(record).key; });
+  for (std::string_view& record : best.records) record = so_far.pins.back()->Keep(std::string(record));
+  so_far.pins.erase(so_far.pins.begin(), so_far.pins.end() - 1);
+  best.more = best.more || so_far.selection.more;
+  so_far.selection = std::move(best);
+  return BytesOf(so_far.selection.records);
+}
+
+}  // namespace
 
 RangeReader::RangeReader(mvcc::Store* store, const apply::RangeRequestView& request,
                          const auth::ReadPermit& permit)
@@ -67,7 +92,7 @@ absl::Status RangeReader::ForEachPiece(int64_t piece_records, const std::atomic<
                                        absl::FunctionRef<void(RecordPiece)> visit) {
   for (visit(TakePiece()); !complete_; visit(TakePiece())) {
     if (cancelled.load(std::memory_order_relaxed)) return absl::CancelledError("context canceled");
-    KVORUM_RETURN_IF_ERROR(Next(piece_records));
+    KVORUM_RETURN_IF_ERROR(Next(piece_records, plain_ ? SIZE_MAX : kSelectionPieceBytes));
   }
   return absl::OkStatus();
 }
@@ -75,12 +100,19 @@ absl::Status RangeReader::ForEachPiece(int64_t piece_records, const std::atomic<
 absl::StatusOr<RangeReader::Selected> RangeReader::Select(int64_t piece_records,
                                                           const std::atomic<bool>& cancelled) {
   Selected selected;
-  std::vector<std::string_view> records;
+  std::vector<std::string_view>& records = selected.selection.records;
+  size_t bytes = 0;
+  size_t thinned_bytes = 0;
   KVORUM_RETURN_IF_ERROR(ForEachPiece(piece_records, cancelled, [&](RecordPiece piece) {
     records.insert(records.end(), piece.records().begin(), piece.records().end());
     selected.pins.push_back(std::move(piece.found.pin));
+    bytes += BytesOf(piece.records());
+    if (!complete_ && bytes >= 2 * thinned_bytes + kSelectionPieceBytes)
+      bytes = thinned_bytes = Thin(request_, bytes, selected);
   }));
+  const bool had_more = selected.selection.more;
   selected.selection = apply::SelectRecords(request_, std::move(records), count_);
+  selected.selection.more |= had_more;
   return selected;
 }
 

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/status_tag.h"
 
 namespace kvorum::replication {
 
@@ -14,10 +14,8 @@ inline absl::Status NotLeaderError() { return absl::FailedPreconditionError("etc
 
 inline constexpr absl::string_view kForgottenPrefix = "this member has lost a part of its log: ";
 inline absl::Status ForgottenError(absl::string_view evidence) {
-  return absl::DataLossError(absl::StrCat(kForgottenPrefix, evidence));
+  return Tagged(StatusTag::kForgotten, absl::DataLossError(absl::StrCat(kForgottenPrefix, evidence)));
 }
-inline bool IsForgotten(const absl::Status& status) {
-  return absl::StartsWith(status.message(), kForgottenPrefix);
-}
+inline bool IsForgotten(const absl::Status& status) { return HasTag(status, StatusTag::kForgotten); }
 
 }  // namespace kvorum::replication

@@ -70,9 +70,10 @@ class Rebuilder {
  private:
   absl::Status Open() {
     const std::string& place = source_.place;
-    const bool is_directory = env_.Exists(place + "/member");
-    const bool is_file =
-        place.find("://") == std::string::npos && env_.Exists(place) && !env_.ListDirectory(place).ok();
+    if (place.find("://") != std::string::npos) return OpenArchive();
+    KVORUM_ASSIGN_OR_RETURN(const bool exists, env_.Exists(place));
+    KVORUM_ASSIGN_OR_RETURN(const bool is_directory, env_.Exists(place + "/member"));
+    const bool is_file = exists && !env_.ListDirectory(place).ok();
     if (!is_directory && !is_file) return OpenArchive();
     if (!source_.timeline.empty() || !source_.key_file.empty())
       return absl::InvalidArgumentError(
@@ -204,8 +205,8 @@ class Rebuilder {
     restart.wal = {.env = &env_, .logger = &logger_};
     KVORUM_ASSIGN_OR_RETURN(prepared_, bootstrap::Prepare(restart));
     const std::string of_etcd = fmt::format("{}/{}", prepared_.layout.snap_dir, snap::kEtcdDatabaseName);
-    KVORUM_ASSIGN_OR_RETURN(Start start,
-                            env_.Exists(of_etcd) ? OpenEtcdDatabase(of_etcd) : OpenOwnDatabase());
+    KVORUM_ASSIGN_OR_RETURN(const bool is_etcds, env_.Exists(of_etcd));
+    KVORUM_ASSIGN_OR_RETURN(Start start, is_etcds ? OpenEtcdDatabase(of_etcd) : OpenOwnDatabase());
     beginning_.cluster = prepared_.start.cluster_id;
     beginning_.member = prepared_.start.id;
     beginning_.log = std::move(prepared_.start.log);

@@ -103,12 +103,13 @@ class Restorer {
     }
     if (!status.ok()) {
       // So that the command can be given again, with another point or more room.
-      for (const NewMember& member : made_) {
-        env_.RemoveTree(member.had_directory ? member.layout.member_dir : member.layout.data_dir)
-            .IgnoreError();
-        env_.RemoveTree(member.layout.wal_dir).IgnoreError();
-      }
+      for (const NewMember& member : made_) TakeBack(member).IgnoreError();
       return status;
+    }
+    for (const NewMember& member : made_) {
+      if (options_.place) break;
+      KVORUM_RETURN_IF_ERROR(env_.RemoveFile(member.layout.restoring));
+      KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(member.layout.data_dir));
     }
     Log("restored snapshot");
     return absl::OkStatus();
@@ -130,7 +131,39 @@ class Restorer {
     return env_.RemoveTree(layout_.snap_dir);
   }
 
+  /// Keeps a member from starting on what is half made, and tells the next restore that all here is its own:
+  /// the file names the directory of the log. With a place, the member's identity does the same.
+  absl::Status Claim(const bootstrap::Layout& layout) {
+    KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.data_dir));
+    KVORUM_ASSIGN_OR_RETURN(const auto file, env_.OpenForWriting(layout.restoring, Env::Create::kTruncate));
+    KVORUM_ASSIGN_OR_RETURN(locks_.emplace_back(), env_.LockFile(layout.restoring));
+    KVORUM_RETURN_IF_ERROR(file->Append(std::filesystem::absolute(layout.wal_dir).native()));
+    KVORUM_RETURN_IF_ERROR(file->Sync());
+    return env_.SyncDirectory(layout.data_dir);
+  }
+
+  absl::Status TakeBack(const NewMember& member) {
+    KVORUM_RETURN_IF_ERROR(env_.RemoveTree(member.layout.wal_dir));
+    KVORUM_RETURN_IF_ERROR(env_.RemoveTree(member.layout.member_dir));
+    KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(member.layout.data_dir));
+    return env_.RemoveTree(member.had_directory ? member.layout.restoring : member.layout.data_dir);
+  }
+
+  absl::Status RemoveUnfinished(const bootstrap::Layout& layout) {
+    const absl::StatusOr<std::string> wal_dir = env_.ReadFile(layout.restoring);
+    if (absl::IsNotFound(wal_dir.status())) return absl::OkStatus();
+    KVORUM_RETURN_IF_ERROR(wal_dir.status());
+    // It may be under way.
+    KVORUM_ASSIGN_OR_RETURN(const auto lock, env_.LockFile(layout.restoring));
+    const bool has_same_log = *wal_dir == std::filesystem::absolute(layout.wal_dir).native();
+    return TakeBack({.layout = bootstrap::LayoutOf(layout.data_dir, has_same_log ? layout.wal_dir : ""),
+                     .had_directory = true});
+  }
+
   absl::Status MakeDirectories() {
+    for (const NewMember& member : made_) {
+      if (!options_.place) KVORUM_RETURN_IF_ERROR(Claim(member.layout));
+    }
     KVORUM_RETURN_IF_ERROR(options_.goal ? RebuildDatabase() : CopyDatabase());
     for (const NewMember& member : made_) {
       if (&member != &made_.front()) KVORUM_RETURN_IF_ERROR(ShareDatabase(member.layout));
@@ -149,7 +182,8 @@ class Restorer {
     configuration.advertise_peer_urls = member->peer_urls;
     KVORUM_RETURN_IF_ERROR(bootstrap::CheckConfiguration(configuration));
     const bootstrap::Layout& layout = member->layout;
-    member->had_directory = env_.Exists(layout.data_dir);
+    KVORUM_RETURN_IF_ERROR(RemoveUnfinished(layout));
+    KVORUM_ASSIGN_OR_RETURN(member->had_directory, env_.Exists(layout.data_dir));
     if (member->had_directory) {
       const absl::StatusOr<std::vector<std::string>> names = env_.ListDirectory(layout.data_dir);
       // A new volume has this one.
@@ -158,7 +192,8 @@ class Restorer {
             fmt::format("data-dir \"{}\" not empty or could not be read", layout.data_dir));
       }
     }
-    if (env_.Exists(layout.wal_dir)) {
+    KVORUM_ASSIGN_OR_RETURN(const bool has_wal_dir, env_.Exists(layout.wal_dir));
+    if (has_wal_dir) {
       return absl::AlreadyExistsError(fmt::format("wal-dir \"{}\" exists", layout.wal_dir));
     }
     return absl::OkStatus();
@@ -196,7 +231,8 @@ class Restorer {
   /// from the directory, is only written where it fits.
   absl::Status CopyDatabase() {
     // Each of its records has a checksum.
-    if (backend::IsDatabaseFile(options_.source.place)) return WriteDatabase();
+    KVORUM_ASSIGN_OR_RETURN(const bool is_ours, backend::IsDatabaseFile(options_.source.place));
+    if (is_ours) return WriteDatabase();
     KVORUM_RETURN_IF_ERROR(CheckHasSum(env_, options_.source.place, options_.sum_check));
     std::future<absl::Status> sum = std::async(
         std::launch::async, [this] { return CheckSum(env_, options_.source.place, options_.sum_check); });
@@ -214,6 +250,7 @@ class Restorer {
     backend::LmdbOptions options{.directory = layout_.backend_dir,
                                  .map_size_bytes = backend::LmdbOptions::MapSizeFor(bytes),
                                  .replace_step_bytes = backend::LmdbOptions::kQuickStepBytes,
+                                 .takes_files = false,
                                  .compression = options_.compression,
                                  .logger = &logger_};
     KVORUM_ASSIGN_OR_RETURN(const auto database, backend::OpenLmdbBackend(std::move(options)));
@@ -356,6 +393,7 @@ class Restorer {
   std::vector<NewMember> made_;
   const bootstrap::Layout layout_;        ///< of the first
   std::vector<cluster::Member> members_;  ///< by id
+  std::vector<std::unique_ptr<FileLock>> locks_;
   std::string origin_;
   ClusterId cluster_id_;
   raft::ConfState conf_state_;

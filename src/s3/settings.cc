@@ -101,7 +101,7 @@ std::string Settings::Authorities() const {
   // The tarball's libcurl knows only Debian's place.
   for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
                            "/etc/ssl/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"}) {
-    if (env_->Exists(path)) return path;
+    if (env_->Exists(path).value_or(false)) return path;
   }
   return "";
 }

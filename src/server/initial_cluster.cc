@@ -129,10 +129,9 @@ absl::Status SetFirstMembers(const config::Config& config, http::Loop* loop, Log
   absl::StatusOr<ClusterMap> cluster;
   if (config.discovery_srv.empty()) {
     cluster = ParseCluster(config.initial_cluster);
-  } else if (!wal::Exists(*options->wal.env, config.WalDirectory())) {
-    cluster = AskDns(config, logger);
   } else {
-    cluster = alone;  // nobody looks
+    KVORUM_ASSIGN_OR_RETURN(const bool has_log, wal::Exists(*options->wal.env, config.WalDirectory()));
+    cluster = has_log ? alone : AskDns(config, logger);  // with a log, nobody looks
   }
   if (!cluster.ok()) {
     return absl::InvalidArgumentError(

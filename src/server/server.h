@@ -58,7 +58,7 @@ class Server {
 
   /// A thread has met damage in the database, and will never go on. Thread-safe; waits for the disk.
   void ReportFault(const absl::Status& damage) {
-    assembly_->ReportDamage(bootstrap::RepairNote::Cause::kDatabase, damage, /*can_stop=*/false);
+    assembly_->self_repair().Report(bootstrap::RepairNote::Cause::kDatabase, damage, /*can_stop=*/false);
   }
 
   member::Member& member() { return assembly_->member(); }

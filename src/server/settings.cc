@@ -1,5 +1,6 @@
 #include "server/settings.h"
 
+#include <sys/stat.h>
 #include <algorithm>
 #include <filesystem>
 
@@ -71,6 +72,11 @@ maintenance::Options MaintenanceOptions(const config::Config& config) {
   options.promote_after = config.promote_after;
   options.downgrade_check_time = config.downgrade_check_time;
   options.raises_version = !config.leave_for_etcd;
+  return options;
+}
+
+repair::Options RepairOptions(const config::Config& config) {
+  repair::Options options{.scrub_interval = config.scrub_interval};
   options.initial_corrupt_check = config.Gate("InitialCorruptCheck");
   options.corrupt_check_time = config.corrupt_check_time;
   if (config.Gate("CompactHashCheck")) options.compact_hash_check_time = config.compact_hash_check_time;
@@ -93,7 +99,7 @@ absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) 
   KVORUM_RETURN_IF_ERROR(CheckAbilities(config));
   return Assembly::Options{.member = MemberOptions(config),
                            .maintenance = MaintenanceOptions(config),
-                           .scrub_interval = config.scrub_interval,
+                           .repair = RepairOptions(config),
                            .keep_segments = config.max_wals,
                            .archive_base_interval = config.archive_base_interval,
                            .archive_keep = config.archive_keep,
@@ -116,6 +122,16 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
   options.free_bytes = [directory = config.data_dir] {
     std::error_code ignored;  // all bits are set then
     return uint64_t{std::filesystem::space(directory, ignored).available};
+  };
+  options.free_log_bytes = [data = config.data_dir,
+                            log = config.WalDirectory()]() -> std::optional<uint64_t> {
+    struct stat of_data {};
+    struct stat of_log {};
+    if (stat(data.c_str(), &of_data) != 0 || stat(log.c_str(), &of_log) != 0 ||
+        of_data.st_dev == of_log.st_dev)
+      return std::nullopt;
+    std::error_code ignored;
+    return std::filesystem::space(log, ignored).available;
   };
   options.wal = WalOptions(config, logger, metrics);
   return options;

@@ -6,7 +6,6 @@
 #include "absl/synchronization/notification.h"
 #include "backend/lmdb_backend.h"
 #include "base/status.h"
-#include "bootstrap/notes.h"
 #include "peer/calls.h"
 #include "server/settings.h"
 
@@ -46,7 +45,7 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
   }
   options.map_size_bytes = MapSize(config_);
   // A forgotten flag must not let the next defragmentation make the database larger than its quota.
-  if (config_.compression) options.compression = true;
+  if (config_.compression || prepared.compressed_before) options.compression = true;
   options.lock_in_memory = config_.memory_mlock;
   options.logger = parts_.logger;
   options.metrics = parts_.metrics;
@@ -104,11 +103,12 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.local = prepared.start.id;
   options.cluster = prepared.start.cluster_id;
   options.advertise_peer_urls = config::Texts(config_.initial_advertise_peer_urls);
-  options.origin = bootstrap::ReadOrigin(env(), prepared.layout.member_dir);
+  options.origin = prepared.origin;
   options.dial_timeout = DialTimeout(config_);
   options.tls = parts_.peer_tls;
   options.snap_dir = prepared.layout.snap_dir;
   options.map_size_bytes = MapSize(config_);
+  options.stores_compressed = backend_->compresses();
   options.compression = config_.compression;
   options.env = &PosixEnv();
   options.loop = parts_.peer_loop;

@@ -122,6 +122,10 @@ bootstrap::Options Node::BootstrapOptions() {
   options.wal = WalOptions(&disk_.env(), &clock_);
   if (options_.joins_as != MemberId(0)) options.initial_cluster_state = bootstrap::ClusterState::kExisting;
   options.calls = endpoints_->first_calls();
+  options.verify_database = [this](const std::string&) -> absl::StatusOr<uint64_t> {
+    if (!rotten_.empty()) return absl::DataLossError("a record is damaged");
+    return backend_->applied().index;
+  };
   options.wait = [this](absl::FunctionRef<bool()> condition) { Wait(condition); };
   options.on_waiting = [this](const health::Report& report) { endpoints_->SetWaiting(report); };
   return options;
@@ -156,7 +160,8 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
   waiting_since_.reset();
   if (rehearses_) return absl::AlreadyExistsError("it would run");
   // The database is not in the simulated files, but goes with its marker.
-  if ((prepared.is_being_repaired || options_.join) && !env().Exists(kDatabaseMarker)) EmptyDatabase();
+  if ((prepared.is_being_repaired || options_.join) && !env().Exists(kDatabaseMarker).value())
+    EmptyDatabase();
   KVORUM_RETURN_IF_ERROR(env().CreateDirectories(kDatabaseMarker));
   if (options_.join) {
     if (tap_.Runs(prepared.start.id))
@@ -172,12 +177,12 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
   random_ = std::make_unique<Random>(scheduler_->chance().Next());
   server::Assembly::Options parts{.member = options_.member,
                                   .maintenance = options_.maintenance,
-                                  .scrub_interval = options_.scrub_interval,
-                                  .marks_interval = std::chrono::seconds(1),
+                                  .repair = options_.repair,
                                   .keep_segments = kKeepSegments,
                                   .archive_base_interval = kBaseInterval,
                                   .archive_keep = options_.archive_keep,
                                   .archive_in_zstd = options_.name.back() % 2 == 0};
+  parts.repair.marks_interval = std::chrono::seconds(1);
   parts.member.advertise_client_urls = {"http://" + options_.name + ":2379"};
   assembly_ = std::make_unique<server::Assembly>(
       std::move(parts), static_cast<Platform*>(this),

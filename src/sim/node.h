@@ -40,7 +40,7 @@ class Node final : server::Platform {
 
     member::MemberOptions member;
     maintenance::Options maintenance;
-    std::chrono::nanoseconds scrub_interval{0};
+    repair::Options repair{};
     /// Before the member proposes an automatic compaction; may be null.
     std::function<void(Node&, int64_t revision)> on_compact;
     std::function<void(const std::string& line)> on_log;  ///< may be null

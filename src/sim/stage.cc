@@ -55,16 +55,16 @@ Node& Stage::AddMachine(Node::Options options) {
   options.member.pre_vote = plan_.pre_vote;
   options.member.compaction_batch_limit = plan_.compaction_batch;
   options.member.lease_checkpoint_interval = std::chrono::seconds(plan_.lease_checkpoint_seconds);
-  options.scrub_interval = std::chrono::nanoseconds(plan_.scrub_every);
+  options.repair.scrub_interval = std::chrono::nanoseconds(plan_.scrub_every);
   options.maintenance.retention = plan_.retention;
   options.on_compact = [this](Node& node, int64_t revision) {
     Say("{} compacts to revision {} by itself", node.name(), revision);
     auto_compactions_.OnCompact(scheduler_.now(), node.id(), revision, node.running()->current_revision());
   };
   if (plan_.hash_check_every != 0) {
-    options.maintenance.initial_corrupt_check = true;
-    options.maintenance.corrupt_check_time = std::chrono::nanoseconds(plan_.hash_check_every);
-    options.maintenance.compact_hash_check_time = options.maintenance.corrupt_check_time;
+    options.repair.initial_corrupt_check = true;
+    options.repair.corrupt_check_time = std::chrono::nanoseconds(plan_.hash_check_every);
+    options.repair.compact_hash_check_time = options.repair.corrupt_check_time;
   }
   if (!release_.empty()) options.member.release = release_;
   nodes_.push_back(std::make_unique<Node>(&network_, &tap_, std::move(options)));
@@ -313,12 +313,12 @@ void Stage::CheckNotAccused(Node& node) {
     violations_.push_back(fmt::format("{} takes sound data for damaged or lost", node.name()));
     return scheduler_.Stop();
   }
-  if (plan_.hash_check_every == 0) return;
-  const auto corrupt = [](const apply::Alarm& alarm) { return alarm.type == apply::AlarmType::kCorrupt; };
-  const bool refused = node.fatal().message().find("data inconsistency") != std::string::npos;
-  if (!refused && std::ranges::none_of(node.running()->alarms(), corrupt)) return;
-  violations_.push_back(fmt::format("{} takes equal data for corrupt", node.name()));
-  scheduler_.Stop();
+  for (const health::Digest& digest : node.running()->condition().digests) {
+    if (digests_.try_emplace(digest.index, digest.hash).first->second == digest.hash) continue;
+    violations_.push_back(
+        fmt::format("{} has another digest than the others at entry {}", node.name(), digest.index));
+    return scheduler_.Stop();
+  }
 }
 
 void Stage::Supervise() {

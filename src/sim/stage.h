@@ -164,6 +164,7 @@ class Stage {
   enum class Owed : uint8_t { kRefusal, kRepair };
   std::map<MemberId, Owed> suspects_;
   std::set<MemberId> removable_;
+  std::map<uint64_t, uint32_t> digests_;  // by log index
   std::string release_;
   uint64_t kills_ = 0;
   Violations violations_;

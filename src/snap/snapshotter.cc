@@ -154,8 +154,12 @@ absl::Status Snapshotter::CheckNewest() {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names, List());
   if (names.empty()) return absl::OkStatus();
   const absl::Status status = Load(names.back()).status();
-  if (!absl::IsDataLoss(status)) return absl::OkStatus();
-  return absl::DataLossError(fmt::format("{}: {}", PathOf(names.back()), std::string(status.message())));
+  return absl::IsNotFound(status) ? absl::OkStatus() : status;  // it was purged meanwhile
+}
+
+absl::StatusOr<raft::Index> Snapshotter::NewestIndex() {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names, List());
+  return names.empty() ? raft::Index(0) : ParseFileName(names.back())->index;
 }
 
 absl::Status Snapshotter::RemoveLeftovers() {
@@ -170,7 +174,10 @@ absl::Status Snapshotter::RemoveLeftovers() {
 
 absl::StatusOr<raft::Snapshot> Snapshotter::Load(const std::string& name) {
   KVORUM_ASSIGN_OR_RETURN(const std::string content, env_->ReadFile(PathOf(name)));
-  return DecodeFile(content);
+  absl::StatusOr<raft::Snapshot> snapshot = DecodeFile(content);
+  if (snapshot.ok()) return snapshot;
+  return absl::DataLossError(fmt::format("the snapshot file {} is damaged: {}", PathOf(name),
+                                         std::string(snapshot.status().message())));
 }
 
 absl::StatusOr<raft::Snapshot> Snapshotter::LoadNewest() { return LoadNewestMatching(nullptr); }
@@ -182,24 +189,28 @@ absl::StatusOr<raft::Snapshot> Snapshotter::LoadNewest(std::span<const Position>
 absl::StatusOr<raft::Snapshot> Snapshotter::LoadNewestMatching(const std::span<const Position>* vouched) {
   KVORUM_RETURN_IF_ERROR(RemoveLeftovers());
   KVORUM_ASSIGN_OR_RETURN(std::vector<std::string> names, List());
+  std::erase_if(names, [vouched](const std::string& name) {
+    return vouched != nullptr && std::ranges::none_of(*vouched, [&name](const Position& position) {
+             return FileName(position.term, position.index) == name;
+           });
+  });
+  absl::Status damage;
   // By name, which is by term and then by index.
   for (auto name = names.rbegin(); name != names.rend(); ++name) {
     absl::StatusOr<raft::Snapshot> snapshot = Load(*name);
-    if (!snapshot.ok()) {
+    if (absl::IsDataLoss(snapshot.status())) {
       KVORUM_LOG(*logger_, kWarn, "failed to read a snap file", {"path", PathOf(*name)},
                  {"error", std::string(snapshot.status().message())});
-      KVORUM_RETURN_IF_ERROR(env_->Rename(PathOf(*name), PathOf(*name) + std::string(kBrokenSuffix)));
-      KVORUM_LOG(*logger_, kInfo, "renamed to a broken snap file", {"path", PathOf(*name)});
+      damage.Update(snapshot.status());
       continue;
     }
-    const raft::SnapshotMetadata& metadata = snapshot->metadata;
-    if (vouched == nullptr || std::any_of(vouched->begin(), vouched->end(), [&](const Position& position) {
-          return position.term == metadata.term && position.index == metadata.index;
-        })) {
-      return snapshot;
+    for (auto newer = names.rbegin(); snapshot.ok() && newer != name; ++newer) {
+      KVORUM_RETURN_IF_ERROR(env_->Rename(PathOf(*newer), PathOf(*newer) + std::string(kBrokenSuffix)));
+      KVORUM_LOG(*logger_, kInfo, "renamed to a broken snap file", {"path", PathOf(*newer)});
     }
+    return snapshot;
   }
-  return absl::NotFoundError("snap: no available snapshot");
+  return damage.ok() ? absl::NotFoundError("snap: no available snapshot") : damage;
 }
 
 absl::Status Snapshotter::PurgeSuffix(std::string_view suffix, size_t keep) {
@@ -228,7 +239,7 @@ absl::Status Snapshotter::ReleaseDatabases(raft::Index index) {
       KVORUM_LOG(*logger_, kError, "failed to parse index from filename", {"path", name});
       continue;
     }
-    if (*of >= index.value()) continue;
+    if (*of > index.value()) continue;
     KVORUM_LOG(*logger_, kInfo, "found orphaned .snap.db file; deleting", {"path", name});
     KVORUM_RETURN_IF_ERROR(env_->RemoveFile(PathOf(std::string(name))));
   }

@@ -30,20 +30,23 @@ class Snapshotter {
     raft::Term term;
     raft::Index index;
   };
-  /// The newest readable snapshot among `vouched`; files that cannot be read become `.broken`. NotFound
-  /// "snap: no available snapshot" where there is none. Done at start, so it also removes what unfinished
-  /// writes and receptions left (`tmp*`, `db.tmp*`).
+  /// The newest sound snapshot among `vouched`. If there is one, newer files that are damaged become
+  /// `.broken`. Done at start, so it also removes what unfinished writes and receptions left (`tmp*`,
+  /// `db.tmp*`). Errors: NotFound "snap: no available snapshot" where there is no file, DataLoss where all
+  /// are damaged; those of Env.
   absl::StatusOr<raft::Snapshot> LoadNewest(std::span<const Position> vouched);
   /// The newest readable one of all.
   absl::StatusOr<raft::Snapshot> LoadNewest();
 
-  /// Reads the newest file, which a start would need, and changes nothing. Errors: DataLoss.
+  /// Reads the newest file, which a start would need, and changes nothing. Errors: DataLoss; those of Env.
   absl::Status CheckNewest();
+  /// By the name of that file; 0 if there is none.
+  absl::StatusOr<raft::Index> NewestIndex();
 
   /// Removes the oldest `.snap` files, and the oldest `.snap.db` files, until `keep` of each are left (0:
   /// keeps all).
   absl::Status Purge(size_t keep);
-  /// Removes the received databases of snapshots before `index`.
+  /// Removes the received databases of snapshots up to `index`.
   absl::Status ReleaseDatabases(raft::Index index);
 
  private:

@@ -205,11 +205,11 @@ TEST_F(SnapSnapshotter, PurgesTheOldestOfEachKind) {
                           "0000000000000003.snap.db", "0000000000000004.snap.db"));
 }
 
-TEST_F(SnapSnapshotter, ReleasesTheDatabasesOfOlderSnapshots) {
+TEST_F(SnapSnapshotter, ReleasesTheDatabasesUpToASnapshot) {
   for (const char* name : {"000000000000000a.snap.db", "000000000000000b.snap.db", "odd.snap.db"}) {
     env_.Put("snap/" + std::string(name), "x");
   }
-  ASSERT_TRUE(snapshotter_.ReleaseDatabases(Index(11)).ok());
+  ASSERT_TRUE(snapshotter_.ReleaseDatabases(Index(10)).ok());
   EXPECT_THAT(Names(), ElementsAre("000000000000000b.snap.db", "odd.snap.db"));
 }
 

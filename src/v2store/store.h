@@ -141,6 +141,8 @@ class Store {
    public:
     virtual ~View() = default;
     virtual std::string ToJson() const = 0;
+    /// Of the names and values of the clients' keys and users.
+    virtual uint32_t Hash() const = 0;
   };
   std::unique_ptr<View> SaveView() const;
   /// Puts what the JSON of any release says in the place of everything; what it does not say of the counters,

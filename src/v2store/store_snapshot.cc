@@ -1,4 +1,5 @@
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "v2store/snapshot.h"
 #include "v2store/store.h"
 #include "v2store/store_impl.h"
@@ -10,6 +11,20 @@ class SharedView final : public Store::View {
  public:
   explicit SharedView(Snapshot snapshot) : snapshot_(std::move(snapshot)) {}
   std::string ToJson() const override { return v2store::ToJson(snapshot_); }
+  uint32_t Hash() const override {
+    uint32_t crc = 0;
+    std::vector<Node::Children> path = {Node::Children(*snapshot_.root)};
+    while (!path.empty()) {
+      const Node* const node = path.back().Next();
+      if (node == nullptr) {
+        path.pop_back();
+      } else if (path.size() > 1 || (node->name() != "0" && !node->empty())) {
+        crc = Crc32c(Crc32c(crc + static_cast<uint32_t>(path.size()), node->name()), node->value().view());
+        path.emplace_back(*node);
+      }
+    }
+    return crc;
+  }
 
  private:
   const Snapshot snapshot_;

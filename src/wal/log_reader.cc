@@ -175,8 +175,18 @@ absl::StatusOr<RecordReader::Outcome> CollectRecords(std::string_view content, c
   }
 }
 
-bool IsZeroFrom(std::string_view content, uint64_t offset) {
-  return content.find_first_not_of('\0', offset) == std::string_view::npos;
+/// Whether the file, which begins with `content`, has only zeros from `offset` on.
+absl::StatusOr<bool> IsZeroFrom(Env& env, const std::string& path, std::string_view content,
+                                uint64_t offset) {
+  if (!AllZero(content.substr(offset))) return false;
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t written, env.WrittenSize(path));
+  std::string piece;
+  for (uint64_t at = content.size(); at < written; at += kFirstReadBytes) {
+    piece.clear();
+    KVORUM_RETURN_IF_ERROR(env.ReadRange(path, at, kFirstReadBytes, &piece));
+    if (!AllZero(piece)) return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -195,15 +205,26 @@ absl::StatusOr<LogContents> ReadSegments(Env& env, const std::string& directory,
     KVORUM_ASSIGN_OR_RETURN(std::string content, is_last ? ReadUsedPart(env, path) : env.ReadFile(path));
     contents.end = 0;
     auto outcome = CollectRecords(content, path, place, &collector, &contents.crc, &contents.end);
-    const bool ends_well = outcome.ok() && *outcome == Outcome::kEnd;
+    bool ends_well = outcome.ok() && *outcome == Outcome::kEnd;
+    // The other kinds may meet a writer, whose new records would look as if they lay behind a hole.
+    const bool seeks_holes = is_last && collect == Collect::kEverything;
+    if (ends_well && seeks_holes) {
+      KVORUM_ASSIGN_OR_RETURN(ends_well, IsZeroFrom(env, path, content, contents.end));
+    }
     if (!ends_well && content.size() < contents.size) {
       // What is wrong is judged by the whole file.
       KVORUM_ASSIGN_OR_RETURN(content, env.ReadFile(path));
       outcome = CollectRecords(content, path, place, &collector, &contents.crc, &contents.end);
     }
     KVORUM_RETURN_IF_ERROR(outcome.status());
-    contents.torn = *outcome == Outcome::kTorn;
-    contents.clean_after_end = content.size() == contents.size && IsZeroFrom(content, contents.end);
+    contents.torn = !ends_well;
+    contents.clean_after_end = ends_well && content.size() == contents.size;
+    if (ends_well || !seeks_holes) continue;
+    if (const std::optional<uint64_t> mark = FindSyncMark(content, contents.end)) {
+      return absl::DataLossError(fmt::format(
+          "wal: records are missing, although all up to position {} was synced: in file '{}' at position: {}",
+          *mark, path, contents.end));
+    }
   }
   contents.last_index = std::max(contents.last_index, start.index);
   return contents;

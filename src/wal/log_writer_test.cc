@@ -218,10 +218,10 @@ TEST_F(WalLogWriter, MakesTheNextSegmentAheadOfNeed) {
   options_.segment_size_bytes = 8192;
   Start();
   EXPECT_TRUE(WriteAndWait(1, 5000).ok());
-  WaitFor([&] { return env_.Exists("wal/0.tmp"); });
+  WaitFor([&] { return env_.Exists("wal/0.tmp").value(); });
   EXPECT_TRUE(WriteAndWait(2, 5000).ok());
   EXPECT_TRUE(WriteAndWait(3, 10).ok());
-  WaitFor([&] { return env_.Exists("wal/0000000000000001-0000000000000003.wal"); });
+  WaitFor([&] { return env_.Exists("wal/0000000000000001-0000000000000003.wal").value(); });
 }
 
 TEST_F(WalLogWriter, PurgesWhatIsReleased) {

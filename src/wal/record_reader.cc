@@ -12,11 +12,6 @@
 namespace kvorum::wal {
 namespace {
 
-bool AllZero(std::string_view bytes) {
-  return bytes.empty() ||
-         (bytes[0] == '\0' && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
-}
-
 bool ParseRecord(std::string_view body, Record* record) {
   *record = Record();
   wire::Reader reader(body);
@@ -73,6 +68,29 @@ bool BeginsARecord(std::string_view start, uint64_t record_size) {
 }
 
 }  // namespace
+
+bool AllZero(std::string_view bytes) {
+  return bytes.empty() ||
+         (bytes[0] == '\0' && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
+}
+
+std::optional<uint64_t> FindSyncMark(std::string_view content, uint64_t offset) {
+  constexpr std::string_view kHead = "\x08\x04\x10";  // its type, and the tag of its checksum
+  offset += FrameBytes(content.substr(offset));       // a value may be a piece of a log
+  for (size_t body = offset; (body = content.find(kHead, body + 1)) != std::string_view::npos;) {
+    if (body < offset + kLengthBytes) continue;
+    const uint64_t frame = body - kLengthBytes;
+    if (frame % kFrameAlignment != 0 || FrameBytes(content.substr(frame)) != kLengthBytes + kFrameAlignment)
+      continue;
+    RecordReader reader(content, "", RecordReader::Place::kEarlier, 0, frame);
+    Record record;
+    const auto reads = [&] {
+      return reader.Next(&record).value_or(RecordReader::Outcome::kEnd) == RecordReader::Outcome::kRecord;
+    };
+    if (reads() && reads()) return frame;
+  }
+  return std::nullopt;
+}
 
 uint64_t FrameBytes(std::string_view rest) {
   uint64_t length = 0;

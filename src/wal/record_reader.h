@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -55,5 +56,11 @@ class RecordReader {
 /// Where the frame after the one at the front of `rest` begins, counted from there, if the length field is to
 /// be believed; 0 where the segment ends here.
 uint64_t FrameBytes(std::string_view rest);
+
+/// Looks behind `offset`, where reading has ended, for a checksum record that the next record agrees with.
+/// One is written after each sync, so all before it was once on the disk: the gap is no unfinished write.
+std::optional<uint64_t> FindSyncMark(std::string_view content, uint64_t offset);
+
+bool AllZero(std::string_view bytes);
 
 }  // namespace kvorum::wal

@@ -67,8 +67,9 @@ absl::StatusOr<std::vector<Segment>> SelectSegments(std::vector<Segment> segment
   return segments;
 }
 
-bool Exists(Env& env, const std::string& directory) {
+absl::StatusOr<bool> Exists(Env& env, const std::string& directory) {
   const auto names = env.ListDirectory(directory);
+  if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
   return names.ok() && std::any_of(names->begin(), names->end(), [](const std::string& name) {
            return ParseSegmentName(name).has_value();
          });

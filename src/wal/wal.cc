@@ -8,6 +8,7 @@
 #include "absl/time/civil_time.h"
 #include "absl/time/time.h"
 #include "base/check.h"
+#include "base/file_state.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "fmt/format.h"
@@ -122,6 +123,10 @@ class WalImpl final : public Wal {
   bool AddBatch(const Batch& batch);
   void AddSnapshot(const SnapshotRecord& record);
   void AddState(const raft::HardState& state);
+  /// The first record after a sync says that there was one: see FindSyncMark.
+  void MarkSync() {
+    if (std::exchange(is_sync_unmarked_, false)) encoder_.AddCrc();
+  }
   absl::Status Cut();
   absl::Status Flush();
   bool has_large_writes() const {
@@ -147,6 +152,7 @@ class WalImpl final : public Wal {
   std::unique_ptr<WritableFile> file_;
   uint64_t zeros_end_ = 0;  // up to here file_ is known to have blocks that were written, zeros or records
   bool dirty_ = false;      // file_ was written since its last sync
+  bool is_sync_unmarked_ = false;
   uint64_t unsynced_bytes_ = 0;
   std::atomic<uint64_t> usual_sync_bytes_{0};  // a moving average; whoever prepares a segment reads it, too
   FrameEncoder encoder_;
@@ -157,6 +163,7 @@ class WalImpl final : public Wal {
 };
 
 void WalImpl::AddState(const raft::HardState& state) {
+  MarkSync();
   encoder_.AddState(state);
   hard_state_ = state;
 }
@@ -164,6 +171,7 @@ void WalImpl::AddState(const raft::HardState& state) {
 void WalImpl::AddSnapshot(const SnapshotRecord& record) {
   KVORUM_CHECK(record.index == raft::Index(0) || record.conf_state.has_value(),
                "Saved (not-initial) snapshot is missing ConfState: index {}", record.index);
+  MarkSync();
   encoder_.AddSnapshot(record);
   last_index_ = std::max(last_index_, record.index);
 }
@@ -186,6 +194,7 @@ bool WalImpl::AddBatch(const Batch& batch) {
   }
   for (const raft::Entry& entry : batch.entries) {
     KVORUM_CHECK(entry.index <= last_index_ + 1, "entry {} after {}", entry.index, last_index_);
+    MarkSync();
     encoder_.AddEntry(entry);
     last_index_ = entry.index;
   }
@@ -236,6 +245,7 @@ absl::Status WalImpl::SyncFile() {
   const MonotonicTime begin = options_.clock->Now();
   KVORUM_RETURN_IF_ERROR(file_->Sync());
   dirty_ = false;
+  is_sync_unmarked_ = true;
   constexpr uint64_t kSyncsRemembered = 64;
   const uint64_t usual = usual_sync_bytes_.load(std::memory_order_relaxed);
   usual_sync_bytes_.store(
@@ -290,7 +300,9 @@ absl::Status Repair(const std::string& path, const LogContents& contents, const 
   KVORUM_ASSIGN_OR_RETURN(const std::string content, options.env->ReadFile(path));
   KVORUM_ASSIGN_OR_RETURN(auto copy,
                           options.env->OpenForWriting(path + ".broken", Env::Create::kTruncate, 0600));
-  KVORUM_RETURN_IF_ERROR(copy->Append(content));
+  KVORUM_RETURN_IF_ERROR(
+      copy->Append(std::string_view(content).substr(0, content.find_last_not_of('\0') + 1)));
+  KVORUM_RETURN_IF_ERROR(copy->Truncate(content.size()));  // the zeros take no room
   KVORUM_RETURN_IF_ERROR(copy->Sync());
   KVORUM_ASSIGN_OR_RETURN(auto file, options.env->OpenForWriting(path, Env::Create::kNever, 0600));
   KVORUM_RETURN_IF_ERROR(file->Truncate(contents.end));
@@ -340,7 +352,8 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::Create(const std::string& directory_pa
                                                  const Options& options) {
   Env& env = *options.env;
   const std::string directory = WithoutTrailingSlashes(directory_path);
-  if (Exists(env, directory)) {
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, Exists(env, directory));
+  if (exists) {
     return absl::AlreadyExistsError(fmt::format("wal: {}: file already exists", directory));
   }
   // The log gets its name when it is whole.
@@ -433,11 +446,27 @@ absl::StatusOr<std::vector<SnapshotRecord>> ValidSnapshots(const std::string& di
                                                            const Options& options) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<Segment> segments,
                           ListSegments(*options.env, directory, *options.logger));
-  KVORUM_ASSIGN_OR_RETURN(LogContents contents, ReadSegments(*options.env, directory, segments,
-                                                             SnapshotRecord(), Collect::kNoEntries));
-  std::erase_if(contents.snapshots,
-                [&](const SnapshotRecord& snapshot) { return snapshot.index > contents.hard_state.commit; });
-  return std::move(contents.snapshots);
+  absl::Status damage;
+  for (std::span<const Segment> rest = segments; !rest.empty(); rest = rest.subspan(1)) {
+    absl::StatusOr<LogContents> contents =
+        ReadSegments(*options.env, directory, rest, SnapshotRecord(), Collect::kNoEntries);
+    if (CallsForRepair(contents.status())) {
+      damage = contents.status();
+      continue;
+    }
+    KVORUM_RETURN_IF_ERROR(contents.status());
+    std::erase_if(contents->snapshots, [&](const SnapshotRecord& snapshot) {
+      return snapshot.index > contents->hard_state.commit ||
+             (!damage.ok() && snapshot.index < rest.front().index);
+    });
+    if (!damage.ok() && contents->snapshots.empty()) break;
+    if (!damage.ok()) {
+      KVORUM_LOG(*options.logger, kWarn, "passing over a part of the log that is no longer needed",
+                 {"error", std::string(damage.message())});
+    }
+    return std::move(contents->snapshots);
+  }
+  return damage;
 }
 
 }  // namespace kvorum::wal

@@ -62,7 +62,7 @@ struct Recovered {
 };
 
 /// The write-ahead log of one member: segments of records in one directory, each with a checksum that covers
-/// everything before it. Byte for byte etcd's (docs/formats.md, "The write-ahead log"). One writer; not
+/// everything before it. In etcd's format (docs/formats.md, "The write-ahead log"). One writer; not
 /// thread-safe.
 ///
 /// A failed write or sync is final: every later call gives the same error, and nothing is written any more.
@@ -112,14 +112,14 @@ struct Wal::Opened {
 };
 
 /// True where `directory` has at least one segment.
-bool Exists(Env& env, const std::string& directory);
+absl::StatusOr<bool> Exists(Env& env, const std::string& directory);
 
 /// Reads without locking or changing anything. Errors as Open; a torn tail is no error.
 absl::StatusOr<Recovered> ReadOnly(const std::string& directory, const SnapshotRecord& start,
                                    const Options& options);
 
 /// The snapshot records that the log vouches for: those up to its last commit index, in the log's order,
-/// first the one of index 0.
+/// first the one of index 0. Damage that lies before one of them is no error, but hides the older ones.
 absl::StatusOr<std::vector<SnapshotRecord>> ValidSnapshots(const std::string& directory,
                                                            const Options& options);
 

@@ -183,7 +183,7 @@ TEST_P(WalCrash, LosesNothingThatWasAcknowledged) {
     script.Run();
     env.Crash(GetParam().keep(stop));
     script.Close();
-    if (!script.created() && !Exists(env, "wal")) continue;
+    if (!script.created() && !Exists(env, "wal").value()) continue;
     ASSERT_NO_FATAL_FAILURE(CheckRecovers(script));
   }
 }
@@ -355,7 +355,7 @@ TEST_P(WalDiskFailure, EndsTheLogAndLosesNothing) {
       script.Run();
       env.Crash(keep ? FaultEnv::KeepEverything() : FaultEnv::KeepNothing());
       script.Close();
-      if (!script.created() && !Exists(env, "wal")) continue;
+      if (!script.created() && !Exists(env, "wal").value()) continue;
       ASSERT_NO_FATAL_FAILURE(CheckRecovers(script));
     }
   }

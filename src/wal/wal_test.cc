@@ -19,10 +19,10 @@ constexpr char kFirstSegment[] = "wal/0000000000000000-0000000000000000.wal";
 class WalLog : public WalFixture {};
 
 TEST_F(WalLog, IsMadeWholeAndReadBack) {
-  ASSERT_FALSE(Exists(env_, "wal"));
+  ASSERT_FALSE(Exists(env_, "wal").value());
   Create();
-  ASSERT_TRUE(Exists(env_, "wal"));
-  EXPECT_FALSE(env_.Exists("wal.tmp"));
+  ASSERT_TRUE(Exists(env_, "wal").value());
+  EXPECT_FALSE(env_.Exists("wal.tmp").value());
   EXPECT_THAT(Files(), ElementsAre("0000000000000000-0000000000000000.wal"));
   const Recovered recovered = Reopen();
   EXPECT_EQ(recovered.metadata, kMetadata);
@@ -194,7 +194,7 @@ TEST_F(WalLog, ALaterSegmentBeginsAsEtcds) {
   const std::string content = env_.Get("wal/0000000000000001-0000000000000005.wal");
   RecordReader reader(content, "f", RecordReader::Place::kLast, 0);
   Record record;
-  for (const int64_t type : {4, 1, 3, 2, 3}) {
+  for (const int64_t type : {4, 1, 3, 4, 2, 3}) {
     ASSERT_EQ(reader.Next(&record).value(), RecordReader::Outcome::kRecord);
     EXPECT_EQ(record.type, type);
   }
@@ -215,9 +215,9 @@ TEST_F(WalLog, UsesTheSegmentMadeAheadOfNeed) {
   EXPECT_EQ(env_.count(Op::kAllocate), allocations);
   EXPECT_EQ(Files().size(), 2u);
   wal_->PrepareNextSegment(stop);
-  EXPECT_TRUE(env_.Exists("wal/1.tmp"));
+  EXPECT_TRUE(env_.Exists("wal/1.tmp").value());
   EXPECT_EQ(Reopen().entries.size(), 10u);
-  EXPECT_FALSE(env_.Exists("wal/1.tmp"));
+  EXPECT_FALSE(env_.Exists("wal/1.tmp").value());
 }
 
 TEST_F(WalLog, CutsThoughNoSegmentCouldBeMadeAhead) {
@@ -448,7 +448,7 @@ TEST_F(WalLog, CreateFailsCleanly) {
     env.StopAfter(i);
     EXPECT_FALSE(Wal::Create("wal", kMetadata, options).ok()) << i;
     env.Crash(FaultEnv::KeepEverything());
-    if (Exists(env, "wal")) {
+    if (Exists(env, "wal").value()) {
       EXPECT_TRUE(Wal::Open("wal", SnapshotRecord(), options).ok()) << i;
     } else {
       EXPECT_TRUE(Wal::Create("wal", kMetadata, options).ok()) << i;

@@ -75,7 +75,7 @@ kvorum_cluster_tests(locks locks_test.py)
 kvorum_cluster_tests(doors doors_test.py SANITIZED UNSANITIZED "left_open|every_route")
 kvorum_cluster_tests(promises promises_test.py SANITIZED)
 
-kvorum_cluster_tests(compression compression_test.py NEEDS kvorum_release)
+kvorum_cluster_tests(compression compression_test.py BUSY ^memory NEEDS kvorum_release)
 
 # Data directories of earlier releases.
 kvorum_cluster_tests(formats formats_test.py)

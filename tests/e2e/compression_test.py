@@ -197,8 +197,57 @@ def there_is_a_way_back_to_the_release_and_to_etcd():
         check_content(member)
 
 
+def it_outlasts_a_snapshot_and_a_repair_without_the_flag():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        member, other, _ = members.start().members
+        written = fill(member)
+        member.flags.remove("--compression")
+        for is_lost in (False, True):
+            member.terminate()
+            written += fill(other)
+            if is_lost:
+                Path(member.directory, "member/backend/data.mdb").write_bytes(b"")
+            restart(members, member)
+            assert metric(member, "etcd_snap_db_fsync_duration_seconds_count") > 0 and size(member) < written / 3
+            wait_until(lambda: not list(Path(member.directory).glob("member/snap/*.snap.db")), "the database has one name")
+
+
+def memory_is_bounded_by_plain_sizes():
+    with cluster.Cluster(["kvorum"], flags=[*QUICK, "--scrub-interval=0"]) as members:
+        (member,) = members.start().members
+        process, value = Path(f"/proc/{member.process.pid}"), "v" * 1_000_000
+        for key in range(300):
+            member.client().put(f"big/{key:03}", value)
+        call(member, "kv/compaction", {"revision": 2, "physical": True})
+        everything = {"key": text64("big/"), "range_end": text64("big0")}
+
+        @contextlib.contextmanager
+        def at_most(megabytes):
+            (process / "clear_refs").write_text("5")
+            before = member.memory()
+            yield
+            peak = int(re.search(r"VmHWM:\s+(\d+)", (process / "status").read_text())[1]) << 10
+            assert peak - before < megabytes << 20, f"{(peak - before) >> 20} MiB"
+
+        for target, order, keys in (("KEY", "DESCEND", (299, 298)), ("MOD", "ASCEND", (0, 1)), ("VERSION", "DESCEND", (0, 1))):
+            with at_most(100):
+                answer = call(member, "kv/range", everything | {"sort_target": target, "sort_order": order, "limit": 2})
+            assert [(plain(one["key"]), plain(one["value"])) for one in answer["kvs"]] == [(f"big/{key:03}", value) for key in keys]
+            assert answer["more"] and answer["count"] == "300"
+        with at_most(250):  # a client that is slow costs the rest of the answer once
+            assert member.client().prefix("big/0") == {f"big/{key:03}": value for key in range(100)}
+        watch = member.client().connect(cluster.PATIENCE)
+        watch.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"prev_kv": True}}))
+        answers = watch.getresponse()
+        assert json.loads(answers.readline())["result"]["created"]
+        with at_most(700):
+            call(member, "kv/deleterange", everything)
+            assert "without prev_kv" in json.loads(answers.readline())["result"]["cancel_reason"]
+
+
 if __name__ == "__main__":
     cluster.run_tests([every_way_of_reading_gives_plain_bytes, members_with_and_without_it_agree,
                        a_member_that_is_behind_gets_it_compressed, compressing_what_fills_the_quota_clears_the_alarm,
                        an_archive_goes_on_with_it, what_archive_version_3_stored_is_restored,
-                       there_is_a_way_back_to_the_release_and_to_etcd])
+                       there_is_a_way_back_to_the_release_and_to_etcd, it_outlasts_a_snapshot_and_a_repair_without_the_flag,
+                       memory_is_bounded_by_plain_sizes])

@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import random
+import resource
 import shutil
 import signal
 import socket
@@ -329,6 +330,21 @@ def a_missing_snapshot_file_loses_no_v2_key():
         assert page(sick, "/v2/keys/k")[0] == 200
 
 
+def a_single_member_needs_its_snapshot_file_only_for_v2_keys():
+    with cluster.Cluster(["kvorum"], flags=["--enable-v2", "--snapshot-count=10"]) as members:
+        member = members.start().members[0]
+        for has_v2_key in (False, True):
+            assert not has_v2_key or request(member.client_port, "PUT", "/v2/keys/k?value=v")[0] == 201
+            keys = fill(member)
+            wait_until(lambda: list(Path(member.directory).glob("member/snap/*.snap")), "there is a snapshot")
+            member.terminate()
+            shutil.rmtree(Path(member.directory, "member/snap"))
+            if has_v2_key:
+                member.start()
+                assert member.wait() == 1 and "--force-new-cluster" in member.log().splitlines()[-1]
+            assert members.start(extra=["--force-new-cluster"] * has_v2_key).any_client().prefix("fixed/") == keys
+
+
 def restore(members, member, source):
     subprocess.run([BIN / "kvorumutl", "snapshot", "restore", source, "--name", member.name, "--data-dir",
                     member.directory, "--initial-cluster", members.initial_cluster(),
@@ -340,10 +356,83 @@ def a_single_member_with_a_damaged_log_is_restored_from_its_database():
         member = members.start().members[0]
         keys = fill(member)
         damage(member, "wal/*.wal", b"value007")
+        wait_until(lambda: page(member, "/health")[0] == 503, "it says so")
+        member.terminate()
+        member.start()
         assert member.wait() == 1 and "member/backend/data.mdb" in member.log().splitlines()[-1]
         old = Path(member.directory).rename(member.directory + ".old")
         restore(members, member, old / "member/backend/data.mdb")
         assert members.start().any_client().prefix("fixed/") == keys
+
+
+def a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
+    with cluster.Cluster(["kvorum"]) as members:
+        member = members.start().members[0]
+        keys = fill(member)
+        shutil.rmtree(member.directory)
+        wait_until(lambda: "save a snapshot now" in page(member, "/health")[1], "it says so")
+        assert [page(member, path)[0] for path in ("/readyz", "/livez", "/health?serializable=true")] == [503, 200, 200]
+        for command in (["endpoint", "health"], ["doctor"]):
+            result = ctl(member, *command)
+            assert result.returncode != 0 and "save a snapshot now" in result.stdout, result.stdout
+        assert "corrupt" in refusal(member, "kv/put", {"key": text64("k")})
+        assert ctl(member, "snapshot", "save", members.folder + "/db").returncode == 0
+        member.terminate()
+        restore(members, member, members.folder + "/db")
+        assert members.start().any_client().prefix("fixed/") == keys
+
+
+def members_that_started_without_their_logs_go_on_when_these_are_back():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        keys = fill(members.start().members[0])
+        for member in members.members:
+            member.kill()
+        for member in members.members:
+            Path(member.directory, "member/wal").rename(member.directory + ".unmounted")
+            member.start()
+            wait_until(lambda member=member: "waiting for other members" in member.log(), "it waits")
+        for member in members.members:
+            Path(member.directory + ".unmounted").rename(Path(member.directory, "member/wal"))
+        members.wait_ready()
+        assert all(member.client().prefix("fixed/") == keys for member in members.members)
+
+
+def a_start_without_enough_address_space_says_so():
+    with cluster.Cluster(["kvorum"]) as members:
+        member = members.members[0]
+        member.preexec = lambda: resource.setrlimit(resource.RLIMIT_AS, (32 << 30, 32 << 30))
+        member.start()
+        assert member.wait() == 1 and "64 GiB of address space" in member.log().splitlines()[-1]
+
+
+@contextlib.contextmanager
+def small_disk(member, megabytes):
+    os.mkdir(member.directory)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m,mode=700", "disk", member.directory], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", member.directory], check=True)
+
+
+def without_room_for_both_a_member_erases_only_after_a_proof():
+    flags = [*QUICK, "--scrub-interval=0"]
+    with cluster.Cluster(["kvorum"] * 3, flags=flags) as members, small_disk(members.members[1], 150):
+        leader, small, down = members.start().members
+        members.move_leader(leader)
+        keys = fill(down)
+        down.terminate()
+        damage(leader, "backend/data.mdb", b"value010")
+        damage(small, "backend/data.mdb", b"value020")
+        with contextlib.suppress(Refused, *LOST):
+            small.client().get("fixed/020")
+        wait_until(lambda: "no member has proved" in small.log(), "it waits")
+        assert b"value010" in file_of(small, "backend/data.mdb").read_bytes()
+        down.start()
+        for member in (leader, small):
+            await_repair(member)
+            assert member.client().prefix("fixed/") == keys
+        assert not list(Path(small.directory).rglob("damaged/*"))
 
 
 def loses_all_files(flags, harm_database):
@@ -575,7 +664,12 @@ if __name__ == "__main__":
         a_member_among_etcds_ends_and_says_what_to_do,
         a_member_with_a_damaged_log_serves_until_it_can_be_repaired,
         a_missing_snapshot_file_loses_no_v2_key,
+        a_single_member_needs_its_snapshot_file_only_for_v2_keys,
         a_single_member_with_a_damaged_log_is_restored_from_its_database,
+        a_single_member_whose_files_vanish_says_so_while_it_can_be_saved,
+        members_that_started_without_their_logs_go_on_when_these_are_back,
+        a_start_without_enough_address_space_says_so,
+        without_room_for_both_a_member_erases_only_after_a_proof,
         a_member_whose_files_are_all_damaged_still_finds_the_others,
         a_member_that_was_left_out_of_a_restore_is_ignored,
         a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others,

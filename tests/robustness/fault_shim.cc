@@ -96,6 +96,10 @@ int RawOpen(const char* path, int flags, mode_t mode = 0) {
   return static_cast<int>(syscall(SYS_openat, AT_FDCWD, path, flags, mode));
 }
 
+int RawLink(const char* from, const char* to) {
+  return static_cast<int>(syscall(SYS_linkat, AT_FDCWD, from, AT_FDCWD, to, 0));
+}
+
 std::string Parent(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
 /// The shim itself cannot go on.
@@ -226,9 +230,11 @@ class Shim {
     return static_cast<int>(syscall(SYS_renameat, AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str()));
   }
 
-  int MakeDirectory(const std::string& path, mode_t mode) {
+  /// `make` gives a file or a directory this name.
+  template <typename Make>
+  int Made(const std::string& path, Make make) {
     const Lock lock(&mutex_);
-    const int result = static_cast<int>(syscall(SYS_mkdirat, AT_FDCWD, path.c_str(), mode));
+    const int result = make();
     if (result == 0) Append({.kind = Kind::kMade, .offset = InodeOf(Parent(path))}, path);
     return result;
   }
@@ -286,7 +292,8 @@ class Shim {
   /// A further name, by which its content is found whatever becomes of its own.
   void Keep(const std::string& path, uint64_t inode) const {
     const int error = errno;
-    if (link(path.c_str(), (inodes_ + std::to_string(inode)).c_str()) != 0 && errno != EEXIST) Fail("link");
+    if (RawLink(path.c_str(), (inodes_ + std::to_string(inode)).c_str()) != 0 && errno != EEXIST)
+      Fail("link");
     errno = error;
   }
 
@@ -296,11 +303,16 @@ class Shim {
     struct stat info;
     if (file < 0 || syscall(SYS_fstat, file, &info) != 0) Fail("look at a file");
     const auto size = static_cast<uint64_t>(info.st_size);
-    std::string old(offset < size ? std::min(length, size - offset) : 0, '\0');
+    // Most of a segment that is cut off was never written.
+    uint64_t end = length == UINT64_MAX ? offset : size;
+    for (off_t data = 0; end < size && (data = lseek(file, static_cast<off_t>(end), SEEK_DATA)) >= 0;)
+      end = static_cast<uint64_t>(lseek(file, data, SEEK_HOLE));
+    std::string old(offset < end ? std::min(length, end - offset) : 0, '\0');
     if (!old.empty() && syscall(SYS_pread64, file, old.data(), old.size(), static_cast<off_t>(offset)) !=
                             static_cast<ssize_t>(old.size()))
       Fail("read");
     syscall(SYS_close, file);
+    if (length == UINT64_MAX) old.erase(old.find_last_not_of('\0') + 1);
     Append({.kind = Kind::kChange,
             .inode = inode,
             .offset = offset,
@@ -446,8 +458,13 @@ int rmdir(const char* path) {
 int mkdir(const char* path, mode_t mode) {
   // A sanitizer asks for the folder of its reports, which is there, before anything may be allocated.
   const bool is_new = syscall(SYS_faccessat, AT_FDCWD, path, F_OK) != 0;
-  if (is_new && Shim::Get().IsData(path)) return Shim::Get().MakeDirectory(path, mode);
-  return static_cast<int>(syscall(SYS_mkdirat, AT_FDCWD, path, mode));
+  const auto make = [=] { return static_cast<int>(syscall(SYS_mkdirat, AT_FDCWD, path, mode)); };
+  return is_new && Shim::Get().IsData(path) ? Shim::Get().Made(path, make) : make();
+}
+
+int link(const char* from, const char* to) {
+  const auto make = [=] { return RawLink(from, to); };
+  return Shim::Get().IsData(to) ? Shim::Get().Made(to, make) : make();
 }
 
 // The same by the names that other compilers' settings give them.

@@ -23,6 +23,8 @@ namespace {
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
 /// Responses over this size become JSON on a thread of their own.
 constexpr size_t kInlineJsonBytes = 64 << 10;
+/// Ranges over this size become JSON piece by piece, while they are sent.
+constexpr size_t kWholeRangeBytes = 16 << 20;
 
 /// Headers of HTTP's own that a call sees with the prefix "grpcgateway-" (docs/reference/v3-api.md, "Headers
 /// through the gateway").
@@ -169,6 +171,8 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   /// A message of the response, and how the call ended.
   virtual void OnMessage(std::string_view message) = 0;
   virtual void OnStatus(const absl::Status& status) = 0;
+  /// Whether it takes these bytes of the response as they come, instead of OnMessage.
+  virtual bool TakePiece(std::string_view /*data*/) { return false; }
   /// Of messages that it has got and not yet written.
   virtual size_t held_bytes() const { return 0; }
 
@@ -217,7 +221,7 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   void SendHead(int, const http::Headers&) override {}
   void SendOnlyHead(int, const http::Headers& headers) override { EndOfCall(grpc::StatusOf(headers)); }
   void Send(Bytes data) override {
-    if (over_) return;
+    if (over_ || TakePiece(data.view())) return;
     const absl::Status status = reader_.Feed(data.view(), [this](std::string_view message) {
       OnMessage(message);
       return true;
@@ -290,7 +294,34 @@ class UnarySink final : public CallSink {
  private:
   void OnMessage(std::string_view message) override { response_ = message; }
 
+  bool IsLongRange(std::string_view first) const {
+    if (first.size() < grpc::kPrefixBytes || route().response->name() != "RangeResponse") return false;
+    size_t size = 0;
+    for (const char byte : first.substr(1, grpc::kPrefixBytes - 1))
+      size = size << 8 | static_cast<uint8_t>(byte);
+    // One that is whole already would keep the loop for long.
+    return size > kWholeRangeBytes && first.size() < size && first[0] == '\0';
+  }
+
+  bool TakePiece(std::string_view data) override {
+    if (std::exchange(is_first_piece_, false) && IsLongRange(data)) {
+      long_range_.emplace();
+      data.remove_prefix(grpc::kPrefixBytes);
+      writer().SendHead(200, JsonHead());
+    }
+    if (!long_range_) return false;
+    const absl::StatusOr<std::string> json = long_range_->Feed(data);
+    if (!json.ok()) EndWith(json.status());
+    if (json.ok() && !json->empty()) writer().Send(std::string_view(*json));
+    return true;
+  }
+
   void OnStatus(const absl::Status& status) override {
+    if (long_range_) {
+      if (!status.ok()) return writer().Abort(http::kHttp2Cancel);
+      writer().Send(long_range_->End());
+      return writer().End();
+    }
     if (!status.ok()) return ReplyFailure(writer(), status);
     if (Converter::IsSmall(response_)) return Answer(converter_.Now(response_));
     converter_.Later(std::move(response_), [this](const absl::StatusOr<Bytes>& json) { Answer(json); });
@@ -307,6 +338,8 @@ class UnarySink final : public CallSink {
 
   Converter converter_;
   std::string response_;
+  bool is_first_piece_ = true;
+  std::optional<RangeJson> long_range_;
 };
 
 /// Many messages back, a line each.

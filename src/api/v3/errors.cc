@@ -149,7 +149,7 @@ absl::Status ToClientError(const absl::Status& internal) {
   const auto row = Table().find(std::string_view(internal.message().data(), internal.message().size()));
   if (row != Table().end()) return MakeStatus(row->second);
   if (internal.code() == kCancelled || internal.code() == kDeadlineExceeded ||
-      internal.code() == kResourceExhausted) {
+      internal.code() == kResourceExhausted || internal.code() == kDataLoss) {
     return internal;
   }
   return absl::UnknownError(internal.message());

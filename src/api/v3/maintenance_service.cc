@@ -25,9 +25,11 @@ std::string AlarmText(const apply::Alarm& alarm) {
   return text;
 }
 
-/// Empty unless the member is stalled.
-std::string StallText(const member::Member& member) {
-  const std::string_view why = member.condition().stall.Why();
+/// Empty unless the member is stalled or doomed.
+std::string TroubleText(const member::Member& member) {
+  const member::Condition condition = member.condition();
+  if (condition.integrity.is_doomed) return fmt::format("kvorum: the member is damaged: {}", health::kDoomed);
+  const std::string_view why = condition.stall.Why();
   return why.empty() ? "" : fmt::format("kvorum: the member is stalled: {}", why);
 }
 
@@ -45,7 +47,7 @@ void Status(Call call) {
   response.set_raftappliedindex(status.applied_index);
   if (status.leader == MemberId(0)) response.add_errors("etcdserver: no leader");
   for (const apply::Alarm& alarm : member.alarms()) response.add_errors(AlarmText(alarm));
-  if (const std::string stall = StallText(member); !stall.empty()) response.add_errors(stall);
+  if (const std::string stall = TroubleText(member); !stall.empty()) response.add_errors(stall);
   response.set_dbsizeinuse(sizes.in_use_bytes);
   response.set_islearner(status.role == cluster::Role::kLearner);
   response.set_storageversion(cluster::StorageVersionOf(member.cluster().version()));
@@ -62,7 +64,7 @@ void Alarm(Call call) {
   if (request.action() != etcdserverpb::AlarmRequest::GET) {
     const absl::Status admitted = call.core().gate().Admit(call.info(), Audience::kAdministrators);
     if (!admitted.ok()) return call.Fail(admitted);
-  } else if (const std::string stall = StallText(call.member()); !stall.empty()) {
+  } else if (const std::string stall = TroubleText(call.member()); !stall.empty()) {
     // This call is how `endpoint health` finds out whether a member can write.
     return call.FailWith(absl::FailedPreconditionError(stall));
   }

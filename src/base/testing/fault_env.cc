@@ -365,7 +365,7 @@ absl::StatusOr<std::vector<std::string>> FaultEnv::ListDirectory(const std::stri
   return names;
 }
 
-bool FaultEnv::Exists(const std::string& path) {
+absl::StatusOr<bool> FaultEnv::Exists(const std::string& path) {
   absl::MutexLock lock(&mutex_);
   return Find(path) != nullptr;
 }

@@ -93,7 +93,7 @@ TEST_F(BaseFaultEnv, DirectoriesThatWereMadeStay) {
   ASSERT_TRUE(file->Sync().ok());
   ASSERT_TRUE(env_.SyncDirectory("a/b").ok());
   env_.Crash(FaultEnv::KeepNothing());
-  EXPECT_TRUE(env_.Exists("a/b/f"));
+  EXPECT_TRUE(env_.Exists("a/b/f").value());
 }
 
 TEST_F(BaseFaultEnv, KnowsWhetherADirectorysFilesAreDurable) {

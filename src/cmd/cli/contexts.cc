@@ -62,7 +62,8 @@ std::vector<std::string> Contexts::Names() const {
 
 absl::StatusOr<Contexts::Flags> Contexts::Read(const std::string& name) const {
   KVORUM_ASSIGN_OR_RETURN(const std::string path, PathOf(name));
-  if (!PosixEnv().Exists(path))
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, PosixEnv().Exists(path));
+  if (!exists)
     return ExitWith(kExitBadArguments, fmt::format("there is no context {}", name),
                     "`context list` shows those that there are.");
   KVORUM_ASSIGN_OR_RETURN(const std::string content, PosixEnv().ReadFile(path));
@@ -98,14 +99,17 @@ absl::Status Contexts::Write(const std::string& name, const Flags& flags) const 
 
 absl::Status Contexts::Remove(const std::string& name) const {
   KVORUM_ASSIGN_OR_RETURN(const std::string path, PathOf(name));
-  if (!PosixEnv().Exists(path)) return Read(name).status();
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, PosixEnv().Exists(path));
+  if (!exists) return Read(name).status();
   if (Current().value_or("") == name) KVORUM_RETURN_IF_ERROR(SetCurrent(""));
   return PosixEnv().RemoveFile(path);
 }
 
 absl::StatusOr<std::string> Contexts::Current() const {
   const std::string path = folder_ + "/current";
-  if (folder_.empty() || !PosixEnv().Exists(path)) return "";
+  const absl::StatusOr<bool> exists = folder_.empty() ? false : PosixEnv().Exists(path);
+  // Under sudo, the home directory may be somebody else's.
+  if (!exists.value_or(!absl::IsPermissionDenied(exists.status()))) return "";
   KVORUM_ASSIGN_OR_RETURN(const std::string content, PosixEnv().ReadFile(path));
   return std::string(absl::StripAsciiWhitespace(content));
 }

@@ -167,7 +167,7 @@ class Adoption {
         etcd_.drop_in_path, DropIn());
   }
 
-  bool IsAdopted() const { return PosixEnv().Exists(root_ + etcd_.drop_in_path); }
+  absl::StatusOr<bool> IsAdopted() const { return PosixEnv().Exists(root_ + etcd_.drop_in_path); }
 
   absl::Status Adopt() {
     KVORUM_RETURN_IF_ERROR(WriteDropIn());
@@ -204,7 +204,7 @@ class Adoption {
   }
 
  private:
-  bool HasSystemd() const { return root_.empty() && PosixEnv().Exists("/run/systemd/system"); }
+  bool HasSystemd() const { return root_.empty() && PosixEnv().Exists("/run/systemd/system").value_or(true); }
 
   absl::Status ReadVersion(const std::string& program) {
     std::string text;
@@ -249,7 +249,8 @@ class Adoption {
           config.data_dir));
     }
     for (const std::string& path : CertificateFiles()) {
-      if (!PosixEnv().Exists(root_ + path)) return absl::NotFoundError(fmt::format("{} is missing", path));
+      KVORUM_ASSIGN_OR_RETURN(const bool exists, PosixEnv().Exists(root_ + path));
+      if (!exists) return absl::NotFoundError(fmt::format("{} is missing", path));
     }
     return absl::OkStatus();
   }
@@ -303,9 +304,10 @@ class Adoption {
     const std::string data_dir = root_ + config.data_dir;
     const std::string wal_dir = config.wal_dir.empty() ? "" : root_ + config.wal_dir;
     struct stat owner {};
-    // Kvorum never served here.
-    if (!PosixEnv().Exists(bootstrap::LayoutOf(data_dir, wal_dir).backend_dir + "/data.mdb"))
-      return absl::OkStatus();
+    KVORUM_ASSIGN_OR_RETURN(
+        const bool has_served,
+        PosixEnv().Exists(bootstrap::LayoutOf(data_dir, wal_dir).backend_dir + "/data.mdb"));
+    if (!has_served) return absl::OkStatus();
     if (stat(data_dir.c_str(), &owner) != 0) return absl::NotFoundError(fmt::format("no {}", data_dir));
     logger_.Flush();
     const pid_t child = fork();
@@ -342,14 +344,15 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
   Adoption adoption(own_path, flags.Text("root"), flags.Text("service"), logger);
   absl::Status status = adoption.Find();
   if (!status.ok()) return Fail(status, logger);
+  const absl::StatusOr<bool> is_adopted = adoption.IsAdopted();
+  if (!is_adopted.ok()) return Fail(is_adopted.status(), logger);
   if (flags.IsOn("back")) {
-    if (!adoption.IsAdopted())
-      return Fail(absl::FailedPreconditionError("Kvorum has not replaced etcd here"), logger);
+    if (!*is_adopted) return Fail(absl::FailedPreconditionError("Kvorum has not replaced etcd here"), logger);
     status = adoption.GoBack();
     return status.ok() ? 0 : Fail(status, logger);
   }
   adoption.Show();
-  if (adoption.IsAdopted()) {
+  if (*is_adopted) {
     std::cout << "\nKvorum runs in its place. To go back to etcd, run `kvorum adopt --back`.\n";
     return 0;
   }

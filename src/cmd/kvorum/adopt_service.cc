@@ -169,7 +169,8 @@ class Reader {
     for (const std::string& name : FileNames()) {
       for (const std::string_view folder : kUnitFolders) {
         const std::string path = fmt::format("{}/{}.service", folder, name);
-        if (!env_.Exists(Path(path))) continue;
+        KVORUM_ASSIGN_OR_RETURN(const bool exists, env_.Exists(Path(path)));
+        if (!exists) continue;
         files_.unit_path = path;
         return absl::OkStatus();
       }

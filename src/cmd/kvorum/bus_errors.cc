@@ -13,6 +13,7 @@
 #include "backend/inside_lmdb.h"
 #include "base/check.h"
 #include "base/env.h"
+#include "base/status_tag.h"
 #include "cmd/kvorum/process.h"
 #include "fmt/format.h"
 
@@ -22,6 +23,7 @@ namespace {
 struct Fault {
   uintptr_t address = 0;
   bool inside_lmdb = false;
+  bool is_of_the_disk = false;
 };
 
 /// Where the handler writes a Fault, which a thread that may log reads.
@@ -32,7 +34,8 @@ std::array<struct sigaction, NSIG> earlier_actions;
 /// On the thread that cannot go on: it may hold any lock, so that another one reports.
 void OnFault(int signal_number, siginfo_t* info, void*) {
   const Fault fault{.address = reinterpret_cast<uintptr_t>(info->si_addr),
-                    .inside_lmdb = backend::is_inside_lmdb};
+                    .inside_lmdb = backend::is_inside_lmdb,
+                    .is_of_the_disk = signal_number == SIGBUS};
   // LMDB's own checks end with abort(). A signal from another process says nothing about this thread.
   const bool is_own = info->si_code > 0 || (info->si_code == SI_TKILL && info->si_pid == getpid());
   const bool is_of_file = is_own && (fault.inside_lmdb || signal_number == SIGBUS);
@@ -82,7 +85,8 @@ void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on
                            "file was cut off",
                            file);
     if (on_damage && (fault.inside_lmdb || file.ends_with(backend::kDataFile)))
-      on_damage(absl::DataLossError(error));
+      on_damage(fault.is_of_the_disk ? Tagged(StatusTag::kUnreadable, absl::DataLossError(error))
+                                     : absl::DataLossError(error));
     KVORUM_LOG(*logger, kFatal, "storage failed", {"error", error});
     _exit(1);
   }).detach();

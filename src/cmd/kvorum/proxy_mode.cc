@@ -63,7 +63,8 @@ absl::StatusOr<std::string> MembersText(const config::Config& config, Logger& lo
 
 absl::StatusOr<std::vector<std::string>> PeerUrls(const config::Config& config, Logger& logger) {
   const std::string file = ClusterFileOf(config);
-  if (PosixEnv().Exists(file)) {
+  KVORUM_ASSIGN_OR_RETURN(const bool has_file, PosixEnv().Exists(file));
+  if (has_file) {
     if (!config.discovery.empty()) {
       KVORUM_LOG(
           logger, kWarn,
@@ -205,7 +206,8 @@ class Proxy {
 }  // namespace
 
 absl::StatusOr<DataDirKind> IdentifyDataDir(Env& env, const std::string& data_dir, Logger& logger) {
-  if (!env.Exists(data_dir)) return DataDirKind::kFresh;
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(data_dir));
+  if (!exists) return DataDirKind::kFresh;
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names, env.ListDirectory(data_dir));
   bool member = false;
   bool proxy = false;

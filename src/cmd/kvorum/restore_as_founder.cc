@@ -39,8 +39,10 @@ absl::Status Restore(const config::Config& config, Logger& logger, const bootstr
                                   .mark_compacted = true,
                                   .compression = config.compression,
                                   .place = place};
-  const bool is_file =
-      PosixEnv().Exists(config.restore_from) && !PosixEnv().ListDirectory(config.restore_from).ok();
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, config.restore_from.find("://") == std::string::npos
+                                                 ? PosixEnv().Exists(config.restore_from)
+                                                 : false);
+  const bool is_file = exists && !PosixEnv().ListDirectory(config.restore_from).ok();
   if (!is_file) options.source.key_file = config.archive_key_file;
   KVORUM_ASSIGN_OR_RETURN(options.goal, GoalOf(config.restore_to));
   return restore::Restore(options, PosixEnv(), logger);

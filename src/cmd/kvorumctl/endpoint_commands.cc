@@ -55,10 +55,10 @@ struct Health {
   MemberId answered_by{};
 };
 
-/// Empty unless the member says that it is stalled.
-std::string StallOf(const etcdserverpb::StatusResponse& status) {
+/// Empty unless the member says that it is stalled or damaged.
+std::string TroubleOf(const etcdserverpb::StatusResponse& status) {
   const auto found = std::ranges::find_if(status.errors(), [](const std::string& error) {
-    return error.find("is stalled") != std::string::npos;
+    return error.find("is stalled") != std::string::npos || error.find("is damaged") != std::string::npos;
   });
   return found == status.errors().end() ? "" : *found;
 }
@@ -74,7 +74,7 @@ Health HealthOf(Session& session, const std::string& endpoint) {
   const auto status = (*connection)
                           ->Read<etcdserverpb::StatusResponse>("/etcdserverpb.Maintenance/Status",
                                                                etcdserverpb::StatusRequest());
-  if (status.ok()) health.error = StallOf(*status);
+  if (status.ok()) health.error = TroubleOf(*status);
   if (status.ok()) health.answered_by = MemberId(status->header().member_id());
   // Nobody answers, and the read would only wait as long again.
   if (status.status().message() == "context deadline exceeded")

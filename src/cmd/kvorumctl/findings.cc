@@ -140,7 +140,7 @@ class Examination {
     }
     for (const std::string& error : status.errors()) {
       const auto is_about = [&error](std::string_view told) { return error.find(told) != std::string::npos; };
-      if (std::ranges::none_of(std::array{"is stalled", "NOSPACE", "CORRUPT"}, is_about))
+      if (std::ranges::none_of(std::array{"is stalled", "is damaged", "NOSPACE", "CORRUPT"}, is_about))
         Add(Severity::kWarning, fmt::format("{} reports: {}", NameOf(patient), error), "Check its log.");
     }
     for (const Certificate& certificate : patient.certificates) {
@@ -184,7 +184,7 @@ class Examination {
           "Check the network between their peer URLs, and their peer certificates.");
     } else if (state == "silent") {
       Add(Severity::kCritical, fmt::format("{} does not answer: {}", name, detail), AdviceOnSilent());
-    } else if (state == "stalled") {
+    } else if (state == "stalled" || state == "damaged") {
       Add(Severity::kCritical, what, "Check its disk.");
     } else if (state == "cut off" || state == "behind") {
       Add(Severity::kCritical, what,
@@ -255,8 +255,8 @@ class Examination {
     }
     if (metrics.Sum("kvorum_server_hash_disputed") > 0) {
       Add(Severity::kCritical, fmt::format("{} and another member have different data", NameOf(patient)),
-          "If this persists, no majority agrees: compare `endpoint hashkv`, and replace the member that is "
-          "wrong.");
+          "If this persists, no majority agrees: find out whose data is right, and replace the others. One "
+          "that `status` calls a copy is no second opinion.");
     }
     if (metrics.Sum("kvorum_server_awaits_repair") > 0) {
       Add(Severity::kCritical,

@@ -54,7 +54,7 @@ absl::Status Defragment(const std::string& data_dir, std::optional<bool> compres
                         Logger& logger) {
   const bootstrap::Layout layout = bootstrap::LayoutOf(data_dir, "");
   const std::string of_etcd = fmt::format("{}/{}", layout.snap_dir, snap::kEtcdDatabaseName);
-  const bool is_etcds = env.Exists(of_etcd);
+  KVORUM_ASSIGN_OR_RETURN(const bool is_etcds, env.Exists(of_etcd));
   const std::string path = is_etcds ? of_etcd : fmt::format("{}/{}", layout.backend_dir, backend::kDataFile);
   struct stat before {};
   if (stat(path.c_str(), &before) != 0)

@@ -29,6 +29,7 @@ const TROUBLES = {
   behind: t('behind'),
   'cut off': t('cut off'),
   stalled: t('stalled'),
+  damaged: t('damaged'),
   'being repaired': t('being repaired'),
   waiting: t('waiting'),
   silent: t('no answer'),

@@ -59,6 +59,7 @@ export default {
   'catching up': '正在追赶',
   'behind': '落后',
   'cut off': '被隔离',
+  'damaged': '已损坏',
   'being repaired': '正在修复',
   'waiting': '等待中',
   '{name} is stalled': '{name} 卡住了',

@@ -21,7 +21,6 @@ inline World::Starter Maintained(const Options* options, std::function<void(bool
                                                                    .executor = ports.maintenance_executor,
                                                                    .calls = ports.calls,
                                                                    .logger = ports.logger,
-                                                                   .on_fatal = ports.on_fatal,
                                                                    .on_serving = on_serving});
     maintenance->Start(std::move(ready));
     return maintenance;

@@ -140,7 +140,6 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   }
   void ProposeLegacyPut(std::string_view, std::string_view, apply::Done) override { std::abort(); }
   backend::Sizes sizes() const override { return backend_->sizes(); }
-  std::vector<mvcc::HashResult> compaction_hashes() const override { return store_->compaction_hashes(); }
   int64_t compact_revision() const override { return store_->compact_revision(); }
   void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override { done(0); }
   bool IsCompactedByKubernetes() const override { return false; }

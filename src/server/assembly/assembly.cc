@@ -1,13 +1,10 @@
 #include "server/assembly/assembly.h"
 
 #include "apply/errors.h"
-#include "backend/scrub.h"
+#include "base/file_state.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
-#include "bootstrap/survey.h"
 #include "replication/errors.h"
-#include "snap/snapshotter.h"
-#include "wal/scrub.h"
 
 namespace kvorum::server {
 
@@ -16,11 +13,12 @@ using Cause = bootstrap::RepairNote::Cause;
 absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared) {
   bootstrap_ = bootstrap;
   bootstrap_.calls = nullptr;  // they were for the start
-  is_being_repaired_ = prepared.is_being_repaired;
+  repair_ = std::make_unique<repair::SelfRepair>(
+      options_.repair, &bootstrap_, prepared, repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage});
   platform_.Hold(std::move(prepared.lock));
   absl::Status status = OpenParts(std::move(prepared));
   if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
-    ReportDamage(Cause::kLog, status, /*can_stop=*/false);
+    repair_->Report(Cause::kLog, status, /*can_stop=*/false);
   if (status == apply::RemovedError() && owner_.joiner != nullptr && !bootstrap.force_new_cluster) {
     KVORUM_RETURN_IF_ERROR(owner_.joiner->NoteRemoved());
     owner_.on_unwanted(/*can_stop=*/false);
@@ -28,37 +26,10 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
   return status;
 }
 
-void Assembly::ReportDamage(Cause cause, const absl::Status& damage, bool can_stop) {
-  absl::ReleasableMutexLock lock(&damage_mutex_);
-  if (damage_noted_ && can_stop) return;
-  // It may be all that is left to say who the others are.
-  if (peer_memory_ != nullptr) peer_memory_->Save();
-  if (!damage_noted_ || replication::IsForgotten(damage))
-    damage_noted_ = bootstrap::NoteDamage(bootstrap_, cause, damage);
-  const absl::Status noted = *damage_noted_;
-  lock.Release();
-  if (noted.ok()) return owner_.on_damage(can_stop);
-  owner_.on_fatal(
-      absl::InternalError(absl::StrCat(damage.message(), "; no repair can begin: ", noted.message())));
-}
-
-void Assembly::ReportWhenRepairable(const absl::Status& damage) {
-  awaits_repair_->Set(1);
-  member_->health().Poll(options_.member.election_timeout, std::nullopt, [this, damage] {
-    const absl::Status possible =
-        bootstrap::JudgeSurvey(member_->health().Current(), std::nullopt, true).status();
-    if (possible.ok() || possible == bootstrap::AloneError()) {
-      return platform_.threads().background->Post(
-          [this, damage] { ReportDamage(Cause::kLog, damage, /*can_stop=*/true); });
-    }
-    KVORUM_LOG(*owner_.logger, kError, "a file that the next start needs is damaged; the repair has to wait",
-               {"error", std::string(damage.message())}, {"reason", std::string(possible.message())});
-  });
-}
-
 void Assembly::OnFatal(absl::Status status) {
   if (!absl::IsDataLoss(status)) return owner_.on_fatal(std::move(status));
-  ReportDamage(replication::IsForgotten(status) ? Cause::kLog : Cause::kDatabase, status, /*can_stop=*/false);
+  repair_->Report(replication::IsForgotten(status) ? Cause::kLog : Cause::kDatabase, status,
+                  /*can_stop=*/false);
 }
 
 void Assembly::OnRemoved() {
@@ -92,15 +63,17 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                       .metrics = owner_.metrics,
                       .stage_times = owner_.stage_times,
                       .on_fatal = std::bind_front(&Assembly::OnFatal, this),
-                      .on_removed = [this] { OnRemoved(); }};
+                      .on_removed = [this] { OnRemoved(); },
+                      .on_copy = [this](uint64_t index) { return repair_->NoteCopy(index); }};
   const absl::StatusOr<backend::Backend*> backend =
       platform_.OpenBackend(prepared, {.on_damage =
                                            [this](const absl::Status& damage) {
                                              if (!IsPlanted(PlantedBug::kDamageUnreported))
-                                               ReportDamage(Cause::kDatabase, damage, /*can_stop=*/true);
+                                               repair_->Report(Cause::kDatabase, damage, /*can_stop=*/true);
                                            },
                                        .on_failure = ports.on_fatal});
-  if (absl::IsDataLoss(backend.status()) && !bootstrap_.force_new_cluster) OnFatal(backend.status());
+  if (CallsForRepair(backend.status()) && !bootstrap_.force_new_cluster)
+    repair_->Report(Cause::kDatabase, backend.status(), /*can_stop=*/false);
   KVORUM_ASSIGN_OR_RETURN(ports.backend, backend);
   KVORUM_RETURN_IF_ERROR(bootstrap::Finish(bootstrap_, *ports.backend, prepared));
   if (owner_.joiner != nullptr)
@@ -126,19 +99,20 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                                       .executor = threads.maintenance,
                                       .calls = network.calls,
                                       .logger = owner_.logger,
-                                      .on_fatal = std::bind_front(&Assembly::OnFatal, this),
                                       .on_serving = owner_.on_serving,
                                       .on_compact = owner_.on_compact,
-                                      .on_polled = [this] { peer_memory_->Update(); },
-                                      .is_being_repaired = is_being_repaired_,
+                                      .on_polled = [this] { repair_->peer_memory().Update(); },
+                                      .is_being_repaired = prepared.is_being_repaired,
                                       .metrics = owner_.metrics,
                                       .greeter = GreeterOptions()});
-  {
-    const absl::MutexLock lock(&damage_mutex_);
-    peer_memory_ = std::make_unique<PeerMemory>(member_.get(), &platform_.env(), prepared.layout.member_dir,
-                                                options_.marks_interval, threads.background, owner_.logger);
-  }
-  OpenScrubber(prepared.layout, ports.backend, network.calls);
+  repair_->Watch({.member = member_.get(),
+                  .backend = ports.backend,
+                  .scheduler = &maintenance_->scheduler(),
+                  .executor = threads.maintenance,
+                  .background = threads.background,
+                  .env = &platform_.env(),
+                  .logger = owner_.logger,
+                  .metrics = owner_.metrics});
   if (bootstrap_.free_bytes) WatchFreeDisk();
   return absl::OkStatus();
 }
@@ -160,63 +134,6 @@ void Assembly::WatchFreeDisk() {
       }));
 }
 
-void Assembly::OpenScrubber(const bootstrap::Layout& layout, backend::Backend* backend,
-                            member::PeerCalls* calls) {
-  Env* const env = &platform_.env();
-  awaits_repair_ = &owner_.metrics->NewGauge(
-      "kvorum_server_awaits_repair",
-      "Whether the log or a snapshot file is damaged, and the member goes on meanwhile.");
-  const auto report = [this](const absl::Status& status) {
-    if (absl::IsDataLoss(status)) ReportWhenRepairable(status);
-    return status;
-  };
-  self_check_ = std::make_unique<maintenance::SelfCheck>(
-      maintenance::SelfCheck::Ports{.member = member_.get(),
-                                    .calls = calls,
-                                    .executor = platform_.threads().maintenance,
-                                    .logger = owner_.logger,
-                                    .metrics = owner_.metrics,
-                                    .on_outvoted = [this](const absl::Status& damage) {
-                                      ReportDamage(Cause::kDatabase, damage, /*can_stop=*/true);
-                                    }});
-  const auto database = [scrub = std::make_shared<backend::Scrub>(backend)](size_t bytes) {
-    return scrub->Step(bytes);
-  };
-  const auto log = [report, scrub = std::make_shared<wal::Scrub>(env, layout.wal_dir)](
-                       size_t bytes) -> absl::StatusOr<bool> {
-    const absl::StatusOr<bool> more = scrub->Step(bytes);
-    return more.ok() ? more : report(more.status());
-  };
-  const auto small_files = [this, report, env, directory = layout.snap_dir](size_t) -> absl::StatusOr<bool> {
-    peer_memory_->Save();
-    KVORUM_RETURN_IF_ERROR(report(snap::Snapshotter(env, directory, &NullLogger(), nullptr).CheckNewest()));
-    return false;
-  };
-  scrubber_ = std::make_unique<maintenance::Scrubber>(
-      options_.scrub_interval,
-      maintenance::Scrubber::Ports{.scheduler = &maintenance_->scheduler(),
-                                   .executor = platform_.threads().background,
-                                   .steps = {database, log, small_files},
-                                   .last = std::bind_front(&maintenance::SelfCheck::Run, self_check_.get()),
-                                   .metrics = owner_.metrics});
-}
-
-/// `end` is where the log ended when it was first seen above its floor; 0 before.
-void Assembly::AwaitRefill(uint64_t end) {
-  const health::LogReach log = member_->condition().log;
-  if (end == 0 && !log.is_refilling) end = log.last_index;
-  if (end == 0 || log.mark < std::min(end, log.last_index)) {
-    platform_.threads().maintenance->PostAfter(options_.member.heartbeat_interval,
-                                               [this, end] { AwaitRefill(end); });
-    return;
-  }
-  platform_.threads().background->Post([this] {
-    const absl::MutexLock lock(&damage_mutex_);
-    // If this fails, the next start tries again.
-    bootstrap::NoteRepaired(bootstrap_).IgnoreError();
-  });
-}
-
 void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr<archive::Target> target) {
   Executor* const executor = platform_.threads().archive;
   recorder_ = std::make_unique<archive::Recorder>(&platform_.env(), prepared.layout.member_dir + "/moments",
@@ -224,7 +141,7 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
   if (target == nullptr) return;
   archive::ArchiverOptions options{
       .cluster = prepared.start.cluster_id,
-      .origin = bootstrap::ReadOrigin(platform_.env(), prepared.layout.member_dir),
+      .origin = prepared.origin,
       .wal_dir = prepared.layout.wal_dir,
       .keep_segments = options_.keep_segments,
       .base_interval = options_.archive_base_interval,
@@ -252,17 +169,17 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
 
 void Assembly::Start(absl::AnyInvocable<void()> ready) {
   maintenance_->Start([this, ready = std::move(ready)]() mutable {
-    if (recorder_->archiver() != nullptr) recorder_->archiver()->Start();
-    peer_memory_->Update();
-    if (is_being_repaired_) AwaitRefill(0);
-    scrubber_->Start();
-    ready();
+    repair_->Start([this, ready = std::move(ready)]() mutable {
+      if (recorder_->archiver() != nullptr) recorder_->archiver()->Start();
+      ready();
+    });
   });
 }
 
 void Assembly::StopServing(absl::AnyInvocable<void()> done) {
   maintenance_->Stop([this, done = std::move(done)]() mutable {
-    peer_memory_->Flush();
+    repair_->peer_memory().Update();
+    repair_->peer_memory().Flush();
     done();
   });
 }

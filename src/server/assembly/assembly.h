@@ -11,10 +11,8 @@
 #include "bootstrap/joiner.h"
 #include "bootstrap/repair.h"
 #include "maintenance/maintenance.h"
-#include "maintenance/scrubber.h"
-#include "maintenance/self_check.h"
 #include "member/member.h"
-#include "server/assembly/peer_memory.h"
+#include "repair/self_repair.h"
 #include "server/assembly/platform.h"
 
 namespace kvorum::server {
@@ -29,9 +27,8 @@ class Assembly {
   struct Options {
     member::MemberOptions member;
     maintenance::Options maintenance;
-    std::chrono::nanoseconds scrub_interval{0};                          ///< see maintenance::Scrubber
-    std::chrono::nanoseconds marks_interval = std::chrono::seconds(30);  ///< see PeerMemory
-    size_t keep_segments = 5;                                            ///< of the log; 0 means all
+    repair::Options repair;
+    size_t keep_segments = 5;  ///< of the log; 0 means all
     // See archive::ArchiverOptions.
     std::chrono::nanoseconds archive_base_interval = std::chrono::hours(24);
     std::chrono::nanoseconds archive_keep{0};
@@ -72,8 +69,7 @@ class Assembly {
   maintenance::Maintenance& maintenance() { return *maintenance_; }
   /// The member was removed from its cluster.
   bool removed() const { return removed_.load(); }
-  /// Asks for a repair. Thread-safe; waits for the disk.
-  void ReportDamage(bootstrap::RepairNote::Cause cause, const absl::Status& damage, bool can_stop);
+  repair::SelfRepair& self_repair() { return *repair_; }
 
  private:
   absl::Status OpenParts(bootstrap::Prepared prepared);
@@ -81,10 +77,6 @@ class Assembly {
   void OnRemoved();
   std::optional<maintenance::Greeter::Options> GreeterOptions();
   void WatchFreeDisk();
-  void OpenScrubber(const bootstrap::Layout& layout, backend::Backend* backend, member::PeerCalls* calls);
-  /// For damage in files that a running member does not read: it is of more use running than waiting.
-  void ReportWhenRepairable(const absl::Status& damage);
-  void AwaitRefill(uint64_t end);
   void OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr<archive::Target> target);
 
   const Options options_;
@@ -92,18 +84,12 @@ class Assembly {
   const Owner owner_;
   std::atomic<bool> removed_{false};
   bootstrap::Options bootstrap_;  // constant after Open
-  absl::Mutex damage_mutex_;
-  std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(damage_mutex_);  // how writing the note went
-  bool is_being_repaired_ = false;
-  metrics::Gauge* awaits_repair_ = nullptr;
 
   // Each uses those before it.
   std::unique_ptr<archive::Recorder> recorder_;
   std::unique_ptr<member::Member> member_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
-  std::unique_ptr<PeerMemory> peer_memory_;
-  std::unique_ptr<maintenance::SelfCheck> self_check_;
-  std::unique_ptr<maintenance::Scrubber> scrubber_;
+  std::unique_ptr<repair::SelfRepair> repair_;
 };
 
 }  // namespace kvorum::server

@@ -1,4 +1,5 @@
 #include "gtest/gtest.h"
+#include "lease/lease_format.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {
@@ -110,7 +111,7 @@ TEST(RepairScenario, MembersThatWereAllSetBackGoOnWithTheNewestData) {
 }
 
 TEST(RepairScenario, ADamagedLeaderIsRepairedWhileAnotherMemberIsDown) {
-  Scene scene({.scrub_interval = std::chrono::seconds(1)});
+  Scene scene({.repair = {.scrub_interval = std::chrono::seconds(1)}});
   Node& leader = scene.Leader();
   Node& other = scene.Other(leader);
   scene.Put(leader, "k", "v");
@@ -125,7 +126,7 @@ TEST(RepairScenario, ADamagedLeaderIsRepairedWhileAnotherMemberIsDown) {
 
 TEST(RepairScenario, ACrashAtAnyStepOfARepairLosesNothing) {
   for (uint64_t steps = 0; steps < 60; ++steps) {
-    Scene scene({.scrub_interval = std::chrono::milliseconds(100)});
+    Scene scene({.repair = {.scrub_interval = std::chrono::milliseconds(100)}});
     Node& node = scene.Other(scene.Leader());
     scene.Put(node, "k", "v");
     scene.Let(200 * kMillisecond);
@@ -138,36 +139,184 @@ TEST(RepairScenario, ACrashAtAnyStepOfARepairLosesNothing) {
     Supervise(scene, {&node}, 4 * kSecond);
     ASSERT_FALSE(node.is_sick()) << steps;
     EXPECT_EQ(scene.Get(node, "k", /*serializable=*/true), "v") << steps;
-    EXPECT_TRUE(node.disk().env().Exists("/data/member/wal/damaged/0000000000000000-0000000000000000.wal"))
+    EXPECT_TRUE(
+        node.disk().env().Exists("/data/member/wal/damaged/0000000000000000-0000000000000000.wal").value())
         << steps;
   }
 }
 
-TEST(RepairScenario, TheMemberThatDiffersFromTheMajorityIsRepaired) {
-  Scene scene({.scrub_interval = std::chrono::seconds(1)});
-  Node& node = scene.Leader();
+using backend::Bucket;
+using Falsehood = void (*)(backend::MemoryBackend&);
+
+/// Key and value of the newest revision.
+std::pair<std::string, std::string> LastRecord(backend::MemoryBackend& database) {
+  std::pair<std::string, std::string> last;
+  const auto take = [&last](std::string_view key, std::string_view value) {
+    last = {std::string(key), std::string(value)};
+    return true;
+  };
+  EXPECT_TRUE(database.NewReadView()->Scan(Bucket::kKey, "", "", take).ok());
+  return last;
+}
+
+void WrongValue(backend::MemoryBackend& database) {
+  auto [key, value] = LastRecord(database);
+  database.Put(Bucket::kKey, key, Bytes::Copy(value.replace(value.find("right"), 5, "wrong")));
+}
+
+/// Kills the member, and changes its database so that no checksum tells.
+void Falsify(Scene& scene, Node& node, Falsehood falsehood) {
   scene.Put(node, "k", "right");
   scene.Let(kSecond);
   node.Kill(false);
   std::unique_ptr<backend::MemoryBackend> database = node.CopyDatabase();
-  const auto change = [&database](std::string_view key, std::string_view value) {
-    std::string wrong(value);
-    database->Put(backend::Bucket::kKey, key, Bytes::Copy(wrong.replace(wrong.find("right"), 5, "wrong")));
-    return true;
-  };
-  ASSERT_TRUE(node.CopyDatabase()->NewReadView()->Scan(backend::Bucket::kKey, "", "", change).ok());
+  falsehood(*database);
   database->CommitNow();
   node.PutDatabase(std::move(database));
-  scene.Put(scene.Leader(), "later", "1");
+}
+
+void ExpectRepairOf(Scene& scene, Node& node) {
   Supervise(scene, scene.nodes(), 20 * kSecond);
   for (Node* each : scene.nodes()) {
     EXPECT_EQ(scene.Get(*each, "k"), "right");
     EXPECT_EQ(Repairs(*each), each == &node ? 1u : 0u);
+    EXPECT_TRUE(each->member()->alarms().empty());
+    EXPECT_FALSE(each->member()->condition().integrity.is_disputed);
   }
 }
 
+TEST(ComparisonScenario, WhateverDiffersFromTheMajorityIsRepaired) {
+  const Falsehood falsehoods[] = {
+      &WrongValue,
+      [](backend::MemoryBackend& database) {
+        auto [key, value] = LastRecord(database);
+        key[7] += 64;  // revisions ahead
+        database.Put(Bucket::kKey, key, Bytes::Copy(value));
+      },
+      [](backend::MemoryBackend& database) {
+        database.Delete(Bucket::kLease, lease::StoredLeaseKey(LeaseId(7)));
+      },
+      [](backend::MemoryBackend& database) { database.Put(Bucket::kAuthUsers, "u", Bytes::Copy("\n\1u")); },
+  };
+  for (const Falsehood falsehood : falsehoods) {
+    Scene scene({.repair = {.scrub_interval = std::chrono::seconds(1)}});
+    Node& node = scene.Leader();
+    scene.Grant(node, 7, 1000);
+    Falsify(scene, node, falsehood);
+    scene.ForgetHistory();  // entries have another effect on that member
+    ExpectRepairOf(scene, node);
+  }
+}
+
+TEST(ComparisonScenario, KeysOfTheV2ApiCount) {
+  Scene scene({.repair = {.corrupt_check_time = std::chrono::seconds(1)}});
+  Node& node = scene.Leader();
+  scene.Put(node, "k", "right");
+  node.member()->v2_store().Set("/1/stray", false, "v", {});
+  ExpectRepairOf(scene, node);
+}
+
+TEST(ComparisonScenario, ACompactionLeadsToOneIfTheFlagSaysSo) {
+  Scene scene({.repair = {.compact_hash_check_time = std::chrono::seconds(1)}});
+  Node& node = scene.Other(scene.Leader());
+  Falsify(scene, node, &WrongValue);
+  Supervise(scene, scene.nodes(), 5 * kSecond);
+  EXPECT_EQ(Repairs(node), 0u);
+  EXPECT_TRUE(scene.Compact(node, 2).ok());
+  ExpectRepairOf(scene, node);
+}
+
+TEST(ComparisonScenario, WithTheInitialCheckWrongDataIsNeverServed) {
+  Scene scene({.repair = {.initial_corrupt_check = true}});
+  Node& node = scene.Other(scene.Leader());
+  Falsify(scene, node, &WrongValue);
+  ASSERT_TRUE(node.Start().ok());
+  ASSERT_TRUE(scene.Until([&node] { return node.ready() || node.ended(); }));
+  EXPECT_FALSE(node.ready());
+  ExpectRepairOf(scene, node);
+}
+
+TEST(ComparisonScenario, TheInitialCheckWaitsForAMajority) {
+  Scene scene({.repair = {.initial_corrupt_check = true}});
+  Node& node = scene.Other(scene.Leader());
+  Node& third = scene.Other(scene.Leader(), &node);
+  Falsify(scene, node, &WrongValue);
+  third.Kill(false);
+  Supervise(scene, {&node}, 20 * kSecond);
+  EXPECT_FALSE(node.ready());
+  ExpectRepairOf(scene, node);
+}
+
+/// The leader has a wrong value, and a member that is down needs a snapshot.
+struct WrongLeader {
+  WrongLeader() {
+    behind.Kill(false);
+    for (int i = 0; i < 30; ++i) scene.Put(wrong, "other", "v");
+    Falsify(scene, wrong, &WrongValue);
+    scene.Start(wrong);
+    scene.Leader().member()->membership().StepDownFor(wrong.id());
+    EXPECT_TRUE(scene.Until([this] { return wrong.member()->status().is_leader; }));
+  }
+  static Scene::Options OptionsOfScene() {
+    Scene::Options options{.repair = {.corrupt_check_time = std::chrono::seconds(20)}};
+    options.member.snapshot_count = 10;
+    options.member.snapshot_catchup_entries = 2;
+    return options;
+  }
+
+  Scene scene{OptionsOfScene()};
+  Node& wrong = scene.Leader();
+  Node& sound = scene.Other(wrong);
+  Node& behind = scene.Other(wrong, &sound);
+};
+
+TEST(ComparisonScenario, ACopyIsNoSecondOpinion) {
+  WrongLeader cluster;
+  Scene& scene = cluster.scene;
+  scene.Start(cluster.behind);
+  scene.Restart(cluster.behind, /*power_cut=*/true);
+  ASSERT_EQ(scene.Get(cluster.behind, "k"), "wrong");
+  Supervise(scene, scene.nodes(), 60 * kSecond);
+  EXPECT_EQ(scene.Get(cluster.sound, "k"), "right");
+  EXPECT_TRUE(cluster.sound.member()->condition().integrity.is_disputed);
+}
+
+TEST(ComparisonScenario, NoCopyIsSpreadDuringADispute) {
+  WrongLeader cluster;
+  Scene& scene = cluster.scene;
+  ASSERT_TRUE(scene.Until([&cluster] { return cluster.wrong.member()->condition().integrity.is_disputed; }));
+  scene.Let(2 * kSecond);
+  scene.Restart(cluster.wrong);
+  scene.Let(2 * kSecond);
+  scene.Leader().member()->membership().StepDownFor(cluster.wrong.id());
+  Supervise(scene, scene.nodes(), 30 * kSecond);
+  EXPECT_FALSE(cluster.behind.ready());
+
+  // What docs/repair.md advises.
+  cluster.wrong.Kill(false);
+  cluster.wrong.Wipe();
+  cluster.wrong.JoinAgain();
+  Supervise(scene, scene.nodes(), 60 * kSecond);
+  for (Node* each : scene.nodes()) {
+    EXPECT_EQ(scene.Get(*each, "k"), "right");
+    EXPECT_FALSE(each->member()->condition().integrity.is_copy);
+  }
+}
+
+TEST(RepairScenario, MembersWithDamagedLogsTakeTurns) {
+  Scene scene({.repair = {.scrub_interval = std::chrono::seconds(1)}});
+  scene.Put(scene.Leader(), "k", "v");
+  for (Node* node : scene.nodes())
+    node->disk().env().Flip("/data/member/wal/0000000000000000-0000000000000000.wal", 200, 1);
+  for (int step = 0; step < 300; ++step) {
+    Supervise(scene, scene.nodes(), 100 * kMillisecond);
+    ASSERT_LE(std::ranges::count_if(scene.nodes(), &Node::is_sick), 1) << step;
+  }
+  for (Node* node : scene.nodes()) EXPECT_EQ(Repairs(*node), 1u);
+}
+
 bool HealsAfter(void (*harm)(Node&)) {
-  Scene scene({.scrub_interval = std::chrono::seconds(1)});
+  Scene scene({.repair = {.scrub_interval = std::chrono::seconds(1)}});
   Node& node = scene.Other(scene.Leader());
   scene.Put(node, "k", "v");
   scene.Let(kSecond);

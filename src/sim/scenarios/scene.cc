@@ -30,7 +30,7 @@ Scene::Scene(Options options) : options_(std::move(options)) {
                        .peer_url = UrlOf(i),
                        .initial_cluster = cluster,
                        .member = options_.member,
-                       .scrub_interval = options_.scrub_interval,
+                       .repair = options_.repair,
                        .disk = options_.disk,
                        .vault = options_.vault};
     if (i == 1) node.wrap_database = options_.wrap_first_database;

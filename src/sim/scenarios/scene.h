@@ -26,7 +26,7 @@ class Scene {
   struct Options {
     uint64_t members = 3;
     member::MemberOptions member;
-    std::chrono::nanoseconds scrub_interval{0};
+    repair::Options repair{};
     DiskManner disk;
     /// Node::Options::wrap_database of the first machine.
     std::function<std::unique_ptr<backend::Backend>(backend::MemoryBackend*)> wrap_first_database;

@@ -10,7 +10,7 @@
 #include "base/metrics.h"
 #include "maintenance/scheduler.h"
 
-namespace kvorum::maintenance {
+namespace kvorum::repair {
 
 /// Reads everything that a member has stored, again and again, so that damage is found while the others still
 /// have good copies. It reads at most 8 MiB a second, and rests ten times as long as a round took.
@@ -21,11 +21,11 @@ class Scrubber {
   using Step = std::function<absl::StatusOr<bool>(size_t bytes)>;
   /// All borrowed.
   struct Ports {
-    Scheduler* scheduler = nullptr;
+    maintenance::Scheduler* scheduler = nullptr;
     Executor* executor = nullptr;  ///< one that may wait for the disk
     std::vector<Step> steps;
-    /// Runs after the steps of each round, and calls `done` on the scheduler's executor.
-    std::function<void(absl::AnyInvocable<void()> done)> last;
+    Executor* scheduler_executor = nullptr;
+    std::function<void()> after_round;  ///< runs there
     metrics::Registry* metrics = nullptr;
   };
   /// `least_rest` of 0 means never. REQUIRES: the scheduler has not started
@@ -35,7 +35,7 @@ class Scrubber {
   void Start();
 
  private:
-  void Continue(size_t step, Scheduler::Done done);
+  void Continue(size_t step, maintenance::Scheduler::Done done);
 
   const std::chrono::nanoseconds least_rest_;
   const Ports ports_;
@@ -47,4 +47,4 @@ class Scrubber {
   bool is_whole_ = true;
 };
 
-}  // namespace kvorum::maintenance
+}  // namespace kvorum::repair

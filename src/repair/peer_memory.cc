@@ -1,9 +1,9 @@
-#include "server/assembly/peer_memory.h"
+#include "repair/peer_memory.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::server {
+namespace kvorum::repair {
 namespace {
 
 using bootstrap::PeerNote;
@@ -18,14 +18,14 @@ bool DiffersMuch(PeerNote a, PeerNote b) {
 
 }  // namespace
 
-PeerMemory::PeerMemory(member::Member* member, Env* env, std::string member_dir,
-                       std::chrono::nanoseconds save_interval, Executor* writer, Logger* logger)
-    : member_(*member),
-      env_(*env),
+PeerMemory::PeerMemory(const Parts& parts, std::string member_dir, std::chrono::nanoseconds save_interval)
+    : member_(*parts.member),
+      env_(*parts.env),
       member_dir_(std::move(member_dir)),
       save_interval_(save_interval),
-      writer_(*writer),
-      logger_(*logger),
+      writer_(*parts.background),
+      logger_(*parts.logger),
+      compresses_(parts.backend->compresses()),
       note_(bootstrap::ReadPeerNote(env_, member_dir_).value_or(PeerNote())) {
   if (note_.id != member_.id() || note_.cluster != member_.cluster_id()) note_ = {};
   saved_ = note_;
@@ -42,7 +42,10 @@ void PeerMemory::Update() {
   const health::ClusterHealth health = member_.health().Current();
   // One that replays the log sees memberships of the past.
   if (!member_.status().ready) return;
-  PeerNote note{.cluster = member_.cluster_id(), .id = member_.id()};
+  PeerNote note{.cluster = member_.cluster_id(),
+                .id = member_.id(),
+                .compresses = compresses_,
+                .has_v2_keys = member_.v2_store().HasUserKeys()};
   for (const health::MemberHealth& one : health.members) {
     if (one.id == member_.id()) continue;
     PeerNote::Peer& peer = note.others[one.id] = note_.others[one.id];
@@ -83,4 +86,4 @@ void PeerMemory::Save() {
   }
 }
 
-}  // namespace kvorum::server
+}  // namespace kvorum::repair

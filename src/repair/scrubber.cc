@@ -1,9 +1,9 @@
-#include "maintenance/scrubber.h"
+#include "repair/scrubber.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::maintenance {
+namespace kvorum::repair {
 namespace {
 
 constexpr size_t kStepBytes = size_t{256} << 10;
@@ -19,7 +19,7 @@ Scrubber::Scrubber(std::chrono::nanoseconds least_rest, Ports ports)
       ports_(std::move(ports)),
       rounds_(ports_.metrics->NewCounter("kvorum_server_scrubs_total",
                                          "How often this member has read all its data and found no damage.")),
-      make_due_(ports_.scheduler->Add(Lane::kScrub, [this](Scheduler::Done done) {
+      make_due_(ports_.scheduler->Add(maintenance::Lane::kScrub, [this](maintenance::Scheduler::Done done) {
         ports_.executor->Post([this, done = std::move(done)]() mutable {
           began_ = ports_.executor->clock().Now();
           is_whole_ = true;
@@ -29,18 +29,19 @@ Scrubber::Scrubber(std::chrono::nanoseconds least_rest, Ports ports)
 
 void Scrubber::Start() {
   if (least_rest_ == std::chrono::nanoseconds(0)) return;
-  ports_.scheduler->Rest(Lane::kScrub, std::min(least_rest_, kFirstRest));
+  ports_.scheduler->Rest(maintenance::Lane::kScrub, std::min(least_rest_, kFirstRest));
   make_due_();
 }
 
-void Scrubber::Continue(size_t step, Scheduler::Done done) {
+void Scrubber::Continue(size_t step, maintenance::Scheduler::Done done) {
   if (!ports_.scheduler->is_running()) return done();
   if (step == ports_.steps.size()) {
     const std::chrono::nanoseconds took = ports_.executor->clock().Now() - began_;
     if (is_whole_) rounds_.Add();
-    return ports_.last([this, took, done = std::move(done)]() mutable {
-      ports_.scheduler->Rest(Lane::kScrub, std::max(least_rest_, kRestFactor * took));
+    return ports_.scheduler_executor->Post([this, took, done = std::move(done)]() mutable {
+      ports_.scheduler->Rest(maintenance::Lane::kScrub, std::max(least_rest_, kRestFactor * took));
       make_due_();
+      ports_.after_round();
       done();
     });
   }
@@ -52,4 +53,4 @@ void Scrubber::Continue(size_t step, Scheduler::Done done) {
       });
 }
 
-}  // namespace kvorum::maintenance
+}  // namespace kvorum::repair

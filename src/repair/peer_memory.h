@@ -6,18 +6,17 @@
 #include "absl/synchronization/mutex.h"
 #include "base/executor.h"
 #include "bootstrap/notes.h"
-#include "member/member.h"
+#include "repair/parts.h"
 
-namespace kvorum::server {
+namespace kvorum::repair {
 
 /// Keeps bootstrap::PeerNote up to date, and gives its marks to the member. Marks rise with every write, and
 /// an old one is still true, so they are saved only now and then. On one thread, which never waits for the
 /// disk.
 class PeerMemory {
  public:
-  /// Borrows everything. Reads the note, on the calling thread. `writer` may wait for the disk.
-  PeerMemory(member::Member* member, Env* env, std::string member_dir, std::chrono::nanoseconds save_interval,
-             Executor* writer, Logger* logger);
+  /// Reads the note, on the calling thread.
+  PeerMemory(const Parts& parts, std::string member_dir, std::chrono::nanoseconds save_interval);
 
   /// Takes in the member's health.
   void Update();
@@ -37,6 +36,7 @@ class PeerMemory {
   const std::chrono::nanoseconds save_interval_;
   Executor& writer_;
   Logger& logger_;
+  const bool compresses_;
   bootstrap::PeerNote note_;
   absl::Mutex file_mutex_;
   mutable absl::Mutex mutex_;
@@ -45,4 +45,4 @@ class PeerMemory {
   std::atomic<bool> is_writing_{false};
 };
 
-}  // namespace kvorum::server
+}  // namespace kvorum::repair

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+
+namespace kvorum {
+
+/// Tells causes apart that share a status code, so that no decision hangs on the text of a message.
+enum class StatusTag : uint8_t {
+  kUnreadable,   ///< the disk has answered a read with an error
+  kBadChecksum,  ///< of a record of the database
+  kForgotten,    ///< a member's log is shorter than it once was
+  kWaiting,      ///< a start is to be tried again
+};
+
+inline std::string PayloadName(StatusTag tag) { return absl::StrCat("kvorum/", static_cast<int>(tag)); }
+
+inline absl::Status Tagged(StatusTag tag, absl::Status status) {
+  status.SetPayload(PayloadName(tag), absl::Cord());
+  return status;
+}
+
+inline bool HasTag(const absl::Status& status, StatusTag tag) {
+  return status.GetPayload(PayloadName(tag)).has_value();
+}
+
+}  // namespace kvorum

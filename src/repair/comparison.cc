@@ -1,0 +1,168 @@
+#include "repair/comparison.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "apply/ability_requests.h"
+#include "repair/verdicts.h"
+
+namespace kvorum::repair {
+namespace {
+
+/// Others may take so many times as long as this member to hash.
+constexpr int kPatienceFactor = 5;
+
+}  // namespace
+
+Comparison::Comparison(const Options& options, const Parts& parts, Outcomes outcomes)
+    : parts_(parts),
+      member_(*parts.member),
+      outcomes_(std::move(outcomes)),
+      disputed_(parts.metrics->NewGauge(
+          "kvorum_server_hash_disputed",
+          "Whether another voter has other data, and no majority says whose is right.")),
+      make_due_(parts.scheduler->Add(maintenance::Lane::kHashes, std::bind_front(&Comparison::Run, this))) {
+  parts.scheduler->Every(member_.options().election_timeout, [this] { Tick(); });
+  parts.scheduler->Every(options.corrupt_check_time, [this] { Want(); });
+  parts.scheduler->Every(options.compact_hash_check_time,
+                         [this, last = member_.database().compact_revision()]() mutable {
+                           const int64_t compacted = member_.database().compact_revision();
+                           if (std::exchange(last, compacted) != compacted) Want();
+                         });
+}
+
+void Comparison::AfterScrub() {
+  if (member_.applied_index() != agreed_index_) Want();
+}
+
+void Comparison::BeforeServing(absl::AnyInvocable<void()> ready) {
+  ready_ = std::move(ready);
+  is_wanted_ = true;
+  make_due_();
+}
+
+void Comparison::Want() {
+  if (std::exchange(was_asked_, false) || !member_.status().ready) return;
+  is_wanted_ = true;
+  make_due_();
+}
+
+void Comparison::Tick() {
+  const std::vector<health::Digest> digests = member_.condition().digests;
+  if (!digests.empty() && digests.back().index > judged_index_) make_due_();
+  if (!dissenters_.empty() || judged_index_ == 0) ReviewDissenters();
+}
+
+void Comparison::ReviewDissenters() {
+  const health::ClusterHealth health = member_.health().Current();
+  for (const health::MemberHealth& one : health.members) {
+    // Before its start, this member may have been the other side of that dispute.
+    if (judged_index_ != 0 || one.id == member_.id() || !one.report || !one.report->integrity.is_disputed)
+      continue;
+    dissenters_[one.id] = one.report->repair.count;
+  }
+  if (judged_index_ == 0 && !dissenters_.empty()) Want();
+  // One that is merely down still has its data.
+  std::erase_if(dissenters_, [&health](const auto& dissenter) {
+    const health::MemberHealth* const one = health.Find(dissenter.first);
+    if (one == nullptr || !one->votes()) return true;
+    return one->report && one->report->log &&
+           (one->report->log->is_refilling || one->report->repair.count != dissenter.second);
+  });
+  PublishDispute();
+}
+
+void Comparison::Run(maintenance::Scheduler::Done done) {
+  round_ = {.done = std::move(done), .began = now(), .from_index = judged_index_ + 1};
+  if (std::exchange(is_wanted_, false)) return Ask();
+  const std::vector<health::Digest> digests = member_.condition().digests;
+  was_asked_ = was_asked_ || (!digests.empty() && digests.back().index > judged_index_);
+  AwaitOwn();
+}
+
+void Comparison::Ask() {
+  for (const health::MemberHealth& one : member_.health().Current().members) {
+    if (!one.answers || one.profile().is_after_0_2 || std::exchange(has_warned_, true)) continue;
+    KVORUM_LOG(*parts_.logger, kWarn, "data is not compared with members of etcd or of Kvorum up to 0.2",
+               LogField::Id("remote-member-id", one.id.value()));
+  }
+  const auto could_answer = [this](const cluster::Member& one) {
+    return one.id != member_.id() && one.is_kvorum;
+  };
+  if (std::ranges::none_of(member_.cluster().members(), could_answer)) return End();
+  member_.writes().ProposeOwn({apply::RequestKind::kLeaseCheckpoint, apply::EncodeDigestRequest()},
+                              member::Leader::kAny, [this](const apply::Result& result) {
+                                parts_.executor->Post([this, index = result.status.ok() ? result.index : 0] {
+                                  round_.from_index = index;
+                                  index == 0 ? End() : AwaitOwn();
+                                });
+                              });
+}
+
+void Comparison::AwaitOwn() {
+  const member::Condition own = member_.condition();
+  if (own.digests.empty() || own.digests.back().index < round_.from_index)
+    return own.is_hashing ? Later([this] { AwaitOwn(); }) : End();
+  AwaitOthers(own.digests.back(),
+              now() + member_.options().request_timeout() + kPatienceFactor * (now() - round_.began));
+}
+
+void Comparison::AwaitOthers(health::Digest own, MonotonicTime deadline) {
+  member_.health().Poll(member_.options().election_timeout, std::nullopt, [this, own, deadline] {
+    const health::ClusterHealth health = member_.health().Current();
+    const auto is_at_work = [&own](const health::MemberHealth& one) {
+      return one.report && !one.report->is_starting && !HashAt(one, own.index) &&
+             (one.report->is_hashing || one.report->applied_index < own.index);
+    };
+    if (now() >= deadline || std::ranges::none_of(health.members, is_at_work)) return Judge(health, own);
+    Later([this, own, deadline] { AwaitOthers(own, deadline); });
+  });
+}
+
+void Comparison::Judge(const health::ClusterHealth& health, const health::Digest& own) {
+  const DigestVerdict verdict = JudgeDigest(health, own);
+  judged_index_ = agreed_index_ = own.index;
+  for (const health::MemberHealth& one : health.members) {
+    const std::optional<uint32_t> hash = HashAt(one, own.index);
+    if (hash == own.hash) dissenters_.erase(one.id);
+    if (hash != own.hash && one.profile().is_after_0_2) agreed_index_ = 0;
+    if (hash.value_or(own.hash) == own.hash) continue;
+    if (one.votes()) dissenters_[one.id] = one.report->repair.count;
+    KVORUM_LOG(*parts_.logger, kError, "another member has other data", {"index", own.index},
+               LogField::Id("remote-member-id", one.id.value()), {"local-member-hash", uint64_t{own.hash}},
+               {"remote-member-hash", uint64_t{*hash}});
+  }
+  if (verdict.is_backed) dissenters_.clear();
+  PublishDispute();
+  if (verdict.is_confirmed) outcomes_.on_confirmed(own.index);
+  if (!verdict.is_outvoted) return End();
+  // It may have been the hashing that went wrong, or a snapshot may have replaced the data since.
+  if (!std::exchange(round_.is_second, true)) return Ask();
+  ready_ = nullptr;
+  outcomes_.on_outvoted(absl::DataLossError(
+      fmt::format("a majority of the members has other data at log entry {}", own.index)));
+  End();
+}
+
+void Comparison::PublishDispute() {
+  disputed_.Set(dissenters_.empty() ? 0 : 1);
+  parts_.Publish(&health::Integrity::is_disputed, !dissenters_.empty());
+}
+
+void Comparison::End() {
+  if (ready_ != nullptr && !dissenters_.empty()) {
+    parts_.scheduler->Rest(maintenance::Lane::kHashes, member_.options().request_timeout());
+    is_wanted_ = true;
+    make_due_();
+  }
+  if (ready_ != nullptr && !is_wanted_ && parts_.scheduler->is_running()) std::exchange(ready_, nullptr)();
+  std::exchange(round_.done, nullptr)();
+}
+
+void Comparison::Later(absl::AnyInvocable<void()> again) {
+  if (!parts_.scheduler->is_running()) return End();
+  const std::chrono::nanoseconds least = member_.options().heartbeat_interval / 4;
+  parts_.executor->PostAfter(least + (now() - round_.began) / 8, std::move(again));
+}
+
+}  // namespace kvorum::repair

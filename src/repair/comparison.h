@@ -1,0 +1,67 @@
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "repair/options.h"
+#include "repair/parts.h"
+
+namespace kvorum::repair {
+
+/// Finds data that is wrong although its checksums are right. A member asks through the log; all hash their
+/// state at that entry (member::Digests), and each judges its own by the others' reports. It raises no alarm,
+/// which would stop the whole cluster. On the scheduler's executor.
+class Comparison {
+ public:
+  struct Outcomes {
+    std::function<void(const absl::Status&)> on_outvoted;
+    std::function<void(uint64_t index)> on_confirmed;  ///< see DigestVerdict
+  };
+  Comparison(const Options& options, const Parts& parts, Outcomes outcomes);
+
+  /// Compares, unless nothing has changed since the members last agreed.
+  void AfterScrub();
+  /// Compares, and calls `ready` once this member is neither outvoted nor disputed.
+  void BeforeServing(absl::AnyInvocable<void()> ready);
+
+ private:
+  struct Round {
+    maintenance::Scheduler::Done done;
+    MonotonicTime began{};
+    uint64_t from_index = 0;  ///< an older digest is of another round
+    bool is_second = false;   ///< this member was outvoted in the one before
+  };
+
+  /// Asks, unless another member has since this one last wanted to.
+  void Want();
+  void Tick();
+  void ReviewDissenters();
+  void Run(maintenance::Scheduler::Done done);
+  void Ask();
+  void AwaitOwn();
+  void AwaitOthers(health::Digest own, MonotonicTime deadline);
+  void Judge(const health::ClusterHealth& health, const health::Digest& own);
+  void PublishDispute();
+  void End();
+  /// Calls `again` after a pause that grows with the round.
+  void Later(absl::AnyInvocable<void()> again);
+  MonotonicTime now() const { return parts_.executor->clock().Now(); }
+
+  const Parts parts_;
+  member::Member& member_;
+  const Outcomes outcomes_;
+  metrics::Gauge& disputed_;
+  const std::function<void()> make_due_;
+
+  Round round_;
+  bool is_wanted_ = false;
+  bool was_asked_ = false;  // by another member
+  bool has_warned_ = false;
+  absl::AnyInvocable<void()> ready_;
+  uint64_t judged_index_ = 0;
+  uint64_t agreed_index_ = 0;
+  /// Voters with other data that no majority has called wrong, and how often each had been repaired then.
+  std::map<MemberId, uint64_t> dissenters_;
+};
+
+}  // namespace kvorum::repair

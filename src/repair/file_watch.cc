@@ -1,0 +1,131 @@
+#include "repair/file_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/file_state.h"
+#include "base/status.h"
+#include "repair/verdicts.h"
+#include "wal/segments.h"
+
+namespace kvorum::repair {
+
+using health::Integrity;
+using maintenance::Lane;
+using maintenance::Scheduler;
+
+FileWatch::FileWatch(const Parts& parts, bootstrap::Layout layout, raft::Index snapshot,
+                     std::function<void(const absl::Status&)> on_turn)
+    : parts_(parts),
+      layout_(std::move(layout)),
+      on_turn_(std::move(on_turn)),
+      awaits_repair_(
+          parts.metrics->NewGauge("kvorum_server_awaits_repair",
+                                  "Whether a file is damaged or gone, and the member goes on meanwhile.")),
+      take_turn_(parts.scheduler->Add(Lane::kRepair, std::bind_front(&FileWatch::TakeTurn, this))),
+      log_(parts.env, layout_.wal_dir, [this] { return NeededLog(); }),
+      snapshots_(parts.env, layout_.snap_dir, &NullLogger(), nullptr),
+      snapshot_(snapshot) {
+  parts.scheduler->Every(std::chrono::seconds(2),
+                         parts.scheduler->Add(Lane::kFileNames, [this](Scheduler::Done done) {
+                           parts_.background->Post([this, done = std::move(done)]() mutable {
+                             Record(kNames, CheckNames());
+                             done();
+                           });
+                         }));
+}
+
+absl::Status FileWatch::CheckNames() const {
+  KVORUM_RETURN_IF_ERROR(parts_.backend->FindFile());
+  return wal::ListSegments(*parts_.env, layout_.wal_dir, NullLogger()).status();
+}
+
+absl::StatusOr<wal::Scrub::Needed> FileWatch::NeededLog() {
+  const absl::StatusOr<raft::Index> newest = snapshots_.NewestIndex();
+  if (Classify(newest.status()) != FileState::kAbsent) KVORUM_RETURN_IF_ERROR(newest.status());
+  snapshot_ = std::max(snapshot_, newest.value_or(snapshot_));
+  return wal::Scrub::Needed{.snapshot = snapshot_,
+                            .synced = raft::Index(parts_.member->condition().log.mark)};
+}
+
+absl::StatusOr<bool> FileWatch::ScrubLog(size_t bytes) {
+  absl::StatusOr<bool> more = log_.Step(bytes);
+  if (!more.value_or(false)) Record(kLog, more.status());
+  return more;
+}
+
+absl::Status FileWatch::CheckSnapshot() {
+  KVORUM_ASSIGN_OR_RETURN(const raft::Index newest, snapshots_.NewestIndex());
+  if (newest == raft::Index(0) && has_seen_file_)
+    return absl::NotFoundError(fmt::format("the snapshot files in {} are gone", layout_.snap_dir));
+  has_seen_file_ = newest > raft::Index(0);
+  return snapshots_.CheckNewest();
+}
+
+absl::StatusOr<bool> FileWatch::ScrubSnapshot() {
+  const absl::Status read = CheckSnapshot();
+  Record(kSnapshot, read);
+  KVORUM_RETURN_IF_ERROR(read);
+  return false;
+}
+
+void FileWatch::Record(Check check, absl::Status read) {
+  parts_.executor->Post([this, check, read = std::move(read)] {
+    Finding& finding = findings_[check];
+    const FileState state = Classify(read);
+    const bool was_unreadable = std::exchange(finding.was_unreadable, state == FileState::kUnreadable);
+    if (state == FileState::kUnknown || (finding.was_unreadable && !was_unreadable)) {
+      KVORUM_LOG(*parts_.logger, kWarn, "failed to check a file; trying again later",
+                 {"error", std::string(read.message())});
+      return;
+    }
+    const bool was_sound = Damage().ok();
+    finding.damage = AbsentIsDamaged(read);
+    awaits_repair_.Set(Damage().ok() ? 0 : 1);
+    if (!was_sound || !Damage().ok()) take_turn_();
+  });
+}
+
+absl::Status FileWatch::Damage() const {
+  absl::Status first;
+  for (const Finding& finding : findings_) first.Update(finding.damage);
+  return first;
+}
+
+void FileWatch::TakeTurn(Scheduler::Done done) {
+  const MonotonicTime asked_at = parts_.executor->clock().Now();
+  member::Member& member = *parts_.member;
+  member.health().Poll(
+      member.options().election_timeout, std::nullopt,
+      [this, &member, asked_at, done = std::move(done)]() mutable {
+        const health::ClusterHealth health = member.health().Current();
+        const Turn turn = Damage().ok() ? Turn() : JudgeTurn(health, asked_at);
+        // The next snapshot takes the place of a damaged one.
+        const bool is_doomed = turn.kind == Turn::Kind::kAlone &&
+                               !(findings_[kNames].damage.ok() && findings_[kLog].damage.ok());
+        parts_.Publish(&Integrity::is_doomed, is_doomed);
+        parts_.Publish(&Integrity::claims_repair,
+                       turn.kind == Turn::Kind::kGranted || turn.kind == Turn::Kind::kContested);
+        if (Damage().ok()) {
+          said_.clear();
+        } else if (turn.kind == Turn::Kind::kGranted) {
+          // The lane stays busy, so the claim stands until the process ends.
+          return health.local.report.integrity.claims_repair ? on_turn_(Damage()) : TakeTurn(std::move(done));
+        } else if (turn.kind == Turn::Kind::kAlone) {
+          Say(is_doomed ? health::kDoomed
+                        : "the snapshot file is damaged or gone, until the next one is written",
+              "no other member votes");
+        } else if (turn.kind == Turn::Kind::kRefused) {
+          Say("a file that the next start needs is damaged; the repair has to wait", turn.why);
+        }
+        done();
+      });
+}
+
+void FileWatch::Say(std::string_view message, std::string_view why) {
+  const std::string all = fmt::format("{}{}", message, why);
+  if (std::exchange(said_, all) == all) return;
+  KVORUM_LOG(*parts_.logger, kError, message, {"error", std::string(Damage().message())}, {"reason", why});
+}
+
+}  // namespace kvorum::repair

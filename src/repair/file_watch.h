@@ -1,0 +1,63 @@
+#pragma once
+
+#include <array>
+#include <functional>
+#include <string>
+
+#include "bootstrap/bootstrap.h"
+#include "repair/parts.h"
+#include "repair/scrubber.h"
+#include "snap/snapshotter.h"
+#include "wal/scrub.h"
+
+namespace kvorum::repair {
+
+/// Looks after what only the next start would miss: the log, the snapshot file, and the names of open files.
+/// With such damage a member is of more use running than waiting, so it goes on until it is its turn
+/// (JudgeTurn).
+class FileWatch {
+ public:
+  /// `snapshot` is the one that the member has started from. `on_turn` runs on the scheduler's executor.
+  FileWatch(const Parts& parts, bootstrap::Layout layout, raft::Index snapshot,
+            std::function<void(const absl::Status& damage)> on_turn);
+
+  // Steps of a Scrubber, on the background thread.
+  absl::StatusOr<bool> ScrubLog(size_t bytes);
+  absl::StatusOr<bool> ScrubSnapshot();
+
+ private:
+  enum Check : uint8_t { kNames, kLog, kSnapshot, kCheckCount };
+  struct Finding {
+    absl::Status damage;
+    bool was_unreadable = false;  ///< the last time
+  };
+
+  // On the background thread.
+  absl::Status CheckNames() const;
+  absl::Status CheckSnapshot();
+  absl::StatusOr<wal::Scrub::Needed> NeededLog();
+  void Record(Check check, absl::Status read);
+
+  // On the executor.
+  absl::Status Damage() const;
+  void TakeTurn(maintenance::Scheduler::Done done);
+  void Say(std::string_view message, std::string_view why);
+
+  const Parts parts_;
+  const bootstrap::Layout layout_;
+  const std::function<void(const absl::Status&)> on_turn_;
+  metrics::Gauge& awaits_repair_;
+  const std::function<void()> take_turn_;
+
+  // Owned by the background thread.
+  wal::Scrub log_;
+  snap::Snapshotter snapshots_;
+  raft::Index snapshot_;        // the newest that there ever was
+  bool has_seen_file_ = false;  // of a snapshot: etcd may have left none
+
+  // Owned by the executor.
+  std::array<Finding, kCheckCount> findings_;
+  std::string said_;
+};
+
+}  // namespace kvorum::repair

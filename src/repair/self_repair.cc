@@ -1,0 +1,112 @@
+#include "repair/self_repair.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "backend/scrub.h"
+#include "base/status.h"
+#include "replication/errors.h"
+
+namespace kvorum::repair {
+
+SelfRepair::SelfRepair(const Options& options, const bootstrap::Options* bootstrap,
+                       const bootstrap::Prepared& prepared, Owner owner)
+    : options_(options),
+      bootstrap_(*bootstrap),
+      layout_(prepared.layout),
+      first_snapshot_(prepared.start.log->FirstIndex() - 1),
+      is_restart_(prepared.initialized),
+      is_being_repaired_(prepared.is_being_repaired),
+      owner_(std::move(owner)) {}
+
+void SelfRepair::Watch(const Parts& parts) {
+  const absl::MutexLock lock(&mutex_);
+  parts_ = parts;
+  copied_at_ = bootstrap::ReadCopyNote(*parts.env, layout_.member_dir);
+  parts.Publish(&health::Integrity::is_copy, copied_at_ != 0);
+  peer_memory_ = std::make_unique<PeerMemory>(parts, layout_.member_dir, options_.marks_interval);
+  comparison_ = std::make_unique<Comparison>(
+      options_, parts,
+      Comparison::Outcomes{.on_outvoted = std::bind_front(&SelfRepair::ReportLater, this, Cause::kDatabase),
+                           .on_confirmed = std::bind_front(&SelfRepair::ConfirmCopy, this)});
+  files_ = std::make_unique<FileWatch>(parts, layout_, first_snapshot_,
+                                       std::bind_front(&SelfRepair::ReportLater, this, Cause::kLog));
+  const auto database = [scrub = std::make_shared<backend::Scrub>(parts.backend)](size_t bytes) {
+    return scrub->Step(bytes);
+  };
+  const auto small_files = [this](size_t) {
+    peer_memory_->Save();
+    return files_->ScrubSnapshot();
+  };
+  scrubber_ = std::make_unique<Scrubber>(
+      options_.scrub_interval,
+      Scrubber::Ports{.scheduler = parts.scheduler,
+                      .executor = parts.background,
+                      .steps = {database, std::bind_front(&FileWatch::ScrubLog, files_.get()), small_files},
+                      .scheduler_executor = parts.executor,
+                      .after_round = [this] { comparison_->AfterScrub(); },
+                      .metrics = parts.metrics});
+}
+
+void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
+  peer_memory_->Update();
+  if (is_being_repaired_) AwaitRefill(0);
+  scrubber_->Start();
+  options_.initial_corrupt_check&& is_restart_ ? comparison_->BeforeServing(std::move(ready)) : ready();
+}
+
+void SelfRepair::Report(Cause cause, const absl::Status& damage, bool can_stop) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  if (damage_noted_ && can_stop) return;
+  // It may be all that is left to say who the others are.
+  if (peer_memory_ != nullptr && parts_.env->CreateDirectories(layout_.member_dir).ok()) peer_memory_->Save();
+  if (!damage_noted_ || replication::IsForgotten(damage))
+    damage_noted_ = bootstrap::NoteDamage(bootstrap_, cause, damage);
+  const absl::Status noted = *damage_noted_;
+  lock.Release();
+  if (noted.ok()) return owner_.on_damage(can_stop);
+  owner_.on_fatal(
+      absl::InternalError(absl::StrCat(damage.message(), "; no repair can begin: ", noted.message())));
+}
+
+void SelfRepair::ReportLater(Cause cause, const absl::Status& damage) {
+  parts_.background->Post([this, cause, damage] { Report(cause, damage, /*can_stop=*/true); });
+}
+
+absl::Status SelfRepair::NoteCopy(uint64_t index) {
+  const absl::MutexLock lock(&mutex_);
+  return SetCopy(std::max(index, copied_at_));
+}
+
+void SelfRepair::ConfirmCopy(uint64_t index) {
+  parts_.background->Post([this, index] {
+    const absl::MutexLock lock(&mutex_);
+    // If this fails, the next comparison tries again.
+    if (copied_at_ != 0 && index > copied_at_) SetCopy(0).IgnoreError();
+  });
+}
+
+absl::Status SelfRepair::SetCopy(uint64_t index) {
+  KVORUM_RETURN_IF_ERROR(bootstrap::WriteCopyNote(*parts_.env, layout_.member_dir, index));
+  copied_at_ = index;
+  parts_.executor->Post([this, index] { parts_.Publish(&health::Integrity::is_copy, index != 0); });
+  return absl::OkStatus();
+}
+
+/// `end` is where the log ended when it was first seen above its floor; 0 before.
+void SelfRepair::AwaitRefill(uint64_t end) {
+  const health::LogReach log = parts_.member->condition().log;
+  if (end == 0 && !log.is_refilling) end = log.last_index;
+  if (end == 0 || log.mark < std::min(end, log.last_index)) {
+    parts_.executor->PostAfter(parts_.member->options().heartbeat_interval,
+                               [this, end] { AwaitRefill(end); });
+    return;
+  }
+  parts_.background->Post([this] {
+    const absl::MutexLock lock(&mutex_);
+    // If this fails, the next start tries again.
+    bootstrap::NoteRepaired(bootstrap_).IgnoreError();
+  });
+}
+
+}  // namespace kvorum::repair

@@ -1,0 +1,70 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "absl/synchronization/mutex.h"
+#include "bootstrap/repair.h"
+#include "repair/comparison.h"
+#include "repair/file_watch.h"
+#include "repair/options.h"
+#include "repair/peer_memory.h"
+
+namespace kvorum::repair {
+
+/// A running member's side of a repair. Damage, wherever it is found, goes to Report, which leaves a note for
+/// the next start.
+class SelfRepair {
+ public:
+  using Cause = bootstrap::RepairNote::Cause;
+  /// See server::Assembly::Owner.
+  struct Owner {
+    std::function<void(absl::Status)> on_fatal;
+    std::function<void(bool can_stop)> on_damage;
+  };
+  /// Borrows `bootstrap`. Only Report may be called before Watch.
+  SelfRepair(const Options& options, const bootstrap::Options* bootstrap, const bootstrap::Prepared& prepared,
+             Owner owner);
+  /// When the member is built.
+  void Watch(const Parts& parts);
+
+  // Thread-safe; these wait for the disk.
+
+  void Report(Cause cause, const absl::Status& damage, bool can_stop);
+  /// See member::Ports::on_copy.
+  absl::Status NoteCopy(uint64_t index);
+
+  // On the scheduler's executor.
+
+  /// When the member has caught up. `ready` runs when clients may be served.
+  void Start(absl::AnyInvocable<void()> ready);
+  PeerMemory& peer_memory() { return *peer_memory_; }
+
+ private:
+  void ReportLater(Cause cause, const absl::Status& damage);
+  void ConfirmCopy(uint64_t index);
+  absl::Status SetCopy(uint64_t index) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AwaitRefill(uint64_t end);
+
+  const Options options_;
+  const bootstrap::Options& bootstrap_;
+  const bootstrap::Layout layout_;
+  const raft::Index first_snapshot_;
+  const bool is_restart_;
+  const bool is_being_repaired_;
+  const Owner owner_;
+
+  absl::Mutex mutex_;                                                 // of the notes
+  std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(mutex_);  // how writing the note went
+  uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                    // see bootstrap::ReadCopyNote
+
+  // Constant after Watch.
+  Parts parts_;
+  std::unique_ptr<PeerMemory> peer_memory_;
+  std::unique_ptr<Comparison> comparison_;
+  std::unique_ptr<FileWatch> files_;
+  std::unique_ptr<Scrubber> scrubber_;
+};
+
+}  // namespace kvorum::repair

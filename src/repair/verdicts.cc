@@ -1,0 +1,66 @@
+#include "repair/verdicts.h"
+
+#include <algorithm>
+
+#include "base/planted_bug.h"
+#include "bootstrap/survey.h"
+
+namespace kvorum::repair {
+
+using health::MemberHealth;
+
+std::optional<uint32_t> HashAt(const MemberHealth& member, uint64_t index) {
+  if (!member.report) return std::nullopt;
+  const auto found = std::ranges::find(member.report->digests, index, &health::Digest::index);
+  return found == member.report->digests.end() ? std::nullopt : std::optional(found->hash);
+}
+
+DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Digest& own) {
+  const auto has_majority = [&](uint32_t hash) {
+    return health.IsQuorum([&](const MemberHealth& one) {
+      return HashAt(one, own.index) == hash &&
+             (!one.report->integrity.is_copy || IsPlanted(PlantedBug::kCopyVotes));
+    });
+  };
+  const auto outvotes = [&](const MemberHealth& one) {
+    const uint32_t hash = HashAt(one, own.index).value_or(own.hash);
+    return hash != own.hash && has_majority(hash);
+  };
+  const auto agrees = [&](const MemberHealth& one) { return HashAt(one, own.index) == own.hash; };
+  const bool is_backed = has_majority(own.hash);
+  return {.is_outvoted = std::ranges::any_of(health.members, outvotes),
+          .is_backed = is_backed,
+          .is_confirmed = is_backed || health.CountVoters(agrees) == health.voters()};
+}
+
+Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
+  for (MemberHealth& one : health.members) {
+    if (one.asked_at >= asked_at) continue;
+    one.report.reset();
+    one.answers = false;
+  }
+  const absl::Status possible = bootstrap::JudgeSurvey(health, std::nullopt, true).status();
+  if (possible == bootstrap::AloneError()) return {Turn::Kind::kAlone};
+  if (!possible.ok()) return {.why = std::string(possible.message())};
+  if (health.local.report.integrity.is_disputed)
+    return {.why = "another voter has other data, and no majority says whose is right"};
+
+  bool is_contested = false;
+  for (const MemberHealth& one : health.members) {
+    if (one.id == health.local.id || !one.votes() || !one.report || !one.report->log) continue;
+    const bool claims = one.report->integrity.claims_repair && !IsPlanted(PlantedBug::kClaimIgnored);
+    if (one.report->log->is_refilling || (claims && one.id < health.local.id))
+      return {.why = one.label() + " is being repaired"};
+    is_contested = is_contested || claims;
+  }
+  const auto stays = [&](const MemberHealth& one) {
+    return one.id != health.local.id && one.answers && one.is_well() &&
+           !(one.report && one.report->is_starting);
+  };
+  // Of two voters, neither can ever be spared.
+  if (health.CountVoters(stays) < std::min(health.quorum(), health.voters() - 1))
+    return {.why = "the others could not go on without this member"};
+  return {is_contested ? Turn::Kind::kContested : Turn::Kind::kGranted};
+}
+
+}  // namespace kvorum::repair

@@ -1,0 +1,79 @@
+#include "repair/verdicts.h"
+
+#include "absl/strings/ascii.h"
+#include "gtest/gtest.h"
+#include "health/testing/picture.h"
+
+namespace kvorum::repair {
+namespace {
+
+TEST(Verdicts, OnlyAMajorityOfVotersWithDataOfTheirOwnDecides) {
+  const struct {
+    std::string_view picture;
+    std::string_view hashes;   // this member's first; a capital is a copy's
+    std::string_view verdict;  // outvoted, backed, confirmed
+  } cases[] = {
+      {"VVV", "a", ""},     {"VVV", "aaa", "bc"},    {"VVV", "abb", "o"}, {"VVV", "aab", "bc"},
+      {"VVV", "abc", ""},   {"VVd", "ab", ""},       {"VV", "ab", ""},    {"VVLL", "abbb", ""},
+      {"VVVdd", "abb", ""}, {"VVVVV", "aabbb", "o"}, {"VVV", "abB", ""},  {"VVV", "aAb", ""},
+      {"VVd", "Aa", ""},    {"VVV", "AAa", "c"},     {"VVV", "Abb", "o"}, {"VVVVd", "Aaaa", "bc"},
+      {"LV", "ab", "o"},
+  };
+  for (const auto& one : cases) {
+    health::ClusterHealth health = health::testing::Picture(one.picture);
+    for (size_t i = 0; i < one.hashes.size(); ++i) {
+      health::Report& report = *health.members[i].report;
+      report.digests = {{6, 'x'}, {7, static_cast<uint8_t>(absl::ascii_tolower(one.hashes[i]))}, {8, 'y'}};
+      report.integrity.is_copy = absl::ascii_isupper(one.hashes[i]);
+    }
+    const DigestVerdict verdict = JudgeDigest(health, {7, 'a'});
+    EXPECT_EQ(std::string(verdict.is_outvoted, 'o')
+                  .append(verdict.is_backed, 'b')
+                  .append(verdict.is_confirmed, 'c'),
+              one.verdict)
+        << one.picture << " " << one.hashes;
+  }
+}
+
+TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
+  using Kind = Turn::Kind;
+  const MonotonicTime now = MonotonicTime() + std::chrono::hours(1);
+  const struct {
+    std::string_view picture;
+    std::string_view states;  // *: this member; claims, refills, starts, has an old answer
+    Kind kind = Kind::kRefused;
+  } cases[] = {
+      {"V", "*", Kind::kAlone},
+      {"VL", "*.", Kind::kAlone},
+      {"VV", "*.", Kind::kGranted},
+      {"VVV", ".*.", Kind::kGranted},
+      {"VVV", ".*c", Kind::kContested},
+      {"VVV", "c*."},
+      {"VVV", ".*r"},
+      {"VVV", ".*s"},
+      {"VVV", ".*o"},
+      {"VVd", ".*"},
+      {"VVVd", ".*."},
+      {"VVVVd", ".*..", Kind::kGranted},
+      {"VVVVV", "c*..."},
+      {"VVVL", ".*.r", Kind::kGranted},
+  };
+  for (const auto& one : cases) {
+    health::ClusterHealth health = health::testing::Picture(one.picture);
+    for (size_t i = 0; i < one.states.size(); ++i) {
+      health::MemberHealth& member = health.members[i];
+      const char state = one.states[i];
+      if (state == '*') health.local.id = member.id;
+      if (state != 'o') member.asked_at = now;
+      member.report->log = health::LogReach{.last_term = 1, .last_index = 1, .is_refilling = state == 'r'};
+      member.report->is_starting = state == 's';
+      member.report->integrity.claims_repair = state == 'c';
+    }
+    EXPECT_EQ(JudgeTurn(health, now).kind, one.kind) << one.picture << " " << one.states;
+    health.local.report.integrity.is_disputed = true;
+    EXPECT_NE(JudgeTurn(health, now).kind, Kind::kGranted);
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::repair

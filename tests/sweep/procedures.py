@@ -1,0 +1,189 @@
+"""What is swept: states of the disks, and procedures that begin at one of them and call `rig.arm()` on their way."""
+
+import dataclasses
+import shutil
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+
+from rig import PROGRAMS, Rig
+
+# ---- States.
+
+
+def empty(_):
+    pass
+
+
+def fill(rig, **how):
+    rig.start(*rig.members, **how)
+    rig.check(*rig.members)
+    rig.write_more()
+    rig.write(60)
+    rig.check(*rig.members)
+
+
+def stopped(rig):
+    fill(rig)
+    rig.stop(*rig.members)
+
+
+def crashed(rig):
+    """More than half of the writes are in the log alone."""
+    stopped(rig)
+    rig.start(*rig.members, flags=["--backend-batch-interval=1h", "--snapshot-count=1000"])
+    rig.write(90)
+    rig.check(*rig.members)
+
+
+def behind(rig):
+    fill(rig)
+    rig.stop(rig.victim)
+    rig.write(40, rig.others[0])
+    rig.check(*rig.others)
+    rig.stop(*rig.others)
+
+
+def refilled(rig):
+    """Its database has come from the leader, and was written to since."""
+    behind(rig)
+    rig.start(*rig.members)
+    rig.check(rig.victim)
+    assert "applied snapshot" in rig.victim.log()
+    rig.write(3)
+    rig.stop(*rig.members)
+
+
+def damaged(rig):
+    stopped(rig)
+    rig.disks.harm(Path(rig.victim.directory, "member/backend/data.mdb"), "short")
+
+
+def of_etcd(rig):
+    fill(rig, kind="etcd")
+    rig.stop(*rig.members)
+
+
+def saved(rig):
+    """Only a snapshot is left."""
+    fill(rig)
+    subprocess.run([PROGRAMS / "kvorumctl", "--endpoints", rig.victim.endpoint, "snapshot", "save", rig.disks.root / "saved.db"],
+                   check=True, capture_output=True)
+    rig.kill(rig.victim)
+    for directory in rig.disks.root.glob("m1*"):
+        shutil.rmtree(directory)
+    rig.ledger.has_v2_key = False
+
+
+# ---- Procedures.
+
+UNSCRUBBED = ["--scrub-interval=0"]  # that has a sweep of its own
+
+
+def start(rig):
+    rig.arm()
+    rig.start(*rig.members, flags=UNSCRUBBED)
+    rig.check(rig.victim)
+    rig.write(1)
+
+
+def start_on_shared_storage(rig):
+    rig.exposed = rig.members
+    start(rig)
+
+
+def run(rig, flags=UNSCRUBBED):
+    rig.start(*rig.members, flags=flags)
+    rig.check(rig.victim)
+    rig.arm()
+
+
+def write_and_stop(rig):
+    run(rig, [*UNSCRUBBED, "--snapshot-count=3", "--max-snapshots=1"])
+    rig.write(5)
+    rig.stop(rig.victim)
+
+
+def repair(rig):
+    start(rig)
+    rig.until(lambda: "this member is repaired" in rig.victim.log(), "the repair ends")
+
+
+def defragment(rig):
+    run(rig)
+    rig.write(1)
+    rig.until(lambda: rig.call("maintenance/defragment") is not None, "it is defragmented")
+    rig.write(1)
+    rig.check(rig.victim)
+
+
+def scrub(rig):
+    run(rig, [])
+    rig.until(lambda: rig.metric("kvorum_server_scrubs_total") > 0, "a scrub ends")
+    rig.check(rig.victim)
+
+
+def leave(rig):
+    rig.arm()
+    rig.tool("migrate", "--to", "etcd-3.4")
+
+
+def after_leaving(rig):
+    rig.start(rig.victim, kind="etcd" if rig.has_succeeded else "kvorum")
+    rig.recover()
+
+
+def run_restore(rig):
+    rig.tool("snapshot", "restore", rig.disks.root / "saved.db", "--name", rig.victim.name, "--initial-cluster", rig.initial_cluster,
+             "--initial-advertise-peer-urls", rig.victim.peer_url, *["--compression"] * rig.setup.compression)
+
+
+def restore(rig):
+    rig.arm()
+    run_restore(rig)
+
+
+def after_restoring(rig):
+    """Of one that has failed nothing half-made starts, and the same command works again."""
+    if not rig.has_succeeded and any(path.is_file() for path in rig.disks.root.glob("m1*/**/*")):
+        rig.start(rig.victim)
+        rig.until(lambda: not rig.victim.alive() or rig.has_everything(rig.victim), "it serves or refuses")
+    if not rig.has_succeeded and not rig.victim.alive():
+        run_restore(rig)
+    rig.recover()
+
+
+def run_forced(rig):
+    rig.start(rig.victim, flags=["--force-new-cluster", *UNSCRUBBED])
+    rig.check(rig.victim)
+    rig.write(1)
+
+
+def force(rig):
+    rig.arm()
+    run_forced(rig)
+
+
+@dataclasses.dataclass(frozen=True)
+class Procedure:
+    state: Callable
+    act: Callable
+    sizes: tuple = (1, 3)
+    recover: Callable = Rig.recover
+
+
+PROCEDURES = {
+    "first-start": Procedure(empty, start),
+    "restart": Procedure(crashed, start),
+    "restart-all": Procedure(stopped, start_on_shared_storage, (3,)),
+    "stop": Procedure(stopped, write_and_stop),
+    "receive": Procedure(behind, start, (3,)),
+    "repair": Procedure(damaged, repair, (3,)),
+    "defragment": Procedure(stopped, defragment),
+    "scrub": Procedure(stopped, scrub),
+    "take-over": Procedure(of_etcd, start),
+    "leave": Procedure(stopped, leave, (1,), after_leaving),
+    "restore": Procedure(saved, restore, (1,), after_restoring),
+    "force": Procedure(stopped, force, (3,), run_forced),
+}
+AT_REST = {"stopped": (stopped, (1, 3)), "crashed": (crashed, (1, 3)), "refilled": (refilled, (3,))}
