@@ -1,6 +1,7 @@
 kvorum_library(backend
   SRCS
     backend.cc
+    backlog.cc
     cache_bypass.cc
     cold_values.cc
     committer.cc
@@ -8,7 +9,6 @@ kvorum_library(backend
     compressor.cc
     database_builder.cc
     database_file.cc
-    defragment.cc
     dictionaries.cc
     file_check.cc
     file_compression.cc
@@ -20,7 +20,7 @@ kvorum_library(backend
     online_copy.cc
     record_stream.cc
     records.cc
-    replace.cc
+    rewriter.cc
     summaries.cc
     tree_check.cc
     tree_pages.cc

@@ -1,13 +1,18 @@
+#include "backend/committer.h"
+
 #include <pthread.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/synchronization/notification.h"
+#include "backend/backend_format.h"
 #include "backend/file_check.h"
-#include "backend/lmdb_backend_impl.h"
+#include "base/env.h"
 #include "base/status.h"
 #include "base/yielder.h"
+#include "fmt/format.h"
 
 namespace kvorum::backend {
 namespace {
@@ -34,76 +39,62 @@ absl::Status CheckPagesToChange(LmdbEnv& env, const std::vector<std::shared_ptr<
 
 }  // namespace
 
-void LmdbBackend::RunCommitter() {
+Committer::Metrics::Metrics(metrics::Registry& registry)
+    : commit(registry.NewHistogram("etcd_disk_backend_commit_duration_seconds",
+                                   "The latency distributions of commit called by backend.", 0.001, 2, 14)),
+      commit_rebalance(registry.NewHistogram(
+          "etcd_debugging_disk_backend_commit_rebalance_duration_seconds",
+          "The latency distributions of removing records in a backend commit.", 0.001, 2, 14)),
+      commit_spill(registry.NewHistogram("etcd_debugging_disk_backend_commit_spill_duration_seconds",
+                                         "The latency distributions of adding records in a backend commit.",
+                                         0.001, 2, 14)),
+      commit_write(registry.NewHistogram(
+          "etcd_debugging_disk_backend_commit_write_duration_seconds",
+          "The latency distributions of writing and syncing in a backend commit.", 0.001, 2, 14)),
+      total_bytes(registry.NewGauge("etcd_mvcc_db_total_size_in_bytes",
+                                    "Total size of the underlying database physically allocated in bytes.")),
+      in_use_bytes(registry.NewGauge("etcd_mvcc_db_total_size_in_use_in_bytes",
+                                     "Total size of the underlying database logically in use in bytes.")) {
+  registry.NewHistogram("etcd_disk_backend_snapshot_duration_seconds",
+                        "The latency distribution of backend snapshots.", 0.01, 2, 17);
+}
+
+Committer::Committer(const LmdbOptions* options, Backlog* backlog, const Sizes& sizes, Discard discard)
+    : options_(*options), backlog_(*backlog), discard_(std::move(discard)), metrics_(*options->metrics) {
+  TakeSizes(sizes);
+  thread_ = std::thread([this] { Run(); });
+}
+
+absl::Status Committer::Stop() {
+  backlog_.Close();
+  thread_.join();
+  retired_buffers_.clear();
+  retired_envs_.clear();
+  const std::shared_ptr<LmdbEnv> env = backlog_.Release();
+  absl::Status status = backlog_.failure();
+  if (options_.durable_at_close) status.Update(env->Sync());
+  return status;
+}
+
+void Committer::Run() {
   pthread_setname_np(pthread_self(), "kv-commit");
-  for (;;) {
-    {
-      absl::MutexLock lock(&mutex_);
-      if (!WaitForWork()) return;
-    }
-    RunCalls();
+  while (auto calls = backlog_.WaitForWork()) {
+    for (Backlog::Call& call : *calls) call();
     CommitSealed();
     Reap();
   }
 }
 
-bool LmdbBackend::WaitForWork() {
-  for (;;) {
-    RotateIfDue();
-    if (!calls_.empty() || reap_ || MayCommit()) return true;
-    if (closing_ && rewriter_ == nullptr && rewrites_ == 0) {
-      if (!rotation_wanted_.load() || !failure_.ok()) return false;
-    }
-    if (deadline_ && failure_.ok()) {
-      wake_.WaitUntil(&mutex_, *deadline_);
-    } else {
-      wake_.Wait(&mutex_);
-    }
-  }
-}
-
-bool LmdbBackend::MayCommit() {
-  if (sealed_.empty() || !failure_.ok()) return false;
-  waits_for_log_.store(true);  // before the look at the end: LogReaches does it the other way round
-  if (sealed_.front()->index() > log_end_.load()) return false;
-  waits_for_log_.store(false);
-  return true;
-}
-
-void LmdbBackend::RotateIfDue() {
-  const bool due = deadline_ && SystemClock().Now() >= *deadline_;
-  if (!due && !commit_now_ && !closing_) return;
-  commit_now_ = false;
-  deadline_.reset();
-  rotation_wanted_.store(true);
-  int idle = kIdle;
-  if (!gate_.compare_exchange_strong(idle, kRotating)) return;  // the writer rotates at its entry's end
-  rotation_wanted_.store(false);
-  Rotate();
-  gate_.store(kIdle);
-}
-
-void LmdbBackend::CommitSealed() {
-  Buffers batch;
-  std::shared_ptr<LmdbEnv> env;
-  std::shared_ptr<OnlineCopy> copy;
-  {
-    absl::MutexLock lock(&mutex_);
-    if (!MayCommit()) return;
-    const uint64_t log_end = log_end_.load();
-    for (const std::shared_ptr<WriteBuffer>& buffer : sealed_) {
-      if (batch.size() == kBuffersInCommit || buffer->index() > log_end) break;
-      batch.push_back(buffer);
-    }
-    env = state_->env;
-    copy = copy_;
-  }
+void Committer::CommitSealed() {
+  const Backlog::Buffers batch = backlog_.NextBatch(kBuffersInCommit);
+  if (batch.empty()) return;
+  const std::shared_ptr<LmdbEnv> env = backlog_.env();
   const auto write = [&] {
     KVORUM_RETURN_IF_ERROR(Write(*env, batch));
     return options_.durable_at_close ? env->WriteOut(WaitFor::kNothing) : absl::OkStatus();
   };
   committing_since_.store(SystemClock().Now(), std::memory_order_relaxed);
-  const absl::Status status = copy == nullptr ? write() : copy->Commit(write, batch);
+  const absl::Status status = copy_ == nullptr ? write() : copy_->Commit(write, batch);
   committing_since_.store(MonotonicTime(), std::memory_order_relaxed);
   if (!status.ok()) {
     // A damaged list of free pages can look like a lack of room or of memory.
@@ -111,29 +102,11 @@ void LmdbBackend::CommitSealed() {
     return Fail(absl::IsDataLoss(file) ? file : status);
   }
   UpdateSizes(*env);
-
-  std::vector<Done> waiters;
-  uint64_t bytes = 0;
-  {
-    absl::MutexLock lock(&mutex_);
-    sealed_.erase(sealed_.begin(), sealed_.begin() + batch.size());
-    auto state = std::make_shared<DatabaseState>(*state_);
-    state->buffers.erase(state->buffers.begin(), state->buffers.begin() + batch.size());
-    current_state_.store(state.get(), std::memory_order_release);
-    state_ = std::move(state);
-    for (const auto& buffer : batch) {
-      bytes += buffer->bytes();
-      std::move(buffer->waiters.begin(), buffer->waiters.end(), std::back_inserter(waiters));
-      buffer->waiters.clear();
-    }
-    buffered_bytes_.fetch_sub(bytes, std::memory_order_relaxed);
-    space_.SignalAll();
-  }
-  std::move(batch.begin(), batch.end(), std::back_inserter(retired_buffers_));
-  for (Done& done : waiters) done(absl::OkStatus());
+  retired_buffers_.insert(retired_buffers_.end(), batch.begin(), batch.end());
+  backlog_.Drop(batch);
 }
 
-absl::Status LmdbBackend::Write(LmdbEnv& env, const Buffers& batch) {
+absl::Status Committer::Write(LmdbEnv& env, const Backlog::Buffers& batch) {
   if (std::all_of(batch.begin(), batch.end(), [](const auto& buffer) { return buffer->unchanged(); })) {
     return absl::OkStatus();
   }
@@ -178,23 +151,71 @@ absl::Status LmdbBackend::Write(LmdbEnv& env, const Buffers& batch) {
   return absl::OkStatus();
 }
 
-void LmdbBackend::Fail(absl::Status status) {
+void Committer::Fail(const absl::Status& status) {
   KVORUM_LOG(*options_.logger, kError, "failed to commit backend", {"error", status.ToString()});
-  std::vector<Done> waiters;
-  {
-    absl::MutexLock lock(&mutex_);
-    failure_ = status;
-    for (const auto& buffer : state_->buffers) {
-      std::move(buffer->waiters.begin(), buffer->waiters.end(), std::back_inserter(waiters));
-      buffer->waiters.clear();
-    }
-    space_.SignalAll();
-  }
-  for (Done& done : waiters) done(status);
+  backlog_.Fail(status);
   if (options_.on_failure) options_.on_failure(status);
 }
 
-void LmdbBackend::LockNewPages(LmdbEnv& env) {
+absl::Status Committer::BetweenCommits(absl::FunctionRef<absl::Status()> call) {
+  absl::Status status;
+  absl::Notification done;
+  backlog_.Post([&] {
+    status = call();
+    done.Notify();
+  });
+  done.WaitForNotification();
+  return status;
+}
+
+void Committer::MirrorTo(std::shared_ptr<OnlineCopy> copy) {
+  BetweenCommits([&] {
+    std::swap(copy_, copy);  // the one before is closed by the caller's thread
+    return absl::OkStatus();
+  }).IgnoreError();
+}
+
+absl::Status Committer::TakeCopy() {
+  return BetweenCommits([this] {
+    const std::shared_ptr<OnlineCopy> copy = std::exchange(copy_, nullptr);
+    KVORUM_RETURN_IF_ERROR(copy->mirror_status());
+    KVORUM_RETURN_IF_ERROR(MoveIntoPlace(*copy->target()));
+    retired_envs_.push_back(backlog_.SwitchFile(copy->target()));
+    UpdateSizes(*copy->target());
+    return absl::OkStatus();
+  });
+}
+
+absl::Status Committer::TakeReplacement(std::shared_ptr<LmdbEnv> env, AppliedPosition position) {
+  KVORUM_ASSIGN_OR_RETURN(std::string last_key, env->LastKey());
+  return BetweenCommits([&] {
+    KVORUM_RETURN_IF_ERROR(MoveIntoPlace(*env));
+    retired_envs_.push_back(backlog_.SwitchContent(env, std::move(last_key), position));
+    UpdateSizes(*env);
+    return absl::OkStatus();
+  });
+}
+
+absl::Status Committer::MoveIntoPlace(LmdbEnv& env) {
+  KVORUM_RETURN_IF_ERROR(backlog_.failure());
+  if (!options_.durable_at_close) KVORUM_RETURN_IF_ERROR(env.BecomeDurable());
+  Env& files = PosixEnv();
+  const std::string from = fmt::format("{}/{}/", options_.directory, kNewDatabaseDirectory);
+  const std::string to = fmt::format("{}/", options_.directory);
+  KVORUM_RETURN_IF_ERROR(
+      files.Rename(fmt::format("{}{}", from, kDataFile), fmt::format("{}{}", to, kDataFile)));
+  // From here on there is no way back: commits to the old file would be lost, and a rename that is not
+  // durable could bring it back after a power cut.
+  absl::Status moved = files.SyncDirectory(options_.directory);
+  if (!moved.ok()) {
+    Fail(moved);
+    return moved;
+  }
+  env.Moved(options_.directory);
+  return absl::OkStatus();
+}
+
+void Committer::LockNewPages(LmdbEnv& env) {
   if (!options_.lock_in_memory || lock_failed_) return;
   const absl::Status locked = env.LockInMemory();
   if (locked.ok()) return;
@@ -203,7 +224,7 @@ void LmdbBackend::LockNewPages(LmdbEnv& env) {
              {"error", std::string(locked.message())});
 }
 
-void LmdbBackend::UpdateSizes(LmdbEnv& env) {
+void Committer::UpdateSizes(LmdbEnv& env) {
   LockNewPages(env);
   const absl::StatusOr<Sizes> sizes = env.ReadSizes();
   if (!sizes.ok()) {
@@ -213,7 +234,7 @@ void LmdbBackend::UpdateSizes(LmdbEnv& env) {
   TakeSizes(*sizes);
 }
 
-void LmdbBackend::TakeSizes(const Sizes& sizes) {
+void Committer::TakeSizes(const Sizes& sizes) {
   total_bytes_.store(sizes.total_bytes, std::memory_order_relaxed);
   in_use_bytes_.store(sizes.in_use_bytes, std::memory_order_relaxed);
   uncounted_bytes_.store(sizes.uncounted_bytes, std::memory_order_relaxed);
@@ -221,26 +242,27 @@ void LmdbBackend::TakeSizes(const Sizes& sizes) {
   metrics_.in_use_bytes.Set(sizes.in_use_bytes);
 }
 
-void LmdbBackend::Reap() {
-  {
-    absl::MutexLock lock(&mutex_);
-    reap_ = false;
-  }
+Sizes Committer::sizes() const {
+  const auto buffered = static_cast<int64_t>(backlog_.bytes());
+  const int64_t in_use = in_use_bytes_.load(std::memory_order_relaxed) + buffered;
+  return {.total_bytes = std::max(total_bytes_.load(std::memory_order_relaxed), in_use),
+          .in_use_bytes = in_use,
+          .uncounted_bytes = uncounted_bytes_.load(std::memory_order_relaxed),
+          .buffered_bytes = buffered};
+}
+
+std::optional<MonotonicTime> Committer::committing_since() const {
+  const MonotonicTime since = committing_since_.load(std::memory_order_relaxed);
+  return since == MonotonicTime() ? std::nullopt : std::optional(since);
+}
+
+void Committer::Reap() {
   // What is retired is in no new view: a count of one cannot rise again.
   std::erase_if(retired_buffers_, [](const auto& buffer) { return buffer.use_count() == 1; });
   for (std::shared_ptr<LmdbEnv>& env : retired_envs_) {
-    if (env.use_count() == 1) Discard(std::exchange(env, nullptr));
+    if (env.use_count() == 1) discard_(std::exchange(env, nullptr));
   }
   std::erase(retired_envs_, nullptr);
-}
-
-void LmdbBackend::RunCalls() {
-  std::deque<absl::AnyInvocable<void()>> calls;
-  {
-    absl::MutexLock lock(&mutex_);
-    calls.swap(calls_);
-  }
-  for (auto& call : calls) call();
 }
 
 }  // namespace kvorum::backend

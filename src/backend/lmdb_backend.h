@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 
-#include "absl/functional/any_invocable.h"
 #include "backend/backend.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -46,7 +45,7 @@ struct LmdbOptions {
   /// A read has met damage. Called on any thread, each time; may be null.
   std::function<void(const absl::Status&)> on_damage;
   /// A commit failed: nothing more will become durable and the process has to stop. Called once.
-  absl::AnyInvocable<void(absl::Status)> on_failure;
+  std::function<void(absl::Status)> on_failure;
 };
 
 /// Errors: Unavailable where another process has the database, DataLoss where it is damaged,

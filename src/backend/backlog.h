@@ -1,0 +1,136 @@
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "backend/lmdb_backend.h"
+#include "backend/lmdb_view.h"
+#include "base/cond_var.h"
+
+namespace kvorum::backend {
+
+/// The changes that LMDB does not have yet, and the place where three kinds of threads meet:
+///
+///     writer:     puts into the active buffer, without a lock
+///     readers:    share the buffers and a read transaction, under a short lock
+///     committer:  waits for the interval, a full buffer or a Commit; then the active buffer is sealed, and a
+///                 new one takes its place (a rotation)
+///
+/// A view takes the buffers and its transaction in one turn of `mutex_`, so what LMDB has by then is in the
+/// buffers or older; a transaction taken after the lock could have changes that were made after the view.
+///
+/// Rotation happens between entries only: `gate_` is kEntry from BeginEntry to EndEntry, and the committer
+/// passes it with kRotating. Where it finds an entry it leaves `rotation_wanted_` behind and the writer
+/// rotates at the entry's end. Both sides first write their own word and then read the other's, so one of
+/// them sees it.
+class Backlog final : private ViewOwner {
+ public:
+  using Done = absl::AnyInvocable<void(absl::Status)>;
+  using Call = absl::AnyInvocable<void()>;
+  using Buffers = std::vector<std::shared_ptr<WriteBuffer>>;  // shared with views
+
+  /// Borrows `options`, which have a registry of metrics.
+  Backlog(const LmdbOptions* options, std::shared_ptr<LmdbEnv> env, std::string last_key,
+          AppliedPosition applied);
+
+  // As in Backend.
+
+  void BeginEntry();
+  void EndEntry(AppliedPosition position);
+  void Put(Bucket bucket, std::string_view key, Bytes value);
+  void Delete(Bucket bucket, std::string_view key);
+  std::unique_ptr<ReadView> NewReadView() ABSL_LOCKS_EXCLUDED(mutex_);
+  void LogReaches(uint64_t index) ABSL_LOCKS_EXCLUDED(mutex_);
+  AppliedPosition applied() const;
+  void Commit(Done done) ABSL_LOCKS_EXCLUDED(mutex_);
+  void ReportDamage(const absl::Status& damage) override;
+
+  // Thread-safe.
+
+  uint64_t bytes() const { return buffered_bytes_.load(std::memory_order_relaxed); }
+  std::shared_ptr<LmdbEnv> env() const ABSL_LOCKS_EXCLUDED(mutex_);
+  absl::Status failure() const ABSL_LOCKS_EXCLUDED(mutex_);
+  /// Has the committer run `call` between two commits.
+  void Post(Call call) ABSL_LOCKS_EXCLUDED(mutex_);
+  /// By the writer, which writes no more.
+  void Close() ABSL_LOCKS_EXCLUDED(mutex_);
+
+  // By the committer.
+
+  /// Waits for a posted call, a buffer to commit, or the end of a view of an old state. Gives the calls, or
+  /// nothing once it is closed and all is done.
+  std::optional<std::deque<Call>> WaitForWork() ABSL_LOCKS_EXCLUDED(mutex_);
+  /// The oldest sealed buffers, as far as the log has their entries.
+  Buffers NextBatch(size_t most) ABSL_LOCKS_EXCLUDED(mutex_);
+  /// LMDB has it now. Answers those who wait for that.
+  void Drop(const Buffers& batch) ABSL_LOCKS_EXCLUDED(mutex_);
+  /// No commit follows. Answers all who wait.
+  void Fail(const absl::Status& status) ABSL_LOCKS_EXCLUDED(mutex_);
+  /// Goes on with a file of the same content. Gives the old one.
+  std::shared_ptr<LmdbEnv> SwitchFile(std::shared_ptr<LmdbEnv> env) ABSL_LOCKS_EXCLUDED(mutex_);
+  /// Goes on with other content. REQUIRES: all is committed, and nothing is being written
+  std::shared_ptr<LmdbEnv> SwitchContent(std::shared_ptr<LmdbEnv> env, std::string last_key,
+                                         AppliedPosition position) ABSL_LOCKS_EXCLUDED(mutex_);
+  /// Lets go of the file. REQUIRES: the committer has ended
+  std::shared_ptr<LmdbEnv> Release() ABSL_LOCKS_EXCLUDED(mutex_);
+
+ private:
+  enum Gate : uint8_t { kIdle, kEntry, kRotating };
+
+  void EnterGate() ABSL_LOCKS_EXCLUDED(mutex_);
+  void LeaveGate() ABSL_LOCKS_EXCLUDED(mutex_);
+  /// After each entry, and each write outside of one.
+  void AfterWrites() ABSL_LOCKS_EXCLUDED(mutex_);
+  void WaitForSpace() ABSL_LOCKS_EXCLUDED(mutex_);
+  void SetApplied(AppliedPosition position);
+  void Rotate() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  /// Where an interval is over, or a Commit or Close wants it. Where an entry is under way it is the writer
+  /// who rotates, a little later.
+  void RotateIfDue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  /// Whether a sealed buffer waits for nothing but the committer.
+  bool MayCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Publish(DatabaseState state) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ViewClosed(const DatabaseState* state) override ABSL_LOCKS_EXCLUDED(mutex_);
+
+  const LmdbOptions& options_;
+  metrics::Gauge& open_views_;
+
+  // The writer's; the committer's while it holds `gate_` as kRotating.
+  WriteBuffer* active_ = nullptr;  ///< the last buffer of `state_`
+  bool in_entry_ = false;
+  bool dirty_ = false;          ///< the committer knows that the active buffer has changes
+  uint64_t counted_bytes_ = 0;  ///< of the active buffer, in `buffered_bytes_`
+  AppliedPosition last_position_;
+
+  // Written by one side while others look.
+  std::atomic<Gate> gate_{kIdle};
+  std::atomic<bool> rotation_wanted_{false};
+  std::atomic<uint64_t> log_end_{std::numeric_limits<uint64_t>::max()};
+  std::atomic<bool> waits_for_log_{false};  ///< the committer wants to hear of `log_end_`
+  std::atomic<uint64_t> sequence_{0};
+  std::atomic<uint64_t> buffered_bytes_{0};
+  std::atomic<uint64_t> position_version_{0};  ///< odd while the position is being written
+  std::atomic<uint64_t> applied_index_{0};
+  std::atomic<uint64_t> applied_term_{0};
+  std::atomic<const DatabaseState*> current_state_{nullptr};  ///< `state_`, to compare with
+
+  mutable absl::Mutex mutex_;
+  CondVar wake_;         ///< the committer
+  absl::CondVar space_;  ///< the writer, when the buffers are over their limit
+  std::shared_ptr<const DatabaseState> state_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::shared_ptr<WriteBuffer>> sealed_ ABSL_GUARDED_BY(mutex_);
+  std::optional<MonotonicTime> deadline_ ABSL_GUARDED_BY(mutex_);  ///< of the active buffer
+  bool commit_now_ ABSL_GUARDED_BY(mutex_) = false;
+  bool closing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool old_view_has_ended_ ABSL_GUARDED_BY(mutex_) = false;
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Call> calls_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::backend

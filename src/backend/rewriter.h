@@ -1,0 +1,61 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/synchronization/mutex.h"
+#include "backend/backlog.h"
+#include "backend/committer.h"
+#include "base/thread_executor.h"
+
+namespace kvorum::backend {
+
+/// Writes new database files, one at a time and on a thread of its own, and hands them to the committer.
+/// Thread-safe.
+class Rewriter {
+ public:
+  using Done = Backlog::Done;
+
+  /// Borrows everything.
+  Rewriter(const LmdbOptions* options, Backlog* backlog, Committer* committer);
+
+  // As in Backend.
+  void Defragment(Done done) ABSL_LOCKS_EXCLUDED(mutex_);
+  void Replace(std::unique_ptr<ReadView> content, AppliedPosition position, Done done)
+      ABSL_LOCKS_EXCLUDED(mutex_);
+
+  /// Closes a file that another has replaced. REQUIRES: nobody else holds it
+  void Discard(std::shared_ptr<LmdbEnv> env) ABSL_LOCKS_EXCLUDED(mutex_);
+  /// Cancels what is under way, and waits for its end. REQUIRES: the committer runs
+  void Stop() ABSL_LOCKS_EXCLUDED(mutex_);
+
+ private:
+  /// OK where a rewrite may begin or go on.
+  absl::Status MayRewrite() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  /// Calls `done` on the committer's thread.
+  void Refuse(absl::Status status, Done done);
+  void Post(absl::AnyInvocable<void()> rewrite) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  /// An empty one.
+  absl::StatusOr<std::string> MakeDirectoryForNewDatabase() const;
+  absl::Status CheckRoomForCopy() const;
+  absl::Status RunDefragment() ABSL_LOCKS_EXCLUDED(mutex_);
+  absl::Status RunReplace(ReadView& content, AppliedPosition position) ABSL_LOCKS_EXCLUDED(mutex_);
+  /// A new database with `content`, in `directory`.
+  absl::StatusOr<std::shared_ptr<LmdbEnv>> Copy(ReadView& content, AppliedPosition position,
+                                                const std::string& directory) ABSL_LOCKS_EXCLUDED(mutex_);
+
+  const LmdbOptions& options_;
+  Backlog& backlog_;
+  Committer& committer_;
+  metrics::Histogram& defragment_duration_;
+  metrics::Gauge& defragment_in_flight_;
+
+  mutable absl::Mutex mutex_;  // taken before the backlog's
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool defragmenting_ ABSL_GUARDED_BY(mutex_) = false;
+  int rewrites_ ABSL_GUARDED_BY(mutex_) = 0;            ///< posted and not finished
+  OnlineCopy* copy_ ABSL_GUARDED_BY(mutex_) = nullptr;  ///< the one under way
+  std::unique_ptr<ThreadExecutor> thread_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::backend
