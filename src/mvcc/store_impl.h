@@ -67,6 +67,7 @@ class StoreImpl final : public Store, public WatchHistory {
     uint64_t generation = 0;
     return NewView(&generation);
   }
+  size_t MaxRevisionBytes() const override;
   absl::StatusOr<int64_t> ReadChanges(backend::ReadView& view, int64_t from, int64_t to, size_t max_records,
                                       std::vector<HistoryChange>* changes) override;
   absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view, std::string_view key,

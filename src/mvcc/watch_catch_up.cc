@@ -216,7 +216,7 @@ void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView* view, const Histor
       turn->Add(entry, forms.For(*watcher, previous), main);
       if (!forms.NeedsPrevious(*watcher)) continue;
       entry.failure.Update(previous_read);
-      if (entry.bytes > kMaxRevisionBytes && entry.revisions == 1) {
+      if (entry.revisions == 1 && entry.bytes > history_->MaxRevisionBytes()) {
         entry.failure =
             absl::ResourceExhaustedError(fmt::format("etcdserver: the previous values of revision {} are too "
                                                      "large for a watch: read it without prev_kv",

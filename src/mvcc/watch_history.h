@@ -29,6 +29,8 @@ class WatchHistory {
 
   virtual int64_t compact_revision() const = 0;
   virtual std::unique_ptr<backend::ReadView> NewView() = 0;
+  /// What one revision may come to with previous records (docs/limits.md, "Size limits").
+  virtual size_t MaxRevisionBytes() const = 0;
 
   /// The changes with from <= main <= to, oldest first, until `max_records` or a megabyte, and the last main
   /// revision begun, are read; the last main revision of which everything was read. Where it is under the

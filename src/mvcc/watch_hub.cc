@@ -124,12 +124,13 @@ void WatchHubImpl::LeaveToCatchUp(int64_t main, const std::vector<PublishedChang
 bool WatchHubImpl::ReadPrevious(backend::ReadView& view, int64_t main,
                                 const std::vector<PublishedChange>& changes,
                                 std::vector<Previous>* previous) {
+  const size_t max_bytes = history_->MaxRevisionBytes();
   size_t bytes = 0;
   for (size_t i = 0; i < changes.size(); ++i) {
     Previous& p = (*previous)[i];
     if (!p.wanted || p.read) continue;
     const auto record = history_->RecordAt(view, changes[i].key, main - 1);
-    if (!record.ok() || bytes > kMaxRevisionBytes) return false;
+    if (!record.ok() || bytes > max_bytes) return false;
     bytes += record->value_or("").size();
     p.record = *record;
     p.read = true;

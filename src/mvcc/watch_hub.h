@@ -18,9 +18,6 @@
 
 namespace kvorum::mvcc {
 
-/// What one revision may come to with previous records (docs/limits.md, "Size limits").
-inline constexpr size_t kMaxRevisionBytes = 256 << 20;
-
 /// One change of a transaction, as it is published.
 struct PublishedChange {
   std::string_view key;
