@@ -141,6 +141,8 @@ TEST(Verdicts, OfEachProtocol) {
          h.local.report.stall = {.part = Stall::Part::kLog, .degree = Stall::Degree::kStalled};
        },
        "STALLED: a disk write is stuck", "a disk write is stuck", "a disk write is stuck"},
+      {[](ClusterHealth& h) { h.local.report.integrity.is_disputed = true; },
+       "DISPUTED: another voter has other data", "", ""},
       {[](ClusterHealth& h) { h.local.serves = false; }, "", "not supported for learner", ""},
       {[](ClusterHealth& h) { h.alarms = {{.name = "NOSPACE"}}; }, "ALARM NOSPACE", "", ""},
       {[](ClusterHealth& h) { h.alarms = {{.name = "CORRUPT"}}; }, "ALARM CORRUPT",

@@ -18,6 +18,8 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   if (!stuck.empty()) return "STALLED: " + std::string(stuck);
   // Probes that restart a member ask for a serializable read, and a restart would be its end.
   if (!serializable && health.local.report.integrity.is_doomed) return "DAMAGED: " + std::string(kDoomed);
+  if (!serializable && health.local.report.integrity.is_disputed)
+    return "DISPUTED: another voter has other data";
   return serializable || KnowsLeader(health) ? "" : "RAFT NO LEADER";
 }
 

@@ -52,7 +52,8 @@ void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
   peer_memory_->Update();
   if (is_being_repaired_) AwaitRefill(0);
   scrubber_->Start();
-  options_.initial_corrupt_check&& is_restart_ ? comparison_->BeforeServing(std::move(ready)) : ready();
+  if (options_.initial_corrupt_check && is_restart_) return comparison_->BeforeServing(std::move(ready));
+  ready();
 }
 
 void SelfRepair::Report(Cause cause, const absl::Status& damage, bool can_stop) {
