@@ -71,6 +71,25 @@ def the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong():
         assert others[0].client().get("k") == "v"
 
 
+def the_missing_are_named_where_nobody_can_log_in():
+    with Fleet() as fleet:
+        fleet.boot().says("can take 1 failure")
+        last, *others = fleet.members
+        ids = {one["name"]: f"{int(one['ID']):x}" for one in last.client().call("cluster/member/list", {})["members"]}
+        tool = fleet.tool()
+        for command in ("user add root:secret", "user grant-role root root", "auth enable"):
+            tool.run(*command.split())
+        others[0].kill()
+        others[1].signal(signal.SIGSTOP)
+        for command in (["status"], ["doctor", "--user=root:secret"]):
+            def names_both(command=command):
+                said = tool.run(*command, "--command-timeout=1s", "--dial-timeout=1s", status=None)
+                return all(ids[one.name] in said and f"{one.endpoint} tells nothing" in said for one in others) and said
+
+            said = wait_until(names_both, f"{command[0]} names both")
+            assert "has no leader" in said and ids[last.name] not in said, said
+
+
 def a_pause_is_shown_and_its_advice_works():
     with Fleet() as fleet:
         fleet.boot().says("it runs itself")

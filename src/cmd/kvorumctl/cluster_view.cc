@@ -115,6 +115,17 @@ void AddOwnWords(const std::vector<MaybeView>& views, ClusterHealth& best) {
   }
 }
 
+/// By their IDs: names and addresses need a login, and that needs a majority.
+std::string MissingPeers(const Metrics& metrics) {
+  const std::vector<std::string> own = metrics.LabelsOf("etcd_network_known_peers", "Local");
+  const std::vector<std::string> active = metrics.LabelsOf("etcd_network_active_peers", "Remote");
+  std::vector<std::string> missing = metrics.LabelsOf("etcd_network_known_peers", "Remote");
+  std::erase_if(missing, [&](const std::string& id) {
+    return std::ranges::count(own, id) + std::ranges::count(active, id) > 0;
+  });
+  return missing.empty() ? "" : fmt::format("; it does not hear from {}", fmt::join(missing, " and "));
+}
+
 }  // namespace
 
 absl::StatusOr<ClusterView> ReadView(Session& session) {
@@ -157,9 +168,9 @@ std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
         const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
         if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
         if (metrics->Sum("etcd_server_has_leader") == 0) {
-          return Glimpse{
-              .what = fmt::format("{} has no leader: the cluster may have lost its majority", endpoint),
-              .advice = std::string(health::kAdviceOnMajority)};
+          return Glimpse{.what = fmt::format("{} has no leader: the cluster may have lost its majority{}",
+                                             endpoint, MissingPeers(*metrics)),
+                         .advice = std::string(health::kAdviceOnMajority)};
         }
         const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
                                    ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
@@ -175,6 +186,9 @@ std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
   std::optional<Glimpse> best;
   for (const std::optional<Glimpse>& one : glimpses) {
     if (one && (!best || (one->works && !best->works))) best = one;
+  }
+  for (size_t i = 0; best && i < glimpses.size(); ++i) {
+    if (!glimpses[i]) best->what += fmt::format("; {} tells nothing", settings.cluster.endpoints[i]);
   }
   return best && best->works && !settings.cluster.user.empty() ? std::nullopt : best;
 }

@@ -42,6 +42,19 @@ double Metrics::Sum(std::string_view name) const {
   return sum;
 }
 
+std::vector<std::string> Metrics::LabelsOf(std::string_view name, std::string_view label) const {
+  const std::string prefix = fmt::format("{}{{", name);
+  const std::string opening = fmt::format("{}=\"", label);
+  std::vector<std::string> values;
+  for (auto it = series_.lower_bound(prefix); it != series_.end() && it->first.starts_with(prefix); ++it) {
+    const size_t at = it->first.find(opening);
+    if (it->second == 0 || at == std::string::npos) continue;
+    const std::string rest = it->first.substr(at + opening.size());
+    values.push_back(rest.substr(0, rest.find('"')));
+  }
+  return values;
+}
+
 std::optional<double> Metrics::Quantile(const std::string& name, double share, const Metrics* before) const {
   std::map<double, double> buckets;  // observations up to a bound
   const std::string bucket = name + "_bucket{";

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/clock.h"
@@ -21,6 +22,8 @@ class Metrics {
   bool Has(std::string_view name) const { return series_.contains(name); }
   /// The values of all series of a name together; 0 where there is none.
   double Sum(std::string_view name) const;
+  /// The values that `label` has in those series of a name which are not 0.
+  std::vector<std::string> LabelsOf(std::string_view name, std::string_view label) const;
   /// The bound under which `share` of a histogram's observations are, of those since `before` where given;
   /// nothing where there were none.
   std::optional<double> Quantile(const std::string& name, double share,
