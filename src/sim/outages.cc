@@ -61,8 +61,9 @@ void Outages::Strike() {
   if (is_down && scheduler_.chance().OneIn(1, 2)) {
     Later(scheduler_.Between(0, 4 * kOutageSecond), [this] { RemoveAnotherVoter(); });
   } else if (besides == 0) {
+    Node& standby = AnyMember(false);  // compilers differ in which argument draws first
     Later(plan.replace_after + scheduler_.Between(-kOutageSecond, 3 * kOutageSecond),
-          [this, &standby = AnyMember(false)] { StopForAWhile(standby); });
+          [this, &standby] { StopForAWhile(standby); });
   } else if (besides == 1) {
     const Instant first = is_down ? 0 : kTimeToNotice;
     Later(first + scheduler_.Between(0, 4 * kOutageSecond), [this] { StopWhomStatusAllows(); });
