@@ -8,6 +8,7 @@ SECTOR = 512
 
 # As in fault_shim.cc.
 CHANGE, SYNCED, DIRECTORY_SYNCED, MADE, REMOVED, RENAMED = range(1, 7)
+LEFT = 7  # the other half of a move between directories: the old name has gone
 RECORD = struct.Struct("<IIQQQQ")
 
 
@@ -20,6 +21,7 @@ class Name:
         self.inode = inode
         self.unsynced = set(directories)
         self.paths = paths
+        self.moved_by = None
 
 
 def read_record(data):
@@ -42,8 +44,15 @@ def read_record(data):
                 if name.place < offset:
                     name.unsynced.discard(inode)
         else:
-            directories = {offset, length} if kind == RENAMED else {offset}
-            names.append(Name(kind, place, inode, directories, payload.decode().split("\0")))
+            paths = payload.decode().split("\0")
+            names.append(Name(kind, place, inode, {length if kind == RENAMED else offset}, paths))
+            # A sync keeps the names of its own directory, so a file that was moved can end up with both.
+            if kind == RENAMED and offset != length:
+                # The new name does not hang on the old one.
+                made = [name for name in names if name.kind == MADE and name.paths[0] == paths[0]]
+                for name in made[-1:]:
+                    name.moved_by = names[-1]
+                names.append(Name(LEFT, place + 1, inode, {offset}, paths))
         place = end
     return changes, names
 
@@ -95,6 +104,8 @@ def now_called(path, place, kept):
 def undo_name(name, kept, inodes):
     paths = [now_called(path, name.place, kept) for path in name.paths]
     try:
+        if name.moved_by in kept:
+            paths = name.paths
         if name.kind == MADE:
             if os.path.isdir(paths[0]):
                 shutil.rmtree(paths[0])
@@ -105,7 +116,12 @@ def undo_name(name, kept, inodes):
                 os.mkdir(paths[0])
             else:
                 os.link(os.path.join(inodes, str(name.inode)), paths[0])
+        elif name.kind == LEFT:
+            if os.path.isfile(paths[1]):
+                os.link(paths[1], paths[0])
         else:
+            if os.path.isfile(paths[0]) and os.path.samefile(*paths):
+                os.unlink(paths[0])
             os.rename(paths[1], paths[0])
             if name.inode != 0:
                 os.link(os.path.join(inodes, str(name.inode)), paths[1])

@@ -108,6 +108,16 @@ def what_was_renamed_or_removed_comes_back():
     assert d.cut() == {"a": b"a", "b": b"b", "c": b"c"}
 
 
+def a_file_that_was_moved_can_keep_both_names():
+    d = Disk()
+    d.run("os.mkdir(here + '/new'); sync_names(here); os.fsync(put(here + '/new/a', b'one')); sync_names(here + '/new');"
+          "os.fsync(put(here + '/new/b', b'two')); os.rename(here + '/new/a', here + '/a'); os.rename(here + '/new/b', here + '/b');"
+          "sync_names(here)")
+    assert d.cut() == {"new/a": b"one", "a": b"one", "b": b"two"}
+    d.run("os.rename(here + '/b', here + '/new/b')")
+    assert d.cut() == {"new/a": b"one", "a": b"one", "b": b"two"}
+
+
 def a_directory_may_be_renamed_over_names_that_are_not_synced():
     d = Disk()
     d.run("os.mkdir(here + '/t'); sync_names(here); os.fsync(put(here + '/t/a', b'a')); sync_names(here + '/t');"
@@ -167,7 +177,7 @@ def attempt(path):
 if __name__ == "__main__":
     run_tests([
         bytes_that_were_not_synced_are_lost, a_kill_alone_loses_nothing_and_a_later_cut_all, what_is_cut_off_comes_back,
-        names_need_a_sync_of_their_directory, what_was_renamed_or_removed_comes_back,
+        names_need_a_sync_of_their_directory, what_was_renamed_or_removed_comes_back, a_file_that_was_moved_can_keep_both_names,
         a_directory_may_be_renamed_over_names_that_are_not_synced, writes_that_wait_for_the_disk_stay,
         sectors_are_old_or_new, lies_lose_what_was_synced, syncs_and_writes_fail_where_they_shall
     ])
