@@ -62,9 +62,12 @@ absl::Status FileWatch::CheckSnapshot() {
   return snapshots_.CheckNewest();
 }
 
-absl::StatusOr<bool> FileWatch::ScrubSnapshot() {
+absl::StatusOr<bool> FileWatch::ScrubRest() {
+  const absl::Status names = CheckNames();
   const absl::Status read = CheckSnapshot();
+  Record(kNames, names);
   Record(kSnapshot, read);
+  KVORUM_RETURN_IF_ERROR(names);
   KVORUM_RETURN_IF_ERROR(read);
   return false;
 }

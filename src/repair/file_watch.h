@@ -23,7 +23,8 @@ class FileWatch {
 
   // Steps of a Scrubber, on the background thread.
   absl::StatusOr<bool> ScrubLog(size_t bytes);
-  absl::StatusOr<bool> ScrubSnapshot();
+  /// The snapshot file, and the names.
+  absl::StatusOr<bool> ScrubRest();
 
  private:
   enum Check : uint8_t { kNames, kLog, kSnapshot, kCheckCount };

@@ -36,7 +36,7 @@ void SelfRepair::Watch(const Parts& parts) {
   };
   const auto small_files = [this](size_t) {
     peer_memory_->Save();
-    return files_->ScrubSnapshot();
+    return files_->ScrubRest();
   };
   scrubber_ = std::make_unique<Scrubber>(
       options_.scrub_interval,

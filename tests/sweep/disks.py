@@ -1,5 +1,6 @@
 """The disks of a run: their faults, which shim.cc carries out, and images of their files."""
 
+import itertools
 import mmap
 import os
 import random
@@ -13,7 +14,7 @@ import power
 
 SHIM = "libkvorum_sweep_shim.so"
 BLOCK = 4096
-MOST_WRITTEN = 4 << 20  # of a file; the rest is reserved space
+RESERVED = bytes(1 << 20)  # so many zeros are the end of what a file holds
 
 # As in shim.cc.
 OFF, COUNT, ONCE, LASTING, FULL, KILL, UNREADABLE = range(7)
@@ -27,7 +28,8 @@ HARMS = ("missing", "empty", "short", "unreadable", "head", "middle", "end")
 
 def written(path):
     with open(path, "rb") as file:
-        return file.read(MOST_WRITTEN).rstrip(b"\0")
+        pieces = iter(lambda: file.read(len(RESERVED)), b"")
+        return b"".join(itertools.takewhile(lambda piece: piece != RESERVED, pieces)).rstrip(b"\0")
 
 
 class Disks:

@@ -8,6 +8,8 @@ from pathlib import Path
 
 from rig import PROGRAMS, Rig
 
+from cluster import text64
+
 # ---- States.
 
 
@@ -34,6 +36,24 @@ def crashed(rig):
     rig.start(*rig.members, flags=["--backend-batch-interval=1h", "--snapshot-count=1000"])
     rig.write(90)
     rig.check(*rig.members)
+
+
+def with_full_segment(rig):
+    """Less than a megabyte of it is left."""
+    fill(rig)
+    rig.write_megabytes(63)
+    rig.until(lambda: rig.call("kv/deleterange", {"key": text64("filler")}), "the filler is deleted")
+    rig.until(lambda: rig.call("maintenance/defragment") is not None, "it is defragmented")
+    rig.stop(*rig.members)
+
+
+def with_obsolete_segment(rig):
+    with_full_segment(rig)
+    rig.start(*rig.members)
+    rig.write_megabytes(1)
+    rig.write(30)
+    rig.stop(*rig.members)
+    assert len(list(rig.disks.root.rglob("*.wal"))) == 2
 
 
 def behind(rig):
@@ -102,6 +122,13 @@ def write_and_stop(rig):
     run(rig, [*UNSCRUBBED, "--snapshot-count=3", "--max-snapshots=1"])
     rig.write(5)
     rig.stop(rig.victim)
+
+
+def begin_segment(rig):
+    run(rig)
+    rig.write_megabytes(1)
+    rig.write(2)
+    assert rig.is_hit() or len(list(rig.disks.root.rglob("*.wal"))) == 2
 
 
 def repair(rig):
@@ -177,6 +204,7 @@ PROCEDURES = {
     "restart": Procedure(crashed, start),
     "restart-all": Procedure(stopped, start_on_shared_storage, (3,)),
     "stop": Procedure(stopped, write_and_stop),
+    "next-segment": Procedure(with_full_segment, begin_segment, (1,)),
     "receive": Procedure(behind, start, (3,)),
     "repair": Procedure(damaged, repair, (3,)),
     "defragment": Procedure(stopped, defragment),
@@ -186,4 +214,5 @@ PROCEDURES = {
     "restore": Procedure(saved, restore, (1,), after_restoring),
     "force": Procedure(stopped, force, (3,), run_forced),
 }
-AT_REST = {"stopped": (stopped, (1, 3)), "crashed": (crashed, (1, 3)), "refilled": (refilled, (3,))}
+AT_REST = {"stopped": (stopped, (1, 3)), "crashed": (crashed, (1, 3)), "refilled": (refilled, (3,)),
+           "obsolete": (with_obsolete_segment, (1,)), "running": (stopped, (1, 3))}

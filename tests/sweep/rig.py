@@ -163,6 +163,15 @@ class Rig:
         for _ in range(count):
             self.until(put, "a put is acknowledged", needs=[member or self.victim])
 
+    def write_megabytes(self, count):
+        """They stay in the log alone."""
+        def put():
+            revision = self.call("kv/put", {"key": text64("filler"), "value": text64("f" * 1_000_000)})["header"]["revision"]
+            return self.call("kv/compaction", {"revision": revision})
+
+        for _ in range(count):
+            self.until(put, "a large put is acknowledged")
+
     def write_more(self):
         """One of each other kind of state."""
         self.until(lambda: self.call("lease/leases").get("leases") or self.call("lease/grant", {"ID": LEASE, "TTL": 10**6}), "a lease")
@@ -191,6 +200,11 @@ class Rig:
     def check(self, *members):
         for member in members:
             self.until(lambda member=member: self.has_everything(member), f"{member.name} serves", needs=[member])
+
+    def is_healthy(self):
+        with contextlib.suppress(*LOST):
+            return request(self.victim.client_port, "GET", "/health", timeout=self.timeout())[0] == 200
+        return False
 
     def metric(self, name):
         with contextlib.closing(self.victim.client().connect(self.timeout())) as connection:

@@ -84,6 +84,30 @@ def harm_file(rig, run, image, path):
     rig.recover()
 
 
+def harm_while_running(rig, run, path):
+    """A member that has looked at its files and calls itself healthy must be able to start again."""
+    def has_looked():
+        said = rig.victim.log()
+        if rig.others:
+            return "this member is repaired" in said or rig.metric("kvorum_server_scrubs_total") >= scrubs + 2
+        return ("until the next one is written" in said or not rig.is_healthy() or
+                rig.metric("kvorum_server_scrubs_total") >= scrubs + 2)
+
+    rig.start(*rig.members, flags=["--snapshot-count=1000"])
+    rig.check(*rig.members)
+    rig.write(3)
+    scrubs = rig.metric("kvorum_server_scrubs_total")
+    if path.exists():
+        rig.disks.harm(path, run.fault)
+    rig.until(lambda: not rig.victim.alive() or has_looked(), "it has looked at its files")
+    assert rig.victim.alive() or (not rig.others and rig.victim.process.poll() == 1), f"it ends with {rig.victim.process.poll()}"
+    with contextlib.suppress(cluster.Refused, *cluster.LOST):
+        rig.has_everything(rig.victim)
+    if rig.others or rig.is_healthy():
+        rig.kill(rig.victim)
+        rig.recover()
+
+
 def plan(folder, subject, setup):
     """Counts the files, or the operations of a run without a fault."""
     with rig_of(folder, setup) as rig:
@@ -111,7 +135,10 @@ def execute(folder, run):
                 image = rig.load(AT_REST[run.subject][0])
                 for path in files_of(rig, image)[run.number - 1:run.number]:
                     met = str(path.relative_to(rig.disks.root))
-                    harm_file(rig, run, image, path)
+                    if run.subject == "running":
+                        harm_while_running(rig, run, path)
+                    else:
+                        harm_file(rig, run, image, path)
         except AssertionError as error:
             grave = [line for line in rig.victim.log().splitlines() if '"level":"info"' not in line and '"caller":"peer/' not in line]
             problem = "\n    ".join([str(error), *grave[-3:]])
