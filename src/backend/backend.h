@@ -163,7 +163,8 @@ class Backend {
 
   /// Thread-safe; as of the last commit, plus what waits in the buffer.
   virtual Sizes sizes() const = 0;
-  /// NotFound if its file was deleted, which no read or write would show. Thread-safe.
+  /// NotFound if its file was deleted, DataLoss if it was replaced: no read or write would show that.
+  /// Thread-safe.
   virtual absl::Status FindFile() const { return absl::OkStatus(); }
   virtual bool compresses() const { return false; }
 

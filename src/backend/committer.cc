@@ -157,7 +157,7 @@ void Committer::Fail(const absl::Status& status) {
   if (options_.on_failure) options_.on_failure(status);
 }
 
-absl::Status Committer::BetweenCommits(absl::FunctionRef<absl::Status()> call) {
+absl::Status Committer::BetweenCommits(absl::FunctionRef<absl::Status()> call) const {
   absl::Status status;
   absl::Notification done;
   backlog_.Post([&] {
@@ -166,6 +166,18 @@ absl::Status Committer::BetweenCommits(absl::FunctionRef<absl::Status()> call) {
   });
   done.WaitForNotification();
   return status;
+}
+
+absl::Status Committer::FindFile() const {
+  const std::string path = fmt::format("{}/{}", options_.directory, kDataFile);
+  const auto look = [&] {
+    KVORUM_RETURN_IF_ERROR(PosixEnv().FileSize(path).status());
+    if (!backlog_.env()->IsSupplantedAt(path)) return absl::OkStatus();
+    return absl::DataLossError(fmt::format("{} is not the file that this member writes to", path));
+  };
+  const absl::Status found = look();
+  // It looks so, too, in the middle of a swap.
+  return absl::IsDataLoss(found) ? BetweenCommits(look) : found;
 }
 
 void Committer::MirrorTo(std::shared_ptr<OnlineCopy> copy) {

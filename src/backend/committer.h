@@ -30,6 +30,8 @@ class Committer {
 
   Sizes sizes() const;
   std::optional<MonotonicTime> committing_since() const;
+  /// See Backend::FindFile.
+  absl::Status FindFile() const;
 
   // These wait for the end of the current commit. The new file is in kNewDatabaseDirectory.
 
@@ -51,7 +53,7 @@ class Committer {
     metrics::Gauge& in_use_bytes;
   };
 
-  absl::Status BetweenCommits(absl::FunctionRef<absl::Status()> call);
+  absl::Status BetweenCommits(absl::FunctionRef<absl::Status()> call) const;
   void Run();
   void CommitSealed();
   absl::Status Write(LmdbEnv& env, const Backlog::Buffers& batch);

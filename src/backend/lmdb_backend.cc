@@ -60,9 +60,7 @@ class LmdbBackend final : public Backend {
   void Defragment(Done done) override { rewriter_.Defragment(std::move(done)); }
 
   bool compresses() const override { return options_.compression == true; }
-  absl::Status FindFile() const override {
-    return PosixEnv().FileSize(fmt::format("{}/{}", options_.directory, kDataFile)).status();
-  }
+  absl::Status FindFile() const override { return committer_.FindFile(); }
   absl::Status Close() override {
     rewriter_.Stop();
     absl::Status status = committer_.Stop();

@@ -458,6 +458,15 @@ absl::StatusOr<Sizes> LmdbEnv::ReadSizes() {
   return Sizes{.total_bytes = total, .in_use_bytes = in_use, .uncounted_bytes = file - total};
 }
 
+bool LmdbEnv::IsSupplantedAt(const std::string& path) const {
+  int fd = -1;
+  mdb_env_get_fd(env_, &fd);
+  struct stat own {};
+  struct stat named {};
+  return fstat(fd, &own) == 0 && stat(path.c_str(), &named) == 0 &&
+         (own.st_dev != named.st_dev || own.st_ino != named.st_ino);
+}
+
 void LmdbEnv::Moved(const std::string& directory) { data_path_ = DataPath(directory); }
 
 }  // namespace kvorum::backend

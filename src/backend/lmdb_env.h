@@ -99,6 +99,8 @@ class LmdbEnv {
   absl::StatusOr<Sizes> ReadSizes();
 
   const std::string& data_path() const { return data_path_; }
+  /// Whether another file than this one has that name. Thread-safe.
+  bool IsSupplantedAt(const std::string& path) const;
   /// Of the directory as it is now called: a new database is moved into place while it is open.
   void Moved(const std::string& directory);
 

@@ -64,7 +64,7 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
 /// Only etcd notes a snapshot without writing its file. A single member needs it for the keys of the v2 API
 /// alone.
 absl::Status CheckMayLackFile(const Options& options, const Layout& layout,
-                              const wal::SnapshotRecord& snapshot) {
+                              const wal::SnapshotRecord& snapshot, const absl::Status& read) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
                           options.wal.env->ListDirectory(layout.snap_dir));
   const std::optional<PeerNote> peers = ReadPeerNote(*options.wal.env, layout.member_dir);
@@ -72,6 +72,11 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout,
   const bool needs_it = peers && (!is_alone || peers->has_v2_keys);
   const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) > 0; };
   const std::string name = snap::FileName(snapshot.term, snapshot.index);
+  if (peers && is_alone && (!needs_it || options.force_new_cluster)) return absl::OkStatus();
+  const std::string_view advice =
+      is_alone ? " (--force-new-cluster starts without the v2 keys that were in it)" : "";
+  if (Classify(read) == FileState::kDamaged)
+    return absl::DataLossError(fmt::format("{}{}", std::string(read.message()), peers ? advice : ""));
   if (has(name + ".broken")) {
     return absl::DataLossError(fmt::format(
         "the snapshot file {}/{}.broken is damaged, and there is no older one", layout.snap_dir, name));
@@ -80,8 +85,7 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout,
       has(snap::kImportedDatabaseName))
     return absl::OkStatus();
   return absl::DataLossError(
-      fmt::format("the snapshot file {}/{} is missing{}", layout.snap_dir, name,
-                  is_alone ? " (--force-new-cluster starts without the v2 keys that were in it)" : ""));
+      fmt::format("the snapshot file {}/{} is missing{}", layout.snap_dir, name, advice));
 }
 
 /// The newest snapshot from which the log can be read on, and its note in the log.
@@ -110,9 +114,8 @@ absl::StatusOr<From> FindSnapshot(const Options& options, const Layout& layout) 
     KVORUM_LOG(*options.wal.logger, kInfo, "No snapshot found. Recovering WAL from scratch!");
     return from;
   }
-  if (state == FileState::kDamaged) return snapshot.status();
   // Without a file, the log's own note says all that is needed, but for the keys of the v2 API.
-  KVORUM_RETURN_IF_ERROR(CheckMayLackFile(options, layout, *newest));
+  KVORUM_RETURN_IF_ERROR(CheckMayLackFile(options, layout, *newest, snapshot.status()));
   KVORUM_LOG(*options.wal.logger, kWarn, "found no file of the snapshot that the WAL notes",
              {"snapshot-index", newest->index.value()}, {"snap-dir", layout.snap_dir});
   from.record = *newest;

@@ -259,8 +259,10 @@ absl::StatusOr<RepairNote> ReadRepairNote(Env& env, const std::string& member_di
   const std::string path = member_dir + kRepairName;
   KVORUM_ASSIGN_OR_RETURN(const auto content, ReadNote(env, path));
   if (!content) return RepairNote();
-  return DecodeRepairNote(*content).value_or(RepairNote{
-      .stage = RepairNote::Stage::kFound, .repair = {.reason = path + " is damaged"}, .interrupts = true});
+  return DecodeRepairNote(*content).value_or(RepairNote{.stage = RepairNote::Stage::kFound,
+                                                        .repair = {.reason = path + " is damaged"},
+                                                        .interrupts = true,
+                                                        .is_guess = true});
 }
 
 absl::Status WriteNote(Env& env, const std::string& member_dir, const PeerNote& note) {

@@ -59,6 +59,8 @@ struct RepairNote {
   health::Repair repair;
   /// It was found before the last repair was done, so the files that were set aside then are the better ones.
   bool interrupts = false;
+  /// The note itself was damaged, so nobody knows whether a repair was under way. Not stored.
+  bool is_guess = false;
 
   // From kDecided on.
   ClusterId cluster;

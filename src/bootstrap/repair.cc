@@ -105,6 +105,7 @@ class Repairer {
     // A disk that damages all it gets should not keep the leader sending.
     if (note_.interrupts && !has_waited) return Wait(own, "the last one has not succeeded");
 
+    if (note_.is_guess) note_.interrupts = false;  // its files may be sound
     if (!verdict->keeps_files) {
       if (!note_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
       note_.erases = !HasRoomForBoth(*health);
@@ -329,9 +330,10 @@ class Repairer {
       advice =
           "restore it with `kvorumutl restore` from its archive, or with `kvorumutl snapshot restore` from a "
           "snapshot";
-      if (options_.verify_database(database_path()).value_or(0) > 0)
-        advice +=
-            fmt::format(" or from {}, which lacks at most the last writes before a crash", database_path());
+      if (const uint64_t applied = options_.verify_database(database_path()).value_or(0); applied > 0) {
+        advice += fmt::format(" or from {}, which lacks all that came after log entry {}", database_path(),
+                              applied);
+      }
       if (note_.evidence == Evidence::kUnreadable)
         advice = "start it again when the disk works, or " + advice;
       if (peers_ && !peers_->others.empty()) advice += "; or start a learner with --force-new-cluster";
@@ -355,6 +357,13 @@ absl::Status AbandonRepair(Env& env, const Layout& layout, const RepairNote& not
   if (note.stage == Stage::kDone || (note.stage == Stage::kFound && !note.interrupts)) {
     KVORUM_ASSIGN_OR_RETURN(const auto lock, TakeLock(env, layout));
     return WriteNote(env, layout.member_dir, RepairNote());
+  }
+  if (note.is_guess) {
+    return absl::FailedPreconditionError(
+        fmt::format("--force-new-cluster: {}, so this member may have been in the middle of a repair; use "
+                    "another member, or "
+                    "remove that file to go on with the data that it has",
+                    note.repair.reason));
   }
   return absl::FailedPreconditionError(fmt::format(
       "--force-new-cluster: this member was being repaired, and has only a part of the data; use another "

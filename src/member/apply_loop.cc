@@ -256,10 +256,11 @@ void ApplyLoop::CopyHere(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> 
 
 void ApplyLoop::CutIfDue(raft::Term term) {
   const uint64_t applied = parts_.shared->applied.load();
-  // With its directory gone, the attempt would end the member.
+  // Whatever is in the directory of a doomed member now is not its own.
   const bool snapshot_due = !snapshot_running_ &&
                             !parts_.shared->integrity.load(std::memory_order_relaxed).is_doomed &&
-                            applied > last_snapshot_ + options_.snapshot_count;
+                            (applied > last_snapshot_ + options_.snapshot_count ||
+                             parts_.shared->wants_snapshot.load(std::memory_order_relaxed));
   const bool cut_due = applied >= last_cut_ + kCutIntervalEntries || bytes_since_cut_ >= kCutIntervalBytes;
   if (!snapshot_due && !cut_due) return;
   last_cut_ = applied;
@@ -274,6 +275,7 @@ void ApplyLoop::CutIfDue(raft::Term term) {
              {"local-member-snapshot-count", options_.snapshot_count});
   last_snapshot_ = applied;
   snapshot_running_ = true;
+  parts_.shared->wants_snapshot.store(false);
   WithData(std::move(point), [this](SnapshotPoint full) { Save(std::move(full)); });
 }
 

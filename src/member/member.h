@@ -100,6 +100,8 @@ class Member {
   /// For its report. It sends no snapshot while it is disputed, and takes no write from a client while it is
   /// doomed.
   virtual void SetIntegrity(health::Integrity /*integrity*/) {}
+  /// Writes a snapshot file soon, whether one is due or not.
+  virtual void RequestSnapshot() {}
   /// See AddressBook.
   virtual void LearnAddress(MemberId /*id*/, const std::vector<std::string>& /*peer_urls*/) {}
 

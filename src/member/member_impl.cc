@@ -269,6 +269,12 @@ MemberStatus MemberImpl::status() const {
   return status;
 }
 
+void MemberImpl::RequestSnapshot() {
+  shared_->wants_snapshot.store(true);
+  // A snapshot follows an entry; this one changes nothing.
+  writes().ProposeOwn({apply::RequestKind::kLeaseCheckpoint, ""}, Leader::kAny, [](const apply::Result&) {});
+}
+
 Condition MemberImpl::condition() const {
   return {.log = {.last_term = shared_->last_term.load(std::memory_order_acquire),
                   .last_index = shared_->last_index.load(std::memory_order_acquire),

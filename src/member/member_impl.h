@@ -49,6 +49,7 @@ class MemberImpl final : public Member {
   }
   void SetMarks(replication::PeerMarks::Marks marks) override { loop_->SetMarks(std::move(marks)); }
   void SetIntegrity(health::Integrity integrity) override { shared_->integrity.store(integrity); }
+  void RequestSnapshot() override;
   void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) override;
   MemberId leader() const override { return MemberId(shared_->leader.load(std::memory_order_acquire)); }
   uint64_t applied_index() const override { return shared_->applied.load(std::memory_order_acquire); }

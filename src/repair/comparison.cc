@@ -11,6 +11,8 @@ namespace {
 
 /// Others may take so many times as long as this member to hash.
 constexpr int kPatienceFactor = 5;
+/// Frequent compactions must not keep a member from serving for ever.
+constexpr int kMostVoidRounds = 10;
 
 }  // namespace
 
@@ -89,7 +91,8 @@ void Comparison::Ask() {
   const auto could_answer = [this](const cluster::Member& one) {
     return one.id != member_.id() && one.is_kvorum;
   };
-  if (std::ranges::none_of(member_.cluster().members(), could_answer)) return End();
+  round_.is_void = std::ranges::any_of(member_.cluster().members(), could_answer);
+  if (!round_.is_void) return End();
   member_.writes().ProposeOwn({apply::RequestKind::kLeaseCheckpoint, apply::EncodeDigestRequest()},
                               member::Leader::kAny, [this](const apply::Result& result) {
                                 parts_.executor->Post([this, index = result.status.ok() ? result.index : 0] {
@@ -122,6 +125,7 @@ void Comparison::AwaitOthers(health::Digest own, MonotonicTime deadline) {
 void Comparison::Judge(const health::ClusterHealth& health, const health::Digest& own) {
   const DigestVerdict verdict = JudgeDigest(health, own);
   judged_index_ = agreed_index_ = own.index;
+  round_.is_void = false;
   for (const health::MemberHealth& one : health.members) {
     const std::optional<uint32_t> hash = HashAt(one, own.index);
     if (hash == own.hash) dissenters_.erase(one.id);
@@ -150,8 +154,12 @@ void Comparison::PublishDispute() {
 }
 
 void Comparison::End() {
-  if (ready_ != nullptr && !dissenters_.empty()) {
-    parts_.scheduler->Rest(maintenance::Lane::kHashes, member_.options().request_timeout());
+  if (ready_ != nullptr && round_.is_void && ++void_rounds_ == kMostVoidRounds)
+    KVORUM_LOG(*parts_.logger, kWarn, "no comparison came to its end; serving data that was not compared");
+  const bool is_disputed = !dissenters_.empty();
+  if (ready_ != nullptr && (is_disputed || (round_.is_void && void_rounds_ < kMostVoidRounds))) {
+    parts_.scheduler->Rest(maintenance::Lane::kHashes, is_disputed ? member_.options().request_timeout()
+                                                                   : member_.options().heartbeat_interval);
     is_wanted_ = true;
     make_due_();
   }

@@ -29,6 +29,7 @@ class Comparison {
     maintenance::Scheduler::Done done;
     MonotonicTime began{};
     uint64_t from_index = 0;  ///< an older digest is of another round
+    bool is_void = true;      ///< it has asked, and had no result
     bool is_second = false;   ///< this member was outvoted in the one before
   };
 
@@ -58,6 +59,7 @@ class Comparison {
   bool was_asked_ = false;  // by another member
   bool has_warned_ = false;
   absl::AnyInvocable<void()> ready_;
+  int void_rounds_ = 0;  // while `ready_` waits
   uint64_t judged_index_ = 0;
   uint64_t agreed_index_ = 0;
   /// Voters with other data that no majority has called wrong, and how often each had been repaired then.

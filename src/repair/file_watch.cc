@@ -85,6 +85,8 @@ void FileWatch::Record(Check check, absl::Status read) {
     const bool was_sound = Damage().ok();
     finding.damage = AbsentIsDamaged(read);
     awaits_repair_.Set(Damage().ok() ? 0 : 1);
+    if (check == kSnapshot && !read.ok() && parts_.member->health().Current().voters() == 1)
+      parts_.member->RequestSnapshot();
     if (!was_sound || !Damage().ok()) take_turn_();
   });
 }
@@ -103,7 +105,7 @@ void FileWatch::TakeTurn(Scheduler::Done done) {
       [this, &member, asked_at, done = std::move(done)]() mutable {
         const health::ClusterHealth health = member.health().Current();
         const Turn turn = Damage().ok() ? Turn() : JudgeTurn(health, asked_at);
-        // The next snapshot takes the place of a damaged one.
+        // A new snapshot takes the place of a damaged one.
         const bool is_doomed = turn.kind == Turn::Kind::kAlone &&
                                !(findings_[kNames].damage.ok() && findings_[kLog].damage.ok());
         parts_.Publish(&Integrity::is_doomed, is_doomed);
@@ -115,8 +117,7 @@ void FileWatch::TakeTurn(Scheduler::Done done) {
           // The lane stays busy, so the claim stands until the process ends.
           return health.local.report.integrity.claims_repair ? on_turn_(Damage()) : TakeTurn(std::move(done));
         } else if (turn.kind == Turn::Kind::kAlone) {
-          Say(is_doomed ? health::kDoomed
-                        : "the snapshot file is damaged or gone, until the next one is written",
+          Say(is_doomed ? health::kDoomed : "the snapshot file is damaged or gone; writing a new one",
               "no other member votes");
         } else if (turn.kind == Turn::Kind::kRefused) {
           Say("a file that the next start needs is damaged; the repair has to wait", turn.why);

@@ -57,8 +57,10 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
     return one.id != health.local.id && one.answers && one.is_well() &&
            !(one.report && one.report->is_starting);
   };
-  // Of two voters, neither can ever be spared.
-  if (health.CountVoters(stays) < std::min(health.quorum(), health.voters() - 1))
+  // Of two voters, neither can ever be spared. With --join a third is to come, and a member that has lost its
+  // files comes back as a new one, which the other alone could not admit.
+  const bool stays_at_two = health.voters() == 2 && health.local.report.profile.voters == 0;
+  if (health.CountVoters(stays) < (stays_at_two ? 1 : health.quorum()))
     return {.why = "the others could not go on without this member"};
   return {is_contested ? Turn::Kind::kContested : Turn::Kind::kGranted};
 }

@@ -40,12 +40,14 @@ TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
   const MonotonicTime now = MonotonicTime() + std::chrono::hours(1);
   const struct {
     std::string_view picture;
-    std::string_view states;  // *: this member; claims, refills, starts, has an old answer
+    std::string_view states;  // *: this member, j: with --join; claims, refills, starts, has an old answer
     Kind kind = Kind::kRefused;
   } cases[] = {
       {"V", "*", Kind::kAlone},
       {"VL", "*.", Kind::kAlone},
       {"VV", "*.", Kind::kGranted},
+      {"VVL", "j.."},
+      {"VVV", "j..", Kind::kGranted},
       {"VVV", ".*.", Kind::kGranted},
       {"VVV", ".*c", Kind::kContested},
       {"VVV", "c*."},
@@ -63,7 +65,8 @@ TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
     for (size_t i = 0; i < one.states.size(); ++i) {
       health::MemberHealth& member = health.members[i];
       const char state = one.states[i];
-      if (state == '*') health.local.id = member.id;
+      if (state == '*' || state == 'j') health.local.id = member.id;
+      if (state == '*' || state == 'j') health.local.report.profile.voters = state == 'j' ? 3 : 0;
       if (state != 'o') member.asked_at = now;
       member.report->log = health::LogReach{.last_term = 1, .last_index = 1, .is_refilling = state == 'r'};
       member.report->is_starting = state == 's';

@@ -244,6 +244,10 @@ class Restorer {
   absl::Status WriteDatabase() {
     KVORUM_ASSIGN_OR_RETURN(auto content, bootstrap::OpenReceivedDatabase(options_.source.place, &logger_));
     KVORUM_RETURN_IF_ERROR(bootstrap::CheckUsable(*content, options_.source.place));
+    KVORUM_ASSIGN_OR_RETURN(const auto index,
+                            content->Get(backend::Bucket::kMeta, backend::kConsistentIndexKey));
+    if (!content->file().empty() && !index)
+      return absl::FailedPreconditionError(fmt::format("{} is an empty database", options_.source.place));
     MakeMembers(options_.initial_cluster_token);
     KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout_.snap_dir));
     KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes, env_.FileSize(options_.source.place));

@@ -112,6 +112,11 @@ absl::Status Snapshotter::Save(const raft::Snapshot& snapshot) {
   const std::string content = EncodeFile(snapshot);
   const MonotonicTime encoded = clock.Now();
 
+  // A member that ended here, because its directory was deleted, might take the last copy with it.
+  if (!env_->Exists(directory_).value_or(true)) {
+    KVORUM_RETURN_IF_ERROR(env_->CreateDirectories(directory_));
+    KVORUM_RETURN_IF_ERROR(env_->SyncDirectory(ParentDirectory(directory_)));
+  }
   const std::string unfinished = PathOf("tmp" + name);
   KVORUM_ASSIGN_OR_RETURN(const auto file,
                           env_->OpenForWriting(unfinished, Env::Create::kTruncate, kFileMode));

@@ -1,11 +1,17 @@
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/utf8.h"
 #include "v2store/snapshot.h"
 #include "v2store/store.h"
 #include "v2store/store_impl.h"
 
 namespace kvorum::v2store {
 namespace {
+
+/// A snapshot keeps bytes that are no UTF-8 as U+FFFD, so such names can change their order, or become one.
+bool OutlastsSnapshot(std::string_view name) {
+  return IsUtf8(name) && name.find("\uFFFD") == std::string_view::npos;
+}
 
 class SharedView final : public Store::View {
  public:
@@ -19,7 +25,9 @@ class SharedView final : public Store::View {
       if (node == nullptr) {
         path.pop_back();
       } else if (path.size() > 1 || (node->name() != "0" && !node->empty())) {
-        crc = Crc32c(Crc32c(crc + static_cast<uint32_t>(path.size()), node->name()), node->value().view());
+        if (!OutlastsSnapshot(node->name())) continue;
+        crc = Crc32c(crc + static_cast<uint32_t>(path.size()), node->name());
+        crc = Crc32c(crc, ToUtf8(node->value().view()));
         path.emplace_back(*node);
       }
     }

@@ -203,7 +203,12 @@ bool WalImpl::AddBatch(const Batch& batch) {
 }
 
 absl::Status WalImpl::DoSave(std::span<const Batch> batches) {
-  if (file_->position() >= options_.segment_size_bytes) KVORUM_RETURN_IF_ERROR(Cut());
+  // A log that was deleted goes on in its open file: the member may have the last copy, and must not end.
+  const auto is_there = [this] {
+    return options_.env->Exists(PathOf(directory_, SegmentName(sequence_, locks_.back().index)))
+        .value_or(true);
+  };
+  if (file_->position() >= options_.segment_size_bytes && is_there()) KVORUM_RETURN_IF_ERROR(Cut());
   bool must_sync = false;
   for (const Batch& batch : batches) must_sync |= AddBatch(batch);
   return must_sync ? FlushAndSync() : Flush();

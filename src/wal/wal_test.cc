@@ -187,6 +187,14 @@ TEST_F(WalLog, CutsWhereASegmentIsFull) {
   EXPECT_EQ(Reopen().hard_state, State(1, 1, 40));
 }
 
+TEST_F(WalLog, GoesOnInItsOpenFileIfThatWasDeleted) {
+  options_.segment_size_bytes = 4096;
+  Create();
+  ASSERT_TRUE(env_.RemoveFile("wal/0000000000000000-0000000000000000.wal").ok());
+  SaveMany(1, 20, 1000);
+  EXPECT_THAT(Files(), ElementsAre());
+}
+
 TEST_F(WalLog, ALaterSegmentBeginsAsEtcds) {
   options_.segment_size_bytes = 4096;
   Create();

@@ -382,6 +382,44 @@ def a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
         assert members.start().any_client().prefix("fixed/") == keys
 
 
+def a_single_member_outlives_its_snapshot_files():
+    with cluster.Cluster(["kvorum"], flags=["--enable-v2", "--snapshot-count=10", "--scrub-interval=0"]) as members:
+        member = members.start().members[0]
+        assert request(member.client_port, "PUT", "/v2/keys/k?value=v")[0] == 201
+        shutil.rmtree(Path(member.directory, "member/snap"))
+        keys = fill(member)
+        member.terminate()
+        assert members.start().any_client().prefix("fixed/") == keys
+        assert request(member.client_port, "GET", "/v2/keys/k")[0] == 200
+
+        member.terminate()
+        file_of(member, "backend/data.mdb").rename(members.folder + "/db")
+        member.start()
+        assert member.wait() == 1
+        file_of(member, "backend/data.mdb").rename(members.folder + "/empty")
+        shutil.rmtree(member.directory)
+        try:
+            restore(members, member, members.folder + "/empty")
+        except subprocess.CalledProcessError as error:
+            assert b"is an empty database" in error.stderr
+        else:
+            raise AssertionError("what the failed start has left passes for a backup")
+
+
+def a_damaged_note_of_a_repair_costs_no_files():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        member = members.start().members[0]
+        keys = fill(member)
+        member.terminate()
+        Path(member.directory, "member/repair").write_bytes(b"damaged")
+        member.start(extra=["--force-new-cluster"])
+        assert member.wait() == 1 and "remove that file" in member.log().splitlines()[-1]
+        member.start()
+        await_repair(member)
+        assert member.client().prefix("fixed/") == keys
+        assert b"value010" in file_of(member, "backend/damaged/data.mdb").read_bytes()
+
+
 def members_that_started_without_their_logs_go_on_when_these_are_back():
     with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
         keys = fill(members.start().members[0])
@@ -667,6 +705,8 @@ if __name__ == "__main__":
         a_single_member_needs_its_snapshot_file_only_for_v2_keys,
         a_single_member_with_a_damaged_log_is_restored_from_its_database,
         a_single_member_whose_files_vanish_says_so_while_it_can_be_saved,
+        a_single_member_outlives_its_snapshot_files,
+        a_damaged_note_of_a_repair_costs_no_files,
         members_that_started_without_their_logs_go_on_when_these_are_back,
         a_start_without_enough_address_space_says_so,
         without_room_for_both_a_member_erases_only_after_a_proof,

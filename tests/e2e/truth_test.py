@@ -318,7 +318,8 @@ def a_leader_with_other_settings_makes_room_for_the_others():
 if __name__ == "__main__":
     cluster.run_tests([
         all_say_the_same_of_a_frozen_voter, the_advice_on_a_silent_member_works,
-        the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong, a_pause_is_shown_and_its_advice_works,
+        the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong, the_missing_are_named_where_nobody_can_log_in,
+        a_pause_is_shown_and_its_advice_works,
         a_pause_that_a_member_would_ignore_is_refused, five_voters_stay_five_until_fewer_are_asked_for,
         a_replacement_is_not_ready_before_it_votes, a_standby_votes_before_a_voter_is_removed,
         a_standby_that_has_just_failed_takes_no_vote, a_rollback_keeps_the_history_that_it_reads,

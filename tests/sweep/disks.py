@@ -23,7 +23,7 @@ LOOKS, READS, CHANGES, NEEDS_ROOM = range(4)
 # What each fault does, and at which operations. A kill before a read is the same as one before the next change.
 FAULTS = {"error": (ONCE, LOOKS), "errors": (LASTING, LOOKS), "full": (FULL, NEEDS_ROOM), "kill": (KILL, CHANGES),
           "power": (KILL, CHANGES)}
-HARMS = ("missing", "empty", "short", "unreadable", "head", "middle", "end")
+HARMS = ("missing", "empty", "short", "unreadable", "copied", "head", "middle", "end")
 
 
 def written(path):
@@ -79,6 +79,8 @@ class Disks:
         used = len(written(path))
         if how == "missing":
             path.unlink()
+        elif how == "copied":
+            Path(shutil.copy(path, self.folder)).rename(path)
         elif how == "unreadable":
             self.arm(UNREADABLE, target=path.stat().st_ino)
         elif how in ("empty", "short"):

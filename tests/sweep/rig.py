@@ -152,16 +152,16 @@ class Rig:
         with contextlib.closing((member or self.victim).client()) as client:
             return client.call(path, body or {}, self.timeout())
 
-    def write(self, count, member=None):
-        def put():
-            self.ledger.tried += 1
-            key = f"key{self.ledger.tried:04}"
-            answer = self.call("kv/put", {"key": text64(key), "value": text64(value_of(key))}, member)
-            self.ledger.revisions[key] = answer["header"]["revision"]
-            return True
+    def put(self, member=None):
+        self.ledger.tried += 1
+        key = f"key{self.ledger.tried:04}"
+        answer = self.call("kv/put", {"key": text64(key), "value": text64(value_of(key))}, member)
+        self.ledger.revisions[key] = answer["header"]["revision"]
+        return True
 
+    def write(self, count, member=None):
         for _ in range(count):
-            self.until(put, "a put is acknowledged", needs=[member or self.victim])
+            self.until(lambda: self.put(member), "a put is acknowledged", needs=[member or self.victim])
 
     def write_megabytes(self, count):
         """They stay in the log alone."""
@@ -173,10 +173,10 @@ class Rig:
             self.until(put, "a large put is acknowledged")
 
     def write_more(self):
-        """One of each other kind of state."""
+        """One of each other kind of state. The v2 value is no UTF-8, so a snapshot changes it."""
         self.until(lambda: self.call("lease/leases").get("leases") or self.call("lease/grant", {"ID": LEASE, "TTL": 10**6}), "a lease")
         self.until(lambda: self.call("auth/role/list").get("roles") or self.call("auth/role/add", {"name": "role"}), "a role")
-        self.until(lambda: request(self.victim.client_port, "PUT", "/v2/keys/k?value=v")[0] < 300, "a v2 key")
+        self.until(lambda: request(self.victim.client_port, "PUT", "/v2/keys/k?value=v%e9")[0] < 300, "a v2 key")
         self.ledger.has_more = self.ledger.has_v2_key = True
 
     def has_everything(self, member):
@@ -193,7 +193,7 @@ class Rig:
             assert self.call("auth/role/list", {}, member).get("roles") == ["role"], f"{member.name} lacks the role"
         if self.ledger.has_v2_key:
             status, text = request(member.client_port, "GET", "/v2/keys/k", timeout=self.timeout())
-            assert status >= 500 or json.loads(text).get("node", {}).get("value") == "v", f"{member.name} lacks the v2 key"
+            assert status >= 500 or json.loads(text).get("node", {}).get("value") == "v\ufffd", f"{member.name} lacks the v2 key"
             return status == 200
         return True
 

@@ -87,18 +87,16 @@ def harm_file(rig, run, image, path):
 def harm_while_running(rig, run, path):
     """A member that has looked at its files and calls itself healthy must be able to start again."""
     def has_looked():
-        said = rig.victim.log()
-        if rig.others:
-            return "this member is repaired" in said or rig.metric("kvorum_server_scrubs_total") >= scrubs + 2
-        return ("until the next one is written" in said or not rig.is_healthy() or
-                rig.metric("kvorum_server_scrubs_total") >= scrubs + 2)
+        has_found = "this member is repaired" in rig.victim.log() if rig.others else not rig.is_healthy()
+        return has_found or rig.metric("kvorum_server_scrubs_total") >= scrubs + 2
 
     rig.start(*rig.members, flags=["--snapshot-count=1000"])
     rig.check(*rig.members)
-    rig.write(3)
     scrubs = rig.metric("kvorum_server_scrubs_total")
     if path.exists():
         rig.disks.harm(path, run.fault)
+    with contextlib.suppress(cluster.Refused, *cluster.LOST):
+        rig.put()
     rig.until(lambda: not rig.victim.alive() or has_looked(), "it has looked at its files")
     assert rig.victim.alive() or (not rig.others and rig.victim.process.poll() == 1), f"it ends with {rig.victim.process.poll()}"
     with contextlib.suppress(cluster.Refused, *cluster.LOST):

@@ -25,10 +25,11 @@ std::string AlarmText(const apply::Alarm& alarm) {
   return text;
 }
 
-/// Empty unless the member is stalled or doomed.
+/// Empty unless the member is stalled, doomed or disputed.
 std::string TroubleText(const member::Member& member) {
   const member::Condition condition = member.condition();
   if (condition.integrity.is_doomed) return fmt::format("kvorum: the member is damaged: {}", health::kDoomed);
+  if (condition.integrity.is_disputed) return "kvorum: the member is disputed: another voter has other data";
   const std::string_view why = condition.stall.Why();
   return why.empty() ? "" : fmt::format("kvorum: the member is stalled: {}", why);
 }

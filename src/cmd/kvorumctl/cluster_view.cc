@@ -159,30 +159,33 @@ std::string Excuse(const cli::Settings& settings) {
 }
 
 std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
-  const auto glimpses = AskEach<std::optional<Glimpse>>(
-      settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<Glimpse> {
-        const cli::Settings there = OnlyAt(settings, endpoint);
-        if (const std::string excuse = Excuse(there); !excuse.empty())
-          return Glimpse{.what = fmt::format("{} does not serve yet: {}", endpoint, excuse),
-                         .advice = "It goes on by itself when that has come about."};
-        const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
-        if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
-        if (metrics->Sum("etcd_server_has_leader") == 0) {
-          return Glimpse{.what = fmt::format("{} has no leader: the cluster may have lost its majority{}",
-                                             endpoint, MissingPeers(*metrics)),
-                         .advice = std::string(health::kAdviceOnMajority)};
-        }
-        const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
-                                   ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
-                                   : -1;
-        Glimpse glimpse{.works = true,
-                        .what = fmt::format("{} has a leader", endpoint),
-                        .advice = "Log in with --user to see more."};
-        if (tolerance < 0) return glimpse;
-        glimpse.failure_tolerance = tolerance;
-        glimpse.what += fmt::format(", and says that {} more voters may fail", tolerance);
-        return glimpse;
-      });
+  const auto glimpses = AskEach<std::optional<
+      Glimpse>>(settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<Glimpse> {
+    const cli::Settings there = OnlyAt(settings, endpoint);
+    if (const std::string excuse = Excuse(there); !excuse.empty())
+      return Glimpse{.what = fmt::format("{} does not serve yet: {}", endpoint, excuse),
+                     .advice = "It goes on by itself when that has come about."};
+    const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
+    if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
+    if (metrics->Sum("etcd_server_has_leader") == 0) {
+      return Glimpse{
+          .what = fmt::format("{} has no leader: the cluster may have lost its majority{}", endpoint,
+                              MissingPeers(*metrics)),
+          .advice = fmt::format(
+              "The others may work without it: give the addresses of all members. If none has a leader: {}",
+              health::kAdviceOnMajority)};
+    }
+    const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
+                               ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
+                               : -1;
+    Glimpse glimpse{.works = true,
+                    .what = fmt::format("{} has a leader", endpoint),
+                    .advice = "Log in with --user to see more."};
+    if (tolerance < 0) return glimpse;
+    glimpse.failure_tolerance = tolerance;
+    glimpse.what += fmt::format(", and says that {} more voters may fail", tolerance);
+    return glimpse;
+  });
   std::optional<Glimpse> best;
   for (const std::optional<Glimpse>& one : glimpses) {
     if (one && (!best || (one->works && !best->works))) best = one;

@@ -140,7 +140,8 @@ class Examination {
     }
     for (const std::string& error : status.errors()) {
       const auto is_about = [&error](std::string_view told) { return error.find(told) != std::string::npos; };
-      if (std::ranges::none_of(std::array{"is stalled", "is damaged", "NOSPACE", "CORRUPT"}, is_about))
+      if (std::ranges::none_of(std::array{"is stalled", "is damaged", "is disputed", "NOSPACE", "CORRUPT"},
+                               is_about))
         Add(Severity::kWarning, fmt::format("{} reports: {}", NameOf(patient), error), "Check its log.");
     }
     for (const Certificate& certificate : patient.certificates) {
@@ -255,8 +256,9 @@ class Examination {
     }
     if (metrics.Sum("kvorum_server_hash_disputed") > 0) {
       Add(Severity::kCritical, fmt::format("{} and another member have different data", NameOf(patient)),
-          "If this persists, no majority agrees: find out whose data is right, and replace the others. One "
-          "that `status` calls a copy is no second opinion.");
+          "If this persists, no majority agrees: find out whose data is right; one that `status` calls a "
+          "copy is no second opinion. Move the leader there, and refill the others one by one, without "
+          "removing them: see \"When it needs you\" in docs/repair.md.");
     }
     if (metrics.Sum("kvorum_server_awaits_repair") > 0) {
       Add(Severity::kCritical,

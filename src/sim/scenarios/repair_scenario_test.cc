@@ -247,6 +247,22 @@ TEST(ComparisonScenario, TheInitialCheckWaitsForAMajority) {
   ExpectRepairOf(scene, node);
 }
 
+TEST(ComparisonScenario, AV2KeyThatASnapshotChangesIsNoDifference) {
+  Scene::Options options{.repair = {.corrupt_check_time = std::chrono::seconds(1)}};
+  options.member.snapshot_count = 5;
+  Scene scene(options);
+  Node& node = scene.Other(scene.Leader());
+  scene.ForgetHistory();
+  for (Node* each : scene.nodes()) {
+    for (const char* key : {"/1/k", "/1/\xfe", "/1/\xff"})
+      each->member()->v2_store().Set(key, false, "caf\xe9", {});
+  }
+  for (int i = 0; i < 20; ++i) scene.Put(node, "k", "v");
+  scene.Restart(node);
+  Supervise(scene, scene.nodes(), 10 * kSecond);
+  for (Node* each : scene.nodes()) EXPECT_EQ(Repairs(*each), 0u);
+}
+
 /// The leader has a wrong value, and a member that is down needs a snapshot.
 struct WrongLeader {
   WrongLeader() {
