@@ -68,7 +68,9 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout,
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
                           options.wal.env->ListDirectory(layout.snap_dir));
   const std::optional<PeerNote> peers = ReadPeerNote(*options.wal.env, layout.member_dir);
-  const bool is_alone = snapshot.conf_state->voters.size() <= 1;
+  const bool is_alone =
+      snapshot.conf_state->voters.size() <= 1 &&
+      !(peers && std::ranges::any_of(peers->others, [](const auto& other) { return other.second.votes; }));
   const bool needs_it = peers && (!is_alone || peers->has_v2_keys);
   const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) > 0; };
   const std::string name = snap::FileName(snapshot.term, snapshot.index);

@@ -29,8 +29,8 @@ struct PeerNote {
   ClusterId cluster;
   MemberId id;
   std::map<MemberId, Peer> others;
-  bool compresses = false;  ///< its database does, and so must the one that a repair puts in its place
-  bool has_v2_keys = false;
+  bool compresses = false;   ///< its database does, and so must the one that a repair puts in its place
+  bool has_v2_keys = false;  ///< or has had: the log after a snapshot may depend on keys that are gone now
   bool operator==(const PeerNote&) const = default;
 };
 

@@ -125,7 +125,14 @@ void Comparison::AwaitOthers(health::Digest own, MonotonicTime deadline) {
 void Comparison::Judge(const health::ClusterHealth& health, const health::Digest& own) {
   const DigestVerdict verdict = JudgeDigest(health, own);
   judged_index_ = agreed_index_ = own.index;
-  round_.is_void = false;
+  const auto other_has_hashed = [&](const health::MemberHealth& one) {
+    return one.id != member_.id() && HashAt(one, own.index);
+  };
+  const auto other_could = [this](const health::MemberHealth& one) {
+    return one.id != member_.id() && one.answers && one.profile().is_after_0_2;
+  };
+  round_.is_void = std::ranges::none_of(health.members, other_has_hashed) &&
+                   std::ranges::any_of(health.members, other_could);
   for (const health::MemberHealth& one : health.members) {
     const std::optional<uint32_t> hash = HashAt(one, own.index);
     if (hash == own.hash) dissenters_.erase(one.id);

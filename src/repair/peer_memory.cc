@@ -45,7 +45,7 @@ void PeerMemory::Update() {
   PeerNote note{.cluster = member_.cluster_id(),
                 .id = member_.id(),
                 .compresses = compresses_,
-                .has_v2_keys = member_.v2_store().HasUserKeys()};
+                .has_v2_keys = note_.has_v2_keys || member_.v2_store().HasUserKeys()};
   for (const health::MemberHealth& one : health.members) {
     if (one.id == member_.id()) continue;
     PeerNote::Peer& peer = note.others[one.id] = note_.others[one.id];

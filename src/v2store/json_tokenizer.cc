@@ -194,6 +194,10 @@ bool JsonTokenizer::Escape() {
   }
   uint32_t unit = 0;
   if (c != 'u' || !Hex4(&unit)) return false;
+  if (unit >= 0xdc80 && unit <= 0xdcff) {
+    unescaped_ += static_cast<char>(unit & 0xff);
+    return true;
+  }
   if (unit >= 0xd800 && unit < 0xe000) {
     const std::string_view after = rest_;
     uint32_t low = 0;

@@ -10,7 +10,7 @@ namespace kvorum::v2store {
 
 /// Reads a JSON text (RFC 8259) token by token, without recursion and without a tree of values: snapshots are
 /// large, and as deep as a client made its paths. For bytes that are no UTF-8, and for half a surrogate pair,
-/// U+FFFD stands in.
+/// U+FFFD stands in; but the halves from DC80 to DCFF are single bytes (docs/formats.md, "Snapshot files").
 ///
 ///     for (auto token = reader.Next(); token != kEnd; token = reader.Next()) { if (token == kError) … }
 class JsonTokenizer {

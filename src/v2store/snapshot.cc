@@ -1,6 +1,9 @@
 #include "v2store/snapshot.h"
 
+#include <utility>
+
 #include "base/go_json.h"
+#include "base/utf8.h"
 #include "fmt/format.h"
 #include "v2store/event_json.h"
 #include "v2store/store.h"
@@ -8,10 +11,27 @@
 namespace kvorum::v2store {
 namespace {
 
+/// A byte that is no UTF-8 becomes half a surrogate pair, from which JsonTokenizer gets it back.
+void AppendBytes(std::string& out, std::string_view text) {
+  out += '"';
+  for (size_t at = 0; at < text.size();) {
+    const auto byte = static_cast<uint8_t>(text[at]);
+    if (const size_t length = byte < 0x80 ? 1 : Utf8SequenceLength(text.substr(at)); length > 0) {
+      at += length;
+      continue;
+    }
+    AppendJsonText(out, text.substr(0, at));
+    fmt::format_to(std::back_inserter(out), "\\udc{:02x}", byte);
+    text.remove_prefix(std::exchange(at, 0) + 1);
+  }
+  AppendJsonText(out, text);
+  out += '"';
+}
+
 /// Everything of a node up to its children.
 void AppendHead(std::string& out, std::string_view path, const Node& node) {
   out += "{\"Path\":";
-  AppendJsonString(out, path);
+  AppendBytes(out, path);
   fmt::format_to(std::back_inserter(out), ",\"CreatedIndex\":{},\"ModifiedIndex\":{},\"ExpireTime\":\"",
                  node.created_index(), node.modified_index());
   if (node.expires()) {
@@ -20,7 +40,7 @@ void AppendHead(std::string& out, std::string_view path, const Node& node) {
     out += "0001-01-01T00:00:00Z";
   }
   out += "\",\"Value\":";
-  AppendJsonString(out, node.value().view());
+  AppendBytes(out, node.value().view());
   out += ",\"Children\":";
 }
 
@@ -31,7 +51,7 @@ void AppendTree(std::string& out, const Node& root) {
       [&](const Node& node) {
         if (&node != &root) {
           if (out.back() != '{') out += ',';
-          AppendJsonString(out, node.name());
+          AppendBytes(out, node.name());
           out += ':';
           if (path.size() > 1) path += '/';
           path += node.name();

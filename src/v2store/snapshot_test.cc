@@ -53,6 +53,16 @@ TEST_F(V2SnapshotTest, AnEmptyStoreAsEtcdWritesIt) {
                         node("/", tops), Nulls(1000), kNoStats));
 }
 
+TEST_F(V2SnapshotTest, KeepsBytesThatAreNoUtf8) {
+  const uint32_t empty_hash = store_.SaveView()->Hash();
+  for (const char* path : {"/1/\xfe", "/1/\xff"}) store_.Set(path, false, "\xc3\xa9<\xe9\xf0\x9f", {});
+  EXPECT_EQ(store_.SaveView()->Hash(), empty_hash);
+  EXPECT_NE(Json().find("\"Value\":\"\xc3\xa9\\u003c\\udce9\\udcf0\\udc9f\""), std::string::npos);
+  const std::string json = Json();
+  ASSERT_TRUE(store_.Recover(json).ok());
+  EXPECT_EQ(Json().substr(0, json.find("WatcherHub")), json.substr(0, json.find("WatcherHub")));
+}
+
 TEST_F(V2SnapshotTest, WritesNodesAndEventsWithFullPaths) {
   store_.Set("/1/d/<", false, "v", clock_.After(1));
   store_.Set("/1/d/<", false, "", clock_.After(2), true);

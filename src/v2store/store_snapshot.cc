@@ -8,7 +8,7 @@
 namespace kvorum::v2store {
 namespace {
 
-/// A snapshot keeps bytes that are no UTF-8 as U+FFFD, so such names can change their order, or become one.
+/// etcd's snapshots have U+FFFD for bytes that are no UTF-8, so such names can change their order, or merge.
 bool OutlastsSnapshot(std::string_view name) {
   return IsUtf8(name) && name.find("\uFFFD") == std::string_view::npos;
 }
@@ -24,8 +24,9 @@ class SharedView final : public Store::View {
       const Node* const node = path.back().Next();
       if (node == nullptr) {
         path.pop_back();
-      } else if (path.size() > 1 || (node->name() != "0" && !node->empty())) {
-        if (!OutlastsSnapshot(node->name())) continue;
+      } else if (path.size() == 1) {
+        if (node->name() != "0") path.emplace_back(*node);  // that one has the members
+      } else if (OutlastsSnapshot(node->name())) {
         crc = Crc32c(crc + static_cast<uint32_t>(path.size()), node->name());
         crc = Crc32c(crc, ToUtf8(node->value().view()));
         path.emplace_back(*node);

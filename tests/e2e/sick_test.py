@@ -338,6 +338,10 @@ def a_single_member_needs_its_snapshot_file_only_for_v2_keys():
             keys = fill(member)
             wait_until(lambda: list(Path(member.directory).glob("member/snap/*.snap")), "there is a snapshot")
             member.terminate()
+            members.start()
+            # Without the snapshot, the log would be replayed on other keys than it was written for.
+            assert not has_v2_key or request(member.client_port, "DELETE", "/v2/keys/k?prevValue=v")[0] == 200
+            member.terminate()
             shutil.rmtree(Path(member.directory, "member/snap"))
             if has_v2_key:
                 member.start()

@@ -173,7 +173,7 @@ class Rig:
             self.until(put, "a large put is acknowledged")
 
     def write_more(self):
-        """One of each other kind of state. The v2 value is no UTF-8, so a snapshot changes it."""
+        """One of each other kind of state. The v2 value is no UTF-8, so etcd's snapshots change it."""
         self.until(lambda: self.call("lease/leases").get("leases") or self.call("lease/grant", {"ID": LEASE, "TTL": 10**6}), "a lease")
         self.until(lambda: self.call("auth/role/list").get("roles") or self.call("auth/role/add", {"name": "role"}), "a role")
         self.until(lambda: request(self.victim.client_port, "PUT", "/v2/keys/k?value=v%e9")[0] < 300, "a v2 key")

@@ -101,6 +101,8 @@ def harm_while_running(rig, run, path):
     assert rig.victim.alive() or (not rig.others and rig.victim.process.poll() == 1), f"it ends with {rig.victim.process.poll()}"
     with contextlib.suppress(cluster.Refused, *cluster.LOST):
         rig.has_everything(rig.victim)
+    if run.fault == "unreadable" and path.suffix == ".mdb":
+        rig.heal()  # a running member reads that through its map, where the shim cannot fail it
     if rig.others or rig.is_healthy():
         rig.kill(rig.victim)
         rig.recover()

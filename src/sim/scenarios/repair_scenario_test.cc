@@ -247,7 +247,7 @@ TEST(ComparisonScenario, TheInitialCheckWaitsForAMajority) {
   ExpectRepairOf(scene, node);
 }
 
-TEST(ComparisonScenario, AV2KeyThatASnapshotChangesIsNoDifference) {
+TEST(ComparisonScenario, V2KeysThatAreNoUtf8MakeNoDifference) {
   Scene::Options options{.repair = {.corrupt_check_time = std::chrono::seconds(1)}};
   options.member.snapshot_count = 5;
   Scene scene(options);
