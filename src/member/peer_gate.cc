@@ -11,6 +11,8 @@ void PeerGate::Receive(raft::Message message) {
   // A snapshot comes with its database, through ReceiveSnapshot.
   if (message.type == raft::MessageType::kSnap) return;
   if (IsFromRemoved(message) || IsFromBeforeRestore(message)) return;
+  if (message.type == raft::MessageType::kProp && shared_.integrity.load(std::memory_order_relaxed).is_doomed)
+    return;
   if (!heeds_marks_) replication::PeerMarks::Erase(message);
   if (message.type == raft::MessageType::kHeartbeat) state_.lessor().OnLeaderHeard(election_timeout_ / 2);
   loop_.Receive(std::move(message));

@@ -6,6 +6,7 @@
 #include "apply/state.h"
 #include "member/ports.h"
 #include "member/proposer.h"
+#include "member/shared_state.h"
 #include "replication/raft_loop.h"
 
 namespace kvorum::member {
@@ -15,9 +16,8 @@ namespace kvorum::member {
 class PeerGate final : public PeerReceiver {
  public:
   /// Borrows everything.
-  PeerGate(apply::State* state, replication::RaftLoop* loop, Proposer* proposer,
-           const replication::SharedState* shared, std::chrono::nanoseconds election_timeout,
-           bool heeds_marks, const Ports* ports)
+  PeerGate(apply::State* state, replication::RaftLoop* loop, Proposer* proposer, const SharedState* shared,
+           std::chrono::nanoseconds election_timeout, bool heeds_marks, const Ports* ports)
       : state_(*state),
         loop_(*loop),
         proposer_(*proposer),
@@ -44,7 +44,7 @@ class PeerGate final : public PeerReceiver {
   apply::State& state_;
   replication::RaftLoop& loop_;
   Proposer& proposer_;
-  const replication::SharedState& shared_;
+  const SharedState& shared_;
   const std::chrono::nanoseconds election_timeout_;
   const bool heeds_marks_;
   const bool began_with_data_ = state_.store().current_revision() > 1;

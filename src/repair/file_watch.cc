@@ -1,6 +1,7 @@
 #include "repair/file_watch.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/file_state.h"
@@ -14,9 +15,10 @@ using health::Integrity;
 using maintenance::Lane;
 using maintenance::Scheduler;
 
-FileWatch::FileWatch(const Parts& parts, bootstrap::Layout layout, raft::Index snapshot,
-                     std::function<void(const absl::Status&)> on_turn)
-    : parts_(parts),
+FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layout layout,
+                     raft::Index snapshot, std::function<void(const absl::Status&)> on_turn)
+    : options_(options),
+      parts_(parts),
       layout_(std::move(layout)),
       on_turn_(std::move(on_turn)),
       awaits_repair_(
@@ -26,6 +28,7 @@ FileWatch::FileWatch(const Parts& parts, bootstrap::Layout layout, raft::Index s
       log_(parts.env, layout_.wal_dir, [this] { return NeededLog(); }),
       snapshots_(parts.env, layout_.snap_dir, &NullLogger(), nullptr),
       snapshot_(snapshot) {
+  CheckNames().IgnoreError();  // to know the open segment
   parts.scheduler->Every(std::chrono::seconds(2),
                          parts.scheduler->Add(Lane::kFileNames, [this](Scheduler::Done done) {
                            parts_.background->Post([this, done = std::move(done)]() mutable {
@@ -35,9 +38,16 @@ FileWatch::FileWatch(const Parts& parts, bootstrap::Layout layout, raft::Index s
                          }));
 }
 
-absl::Status FileWatch::CheckNames() const {
+absl::Status FileWatch::CheckNames() {
   KVORUM_RETURN_IF_ERROR(parts_.backend->FindFile());
-  return wal::ListSegments(*parts_.env, layout_.wal_dir, NullLogger()).status();
+  KVORUM_ASSIGN_OR_RETURN(const auto segments, wal::ListSegments(*parts_.env, layout_.wal_dir, NullLogger()));
+  const std::string path = wal::PathOf(layout_.wal_dir, segments.back().name);
+  const uint64_t birthmark = options_.birthmark ? options_.birthmark(path) : 0;
+  if (birthmark == 0) return absl::OkStatus();
+  // Their names sort as they were made.
+  if (path > open_segment_) std::tie(open_segment_, birthmark_) = std::tie(path, birthmark);
+  if (birthmark == birthmark_ && path == open_segment_) return absl::OkStatus();
+  return absl::DataLossError(fmt::format("{} is not the file that this member writes to", open_segment_));
 }
 
 absl::StatusOr<wal::Scrub::Needed> FileWatch::NeededLog() {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "bootstrap/bootstrap.h"
+#include "repair/options.h"
 #include "repair/parts.h"
 #include "repair/scrubber.h"
 #include "snap/snapshotter.h"
@@ -18,7 +19,7 @@ namespace kvorum::repair {
 class FileWatch {
  public:
   /// `snapshot` is the one that the member has started from. `on_turn` runs on the scheduler's executor.
-  FileWatch(const Parts& parts, bootstrap::Layout layout, raft::Index snapshot,
+  FileWatch(const Options& options, const Parts& parts, bootstrap::Layout layout, raft::Index snapshot,
             std::function<void(const absl::Status& damage)> on_turn);
 
   // Steps of a Scrubber, on the background thread.
@@ -34,7 +35,7 @@ class FileWatch {
   };
 
   // On the background thread.
-  absl::Status CheckNames() const;
+  absl::Status CheckNames();
   absl::Status CheckSnapshot();
   absl::StatusOr<wal::Scrub::Needed> NeededLog();
   void Record(Check check, absl::Status read);
@@ -44,6 +45,7 @@ class FileWatch {
   void TakeTurn(maintenance::Scheduler::Done done);
   void Say(std::string_view message, std::string_view why);
 
+  const Options options_;
   const Parts parts_;
   const bootstrap::Layout layout_;
   const std::function<void(const absl::Status&)> on_turn_;
@@ -53,6 +55,8 @@ class FileWatch {
   // Owned by the background thread.
   wal::Scrub log_;
   snap::Snapshotter snapshots_;
+  std::string open_segment_;
+  uint64_t birthmark_ = 0;      // of that
   raft::Index snapshot_;        // the newest that there ever was
   bool has_seen_file_ = false;  // of a snapshot: etcd may have left none
 

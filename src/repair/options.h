@@ -1,6 +1,9 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string>
 
 namespace kvorum::repair {
 
@@ -8,6 +11,8 @@ namespace kvorum::repair {
 struct Options {
   std::chrono::nanoseconds scrub_interval{0};                          ///< see Scrubber
   std::chrono::nanoseconds marks_interval = std::chrono::seconds(30);  ///< see PeerMemory
+  /// See Birthmark. Null where files cannot be replaced.
+  std::function<uint64_t(const std::string& path)> birthmark{};
 
   // When hashes are compared, besides after each scrub.
   bool initial_corrupt_check = false;  ///< before a member with data serves clients

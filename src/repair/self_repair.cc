@@ -29,7 +29,7 @@ void SelfRepair::Watch(const Parts& parts) {
       options_, parts,
       Comparison::Outcomes{.on_outvoted = std::bind_front(&SelfRepair::ReportLater, this, Cause::kDatabase),
                            .on_confirmed = std::bind_front(&SelfRepair::ConfirmCopy, this)});
-  files_ = std::make_unique<FileWatch>(parts, layout_, first_snapshot_,
+  files_ = std::make_unique<FileWatch>(options_, parts, layout_, first_snapshot_,
                                        std::bind_front(&SelfRepair::ReportLater, this, Cause::kLog));
   const auto database = [scrub = std::make_shared<backend::Scrub>(parts.backend)](size_t bytes) {
     return scrub->Step(bytes);

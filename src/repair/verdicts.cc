@@ -17,10 +17,12 @@ std::optional<uint32_t> HashAt(const MemberHealth& member, uint64_t index) {
 
 DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Digest& own) {
   const auto has_majority = [&](uint32_t hash) {
-    return health.IsQuorum([&](const MemberHealth& one) {
+    const auto backs = [&](const MemberHealth& one) {
       return HashAt(one, own.index) == hash &&
              (!one.report->integrity.is_copy || IsPlanted(PlantedBug::kCopyVotes));
-    });
+    };
+    // The only voter is a majority, but its word is no better than a learner's.
+    return health.IsQuorum(backs) && std::ranges::count_if(health.members, backs) > 1;
   };
   const auto outvotes = [&](const MemberHealth& one) {
     const uint32_t hash = HashAt(one, own.index).value_or(own.hash);

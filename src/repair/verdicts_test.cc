@@ -17,7 +17,7 @@ TEST(Verdicts, OnlyAMajorityOfVotersWithDataOfTheirOwnDecides) {
       {"VVV", "abc", ""},   {"VVd", "ab", ""},       {"VV", "ab", ""},    {"VVLL", "abbb", ""},
       {"VVVdd", "abb", ""}, {"VVVVV", "aabbb", "o"}, {"VVV", "abB", ""},  {"VVV", "aAb", ""},
       {"VVd", "Aa", ""},    {"VVV", "AAa", "c"},     {"VVV", "Abb", "o"}, {"VVVVd", "Aaaa", "bc"},
-      {"LV", "ab", "o"},
+      {"LV", "ab", ""},     {"LLV", "aab", ""},      {"LLV", "abb", "o"},
   };
   for (const auto& one : cases) {
     health::ClusterHealth health = health::testing::Picture(one.picture);

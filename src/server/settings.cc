@@ -76,7 +76,7 @@ maintenance::Options MaintenanceOptions(const config::Config& config) {
 }
 
 repair::Options RepairOptions(const config::Config& config) {
-  repair::Options options{.scrub_interval = config.scrub_interval};
+  repair::Options options{.scrub_interval = config.scrub_interval, .birthmark = &Birthmark};
   options.initial_corrupt_check = config.Gate("InitialCorruptCheck");
   options.corrupt_check_time = config.corrupt_check_time;
   if (config.Gate("CompactHashCheck")) options.compact_hash_check_time = config.compact_hash_check_time;

@@ -386,6 +386,18 @@ def a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
         assert members.start().any_client().prefix("fixed/") == keys
 
 
+def a_single_voter_without_its_files_takes_no_write_through_a_learner():
+    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+        voter = members.start().members[0]
+        replica = members.add("kvorum", learner=True)
+        wait_until(lambda: replica.client().status()["leader"], "it has joined")
+        shutil.rmtree(voter.directory)
+        wait_until(lambda: "save a snapshot now" in page(voter, "/health")[1], "it says so")
+        with contextlib.suppress(*LOST):
+            assert request(replica.client_port, "PUT", "/v2/keys/k?value=v", timeout=2)[0] >= 500
+        assert request(voter.client_port, "GET", "/v2/keys/k")[0] == 404
+
+
 def a_single_member_outlives_its_snapshot_files():
     with cluster.Cluster(["kvorum"], flags=["--enable-v2", "--snapshot-count=10", "--scrub-interval=0"]) as members:
         member = members.start().members[0]
@@ -709,6 +721,7 @@ if __name__ == "__main__":
         a_single_member_needs_its_snapshot_file_only_for_v2_keys,
         a_single_member_with_a_damaged_log_is_restored_from_its_database,
         a_single_member_whose_files_vanish_says_so_while_it_can_be_saved,
+        a_single_voter_without_its_files_takes_no_write_through_a_learner,
         a_single_member_outlives_its_snapshot_files,
         a_damaged_note_of_a_repair_costs_no_files,
         members_that_started_without_their_logs_go_on_when_these_are_back,

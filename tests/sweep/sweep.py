@@ -85,7 +85,7 @@ def harm_file(rig, run, image, path):
 
 
 def harm_while_running(rig, run, path):
-    """A member that has looked at its files and calls itself healthy must be able to start again."""
+    """A member that has looked at its files and calls itself healthy must be able to start again, with what it takes then."""
     def has_looked():
         has_found = "this member is repaired" in rig.victim.log() if rig.others else not rig.is_healthy()
         return has_found or rig.metric("kvorum_server_scrubs_total") >= scrubs + 2
@@ -95,12 +95,11 @@ def harm_while_running(rig, run, path):
     scrubs = rig.metric("kvorum_server_scrubs_total")
     if path.exists():
         rig.disks.harm(path, run.fault)
-    with contextlib.suppress(cluster.Refused, *cluster.LOST):
-        rig.put()
     rig.until(lambda: not rig.victim.alive() or has_looked(), "it has looked at its files")
     assert rig.victim.alive() or (not rig.others and rig.victim.process.poll() == 1), f"it ends with {rig.victim.process.poll()}"
     with contextlib.suppress(cluster.Refused, *cluster.LOST):
         rig.has_everything(rig.victim)
+        rig.put()
     if run.fault == "unreadable" and path.suffix == ".mdb":
         rig.heal()  # a running member reads that through its map, where the shim cannot fail it
     if rig.others or rig.is_healthy():
