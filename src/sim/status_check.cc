@@ -19,11 +19,15 @@ constexpr Instant kPlainlyDown = 3'000'000'000;
 
 void StatusCheck::Begin() { Look(); }
 
-void StatusCheck::Look() {
-  if (is_over_) return;
+void StatusCheck::NoteRunning() {
   for (Node* node : stage_.present()) {
     if (node->member() != nullptr) ran_at_[node->id()] = stage_.scheduler().now();
   }
+}
+
+void StatusCheck::Look() {
+  if (is_over_) return;
+  NoteRunning();
   if (++looks_ % kLooksPerQuestion == 0) Ask([](const health::ClusterHealth&) {});
   stage_.scheduler().After(kLookInterval, [this] { Look(); });
 }
@@ -46,6 +50,7 @@ void StatusCheck::Ask(Done done) {
 }
 
 void StatusCheck::Check(const Node& observer, const health::ClusterHealth& view, Instant asked_at) {
+  NoteRunning();  // one that was paused may have gone on and answered since the last look
   for (const health::MemberHealth& one : view.members) {
     const auto ran = ran_at_.find(one.id);
     if (is_over_ || !view.IsWell(one) || ran == ran_at_.end() || ran->second + kPlainlyDown > asked_at)

@@ -21,6 +21,7 @@ class StatusCheck {
   void Ask(Done done);
 
  private:
+  void NoteRunning();
   void Look();
   void Check(const Node& observer, const health::ClusterHealth& view, Instant asked_at);
 

@@ -390,7 +390,7 @@ def a_single_voter_without_its_files_takes_no_write_through_a_learner():
     with cluster.Cluster(["kvorum"], flags=QUICK) as members:
         voter = members.start().members[0]
         replica = members.add("kvorum", learner=True)
-        wait_until(lambda: replica.client().status()["leader"], "it has joined")
+        wait_until(replica.status, "it has joined")
         shutil.rmtree(voter.directory)
         wait_until(lambda: "save a snapshot now" in page(voter, "/health")[1], "it says so")
         with contextlib.suppress(*LOST):
