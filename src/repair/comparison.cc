@@ -44,7 +44,8 @@ void Comparison::BeforeServing(absl::AnyInvocable<void()> ready) {
 }
 
 void Comparison::Want() {
-  if (std::exchange(was_asked_, false) || !member_.status().ready) return;
+  // The check before serving ends only when no further round is wanted.
+  if (std::exchange(was_asked_, false) || !member_.status().ready || ready_ != nullptr) return;
   is_wanted_ = true;
   make_due_();
 }

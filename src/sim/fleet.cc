@@ -101,7 +101,11 @@ void Fleet::Lose() {
 void Fleet::Clone() {
   Node& original = stage_.Any();
   if (!original.published() || original.terminating() || check_.IsBanned(original)) return;
-  Node& clone = stage_.AddJoiner(NewUrl(), original.profile(), 0);
+  // Two odd ones could be most of the voters, whose word on space then counts.
+  health::Profile profile = original.profile();
+  profile.maintains_space = true;
+  profile.has_retention = false;
+  Node& clone = stage_.AddJoiner(NewUrl(), profile, 0);
   clone.PutImage(original.TakeImage());
   if (scheduler_.chance().OneIn(1, 2)) {
     stage_.Say("{} has a copy of the files of {}", clone.name(), original.name());
