@@ -1,5 +1,6 @@
 #include "apply/state.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "apply/conf_state.h"
@@ -8,8 +9,27 @@
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "fmt/format.h"
+#include "raft/codec.h"
 
 namespace kvorum::apply {
+namespace {
+
+/// Whether the log shows that `id` has become a member at `index` or before. REQUIRES: the log has `index`
+absl::StatusOr<bool> WasAdded(raft::NodeId id, const raft::Storage& log, raft::Index index) {
+  KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, log.GetSnapshot());
+  const raft::ConfState& state = snapshot.metadata.conf_state;
+  if (std::ranges::count(state.voters, id) + std::ranges::count(state.learners, id) > 0) return true;
+  if (index < log.FirstIndex()) return false;
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
+                          log.Entries(log.FirstIndex(), index + 1, raft::kNoLimit));
+  return std::ranges::any_of(entries, [id](const raft::Entry& entry) {
+    if (entry.type != raft::EntryType::kConfChange) return false;
+    const absl::StatusOr<raft::ConfChange> change = raft::DecodeConfChange(entry.data.view());
+    return change.ok() && change->node_id == id;
+  });
+}
+
+}  // namespace
 
 State::State(const StateOptions& options, Observer* observer)
     : options_(options),
@@ -83,8 +103,13 @@ absl::Status State::CheckLog(const raft::Storage& log) const {
   const MemberId local = cluster_.local();
   if (cluster_.IsRemoved(local)) return RemovedError();
   if (applied > 0 && !cluster_.members().empty() && !cluster_.Find(local)) {
-    return absl::DataLossError(
-        fmt::format("the database has no member {:x}, but the log belongs to it", local.value()));
+    // A new member applies much of the log before the entry that adds it.
+    KVORUM_ASSIGN_OR_RETURN(const bool was_added,
+                            WasAdded(raft::NodeId(local.value()), log, raft::Index(applied)));
+    if (was_added) {
+      return absl::DataLossError(
+          fmt::format("the database has no member {:x}, but the log belongs to it", local.value()));
+    }
   }
   if (applied == last) return absl::OkStatus();
   KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,

@@ -59,6 +59,40 @@ TEST(RepairScenario, AnOldImageElectsNobodyWhoLacksAWrite) {
   EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
+TEST(RepairScenario, ANewMemberThatHasNotAppliedItsAdditionIsNotDamaged) {
+  Scene scene;
+  for (int i = 0; i < 4; ++i) scene.Put(scene.Leader(), "k", std::string(600'000, 'v'));
+  Node& node = scene.Add();
+  scene.tap().SetFilter([&node](const raft::Message& message) {
+    return message.type != raft::MessageType::kApp || !node.up() || message.to.value() != node.id().value() ||
+           message.entries.empty() || message.index == raft::Index(0);
+  });
+  ASSERT_TRUE(node.Start().ok());
+  ASSERT_TRUE(scene.Until([&] { return !node.member()->cluster().members().empty(); }));
+  ASSERT_FALSE(node.member()->cluster().Find(node.id()));
+  node.CommitDatabase();
+  scene.tap().SetFilter(nullptr);
+  scene.Restart(node);
+  EXPECT_EQ(Repairs(node), 0u);
+}
+
+TEST(RepairScenario, TheDatabaseOfAnotherClusterIsNotServed) {
+  std::unique_ptr<backend::MemoryBackend> foreign;
+  {
+    Scene other(1);
+    other.node(0).CommitDatabase();
+    foreign = other.node(0).CopyDatabase();
+  }
+  Scene scene;
+  Node& node = scene.node(1);
+  for (int i = 0; i < 10; ++i) scene.Put(node, "k", "v");
+  node.Kill(false);
+  node.PutDatabase(std::move(foreign));
+  Supervise(scene, {&node}, 15 * kSecond);
+  EXPECT_EQ(scene.Get(node, "k", true), "v");
+  EXPECT_EQ(Repairs(node), 1u);
+}
+
 // The member hears from both others, but the leader dies before it has sent anything.
 TEST(RepairScenario, AMemberThatIsNotRefilledYetElectsNobodyWhoLacksAWrite) {
   Scene scene;

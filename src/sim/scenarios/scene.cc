@@ -190,7 +190,7 @@ void Scene::Start(Node& node) {
   KVORUM_CHECK(Until([&node] { return node.published(); }), "{} is not served", node.name());
 }
 
-Node& Scene::Join(bool learner) {
+Node& Scene::Add(bool learner) {
   Node& leader = Leader();
   const size_t number = nodes_.size() + 1;
   auto members = std::make_shared<std::optional<absl::StatusOr<std::vector<cluster::Member>>>>();
@@ -226,8 +226,13 @@ Node& Scene::Join(bool learner) {
                      .member = options_.member,
                      .disk = options_.disk};
   present_.push_back(nodes_.emplace_back(std::make_unique<Node>(&network_, &tap_, std::move(node))).get());
-  Start(*present_.back());
   return *present_.back();
+}
+
+Node& Scene::Join(bool learner) {
+  Node& node = Add(learner);
+  Start(node);
+  return node;
 }
 
 void Scene::Leave(Node& node) {

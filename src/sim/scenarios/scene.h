@@ -81,7 +81,9 @@ class Scene {
   /// Kills the process and starts another one at once; waits until it is served.
   void Restart(Node& node, bool power_cut = false);
   void Start(Node& node);
-  /// Adds a machine to the cluster and waits until it is served.
+  /// Adds a machine to the cluster, and does not start it.
+  Node& Add(bool learner = false);
+  /// Adds and starts one, and waits until it is served.
   Node& Join(bool learner = false);
   /// The machine is taken away; it was removed from the cluster.
   void Leave(Node& node);
