@@ -56,7 +56,7 @@ class DamagedBackend final : public backend::Backend {
       const absl::Status scanned =
           inner_->Scan(bucket, from, to, [&](std::string_view key, std::string_view value) {
             checked = owner_.Check(value);
-            return checked.ok() && visit(key, value);
+            return checked.ok() && visit(key, scanned_.assign(value));
           });
       return scanned.ok() ? checked : scanned;
     }
@@ -64,6 +64,7 @@ class DamagedBackend final : public backend::Backend {
    private:
     const DamagedBackend& owner_;
     const std::unique_ptr<backend::ReadView> inner_;
+    std::string scanned_;  ///< as with compression, a scanned value lasts until the next one
   };
 
   absl::Status Check(std::string_view record) const {
