@@ -118,7 +118,8 @@ def a_cluster_is_watched() -> None:
 
             first, second, _ = members.members
             first.kill()
-            cluster.wait_until(lambda: prometheus.alerts() == {"KvorumMemberDown"}, "an alert for the member")
+            cluster.wait_until(lambda: prometheus.alerts() == {"KvorumMemberDown", "KvorumNoFailureTolerated"},
+                               "alerts for the member")
             second.kill()
             cluster.wait_until(lambda: prometheus.alerts() == {
                 "KvorumMemberDown", "KvorumMajorityLost", "KvorumNoLeader"}, "alerts for the cluster")
