@@ -159,7 +159,7 @@ absl::Status Rewriter::RunDefragment() {
   }
   // A commit that has begun without the copy ends before the first step sees anything.
   committer_.MirrorTo(copy);
-  const absl::Status copied = copy->Run();
+  absl::Status copied = copy->Run();
   {
     const absl::MutexLock lock(&mutex_);
     copy_ = nullptr;

@@ -7,6 +7,7 @@
 #include "apply/errors.h"
 #include "gtest/gtest.h"
 #include "sim/client.h"
+#include "sim/v2_client.h"
 
 namespace kvorum::sim {
 namespace {
@@ -137,6 +138,8 @@ TEST(SimNode, AMemberDoesNotStartFromADatabaseThatTheLogDoesNotReachBackTo) {
 TEST(SimNode, AMemberDoesNotStartWithoutItsSnapshotsWhereTheyAreDamaged) {
   Group group(1, 10);
   Node& node = *group.nodes[0];
+  AskV2(*node.member(), {.method = "PUT", .path = "/1/a", .value = "v"}, false,
+        [](const member::V2Outcome& outcome) { EXPECT_TRUE(outcome.status.ok()); });
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(group.Puts(node, "a"));
   node.CommitDatabase();
   node.Kill(false);

@@ -27,7 +27,7 @@ absl::Status MalformedRequestError();
 
 /// What a client gets for an error of the member, the store or the leases: looked up by its text in the
 /// tables of docs/reference/v3-errors.md. Texts that are not in it leave as Unknown with the raw text, except
-/// Canceled and DeadlineExceeded, which keep their code. OK stays OK.
+/// Canceled, DeadlineExceeded, ResourceExhausted and DataLoss, which keep their code. OK stays OK.
 absl::Status ToClientError(const absl::Status& internal);
 
 /// Go's text of a gRPC error: "rpc error: code = OutOfRange desc = …", as watch responses carry it.

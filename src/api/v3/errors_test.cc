@@ -65,7 +65,12 @@ TEST(ApiV3Errors, TwoTextsLoseTheirCode) {
 TEST(ApiV3Errors, OtherTextsLeaveAsUnknown) {
   EXPECT_EQ(ToClientError(absl::FailedPreconditionError("not a primary lessor")),
             absl::UnknownError("not a primary lessor"));
-  EXPECT_EQ(ToClientError(absl::DataLossError("mvcc: a record's checksum")).code(), kUnknown);
+}
+
+// Clients tell by the code that another member may have the answer.
+TEST(ApiV3Errors, DamageKeepsItsCode) {
+  const absl::Status damage = absl::DataLossError("mvcc: a record's checksum");
+  EXPECT_EQ(ToClientError(damage), damage);
 }
 
 TEST(ApiV3Errors, ContextErrorsKeepTheirCode) {
