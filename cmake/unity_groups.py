@@ -28,9 +28,7 @@ class Names(NamedTuple):
 
 
 def names_of(text: str) -> Names:
-    declared = set(DECLARED.findall(text))
-    own = {name for part in PRIVATE.findall(text) for name in DECLARED.findall(part)}
-    return Names(declared, own | (declared & {"main", "LLVMFuzzerTestOneInput"}))
+    return Names(set(DECLARED.findall(text)), {name for part in PRIVATE.findall(text) for name in DECLARED.findall(part)})
 
 
 def main() -> None:
