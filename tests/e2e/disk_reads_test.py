@@ -147,9 +147,13 @@ def a_database_that_fits_stays_in_memory_at_once() -> None:
 
 
 def direct_reads_may_be_refused() -> None:
-    for fault in ("io_setup:error=EAGAIN", "io_submit:error=EINVAL"):
-        with filled(fault=fault) as member:
-            read_in_all_ways(member)
+    with filled(fault="io_setup:error=EAGAIN") as member:
+        read_in_all_ways(member)
+
+
+def each_direct_read_may_be_refused() -> None:
+    with filled(fault="io_submit:error=EINVAL") as member:
+        read_in_all_ways(member)
 
 
 def a_damaged_value_is_not_given_out() -> None:
@@ -186,8 +190,8 @@ def a_hanging_read_holds_up_neither_others_nor_the_end() -> None:
 
 
 TESTS = [values_come_from_the_disk, a_value_stays_in_memory_from_its_fourth_use,
-         a_database_that_fits_stays_in_memory_at_once, direct_reads_may_be_refused, a_damaged_value_is_not_given_out,
-         a_hanging_read_holds_up_neither_others_nor_the_end]
+         a_database_that_fits_stays_in_memory_at_once, direct_reads_may_be_refused, each_direct_read_may_be_refused,
+         a_damaged_value_is_not_given_out, a_hanging_read_holds_up_neither_others_nor_the_end]
 
 if __name__ == "__main__":
     run_tests(TESTS)
