@@ -5,8 +5,6 @@
 #include <deque>
 #include <utility>
 
-#include "absl/time/civil_time.h"
-#include "absl/time/time.h"
 #include "base/check.h"
 #include "base/file_state.h"
 #include "base/planted_bug.h"
@@ -290,15 +288,6 @@ absl::Status WalImpl::Cut() {
   return absl::OkStatus();
 }
 
-/// `directory`.broken.<time>
-std::string BrokenName(const std::string& directory, WallTime now) {
-  const int64_t nanoseconds = now.time_since_epoch().count();
-  const absl::Time time = absl::FromUnixNanos(nanoseconds);
-  return fmt::format("{}.broken.{}.{:06}", directory,
-                     absl::FormatTime("%Y%m%d.%H%M%S", time, absl::UTCTimeZone()),
-                     nanoseconds % 1'000'000'000 / 1000);
-}
-
 /// Takes what an unfinished write left off the last segment; a copy of the file as it was becomes `.broken`.
 absl::Status Repair(const std::string& path, const LogContents& contents, const Options& options) {
   KVORUM_LOG(*options.logger, kInfo, "repairing", {"path", path});
@@ -365,14 +354,16 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::Create(const std::string& directory_pa
   const std::string unfinished = directory + ".tmp";
   std::unique_ptr<FileLock> lock;
   absl::StatusOr<Tail> tail = MakeFirstSegment(unfinished, metadata, options, &lock);
-  if (!tail.ok()) {
-    env.RemoveTree(unfinished).IgnoreError();
-    return tail.status();
+  absl::Status status = tail.status();
+  if (status.ok()) status = env.RemoveTree(directory);
+  if (status.ok()) status = env.Rename(unfinished, directory);
+  if (status.ok()) {
+    status = env.SyncDirectory(ParentDirectory(directory));
+    // Nothing may be written to a log whose name can still get lost.
+    if (!status.ok()) env.Rename(directory, unfinished).IgnoreError();
   }
-  KVORUM_RETURN_IF_ERROR(env.RemoveTree(directory));
-  KVORUM_RETURN_IF_ERROR(env.Rename(unfinished, directory));
-  if (const absl::Status status = env.SyncDirectory(ParentDirectory(directory)); !status.ok()) {
-    env.Rename(directory, BrokenName(directory, options.clock->WallNow())).IgnoreError();
+  if (!status.ok()) {
+    env.RemoveTree(unfinished).IgnoreError();
     return status;
   }
   std::deque<LockedSegment> locks;
