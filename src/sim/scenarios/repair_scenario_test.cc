@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "gtest/gtest.h"
 #include "lease/lease_format.h"
 #include "sim/scenarios/scene.h"
@@ -63,9 +65,10 @@ TEST(RepairScenario, ANewMemberThatHasNotAppliedItsAdditionIsNotDamaged) {
   Scene scene;
   for (int i = 0; i < 4; ++i) scene.Put(scene.Leader(), "k", std::string(600'000, 'v'));
   Node& node = scene.Add();
-  scene.tap().SetFilter([&node](const raft::Message& message) {
-    return message.type != raft::MessageType::kApp || !node.up() || message.to.value() != node.id().value() ||
-           message.entries.empty() || message.index == raft::Index(0);
+  // Only the first piece of the log arrives.
+  scene.tap().SetFilter([](const raft::Message& message) {
+    const auto is_large = [](const raft::Entry& entry) { return entry.data.size() > 500'000; };
+    return message.index == raft::Index(0) || std::ranges::none_of(message.entries, is_large);
   });
   ASSERT_TRUE(node.Start().ok());
   ASSERT_TRUE(scene.Until([&] { return !node.member()->cluster().members().empty(); }));
