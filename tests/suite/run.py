@@ -43,7 +43,7 @@ PARTS = {
     "etcd": Part("clusters with etcd 3.5, 3.6 and 3.8", ("release",), "etcd"),
     "containers": Part("packages under systemd, the images, kubeadm and the Helm chart; as root", ("release",), "containers"),
     "seeds": Part("new seeds, for the simulator and for real processes under faults", ("release",), "seeds"),
-    "sweeps": Part("longer runs of the fuzzers and of flipped bits", ("asan", "release"), "sweeps"),
+    "sweeps": Part("longer runs of the fuzzers, of fixed seeds and of flipped bits", ("asan", "release"), "sweeps"),
     "files": Part("the whole sweep: every file operation fails in turn", ("release",), "files"),
     "tsan": Part("the usual tests under ThreadSanitizer", ("tsan",), left_out="not_under_tsan.txt", waiting_per_core=2),
     "arm64": Part("the build for arm64, in an emulator", ("release",), "arm64", foreign_preset="arm64"),

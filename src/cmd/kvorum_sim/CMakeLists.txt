@@ -10,14 +10,16 @@ add_dependencies(kvorum-sim git_revision)
 if(NOT KVORUM_TESTS)
   return()
 elseif(KVORUM_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
-  foreach(seed RANGE 1 12)
+  foreach(seed RANGE 1 7)
     kvorum_add_test(sim.seed_${seed} COMMAND kvorum-sim --seeds ${seed}-${seed} TIMEOUT 900 COST 60)
   endforeach()
+  kvorum_add_test(sim.seeds_8-12 COMMAND kvorum-sim --seeds 8-12 PART sweeps TIMEOUT 1800 COST 60)
   return()
 endif()
-foreach(seeds 1-50 51-100 101-150 151-200)
+foreach(seeds 1-50 51-100)
   kvorum_add_test(sim.seeds_${seeds} COMMAND kvorum-sim --seeds ${seeds} TIMEOUT 900 COST 60)
 endforeach()
+kvorum_add_test(sim.seeds_101-200 COMMAND kvorum-sim --seeds 101-200 PART sweeps TIMEOUT 1800 COST 60)
 
 # What a seed does is the same in every process, wherever its memory is.
 kvorum_add_test(sim.same_trace TIMEOUT 600 COST 30
