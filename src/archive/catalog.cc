@@ -206,4 +206,9 @@ void Catalog::Erase(std::string_view name) {
   std::erase_if(bases, [name](const BaseCopy& base) { return base.folder == name; });
 }
 
+absl::StatusOr<std::optional<ClusterId>> FindCluster(Target& target) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<Catalog> catalogs, ReadCatalogs(target));
+  return catalogs.empty() ? std::nullopt : std::optional(catalogs.front().cluster);
+}
+
 }  // namespace kvorum::archive

@@ -84,6 +84,8 @@ struct Catalog {
 
 /// All timelines in the archive, or of one cluster: by cluster, and then oldest first.
 absl::StatusOr<std::vector<Catalog>> ReadCatalogs(Target& target, std::optional<ClusterId> cluster = {});
+/// Any one that has something in the archive.
+absl::StatusOr<std::optional<ClusterId>> FindCluster(Target& target);
 absl::StatusOr<Catalog> ReadCatalog(Target& target, ClusterId cluster, TimelineId timeline);
 
 }  // namespace kvorum::archive

@@ -105,7 +105,7 @@ Env& PosixEnv();
 
 /// Stays the same while a file or directory is renamed, or its volume is mounted elsewhere; a copy has
 /// another. 0 if there is no such file.
-uint64_t Birthmark(const std::string& path);
+uint64_t FileId(const std::string& path);
 
 /// The directory that `path` stands in: "." where it names none.
 std::string ParentDirectory(const std::string& path);

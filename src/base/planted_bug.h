@@ -73,12 +73,12 @@
   X(kDamageUnmended, "damage-unmended", "the archiver does not read what it has written")                    \
   X(kClockTrusted, "clock-trusted", "times from a clock that has jumped are believed")                       \
   X(kRetentionIgnored, "retention-ignored", "automatic compaction keeps no history")                         \
-  X(kFloorIgnored, "floor-ignored", "a member that has lost its log votes for any candidate")                \
+  X(kLostEntriesIgnored, "lost-entries-ignored", "a member that has lost its log votes for any candidate")   \
   X(kMatchKept, "match-kept", "a leader goes on believing in the log that a follower has lost")              \
   X(kOldCopyTrusted, "old-copy-trusted", "a member does not notice that its directory was set back")         \
   X(kCopyVotes, "copy-votes", "a copy of a member with wrong data counts as a second opinion")               \
   X(kClaimIgnored, "claim-ignored", "two members stop for their repairs at the same time")                   \
-  X(kSurveyOfOne, "survey-of-one", "a member that has forgotten takes the word of any one other")            \
+  X(kRecoveryFromOne, "recovery-from-one", "a member that has forgotten takes the word of any one other")    \
   X(kStalledLeaderStays, "stalled-leader-stays", "a leader whose disk hangs goes on leading")                \
   X(kDamageUnreported, "damage-unreported", "a member that has read a damaged record goes on with it")       \
   X(kLeavesAtStop, "leaves-at-stop", "a member leaves the cluster at SIGTERM")                               \
@@ -86,6 +86,10 @@
   X(kLoaderIsDead, "loader-is-dead", "a learner that loads its data is taken for dead")                      \
   X(kRemovedReturns, "removed-returns", "a member that the operator has removed joins again")                \
   X(kFirstFoundsAgain, "first-founds-again", "the first machine of the list founds when it is empty")        \
+  X(kCallIgnored, "call-ignored", "a machine founds a cluster although a member of another has called")      \
+  X(kSharedNameFounds, "shared-name-founds", "a name that gives several machines counts as a fixed list")    \
+  X(kCommitUnheard, "commit-unheard", "an old image leads although it was told of newer entries")            \
+  X(kRemovalForgotten, "removal-forgotten", "a member that is told of its removal does not save that")       \
   X(kApartIgnored, "apart-ignored", "followers that cannot reach each other count as a majority") \
   X(kRemovalUnasked, "removal-unasked", "a voter is removed without asking whether the others still run") \
   X(kHistoryKept, "history-kept", "history is kept although it fills the quota")                             \

@@ -342,7 +342,7 @@ Env& PosixEnv() {
   return env;
 }
 
-uint64_t Birthmark(const std::string& path) {
+uint64_t FileId(const std::string& path) {
   struct statx found {};
   if (statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &found) != 0) return 0;
   // Some file systems number their files anew at each mount.

@@ -1,8 +1,14 @@
 kvorum_library(bootstrap COLD
-  SRCS bootstrap.cc config_check.cc etcd_database.cc follow.cc force_new_cluster.cc founding.cc import.cc join.cc
-       joiner.cc migrate.cc notes.cc received_database.cc repair.cc salvage.cc set_aside.cc survey.cc
+  SRCS config_check.cc etcd_database.cc etcd_start.cc execute.cc follow.cc force_new_cluster.cc founding.cc import.cc
+       inspect.cc migrate.cc plan.cc received_database.cc record.cc record_file.cc recovery.cc repair.cc salvage.cc
+       set_aside.cc startup.cc
   USES base raft wal snap backend bbolt v2store cluster health apply replication member
-  TESTS bootstrap_test.cc force_new_cluster_test.cc founding_test.cc import_test.cc join_test.cc survey_test.cc
+  LIBS kvorum_proto
+  TESTS bootstrap_test.cc etcd_start_test.cc force_new_cluster_test.cc import_test.cc record_file_test.cc recovery_test.cc
   TEST_LIBS kvorum_base_testing)
 
-kvorum_fuzzer(notes_fuzzer SRCS notes_fuzzer.cc LIBS kvorum_bootstrap CORPUS notes_corpus)
+if(KVORUM_TESTS)
+  target_compile_definitions(bootstrap_test PRIVATE KVORUM_RECORDS="${CMAKE_CURRENT_SOURCE_DIR}/record_corpus")
+endif()
+
+kvorum_fuzzer(record_fuzzer SRCS record_fuzzer.cc LIBS kvorum_bootstrap CORPUS record_corpus)

@@ -12,11 +12,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "backend/backend.h"
 #include "backend/database_file.h"
 #include "base/env.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "bootstrap/plan.h"
 #include "member/member.h"
 #include "member/ports.h"
 #include "wal/wal.h"
@@ -35,6 +37,11 @@ struct Layout {
 /// `wal_dir` empty: the default.
 Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir);
 
+/// "what: its message".
+inline absl::Status Annotated(const absl::Status& status, absl::string_view what) {
+  return {status.code(), absl::StrCat(what, ": ", status.message())};
+}
+
 /// Errors: Unavailable if another process has the directory.
 absl::StatusOr<std::unique_ptr<FileLock>> TakeLock(Env& env, const Layout& layout);
 
@@ -49,12 +56,27 @@ enum class Attempt : uint8_t {
   kAgain,  ///< it took its place in the cluster, but nothing was agreed on yet
 };
 
-/// What --join has found for a member that has no log yet.
+/// Where a member that has no log yet belongs.
 struct Place {
   MemberId id;
   ClusterId cluster;
-  std::vector<cluster::Member> members;  ///< by ID
-  bool founds = false;                   ///< the cluster is new, and these are its voters
+  std::vector<cluster::Member> members{};  ///< by ID
+  bool founds = false;                     ///< the cluster is new, and these are its voters
+};
+
+class Greetings;
+class RecordFile;
+
+/// What --join needs from outside.
+struct JoinOptions {
+  member::Greeting self;           ///< see Flags
+  Greetings* greetings = nullptr;  ///< borrowed
+  std::function<JoinList()> list;  ///< any thread; must not wait
+  std::function<uint64_t()> entropy;
+  std::function<uint64_t(const std::string& directory)> directory_id;  ///< see FileId
+  decltype(Heard::find_archived) find_archived = nullptr;
+  /// Writes the data and the log of a new cluster's only founder, if `self` has a place to restore from.
+  std::function<absl::Status(const Place&)> restore = nullptr;
 };
 
 struct Options {
@@ -69,7 +91,7 @@ struct Options {
   /// `initial_cluster_token`; null: initial_cluster has them. Blocks, perhaps without end. Its error is the
   /// start's. A new member alone calls it.
   std::function<absl::StatusOr<ClusterMap>(MemberId own, Attempt attempt)> discover;
-  std::optional<Place> place;  ///< counts instead of the four above
+  std::optional<JoinOptions> join;  ///< counts instead of the four above
   std::vector<std::string> advertise_peer_urls;
   /// --force-new-cluster: a restart goes on as the only member, whoever else there was.
   bool force_new_cluster = false;
@@ -85,6 +107,9 @@ struct Options {
   /// The address of a host name, for comparing URLs that differ in it alone; null: names stand for
   /// themselves.
   std::function<absl::StatusOr<std::string>(const std::string& host)> resolve;
+  std::chrono::nanoseconds election_timeout = std::chrono::seconds(1);
+  /// Called with the record when it was read, and when it changes. Any thread; may be null.
+  std::function<void(const Record&)> on_record;
   /// What to tell members that ask, while this one waits for its repair. May be null.
   std::function<void(const health::Report&)> on_waiting;
   /// Of the data directory's disk; null: there is always room.
@@ -103,6 +128,8 @@ struct Prepared {
   Layout layout;
   std::unique_ptr<FileLock> lock;  ///< held as long as the member runs
   bool initialized = false;        ///< the directory held a member already: a restart
+  std::shared_ptr<RecordFile> record;
+  std::optional<member::Greeting> greeting;  ///< with --join
   bool is_being_repaired = false;
   bool compressed_before = false;  ///< that repair
   std::string origin;              ///< see ReadOrigin
@@ -110,21 +137,26 @@ struct Prepared {
   std::unique_ptr<wal::Wal> wal;  ///< null until Finish where there was none
 };
 
-/// First half of a start, before the database is opened: decides between a new cluster, joining a running one
-/// and a restart, checks the configuration (docs/reference/proxy-discovery.md, "Checks of a new cluster"; on
-/// a restart it is ignored), asks the discovery service and the other members, takes the directory and reads
-/// its log. Blocks as long as they take to answer; the other members within the timeouts. A torn end of the
-/// log is repaired; apart from that, nothing is changed where an error is returned. Errors: InvalidArgument
-/// for a bad configuration; Unavailable where another process has the directory; FailedPrecondition where the
-/// others refuse this one, and for a directory of another program; DataLoss for a damaged one.
+/// Is told what a start waits for, and lets so much time pass. False gives the start up.
+using Rest = absl::FunctionRef<bool(const absl::Status& waiting, std::chrono::nanoseconds span)>;
+
+/// First half of a start, before the database is opened: inspects the directory, greets the others, decides
+/// (plan.h) and executes, until the member has its log or is refused. Blocks, perhaps without end. Without
+/// --join, a first start that fails leaves nothing behind. Errors: InvalidArgument for a bad configuration;
+/// Unavailable where another process has the directory; apply::RemovedError; FailedPrecondition, with advice.
+absl::StatusOr<Prepared> Start(const Options& options, Rest rest);
+
+/// The same for tools, without --join: it repairs nothing, and takes a removed member like any other. Only a
+/// torn end of the log is changed. Errors besides: DataLoss.
 absl::StatusOr<Prepared> Prepare(const Options& options);
 
 /// Reads the log and its snapshot as Prepare does, and checks that they fit a database that has `applied` so
 /// much.
-absl::Status VerifyLog(const Options& options, uint64_t applied);
+absl::Status VerifyLog(const Options& options, const Record& record, uint64_t applied);
 
 /// Second half, with the database at `layout.backend_dir` open: takes a database over that etcd, or a crash,
 /// left beside it (import.h), makes the log of a new member, and of a forced one a cluster of its own.
+/// The record then says that it is a member.
 /// Errors: FailedPrecondition where the database has a past that the log lacks.
 absl::Status Finish(const Options& options, backend::Backend& backend, Prepared& prepared);
 

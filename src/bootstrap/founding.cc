@@ -1,126 +1,103 @@
-#include "bootstrap/founding.h"
-
 #include <algorithm>
 #include <map>
 #include <tuple>
 
-#include "apply/errors.h"
 #include "base/planted_bug.h"
-#include "base/status.h"
-#include "bootstrap/repair.h"
+#include "bootstrap/decision.h"
 #include "cluster/members_json.h"
 #include "fmt/format.h"
+#include "fmt/ranges.h"
+
+// How an empty machine finds its place.
+//
+// Founding is a commit in two phases. A machine that finds all named machines empty agrees to the proposal
+// that their greetings determine; the new cluster's ID is a hash of them. It founds that cluster once all
+// have agreed. Proposals and IDs are on the disk before anybody hears of them. Two clusters cannot come of
+// one list: a founder never agrees again, and each process puts a new random number into the hash, so no
+// proposal returns.
+//
+// A machine that has met a cluster, or finds one in its archive, agrees to nothing. Nor does one whose
+// earlier proposal names a majority that is gone: they may have run. Members that the list does not name call
+// the named machines, which listen for that before they agree. Only if every named machine is emptied while
+// no call comes through, and there is no archive, nothing is left to tell.
 
 namespace kvorum::bootstrap {
 namespace {
 
 using member::Greeting;
-using Stage = IdentityNote::Stage;
-using Standing = Greeting::Standing;
 using Machines = std::map<MemberId, const Greeting*>;
+using Standing = Greeting::Standing;
 
-template <typename... Args>
-absl::Status Wait(fmt::format_string<Args...> format, Args&&... args) {
-  return WaitingError(fmt::format(format, std::forward<Args>(args)...));
+constexpr const char* kEmptyAll =
+    "To found a new one, move the data directories of all machines away while they are stopped";
+constexpr const char* kInit = "A new one is founded by `kvorumctl init`";
+
+/// A machine that was given a token joins no cluster with another.
+bool IsForeign(const Decision& it, const Greeting& one) {
+  const std::string token = it.own.terms.value_or(member::Terms()).token;
+  return !token.empty() && one.terms && one.terms->token != token;
 }
 
-const Greeting* Find(const Round& round, absl::FunctionRef<bool(const Greeting&)> which) {
-  for (const Reply& reply : round.replies) {
-    if (reply.greeting.ok() && which(*reply.greeting)) return &*reply.greeting;
-  }
-  return nullptr;
-}
-
-const Greeting* LeaderOf(const Round& round, ClusterId cluster) {
-  return Find(round,
-              [cluster](const Greeting& one) { return one.cluster == cluster && one.leader == one.id; });
-}
-
-const Greeting* WhoSays(const Round& round, ClusterId cluster, Standing standing) {
-  return Find(round, [&](const Greeting& one) { return one.cluster == cluster && one.standing == standing; });
-}
-
-const cluster::Member* EntryOf(const Greeting& answer, MemberId id) {
-  const auto found = std::ranges::find(answer.members, id, &cluster::Member::id);
-  return found == answer.members.end() ? nullptr : &*found;
-}
-
-bool HasRun(const Round& round, ClusterId cluster) {
-  return Find(round, [&](const Greeting& one) {
-           const cluster::Member* const entry = one.cluster == cluster ? EntryOf(one, round.own.id) : nullptr;
-           return entry != nullptr && !entry->client_urls.empty();
-         }) != nullptr;
-}
-
-const Greeting* BetterTwin(const Round& round) {
-  return Find(round, [&round](const Greeting& one) { return round.own.IsDisplacedBy(one); });
-}
-
-const std::string& UrlOf(const Greeting& one) { return one.profile.peer_urls.front(); }
-
-absl::Status Leave(IdentityNote& note, std::string_view why) {
-  note.stage = Stage::kLeaving;
-  return Wait("to join as a new member: {}", why);
-}
-
-/// The old files are given up only while the cluster works without them.
-absl::Status LeaveIfLed(const Round& round, IdentityNote& note, std::string_view why,
-                        std::string_view advice = "") {
-  if (LeaderOf(round, note.cluster) != nullptr) return Leave(note, why);
-  return Wait("for a leader of cluster {:x}, to join as a new member: {}{}", note.cluster.value(), why,
-              advice);
-}
-
-absl::Status Join(const Round& round, const Greeting& holder, IdentityNote& note) {
-  const ClusterId cluster = holder.cluster;
-  const auto is_other = [cluster](const Greeting& one) {
-    return one.stage == Greeting::Stage::kRunning && one.cluster != cluster;
-  };
-  if (const Greeting* const other = Find(round, is_other))
-    return Wait("because --join leads to two clusters, at {} and at {}", UrlOf(holder), UrlOf(*other));
-  if (cluster != ClusterId(0)) note.cluster = cluster;
-  if (WhoSays(round, cluster, Standing::kRemoved) != nullptr) return apply::RemovedError();
-  if (WhoSays(round, cluster, Standing::kReplaced) != nullptr || HasRun(round, cluster))
-    return Leave(note, "its ID is used up");
+std::optional<Plan> Join(Decision& it, const Greeting& holder) {
+  Record& record = it.record;
+  const Standing standing = it.Learn();
+  if (standing == Standing::kRemoved) return it.Do(Plan::Action::kStayOut);
+  if (standing == Standing::kReplaced || it.HasRun()) return it.Leave("its ID is used up");
   // All founders begin with the same log, also one that the others have not waited for.
-  const bool is_founder =
-      note.promise == cluster && std::ranges::count(note.members, note.id, &cluster::Member::id) != 0;
-  const Greeting* const witness = WhoSays(round, cluster, Standing::kMember);
-  if (!is_founder && witness != nullptr) {
-    note.promise = {};
-    note.owes_restore = false;
-    note.members = witness->members;
-  } else if (!is_founder) {
-    const Greeting* const leader = LeaderOf(round, cluster);
-    if (leader == nullptr)
-      return Wait("for a leader of cluster {:x}: {} has its data, so no new one is founded", cluster.value(),
-                  UrlOf(holder));
-    return Wait("to be admitted to cluster {:x}{}{}", cluster.value(), leader->objection.empty() ? "" : ": ",
-                leader->objection);
+  const bool is_founder = record.proposal == record.cluster &&
+                          std::ranges::count(record.first_members, record.id, &cluster::Member::id) != 0;
+  const Greeting* const member =
+      it.heard.Find([&it](const Greeting& one) { return it.own.StandingWith(one) == Standing::kMember; });
+  if (is_founder) return std::nullopt;
+  if (member != nullptr) {
+    record.proposal = {};
+    record.owes_restore = false;
+    record.first_members = member->members;
+    if (member->terms) record.token = member->terms->token;
+    return std::nullopt;
   }
-  note.stage = Stage::kPlaced;
-  return absl::OkStatus();
+  const Greeting* const leader = it.Leader();
+  if (leader == nullptr) {
+    return it.Wait(
+        fmt::format("for a leader of cluster {:x}: {} has its data, so no new one is founded",
+                    record.cluster.value(), holder.url()),
+        "If its majority is lost for good, start a member that has the data with --force-new-cluster");
+  }
+  return it.Wait(fmt::format("to be admitted to cluster {:x} by {}{}{}", record.cluster.value(),
+                             leader->url(), leader->objection.empty() ? "" : ": ", leader->objection));
 }
 
-absl::StatusOr<Machines> NamedMachines(const Round& round) {
-  Machines machines;
-  for (const std::string& url : round.founding_list) {
-    const auto reply = std::ranges::find(round.replies, url, &Reply::url);
-    if (reply == round.replies.end()) return Wait("for {}, to found a cluster", url);
-    if (!reply->greeting.ok())
-      return Wait("for {}, to found a cluster: {}", url, std::string(reply->greeting.status().message()));
+/// Fills `machines` with those of the list, unless one of them stands in the way.
+std::optional<Plan> Gather(const Decision& it, const std::vector<std::string>& list, Machines& machines) {
+  for (const std::string& url : list) {
+    const auto reply = std::ranges::find(it.heard.replies, url, &Heard::Reply::url);
+    if (reply == it.heard.replies.end()) return it.Wait(fmt::format("for {}, to found a cluster", url));
+    if (!reply->greeting.ok()) {
+      return it.Wait(
+          fmt::format("for {}, to found a cluster: {}", url, std::string(reply->greeting.status().message())),
+          "Start it with the same --join");
+    }
     const Greeting& one = *reply->greeting;
     if (IsPlanted(PlantedBug::kFirstFoundsAgain) && one.stage != Greeting::Stage::kEmpty) continue;
+    if (one.terms && it.own.terms && one.terms->token != it.own.terms->token) {
+      return it.Wait(fmt::format("because {} has another --initial-cluster-token", url),
+                     "Give all machines of a cluster the same, and name no others in --join");
+    }
+    if (one.cluster != ClusterId(0))
+      return it.Wait(fmt::format("for cluster {:x}, which {} has met", one.cluster.value(), url), kEmptyAll);
+    // Each of them may reach itself by that name.
+    if (one.incarnation == it.own.incarnation && it.flags.list.shared.contains(url) &&
+        !IsPlanted(PlantedBug::kSharedNameFounds))
+      return it.Wait(fmt::format("for a cluster to join: {} may stand for several machines", url), kInit);
     const auto [known, is_new] = machines.emplace(one.id, &one);
     if (!is_new && known->second->incarnation != one.incarnation)
-      return Wait("for {} to take an ID of its own", url);
-    if (one.cluster != ClusterId(0))
-      return Wait("for cluster {:x}, which {} has met; no new one is founded", one.cluster.value(), url);
+      return it.Wait(fmt::format("for {} to take an ID of its own", url));
   }
-  const auto self = machines.find(round.own.id);
-  if (self == machines.end() || self->second->incarnation != round.own.incarnation)
-    return Wait("for the named machines to found a cluster; this one is not among them");
-  return machines;
+  const auto self = machines.find(it.own.id);
+  if (self != machines.end() && self->second->incarnation == it.own.incarnation) return std::nullopt;
+  return it.Wait(
+      fmt::format("for {} to found a cluster; this machine is not among them", fmt::join(list, ", ")),
+      it.flags.list.shared.empty() ? "Their logs say what they wait for" : kInit);
 }
 
 /// An odd number, unless more is asked for and there; spread over the zones. By ID.
@@ -147,121 +124,176 @@ std::vector<cluster::Member> FirstVoters(const Machines& machines) {
   return voters;
 }
 
-absl::Status CheckNoEarlierCluster(const Round& round, const Machines& machines, const IdentityNote& note) {
-  const auto is_there = [&machines](const cluster::Member& voter) { return machines.contains(voter.id); };
-  const auto left = static_cast<size_t>(std::ranges::count_if(note.members, is_there));
-  if (note.promise != ClusterId(0) && left < health::ClusterHealth::Majority(note.members.size())) {
-    return Wait(
-        "for cluster {:x}, which may have run: most of its founders are gone. To found a new one, empty this "
-        "data directory",
-        note.promise.value());
+/// Each has an address of its own, at which the others find the founders; and they begin with the same data.
+std::optional<Plan> CheckFounders(const Decision& it, const Machines& machines,
+                                  const std::vector<cluster::Member>& voters) {
+  const Greeting& first = *machines.at(voters.front().id);
+  std::set<std::string> taken;
+  for (const auto& [id, one] : machines) {
+    const Greeting& machine = *one;
+    const std::vector<std::string>& urls = machine.profile.peer_urls;
+    const bool is_distinct =
+        std::ranges::none_of(urls, [&taken](const std::string& url) { return taken.contains(url); });
+    taken.insert(urls.begin(), urls.end());
+    const bool is_there = std::ranges::any_of(it.heard.replies, [&](const Heard::Reply& reply) {
+      return reply.greeting.ok() && reply.greeting->id == machine.id &&
+             std::ranges::count(urls, reply.url) != 0;
+    });
+    const bool votes = std::ranges::count(voters, id, &cluster::Member::id) != 0;
+    if (!is_distinct || (votes && id != it.own.id && !is_there)) {
+      return it.Wait(fmt::format("because {} says that it is at {}, {}", machine.name, machine.url(),
+                                 is_distinct ? "and does not answer there" : "as another machine does"),
+                     "Give it the right address with --initial-advertise-peer-urls");
+    }
+    if (!first.terms || !machine.terms || machine.terms->RestoresSameAs(*first.terms)) continue;
+    if (voters.size() == 1 && machine.terms->restore_place.empty()) continue;
+    return it.Wait(
+        fmt::format("because {} and {} differ in --restore-from, --restore-cluster or --restore-to",
+                    first.url(), machine.url()),
+        "Give all machines the same");
   }
-  if (!round.find_archived) return absl::OkStatus();
-  const absl::StatusOr<std::optional<ClusterId>> archived = round.find_archived();
-  if (!archived.ok())
-    return Wait("for the archive, which may have an earlier cluster: {}",
-                std::string(archived.status().message()));
-  if (!archived->has_value()) return absl::OkStatus();
-  return Wait(
-      "for cluster {:x}, which is in the archive. To bring it back, start all machines with --restore-from "
-      "and "
-      "the same place. To found a new one, name another --archive",
-      (*archived)->value());
+  return std::nullopt;
 }
 
-absl::Status Found(const Round& round, IdentityNote& note) {
-  if (note.cluster != ClusterId(0)) {
-    return Wait(
-        "for cluster {:x}, which this machine has met. To found a new one, empty the data directories of all "
-        "machines",
-        note.cluster.value());
+std::optional<Plan> CheckNoEarlierCluster(const Decision& it, const Machines& machines) {
+  const Record& record = it.record;
+  const auto is_there = [&machines](const cluster::Member& voter) { return machines.contains(voter.id); };
+  const auto left = static_cast<size_t>(std::ranges::count_if(record.first_members, is_there));
+  if (record.proposal != ClusterId(0) &&
+      left < health::ClusterHealth::Majority(record.first_members.size())) {
+    return it.Wait(fmt::format("for cluster {:x}, which may have run: most of its founders are gone",
+                               record.proposal.value()),
+                   kEmptyAll);
   }
-  for (const Reply& reply : round.replies) {
+  const absl::StatusOr<std::optional<ClusterId>> archived =
+      it.heard.find_archived ? it.heard.find_archived() : std::nullopt;
+  if (!archived.ok())
+    return it.Wait(fmt::format("for the archive, which may have an earlier cluster: {}",
+                               std::string(archived.status().message())));
+  if (const std::optional<ClusterId> cluster = *archived) {
+    return it.Wait(fmt::format("for cluster {:x}, which is in the archive", cluster->value()),
+                   "To bring it back, start all machines with --restore-from and the same place. To found a "
+                   "new one, name another --archive");
+  }
+  if (!it.heard.has_listened) return it.Wait("a moment for members of an earlier cluster to call");
+  return std::nullopt;
+}
+
+/// The machines that may found a cluster; none if that is not fixed.
+std::vector<std::string> FoundingList(const Decision& it) {
+  const JoinList& list = it.flags.list;
+  if (!list.fixed.empty() && list.shared.empty()) return list.fixed;
+  if (!it.own.founding_list.empty()) return it.own.founding_list;
+  const Greeting* const told = it.heard.Find([](const Greeting& one) { return !one.founding_list.empty(); });
+  return told != nullptr ? told->founding_list : list.fixed;
+}
+
+std::optional<Plan> Found(Decision& it) {
+  Record& record = it.record;
+  for (const Heard::Reply& reply : it.heard.replies) {
     if (absl::IsUnimplemented(reply.greeting.status()) || absl::IsPermissionDenied(reply.greeting.status()))
-      return Wait("for {}: {}", reply.url, std::string(reply.greeting.status().message()));
+      return it.Wait(fmt::format("for {}: {}", reply.url, std::string(reply.greeting.status().message())));
   }
-  if (!round.may_found) return Wait("for a cluster to join: --initial-cluster-state is existing");
-  if (round.founding_list.empty())
-    return Wait(
-        "for a cluster to join. --join has a DNS name, so a new one is founded only by `kvorumctl init`");
-  KVORUM_ASSIGN_OR_RETURN(const Machines machines, NamedMachines(round));
+  if (record.cluster != ClusterId(0))
+    return it.Wait(fmt::format("for cluster {:x}, which this machine has met", record.cluster.value()),
+                   kEmptyAll);
+  if (!it.flags.may_found) return it.Wait("for a cluster to join: --initial-cluster-state is existing");
+  const std::vector<std::string> list = FoundingList(it);
+  if (list.empty()) return it.Wait("for a cluster to join: --join has a DNS name", kInit);
+  Machines machines;
+  if (std::optional<Plan> obstacle = Gather(it, list, machines)) return obstacle;
   std::vector<cluster::Member> voters = FirstVoters(machines);
-  if (voters.empty()) return Wait("for a machine that is no replica");
-  if (round.restores) voters.resize(1);
+  if (voters.empty()) return it.Wait("for a machine that is no replica");
+  if (std::optional<Plan> obstacle = CheckFounders(it, machines, voters)) return obstacle;
+  // The others get the data from the one that restores it.
+  const bool restores = it.own.terms && !it.own.terms->restore_place.empty();
+  if (restores) voters.resize(1);
   std::string terms = cluster::MembersToJson(voters);
   for (const auto& [id, one] : machines) terms += fmt::format("{:x} {:x} ", id.value(), one->incarnation);
   const ClusterId cluster(cluster::MemberIdOf({terms}, "").value());
-  if (note.promise != cluster) {
-    KVORUM_RETURN_IF_ERROR(CheckNoEarlierCluster(round, machines, note));
-    if (!round.has_listened) return Wait("a moment for members of an earlier cluster to call");
-    note.promise = cluster;
-    note.members = std::move(voters);
-    note.owes_restore = round.restores;
+  const bool is_founder = std::ranges::count(voters, record.id, &cluster::Member::id) != 0;
+  if (record.proposal != cluster) {
+    if (std::optional<Plan> obstacle = CheckNoEarlierCluster(it, machines)) return obstacle;
+    record.proposal = cluster;
+    record.first_members = std::move(voters);
+    record.owes_restore = restores;
   }
   for (const auto& [id, one] : machines) {
-    if (id != note.id && one->promise != cluster)
-      return Wait("for {} to agree on the founders; if this lasts, its log says why", UrlOf(*one));
+    if (id == record.id || one->proposal == cluster) continue;
+    if (!one->terms || one->terms->list == it.flags.list.fixed)
+      return it.Wait(fmt::format("for {} to agree on the founders", one->url()),
+                     "If this lasts, its log says why");
+    return it.Wait(fmt::format("for {} to agree on the founders: its --join is {}", one->url(),
+                               fmt::join(one->terms->list, ",")),
+                   "All have to name the same machines");
   }
-  if (std::ranges::count(note.members, note.id, &cluster::Member::id) == 0)
-    return Wait("for the founders to start");
-  note.cluster = cluster;
-  note.stage = Stage::kPlaced;
-  return absl::OkStatus();
+  if (!is_founder) return it.Wait("for the founders to start");
+  record.cluster = cluster;
+  return std::nullopt;
+}
+
+/// A machine with data is believed more if the list names it, and more if it runs. A member of a cluster that
+/// was given up may call, too.
+int Rank(const Decision& it, const Heard::Reply& reply) {
+  if (!reply.greeting.ok() || reply.greeting->stage == Greeting::Stage::kEmpty ||
+      IsForeign(it, *reply.greeting))
+    return 0;
+  const bool runs = reply.greeting->stage == Greeting::Stage::kRunning;
+  if (std::ranges::count(it.flags.list.all(), reply.url) != 0) return runs ? 5 : 4;
+  return reply.greeting->leader != MemberId(0) ? 3 : runs ? 2 : 1;
+}
+
+void Meet(Record& record, ClusterId cluster) {
+  if (cluster == ClusterId(0) || std::exchange(record.cluster, cluster) == cluster) return;
+  record.epoch = 0;
+  record.known_commit = {};
+}
+
+std::optional<Plan> JoinOrFound(Decision& it) {
+  const auto rank = [&it](const Heard::Reply& reply) { return Rank(it, reply); };
+  const auto best = std::ranges::max_element(it.heard.replies, {}, rank);
+  const bool founds_again = IsPlanted(PlantedBug::kFirstFoundsAgain) && !it.flags.list.fixed.empty() &&
+                            it.flags.list.fixed.front() == it.own.url();
+  if (founds_again) return Found(it);
+  if (best == it.heard.replies.end() || rank(*best) == 0) {
+    for (const Greeting& call : it.heard.calls) {
+      if (IsForeign(it, call) || IsPlanted(PlantedBug::kCallIgnored)) continue;
+      if (it.record.cluster == ClusterId(0)) Meet(it.record, call.cluster);
+      if (call.cluster != it.record.cluster) continue;
+      it.Learn();
+      if (it.heard.Find([&call](const Greeting& one) { return one.url() == call.url(); }) != nullptr)
+        continue;
+      return it.Wait(fmt::format("for cluster {:x}: its member at {} has called, and does not answer",
+                                 call.cluster.value(), call.url()),
+                     fmt::format("Let this machine reach it, if that cluster still runs. {}", kEmptyAll));
+    }
+    return Found(it);
+  }
+  const Greeting& holder = *best->greeting;
+  if (it.record.cluster == ClusterId(0)) Meet(it.record, holder.cluster);
+  for (const Heard::Reply& reply : it.heard.replies) {
+    if (rank(reply) != rank(*best) || reply.greeting->cluster == holder.cluster ||
+        holder.stage != Greeting::Stage::kRunning)
+      continue;
+    return it.Wait(fmt::format("because --join leads to two clusters, at {} and at {}", holder.url(),
+                               reply.greeting->url()),
+                   "Stop the wrong one, or take it out of --join");
+  }
+  Meet(it.record, holder.cluster);
+  if (it.record.cluster == ClusterId(0))
+    return it.Wait(fmt::format("for {} to find out whose member it is", holder.url()), "Its log says more");
+  return Join(it, holder);
 }
 
 }  // namespace
 
-absl::Status JudgeNewcomer(const Round& round, IdentityNote& note) {
-  if (BetterTwin(round) != nullptr) return Leave(note, "another machine has the same ID");
-  const Greeting* holder =
-      Find(round, [](const Greeting& one) { return one.stage == Greeting::Stage::kRunning; });
-  if (holder == nullptr)
-    holder = Find(round, [](const Greeting& one) { return one.stage == Greeting::Stage::kStarting; });
-  if (IsPlanted(PlantedBug::kFirstFoundsAgain) && !round.founding_list.empty() &&
-      round.founding_list.front() == UrlOf(round.own))
-    holder = nullptr;
-  return holder != nullptr ? Join(round, *holder, note) : Found(round, note);
-}
-
-absl::Status JudgeForcing(const Round& round, const IdentityNote& note) {
-  const Greeting* const leader = LeaderOf(round, note.cluster);
-  if (leader == nullptr) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      fmt::format("--force-new-cluster would make a second cluster: {} leads this one", UrlOf(*leader)));
-}
-
-absl::Status JudgeReturn(const Round& round, const Directory& directory, IdentityNote& note) {
-  if (IsPlanted(PlantedBug::kCloneTrusted) && round.own.claim != Greeting::Claim::kAtHome)
-    return absl::OkStatus();
-  if (const Greeting* const twin = BetterTwin(round)) {
-    return absl::FailedPreconditionError(
-        fmt::format("the data directory is a clone: member {:x} runs at {} already. Empty the directory, and "
-                    "this machine joins as a new member",
-                    note.id.value(), UrlOf(*twin)));
-  }
-  if (WhoSays(round, note.cluster, Standing::kRemoved) != nullptr) {
-    return IsPlanted(PlantedBug::kRemovedReturns) ? Leave(note, "") : apply::RemovedError();
-  }
-  if (WhoSays(round, note.cluster, Standing::kReplaced) != nullptr)
-    return LeaveIfLed(round, note, "the cluster has replaced it while it was away");
-  if (note.stage == Stage::kRemoved)
-    return Wait("for a member of cluster {:x}, to learn whether this one may come back after its removal",
-                note.cluster.value());
-  if (const Greeting* const leader = LeaderOf(round, note.cluster);
-      leader != nullptr && leader->standing == Standing::kUnknown && note.stage == Stage::kStarted) {
-    return Wait(
-        "because the leader at {} does not know member {:x}: the cluster was restored or forced from older "
-        "data. Empty this data directory, and this machine joins as a new member",
-        UrlOf(*leader), note.id.value());
-  }
-  if (!directory.has_log && (note.stage == Stage::kStarted || HasRun(round, note.cluster)))
-    return LeaveIfLed(round, note, "its log is gone");
-  if (round.own.claim == Greeting::Claim::kCopy) {
-    return LeaveIfLed(
-        round, note, "its data directory is a copy from another address",
-        fmt::format(". If the original is gone for good, remove {} to go on in its place", directory.path));
-  }
-  return absl::OkStatus();
+std::optional<Plan> FindPlace(Decision& it) {
+  if (it.heard.Find([&it](const Greeting& one) { return it.own.IsDisplacedBy(one); }) != nullptr)
+    return it.Leave("another machine has the same ID");
+  if (std::optional<Plan> obstacle = JoinOrFound(it)) return obstacle;
+  it.record.stage = Record::Stage::kAdmitted;
+  it.record.requires_tls = AllEncrypt(it.record.first_members);
+  return std::nullopt;
 }
 
 }  // namespace kvorum::bootstrap

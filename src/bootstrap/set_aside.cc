@@ -40,6 +40,14 @@ absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<bool> HasAside(Env& env, const Layout& layout) {
+  for (const std::string& directory : Directories(layout)) {
+    KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(AsideOf(directory)));
+    if (exists) return true;
+  }
+  return false;
+}
+
 absl::Status RemoveAside(Env& env, const Layout& layout) {
   for (const std::string& directory : Directories(layout)) {
     KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(AsideOf(directory)));

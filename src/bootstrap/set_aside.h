@@ -13,5 +13,6 @@ enum class OldFiles : uint8_t { kKept, kRemoved };
 /// Empties the three directories, but for what was set aside before.
 absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files);
 absl::Status RemoveAside(Env& env, const Layout& layout);
+absl::StatusOr<bool> HasAside(Env& env, const Layout& layout);
 
 }  // namespace kvorum::bootstrap

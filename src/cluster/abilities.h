@@ -20,6 +20,9 @@ inline constexpr std::string_view kLeaseCountdown = "lease-countdown";
 inline constexpr std::string_view kOwnPromotion = "own-promotion";
 /// Was started with --join. While all members were, the leader changes the membership by itself.
 inline constexpr std::string_view kAutopilot = "autopilot";
+/// Has a join secret and no certificate, and speaks TLS by that secret. While all members do, they speak
+/// nothing else.
+inline constexpr std::string_view kPeerEncryption = "peer-encryption";
 
 /// Those of this release.
 Abilities KnownAbilities();

@@ -72,6 +72,8 @@ struct Config {
   // Clustering.
   std::vector<Url> initial_advertise_peer_urls;
   bool peer_urls_given = false;
+  bool listen_peer_urls_given = false;
+  bool finds_own_address = false;  ///< with --join, no flag names it
   std::vector<Url> advertise_client_urls;
   std::string initial_cluster;
   std::string initial_cluster_state;
@@ -221,6 +223,8 @@ struct Sources {
   std::function<std::string()> default_host;
   /// Whether a name or address is one of this machine. May be null.
   std::function<bool(const std::string& host)> is_local = nullptr;
+  /// The addresses from which this machine would speak to a host. May be null.
+  std::function<std::vector<std::string>(const std::string& host)> sources_towards = nullptr;
   bool is_called_etcd = false;  ///< the program, which then has the defaults of etcd 3.7
 };
 

@@ -1,4 +1,5 @@
 #include "config/config.h"
+#include "config/join.h"
 
 #include "absl/strings/str_join.h"
 #include "config/flag_table.h"
@@ -65,6 +66,17 @@ TEST_F(ConfigLoad, JoinFindsTheOwnAddress) {
   EXPECT_EQ(found("127.0.0.1,127.0.0.2", {"--listen-peer-urls=http://127.0.0.2:2380"}),
             "127.0.0.2 http://127.0.0.2:2380 http://127.0.0.2:2380 http://127.0.0.2:2379");
   EXPECT_THAT(ErrorOf({"--join=127.0.0.1,127.0.0.2"}), HasSubstr("several times"));
+  sources_.sources_towards = [](const std::string& host) {
+    return std::vector<std::string>{host.starts_with("fd00") ? "fd00::9"
+                                    : host == "own"          ? "127.0.0.1"
+                                                             : "10.0.0.2"};
+  };
+  EXPECT_THAT(found("own,other"), HasSubstr(" http://10.0.0.2:2380 "));
+  EXPECT_THAT(found("FD00::1,http://fd00::2,[fd00::3]:2380"), HasSubstr(" http://[fd00::9]:2380 "));
+  Config config = Good({"--join=10.0.0.3", "--join-trust-network"});
+  EXPECT_EQ(BetterPeerUrl(sources_, config), std::nullopt);
+  sources_.is_local = [](const std::string&) { return true; };
+  EXPECT_EQ(BetterPeerUrl(sources_, config).value_or(Url()).Text(), "http://10.0.0.3:2380");
   EXPECT_THAT(ErrorOf({"--join=a=http://a:2380"}), HasSubstr("neither a peer URL"));
   EXPECT_THAT(ErrorOf({"--join=10.0.0.2"}), HasSubstr("--join-secret-file"));
   EXPECT_THAT(ErrorOf({"--join=https://10.0.0.2", "--peer-auto-tls"}), HasSubstr("--join-secret-file"));

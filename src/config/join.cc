@@ -1,5 +1,7 @@
 #include "config/join.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
@@ -16,67 +18,86 @@ constexpr std::string_view kUsualPeerPort = "2380";
 
 absl::Status Invalid(const std::string& text) { return absl::InvalidArgumentError(text); }
 
-bool IsAddress(const Url& url) { return CheckBindUrls({url}).ok(); }
-bool IsWildcard(const Url& url) {
-  return url.Hostname() == "0.0.0.0" || url.Hostname() == "::" || url.Hostname().empty();
-}
 bool IsLoopback(const Url& url) {
   const std::string host = url.Hostname();
   return url.IsSocket() ||
          (IsAddress(url) && (host == "localhost" || host == "::1" || host.starts_with("127.")));
 }
 
-Url At(const Url& like, const std::string& host, const std::string& port) {
-  return {.scheme = like.scheme,
-          .host = fmt::format(fmt::runtime(host.find(':') == std::string::npos ? "{}:{}" : "[{}]:{}"), host,
-                              port)};
-}
-
-absl::StatusOr<Url> OwnPeerUrl(const Sources& sources, const JoinList& list, const Url* listens) {
-  if (listens != nullptr && !IsWildcard(*listens)) return *listens;
+/// Those of the list that are this machine; or else its addresses on the way to them.
+absl::StatusOr<std::vector<Url>> OwnPeerUrls(const Sources& sources, const Config& config, const Url& like,
+                                             const JoinList& list) {
   std::vector<Url> own = list.fixed;
   std::erase_if(own, [&](const Url& url) {
     return !sources.is_local || !sources.is_local(url.Hostname()) ||
-           (listens != nullptr && url.Port() != listens->Port());
+           (config.listen_peer_urls_given && url.Port() != like.Port());
   });
-  if (own.size() == 1) return own.front();
   if (own.size() > 1) {
     return Invalid(fmt::format(
         "--join names this machine several times ({}): choose one with --listen-peer-urls", JoinUrls(own)));
   }
-  const Url& like = listens != nullptr   ? *listens
-                    : list.fixed.empty() ? list.names.front()
-                                         : list.fixed.front();
+  if (!own.empty() || !sources.sources_towards) return own;
+  for (const std::vector<Url>* urls : {&list.fixed, &list.names}) {
+    for (const Url& url : *urls) {
+      if (url.IsSocket() || (!IsAddress(url) && !config.dns_server.empty())) continue;
+      for (const std::string& source : sources.sources_towards(url.Hostname()))
+        own.push_back(At(like, source));
+    }
+  }
+  std::erase_if(own, IsLoopback);
+  return own;
+}
+
+/// `present` stays if it is as good as any.
+absl::StatusOr<Url> OwnPeerUrl(const Sources& sources, const Config& config, const Url* present) {
+  KVORUM_ASSIGN_OR_RETURN(const JoinList list, ParseJoin(config));
+  const Url& like = config.listen_peer_urls_given ? config.listen_peer_urls.front()
+                    : list.fixed.empty()          ? list.names.front()
+                                                  : list.fixed.front();
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<Url> own, OwnPeerUrls(sources, config, like, list));
+  if (present != nullptr &&
+      (own.empty() ? sources.is_local(present->Hostname()) : std::ranges::count(own, *present) != 0))
+    return *present;
+  if (!own.empty()) return own.front();
   const std::string host = sources.default_host();
   if (host.empty())
     return Invalid("--join does not name this machine: give its address with --initial-advertise-peer-urls");
-  return At(like, host, like.Port());
+  return At(like, host);
+}
+
+/// An IPv6 address without a port needs no brackets.
+void AddBrackets(std::string& entry) {
+  const size_t begin = entry.find("://") + 3;
+  in6_addr address{};
+  if (inet_pton(AF_INET6, entry.substr(begin).c_str(), &address) == 1)
+    entry.insert(begin, "[").push_back(']');
 }
 
 absl::Status SettleUrls(const Sources& sources, absl::FunctionRef<bool(std::string_view)> given,
                         Config& config) {
-  KVORUM_ASSIGN_OR_RETURN(const JoinList list, ParseJoin(config));
+  KVORUM_RETURN_IF_ERROR(ParseJoin(config).status());
+  config.listen_peer_urls_given = given("listen-peer-urls");
   if (!given("initial-advertise-peer-urls")) {
-    KVORUM_ASSIGN_OR_RETURN(
-        Url own,
-        OwnPeerUrl(sources, list, given("listen-peer-urls") ? config.listen_peer_urls.data() : nullptr));
+    const Url& listens = config.listen_peer_urls.front();
+    config.finds_own_address = !config.listen_peer_urls_given || IsWildcard(listens);
+    KVORUM_ASSIGN_OR_RETURN(Url own,
+                            config.finds_own_address ? OwnPeerUrl(sources, config, nullptr) : listens);
     config.initial_advertise_peer_urls = {std::move(own)};
   }
   const Url own = config.initial_advertise_peer_urls.front();
   if (own.IsSocket()) return absl::OkStatus();
   if (!given("listen-peer-urls")) {
     const bool is_ours = IsAddress(own) && (!sources.is_local || sources.is_local(own.Hostname()));
-    config.listen_peer_urls = {is_ours ? own : At(own, "0.0.0.0", own.Port())};
+    config.listen_peer_urls = {is_ours ? own : At(own, "0.0.0.0")};
   }
   // Clients on other machines are let in only on request.
   if (!given("listen-client-urls") && IsLoopback(own)) {
-    config.listen_client_urls = {
-        At(config.listen_client_urls.front(), own.Hostname(), config.listen_client_urls.front().Port())};
+    config.listen_client_urls = {At(config.listen_client_urls.front(), own.Hostname())};
   }
   if (!given("advertise-client-urls")) {
     config.advertise_client_urls = config.listen_client_urls;
     for (Url& url : config.advertise_client_urls) {
-      if (!url.IsSocket() && IsWildcard(url)) url = At(url, own.Hostname(), url.Port());
+      if (!url.IsSocket() && IsWildcard(url)) url = At(url, own.Hostname());
     }
   }
   if (given("name")) return absl::OkStatus();
@@ -101,6 +122,25 @@ absl::Status CheckWhoMayJoin(const Config& config) {
 
 }  // namespace
 
+bool IsAddress(const Url& url) { return CheckBindUrls({url}).ok(); }
+
+bool IsWildcard(const Url& url) {
+  return url.Hostname() == "0.0.0.0" || url.Hostname() == "::" || url.Hostname().empty();
+}
+
+Url At(const Url& like, std::string host) {
+  if (host.find(':') != std::string::npos && !host.starts_with('[')) host = "[" + host + "]";
+  return {.scheme = like.scheme, .host = host + ":" + like.Port()};
+}
+
+std::optional<Url> BetterPeerUrl(const Sources& sources, const Config& config) {
+  const Url& present = config.initial_advertise_peer_urls.front();
+  // A name follows its address by itself.
+  if (present.IsSocket() || !IsAddress(present)) return std::nullopt;
+  const Url own = OwnPeerUrl(sources, config, &present).value_or(present);
+  return own == present ? std::nullopt : std::optional(own);
+}
+
 absl::StatusOr<JoinList> ParseJoin(const Config& config) {
   const bool is_secure = !config.peer_cert_file.empty() || config.peer_auto_tls;
   const Url& own = config.listen_peer_urls.front();
@@ -112,6 +152,7 @@ absl::StatusOr<JoinList> ParseJoin(const Config& config) {
     const size_t scheme_end = entry.find("://");
     if (!absl::AsciiStrToLower(entry).starts_with("unix")) absl::AsciiStrToLower(&entry);
     if (scheme_end == std::string::npos) entry.insert(0, is_secure ? "https://" : "http://");
+    AddBrackets(entry);
     absl::StatusOr<Url> url = ParseUrl(entry);
     if (!url.ok())
       url = ParseUrl(fmt::format("{}:{}", entry, own.IsSocket() ? std::string(kUsualPeerPort) : own.Port()));

@@ -46,7 +46,8 @@ struct Stall {
 struct Repair {
   uint64_t count = 0;  ///< 0: never
   WallTime time{};
-  std::string reason;
+  std::string reason{};
+  bool operator==(const Repair&) const = default;
 };
 
 /// A hash of all replicated state after one log entry.
@@ -71,7 +72,7 @@ struct LogReach {
   // Its end, or that of the log that it has lost.
   uint64_t last_term = 0;
   uint64_t last_index = 0;
-  uint64_t mark = 0;  ///< see replication::PeerMarks
+  uint64_t acked_index = 0;  ///< see replication::AckedIndexes
   /// It does not run, but waits for its repair. Its end is that of its old log; 0 if that cannot be read.
   bool is_waiting = false;
   bool is_refilling = false;  ///< it has lost its log, and does not have as much again yet

@@ -135,7 +135,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   kvorumpb::LogReach& log = *encoded.mutable_log();
   log.set_last_term(report.log->last_term);
   log.set_last_index(report.log->last_index);
-  log.set_mark(report.log->mark);
+  log.set_mark(report.log->acked_index);
   encoded.set_cluster_id(report.cluster.value());
   log.set_is_waiting(report.log->is_waiting);
   log.set_is_refilling(report.log->is_refilling);
@@ -169,7 +169,7 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
   const kvorumpb::LogReach& log = encoded.log();
   const LogReach reach{.last_term = log.last_term(),
                        .last_index = log.last_index(),
-                       .mark = log.mark(),
+                       .acked_index = log.mark(),
                        .is_waiting = log.is_waiting(),
                        .is_refilling = log.is_refilling()};
   std::map<MemberId, Progress> followers;

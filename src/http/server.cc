@@ -45,6 +45,16 @@ std::string PlaceOf(std::string_view url) {
   return fmt::format("{} {}", url.starts_with("unix") ? "unix" : "tcp", url.substr(colon + 3));
 }
 
+bool HasSecret(const ServerOptions& options) { return options.tls != nullptr && options.tls->has_secret(); }
+
+class PlainRefusal final : public Handler {
+ public:
+  std::unique_ptr<RequestSink> Start(const Request&, ResponseWriter& writer) override {
+    writer.ReplyError(401, "this port speaks only TLS, by a shared secret");
+    return CollectBody(writer, 0, [](const std::string&) {});
+  }
+};
+
 /// Waits for a connection's first byte. On the loop only; shared between its user and the wait.
 class FirstByte final : public ByteStream::User, public std::enable_shared_from_this<FirstByte> {
  public:
@@ -112,6 +122,7 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
     if (!listener.ok()) return listener.status();
     std::string bound = listener->address();
     acceptors_.push_back(std::make_unique<Acceptor>(loops_->Next(), *std::move(listener), place));
+    if (HasSecret(options_)) acceptors_.back()->traffic = Traffic::kBoth;
     return bound;
   }
 
@@ -252,6 +263,7 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
           self->CloseOpening(serial);
           if (same == nullptr) return;
           if (is_tls) return self->Shake(loop, std::move(same));
+          if (HasSecret(self->options_)) same = NewToleratedStream(std::move(same), self->options_.tls);
           self->Serve(loop, std::move(same));
         });
     first->Start(loop.clock().Now() + options_.handshake_timeout);
@@ -397,6 +409,10 @@ void Server::Shutdown(std::chrono::nanoseconds grace) { impl_->Shutdown(grace); 
 size_t Server::connection_count() const { return impl_->connection_count(); }
 
 Handler* SelectHandler(const ServerOptions& options, const Request& request) {
+  if (!request.secure && options.tls != nullptr && !options.tls->allows_plain()) {
+    static Handler* const refusal = new PlainRefusal;
+    return refusal;
+  }
   if (options.grpc_handler != nullptr && request.protocol == Protocol::kHttp2) {
     const std::string_view* type = request.Find("content-type");
     if (type != nullptr && type->starts_with("application/grpc")) return options.grpc_handler;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "fmt/format.h"
 #include "maintenance/membership_policy.h"
 
 namespace kvorum::maintenance {
@@ -35,6 +36,9 @@ Greeting Greeter::Own() const {
   own.cluster = member_.cluster_id();
   own.stage = Greeting::Stage::kRunning;
   own.founding_list.clear();
+  own.members = member_.cluster().members();
+  const member::MemberStatus status = member_.status();
+  own.commit = {.term = raft::Term(status.applied_term), .index = raft::Index(status.applied_index)};
   return own;
 }
 
@@ -42,13 +46,16 @@ Greeting Greeter::Answer(const Greeting& other) {
   const cluster::Cluster& cluster = member_.cluster();
   const health::ClusterHealth health = member_.health().Current();
   Greeting own = Own();
-  own.members = cluster.members();
   own.leader = health.local.report.leader;
-  if (std::ranges::count(own.members, other.id, &cluster::Member::id) != 0)
-    own.standing = Greeting::Standing::kMember;
+  if (own.Find(other.id) != nullptr) own.standing = Greeting::Standing::kMember;
   if (cluster.IsRemoved(other.id))
     own.standing =
         cluster.IsReplaced(other.id) ? Greeting::Standing::kReplaced : Greeting::Standing::kRemoved;
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (const auto found = unreached_.find(other.id); found != unreached_.end())
+      own.objection = found->second.why;
+  }
   if (const std::string why = WhyManual(health); !why.empty()) own.objection = "it is " + why;
   if (health.is_paused) own.objection = "it is paused";
   if (own.members.size() >= kMaxMembers) own.objection = "it has as many members as it can have";
@@ -66,14 +73,18 @@ void Greeter::OnHint(const Greeting& other) {
     is_news = (known == nullptr || known->profile().peer_urls != other.profile.peer_urls) &&
               hinted_.insert(other.id).second;
   }
-  if (is_news) Greet(other.profile.peer_urls.front());
+  if (is_news) Greet(other.url(), other.stage == Greeting::Stage::kEmpty ? other.id : MemberId(0));
 }
 
 void Greeter::LookAround() {
   hinted_.clear();
+  {
+    const absl::MutexLock lock(&mutex_);
+    std::erase_if(unreached_, [this](const auto& one) { return one.second.until < executor_.clock().Now(); });
+  }
   const health::ClusterHealth health = member_.health().Current();
   const bool greets_all = ticks_++ % kTicksWhileCalm == 0 || health.local.report.leader == MemberId(0);
-  // An empty machine must hear of the cluster before it founds one (bootstrap/founding.h).
+  // An empty machine must hear of the cluster before it founds one (bootstrap/founding.cc).
   const auto is_there = [&health](MemberId id) {
     const health::MemberHealth* const one = health.Find(id);
     return one != nullptr && one->answers && one->connected_for;
@@ -91,14 +102,15 @@ void Greeter::LookAround() {
   }
 }
 
-void Greeter::Greet(const std::string& url) {
+void Greeter::Greet(const std::string& url, MemberId applicant) {
   if (!is_running_ || asked_.size() >= kMaxOpenGreetings || !asked_.insert(url).second) return;
   const MonotonicTime deadline = executor_.clock().Now() + 2 * member_.options().election_timeout;
-  calls_.Greet(url, Own(), deadline, [this, url](absl::StatusOr<Greeting> answer) {
-    executor_.Post([this, url, answer = std::move(answer)] {
+  calls_.Greet(url, Own(), deadline, [this, url, applicant](absl::StatusOr<Greeting> answer) {
+    executor_.Post([this, url, applicant, answer = std::move(answer)] {
       asked_.erase(url);
       if (!is_running_) return;
       NoteListed(url, answer);
+      if (applicant != MemberId(0)) NoteReach(url, applicant, answer);
       if (answer.ok() && answer->cluster == member_.cluster_id()) OnAnswer(*answer);
     });
   });
@@ -117,27 +129,50 @@ void Greeter::NoteListed(const std::string& url, const absl::StatusOr<Greeting>&
                LogField::Id("remote-cluster-id", answer->cluster.value()));
 }
 
+void Greeter::NoteReach(const std::string& url, MemberId applicant, const absl::StatusOr<Greeting>& answer) {
+  const absl::MutexLock lock(&mutex_);
+  const bool is_new = unreached_.erase(applicant) == 0;
+  if ((answer.ok() && answer->id == applicant) || unreached_.size() >= kMaxMembers) return;
+  const std::string error(answer.ok() ? "another machine answers there" : answer.status().message());
+  unreached_[applicant] = {
+      .why = fmt::format("the leader cannot reach {}, which wants to join: {}", url, error),
+      .until = executor_.clock().Now() + 2 * member_.options().request_timeout()};
+  if (is_new)
+    KVORUM_LOG(logger_, kWarn, "cannot reach a machine that wants to join", {"url", url}, {"error", error});
+}
+
 std::string Greeter::Warning() const {
+  const absl::MutexLock lock(&mutex_);
+  if (!unreached_.empty()) return unreached_.begin()->second.why;
   const auto foreign = std::ranges::find_if(listed_, [](const auto& one) { return one.second.is_foreign; });
   return foreign == listed_.end() ? "" : "--join names " + foreign->first + ", which is in another cluster";
 }
 
 void Greeter::OnAnswer(const Greeting& other) {
-  if (Own().IsDisplacedBy(other)) {
+  const Greeting own = Own();
+  if (own.IsDisplacedBy(other)) {
     KVORUM_LOG(logger_, kError, "another process runs with this member's ID",
                {"peer-urls", other.profile.peer_urls});
     Stop();
     return options_.on_unwanted(false);
   }
-  if (other.standing == Greeting::Standing::kRemoved || other.standing == Greeting::Standing::kReplaced) {
+  if (own.StandingWith(other) >= Greeting::Standing::kReplaced) {
     Stop();
     return options_.on_unwanted(true);
   }
   if (other.id == member_.id()) return;
+  // The only voter has heard of every member that there ever was.
+  const bool leads_alone = member_.status().ready && member_.status().is_leader &&
+                           std::ranges::count_if(own.members, &cluster::Member::votes) == 1;
+  if (leads_alone && other.terms && own.Heeds(other) && other.standing == Greeting::Standing::kMember &&
+      !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {
+    Stop();
+    return options_.on_set_back(fmt::format("it has never heard of the member at {}", other.url()));
+  }
   if (other.stage == Greeting::Stage::kRunning) member_.LearnAddress(other.id, other.profile.peer_urls);
   // The leader may have joined while this member was away.
-  const auto leader = std::ranges::find(other.members, other.leader, &cluster::Member::id);
-  if (leader != other.members.end() && !leader->peer_urls.empty() && member_.status().leader == MemberId(0))
+  const cluster::Member* const leader = other.Find(other.leader);
+  if (leader != nullptr && !leader->peer_urls.empty() && member_.status().leader == MemberId(0))
     rumours_.insert(leader->peer_urls.front());
   if (other.stage != Greeting::Stage::kEmpty || Applicants().size() >= kMaxMembers) return;
   applicants_[other.id] = {.member = other.AsMember(cluster::Role::kLearner),

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "member/member.h"
 
 namespace kvorum::maintenance {
@@ -20,6 +21,8 @@ class Greeter {
     std::function<std::vector<std::string>()> addresses;  ///< of --join; must not wait
     /// The member has to end: it was removed, or a clone has the better right to its ID.
     std::function<void(bool is_removed)> on_unwanted;
+    /// It leads alone with an old image of its data.
+    std::function<void(const std::string& evidence)> on_set_back;
   };
   /// Borrows the pointers.
   Greeter(Options options, member::Member* member, member::PeerCalls* calls, Executor* executor,
@@ -39,7 +42,8 @@ class Greeter {
  private:
   member::Greeting Own() const;
   void OnHint(const member::Greeting& other);
-  void Greet(const std::string& url);
+  void Greet(const std::string& url, MemberId applicant = {});
+  void NoteReach(const std::string& url, MemberId applicant, const absl::StatusOr<member::Greeting>& answer);
   void NoteListed(const std::string& url, const absl::StatusOr<member::Greeting>& answer);
   void OnAnswer(const member::Greeting& other);
 
@@ -50,6 +54,11 @@ class Greeter {
   };
   struct Applicant {
     cluster::Member member;
+    MonotonicTime until;
+  };
+
+  struct Unreached {
+    std::string why;
     MonotonicTime until;
   };
 
@@ -65,6 +74,8 @@ class Greeter {
   std::set<MemberId> hinted_;      // since the last tick
   std::map<std::string, Found> listed_;
   std::map<MemberId, Applicant> applicants_;
+  mutable absl::Mutex mutex_;
+  std::map<MemberId, Unreached> unreached_ ABSL_GUARDED_BY(mutex_);  // machines that want to join
 };
 
 }  // namespace kvorum::maintenance

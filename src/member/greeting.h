@@ -1,14 +1,32 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
 
 #include "cluster/cluster.h"
 #include "health/cluster_health.h"
+#include "raft/types.h"
 
 namespace kvorum::member {
+
+/// The flags in which machines have to agree.
+struct Terms {
+  std::string token{};              ///< --initial-cluster-token; empty for the default
+  std::vector<std::string> list{};  ///< --join, if it is a fixed list
+  std::string restore_place{};      ///< --restore-from
+  std::string restore_goal{};       ///< --restore-cluster and --restore-to, in words
+  uint64_t restore_digest = 0;      ///< if the place is a file, which may have another path on each machine
+
+  bool RestoresSameAs(const Terms& other) const {
+    const bool are_files = restore_digest != 0 && other.restore_digest != 0;
+    return restore_goal == other.restore_goal &&
+           (are_files ? restore_digest == other.restore_digest : restore_place == other.restore_place);
+  }
+};
 
 /// What a machine that was started with --join says of itself to another, and gets back.
 struct Greeting {
@@ -24,23 +42,43 @@ struct Greeting {
 
   MemberId id;
   ClusterId cluster;         ///< of an empty machine: one that it has met, and wants to join
+  uint64_t epoch = 0;        ///< see bootstrap::Record
   uint64_t incarnation = 0;  ///< random, and new in each process
   Stage stage = Stage::kEmpty;
   Claim claim = Claim::kAtHome;
   std::string name{};
   health::Profile profile{};
   cluster::Abilities abilities{};
+  std::optional<Terms> terms{};  ///< release 0.2 tells none, and no epoch or commit
 
   // Of an empty machine.
-  ClusterId promise{};                       ///< the cluster that it has agreed to found
+  ClusterId proposal{};                      ///< the cluster that it has agreed to found
   std::vector<std::string> founding_list{};  ///< after `kvorumctl init`
 
-  // In the answer of a member that runs.
+  // Of a member that runs.
   std::vector<cluster::Member> members{};
+  raft::EntryId commit{};  ///< the last entry that it has applied
+  // Only in its answers.
   MemberId leader{};
   Standing standing = Standing::kUnknown;
-  std::string objection{};  ///< why it admits nobody now
+  std::string objection{};  ///< why it does not admit the one who has asked
 
+  const std::string& url() const { return profile.peer_urls.front(); }
+  const cluster::Member* Find(MemberId member) const {
+    const auto found = std::ranges::find(members, member, &cluster::Member::id);
+    return found == members.end() ? nullptr : &*found;
+  }
+  /// The other is of this cluster, and not one of those that were left behind when it was forced.
+  bool Heeds(const Greeting& other) const {
+    return other.cluster == cluster && (!other.terms || other.epoch >= epoch);
+  }
+  Standing StandingWith(const Greeting& other) const {
+    if (!Heeds(other)) return Standing::kUnknown;
+    // A cluster that was forced from older data has never heard of this member.
+    const bool is_left_behind = stage != Stage::kEmpty && other.epoch > epoch && !other.members.empty() &&
+                                other.standing == Standing::kUnknown && other.Find(id) == nullptr;
+    return is_left_behind ? Standing::kRemoved : other.standing;
+  }
   /// Another process with this ID, which has the better right to it.
   bool IsDisplacedBy(const Greeting& other) const {
     const auto right = [](const Greeting& one) {

@@ -18,8 +18,8 @@
 #include "member/reads.h"
 #include "member/writes.h"
 #include "raft/storage.h"
+#include "replication/acked_indexes.h"
 #include "replication/confirmations.h"
-#include "replication/peer_marks.h"
 
 namespace kvorum::member {
 
@@ -32,8 +32,9 @@ struct StartState {
   std::vector<cluster::Member> bootstrap_members;
   /// Joining a cluster that exists: who is in it, so that they can be reached before the log tells.
   std::vector<cluster::Member> known_members;
-  raft::EntryId floor;      ///< see raft::Config
-  bool heeds_marks = true;  ///< see replication::PeerMarks
+  raft::EntryId min_log_end;        ///< see raft::Config
+  raft::EntryId known_commit;       ///< likewise
+  bool heeds_acked_indexes = true;  ///< see replication::AckedIndexes
   health::Repair repair;
 };
 
@@ -95,8 +96,8 @@ class Member {
   virtual health::HealthPoller& health() = 0;
   /// For the transport.
   virtual PeerReceiver& peers() = 0;
-  /// See replication::PeerMarks.
-  virtual void SetMarks(replication::PeerMarks::Marks /*marks*/) {}
+  /// See replication::AckedIndexes.
+  virtual void SetAckedIndexes(replication::AckedIndexes::Map /*acked*/) {}
   /// For its report. It sends no snapshot while it is disputed, and takes no write from a client while it is
   /// doomed.
   virtual void SetIntegrity(health::Integrity /*integrity*/) {}

@@ -137,8 +137,10 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                              .on_leading = [this] { OnLeading(); }},
                                             options_, ports_);
 
-  replication::Core::Setup setup{
-      .id = raft::NodeId(start.id.value()), .applied = raft::Index(applied.index), .floor = start.floor};
+  replication::Core::Setup setup{.id = raft::NodeId(start.id.value()),
+                                 .applied = raft::Index(applied.index),
+                                 .min_log_end = start.min_log_end,
+                                 .known_commit = start.known_commit};
   if (applied.index > 0 && !IsPlanted(PlantedBug::kConfChangeForgotten)) {
     setup.conf_state = state_.conf_state();
   }
@@ -165,7 +167,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   database_ =
       std::make_unique<LocalDatabase>(&state_, apply_loop_.get(), compactor_.get(), &metrics_, ports_);
   peer_gate_ = std::make_unique<PeerGate>(&state_, loop_.get(), &proposer_, shared_.get(),
-                                          options_.election_timeout, start.heeds_marks, &ports_);
+                                          options_.election_timeout, start.heeds_acked_indexes, &ports_);
   lease_keeper_ = std::make_unique<LeaseKeeper>(&state_.lessor(), &proposer_, &metrics_, ports_,
                                                 options_.election_timeout);
   changes_.Connect(loop_.get(), lease_keeper_.get());
@@ -278,8 +280,8 @@ void MemberImpl::RequestSnapshot() {
 Condition MemberImpl::condition() const {
   return {.log = {.last_term = shared_->last_term.load(std::memory_order_acquire),
                   .last_index = shared_->last_index.load(std::memory_order_acquire),
-                  .mark = shared_->mark.load(std::memory_order_acquire),
-                  .is_refilling = shared_->below_floor.load(std::memory_order_acquire)},
+                  .acked_index = shared_->acked_index.load(std::memory_order_acquire),
+                  .is_refilling = shared_->is_refilling.load(std::memory_order_acquire)},
           .stall = stalls_.Current(),
           .repair = repair_,
           .is_defragmenting = database_->is_defragmenting(),

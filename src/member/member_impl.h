@@ -47,7 +47,9 @@ class MemberImpl final : public Member {
   replication::Confirmations::All confirmations(uint64_t term) const override {
     return loop_->confirmations().Current(raft::Term(term));
   }
-  void SetMarks(replication::PeerMarks::Marks marks) override { loop_->SetMarks(std::move(marks)); }
+  void SetAckedIndexes(replication::AckedIndexes::Map acked) override {
+    loop_->SetAckedIndexes(std::move(acked));
+  }
   void SetIntegrity(health::Integrity integrity) override { shared_->integrity.store(integrity); }
   void RequestSnapshot() override;
   void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) override;

@@ -13,7 +13,7 @@ void PeerGate::Receive(raft::Message message) {
   if (IsFromRemoved(message) || IsFromBeforeRestore(message)) return;
   if (message.type == raft::MessageType::kProp && shared_.integrity.load(std::memory_order_relaxed).is_doomed)
     return;
-  if (!heeds_marks_) replication::PeerMarks::Erase(message);
+  if (!heeds_acked_indexes_) replication::AckedIndexes::Erase(message);
   if (message.type == raft::MessageType::kHeartbeat) state_.lessor().OnLeaderHeard(election_timeout_ / 2);
   loop_.Receive(std::move(message));
 }
@@ -27,10 +27,10 @@ bool PeerGate::IsFromRemoved(const raft::Message& message) const {
 }
 
 /// A restore with the same token gives the same ids. A member that still has its old directory then has
-/// marks beyond this log, although it has never served in this cluster. It is the one that is wrong.
+/// acked indexes beyond this log, although it has never served in this cluster. It is the one that is wrong.
 bool PeerGate::IsFromBeforeRestore(const raft::Message& message) {
   const bool was_left_out = left_out_.load(std::memory_order_relaxed) == message.from;
-  if (!replication::PeerMarks::CarriesMark(message.type)) return was_left_out;
+  if (!replication::AckedIndexes::IsCarriedBy(message.type)) return was_left_out;
   const auto is_left_out = [&] {
     const std::optional<cluster::Member> sender = state_.cluster().Find(MemberId(message.from.value()));
     return began_with_data_ && sender && sender->client_urls.empty();

@@ -17,13 +17,13 @@ class PeerGate final : public PeerReceiver {
  public:
   /// Borrows everything.
   PeerGate(apply::State* state, replication::RaftLoop* loop, Proposer* proposer, const SharedState* shared,
-           std::chrono::nanoseconds election_timeout, bool heeds_marks, const Ports* ports)
+           std::chrono::nanoseconds election_timeout, bool heeds_acked_indexes, const Ports* ports)
       : state_(*state),
         loop_(*loop),
         proposer_(*proposer),
         shared_(*shared),
         election_timeout_(election_timeout),
-        heeds_marks_(heeds_marks),
+        heeds_acked_indexes_(heeds_acked_indexes),
         ports_(*ports) {}
 
   /// Calls Ports::on_removed, once, unless the member is stopping anyway.
@@ -46,11 +46,11 @@ class PeerGate final : public PeerReceiver {
   Proposer& proposer_;
   const SharedState& shared_;
   const std::chrono::nanoseconds election_timeout_;
-  const bool heeds_marks_;
+  const bool heeds_acked_indexes_;
   const bool began_with_data_ = state_.store().current_revision() > 1;
   const Ports& ports_;
   std::atomic<bool> ending_{false};
-  std::atomic<raft::NodeId> left_out_{raft::kNoNode};  // of a restore, by its last mark
+  std::atomic<raft::NodeId> left_out_{raft::kNoNode};  // of a restore, by the last acked index that it sent
 };
 
 }  // namespace kvorum::member

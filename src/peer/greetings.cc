@@ -77,12 +77,23 @@ std::string EncodeGreeting(const Greeting& greeting) {
   encoded.set_name(ToUtf8(greeting.name));
   *encoded.mutable_profile() = health::EncodeProfile(greeting.profile);
   for (const std::string& ability : greeting.abilities) encoded.add_abilities(ability);
-  encoded.set_promise(greeting.promise.value());
+  encoded.set_proposal(greeting.proposal.value());
   for (const std::string& url : greeting.founding_list) encoded.add_founding_list(ToUtf8(url));
   encoded.set_members(cluster::MembersToJson(greeting.members));
   encoded.set_leader(greeting.leader.value());
   encoded.set_standing(static_cast<uint32_t>(greeting.standing));
   encoded.set_objection(ToUtf8(greeting.objection));
+  encoded.set_epoch(greeting.epoch);
+  encoded.set_commit_term(greeting.commit.term.value());
+  encoded.set_commit_index(greeting.commit.index.value());
+  if (greeting.terms) {
+    kvorumpb::Terms& terms = *encoded.mutable_terms();
+    terms.set_token(greeting.terms->token);
+    terms.mutable_list()->Add(greeting.terms->list.begin(), greeting.terms->list.end());
+    terms.set_restore_place(greeting.terms->restore_place);
+    terms.set_restore_goal(greeting.terms->restore_goal);
+    terms.set_restore_digest(greeting.terms->restore_digest);
+  }
   return encoded.SerializeAsString();
 }
 
@@ -96,21 +107,31 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
       read.standing() > static_cast<uint32_t>(Greeting::Standing::kRemoved)) {
     return absl::InvalidArgumentError("the greeting cannot be read");
   }
-  Greeting greeting{.id = MemberId(read.id()),
-                    .cluster = ClusterId(read.cluster()),
-                    .incarnation = read.incarnation(),
-                    .stage = static_cast<Greeting::Stage>(read.stage()),
-                    .claim = static_cast<Greeting::Claim>(read.claim()),
-                    .name = read.name(),
-                    .profile = health::DecodeProfile(read.profile()),
-                    .abilities = {read.abilities().begin(), read.abilities().end()},
-                    .promise = ClusterId(read.promise()),
-                    .founding_list = {read.founding_list().begin(), read.founding_list().end()},
-                    .members = *std::move(members),
-                    .leader = MemberId(read.leader()),
-                    .standing = static_cast<Greeting::Standing>(read.standing()),
-                    .objection = read.objection()};
+  Greeting greeting{
+      .id = MemberId(read.id()),
+      .cluster = ClusterId(read.cluster()),
+      .epoch = read.epoch(),
+      .incarnation = read.incarnation(),
+      .stage = static_cast<Greeting::Stage>(read.stage()),
+      .claim = static_cast<Greeting::Claim>(read.claim()),
+      .name = read.name(),
+      .profile = health::DecodeProfile(read.profile()),
+      .abilities = {read.abilities().begin(), read.abilities().end()},
+      .proposal = ClusterId(read.proposal()),
+      .founding_list = {read.founding_list().begin(), read.founding_list().end()},
+      .members = *std::move(members),
+      .commit = {.term = raft::Term(read.commit_term()), .index = raft::Index(read.commit_index())},
+      .leader = MemberId(read.leader()),
+      .standing = static_cast<Greeting::Standing>(read.standing()),
+      .objection = read.objection()};
   std::ranges::sort(greeting.profile.peer_urls);
+  if (const kvorumpb::Terms& terms = read.terms(); read.has_terms()) {
+    greeting.terms = {.token = terms.token(),
+                      .list = {terms.list().begin(), terms.list().end()},
+                      .restore_place = terms.restore_place(),
+                      .restore_goal = terms.restore_goal(),
+                      .restore_digest = terms.restore_digest()};
+  }
   return greeting;
 }
 

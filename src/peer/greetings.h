@@ -30,6 +30,7 @@ class JoinSecrets {
   /// One a line. Errors: InvalidArgument, with the line.
   static absl::StatusOr<JoinSecrets> Parse(std::string_view content);
 
+  const std::vector<std::string>& all() const { return secrets_; }
   /// By the first secret. `response` is empty for the proof of a request.
   std::string Prove(std::string_view request, std::string_view response) const;
   bool Accepts(std::string_view proof, std::string_view request, std::string_view response) const;

@@ -53,7 +53,8 @@ Raft::Raft(const Config& config)
       disable_proposal_forwarding_(config.disable_proposal_forwarding),
       disable_conf_change_validation_(config.disable_conf_change_validation),
       step_down_on_removal_(config.step_down_on_removal),
-      floor_(config.floor),
+      min_log_end_(config.min_log_end),
+      known_commit_(config.known_commit),
       window_(static_cast<size_t>(config.max_inflight_messages), config.max_inflight_bytes),
       log_(*config.storage, *config.logger, config.max_committed_size_per_ready,
            config.async_storage_writes && !config.apply_before_durable ? RaftLog::ApplyUnstable::kNo

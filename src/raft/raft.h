@@ -71,9 +71,9 @@ class Raft {
   void Resign();
   /// Of a follower.
   int64_t ticks_since_leader() const { return election_elapsed_; }
-  /// See Config::floor.
-  EntryId floor() const { return floor_; }
-  bool IsBelowFloor() const { return log_.LastEntryId() < floor_; }
+  /// See Config::min_log_end.
+  EntryId min_log_end() const { return min_log_end_; }
+  bool IsRefilling() const { return log_.LastEntryId() < min_log_end_; }
   HardState hard_state() const { return {.term = term_, .vote = vote_, .commit = log_.committed()}; }
   SoftState soft_state() const { return {.lead = lead_, .role = role_}; }
   const Membership& membership() const { return membership_; }
@@ -186,7 +186,8 @@ class Raft {
   const bool disable_proposal_forwarding_;
   const bool disable_conf_change_validation_;
   const bool step_down_on_removal_;
-  const EntryId floor_;
+  const EntryId min_log_end_;
+  const EntryId known_commit_;
   const Inflights window_;  ///< empty; what a new progress starts with
 
   // ---- persistent state (paper fig. 2), handed out as HardState ----

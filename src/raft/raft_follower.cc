@@ -153,7 +153,7 @@ void Raft::HandleAppend(Message&& message) {
 }
 
 void Raft::HandleHeartbeat(const Message& message) {
-  if (message.commit > log_.LastIndex() && IsBelowFloor()) {
+  if (message.commit > log_.LastIndex() && IsRefilling()) {
     Send({.type = MessageType::kAppResp,
           .to = message.from,
           .index = message.commit,

@@ -42,11 +42,11 @@ absl::Status FileWatch::CheckNames() {
   KVORUM_RETURN_IF_ERROR(parts_.backend->FindFile());
   KVORUM_ASSIGN_OR_RETURN(const auto segments, wal::ListSegments(*parts_.env, layout_.wal_dir, NullLogger()));
   const std::string path = wal::PathOf(layout_.wal_dir, segments.back().name);
-  const uint64_t birthmark = options_.birthmark ? options_.birthmark(path) : 0;
-  if (birthmark == 0) return absl::OkStatus();
+  const uint64_t file_id = options_.file_id ? options_.file_id(path) : 0;
+  if (file_id == 0) return absl::OkStatus();
   // Their names sort as they were made.
-  if (path > open_segment_) std::tie(open_segment_, birthmark_) = std::tie(path, birthmark);
-  if (birthmark == birthmark_ && path == open_segment_) return absl::OkStatus();
+  if (path > open_segment_) std::tie(open_segment_, file_id_) = std::tie(path, file_id);
+  if (file_id == file_id_ && path == open_segment_) return absl::OkStatus();
   return absl::DataLossError(fmt::format("{} is not the file that this member writes to", open_segment_));
 }
 
@@ -55,7 +55,7 @@ absl::StatusOr<wal::Scrub::Needed> FileWatch::NeededLog() {
   if (Classify(newest.status()) != FileState::kAbsent) KVORUM_RETURN_IF_ERROR(newest.status());
   snapshot_ = std::max(snapshot_, newest.value_or(snapshot_));
   return wal::Scrub::Needed{.snapshot = snapshot_,
-                            .synced = raft::Index(parts_.member->condition().log.mark)};
+                            .synced = raft::Index(parts_.member->condition().log.acked_index)};
 }
 
 absl::StatusOr<bool> FileWatch::ScrubLog(size_t bytes) {

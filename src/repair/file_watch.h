@@ -56,7 +56,7 @@ class FileWatch {
   wal::Scrub log_;
   snap::Snapshotter snapshots_;
   std::string open_segment_;
-  uint64_t birthmark_ = 0;      // of that
+  uint64_t file_id_ = 0;        // of that
   raft::Index snapshot_;        // the newest that there ever was
   bool has_seen_file_ = false;  // of a snapshot: etcd may have left none
 

@@ -9,10 +9,10 @@ namespace kvorum::repair {
 
 /// An interval of 0 means never.
 struct Options {
-  std::chrono::nanoseconds scrub_interval{0};                          ///< see Scrubber
-  std::chrono::nanoseconds marks_interval = std::chrono::seconds(30);  ///< see PeerMemory
-  /// See Birthmark. Null where files cannot be replaced.
-  std::function<uint64_t(const std::string& path)> birthmark{};
+  std::chrono::nanoseconds scrub_interval{0};                         ///< see Scrubber
+  std::chrono::nanoseconds save_interval = std::chrono::seconds(30);  ///< see PeerMemory
+  /// See FileId. Null where files cannot be replaced.
+  std::function<uint64_t(const std::string& path)> file_id{};
 
   // When hashes are compared, besides after each scrub.
   bool initial_corrupt_check = false;  ///< before a member with data serves clients

@@ -14,6 +14,7 @@ SelfRepair::SelfRepair(const Options& options, const bootstrap::Options* bootstr
     : options_(options),
       bootstrap_(*bootstrap),
       layout_(prepared.layout),
+      record_(prepared.record),
       first_snapshot_(prepared.start.log->FirstIndex() - 1),
       is_restart_(prepared.initialized),
       is_being_repaired_(prepared.is_being_repaired),
@@ -22,9 +23,9 @@ SelfRepair::SelfRepair(const Options& options, const bootstrap::Options* bootstr
 void SelfRepair::Watch(const Parts& parts) {
   const absl::MutexLock lock(&mutex_);
   parts_ = parts;
-  copied_at_ = bootstrap::ReadCopyNote(*parts.env, layout_.member_dir);
+  copied_at_ = record_->Get().copied_at;
   parts.Publish(&health::Integrity::is_copy, copied_at_ != 0);
-  peer_memory_ = std::make_unique<PeerMemory>(parts, layout_.member_dir, options_.marks_interval);
+  peer_memory_ = std::make_unique<PeerMemory>(parts, record_.get(), options_.save_interval);
   comparison_ = std::make_unique<Comparison>(
       options_, parts,
       Comparison::Outcomes{.on_outvoted = std::bind_front(&SelfRepair::ReportLater, this, Cause::kDatabase),
@@ -62,7 +63,7 @@ void SelfRepair::Report(Cause cause, const absl::Status& damage, bool can_stop) 
   // It may be all that is left to say who the others are.
   if (peer_memory_ != nullptr && parts_.env->CreateDirectories(layout_.member_dir).ok()) peer_memory_->Save();
   if (!damage_noted_ || replication::IsForgotten(damage))
-    damage_noted_ = bootstrap::NoteDamage(bootstrap_, cause, damage);
+    damage_noted_ = bootstrap::NoteDamage(bootstrap_, *record_, cause, damage);
   const absl::Status noted = *damage_noted_;
   lock.Release();
   if (noted.ok()) return owner_.on_damage(can_stop);
@@ -88,25 +89,29 @@ void SelfRepair::ConfirmCopy(uint64_t index) {
 }
 
 absl::Status SelfRepair::SetCopy(uint64_t index) {
-  KVORUM_RETURN_IF_ERROR(bootstrap::WriteCopyNote(*parts_.env, layout_.member_dir, index));
+  KVORUM_RETURN_IF_ERROR(record_->Update([index](bootstrap::Record& record) { record.copied_at = index; }));
   copied_at_ = index;
   parts_.executor->Post([this, index] { parts_.Publish(&health::Integrity::is_copy, index != 0); });
   return absl::OkStatus();
 }
 
-/// `end` is where the log ended when it was first seen above its floor; 0 before.
+/// `end` is where the log ended when it was first seen not to be refilling; 0 before.
 void SelfRepair::AwaitRefill(uint64_t end) {
   const health::LogReach log = parts_.member->condition().log;
   if (end == 0 && !log.is_refilling) end = log.last_index;
-  if (end == 0 || log.mark < std::min(end, log.last_index)) {
+  if (end == 0 || log.acked_index < std::min(end, log.last_index)) {
     parts_.executor->PostAfter(parts_.member->options().heartbeat_interval,
                                [this, end] { AwaitRefill(end); });
     return;
   }
   parts_.background->Post([this] {
-    const absl::MutexLock lock(&mutex_);
-    // If this fails, the next start tries again.
-    bootstrap::NoteRepaired(bootstrap_).IgnoreError();
+    const auto finish = [this](bootstrap::Record& record) {
+      if (record.repair.stage != bootstrap::Repair::Stage::kRefilling) return;
+      KVORUM_LOG(*parts_.logger, kInfo, "this member is repaired", {"reason", record.repair.last.reason});
+      record.repair.stage = bootstrap::Repair::Stage::kDone;
+    };
+    // If this fails, the next write of the record has it.
+    record_->Update(finish).IgnoreError();
   });
 }
 

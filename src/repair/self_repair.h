@@ -13,11 +13,11 @@
 
 namespace kvorum::repair {
 
-/// A running member's side of a repair. Damage, wherever it is found, goes to Report, which leaves a note for
-/// the next start.
+/// A running member's side of a repair. Damage, wherever it is found, goes to Report, which notes it in the
+/// record for the next start.
 class SelfRepair {
  public:
-  using Cause = bootstrap::RepairNote::Cause;
+  using Cause = bootstrap::Repair::Cause;
   /// See server::Assembly::Owner.
   struct Owner {
     std::function<void(absl::Status)> on_fatal;
@@ -50,14 +50,15 @@ class SelfRepair {
   const Options options_;
   const bootstrap::Options& bootstrap_;
   const bootstrap::Layout layout_;
+  const std::shared_ptr<bootstrap::RecordFile> record_;
   const raft::Index first_snapshot_;
   const bool is_restart_;
   const bool is_being_repaired_;
   const Owner owner_;
 
-  absl::Mutex mutex_;                                                 // of the notes
+  absl::Mutex mutex_;
   std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(mutex_);  // how writing the note went
-  uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                    // see bootstrap::ReadCopyNote
+  uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                    // see bootstrap::Record
 
   // Constant after Watch.
   Parts parts_;

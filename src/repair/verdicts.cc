@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/planted_bug.h"
-#include "bootstrap/survey.h"
+#include "bootstrap/recovery.h"
 
 namespace kvorum::repair {
 
@@ -41,7 +41,7 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
     one.report.reset();
     one.answers = false;
   }
-  const absl::Status possible = bootstrap::JudgeSurvey(health, std::nullopt, true).status();
+  const absl::Status possible = bootstrap::JudgeRecovery(health, std::nullopt, true).status();
   if (possible == bootstrap::AloneError()) return {Turn::Kind::kAlone};
   if (!possible.ok()) return {.why = std::string(possible.message())};
   if (health.local.report.integrity.is_disputed)

@@ -76,7 +76,8 @@ absl::StatusOr<std::unique_ptr<Core>> Core::Create(const Setup& setup, const Opt
   config.storage = core->storage_.get();
   // The commit index on disk may lag behind what was applied: it is not synced on its own.
   config.applied = std::min(setup.applied, initial.hard_state.commit);
-  config.floor = setup.floor;
+  config.min_log_end = setup.min_log_end;
+  config.known_commit = setup.known_commit;
   config.max_size_per_message = kMaxBatchBytes;
   config.max_committed_size_per_ready = kMaxCommittedBytes;
   config.max_uncommitted_entries_size = kMaxUncommittedBytes;

@@ -29,7 +29,9 @@ class Core {
     /// The configuration as of `applied`. If there is none, the log's snapshot has it.
     std::optional<raft::ConfState> conf_state;
     raft::Index applied;
-    raft::EntryId floor;  ///< see raft::Config
+    // See raft::Config.
+    raft::EntryId min_log_end;
+    raft::EntryId known_commit;
     /// The first members of a new cluster; empty on a restart.
     std::vector<raft::RawNode::Peer> founders;
   };

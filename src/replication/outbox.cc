@@ -56,7 +56,7 @@ void Outbox::Flush() {
   }
   const raft::Term term = core_.node().term();
   for (raft::Message& message : messages) {
-    marks_.Stamp(message);
+    acked_.Stamp(message);
     if (message.type == raft::MessageType::kReadIndex) ReadWitness::Stamp(message, term);
     // Forwarded proposals keep their sender's term. Changes of the membership are never proposed again.
     const bool own = message.type == raft::MessageType::kProp && message.from == core_.id();

@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "base/executor.h"
+#include "replication/acked_indexes.h"
 #include "replication/commit_notices.h"
 #include "replication/core.h"
-#include "replication/peer_marks.h"
 #include "replication/ports.h"
 
 namespace kvorum::replication {
@@ -25,7 +25,7 @@ class Outbox {
   /// A client of `follower` waits, so commits are not held back from it. Thread-safe.
   void OnRequestFrom(raft::NodeId follower) { commit_notices_.OnRequest(follower); }
   /// Drops what is held back, because this member no longer leads.
-  void SetMarks(PeerMarks::Marks marks) { marks_.Set(std::move(marks)); }
+  void SetAckedIndexes(AckedIndexes::Map acked) { acked_.Set(std::move(acked)); }
   void OnLeadershipLost() { commit_notices_.End(); }
 
   /// REQUIRES: between two turns
@@ -34,7 +34,7 @@ class Outbox {
  private:
   Core& core_;
   Transport* const transport_;
-  PeerMarks marks_;
+  AckedIndexes acked_;
   CommitNotices commit_notices_;
   std::vector<raft::Message> messages_;
 };

@@ -129,8 +129,8 @@ void RaftLoop::Resign() {
   inbox_.Call([this] { core_->node().Resign(); });
 }
 
-void RaftLoop::SetMarks(PeerMarks::Marks marks) {
-  inbox_.Call([this, marks = std::move(marks)]() mutable { outbox_.SetMarks(std::move(marks)); });
+void RaftLoop::SetAckedIndexes(AckedIndexes::Map acked) {
+  inbox_.Call([this, acked = std::move(acked)]() mutable { outbox_.SetAckedIndexes(std::move(acked)); });
 }
 
 void RaftLoop::GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done) {
@@ -249,8 +249,8 @@ void RaftLoop::Consume(Inbox::Batch& batch) {
 
 void RaftLoop::Step(raft::Message&& message) {
   const raft::Raft& raft = core_->node().raft();
-  if (const raft::Index had = PeerMarks::Witnessed(message);
-      had > raft.log().LastIndex() && !(raft.IsBelowFloor() && had <= raft.floor().index)) {
+  if (const raft::Index had = AckedIndexes::Reached(message);
+      had > raft.log().LastIndex() && !(raft.IsRefilling() && had <= raft.min_log_end().index)) {
     return Fail(ForgottenError(fmt::format("it ends at index {}, but member {:x} has seen it reach {}",
                                            raft.log().LastIndex(), message.from, had)));
   }

@@ -77,7 +77,7 @@ class RaftLoop {
   using MatchIndexes = std::map<raft::NodeId, raft::Index>;
   /// How much of the log each member has. Errors: NotLeaderError, StoppedError.
   void GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done);
-  void SetMarks(PeerMarks::Marks marks);
+  void SetAckedIndexes(AckedIndexes::Map acked);
   /// Fails the reads whose time is over, as each tick does. For when the Raft thread is held up.
   void ExpireReads(MonotonicTime now) { reads_.OnTick(now); }
   std::optional<MonotonicTime> OldestWrite() const { return log_.OldestWrite(); }

@@ -17,11 +17,12 @@ struct SharedState {
   std::atomic<uint64_t> vote{0};
   std::atomic<uint64_t> committed{0};
   std::atomic<raft::Role> role{raft::Role::kFollower};
-  /// The end of the log, or its floor if that is further. The index is written first, and to be read last.
+  /// The end of the log, or its min_log_end if that is further. The index is written first, and to be read
+  /// last.
   std::atomic<uint64_t> last_index{0};
   std::atomic<uint64_t> last_term{0};
-  std::atomic<uint64_t> mark{0};  ///< see PeerMarks
-  std::atomic<bool> below_floor{false};
+  std::atomic<uint64_t> acked_index{0};  ///< see AckedIndexes
+  std::atomic<bool> is_refilling{false};
   /// The term in which this member leads and is the only one, without learners; 0: it does not.
   std::atomic<uint64_t> lone_leader_term{0};
   /// What was committed when that began; written before it.

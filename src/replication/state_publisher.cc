@@ -58,13 +58,13 @@ void StatePublisher::PublishLog() {
   const raft::Raft& raft = core_.node().raft();
   const raft::RaftLog& log = raft.log();
   const raft::EntryId last = log.LastEntryId();
-  const raft::EntryId end = std::max(last, raft.floor());
-  state_.below_floor.store(last < end, std::memory_order_release);
+  const raft::EntryId end = std::max(last, raft.min_log_end());
+  state_.is_refilling.store(last < end, std::memory_order_release);
   state_.last_index.store(end.index.value(), std::memory_order_release);
   state_.last_term.store(end.term.value(), std::memory_order_release);
   if (log.HasUnstableSnapshot()) return;
-  state_.mark.store(std::min(log.unstable().offset() - 1, log.committed()).value(),
-                    std::memory_order_release);
+  state_.acked_index.store(std::min(log.unstable().offset() - 1, log.committed()).value(),
+                           std::memory_order_release);
 }
 
 void StatePublisher::CheckInvariants() const {

@@ -1,11 +1,15 @@
 #include "server/joining.h"
 
-#include <set>
+#include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "archive/catalog.h"
+#include "base/crc32c.h"
 #include "base/status.h"
 #include "fmt/format.h"
+#include "http/io/host_lookup.h"
+#include "server/routes.h"
 
 namespace kvorum::server {
 namespace {
@@ -16,7 +20,7 @@ constexpr uint64_t kMaxSecretFileBytes = 64 << 10;
 
 class InitHandler final : public http::Handler {
  public:
-  explicit InitHandler(bootstrap::Joiner* joiner) : joiner_(*joiner) {}
+  explicit InitHandler(bootstrap::Greetings* greetings) : greetings_(*greetings) {}
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
@@ -24,15 +28,49 @@ class InitHandler final : public http::Handler {
     if (request.method != "POST" || request.Find("origin") != nullptr) {
       writer.ReplyError(403, "use kvorumctl init");
     } else {
-      joiner_.Init();
+      greetings_.TellToFound();
       writer.Reply(202, {}, "");
     }
     return http::CollectBody(writer, 0, [](const std::string&) {});
   }
 
  private:
-  bootstrap::Joiner& joiner_;
+  bootstrap::Greetings& greetings_;
 };
+
+member::Terms TermsOf(const config::Config& config) {
+  member::Terms terms{.restore_place = config.restore_from};
+  if (config.initial_cluster_token != config::Defaults().initial_cluster_token)
+    terms.token = config.initial_cluster_token;
+  if (config.restore_from.empty()) return terms;
+  while (terms.restore_place.size() > 1 && terms.restore_place.ends_with('/')) terms.restore_place.pop_back();
+  terms.restore_goal = fmt::format("{} {}", config.restore_cluster, config.restore_to);
+  // A snapshot ends with its hash, and a database begins with the number of its last commit.
+  constexpr uint64_t kBytes = 16 << 10;
+  const uint64_t size = PosixEnv().FileSize(config.restore_from).value_or(0);
+  std::string head;
+  std::string tail;
+  if (size > 0 && PosixEnv().ReadRange(config.restore_from, 0, kBytes, &head).ok() &&
+      PosixEnv().ReadRange(config.restore_from, size - std::min(size, kBytes), kBytes, &tail).ok())
+    terms.restore_digest = (size << 32) | Crc32c(0, head + tail);
+  return terms;
+}
+
+bool IsLoopback(const std::string& address) { return address.starts_with("127.") || address == "::1"; }
+
+/// One machine may have an address in each family, and any number of its own.
+bool AreOfOneMachine(std::vector<std::string> addresses) {
+  const bool has_real = !std::ranges::all_of(addresses, IsLoopback);
+  std::erase_if(addresses, [has_real](const std::string& one) {
+    return has_real ? IsLoopback(one) : one == "127.0.1.1";
+  });
+  std::ranges::sort(addresses);
+  addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+  const auto is_v6 = [](const std::string& one) { return one.find(':') != std::string::npos; };
+  return (std::ranges::count_if(addresses, is_v6) <= 1 &&
+          std::ranges::count_if(addresses, std::not_fn(is_v6)) <= 1) ||
+         (has_real && std::ranges::all_of(addresses, IsLocalHost));
+}
 
 }  // namespace
 
@@ -47,63 +85,87 @@ absl::StatusOr<peer::JoinSecrets> ReadJoinSecrets(const config::Config& config) 
 }
 
 absl::StatusOr<std::unique_ptr<Joining>> Joining::Open(const config::Config& config,
-                                                       const bootstrap::Options& options,
-                                                       const member::MemberOptions& member,
-                                                       peer::JoinSecrets secrets,
-                                                       bootstrap::Joiner::Restore restore) {
-  KVORUM_ASSIGN_OR_RETURN(config::JoinList list, config::ParseJoin(config));
+                                                       peer::JoinSecrets secrets) {
+  KVORUM_ASSIGN_OR_RETURN(config::JoinList given, config::ParseJoin(config));
   KVORUM_ASSIGN_OR_RETURN(
       dns::Resolver resolver,
       dns::Resolver::Create({.server = config.dns_server, .timeout = std::chrono::seconds(2), .tries = 1}));
-  std::unique_ptr<Joining> made(new Joining(config, std::move(list), std::move(resolver)));
+  std::unique_ptr<Joining> made(new Joining(config, std::move(given), std::move(resolver)));
   Joining& self = *made;
-  self.LookUp();
-  bootstrap::Joiner& joiner = self.joiner_.emplace(
-      options, member,
-      bootstrap::Joiner::Ports{.addresses = [&self] { return self.Addresses(); },
-                               .is_fixed = self.list_.names.empty(),
-                               .entropy = &SystemEntropy,
-                               .birthmark = &Birthmark,
-                               .find_archived = [&self] { return self.FindArchived(); },
-                               .restore = config.restore_from.empty() ? nullptr : std::move(restore)});
-  self.greetings_ =
-      peer::NewGreetingHandler(std::move(secrets), [&self, &joiner](const member::Greeting& other) {
+  self.LookUp(/*with_fixed_names=*/false);
+  self.greeting_handler_ =
+      peer::NewGreetingHandler(std::move(secrets), [&self](const member::Greeting& other) {
         maintenance::Maintenance* const running = self.running_.load();
-        return running != nullptr ? running->Answer(other) : joiner.Answer(other);
+        return running != nullptr ? running->Answer(other) : self.greetings_.Answer(other);
       });
-  self.init_ = std::make_unique<InitHandler>(&joiner);
+  self.init_ = std::make_unique<InitHandler>(&self.greetings_);
   return made;
 }
 
-std::vector<std::string> Joining::Addresses() {
-  const absl::MutexLock lock(&mutex_);
-  if (!list_.names.empty() && SystemClock().Now() >= next_lookup_) {
-    next_lookup_ = MonotonicTime::max();
-    lookups_.Post([this] { LookUp(); });
-  }
-  return addresses_;
+bootstrap::JoinOptions Joining::Options(const member::MemberOptions& member) {
+  return {.self = {.id = {},
+                   .cluster = {},
+                   .incarnation = SystemEntropy(),
+                   .name = member.name,
+                   .profile = member.profile,
+                   .abilities = member.abilities,
+                   .terms = TermsOf(config_)},
+          .greetings = &greetings_,
+          .list = [this] { return List(); },
+          .entropy = &SystemEntropy,
+          .directory_id = &FileId,
+          .find_archived = [this] { return FindArchived(); }};
 }
 
-void Joining::LookUp() {
-  std::set<std::string> urls;
-  for (const config::Url& url : list_.fixed) urls.insert(url.Text());
-  for (const config::Url& name : list_.names) {
-    const auto records =
-        resolver_.LookupSrv(name.IsSecure() ? "etcd-server-ssl" : "etcd-server", "tcp", name.Hostname());
-    for (dns::SrvRecord record : records.value_or(std::vector<dns::SrvRecord>())) {
-      if (record.target.ends_with('.')) record.target.pop_back();
-      urls.insert(fmt::format("{}://{}:{}", name.scheme, record.target, record.port));
-    }
-    if (records.ok()) continue;
-    for (const std::string& address :
-         resolver_.LookupHost(name.Hostname()).value_or(std::vector<std::string>())) {
-      const bool is_v6 = address.find(':') != std::string::npos;
-      urls.insert(fmt::format("{}://{}:{}", name.scheme, is_v6 ? "[" + address + "]" : address, name.Port()));
-    }
-  }
+bootstrap::JoinList Joining::List() {
   const absl::MutexLock lock(&mutex_);
-  addresses_.assign(urls.begin(), urls.end());
-  next_lookup_ = SystemClock().Now() + kLookupInterval;
+  // A member that runs needs to know no more of a fixed name than that it can be called.
+  if ((!given_.names.empty() || running_.load() == nullptr) && SystemClock().Now() >= next_lookup_) {
+    next_lookup_ = MonotonicTime::max();
+    lookups_.Post([this] { LookUp(/*with_fixed_names=*/true); });
+  }
+  return list_;
+}
+
+void Joining::AddMachinesOf(const config::Url& name, std::set<std::string>& machines) const {
+  const auto records =
+      resolver_.LookupSrv(name.IsSecure() ? "etcd-server-ssl" : "etcd-server", "tcp", name.Hostname());
+  for (dns::SrvRecord record : records.value_or(std::vector<dns::SrvRecord>())) {
+    if (record.target.ends_with('.')) record.target.pop_back();
+    machines.insert(fmt::format("{}://{}:{}", name.scheme, record.target, record.port));
+  }
+  if (records.ok()) return;
+  // Debian gives a machine's own name to 127.0.1.1, which means nothing to the others.
+  const std::string own = config_.initial_advertise_peer_urls.front().Hostname();
+  for (const std::string& address :
+       resolver_.LookupHost(name.Hostname()).value_or(std::vector<std::string>()))
+    machines.insert(config::At(name, IsLoopback(address) && !IsLoopback(own) ? own : address).Text());
+}
+
+void Joining::LookUp(bool with_fixed_names) {
+  bootstrap::JoinList list;
+  std::set<std::string> machines;
+  for (const config::Url& name : given_.names) AddMachinesOf(name, machines);
+  const config::Url& listens = config_.listen_peer_urls.front();
+  for (config::Url url : given_.fixed) {
+    std::vector<std::string> addresses = {url.Hostname()};
+    if (!config::IsAddress(url))
+      addresses = with_fixed_names ? http::LookupHost(url.Hostname()).value_or(std::vector<std::string>())
+                                   : std::vector<std::string>();
+    if (addresses == std::vector<std::string>{"127.0.1.1"} && !config::IsAddress(url) &&
+        !config::IsWildcard(listens) && url.Port() == listens.Port())
+      url = config::At(url, listens.Hostname());
+    if (given_.names.empty()) list.fixed.push_back(url.Text());
+    const bool is_one = AreOfOneMachine(addresses);
+    if (addresses.empty() || !is_one) list.shared.insert(url.Text());
+    if (is_one) machines.insert(url.Text());
+    for (const std::string& address : is_one ? std::vector<std::string>() : addresses)
+      machines.insert(config::At(url, address).Text());
+  }
+  list.machines.assign(machines.begin(), machines.end());
+  const absl::MutexLock lock(&mutex_);
+  list_ = std::move(list);
+  if (with_fixed_names) next_lookup_ = SystemClock().Now() + kLookupInterval;
 }
 
 absl::StatusOr<std::optional<ClusterId>> Joining::FindArchived() {
@@ -112,8 +174,7 @@ absl::StatusOr<std::optional<ClusterId>> Joining::FindArchived() {
   archived_ = [this]() -> absl::StatusOr<std::optional<ClusterId>> {
     KVORUM_ASSIGN_OR_RETURN(const auto target,
                             archive::OpenTarget(config_.archive, config_.archive_key_file, &PosixEnv()));
-    KVORUM_ASSIGN_OR_RETURN(const std::vector<archive::Catalog> catalogs, archive::ReadCatalogs(*target));
-    return catalogs.empty() ? std::nullopt : std::optional(catalogs.front().cluster);
+    return archive::FindCluster(*target);
   }();
   if (!archived_.ok() || archived_->has_value()) archived_until_ = SystemClock().Now() + kArchiveInterval;
   return archived_;

@@ -3,12 +3,14 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
 #include "base/thread_executor.h"
-#include "bootstrap/joiner.h"
+#include "bootstrap/bootstrap.h"
+#include "bootstrap/greetings.h"
 #include "config/join.h"
 #include "dns/resolver.h"
 #include "maintenance/maintenance.h"
@@ -24,35 +26,34 @@ absl::StatusOr<peer::JoinSecrets> ReadJoinSecrets(const config::Config& config);
 /// --join on the real system: DNS, the archive, and what answers greetings and `kvorumctl init`.
 class Joining {
  public:
-  /// Asks DNS once. Borrows `config`, and what `options` borrows.
+  /// Asks DNS once if there are names without a scheme. Borrows `config`.
   static absl::StatusOr<std::unique_ptr<Joining>> Open(const config::Config& config,
-                                                       const bootstrap::Options& options,
-                                                       const member::MemberOptions& member,
-                                                       peer::JoinSecrets secrets,
-                                                       bootstrap::Joiner::Restore restore);
+                                                       peer::JoinSecrets secrets);
   ~Joining() { lookups_.Stop(); }
 
-  bootstrap::Joiner& joiner() { return *joiner_; }
-  http::Handler& greetings() { return *greetings_; }
+  /// They borrow this.
+  bootstrap::JoinOptions Options(const member::MemberOptions& member);
+  http::Handler& greetings() { return *greeting_handler_; }
   /// For kInitPath.
   http::Handler& init() { return *init_; }
   /// From now on the member answers greetings. It is borrowed until the ports are closed.
   void OnRunning(maintenance::Maintenance* member) { running_.store(member); }
 
  private:
-  Joining(const config::Config& config, config::JoinList list, dns::Resolver resolver)
-      : config_(config), list_(std::move(list)), resolver_(std::move(resolver)) {}
+  Joining(const config::Config& config, config::JoinList given, dns::Resolver resolver)
+      : config_(config), given_(std::move(given)), resolver_(std::move(resolver)) {}
 
-  /// The last answer of DNS. Has it asked again meanwhile.
-  std::vector<std::string> Addresses();
-  void LookUp();
+  /// By the last answers of DNS. Has it asked again meanwhile.
+  bootstrap::JoinList List();
+  void LookUp(bool with_fixed_names);
+  void AddMachinesOf(const config::Url& name, std::set<std::string>& machines) const;
   absl::StatusOr<std::optional<ClusterId>> FindArchived();
 
   const config::Config& config_;
-  const config::JoinList list_;
+  const config::JoinList given_;
   const dns::Resolver resolver_;
-  std::optional<bootstrap::Joiner> joiner_;
-  std::unique_ptr<http::Handler> greetings_;
+  bootstrap::Greetings greetings_{&SystemClock()};
+  std::unique_ptr<http::Handler> greeting_handler_;
   std::unique_ptr<http::Handler> init_;
   std::atomic<maintenance::Maintenance*> running_{nullptr};
   // A bucket is not listed at each attempt.
@@ -60,7 +61,7 @@ class Joining {
   MonotonicTime archived_until_{};
 
   absl::Mutex mutex_;
-  std::vector<std::string> addresses_ ABSL_GUARDED_BY(mutex_);
+  bootstrap::JoinList list_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime next_lookup_ ABSL_GUARDED_BY(mutex_);
   ThreadExecutor lookups_{"join-dns"};
 };

@@ -165,4 +165,38 @@ absl::StatusOr<ProcessTls> MakeProcessTls(const config::Config& config, bool is_
   return tls;
 }
 
+bool EncryptsBySecret(const config::Config& config) {
+  return !config.join_secret_file.empty() && config.peer_cert_file.empty() && !config.peer_auto_tls &&
+         config.peer_trusted_ca_file.empty() && !HasSecure(config.listen_peer_urls);
+}
+
+absl::Status AddSecretTls(const config::Config& config, const std::vector<std::string>& secrets,
+                          Logger* logger, ProcessTls& tls) {
+  if (!EncryptsBySecret(config)) {
+    if (!secrets.empty() && (config.peer_trusted_ca_file.empty() ||
+                             !std::ranges::all_of(config.listen_peer_urls, &config::Url::IsSecure))) {
+      KVORUM_LOG(
+          *logger, kWarn,
+          "whoever reaches the peer port can speak as a member: beside certificates, --join-secret-file only "
+          "decides who is admitted. Use https and --peer-trusted-ca-file, or no certificates");
+    }
+    return absl::OkStatus();
+  }
+  tls.peers_need_tls = std::make_shared<std::atomic<bool>>(false);
+  const http::TlsOptions options{
+      .protocols = {"http/1.1"}, .logger = logger, .secrets = secrets, .is_required = tls.peers_need_tls};
+  KVORUM_ASSIGN_OR_RETURN(tls.peers.server, http::TlsContext::ForServer(options));
+  KVORUM_ASSIGN_OR_RETURN(tls.peers.client, http::TlsContext::ForClient(options));
+  return absl::OkStatus();
+}
+
+void RequireTls(const ProcessTls& tls, bool requires_tls, Logger& logger) {
+  if (tls.peers_need_tls->exchange(requires_tls) == requires_tls) return;
+  if (requires_tls) {
+    KVORUM_LOG(logger, kInfo, "all members encrypt by the join secret; plain peers are refused");
+  } else {
+    KVORUM_LOG(logger, kWarn, "not all members encrypt by the join secret; plain peers are accepted");
+  }
+}
+
 }  // namespace kvorum::server

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/log.h"
@@ -22,11 +24,20 @@ struct SideTls {
 struct ProcessTls {
   SideTls clients;  ///< `client`: towards members' client URLs, of a proxy
   SideTls peers;
+  std::shared_ptr<std::atomic<bool>> peers_need_tls;  ///< null unless it comes from the join secret
 };
 
 /// Reads the files that the flags name, or makes the certificates that --auto-tls and --peer-auto-tls want,
 /// in `fixtures` of the data directory. `logger` is borrowed for as long as the contexts live. Errors:
 /// InvalidArgument for files that cannot be used, in etcd's words; Internal where none can be made.
 absl::StatusOr<ProcessTls> MakeProcessTls(const config::Config& config, bool is_proxy, Logger* logger);
+
+/// It has a join secret, and no certificates for its peers.
+bool EncryptsBySecret(const config::Config& config);
+/// If so, gives `tls.peers` contexts of these secrets, for the same URLs of http.
+absl::Status AddSecretTls(const config::Config& config, const std::vector<std::string>& secrets,
+                          Logger* logger, ProcessTls& tls);
+/// Whether peers that speak plainly are refused from now on. REQUIRES: EncryptsBySecret
+void RequireTls(const ProcessTls& tls, bool requires_tls, Logger& logger);
 
 }  // namespace kvorum::server

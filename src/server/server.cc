@@ -28,16 +28,12 @@ void Await(absl::FunctionRef<void(absl::AnyInvocable<void()>)> begin) {
   finished.WaitForNotification();
 }
 
-/// Machines that are started together find each other quickly.
-void Rest(std::chrono::nanoseconds waited, std::chrono::nanoseconds election_timeout) {
-  absl::SleepFor(absl::FromChrono(std::clamp(waited / 4, election_timeout / 20, election_timeout / 2)));
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Open(const config::Config& config, Host host) {
   KVORUM_ASSIGN_OR_RETURN(ProcessTls tls, MakeProcessTls(config, /*is_proxy=*/false, host.logger));
   KVORUM_ASSIGN_OR_RETURN(peer::JoinSecrets secrets, ReadJoinSecrets(config));
+  KVORUM_RETURN_IF_ERROR(AddSecretTls(config, secrets.all(), host.logger, tls));
   std::unique_ptr<Server> server(new Server(config, std::move(tls), std::move(secrets), std::move(host)));
   KVORUM_RETURN_IF_ERROR(server->OpenParts());
   return server;
@@ -78,18 +74,23 @@ absl::Status Server::OpenParts() {
       peer::NewCalls(&platform_.client(), host_.logger, ClusterId(0), secrets_);
   bootstrap.calls = first_calls.get();
   bootstrap.resolve = host_.resolve;
+  bootstrap.election_timeout = options.member.election_timeout;
+  if (options.member.abilities.contains(cluster::kPeerEncryption))
+    bootstrap.on_record = [this](const bootstrap::Record& record) {
+      RequireTls(tls_, record.requires_tls, *host_.logger);
+    };
   bootstrap.on_waiting = [this](const health::Report& report) {
     waiting_.id = report.id;
     waiting_.report = report;
   };
   if (!config_.join.empty()) {
-    KVORUM_ASSIGN_OR_RETURN(joining_,
-                            Joining::Open(config_, bootstrap, options.member, secrets_, host_.restore));
+    KVORUM_ASSIGN_OR_RETURN(joining_, Joining::Open(config_, secrets_));
+    bootstrap.join.emplace(joining_->Options(options.member)).restore = host_.restore;
   }
   listeners_.StartPeers(joining_.get());
   if (joining_ == nullptr)
     KVORUM_RETURN_IF_ERROR(SetFirstMembers(config_, &peer_loops_.at(0), host_.logger, &bootstrap));
-  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, Prepare(bootstrap, options.member.election_timeout));
+  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, Prepare(bootstrap));
   if (host_.on_prepared) host_.on_prepared(prepared.initialized);
 
   KVORUM_ASSIGN_OR_RETURN(login_, OpenLogin(config_, *host_.logger));
@@ -101,7 +102,6 @@ absl::Status Server::OpenParts() {
                       .on_damage = host_.on_reopen,
                       .on_removed = host_.on_removed,
                       .on_serving = [this](bool serving) { apis_->SetServing(serving); },
-                      .joiner = joining_ == nullptr ? nullptr : &joining_->joiner(),
                       .on_unwanted = host_.on_reopen,
                       .stage_times = tracing_ == nullptr ? nullptr : &tracing_->stage_times});
   KVORUM_RETURN_IF_ERROR(assembly_->Open(bootstrap, std::move(prepared)));
@@ -121,30 +121,26 @@ absl::Status Server::OpenParts() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<bootstrap::Prepared> Server::Prepare(const bootstrap::Options& options,
-                                                    std::chrono::nanoseconds election_timeout) {
+absl::StatusOr<bootstrap::Prepared> Server::Prepare(const bootstrap::Options& options) {
   constexpr std::chrono::seconds kWarningInterval(10);
-  const MonotonicTime began = SystemClock().Now();
   std::string said;
-  for (MonotonicTime next_warning = began;; Rest(SystemClock().Now() - began, election_timeout)) {
-    const MonotonicTime now = SystemClock().Now();
-    const bool has_waited = now - began > 2 * election_timeout;
-    absl::StatusOr<bootstrap::Prepared> prepared = joining_ != nullptr
-                                                       ? joining_->joiner().Prepare(has_waited)
-                                                       : bootstrap::RepairAndPrepare(options, has_waited);
-    if (prepared.ok() && prepared->is_being_repaired) {
-      listeners_.Excuse("the member is being repaired", "");
-    } else if (prepared.ok() && !said.empty()) {
-      listeners_.Excuse("the member is starting", "");
-    }
-    if (!bootstrap::IsWaiting(prepared.status())) return prepared;
-    const std::string reason(prepared.status().message());
+  MonotonicTime next_warning;
+  const auto rest = [&](const absl::Status& waiting, std::chrono::nanoseconds span) {
+    const std::string reason(waiting.message());
     listeners_.Excuse(reason, waiting_.report ? health::EncodeReport(waiting_).SerializeAsString() : "");
-    if (std::exchange(said, reason) == reason && now < next_warning) continue;
-    next_warning = now + kWarningInterval;
-    KVORUM_LOG(*host_.logger, kWarn, reason);
-    if (host_.on_waiting) host_.on_waiting(reason);
-  }
+    if (std::exchange(said, reason) != reason || SystemClock().Now() >= next_warning) {
+      next_warning = SystemClock().Now() + kWarningInterval;
+      KVORUM_LOG(*host_.logger, kWarn, reason);
+      if (host_.on_waiting) host_.on_waiting(reason);
+    }
+    absl::SleepFor(absl::FromChrono(span));
+    return true;
+  };
+  KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, bootstrap::Start(options, rest));
+  if (prepared.is_being_repaired || !said.empty())
+    listeners_.Excuse(prepared.is_being_repaired ? "the member is being repaired" : "the member is starting",
+                      "");
+  return prepared;
 }
 
 std::vector<Executor*> Server::QuickExecutors() {

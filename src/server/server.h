@@ -25,7 +25,7 @@ struct Host {
   int client_descriptors = 0;          ///< how many the clients' connections may take; 0 means any number
   /// See bootstrap::Options; may be null.
   std::function<absl::StatusOr<std::string>(const std::string& host)> resolve;
-  /// For --restore-from: see bootstrap::Joiner::Ports.
+  /// For --restore-from: see bootstrap::JoinOptions.
   std::function<absl::Status(const bootstrap::Place&)> restore;
   /// Open waits for other members before a repair. May be null.
   std::function<void(const std::string& reason)> on_waiting;
@@ -58,7 +58,7 @@ class Server {
 
   /// A thread has met damage in the database, and will never go on. Thread-safe; waits for the disk.
   void ReportFault(const absl::Status& damage) {
-    assembly_->self_repair().Report(bootstrap::RepairNote::Cause::kDatabase, damage, /*can_stop=*/false);
+    assembly_->self_repair().Report(bootstrap::Repair::Cause::kDatabase, damage, /*can_stop=*/false);
   }
 
   member::Member& member() { return assembly_->member(); }
@@ -70,8 +70,7 @@ class Server {
   Server(const config::Config& config, ProcessTls tls, peer::JoinSecrets secrets, Host host);
   absl::Status OpenParts();
   /// Waits for other machines, where a repair or --join needs them.
-  absl::StatusOr<bootstrap::Prepared> Prepare(const bootstrap::Options& options,
-                                              std::chrono::nanoseconds election_timeout);
+  absl::StatusOr<bootstrap::Prepared> Prepare(const bootstrap::Options& options);
   void WarnOfPeerUrls();
   void LogClosing(std::string_view message) const;
 

@@ -7,6 +7,7 @@
 #include "backend/lmdb_backend.h"
 #include "base/status.h"
 #include "fmt/ranges.h"
+#include "server/member_tls.h"
 
 namespace kvorum::server {
 namespace {
@@ -37,6 +38,7 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   options.max_learners = MaxLearners(config);
   if (!config.cluster_version_limit.empty()) options.release = config.cluster_version_limit + ".0";
   if (!config.join.empty()) options.abilities.emplace(cluster::kAutopilot);
+  if (EncryptsBySecret(config)) options.abilities.emplace(cluster::kPeerEncryption);
   for (const std::string& name : config.disable_abilities) options.abilities.erase(name);
   options.profile = {.peer_urls = config::Texts(config.initial_advertise_peer_urls),
                      .zone = config.zone,
@@ -76,7 +78,7 @@ maintenance::Options MaintenanceOptions(const config::Config& config) {
 }
 
 repair::Options RepairOptions(const config::Config& config) {
-  repair::Options options{.scrub_interval = config.scrub_interval, .birthmark = &Birthmark};
+  repair::Options options{.scrub_interval = config.scrub_interval, .file_id = &FileId};
   options.initial_corrupt_check = config.Gate("InitialCorruptCheck");
   options.corrupt_check_time = config.corrupt_check_time;
   if (config.Gate("CompactHashCheck")) options.compact_hash_check_time = config.compact_hash_check_time;

@@ -60,7 +60,7 @@ void DiskFaults::Rot() {
 
 bool DiskFaults::AllHaveSeen(const Node& node, uint64_t index) const {
   return std::ranges::all_of(stage_.present(), [&](Node* other) {
-    return other == &node || (!stage_.IsSuspect(*other) && other->SavedMarkOf(node.id()) > index);
+    return other == &node || (!stage_.IsSuspect(*other) && other->SavedAckedIndexOf(node.id()) > index);
   });
 }
 

@@ -114,7 +114,7 @@ void Fleet::Clone() {
     return;
   }
   stage_.Say("{} has a copy of the volume of {}", clone.name(), original.name());
-  clone.TakeBirthmark(original);
+  clone.TakeDirectoryId(original);
   // It can be told from a member that has moved only while the original answers.
   stage_.Retire(clone);
   clone.Rehearse();

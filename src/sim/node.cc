@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "archive/catalog.h"
 #include "base/check.h"
 #include "base/status.h"
 #include "bootstrap/repair.h"
@@ -57,9 +58,19 @@ void Node::SetPeerUrls(std::vector<std::string> urls) {
 void Node::Start(absl::AnyInvocable<void(absl::Status)> done) {
   KVORUM_CHECK(!up() && !starting());
   ++starts_;
-  if (endpoints_ == nullptr) BeginProcess();
+  // A process does not read its flags again.
+  if (bootstrap_ && (bootstrap_->initial_cluster != options_.initial_cluster ||
+                     bootstrap_->force_new_cluster != force_new_cluster_))
+    Kill(false);
+  if (!waiting_since_) waiting_since_ = scheduler_->now();
   on_started_ = std::move(done);
-  starter_ = std::make_unique<Fiber>([this] { prepared_ = Prepare(); });
+  if (!std::exchange(rests_, false)) {
+    BeginProcess();
+    starter_ = std::make_unique<Fiber>([this] {
+      prepared_ = bootstrap::Start(*bootstrap_, [this](const absl::Status& waiting,
+                                                       std::chrono::nanoseconds) { return Rest(waiting); });
+    });
+  }
   ResumeStart();
 }
 
@@ -97,19 +108,56 @@ void Node::BeginProcess() {
                          .compression = options_.compression};
   if (options_.join) {
     parts.greet = [this](const member::Greeting& other) {
-      return up() ? assembly_->maintenance().Answer(other) : joiner_->Answer(other);
+      return up() ? assembly_->maintenance().Answer(other) : greetings_->Answer(other);
     };
   }
   endpoints_ = std::make_unique<Endpoints>(std::move(parts));
   options_.member.name = options_.name;
   options_.member.profile.peer_urls = peer_urls_;
-  if (!options_.join) return;
-  joiner_ = std::make_unique<bootstrap::Joiner>(
-      BootstrapOptions(), options_.member,
-      bootstrap::Joiner::Ports{.addresses = options_.join,
-                               .is_fixed = options_.is_join_fixed,
-                               .entropy = [this] { return scheduler_->chance().Next(); },
-                               .birthmark = [this](const std::string&) { return birthmark_; }});
+  greetings_ = std::make_unique<bootstrap::Greetings>(&clock_);
+  bootstrap_ = BootstrapOptions();
+}
+
+bootstrap::JoinOptions Node::JoinOptions() {
+  const member::MemberOptions& member = options_.member;
+  bootstrap::JoinOptions join{
+      .self = {.id = {},
+               .cluster = {},
+               .incarnation = scheduler_->chance().Next(),
+               .name = member.name,
+               .profile = member.profile,
+               .abilities = member.abilities,
+               .terms = member::Terms{.restore_place = options_.restore ? "backup" : ""}},
+      .greetings = greetings_.get(),
+      .list =
+          [this] {
+            return bootstrap::JoinList{
+                .fixed = options_.is_join_fixed ? options_.join() : std::vector<std::string>(),
+                .machines = options_.join()};
+          },
+      .entropy = [this] { return scheduler_->chance().Next(); },
+      .directory_id = [this](const std::string&) { return file_id_; },
+      .restore = std::bind_front(&Node::Restore, this)};
+  if (options_.vault != nullptr && !options_.restore)
+    join.find_archived = [this] { return archive::FindCluster(*options_.vault->NewTarget()); };
+  return join;
+}
+
+/// The database is no file here, so this writes the rest of what a restore leaves.
+absl::Status Node::Restore(const bootstrap::Place& place) {
+  const bootstrap::Layout layout = bootstrap::LayoutOf(kDataDirectory, "");
+  KVORUM_RETURN_IF_ERROR(env().RemoveTree(layout.wal_dir));
+  KVORUM_RETURN_IF_ERROR(env().CreateDirectories(kDatabaseMarker));
+  PutDatabase(options_.restore(place));
+  const raft::Index index(backend_->applied().index);
+  const raft::Term term(backend_->applied().term);
+  KVORUM_ASSIGN_OR_RETURN(
+      const auto log,
+      wal::Wal::Create(layout.wal_dir, {.node_id = place.id.value(), .cluster_id = place.cluster.value()},
+                       WalOptions(&disk_.env(), &clock_)));
+  const wal::Batch batch{.hard_state = {.term = term, .commit = index}, .entries = {}};
+  KVORUM_RETURN_IF_ERROR(log->Save(std::span(&batch, 1)));
+  return log->SaveSnapshot({index, term, raft::ConfState{.voters = {raft::NodeId(place.id.value())}}});
 }
 
 bootstrap::Options Node::BootstrapOptions() {
@@ -122,6 +170,8 @@ bootstrap::Options Node::BootstrapOptions() {
   options.wal = WalOptions(&disk_.env(), &clock_);
   if (options_.joins_as != MemberId(0)) options.initial_cluster_state = bootstrap::ClusterState::kExisting;
   options.calls = endpoints_->first_calls();
+  options.election_timeout = options_.member.election_timeout;
+  if (options_.join) options.join = JoinOptions();
   options.verify_database = [this](const std::string&) -> absl::StatusOr<uint64_t> {
     if (!rotten_.empty()) return absl::DataLossError("a record is damaged");
     return backend_->applied().index;
@@ -131,12 +181,13 @@ bootstrap::Options Node::BootstrapOptions() {
   return options;
 }
 
-absl::StatusOr<bootstrap::Prepared> Node::Prepare() {
-  if (!waiting_since_) waiting_since_ = scheduler_->now();
-  const bool has_waited =
-      std::chrono::nanoseconds(scheduler_->now() - *waiting_since_) > 2 * options_.member.election_timeout;
-  return options_.join ? joiner_->Prepare(has_waited)
-                       : bootstrap::RepairAndPrepare(BootstrapOptions(), has_waited);
+/// Whoever has started the process says when its next attempt is.
+bool Node::Rest(const absl::Status& waiting) {
+  if (on_started_ == nullptr) return false;
+  rests_ = true;
+  prepared_ = waiting;
+  starter_->Yield();
+  return on_started_ != nullptr;
 }
 
 void Node::Wait(absl::FunctionRef<bool()> condition) {
@@ -146,13 +197,16 @@ void Node::Wait(absl::FunctionRef<bool()> condition) {
 }
 
 void Node::ResumeStart() {
-  if (!starter_->Resume()) return;
+  if (!starter_->Resume()) {
+    if (rests_) std::exchange(on_started_, nullptr)(std::exchange(prepared_, std::nullopt)->status());
+    return;
+  }
   starter_.reset();
   absl::StatusOr<bootstrap::Prepared> prepared = *std::exchange(prepared_, std::nullopt);
   const absl::Status status = prepared.ok() ? Open(*std::move(prepared)) : prepared.status();
   has_run_ = has_run_ || status.ok();
   auto done = std::exchange(on_started_, nullptr);
-  if (!status.ok() && !bootstrap::IsWaiting(status)) Kill(false);
+  if (!status.ok()) Kill(false);
   done(status);
 }
 
@@ -182,7 +236,7 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
                                   .archive_base_interval = kBaseInterval,
                                   .archive_keep = options_.archive_keep,
                                   .archive_in_zstd = options_.name.back() % 2 == 0};
-  parts.repair.marks_interval = std::chrono::seconds(1);
+  parts.repair.save_interval = std::chrono::seconds(1);
   parts.member.advertise_client_urls = {"http://" + options_.name + ":2379"};
   assembly_ = std::make_unique<server::Assembly>(
       std::move(parts), static_cast<Platform*>(this),
@@ -199,9 +253,8 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
                                   [this](int64_t revision) {
                                     if (options_.on_compact) options_.on_compact(*this, revision);
                                   },
-                              .joiner = joiner_.get(),
                               .on_unwanted = [this](bool can_stop) { Reopen(can_stop); }});
-  KVORUM_RETURN_IF_ERROR(assembly_->Open(BootstrapOptions(), std::move(prepared)));
+  KVORUM_RETURN_IF_ERROR(assembly_->Open(*bootstrap_, std::move(prepared)));
   member_ = &assembly_->member();
   threads_[kApply]->AfterEachTask([this] { CheckState(); });
   threads_[kMaintenance]->AfterEachTask([this] { assembly_->maintenance().scheduler().CheckInvariants(); });
@@ -214,7 +267,7 @@ absl::Status Node::Open(bootstrap::Prepared prepared) {
 }
 
 void Node::Init() {
-  if (joiner_ != nullptr) joiner_->Init();
+  if (greetings_ != nullptr) greetings_->TellToFound();
 }
 
 void Node::Reopen(bool can_stop) {
@@ -293,7 +346,8 @@ void Node::Kill(bool power_cut) {
     for (auto& thread : threads_) thread->Halt();
     // Its stack has to be unwound. To the disk that looks as if no more answers had come before the end.
     starter_awaits_.reset();
-    if (starting()) KVORUM_CHECK(starter_->Resume());
+    if (starter_ != nullptr) KVORUM_CHECK(starter_->Resume());
+    rests_ = false;
     starter_.reset();
     prepared_.reset();
     endpoints_->Close();
@@ -303,7 +357,8 @@ void Node::Kill(bool power_cut) {
   member_ = nullptr;
   assembly_.reset();
   endpoints_.reset();
-  joiner_.reset();
+  bootstrap_.reset();
+  greetings_.reset();
   for (auto& thread : threads_) thread.reset();
   lock_.reset();
   database_.reset();
@@ -358,7 +413,7 @@ void Node::Wipe() {
   KVORUM_CHECK(!up());
   if (endpoints_ != nullptr) Kill(false);
   disk_.Wipe();
-  if (options_.join) birthmark_ = scheduler_->chance().Next();
+  if (options_.join) file_id_ = scheduler_->chance().Next();
   has_run_ = false;
   EmptyDatabase();
 }
@@ -389,9 +444,11 @@ void Node::PutImage(Image image) {
   PutDatabase(std::move(image.database));
 }
 
-uint64_t Node::SavedMarkOf(MemberId id) {
-  const std::string directory = bootstrap::LayoutOf(kDataDirectory, "").member_dir;
-  return bootstrap::ReadPeerNote(env(), directory).value_or(bootstrap::PeerNote()).others[id].mark;
+uint64_t Node::SavedAckedIndexOf(MemberId id) {
+  const std::string path = bootstrap::LayoutOf(kDataDirectory, "").member_dir + "/identity";
+  const bootstrap::Record record =
+      bootstrap::DecodeRecord(env().ReadFile(path).value_or("")).value_or(bootstrap::Record());
+  return record.peers.value_or(bootstrap::Peers()).others[id].acked_index;
 }
 
 void Node::RotRecord() {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/metrics.h"
+#include "bootstrap/greetings.h"
 #include "server/assembly/assembly.h"
 #include "sim/disk.h"
 #include "sim/endpoints.h"
@@ -27,8 +28,8 @@ class Wire;
 class Node final : server::Platform {
  public:
   struct Options {
-    std::string name;
-    std::string peer_url;
+    std::string name{};
+    std::string peer_url{};
     /// As --initial-cluster has them: the first members; or, of one that joins a cluster that runs, all there
     /// are.
     std::map<std::string, std::vector<std::string>> initial_cluster;
@@ -37,6 +38,8 @@ class Node final : server::Platform {
     /// What --join stands for; null without it. With it, the two above do not count.
     std::function<std::vector<std::string>()> join;
     bool is_join_fixed = true;
+    /// --restore-from: what a new cluster begins with; null without it.
+    std::function<std::unique_ptr<backend::MemoryBackend>(const bootstrap::Place&)> restore = nullptr;
 
     member::MemberOptions member;
     maintenance::Options maintenance;
@@ -88,11 +91,11 @@ class Node final : server::Platform {
   /// REQUIRES: !up()
   void PutImage(Image image);
   /// Its directory looks as if it were that of `original`, as after a copy of the whole volume.
-  void TakeBirthmark(const Node& original) { birthmark_ = original.birthmark_; }
+  void TakeDirectoryId(const Node& original) { file_id_ = original.file_id_; }
   /// `kvorumctl init`.
   void Init();
-  /// The mark of another member on this one's disk.
-  uint64_t SavedMarkOf(MemberId id);
+  /// The acked index of another member on this one's disk.
+  uint64_t SavedAckedIndexOf(MemberId id);
   /// The checksum of a record, if there is one, does not fit from now on.
   void RotRecord();
   /// No task of the apply thread ends. REQUIRES: up()
@@ -124,7 +127,7 @@ class Node final : server::Platform {
   }
 
   bool up() const { return member_ != nullptr; }
-  bool starting() const { return starter_ != nullptr; }
+  bool starting() const { return starter_ != nullptr && !rests_; }
   bool paused() const { return paused_; }
   /// Has published itself.
   bool published() const { return ready_ && up() && !paused_; }
@@ -171,9 +174,11 @@ class Node final : server::Platform {
 
   void BeginProcess();
   bootstrap::Options BootstrapOptions();
-  /// Blocks, in the starter.
-  absl::StatusOr<bootstrap::Prepared> Prepare();
+  bootstrap::JoinOptions JoinOptions();
+  absl::Status Restore(const bootstrap::Place& place);
+  // These block, in the starter.
   void Wait(absl::FunctionRef<bool()> condition);
+  bool Rest(const absl::Status& waiting);
   void ResumeStart();
   absl::Status Open(bootstrap::Prepared prepared);
   void Reopen(bool can_stop);
@@ -212,14 +217,16 @@ class Node final : server::Platform {
   std::optional<Instant> waiting_since_;  // for others, before a repair
   uint64_t durable_ = 0;                  // the database had everything up to this index on its disk
 
-  uint64_t birthmark_ = 1;
+  uint64_t file_id_ = 1;
 
   // Of the process.
-  std::unique_ptr<Fiber> starter_;  // while it makes an attempt to start
+  std::optional<bootstrap::Options> bootstrap_;
+  std::unique_ptr<Fiber> starter_;  // until it has started or is refused
+  bool rests_ = false;              // between two attempts
   std::optional<absl::FunctionRef<bool()>> starter_awaits_;
   std::optional<absl::StatusOr<bootstrap::Prepared>> prepared_;
   absl::AnyInvocable<void(absl::Status)> on_started_;  // null once it is being killed
-  std::unique_ptr<bootstrap::Joiner> joiner_;
+  std::unique_ptr<bootstrap::Greetings> greetings_;
   std::unique_ptr<FileLock> lock_;
   std::array<std::unique_ptr<SimExecutor>, kThreads> threads_;
   std::unique_ptr<Random> random_;

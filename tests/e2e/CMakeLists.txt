@@ -34,6 +34,10 @@ kvorum_cluster_tests(discovery discovery_test.py)
 kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
 kvorum_cluster_tests(sick sick_test.py BUSY flipped_bits)
 kvorum_cluster_tests(autopilot autopilot_test.py BUSY fills_the_quota)
+kvorum_cluster_tests(join join_test.py)
+kvorum_add_test(kvorum_release_0.2 COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py 0.2
+                PROVIDES kvorum_release_0.2 PART etcd ALONE TIMEOUT 1800)
+kvorum_cluster_tests(join_releases join_releases_test.py NEEDS kvorum_release_0.2 PART etcd)
 kvorum_cluster_tests(truth truth_test.py BUSY rollback)
 kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 
@@ -113,6 +117,8 @@ kvorum_cluster_tests(package package_test.py BUSY .)
 
 # Machines that lose power, each in a network namespace.
 kvorum_cluster_tests(power power_test.py PART containers BUSY . TIMEOUT 600)
+
+kvorum_cluster_tests(addresses addresses_test.py PART containers)
 
 # The Debian packages on a system of their own.
 set(make_system packages_and_a_bare_system_are_made)

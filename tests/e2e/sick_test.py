@@ -200,7 +200,7 @@ def a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_ot
         for count, pattern in enumerate(("backend/data.mdb", "wal/*.wal"), 1):
             sick.client().put("changing", f"damage{count}")
             sick.terminate()
-            Path(sick.directory, "member/peers").unlink()
+            Path(sick.directory, "member/identity").unlink()
             damage(sick, pattern, b"members_removed" if count == 1 else b"damage2")
             sick.start()
             await_repair(sick, count)
@@ -497,7 +497,7 @@ def loses_all_files(flags, harm_database):
         sick.start()  # without the others in its flags
         members.wait_ready()
         sick.signal(signal.SIGSTOP)
-        with open(Path(sick.directory, "member/peers"), "r+b") as file:
+        with open(Path(sick.directory, "member/identity"), "r+b") as file:
             file.write(b"damaged")
         for file in Path(sick.directory, "member/wal").glob("*.wal"):
             flip(file, 20, 0)
@@ -562,7 +562,7 @@ def flip_somewhere(member, chance):
 def start_unaided(member, members, harmed):
     """With flags that name no other member. Only if every file that names them is `harmed` may it ask for that."""
     member.start()
-    if not ("peers" in harmed and "data.mdb" in harmed and any(name.endswith((".wal", ".snap")) for name in harmed)):
+    if not ("identity" in harmed and "data.mdb" in harmed and any(name.endswith((".wal", ".snap")) for name in harmed)):
         return
 
     def serves_or_has_ended():
@@ -580,10 +580,10 @@ def a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
         sick = members.start().members[0]
         keys = fill(sick)
         sick.terminate()
-        for pattern in ("peers", "wal/*.wal"):
+        for pattern in ("identity", "wal/*.wal"):
             flip(file_of(sick, pattern), 20)
         os.truncate(file_of(sick, "backend/data.mdb"), 8192)
-        start_unaided(sick, members, ["peers", "data.mdb", ".wal"])
+        start_unaided(sick, members, ["identity", "data.mdb", ".wal"])
         await_repair(sick)
         assert "it no longer knows its members" in sick.log() and sick.client().prefix("fixed/") == keys
 

@@ -25,7 +25,7 @@ PURE_FOLDERS = ("raft", "mvcc", "lease", "auth", "cluster", "apply", "lock", "re
 MAY_CATCH = ("src/config/config_file.cc", "src/http/")
 
 # Programs speak on standard output; everything else logs.
-MAY_PRINT = ("src/cmd/", "src/base/check.cc")
+MAY_PRINT = ("src/cmd/", "src/sim/explorer/main.cc", "src/base/check.cc")
 
 # It stands before Abseil's waits.
 MAY_WAIT_BY_WALL_CLOCK = ("src/base/tsan_mutex.cc",)

@@ -12,8 +12,8 @@ import subprocess
 import sys
 
 HUNTERS = pathlib.Path(__file__).with_name("hunters.txt")
-# From the simulator, GoogleTest, KVORUM_CHECK or a sanitizer. Any other end, such as a kill, shows nothing.
-FINDING = re.compile(r"^seed \d+: (SAFETY|LIVENESS)|^\[  FAILED  \]|: check failed: |^SUMMARY: \w+Sanitizer", re.MULTILINE)
+# From the simulator, the explorer, GoogleTest, KVORUM_CHECK or a sanitizer. Any other end, such as a kill, shows nothing.
+FINDING = re.compile(r"^(seed|scenario) \S+: (SAFETY|LIVENESS)|^\[  FAILED  \]|: check failed: |^SUMMARY: \w+Sanitizer", re.MULTILINE)
 
 
 def hunters() -> dict[str, str]:

@@ -40,7 +40,7 @@ class Part:
 
 USUAL = Part("", ("asan", "release"))
 PARTS = {
-    "etcd": Part("clusters with etcd 3.5, 3.6 and 3.8", ("release",), "etcd"),
+    "etcd": Part("clusters with etcd 3.5, 3.6 and 3.8, and with Kvorum 0.2", ("release",), "etcd"),
     "containers": Part("packages under systemd, the images, kubeadm and the Helm chart; as root", ("release",), "containers"),
     "seeds": Part("new seeds, for the simulator and for real processes under faults", ("release",), "seeds"),
     "sweeps": Part("longer runs of the fuzzers, of fixed seeds and of flipped bits", ("asan", "release"), "sweeps"),

@@ -1,4 +1,4 @@
-"""The last release of Kvorum, built from this repository's history. usage: kvorum_release.py
+"""A release of Kvorum, built from this repository's history. usage: kvorum_release.py [VERSION]
 
 Prints where its server is. It is built once and kept under $XDG_CACHE_HOME/kvorum (or ~/.cache/kvorum); building takes
 some minutes.
@@ -12,14 +12,14 @@ import subprocess
 import sys
 import tempfile
 
-COMMIT = "eb7a725"
+COMMITS = {"0.1": "eb7a725", "0.2": "49bd350"}
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-def program() -> str:
+def program(version: str = "0.1") -> str:
     """The server's path. Errors: RuntimeError where it can't be built."""
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
-    folder = cache / "kvorum" / f"kvorum-{COMMIT}"
+    folder = cache / "kvorum" / f"kvorum-{COMMITS[version]}"
     path = folder / "kvorum"
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "lock", "w", encoding="utf-8") as lock:
@@ -29,7 +29,7 @@ def program() -> str:
         with tempfile.TemporaryDirectory(prefix="kvorum-release-") as source:
             # -O1 without debug information compiles in about half the time of a release build.
             for command in (["git", "clone", "--quiet", "--no-checkout", str(ROOT), "."],
-                            ["git", "checkout", "--quiet", COMMIT],
+                            ["git", "checkout", "--quiet", COMMITS[version]],
                             ["cmake", "-S.", "-Bbuild", "-GNinja", "-DCMAKE_BUILD_TYPE=None", "-DKVORUM_UNITY=ON",
                              "-DCMAKE_CXX_FLAGS=-O1 -DNDEBUG -w", "-DKVORUM_TESTS=OFF"],
                             ["ninja", "-Cbuild", f"-j{len(os.sched_getaffinity(0))}", "kvorum"]):
@@ -43,6 +43,6 @@ def program() -> str:
 
 if __name__ == "__main__":
     try:
-        print(program())
+        print(program(*sys.argv[1:]))
     except RuntimeError as error:
         sys.exit(f"kvorum_release.py: {error}")

@@ -95,6 +95,45 @@ def saved(rig):
     rig.ledger.has_v2_key = False
 
 
+def empty_with_join(rig):
+    rig.use_join()
+
+
+def joined(rig):
+    rig.use_join()
+    stopped(rig)
+
+
+def emptied(rig):
+    joined(rig)
+    for directory in rig.disks.root.glob("m1*"):
+        shutil.rmtree(directory)
+
+
+def without_log(rig):
+    joined(rig)
+    for segment in rig.disks.root.glob("m1*/**/*.wal"):
+        segment.unlink()
+
+
+def removed(rig):
+    """It has not heard of that."""
+    rig.use_join()
+    fill(rig)
+    member = rig.victim.id()
+    rig.stop(rig.victim)
+    rig.until(lambda: all(int(one["ID"]) != member for one in rig.call("cluster/member/list", {}, rig.others[0])["members"]) or
+              rig.call("cluster/member/remove", {"ID": member}, rig.others[0]), "it is removed", needs=rig.others)
+    rig.write(1, rig.others[0])
+    rig.check(*rig.others)
+    rig.stop(*rig.others)
+
+
+def to_restore_from(rig):
+    saved(rig)
+    rig.use_join("--restore-from", str(rig.disks.root / "saved.db"))
+
+
 # ---- Procedures.
 
 UNSCRUBBED = ["--scrub-interval=0"]  # that has a sweep of its own
@@ -191,12 +230,30 @@ def force(rig):
     run_forced(rig)
 
 
+def hear_of_removal(rig):
+    rig.start(*rig.others)
+    rig.check(*rig.others)
+    rig.arm()
+    rig.start(rig.victim)
+    rig.until(lambda: not rig.victim.alive(), "it ends", needs=[])
+    rig.has_succeeded = rig.victim.process.poll() == 0
+
+
+def after_removal(rig):
+    """Once it has said that it is removed, it knows that without the others."""
+    rig.kill(*rig.others)
+    if rig.has_succeeded:
+        rig.start(rig.victim)
+        rig.until(lambda: "after its removal" in rig.victim.log(), "it stays out")
+
+
 @dataclasses.dataclass(frozen=True)
 class Procedure:
     state: Callable
     act: Callable
     sizes: tuple = (1, 3)
     recover: Callable = Rig.recover
+    sets_files_aside: bool = False
 
 
 PROCEDURES = {
@@ -206,13 +263,19 @@ PROCEDURES = {
     "stop": Procedure(stopped, write_and_stop),
     "next-segment": Procedure(with_full_segment, begin_segment, (1,)),
     "receive": Procedure(behind, start, (3,)),
-    "repair": Procedure(damaged, repair, (3,)),
+    "repair": Procedure(damaged, repair, (3,), sets_files_aside=True),
     "defragment": Procedure(stopped, defragment),
     "scrub": Procedure(stopped, scrub),
     "take-over": Procedure(of_etcd, start),
     "leave": Procedure(stopped, leave, (1,), after_leaving),
     "restore": Procedure(saved, restore, (1,), after_restoring),
     "force": Procedure(stopped, force, (3,), run_forced),
+    "found": Procedure(empty_with_join, start),
+    "restart-with-join": Procedure(joined, start, (3,)),
+    "join": Procedure(emptied, start, (3,)),
+    "join-anew": Procedure(without_log, start, (3,), sets_files_aside=True),
+    "restore-from": Procedure(to_restore_from, start, (1,)),
+    "removal": Procedure(removed, hear_of_removal, (3,), after_removal),
 }
 AT_REST = {"stopped": (stopped, (1, 3)), "crashed": (crashed, (1, 3)), "refilled": (refilled, (3,)),
            "obsolete": (with_obsolete_segment, (1,)), "running": (stopped, (1, 3))}

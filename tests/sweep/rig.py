@@ -41,6 +41,7 @@ class Ledger:
     tried: int = 0
     has_more: bool = False  # a lease and a role
     has_v2_key: bool = False
+    join_flags: tuple = ()  # with which all members are started, in place of --initial-cluster
 
 
 class Stuck(Exception):
@@ -105,7 +106,11 @@ class Rig:
             is_exposed = member in self.exposed and kind == "kvorum"
             member.environment = self.disks.environment(member.name, self.may_lose_power) if is_exposed else {}
             ours = OURS + ["--compression"] * self.setup.compression + ["--unsafe-no-fsync"] * (not is_exposed)
-            member.start(self.initial_cluster, extra=[*FLAGS, *self.log_flags(member), *ours * (kind == "kvorum"), *flags])
+            member.start(self.initial_cluster, extra=[*FLAGS, *self.log_flags(member), *ours * (kind == "kvorum"), *flags],
+                         found_by=list(self.ledger.join_flags))
+
+    def use_join(self, *flags):
+        self.ledger.join_flags = ("--join", ",".join(member.peer_url for member in self.members), "--promote-after=100ms", *flags)
 
     def kill(self, *members):
         for member in members:

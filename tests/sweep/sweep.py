@@ -46,13 +46,14 @@ def fail_operation(rig, run):
     with contextlib.suppress(Stuck):
         procedure.act(rig)
     for member in rig.members:
-        assert member.process is None or member.process.poll() in ORDERLY_ENDS, f"{member.name} ends with {member.process.poll()}"
+        is_out = member is rig.victim and run.subject == "removal" and member.process and member.process.poll() == 0
+        assert is_out or member.process is None or member.process.poll() in ORDERLY_ENDS, f"{member.name} ends with {member.process.poll()}"
     rig.kill(*rig.exposed)
     rig.disks.cut_power(run.number)
     rig.heal()
     procedure.recover(rig)
     # Whoever gives up sound files may be giving up the last ones.
-    assert run.subject == "repair" or not list(rig.disks.root.rglob("damaged")), "sound files were set aside"
+    assert procedure.sets_files_aside or not list(rig.disks.root.rglob("damaged")), "sound files were set aside"
 
 
 def files_of(rig, image):

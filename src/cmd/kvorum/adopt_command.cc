@@ -23,6 +23,7 @@
 #include "config/command_line.h"
 #include "config/config.h"
 #include "config/flag_table.h"
+#include "server/routes.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -234,7 +235,7 @@ class Adoption {
                                                        config_file_ = Absolute(path);
                                                        return PosixEnv().ReadFile(root_ + config_file_);
                                                      },
-                                                 .default_host = DefaultHost});
+                                                 .default_host = server::DefaultHost});
     if (!etcd_.settings.status.ok()) {
       return absl::FailedPreconditionError(fmt::format("Kvorum does not accept etcd's settings: {}",
                                                        std::string(etcd_.settings.status.message())));

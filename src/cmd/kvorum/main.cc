@@ -14,6 +14,7 @@
 #include "cmd/kvorum/run_member.h"
 #include "cmd/kvorum/startup_log.h"
 #include "config/config.h"
+#include "server/routes.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -91,8 +92,9 @@ int Run(const std::vector<std::string>& arguments) {
 
   const config::Loaded loaded = config::Load(*command_line, {.environment = Environment(),
                                                              .read_file = ReadConfigFile,
-                                                             .default_host = DefaultHost,
-                                                             .is_local = IsLocalHost,
+                                                             .default_host = server::DefaultHost,
+                                                             .is_local = server::IsLocalHost,
+                                                             .sources_towards = server::SourcesTowards,
                                                              .is_called_etcd = IsCalledEtcd(arguments)});
   absl::StatusOr<std::unique_ptr<JsonLogger>> logger =
       OpenLogger(loaded.status.ok() ? loaded.config : config::Defaults());

@@ -42,24 +42,6 @@ sigset_t HandledSignals() {
   return set;
 }
 
-/// The source address of a route to `address`; a datagram socket is connected, nothing is sent.
-std::string SourceTowards(int family, const sockaddr* address, socklen_t size) {
-  const int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) return "";
-  std::string host;
-  sockaddr_storage own{};
-  socklen_t own_size = sizeof(own);
-  if (connect(fd, address, size) == 0 && getsockname(fd, reinterpret_cast<sockaddr*>(&own), &own_size) == 0) {
-    char text[INET6_ADDRSTRLEN] = {};
-    const void* bytes = family == AF_INET
-                            ? static_cast<const void*>(&reinterpret_cast<sockaddr_in*>(&own)->sin_addr)
-                            : static_cast<const void*>(&reinterpret_cast<sockaddr_in6*>(&own)->sin6_addr);
-    if (inet_ntop(family, bytes, text, sizeof(text)) != nullptr) host = text;
-  }
-  close(fd);
-  return host;
-}
-
 }  // namespace
 
 void BlockSignals() {
@@ -180,44 +162,12 @@ void NotifyServiceManager(std::string_view state) {
 
 void NotifyReady() { NotifyServiceManager("READY=1"); }
 
-std::string DefaultHost() {
-  // Documentation addresses: no route but the default one leads there.
-  sockaddr_in v4{};
-  v4.sin_family = AF_INET;
-  v4.sin_port = htons(9);
-  inet_pton(AF_INET, "203.0.113.1", &v4.sin_addr);
-  std::string host = SourceTowards(AF_INET, reinterpret_cast<sockaddr*>(&v4), sizeof(v4));
-  if (!host.empty()) return host;
-  sockaddr_in6 v6{};
-  v6.sin6_family = AF_INET6;
-  v6.sin6_port = htons(9);
-  inet_pton(AF_INET6, "2001:db8::1", &v6.sin6_addr);
-  host = SourceTowards(AF_INET6, reinterpret_cast<sockaddr*>(&v6), sizeof(v6));
-  return host.empty() ? host : "[" + host + "]";
-}
-
 absl::StatusOr<std::string> ResolveHost(const std::string& host) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> addresses, http::LookupHost(host));
   for (const std::string& address : addresses) {
     if (address.find(':') == std::string::npos) return address;
   }
   return fmt::format("[{}]", addresses.front());
-}
-
-bool IsLocalHost(const std::string& host) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(host.c_str(), "0", &hints, &found) != 0) return false;
-  bool is_local = false;
-  for (const addrinfo* one = found; one != nullptr && !is_local; one = one->ai_next) {
-    const int probe = socket(one->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (probe < 0) continue;
-    is_local = bind(probe, one->ai_addr, one->ai_addrlen) == 0;
-    close(probe);
-  }
-  freeaddrinfo(found);
-  return is_local;
 }
 
 absl::StatusOr<std::string> ResolveHostUntil(const std::string& host, MonotonicTime deadline) {

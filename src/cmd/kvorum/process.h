@@ -74,11 +74,6 @@ void NotifyServiceManager(std::string_view state);
 /// Tells it that the process is ready.
 void NotifyReady();
 
-/// The address that the default route leaves from; empty where there is no route. Sends nothing.
-std::string DefaultHost();
-/// Whether a name or address is one of this machine.
-bool IsLocalHost(const std::string& host);
-
 /// The address of a host name, IPv4 where there is one. May take as long as the resolver does.
 absl::StatusOr<std::string> ResolveHost(const std::string& host);
 /// The same, tried again every second until `deadline`: names may come up later than the members do.

@@ -18,8 +18,10 @@
 #include "cmd/kvorum/restore_as_founder.h"
 #include "cmd/kvorum/startup_log.h"
 #include "cmd/kvorum/watchdog.h"
+#include "config/join.h"
 #include "health/verdicts.h"
 #include "server/initial_cluster.h"
+#include "server/routes.h"
 #include "server/server.h"
 #include "server/settings.h"
 
@@ -30,6 +32,7 @@ namespace {
 constexpr std::chrono::seconds kResolvePatience(30);
 /// How long a damaged or stalled member has to hand over and close.
 constexpr std::chrono::seconds kClosePatience(5);
+constexpr std::chrono::seconds kAddressInterval(1);
 
 class MemberProcess {
  public:
@@ -40,8 +43,12 @@ class MemberProcess {
     ReportBusErrors(&logger_, [this](const absl::Status& damage) {
       if (server::Server* const server = serving_.load()) return server->ReportFault(damage);
       const bootstrap::Options options = server::BootstrapOptions(config_, &logger_, nullptr);
-      if (bootstrap::NoteDamage(options, bootstrap::RepairNote::Cause::kDatabase, damage).ok()) Reopen(false);
+      const auto record = bootstrap::RecordFile::Open(options);
+      if (record.ok() &&
+          bootstrap::NoteDamage(options, **record, bootstrap::Repair::Cause::kDatabase, damage).ok())
+        Reopen(false);
     });
+    if (config_.finds_own_address) WatchAddress(address_thread_.emplace("address"), "");
     if (restart_.has_happened() && Watchdog::Patience().count() > 0) {
       repair_thread_.emplace("watchdog");
       repair_watchdog_.emplace(std::vector<Executor*>{&*repair_thread_}).Start();
@@ -79,6 +86,27 @@ class MemberProcess {
                   .on_removed = AskToStop,
                   .on_reopen = [this](bool can_stop) { Reopen(can_stop); },
                   .on_fatal = [this](const absl::Status& failure) { DieOf(failure); }});
+  }
+
+  /// Networks come up late, and addresses change. It moves when two looks in a row agree.
+  void WatchAddress(Executor& thread, std::string seen_before) {
+    thread.PostAfter(kAddressInterval, [this, &thread, seen_before = std::move(seen_before)] {
+      const std::optional<config::Url> better =
+          config::BetterPeerUrl({.environment = {},
+                                 .read_file = nullptr,
+                                 .default_host = server::DefaultHost,
+                                 .is_local = server::IsLocalHost,
+                                 .sources_towards = server::SourcesTowards},
+                                config_);
+      const std::string seen = better ? better->Text() : "";
+      const bool serves = serving_.load() != nullptr;
+      // A start in the same process does not force again.
+      if (seen.empty() || seen != seen_before || (config_.force_new_cluster && !serves))
+        return WatchAddress(thread, seen);
+      KVORUM_LOG(logger_, kWarn, "the way to the other machines has changed; taking another address",
+                 {"from", config_.initial_advertise_peer_urls.front().Text()}, {"to", seen});
+      Reopen(/*can_stop=*/serves);
+    });
   }
 
   int OnFailedStart(const absl::Status& status) {
@@ -163,6 +191,7 @@ class MemberProcess {
   std::optional<ThreadExecutor> repair_thread_;
   std::once_flag close_timer_made_;
   std::optional<ThreadExecutor> close_timer_;  // of its own, because the member's threads may hang
+  std::optional<ThreadExecutor> address_thread_;
 };
 
 }  // namespace

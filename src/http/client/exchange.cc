@@ -87,6 +87,8 @@ void ClientExchange::Dial() {
   const MonotonicTime deadline =
       timeout.count() > 0 ? pool_->loop().clock().Now() + timeout : MonotonicTime::max();
   const HttpUrl& server = proxy_ ? *proxy_ : url_;
+  const std::shared_ptr<const TlsContext>& own = pool_->options().tls;
+  const bool has_secret = own != nullptr && own->has_secret();
   dialer_ = Dialer::Start(
       pool_->loop(), {server.host, server.port, server.socket}, deadline,
       [self = shared_from_this(), deadline](absl::StatusOr<std::unique_ptr<ByteStream>> stream) {
@@ -95,12 +97,12 @@ void ClientExchange::Dial() {
         if (self->proxy_ && self->url_.secure) return self->Tunnel(*std::move(stream), deadline);
         self->Attach(std::make_shared<ClientConnection>(self->pool_, *std::move(stream), self->Server()));
       },
-      server.secure ? Tls() : DialTls{});
+      server.secure ? Tls() : DialTls{has_secret ? own : nullptr, {}});
 }
 
 DialTls ClientExchange::Tls() const {
   const std::shared_ptr<const TlsContext>& own = pool_->options().tls;
-  return {own != nullptr ? own : TlsContext::SystemClient(), {"http/1.1"}};
+  return {own != nullptr && !own->has_secret() ? own : TlsContext::SystemClient(), {"http/1.1"}};
 }
 
 void ClientExchange::Tunnel(std::unique_ptr<ByteStream> stream, MonotonicTime deadline) {

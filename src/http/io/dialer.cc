@@ -4,6 +4,7 @@
 #include "http/io/listener.h"
 #include "http/io/unix_address.h"
 #include "http/text.h"
+#include "http/tls/error.h"
 
 namespace kvorum::http {
 
@@ -109,16 +110,26 @@ void Dialer::OnConnected(int error) {
   }
   std::unique_ptr<ByteStream> stream = connector_->Take();
   if (tls_.context == nullptr) return Finish(std::move(stream));
+  if (is_plain_ && tls_.context->allows_plain())
+    return Finish(NewToleratedStream(std::move(stream), tls_.context));
   ArmTimer(MonotonicTime::max());
   handshake_ = TlsHandshake::Start(
       loop_, NewTlsClientStream(loop_, std::move(stream), tls_.context, target_.host, tls_.protocols),
       deadline_, [self = shared_from_this()](absl::StatusOr<std::unique_ptr<ByteStream>> result) {
-        self->handshake_.reset();
-        if (absl::IsDeadlineExceeded(result.status())) {
-          result = absl::UnavailableError("net/http: TLS handshake timeout");
-        }
-        self->Finish(std::move(result));
+        self->OnHandshake(std::move(result));
       });
+}
+
+void Dialer::OnHandshake(absl::StatusOr<std::unique_ptr<ByteStream>> result) {
+  handshake_.reset();
+  if (absl::IsDeadlineExceeded(result.status()))
+    return Finish(absl::UnavailableError("net/http: TLS handshake timeout"));
+  const bool may_be_plain = !result.ok() && tls_.context->has_secret() && tls_.context->allows_plain() &&
+                            std::string(result.status().message()) != kOtherSecretText;
+  if (!may_be_plain || std::exchange(is_plain_, true)) return Finish(std::move(result));
+  if (!target_.socket.empty()) return ConnectToSocket();
+  --next_;
+  TryNext();
 }
 
 void Dialer::OnTimeout() {

@@ -50,6 +50,7 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   void TryNext();
   /// `error`: an errno, 0 where it is connected.
   void OnConnected(int error);
+  void OnHandshake(absl::StatusOr<std::unique_ptr<ByteStream>> result);
   /// What this attempt is to: "tcp 127.0.0.1:2380", "unix /run/a.sock".
   std::string Place() const;
   /// This attempt, or the lookup, took too long.
@@ -68,6 +69,7 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   std::string error_;                        // of the first attempt that failed
   std::shared_ptr<TlsHandshake> handshake_;  // while it is under way
   Executor::TimerId timer_ = 0;
+  bool is_plain_ = false;  // see TlsOptions::is_required
 };
 
 }  // namespace kvorum::http

@@ -258,6 +258,10 @@ absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                    SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  if (has_secret()) {
+    UseSharedKeys(context, server, &keys_);
+    return loaded;
+  }
   if (server) EnableTickets(context);
 
   const bool verifies =

@@ -11,6 +11,7 @@
 #include "absl/synchronization/mutex.h"
 #include "http/tls/expiry.h"
 #include "http/tls/files.h"
+#include "http/tls/secret.h"
 #include "http/tls/tls.h"
 
 namespace kvorum::http {
@@ -34,12 +35,17 @@ class SslContext final : public TlsContext {
   enum class Side { kClient, kServer };
 
   static absl::StatusOr<std::shared_ptr<const TlsContext>> Make(const TlsOptions& options, Side side);
-  SslContext(TlsOptions options, Side side) : options_(std::move(options)), side_(side) {}
+  SslContext(TlsOptions options, Side side)
+      : options_(std::move(options)), side_(side), keys_(options_.secrets.begin(), options_.secrets.end()) {}
 
   /// A new connection. `host` and `protocols` as of NewTlsClientStream; servers leave them empty.
   /// `verification` is filled in, and outlives it.
   SSL* NewConnection(const std::string& host, const std::vector<std::string>& protocols,
                      Verification* verification) const;
+  bool has_secret() const override { return !keys_.empty(); }
+  bool allows_plain() const override {
+    return options_.is_required == nullptr || !options_.is_required->load();
+  }
   Side side() const { return side_; }
   Expiry expiry() const { return Current().expiry; }
 
@@ -68,6 +74,7 @@ class SslContext final : public TlsContext {
 
   const TlsOptions options_;
   const Side side_;
+  const std::vector<SharedKey> keys_;
   std::string protocols_;  // ALPN, in its wire format; constant once made
 
   mutable absl::Mutex mutex_;

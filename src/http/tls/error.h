@@ -12,6 +12,8 @@ namespace kvorum::http {
 /// The other side closed the connection during the handshake, or reset it.
 inline constexpr std::string_view kTlsClosedText = "EOF";
 inline constexpr std::string_view kTlsResetText = "read: connection reset by peer";
+/// Of a handshake by a secret.
+inline constexpr std::string_view kOtherSecretText = "tls: the other side has another secret";
 
 /// Why the last operation on `connection` failed: takes the thread's queue of OpenSSL errors. `refused`: what
 /// the verification said, or empty.

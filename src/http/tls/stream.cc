@@ -305,7 +305,11 @@ bool TlsCore::Explain(int result) {
   if (stream_ended_ && (error == 0 || ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING)) {
     Break(stream_broken_ ? kTlsResetText : (established_ ? "unexpected EOF" : kTlsClosedText));
   } else if (answered_plainly_ && context_->side() == SslContext::Side::kClient) {
-    Break("http: server gave HTTP response to HTTPS client");
+    Break(context_->has_secret()
+              ? "tls: the other side has no secret, or is a release that cannot encrypt by it"
+              : "http: server gave HTTP response to HTTPS client");
+  } else if (context_->has_secret() && !established_) {
+    Break(kOtherSecretText);
   } else {
     Break(TlsErrorText(ssl_, verification_.refused));
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,26 +16,33 @@ namespace kvorum::http {
 /// What one side of TLS connections is made from (docs/reference/flags.md, "Security"). Files are PEM; a CRL
 /// may also be DER.
 struct TlsOptions {
-  std::string cert_file;        ///< shown to the other side; with its chain. Empty: none (clients alone)
-  std::string key_file;         ///< of cert_file; empty: in cert_file
-  std::string trusted_ca_file;  ///< who vouches for the other side; empty: the system's authorities
-  std::string crl_file;         ///< serial numbers that are taken back, whoever signed the list
+  std::string cert_file{};        ///< shown to the other side; with its chain. Empty: none (clients alone)
+  std::string key_file{};         ///< of cert_file; empty: in cert_file
+  std::string trusted_ca_file{};  ///< who vouches for the other side; empty: the system's authorities
+  std::string crl_file{};         ///< serial numbers that are taken back, whoever signed the list
   /// Servers: a client must show a certificate that is vouched for. As in etcd a trusted_ca_file alone asks
   /// for it too.
   bool client_cert_auth = false;
-  bool skip_verify = false;  ///< clients: take any certificate
-  std::string server_name;   ///< clients: the name that must be in it; empty: the host that is dialled
+  bool skip_verify = false;   ///< clients: take any certificate
+  std::string server_name{};  ///< clients: the name that must be in it; empty: the host that is dialled
   /// The other side's certificate must have one of these common names, or be for one of these hosts. Either
   /// may be given, for connections whose certificates are verified; empty: any.
-  std::vector<std::string> allowed_common_names;
-  std::vector<std::string> allowed_hostnames;
+  std::vector<std::string> allowed_common_names{};
+  std::vector<std::string> allowed_hostnames{};
   /// Go's names. Those of TLS 1.2 are the ones that may be used; those of TLS 1.3 may stand there, and all of
   /// them stay allowed, as in Go. Empty: the library's.
-  std::vector<std::string> cipher_suites;
+  std::vector<std::string> cipher_suites{};
   std::string min_version = "TLS1.2";
-  std::string max_version;             ///< empty: the newest
-  std::vector<std::string> protocols;  ///< ALPN, by preference; empty: servers "h2", "http/1.1", clients none
-  Logger* logger = &NullLogger();      ///< told of files that are read again; outlives the context
+  std::string max_version{};  ///< empty: the newest
+  std::vector<std::string>
+      protocols{};                 ///< ALPN, by preference; empty: servers "h2", "http/1.1", clients none
+  Logger* logger = &NullLogger();  ///< told of files that are read again; outlives the context
+
+  /// In place of all certificates: TLS 1.3 with a key that comes from a secret. A client offers the first,
+  /// and a server takes any. Such a context is for URLs of http, and leaves those of https alone.
+  std::vector<std::string> secrets{};
+  /// With secrets. While it is false, a side that knows no TLS is spoken to plainly.
+  std::shared_ptr<const std::atomic<bool>> is_required{};
 };
 
 /// Certificates, keys and rules, shared by their connections. Thread-safe.
@@ -50,7 +58,15 @@ class TlsContext {
   /// Clients that trust the system's authorities. Made when first asked for, which reads files.
   static std::shared_ptr<const TlsContext> SystemClient();
   virtual ~TlsContext() = default;
+
+  /// See TlsOptions::secrets.
+  virtual bool has_secret() const = 0;
+  virtual bool allows_plain() const = 0;
 };
+
+/// `stream` as it is, until `context` ceases to allow that: then it breaks.
+std::unique_ptr<ByteStream> NewToleratedStream(std::unique_ptr<ByteStream> stream,
+                                               std::shared_ptr<const TlsContext> context);
 
 /// Encrypts `stream`; the handshake happens inside the first Read or WaitWritable, whichever is first, until
 /// then Write takes nothing. A failed one breaks the stream, and `error` says why. An end of `stream` that

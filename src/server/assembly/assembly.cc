@@ -8,19 +8,20 @@
 
 namespace kvorum::server {
 
-using Cause = bootstrap::RepairNote::Cause;
+using Cause = bootstrap::Repair::Cause;
 
 absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared) {
   bootstrap_ = bootstrap;
   bootstrap_.calls = nullptr;  // they were for the start
+  record_ = prepared.record;
   repair_ = std::make_unique<repair::SelfRepair>(
       options_.repair, &bootstrap_, prepared, repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage});
   platform_.Hold(std::move(prepared.lock));
   absl::Status status = OpenParts(std::move(prepared));
   if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
     repair_->Report(Cause::kLog, status, /*can_stop=*/false);
-  if (status == apply::RemovedError() && owner_.joiner != nullptr && !bootstrap.force_new_cluster) {
-    KVORUM_RETURN_IF_ERROR(owner_.joiner->NoteRemoved());
+  if (status == apply::RemovedError() && bootstrap.join && !bootstrap.force_new_cluster) {
+    KVORUM_RETURN_IF_ERROR(NoteRemoved());
     owner_.on_unwanted(/*can_stop=*/false);
   }
   return status;
@@ -32,23 +33,32 @@ void Assembly::OnFatal(absl::Status status) {
                   /*can_stop=*/false);
 }
 
+absl::Status Assembly::NoteRemoved() {
+  return record_->Update(
+      [](bootstrap::Record& record) { record.stage = bootstrap::Record::Stage::kRemoved; });
+}
+
 void Assembly::OnRemoved() {
   if (removed_.exchange(true)) return;
-  if (owner_.joiner == nullptr) return owner_.on_removed();
   platform_.threads().background->Post([this] {
-    const absl::Status noted = owner_.joiner->NoteRemoved();
-    noted.ok() ? owner_.on_unwanted(/*can_stop=*/true) : owner_.on_fatal(noted);
+    const absl::Status noted = NoteRemoved();
+    if (!noted.ok()) return owner_.on_fatal(noted);
+    bootstrap_.join ? owner_.on_unwanted(/*can_stop=*/true) : owner_.on_removed();
   });
 }
 
-std::optional<maintenance::Greeter::Options> Assembly::GreeterOptions() {
-  if (owner_.joiner == nullptr) return std::nullopt;
+std::optional<maintenance::Greeter::Options> Assembly::GreeterOptions(const bootstrap::Prepared& prepared) {
+  if (!bootstrap_.join || !prepared.greeting) return std::nullopt;
   return maintenance::Greeter::Options{
-      .own = owner_.joiner->greeting().value_or(member::Greeting()),
-      .addresses = std::bind_front(&bootstrap::Joiner::addresses, owner_.joiner),
-      .on_unwanted = [this](bool is_removed) {
-        is_removed ? OnRemoved() : owner_.on_unwanted(/*can_stop=*/false);
-      }};
+      .own = *prepared.greeting,
+      .addresses = [list = bootstrap_.join->list] { return list().all(); },
+      .on_unwanted =
+          [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_unwanted(/*can_stop=*/false); },
+      .on_set_back =
+          [this](const std::string& evidence) {
+            platform_.threads().background->Post(
+                [this, evidence] { OnFatal(replication::ForgottenError(evidence)); });
+          }};
 }
 
 absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
@@ -76,8 +86,6 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
     repair_->Report(Cause::kDatabase, backend.status(), /*can_stop=*/false);
   KVORUM_ASSIGN_OR_RETURN(ports.backend, backend);
   KVORUM_RETURN_IF_ERROR(bootstrap::Finish(bootstrap_, *ports.backend, prepared));
-  if (owner_.joiner != nullptr)
-    KVORUM_RETURN_IF_ERROR(owner_.joiner->NoteStarted(prepared.start.id, prepared.start.cluster_id));
   KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<archive::Target> archive, platform_.OpenArchive());
   // With an archive, the archiver removes the segments, once the archive has them.
   ports.log = platform_.OpenLog(prepared, archive == nullptr ? options_.keep_segments : 0);
@@ -104,7 +112,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                                       .on_polled = [this] { repair_->peer_memory().Update(); },
                                       .is_being_repaired = prepared.is_being_repaired,
                                       .metrics = owner_.metrics,
-                                      .greeter = GreeterOptions()});
+                                      .greeter = GreeterOptions(prepared)});
   repair_->Watch({.member = member_.get(),
                   .backend = ports.backend,
                   .scheduler = &maintenance_->scheduler(),

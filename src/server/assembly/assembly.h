@@ -8,7 +8,6 @@
 
 #include "absl/functional/any_invocable.h"
 #include "archive/recorder.h"
-#include "bootstrap/joiner.h"
 #include "bootstrap/repair.h"
 #include "maintenance/maintenance.h"
 #include "member/member.h"
@@ -46,8 +45,8 @@ class Assembly {
     std::function<void()> on_removed;                  ///< see member::Ports
     std::function<void(bool serving)> on_serving;      ///< see maintenance::Maintenance::Ports
     std::function<void(int64_t revision)> on_compact;  ///< likewise
-    bootstrap::Joiner* joiner = nullptr;               ///< with --join
-    /// In place of `on_removed` then, and for a clone: the next start finds out what to do. As `on_damage`.
+    /// In place of `on_removed` with --join, and for a clone: the next start finds out what to do. As
+    /// `on_damage`.
     std::function<void(bool can_stop)> on_unwanted = nullptr;
     replication::StageTimes* stage_times = nullptr;  ///< with tracing
   };
@@ -56,7 +55,7 @@ class Assembly {
   Assembly(Options options, Platform* platform, Owner owner)
       : options_(std::move(options)), platform_(*platform), owner_(std::move(owner)) {}
 
-  /// Opens the data directory that bootstrap::Prepare has taken, and builds the member from it.
+  /// Opens the data directory that bootstrap::Start has taken, and builds the member from it.
   absl::Status Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared);
   /// `ready` runs on the maintenance thread when clients may be served.
   void Start(absl::AnyInvocable<void()> ready);
@@ -75,7 +74,8 @@ class Assembly {
   absl::Status OpenParts(bootstrap::Prepared prepared);
   void OnFatal(absl::Status status);
   void OnRemoved();
-  std::optional<maintenance::Greeter::Options> GreeterOptions();
+  std::optional<maintenance::Greeter::Options> GreeterOptions(const bootstrap::Prepared& prepared);
+  absl::Status NoteRemoved();
   void WatchFreeDisk();
   void OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr<archive::Target> target);
 
@@ -83,7 +83,9 @@ class Assembly {
   Platform& platform_;
   const Owner owner_;
   std::atomic<bool> removed_{false};
-  bootstrap::Options bootstrap_;  // constant after Open
+  // Constant after Open.
+  bootstrap::Options bootstrap_;
+  std::shared_ptr<bootstrap::RecordFile> record_;
 
   // Each uses those before it.
   std::unique_ptr<archive::Recorder> recorder_;

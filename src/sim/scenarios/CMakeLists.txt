@@ -11,4 +11,5 @@ kvorum_library(sim_scenarios
     membership_scenario_test.cc
     read_scenario_test.cc
     repair_scenario_test.cc
+    start_scenario_test.cc
     watch_scenario_test.cc)

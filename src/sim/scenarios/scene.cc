@@ -190,6 +190,17 @@ void Scene::Start(Node& node) {
   KVORUM_CHECK(Until([&node] { return node.published(); }), "{} is not served", node.name());
 }
 
+Node& Scene::AddWithJoin(Node::Options options) {
+  options.name = fmt::format("m{}", nodes_.size() + 1);
+  options.peer_url = join_.emplace_back(UrlOf(nodes_.size() + 1));
+  options.join = [this] { return join_; };
+  options.member.profile.voters = 3;
+  options.member.abilities = cluster::KnownAbilities();
+  options.member.serves_as_learner = true;
+  present_.push_back(nodes_.emplace_back(std::make_unique<Node>(&network_, &tap_, std::move(options))).get());
+  return *present_.back();
+}
+
 Node& Scene::Add(bool learner) {
   Node& leader = Leader();
   const size_t number = nodes_.size() + 1;

@@ -83,6 +83,8 @@ class Scene {
   void Start(Node& node);
   /// Adds a machine to the cluster, and does not start it.
   Node& Add(bool learner = false);
+  /// A machine with --join, which names all that were made so. It is not started.
+  Node& AddWithJoin(Node::Options options);
   /// Adds and starts one, and waits until it is served.
   Node& Join(bool learner = false);
   /// The machine is taken away; it was removed from the cluster.
@@ -100,6 +102,7 @@ class Scene {
   Tap tap_{&scheduler_, {}, &recorder_};
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Node*> present_;
+  std::vector<std::string> join_;
 };
 
 /// One watcher on one member, which reads what it is sent at once, or when the test says so.

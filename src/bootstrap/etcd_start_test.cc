@@ -1,4 +1,4 @@
-#include "bootstrap/join.h"
+#include "bootstrap/etcd_start.h"
 
 #include "backend/memory_backend.h"
 #include "base/testing/fault_env.h"

@@ -1,8 +1,7 @@
-#include "bootstrap/survey.h"
+#include "bootstrap/recovery.h"
 
 #include <string_view>
 
-#include "bootstrap/notes.h"
 #include "gtest/gtest.h"
 #include "health/testing/picture.h"
 
@@ -10,7 +9,7 @@ namespace kvorum::bootstrap {
 namespace {
 
 Bounds At(uint64_t index) {
-  return {.term = raft::Term(2), .floor = {.term = raft::Term(2), .index = raft::Index(index)}};
+  return {.term = raft::Term(2), .min_log_end = {.term = raft::Term(2), .index = raft::Index(index)}};
 }
 
 /// The others of member 1. A digit is a voter whose log ends there; `r` one that is being repaired, up to 7;
@@ -35,7 +34,7 @@ health::ClusterHealth Others(std::string_view letters, uint64_t leader = 0) {
   return health;
 }
 
-TEST(Survey, Cases) {
+TEST(Recovery, Cases) {
   constexpr int kWaits = -1;
   constexpr int kEnds = -2;
   constexpr int kKeeps = -3;
@@ -44,7 +43,7 @@ TEST(Survey, Cases) {
     int own;  // where its log ends; 0: it has none; negative: the log is an old one
     bool has_waited;
     uint64_t leader;
-    int floor;
+    int min_log_end;
   } cases[] = {
       {"", 5, true, 0, kEnds},      {"L", 5, true, 0, kEnds},      {"5", 0, false, 0, 5},
       {"35", 0, false, 2, 5},       {"5d", 0, true, 0, kWaits},    {"5d", 5, false, 0, 5},
@@ -60,38 +59,14 @@ TEST(Survey, Cases) {
   for (const auto& one : cases) {
     const OwnLog own{.state = one.own < 0 ? OwnLog::State::kOld : OwnLog::State::kCurrent,
                      .bounds = At(std::abs(one.own))};
-    const absl::StatusOr<Verdict> verdict = JudgeSurvey(
+    const absl::StatusOr<Verdict> verdict = JudgeRecovery(
         Others(one.others, one.leader), one.own == 0 ? std::nullopt : std::optional(own), one.has_waited);
-    int floor = absl::IsUnavailable(verdict.status()) ? kWaits : kEnds;
+    int min_log_end = absl::IsUnavailable(verdict.status()) ? kWaits : kEnds;
     if (verdict.ok())
-      floor = verdict->keeps_files ? kKeeps : static_cast<int>(verdict->bounds.floor.index.value());
-    EXPECT_EQ(floor, one.floor) << one.others << " " << one.own << " " << one.has_waited << " " << one.leader;
-  }
-}
-
-TEST(Notes, AreReadAsWrittenAndNotAfterAFlippedBit) {
-  const PeerNote peers{
-      .cluster = ClusterId(1),
-      .id = MemberId(2),
-      .others = {{MemberId(3), {.urls = {"http://a", "http://b"}, .votes = true, .mark = 4}}}};
-  const RepairNote repair{.stage = RepairNote::Stage::kRefilling,
-                          .repair = {.count = 1, .time = WallTime(std::chrono::seconds(2)), .reason = "why"},
-                          .interrupts = true,
-                          .cluster = ClusterId(3),
-                          .id = MemberId(4),
-                          .term = raft::Term(5),
-                          .floor = {.term = raft::Term(6), .index = raft::Index(7)}};
-  EXPECT_EQ(DecodePeerNote(EncodeNote(peers)), peers);
-  // The bytes of docs/formats.md, "Notes".
-  EXPECT_TRUE(EncodeNote(repair).ends_with(
-      "\x12\x19\x08\x03\x10\x01\x18\x01\x20\x02\x2a\x03why\x30\x01\x38\x03\x40\x04\x48\x05\x50\x06\x58\x07"));
-  EXPECT_EQ(EncodeNote(DecodeRepairNote(EncodeNote(repair)).value_or(RepairNote())), EncodeNote(repair));
-  for (const std::string& content : {EncodeNote(peers), EncodeNote(repair)}) {
-    for (size_t bit = 0; bit < 8 * content.size(); ++bit) {
-      std::string damaged = content;
-      damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ 1 << bit % 8);
-      EXPECT_FALSE(DecodePeerNote(damaged) || DecodeRepairNote(damaged)) << bit;
-    }
+      min_log_end =
+          verdict->keeps_files ? kKeeps : static_cast<int>(verdict->bounds.min_log_end.index.value());
+    EXPECT_EQ(min_log_end, one.min_log_end)
+        << one.others << " " << one.own << " " << one.has_waited << " " << one.leader;
   }
 }
 

@@ -1,4 +1,4 @@
-#include "bootstrap/join.h"
+#include "bootstrap/etcd_start.h"
 
 #include <algorithm>
 #include <memory>
@@ -12,6 +12,7 @@
 #include "cluster/version.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
+#include "replication/errors.h"
 
 namespace kvorum::bootstrap {
 namespace {
@@ -159,14 +160,12 @@ absl::Status CheckVersions(const Options& options, const std::vector<cluster::Me
   return known ? absl::OkStatus() : Refused("incompatible with current running cluster");
 }
 
-}  // namespace
-
-absl::StatusOr<Joined> Join(const Options& options) {
+absl::StatusOr<Place> AskRunningCluster(const Options& options) {
   if (options.calls == nullptr) return Refused("there is no way to ask the other members");
   KVORUM_ASSIGN_OR_RETURN(member::PeerMembers cluster, FetchCluster(options));
-  Joined joined;
+  Place joined;
   KVORUM_ASSIGN_OR_RETURN(joined.id, Match(options, cluster));
-  joined.cluster_id = cluster.cluster_id;
+  joined.cluster = cluster.cluster_id;
   joined.members = std::move(cluster.members);
   std::sort(joined.members.begin(), joined.members.end(),
             [](const auto& a, const auto& b) { return a.id < b.id; });
@@ -183,6 +182,7 @@ absl::StatusOr<Joined> Join(const Options& options) {
   return joined;
 }
 
+/// Members that do not answer in time know nothing.
 absl::Status CheckNotBootstrapped(const Options& options, MemberId id) {
   if (options.calls == nullptr) return absl::OkStatus();
   const Urls urls = OtherUrls(options);
@@ -201,6 +201,65 @@ absl::Status CheckNotBootstrapped(const Options& options, MemberId id) {
     }
   }
   return absl::OkStatus();
+}
+
+Place NewCluster(const Options& options, const ClusterMap& cluster) {
+  Place place{.id = {}, .cluster = {}, .founds = true};
+  std::vector<MemberId> ids;
+  for (const auto& [name, urls] : cluster) {
+    ids.push_back(cluster::MemberIdOf(urls, options.initial_cluster_token));
+    place.members.push_back({.id = ids.back(), .peer_urls = urls, .name = name});
+    std::ranges::sort(place.members.back().peer_urls);
+    if (name == options.name) place.id = ids.back();
+  }
+  std::ranges::sort(place.members, {}, &cluster::Member::id);
+  place.cluster = cluster::ClusterIdOf(std::move(ids));
+  return place;
+}
+
+absl::StatusOr<Place> PlaceInNewCluster(const Options& options, Attempt attempt) {
+  Place listed = NewCluster(options, options.initial_cluster);
+  KVORUM_RETURN_IF_ERROR(CheckNotBootstrapped(options, listed.id));
+  if (!options.discover) return listed;
+  KVORUM_ASSIGN_OR_RETURN(const ClusterMap cluster, options.discover(listed.id, attempt));
+  if (HasDuplicateUrl(cluster))
+    return absl::InvalidArgumentError(
+        fmt::format("discovery cluster {} has duplicate url", InitialClusterText(cluster)));
+  if (Place place = NewCluster(options, cluster); place.id == listed.id) return place;
+  return absl::InvalidArgumentError(
+      fmt::format("couldn't find local name \"{}\" with its URLs in the discovery cluster {}", options.name,
+                  InitialClusterText(cluster)));
+}
+
+}  // namespace
+
+absl::StatusOr<Place> PlaceByFlags(const Options& options) {
+  KVORUM_RETURN_IF_ERROR(CheckConfiguration(options));
+  if (options.initial_cluster_state == ClusterState::kNew) return PlaceInNewCluster(options, Attempt::kFirst);
+  KVORUM_ASSIGN_OR_RETURN(Place place, AskRunningCluster(options));
+  if (std::ranges::find(place.members, place.id, &cluster::Member::id)->client_urls.empty()) return place;
+  return replication::ForgottenError("it has run before, but its data directory is empty");
+}
+
+absl::StatusOr<Place> PlaceAgainByFlags(const Options& options, MemberId id, ClusterId cluster) {
+  KVORUM_RETURN_IF_ERROR(CheckConfiguration(options));
+  if (options.initial_cluster_state == ClusterState::kExisting) {
+    // The place is taken already; the others only help to find the leader sooner.
+    Place place{.id = id, .cluster = cluster};
+    const absl::StatusOr<Place> told = AskRunningCluster(options);
+    if (told.ok() && told->cluster == cluster) place.members = told->members;
+    if (!told.ok())
+      KVORUM_LOG(*options.wal.logger, kWarn, "failed to reach the cluster to join",
+                 {"error", std::string(told.status().message())});
+    return place;
+  }
+  KVORUM_ASSIGN_OR_RETURN(Place place, PlaceInNewCluster(options, Attempt::kAgain));
+  if (place.id == id && place.cluster == cluster) return place;
+  return Refused(
+      fmt::format("the empty log in {} is of member {:x} of cluster {:x}, but the configuration makes member "
+                  "{:x} of cluster {:x}",
+                  LayoutOf(options.data_dir, options.wal_dir).wal_dir, id.value(), cluster.value(),
+                  place.id.value(), place.cluster.value()));
 }
 
 }  // namespace kvorum::bootstrap

@@ -10,12 +10,12 @@ namespace kvorum::bootstrap {
 
 // When a member may give up its log, and what it must remember instead.
 //
-// A Raft member makes three promises: it follows no leader of an earlier term than its own, it votes once in
+// A Raft member keeps three rules: it follows no leader of an earlier term than its own, it votes once in
 // a term, and it votes for no candidate that lacks an entry which it has acknowledged. None of them needs the
 // entries themselves. So a member without its log keeps them all if it knows two upper bounds:
 //
-//   term   It is in this term, and takes itself as having voted in it.
-//   floor  It votes as if its log ended here, and does not campaign until it does (raft::Config::floor).
+//   term         It is in this term, and takes itself as having voted in it.
+//   min_log_end  It votes as if its log ended here, and does not campaign until it does.
 //
 // From then on it may acknowledge entries like any follower, because it has them on its disk.
 //
@@ -25,23 +25,23 @@ namespace kvorum::bootstrap {
 // - If all voters answer, these include whoever it has voted for, and whoever gave it an entry.
 // - If so many answer that they share a member with each majority that it was in, they know of every election
 //   that was won and every entry that was committed. What remains is a candidate or a leader that does not
-//   answer, and is still counting with an old promise. So every leader that an answer names must have
+//   answer, and is still counting on an old vote. So every leader that an answer names must have
 //   answered, and the member waits two election timeouts, after which a candidacy has ended.
 //
-// A member that waits for its own repair is no such witness. But if all voters answer, and those that wait
-// can still read their logs, nothing that exists is unknown. That brings a cluster back whose members were
-// all set back, to different times: the furthest keeps its files, and the others are filled from it.
+// A member that waits for its own repair does not count among them. But if all voters answer, and those that
+// wait can still read their logs, nothing that exists is unknown. That brings a cluster back whose members
+// were all set back, to different times: the furthest keeps its files, and the others are filled from it.
 //
 // Not covered: a candidate or leader in a cluster of more than three that stands still for all that time,
-// with such a promise, and goes on before it has heard from anybody; what only a majority had that forgot it;
-// and a directory that was set back so little that nobody has seen it further (replication::PeerMarks).
+// with such a vote, and goes on before it has heard from anybody; what only a majority had that forgot it;
+// and a directory that was set back so little that nobody has seen it further (replication::AckedIndexes).
 //
 // References: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018; Michael et
 // al., "Recovering Shared Objects Without Stable Storage", DISC 2017.
 
 struct Bounds {
   raft::Term term;
-  raft::EntryId floor;
+  raft::EntryId min_log_end;
   bool operator==(const Bounds&) const = default;
 };
 
@@ -65,10 +65,10 @@ struct Verdict {
 /// says that it has been down for two election timeouts.
 ///
 /// Errors: Unavailable if it has to wait, and FailedPrecondition if that would not help; both say why.
-absl::StatusOr<Verdict> JudgeSurvey(const health::ClusterHealth& health, std::optional<OwnLog> own,
-                                    bool has_waited);
+absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::optional<OwnLog> own,
+                                      bool has_waited);
 
-/// JudgeSurvey's error for a member without another voter.
+/// JudgeRecovery's error for a member without another voter.
 inline absl::Status AloneError() { return absl::FailedPreconditionError("no other member votes"); }
 
 }  // namespace kvorum::bootstrap

@@ -1,4 +1,4 @@
-#include "bootstrap/survey.h"
+#include "bootstrap/recovery.h"
 
 #include <algorithm>
 #include <string>
@@ -37,7 +37,7 @@ struct Tally {
   void Add(const MemberHealth& one) {
     if (!Tells(one)) return (one.answers ? unable : silent).push_back(one.label());
     highest = {.term = std::max(highest.term, raft::Term(one.report->term)),
-               .floor = std::max(highest.floor, EndOf(one))};
+               .min_log_end = std::max(highest.min_log_end, EndOf(one))};
     if (HasItsData(one)) best_copy = std::max(best_copy.value_or(raft::EntryId()), EndOf(one));
     if (Runs(one)) return running.push_back(one.label());
     waiting.push_back(one.label());
@@ -71,8 +71,8 @@ absl::Status WhyWait(const Tally& tally) {
 
 }  // namespace
 
-absl::StatusOr<Verdict> JudgeSurvey(const health::ClusterHealth& health, std::optional<OwnLog> own,
-                                    bool has_waited) {
+absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::optional<OwnLog> own,
+                                      bool has_waited) {
   Tally tally(health);
   if (tally.others() == 0) return AloneError();
   // A leader has to be told that the log is lost.
@@ -81,10 +81,10 @@ absl::StatusOr<Verdict> JudgeSurvey(const health::ClusterHealth& health, std::op
         fmt::format("the leader, {}, is etcd or an earlier release", tally.unable_leader));
   }
   // It never gives up a log that may be the only one with a committed entry.
-  if (own && own->state == OwnLog::State::kCurrent && tally.best_copy >= own->bounds.floor)
+  if (own && own->state == OwnLog::State::kCurrent && tally.best_copy >= own->bounds.min_log_end)
     return Verdict{own->bounds};
 
-  const size_t needed = IsPlanted(PlantedBug::kSurveyOfOne) ? 1 : health.voters() - health.quorum() + 1;
+  const size_t needed = IsPlanted(PlantedBug::kRecoveryFromOne) ? 1 : health.voters() - health.quorum() + 1;
   if (tally.others() - tally.unable.size() < needed) {
     return absl::FailedPreconditionError("too many members are etcd or an earlier release");
   }
@@ -95,14 +95,15 @@ absl::StatusOr<Verdict> JudgeSurvey(const health::ClusterHealth& health, std::op
   const bool all_answer = tally.silent.empty() && tally.unable.empty();
   if (tally.running.size() < needed) {
     if (!all_answer || !tally.knows_all_logs || !own || !has_waited) return WhyWait(tally);
-    tally.highest.floor = std::max(tally.highest.floor, own->bounds.floor);
-    const bool is_furthest = own->bounds.floor == tally.highest.floor && tally.best_copy < own->bounds.floor;
+    tally.highest.min_log_end = std::max(tally.highest.min_log_end, own->bounds.min_log_end);
+    const bool is_furthest =
+        own->bounds.min_log_end == tally.highest.min_log_end && tally.best_copy < own->bounds.min_log_end;
     if (is_furthest && own->state == OwnLog::State::kOld)
       return Verdict{.bounds = tally.highest, .keeps_files = true};
   } else if (!all_answer && !has_waited) {
     return WhyWait(tally);
   }
-  if (tally.best_copy < tally.highest.floor)
+  if (tally.best_copy < tally.highest.min_log_end)
     return absl::UnavailableError("no member that runs has all the data");
   return Verdict{tally.highest};
 }

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "bootstrap/plan.h"
+
+namespace kvorum::bootstrap {
+
+/// One call of Decide, as plan.cc and founding.cc share it.
+struct Decision {
+  const LocalState& local;
+  const Flags& flags;
+  const Heard& heard;
+  Record record;         ///< as it is to be saved
+  member::Greeting own;  ///< its cluster and epoch follow the record's
+
+  Plan Do(Plan::Action action, std::string reason = "", std::string advice = "") const {
+    return {.action = action, .record = record, .reason = std::move(reason), .advice = std::move(advice)};
+  }
+  Plan Wait(std::string reason, std::string advice = "") const {
+    return Do(Plan::Action::kWait, std::move(reason), std::move(advice));
+  }
+  Plan Leave(std::string_view why);
+
+  /// Takes what the members of its cluster say into the record: a removal, a newer epoch, a newer commit.
+  /// Returns the worst standing that it has with any of them.
+  member::Greeting::Standing Learn();
+  const member::Greeting* Leader() const;
+  /// The others know that this ID has run.
+  bool HasRun() const;
+};
+
+/// Nothing if an empty machine has its place now: see founding.cc.
+std::optional<Plan> FindPlace(Decision& decision);
+
+}  // namespace kvorum::bootstrap

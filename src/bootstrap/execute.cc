@@ -1,0 +1,277 @@
+#include "bootstrap/execute.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/damaged_files.h"
+#include "base/file_state.h"
+#include "base/status.h"
+#include "bootstrap/etcd_start.h"
+#include "bootstrap/force_new_cluster.h"
+#include "bootstrap/import.h"
+#include "bootstrap/record_file.h"
+#include "fmt/format.h"
+#include "replication/errors.h"
+#include "snap/snapshotter.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+using raft::Index;
+
+/// Only etcd notes a snapshot without writing its file. A single member needs it for the keys of the v2 API
+/// alone.
+absl::Status CheckMayLackFile(const Options& options, const Layout& layout, const std::optional<Peers>& peers,
+                              const wal::SnapshotRecord& snapshot, const absl::Status& read) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                          options.wal.env->ListDirectory(layout.snap_dir));
+  const bool is_alone = snapshot.conf_state->voters.size() <= 1 && !(peers && peers->has_voter());
+  const bool needs_it = peers && (!is_alone || peers->has_v2_keys);
+  const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) > 0; };
+  const std::string name = snap::FileName(snapshot.term, snapshot.index);
+  if (peers && is_alone && (!needs_it || options.force_new_cluster)) return absl::OkStatus();
+  const std::string_view advice =
+      is_alone ? " (--force-new-cluster starts without the v2 keys that were in it)" : "";
+  if (Classify(read) == FileState::kDamaged)
+    return absl::DataLossError(fmt::format("{}{}", std::string(read.message()), peers ? advice : ""));
+  if (has(name + ".broken")) {
+    return absl::DataLossError(fmt::format(
+        "the snapshot file {}/{}.broken is damaged, and there is no older one", layout.snap_dir, name));
+  }
+  if (!needs_it || options.force_new_cluster || has(snap::kEtcdDatabaseName) ||
+      has(snap::kImportedDatabaseName))
+    return absl::OkStatus();
+  return absl::DataLossError(
+      fmt::format("the snapshot file {}/{} is missing{}", layout.snap_dir, name, advice));
+}
+
+/// The newest snapshot from which the log can be read on, and its note in the log.
+struct From {
+  wal::SnapshotRecord record;
+  raft::Snapshot snapshot;
+};
+absl::StatusOr<From> FindSnapshot(const Options& options, const Layout& layout,
+                                  const std::optional<Peers>& peers) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<wal::SnapshotRecord> records,
+                          wal::ValidSnapshots(layout.wal_dir, options.wal));
+  std::vector<snap::Snapshotter::Position> vouched;
+  for (const wal::SnapshotRecord& record : records) vouched.push_back({record.term, record.index});
+
+  snap::Snapshotter files(options.wal.env, layout.snap_dir, options.wal.logger, options.wal.metrics);
+  absl::StatusOr<raft::Snapshot> snapshot = files.LoadNewest(vouched);
+  From from;
+  if (snapshot.ok()) {
+    from.record = {.index = snapshot->metadata.index, .term = snapshot->metadata.term};
+    from.snapshot = *std::move(snapshot);
+    return from;
+  }
+  const FileState state = Classify(snapshot.status());
+  if (state != FileState::kAbsent && state != FileState::kDamaged) return snapshot.status();
+  const auto newest = std::ranges::max_element(records, {}, &wal::SnapshotRecord::index);
+  if (newest == records.end() || newest->index == Index(0) || !newest->conf_state) {
+    KVORUM_LOG(*options.wal.logger, kInfo, "No snapshot found. Recovering WAL from scratch!");
+    return from;
+  }
+  // Without a file, the log's own note says all that is needed, but for the keys of the v2 API.
+  KVORUM_RETURN_IF_ERROR(CheckMayLackFile(options, layout, peers, *newest, snapshot.status()));
+  KVORUM_LOG(*options.wal.logger, kWarn, "found no file of the snapshot that the WAL notes",
+             {"snapshot-index", newest->index.value()}, {"snap-dir", layout.snap_dir});
+  from.record = *newest;
+  from.snapshot.metadata = {.conf_state = *newest->conf_state, .index = newest->index, .term = newest->term};
+  return from;
+}
+
+void Fill(const Place& place, member::StartState& start) {
+  start.id = place.id;
+  start.cluster_id = place.cluster;
+  start.log = std::make_unique<raft::MemoryStorage>();
+  (place.founds ? start.bootstrap_members : start.known_members) = place.members;
+}
+
+/// The first start ended before the first write was on disk whole: nothing was agreed on yet.
+absl::Status FillOnEmptyLog(const Options& options, const Record& record, const wal::Metadata& owner,
+                            Prepared& prepared) {
+  if (record.peers && (options.join || record.id.value() == owner.node_id))
+    return replication::ForgottenError(
+        fmt::format("it has run before, but its log is empty in {}", prepared.layout.wal_dir));
+  Place place = PlaceIn(record);
+  place.id = MemberId(owner.node_id);
+  place.cluster = ClusterId(owner.cluster_id);
+  if (!options.join) {
+    KVORUM_ASSIGN_OR_RETURN(place, PlaceAgainByFlags(options, place.id, place.cluster));
+  }
+  Fill(place, prepared.start);
+  return absl::OkStatus();
+}
+
+/// What a member remembers instead of the log that it has given up (recovery.h).
+void KeepBounds(const Record& record, Prepared& prepared) {
+  member::StartState& start = prepared.start;
+  start.min_log_end = record.repair.min_log_end;
+  // The recovery has heard of all that exists, so a higher index is of something that is lost for good.
+  start.heeds_acked_indexes = record.repair.cause == Repair::Cause::kDatabase;
+  const raft::HardState state = start.log->GetInitialState()->hard_state;
+  if (state.term <= record.repair.term)
+    start.log->SetHardState(
+        {.term = record.repair.term, .vote = raft::NodeId(start.id.value()), .commit = state.commit});
+  const Peers peers = record.peers.value_or(Peers());
+  prepared.compressed_before = peers.compresses;
+  for (const auto& [id, peer] : peers.others)
+    start.known_members.push_back({.id = id, .peer_urls = peer.urls});
+}
+
+/// Errors of the log that say "not found" do not always say where.
+absl::Status OfLog(const Layout& layout, const absl::Status& read) {
+  return Classify(read) == FileState::kAbsent ? AbsentIsDamaged(Annotated(read, layout.wal_dir)) : read;
+}
+
+absl::Status ReadLog(const Options& options, const Record& record, Prepared& prepared) {
+  KVORUM_ASSIGN_OR_RETURN(From from, FindSnapshot(options, prepared.layout, record.peers));
+  absl::StatusOr<wal::Wal::Opened> opened = wal::Wal::Open(prepared.layout.wal_dir, from.record, options.wal);
+  KVORUM_RETURN_IF_ERROR(OfLog(prepared.layout, opened.status()));
+  wal::Recovered& recovered = opened->recovered;
+  member::StartState& start = prepared.start;
+  prepared.wal = std::move(opened->wal);
+  if (recovered.hard_state.empty() && from.record.index == Index(0) && !prepared.is_being_repaired) {
+    return FillOnEmptyLog(options, record, recovered.metadata, prepared);
+  }
+  if (options.discover) {
+    const std::string& wal_dir = prepared.layout.wal_dir;
+    KVORUM_LOG(*options.wal.logger, kWarn,
+               fmt::format("discovery token ignored since a cluster has already been initialized. Valid log "
+                           "found at \"{}\"",
+                           wal_dir),
+               {"wal-dir", wal_dir});
+  }
+  Fill({.id = MemberId(recovered.metadata.node_id), .cluster = ClusterId(recovered.metadata.cluster_id)},
+       start);
+  if (!from.snapshot.empty()) {
+    KVORUM_RETURN_IF_ERROR(start.log->ApplySnapshot(std::move(from.snapshot)));
+  }
+  start.log->SetHardState(recovered.hard_state);
+  start.log->Append(std::move(recovered.entries));
+  if (recovered.hard_state.commit > start.log->LastIndex()) {
+    return absl::DataLossError(
+        fmt::format("the log in {} ends at index {}, but entries up to {} were committed",
+                    prepared.layout.wal_dir, start.log->LastIndex(), recovered.hard_state.commit));
+  }
+  return absl::OkStatus();
+}
+
+/// The record may be all that is left of an earlier member in this directory.
+bool IsOwn(const Options& options, const Record& record, const Prepared& prepared) {
+  return record.id == prepared.start.id && record.cluster == prepared.start.cluster_id &&
+         (prepared.initialized || prepared.is_being_repaired || options.join);
+}
+
+absl::Status CreateLog(const Options& options, Prepared& prepared) {
+  const std::string& directory = prepared.layout.wal_dir;
+  const wal::Metadata metadata{.node_id = prepared.start.id.value(),
+                               .cluster_id = prepared.start.cluster_id.value()};
+  KVORUM_ASSIGN_OR_RETURN(const bool has_old_files,
+                          options.wal.env->Exists(fmt::format("{}/{}", directory, kDamagedDirectory)));
+  KVORUM_ASSIGN_OR_RETURN(prepared.wal, prepared.is_being_repaired || has_old_files
+                                            ? wal::Wal::CreateInside(directory, metadata, options.wal)
+                                            : wal::Wal::Create(directory, metadata, options.wal));
+  return absl::OkStatus();
+}
+
+absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepared) {
+  const absl::Status saved = prepared.record->Update([&](Record& record) {
+    if (is_forced || record.stage < Record::Stage::kMember) record.stage = Record::Stage::kMember;
+    record.id = prepared.start.id;
+    record.cluster = prepared.start.cluster_id;
+    if (is_forced) {
+      ++record.epoch;
+      record.is_forcing = false;
+      record.known_commit = {};
+    }
+    if (!options.join) return;
+    record.peer_urls = options.join->self.profile.peer_urls;
+    record.directory_id = options.join->directory_id(prepared.layout.member_dir);
+    if (!prepared.greeting) return;
+    prepared.greeting->epoch = record.epoch;
+    if (prepared.greeting->terms) record.token = prepared.greeting->terms->token;
+  });
+  // Otherwise the log says all that it would, and a full disk is no reason not to start.
+  return is_forced || options.join ? saved : absl::OkStatus();
+}
+
+}  // namespace
+
+Place PlaceIn(const Record& record) {
+  return {.id = record.id,
+          .cluster = record.cluster,
+          .members = record.first_members,
+          .founds = record.proposal == record.cluster};
+}
+
+absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepared) {
+  const Record& record = plan.record;
+  member::StartState& start = prepared.start;
+  prepared.is_being_repaired = plan.action == Plan::Action::kRefill;
+  if (prepared.is_being_repaired) {
+    Fill({.id = record.id, .cluster = record.cluster}, start);
+  } else if (!prepared.initialized) {
+    KVORUM_ASSIGN_OR_RETURN(const Place place, options.join ? PlaceIn(record) : PlaceByFlags(options));
+    Fill(place, start);
+  }
+  KVORUM_RETURN_IF_ERROR(Annotated(options.wal.env->CreateDirectories(prepared.layout.snap_dir),
+                                   "cannot access data directory"));
+  if (prepared.lock == nullptr) {
+    KVORUM_ASSIGN_OR_RETURN(prepared.lock, TakeLock(*options.wal.env, prepared.layout));
+  }
+  if (prepared.initialized) KVORUM_RETURN_IF_ERROR(ReadLog(options, record, prepared));
+  if (IsOwn(options, record, prepared)) {
+    start.repair = record.repair.last;
+    if (plan.action != Plan::Action::kForce) start.known_commit = record.known_commit;
+    if (prepared.is_being_repaired) KeepBounds(record, prepared);
+    const Index last = start.log->LastIndex();
+    if (plan.action == Plan::Action::kRestart &&
+        HasLostCommits(record, {.term = start.log->GetTerm(last).value_or(raft::Term()), .index = last}))
+      return replication::ForgottenError(fmt::format("it ends at index {}, but another member has applied {}",
+                                                     last, record.known_commit.index));
+  }
+  KVORUM_LOG(*options.wal.logger, kInfo,
+             prepared.initialized ? "restarting local member" : "starting local member",
+             LogField::Id("cluster-id", start.cluster_id.value()),
+             LogField::Id("local-member-id", start.id.value()));
+  return absl::OkStatus();
+}
+
+absl::Status VerifyLog(const Options& options, const Record& record, uint64_t applied) {
+  const Layout layout = LayoutOf(options.data_dir, options.wal_dir);
+  KVORUM_ASSIGN_OR_RETURN(const From from, FindSnapshot(options, layout, record.peers));
+  KVORUM_ASSIGN_OR_RETURN(const wal::Recovered log, wal::ReadOnly(layout.wal_dir, from.record, options.wal));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                          options.wal.env->ListDirectory(layout.snap_dir));
+  const bool has_other_database = std::ranges::count(names, snap::kEtcdDatabaseName) > 0 ||
+                                  std::ranges::count(names, snap::DatabaseName(from.record.index)) > 0;
+  const uint64_t first = from.record.index.value();
+  if ((applied >= first || has_other_database) && applied <= first + log.entries.size())
+    return absl::OkStatus();
+  return absl::DataLossError(fmt::format("the log in {} does not meet the database", layout.wal_dir));
+}
+
+absl::Status Finish(const Options& options, backend::Backend& backend, Prepared& prepared) {
+  KVORUM_RETURN_IF_ERROR(ImportDatabase(options, backend, prepared));
+  const bool empty = prepared.start.log->LastIndex() == Index(0);
+  if (empty && backend.applied().index != 0) {
+    return absl::FailedPreconditionError(
+        fmt::format("the database in {} has log entries up to index {}, but there is no log in {}",
+                    prepared.layout.backend_dir, backend.applied().index, prepared.layout.wal_dir));
+  }
+  if (const Index last = prepared.start.log->LastIndex(); backend.applied().index > last.value()) {
+    return absl::DataLossError(
+        fmt::format("{}: the database has the log up to index {}, but the log ends at {}",
+                    prepared.layout.wal_dir, backend.applied().index, last));
+  }
+  if (const Record old = prepared.record->Get(); old.id != MemberId(0) && !IsOwn(options, old, prepared))
+    KVORUM_RETURN_IF_ERROR(prepared.record->Update([](Record& record) { record = {}; }));
+  const bool is_forced = options.force_new_cluster && !empty;
+  if (is_forced) KVORUM_RETURN_IF_ERROR(ForceNewCluster(options, backend, prepared));
+  if (prepared.wal == nullptr) KVORUM_RETURN_IF_ERROR(CreateLog(options, prepared));
+  return NoteMember(options, is_forced, prepared);
+}
+
+}  // namespace kvorum::bootstrap

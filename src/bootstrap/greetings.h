@@ -1,0 +1,64 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "base/clock.h"
+#include "member/greeting.h"
+
+namespace kvorum::bootstrap {
+
+/// Stands between the ports of a machine with --join and its start. One for each process; thread-safe.
+class Greetings {
+ public:
+  explicit Greetings(const Clock* clock) : clock_(*clock) {}
+
+  /// Nothing before the first Publish.
+  std::optional<member::Greeting> Answer(const member::Greeting& caller) {
+    const absl::MutexLock lock(&mutex_);
+    if (caller.stage == member::Greeting::Stage::kEmpty) return own_;
+    if (calls_.size() >= kMaxCalls) calls_.erase(calls_.begin());
+    // One that runs says more than it does while it starts again.
+    member::Greeting& call = calls_.try_emplace(caller.url(), caller).first->second;
+    if (caller.stage >= call.stage || caller.cluster != call.cluster) call = caller;
+    return own_;
+  }
+  /// `kvorumctl init`.
+  void TellToFound() {
+    const absl::MutexLock lock(&mutex_);
+    told_until_ = clock_.Now() + kInitLife;
+  }
+
+  void Publish(member::Greeting own) {
+    const absl::MutexLock lock(&mutex_);
+    own_ = std::move(own);
+  }
+  std::vector<member::Greeting> calls() const {
+    const absl::MutexLock lock(&mutex_);
+    std::vector<member::Greeting> all;
+    all.reserve(calls_.size());
+    for (const auto& [url, call] : calls_) all.push_back(call);
+    return all;
+  }
+  bool is_told_to_found() const {
+    const absl::MutexLock lock(&mutex_);
+    return clock_.Now() < told_until_;
+  }
+
+ private:
+  /// An `init` that has failed must not found a cluster some day.
+  static constexpr std::chrono::seconds kInitLife{10};
+  static constexpr size_t kMaxCalls = 64;
+
+  const Clock& clock_;
+  mutable absl::Mutex mutex_;
+  std::optional<member::Greeting> own_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, member::Greeting> calls_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime told_until_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::min();
+};
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,115 @@
+#include "bootstrap/inspect.h"
+
+#include "base/check.h"
+#include "base/status.h"
+#include "bootstrap/record_file.h"
+#include "bootstrap/salvage.h"
+#include "fmt/format.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+constexpr std::string_view kMemberName = "member";
+constexpr std::string_view kProxyName = "proxy";
+constexpr std::string_view kFixturesName = "fixtures";  // certificates that were made
+constexpr std::string_view kRestoringName = "restoring";
+constexpr std::string_view kLockName = "/kvorum.lock";
+
+/// Looks at what lies in the data directory, without changing it.
+absl::Status CheckDirectory(const Options& options, const Layout& layout) {
+  Env& env = *options.wal.env;
+  const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(layout.data_dir);
+  if (absl::IsNotFound(names.status())) return absl::OkStatus();
+  if (!names.ok()) return Annotated(names.status(), "cannot access data directory");
+  bool member = false;
+  bool proxy = false;
+  for (const std::string& name : *names) {
+    if (name == kRestoringName) {
+      return absl::FailedPreconditionError(fmt::format(
+          "the restore into {} has not come to its end: give its command again", layout.data_dir));
+    }
+    member = member || name == kMemberName;
+    proxy = proxy || name == kProxyName;
+    if (name == kMemberName || name == kProxyName || name == kFixturesName) continue;
+    KVORUM_LOG(*options.wal.logger, kWarn, "found invalid file under data directory", {"filename", name},
+               {"data-dir", layout.data_dir});
+  }
+  if (member && proxy) {
+    return absl::FailedPreconditionError("invalid datadir. Both member and proxy directories exist.");
+  }
+  if (proxy) {
+    return absl::FailedPreconditionError(
+        fmt::format("the data directory {} is that of a proxy", layout.data_dir));
+  }
+  return absl::OkStatus();
+}
+
+/// A member that has not had --join so far is at home where it is. Its log tells who it is, unless the record
+/// does.
+void Adopt(const Options& options, const Layout& layout, const JoinOptions& join, LocalState& local) {
+  Record& record = local.record;
+  const bool has_run = local.has_log || (local.has_served && local.has_database) ||
+                       record.repair.stage != Repair::Stage::kNone;
+  if ((record.stage == Record::Stage::kEmpty || record.id == MemberId(0)) && has_run) {
+    const wal::Metadata owner = ReadSalvage(layout, options.wal).owner.value_or(wal::Metadata());
+    record = {.stage = Record::Stage::kMember,
+              .id = MemberId(owner.node_id),
+              .cluster = ClusterId(owner.cluster_id),
+              .repair = record.repair,
+              .copied_at = record.copied_at};
+  }
+  if (record.stage == Record::Stage::kEmpty || !record.peer_urls.empty()) return;
+  record.peer_urls = join.self.profile.peer_urls;
+  record.directory_id = local.directory_id;
+}
+
+}  // namespace
+
+Layout LayoutOf(const std::string& data_dir, const std::string& wal_dir) {
+  Layout layout;
+  layout.data_dir = data_dir;
+  layout.member_dir = data_dir + "/" + std::string(kMemberName);
+  layout.wal_dir = wal_dir.empty() ? layout.member_dir + "/wal" : wal_dir;
+  layout.snap_dir = layout.member_dir + "/snap";
+  layout.backend_dir = layout.member_dir + "/backend";
+  layout.restoring = data_dir + "/" + std::string(kRestoringName);
+  return layout;
+}
+
+absl::StatusOr<std::unique_ptr<FileLock>> TakeLock(Env& env, const Layout& layout) {
+  absl::StatusOr<std::unique_ptr<FileLock>> lock = env.LockFile(layout.member_dir + std::string(kLockName));
+  if (lock.ok()) return lock;
+  if (lock.status().code() == absl::StatusCode::kUnavailable) {
+    return absl::UnavailableError(
+        fmt::format("the data directory {} is in use by another process", layout.data_dir));
+  }
+  return Annotated(lock.status(), "cannot write to member directory");
+}
+
+absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
+  KVORUM_CHECK(options.wal.env != nullptr);
+  Env& env = *options.wal.env;
+  const Layout& layout = prepared.layout = LayoutOf(options.data_dir, options.wal_dir);
+  KVORUM_RETURN_IF_ERROR(CheckDirectory(options, layout));
+  if (options.join)
+    KVORUM_RETURN_IF_ERROR(
+        Annotated(env.CreateDirectories(layout.member_dir), "cannot access data directory"));
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(layout.member_dir));
+  if (exists) {
+    KVORUM_ASSIGN_OR_RETURN(prepared.lock, TakeLock(env, layout));
+  }
+  KVORUM_ASSIGN_OR_RETURN(prepared.record, RecordFile::Open(options));
+  KVORUM_ASSIGN_OR_RETURN(prepared.origin, ReadOrigin(env, layout.member_dir));
+  LocalState local{
+      .record = prepared.record->Get(), .record_path = prepared.record->path(), .wal_dir = layout.wal_dir};
+  KVORUM_ASSIGN_OR_RETURN(local.has_log, wal::Exists(env, layout.wal_dir));
+  KVORUM_ASSIGN_OR_RETURN(local.has_database, env.Exists(layout.backend_dir));
+  local.has_served = local.record.peers || prepared.record->has_lost_peers();
+  prepared.initialized = local.has_log;
+  if (!options.join) return local;
+  local.directory_id = options.join->directory_id(layout.member_dir);
+  Adopt(options, layout, *options.join, local);
+  return local;
+}
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,304 @@
+#include "bootstrap/plan.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "base/planted_bug.h"
+#include "bootstrap/decision.h"
+#include "fmt/format.h"
+
+// Two processes must never run under one ID. A copy of a directory that starts at another address never takes
+// that ID. A copy of a whole volume looks like a member that has moved; it is refused if the original
+// answers. Not covered: such a copy that starts while the original is down or cut off. One of the two ends
+// when they meet; until then, it is like a directory that was set back (recovery.h).
+
+namespace kvorum::bootstrap {
+namespace {
+
+using member::Greeting;
+using Action = Plan::Action;
+using Stage = Record::Stage;
+using Standing = Greeting::Standing;
+
+bool NeedsNewId(const LocalState& local) {
+  const Record& record = local.record;
+  const bool is_its_own = record.id != MemberId(0) && record.directory_id == local.directory_id;
+  return record.stage == Stage::kLeaving || (record.stage == Stage::kEmpty && !is_its_own);
+}
+
+Plan Renew(Decision& it) {
+  Record& record = it.record;
+  if (record.stage == Stage::kLeaving)
+    record = {.cluster = record.cluster, .epoch = record.epoch, .token = record.token};
+  record.id = it.flags.unused_id;
+  record.peer_urls = it.own.profile.peer_urls;
+  record.directory_id = it.local.directory_id;
+  return it.Do(Action::kRenew);
+}
+
+/// The old files are given up only while the cluster works without them.
+Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
+  if (it.Leader() != nullptr) return it.Leave(why);
+  return it.Wait(fmt::format("for a leader of cluster {:x}, to join as a new member: {}",
+                             it.record.cluster.value(), why),
+                 std::move(advice));
+}
+
+Plan RefuseTwin(const Decision& it, const Greeting& twin) {
+  if (it.own.claim == Greeting::Claim::kCopy) {
+    return it.Do(Action::kRefuse,
+                 fmt::format("the data directory is a clone: member {:x} runs at {} already", twin.id.value(),
+                             twin.url()),
+                 "Move the directory away, and this machine joins as a new member");
+  }
+  return it.Do(
+      Action::kRefuse,
+      fmt::format(
+          "member {:x} runs at {} already: one of the two is a clone, or both began with the same flags",
+          twin.id.value(), twin.url()),
+      "Either may have more data. Keep the one that you need, and move the other's data directory away");
+}
+
+/// Nothing if a machine that has had a place may take it again.
+std::optional<Plan> Return(Decision& it) {
+  if (IsPlanted(PlantedBug::kCloneTrusted) && it.own.claim != Greeting::Claim::kAtHome) return std::nullopt;
+  const std::string force = "If no other member is left, start this one once with --force-new-cluster";
+  const Standing standing = it.Learn();
+  if (const Greeting* const twin =
+          it.heard.Find([&it](const Greeting& one) { return it.own.IsDisplacedBy(one); }))
+    return RefuseTwin(it, *twin);
+  if (standing == Standing::kRemoved)
+    return IsPlanted(PlantedBug::kRemovedReturns) ? it.Leave("") : it.Do(Action::kStayOut);
+  if (standing == Standing::kReplaced)
+    return LeaveIfLed(it, "the cluster has replaced it while it was away", force);
+  if (it.record.stage == Stage::kRemoved) {
+    return it.Wait(
+        fmt::format("for a member of cluster {:x}, to learn whether this one may come back after its removal",
+                    it.record.cluster.value()),
+        force);
+  }
+  if (const Greeting* const leader = it.Leader();
+      leader != nullptr && leader->standing == Standing::kUnknown && it.record.stage == Stage::kMember) {
+    return it.Wait(
+        fmt::format("because the leader at {} does not know member {:x}: it has older data", leader->url(),
+                    it.record.id.value()),
+        "If that was meant, move this data directory away, and this machine joins as a new member. If "
+        "not, stop that leader");
+  }
+  if (!it.local.has_log && !it.record.repair.is_under_way() &&
+      (it.record.stage == Stage::kMember || it.HasRun()))
+    return LeaveIfLed(
+        it, "its log is gone",
+        "If the majority is lost, use --force-new-cluster on another member, or restore a backup");
+  // Nobody could keep it from leading, and those who have joined since an old image was taken are not in it.
+  const bool may_be_old =
+      it.record.directory_id != it.local.directory_id || it.record.repair.stage == Repair::Stage::kFound;
+  if (may_be_old && it.record.peers && !it.record.peers->has_voter() && !it.heard.has_listened)
+    return it.Wait("a moment for other members to call");
+  if (it.own.claim != Greeting::Claim::kCopy) return std::nullopt;
+  const std::string go_on =
+      fmt::format("If the original is gone for good, remove {} to go on in its place", it.local.record_path);
+  return LeaveIfLed(it, "its data directory is a copy from another address",
+                    it.record.repair.is_under_way() ? "Start the other members" : go_on);
+}
+
+/// A running member whose cluster could go on without this one.
+const Greeting* FindRival(const Decision& it) {
+  const auto runs = [&it](MemberId id) {
+    return it.heard.Find([&](const Greeting& one) {
+      return one.id == id && one.cluster == it.own.cluster && one.stage == Greeting::Stage::kRunning;
+    });
+  };
+  return it.heard.Find([&](const Greeting& one) {
+    const auto voters = static_cast<size_t>(std::ranges::count_if(one.members, &cluster::Member::votes));
+    const auto running =
+        static_cast<size_t>(std::ranges::count_if(one.members, [&](const cluster::Member& member) {
+          return member.votes() && runs(member.id) != nullptr;
+        }));
+    return one.cluster == it.own.cluster &&
+           (one.leader == one.id || running >= health::ClusterHealth::Majority(voters));
+  });
+}
+
+/// The operator's word counts, and the bounds of a repair belong to the cluster that is left behind.
+Plan Force(Decision& it) {
+  const Repair& repair = it.record.repair;
+  if (const Greeting* const rival = FindRival(it)) {
+    return it.Do(
+        Action::kRefuse,
+        fmt::format("--force-new-cluster would make a second cluster: {} runs in a majority of this one",
+                    rival->url()),
+        "Start without the flag, or stop the other members first");
+  }
+  if (repair.is_guess) {
+    return it.Do(
+        Action::kRefuse,
+        fmt::format("--force-new-cluster: {}, so this member may have been in the middle of a repair",
+                    repair.last.reason),
+        "Use another member, or remove that file to go on with the data that it has");
+  }
+  if (repair.is_under_way() || (repair.stage == Repair::Stage::kFound && repair.interrupts)) {
+    return it.Do(Action::kRefuse,
+                 "--force-new-cluster: this member was being repaired, and has only a part of the data",
+                 fmt::format("Use another member, or put the files in member/*/damaged back and remove {}",
+                             it.local.record_path));
+  }
+  if (!it.local.has_log)
+    return it.Do(Action::kRefuse, "--force-new-cluster needs the data of a member", "Use another member");
+  // The new epoch has to be above that of a member which was forced before this one.
+  it.Learn();
+  it.record.repair = {};
+  return it.Do(Action::kForce);
+}
+
+}  // namespace
+
+std::vector<std::string> JoinList::all() const {
+  std::vector<std::string> urls = machines;
+  std::ranges::copy_if(fixed, std::back_inserter(urls),
+                       [this](const std::string& url) { return std::ranges::count(machines, url) == 0; });
+  return urls;
+}
+
+const Greeting* Heard::Find(absl::FunctionRef<bool(const Greeting&)> which) const {
+  for (const Reply& reply : replies) {
+    if (reply.greeting.ok() && which(*reply.greeting)) return &*reply.greeting;
+  }
+  return nullptr;
+}
+
+Plan Decision::Leave(std::string_view why) {
+  record.stage = Stage::kLeaving;
+  return Wait(fmt::format("to join as a new member: {}", why));
+}
+
+Standing Decision::Learn() {
+  own.cluster = record.cluster;
+  own.epoch = record.epoch;
+  std::vector<const Greeting*> members;
+  for (const Heard::Reply& reply : heard.replies) {
+    if (reply.greeting.ok()) members.push_back(&*reply.greeting);
+  }
+  for (const Greeting& call : heard.calls) members.push_back(&call);
+  std::erase_if(members, [this](const Greeting* one) {
+    return one->stage != Greeting::Stage::kRunning || !own.Heeds(*one);
+  });
+  const Greeting before = own;
+  for (const Greeting* one : members) {
+    // One that is being refilled cannot tell yet whether this member is of its epoch.
+    if (!one->members.empty()) own.epoch = std::max(own.epoch, one->epoch);
+  }
+  if (std::exchange(record.epoch, own.epoch) != own.epoch) record.known_commit = {};
+  Standing worst = Standing::kUnknown;
+  for (const Greeting* one : members) {
+    if (!own.Heeds(*one)) continue;
+    worst = std::max(worst, before.StandingWith(*one));
+    if (one->commit <= record.known_commit || IsPlanted(PlantedBug::kCommitUnheard)) continue;
+    record.known_commit = one->commit;
+    // Whom to ask, if its log turns out to be an old one.
+    for (const cluster::Member& member : one->members) {
+      if (!record.peers || member.id == record.id) continue;
+      Peers::Peer& peer = record.peers->others[member.id];
+      if (peer.urls.empty()) peer.urls = member.peer_urls;
+      peer.votes = peer.votes || member.votes();
+    }
+  }
+  if (worst >= Standing::kReplaced && !IsPlanted(PlantedBug::kRemovalForgotten))
+    record.stage = Stage::kRemoved;
+  return worst;
+}
+
+const Greeting* Decision::Leader() const {
+  return heard.Find([this](const Greeting& one) { return own.Heeds(one) && one.leader == one.id; });
+}
+
+bool Decision::HasRun() const {
+  return heard.Find([this](const Greeting& one) {
+    const cluster::Member* const entry = own.Heeds(one) ? one.Find(own.id) : nullptr;
+    return entry != nullptr && !entry->client_urls.empty();
+  }) != nullptr;
+}
+
+std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard) {
+  if (!flags.uses_join || NeedsNewId(local)) return {};
+  const Record& record = local.record;
+  std::set<std::string> urls;
+  const auto add = [&urls](const std::vector<std::string>& more) { urls.insert(more.begin(), more.end()); };
+  add(flags.list.all());
+  add(record.peer_urls);
+  for (const Greeting& call : heard.calls) urls.insert(call.url());
+  for (const auto& [id, peer] : record.peers.value_or(Peers()).others) add(peer.urls);
+  for (const Heard::Reply& reply : heard.replies) {
+    if (!reply.greeting.ok()) continue;
+    add(reply.greeting->founding_list);
+    if (record.stage == Stage::kEmpty && reply.greeting->stage == Greeting::Stage::kEmpty)
+      add(reply.greeting->profile.peer_urls);
+    for (const cluster::Member& member : reply.greeting->members) {
+      if (member.id == record.id || member.id == reply.greeting->leader) add(member.peer_urls);
+    }
+  }
+  for (const Heard::Reply& reply : heard.replies) urls.erase(reply.url);
+  return {urls.begin(), urls.end()};
+}
+
+Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard) {
+  const Record& record = local.record;
+  Greeting own = flags.self;
+  own.id = record.id;
+  own.cluster = record.cluster;
+  own.epoch = record.epoch;
+  own.stage = record.stage == Stage::kEmpty ? Greeting::Stage::kEmpty : Greeting::Stage::kStarting;
+  own.proposal = record.proposal;
+  if (flags.is_told_to_found) own.founding_list = flags.list.machines;
+  if (own.terms) own.terms->list = flags.list.fixed;
+  if (own.terms && own.terms->token.empty()) own.terms->token = record.token;
+  const bool is_known_elsewhere = heard.Find([&own](const Greeting& one) {
+    const cluster::Member* const entry = one.cluster == own.cluster ? one.Find(own.id) : nullptr;
+    return entry != nullptr && entry->peer_urls != own.profile.peer_urls;
+  }) != nullptr;
+  if (is_known_elsewhere || record.peer_urls != own.profile.peer_urls)
+    own.claim = record.directory_id == local.directory_id ? Greeting::Claim::kMoved : Greeting::Claim::kCopy;
+  return own;
+}
+
+Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
+  Decision it{.local = local,
+              .flags = flags,
+              .heard = heard,
+              .record = local.record,
+              .own = GreetingOf(local, flags, heard)};
+  const Record& record = it.record;
+  const bool restores = flags.self.terms && !flags.self.terms->restore_place.empty();
+  if (record.owes_restore && record.stage != Stage::kEmpty && !restores) {
+    return it.Do(
+        Action::kRefuse, "this cluster was to begin with a backup, which is not restored yet",
+        "Give --restore-from again. For an empty cluster, empty the data directories of all machines");
+  }
+  if (record.stage == Stage::kLeaving && !flags.uses_join)
+    return it.Do(Action::kRefuse, "this member was about to join its cluster anew", "Start it with --join");
+  if (record.is_forcing && !flags.force_new_cluster && local.has_log) {
+    return it.Do(Action::kRefuse, "a start with --force-new-cluster has not come to its end",
+                 "Give that flag again. If the other members go on, move this data directory away instead");
+  }
+  if (flags.uses_join && NeedsNewId(local)) return Renew(it);
+  if (flags.force_new_cluster && !record.owes_restore &&
+      (flags.uses_join || local.has_log || record.repair.stage != Repair::Stage::kNone))
+    return Force(it);
+  if (flags.uses_join && record.id != MemberId(0)) {
+    if (std::optional<Plan> plan = record.stage == Stage::kEmpty ? FindPlace(it) : Return(it))
+      return *std::move(plan);
+  }
+  if (record.stage == Stage::kRemoved && local.has_log) return it.Do(Action::kStayOut);
+  if (record.repair.stage == Repair::Stage::kRefilling) return it.Do(Action::kRefill);
+  if (record.repair.stage == Repair::Stage::kFound || record.repair.is_under_way())
+    return it.Do(Action::kRepair);
+  if (record.owes_restore) return it.Do(Action::kRestore);
+  if (local.has_log) return it.Do(Action::kRestart);
+  if (flags.uses_join ? record.stage == Stage::kMember : local.has_served && local.has_database)
+    return it.Do(Action::kNoteDamage,
+                 fmt::format("this member has run before, but there is no log in {}", local.wal_dir));
+  if (!flags.uses_join) return it.Do(Action::kStartByFlags);
+  return it.Do(record.proposal == record.cluster ? Action::kFound : Action::kJoin);
+}
+
+}  // namespace kvorum::bootstrap

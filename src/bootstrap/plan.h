@@ -1,0 +1,101 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "bootstrap/record.h"
+#include "member/greeting.h"
+
+namespace kvorum::bootstrap {
+
+// What a start means: pure functions. docs/architecture.md has the table, and sim/explorer checks them.
+
+struct LocalState {
+  Record record{};
+  bool has_log = false;
+  bool has_database = false;
+  bool has_served = false;
+  uint64_t directory_id = 0;  ///< with --join
+  // For messages.
+  std::string record_path{};
+  std::string wal_dir{};
+};
+
+/// The peer URLs that --join stands for.
+struct JoinList {
+  std::vector<std::string> fixed{};  ///< as given; empty if one of them is a DNS name without a scheme
+  /// Those of `fixed` whose host name gives several addresses, or none yet.
+  std::set<std::string> shared{};
+  std::vector<std::string> machines{};  ///< with all names that stand for several looked up
+
+  std::vector<std::string> all() const;
+};
+
+struct Flags {
+  bool force_new_cluster = false;
+  bool uses_join = false;
+  // With --join.
+  member::Greeting self{};  ///< the part that does not come from the record
+  JoinList list{};
+  bool may_found = true;
+  bool is_told_to_found = false;  ///< by `kvorumctl init`
+  MemberId unused_id{};
+};
+
+/// What the others have said in one attempt.
+struct Heard {
+  struct Reply {
+    std::string url;
+    absl::StatusOr<member::Greeting> greeting;
+  };
+  std::vector<Reply> replies{};
+  std::vector<member::Greeting> calls{};  ///< of members, since the process began
+  /// It has been answering for so long that members which the list does not name would have called.
+  bool has_listened = true;
+  /// Asked only before a founding. May be null.
+  std::function<absl::StatusOr<std::optional<ClusterId>>()> find_archived = nullptr;
+
+  /// Among the replies.
+  const member::Greeting* Find(absl::FunctionRef<bool(const member::Greeting&)> which) const;
+};
+
+struct Plan {
+  enum class Action : uint8_t {
+    kRestart,
+    kForce,
+    kFound,
+    kJoin,
+    kRefill,        ///< runs without its old log, within the bounds of its repair
+    kStartByFlags,  ///< one of etcd's ways
+    // These are followed by another decision.
+    kRenew,  ///< sets the files of a member that is leaving aside, and only then saves the new ID
+    kRestore,
+    kRepair,
+    kNoteDamage,
+    kWait,
+    // These end the process.
+    kRefuse,
+    kStayOut,
+  };
+  Action action = Action::kWait;
+  Record record{};  ///< to be saved before anything is done or said
+  std::string reason{};
+  std::string advice{};  ///< what a person can do; every wait that may last has one
+};
+
+/// Those who have not been greeted yet, as far as they are known by now.
+std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard);
+member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
+Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard);
+
+/// The only voter has a log that ends before what is committed, so nobody can give it the rest.
+inline bool HasLostCommits(const Record& record, raft::EntryId log_end) {
+  return log_end < record.known_commit && record.peers && !record.peers->has_voter();
+}
+
+}  // namespace kvorum::bootstrap

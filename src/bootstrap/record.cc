@@ -1,0 +1,60 @@
+#include "bootstrap/record.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+bool MayFollow(Record::Stage before, Record::Stage after, bool is_forced) {
+  // A machine that has run without a record is a member at once.
+  return after >= before ||
+         (before == Record::Stage::kRemoved && after == Record::Stage::kMember && is_forced);
+}
+
+bool MayFollow(Repair::Stage before, Repair::Stage after) {
+  using enum Repair::Stage;
+  if (after == before || after == kFound) return true;
+  if (before == kFound) return true;  // the files may be sound, or the newest there are
+  return (before == kDecided && after == kRefilling) || (before == kRefilling && after == kDone) ||
+         (before == kDone && after == kNone);
+}
+
+}  // namespace
+
+bool Peers::has_voter() const {
+  return std::ranges::any_of(others, [](const auto& other) { return other.second.votes; });
+}
+
+void CheckStep(const Record& before, const Record& after) {
+  if (after.id != before.id && before.id != MemberId(0)) {
+    KVORUM_CHECK(before.stage == Record::Stage::kEmpty || (!after.peers && after.repair == Repair()),
+                 "member {:x} inherits from {:x}", after.id.value(), before.id.value());
+    return;
+  }
+  const bool is_forced = after.epoch > before.epoch;
+  KVORUM_CHECK(MayFollow(before.stage, after.stage, is_forced), "stage {} follows {}",
+               static_cast<int>(after.stage), static_cast<int>(before.stage));
+  KVORUM_CHECK(MayFollow(before.repair.stage, after.repair.stage), "stage {} of a repair follows {}",
+               static_cast<int>(after.repair.stage), static_cast<int>(before.repair.stage));
+  if (after.cluster != before.cluster && before.cluster != ClusterId(0)) {
+    KVORUM_CHECK(before.stage == Record::Stage::kEmpty && after.cluster != ClusterId(0),
+                 "cluster {:x} is forgotten", before.cluster.value());
+    return;
+  }
+  KVORUM_CHECK(after.epoch >= before.epoch, "the epoch falls");
+  const bool has_recovered = after.repair.last.count > before.repair.last.count;
+  KVORUM_CHECK(after.known_commit >= before.known_commit || is_forced, "a commit is forgotten");
+  if (after.repair.stage == Repair::Stage::kNone) return;
+  KVORUM_CHECK(after.repair.term >= before.repair.term, "the term falls");
+  KVORUM_CHECK(after.repair.min_log_end >= before.repair.min_log_end || has_recovered, "the log's end falls");
+}
+
+bool AllEncrypt(const std::vector<cluster::Member>& members) {
+  return !members.empty() && std::ranges::all_of(members, [](const cluster::Member& one) {
+    return one.abilities.contains(cluster::kPeerEncryption);
+  });
+}
+
+}  // namespace kvorum::bootstrap

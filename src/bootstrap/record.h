@@ -1,0 +1,113 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/cluster.h"
+#include "health/cluster_health.h"
+#include "raft/types.h"
+
+namespace kvorum::bootstrap {
+
+/// What a member knows of the others, once it has served.
+struct Peers {
+  struct Peer {
+    std::vector<std::string> urls;
+    bool votes = false;
+    uint64_t acked_index = 0;  ///< see replication::AckedIndexes
+    uint64_t repairs = 0;      ///< when that was taken; a later repair voids it
+    bool operator==(const Peer&) const = default;
+  };
+  std::map<MemberId, Peer> others{};
+  bool compresses = false;   ///< its database does, and so must the one that a repair puts in its place
+  bool has_v2_keys = false;  ///< or has had: the log after a snapshot may depend on keys that are gone now
+
+  bool has_voter() const;
+  bool operator==(const Peers&) const = default;
+};
+
+/// How far the last repair has come.
+struct Repair {
+  enum class Stage : uint8_t {
+    kNone,
+    kFound,      ///< nothing was touched yet
+    kDecided,    ///< the others have enough, and the bounds are known; the files are being set aside
+    kRefilling,  ///< the member runs, and gets its data from the leader
+    kDone,
+  };
+  enum class Cause : uint8_t {
+    kDatabase,  ///< the log still tells what the member has voted for and acknowledged
+    kLog,       ///< it is damaged, or older than it should be, or gone
+  };
+  enum class Evidence : uint8_t {
+    kReported,    ///< by the running member, which may have known more than the files show
+    kInFiles,     ///< so it is void if they are sound when they are read again
+    kUnreadable,  ///< likewise, and it counts only if it lasts
+    kForgotten,   ///< the others have seen more of the log
+  };
+  Stage stage = Stage::kNone;
+  Cause cause = Cause::kLog;
+  Evidence evidence = Evidence::kReported;
+  health::Repair last{};
+  /// It was found before the last repair was done, so the files that were set aside then are the better ones.
+  bool interrupts = false;
+  bool is_guess = false;  ///< the record was damaged, so nobody knows whether a repair was under way
+
+  // From kDecided on: see recovery.h.
+  raft::Term term{};
+  raft::EntryId min_log_end{};
+  bool erases = false;  ///< there is no room for the old files, and another member has proved a sound copy
+
+  /// The log cannot be taken at its word.
+  bool is_under_way() const { return stage == Stage::kDecided || stage == Stage::kRefilling; }
+  bool operator==(const Repair&) const = default;
+};
+
+/// All that a machine remembers outside of its log and its database. It only moves forward: see CheckStep.
+struct Record {
+  enum class Stage : uint8_t {
+    kEmpty,
+    kAdmitted,  ///< it belongs to a cluster, but has not run
+    kMember,    ///< it has a log
+    kRemoved,
+    kLeaving,  ///< its files are being set aside, so that it can join as a new member
+  };
+  Stage stage = Stage::kEmpty;
+  MemberId id{};
+  ClusterId cluster{};  ///< while it is empty: one that it has met
+  /// How often that cluster was forced. It keeps its ID then, so this tells the new one from the old.
+  uint64_t epoch = 0;
+  bool is_forcing = false;       ///< the log may be that of the next epoch already
+  raft::EntryId known_commit{};  ///< see raft::Config
+  std::string token{};           ///< see member::Terms
+  bool requires_tls = false;     ///< see cluster::kPeerEncryption
+
+  // At its last start with --join.
+  std::vector<std::string> peer_urls{};
+  uint64_t directory_id = 0;  ///< see FileId
+
+  ClusterId proposal{};                          ///< the cluster that it has agreed to found, or has founded
+  std::vector<cluster::Member> first_members{};  ///< the founders, or those that it has joined
+  bool owes_restore = false;  ///< that cluster begins with a backup, which is not in place yet
+
+  std::optional<Peers> peers{};
+  Repair repair{};
+  /// The index of the last database that came from another member, until the rest have confirmed it
+  /// (repair/verdicts.h).
+  uint64_t copied_at = 0;
+
+  bool operator==(const Record&) const = default;
+};
+
+/// Ends the process unless `after` may follow `before`. Under another ID, nothing of the old member is left.
+/// Under the same one, the cluster stays, only the listed changes of stage happen, and no bound falls, unless
+/// the cluster was forced or a repair has heard of all that exists.
+void CheckStep(const Record& before, const Record& after);
+
+/// Whether each of them speaks TLS by the join secret.
+bool AllEncrypt(const std::vector<cluster::Member>& members);
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,276 @@
+#include "bootstrap/record_file.h"
+
+#include <algorithm>
+
+#include "absl/strings/numbers.h"
+#include "base/crc32c.h"
+#include "base/file_state.h"
+#include "base/status.h"
+#include "base/wire.h"
+#include "bootstrap/set_aside.h"
+#include "proto/record.pb.h"
+#include "replication/errors.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+enum FileField : uint8_t { kChecksum = 1, kData };
+
+std::string Seal(std::string_view data) {
+  std::string content;
+  wire::AppendUint(content, kChecksum, Crc32c(0, data));
+  wire::AppendBytes(content, kData, data);
+  return content;
+}
+
+std::optional<std::string> Unseal(std::string_view content) {
+  wire::Reader reader(content);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == kData && Seal(field.bytes) == content) return std::string(field.bytes);
+  }
+  return std::nullopt;
+}
+
+template <typename Message>
+std::optional<Message> Parse(std::string_view content) {
+  const std::optional<std::string> data = Unseal(content);
+  Message message;
+  return data && message.ParseFromString(*data) ? std::optional(message) : std::nullopt;
+}
+
+/// Nothing if there is no such file; empty if it stays unreadable.
+absl::StatusOr<std::optional<std::string>> ReadSmallFile(Env& env, const std::string& path) {
+  absl::StatusOr<std::string> content = env.ReadFile(path);
+  if (Classify(content.status()) == FileState::kUnreadable) content = env.ReadFile(path);
+  if (Classify(content.status()) == FileState::kUnreadable) return std::string();
+  if (Classify(content.status()) == FileState::kAbsent) return std::nullopt;
+  KVORUM_RETURN_IF_ERROR(content.status());
+  return *std::move(content);
+}
+
+absl::Status Replace(Env& env, const std::string& path, std::string_view content) {
+  KVORUM_ASSIGN_OR_RETURN(const auto file, env.OpenForWriting(path + ".tmp", Env::Create::kTruncate));
+  KVORUM_RETURN_IF_ERROR(file->Append(content));
+  KVORUM_RETURN_IF_ERROR(file->Sync());
+  KVORUM_RETURN_IF_ERROR(env.Rename(path + ".tmp", path));
+  return env.SyncDirectory(ParentDirectory(path));
+}
+
+void Encode(const Peers& peers, kvorumpb::RecordedPeers& out) {
+  for (const auto& [id, peer] : peers.others) {
+    kvorumpb::RecordedPeers::Peer& one = *out.add_others();
+    one.set_id(id.value());
+    one.mutable_urls()->Add(peer.urls.begin(), peer.urls.end());
+    one.set_votes(peer.votes);
+    one.set_acked_index(peer.acked_index);
+    one.set_repairs(peer.repairs);
+  }
+  out.set_compresses(peers.compresses);
+  out.set_has_v2_keys(peers.has_v2_keys);
+}
+
+Peers Decode(const kvorumpb::RecordedPeers& in) {
+  Peers peers{.compresses = in.compresses(), .has_v2_keys = in.has_v2_keys()};
+  for (const kvorumpb::RecordedPeers::Peer& one : in.others()) {
+    peers.others[MemberId(one.id())] = {.urls = {one.urls().begin(), one.urls().end()},
+                                        .votes = one.votes(),
+                                        .acked_index = one.acked_index(),
+                                        .repairs = one.repairs()};
+  }
+  return peers;
+}
+
+void Encode(const Repair& repair, kvorumpb::RecordedRepair& out) {
+  out.set_stage(static_cast<uint32_t>(repair.stage));
+  out.set_cause(static_cast<uint32_t>(repair.cause));
+  out.set_evidence(static_cast<uint32_t>(repair.evidence));
+  out.set_count(repair.last.count);
+  out.set_unix_seconds(static_cast<uint64_t>(repair.last.time.time_since_epoch() / std::chrono::seconds(1)));
+  out.set_reason(repair.last.reason);
+  out.set_interrupts(repair.interrupts);
+  out.set_is_guess(repair.is_guess);
+  out.set_term(repair.term.value());
+  out.set_min_log_end_term(repair.min_log_end.term.value());
+  out.set_min_log_end_index(repair.min_log_end.index.value());
+  out.set_erases(repair.erases);
+}
+
+std::optional<Repair> Decode(const kvorumpb::RecordedRepair& in) {
+  constexpr uint64_t kLastSecond = INT64_MAX / 1'000'000'000;  // that nanoseconds can count
+  if (in.stage() > static_cast<uint32_t>(Repair::Stage::kDone) ||
+      in.evidence() > static_cast<uint32_t>(Repair::Evidence::kForgotten))
+    return std::nullopt;
+  // Release 0.2 has only the words for it.
+  const bool is_forgotten =
+      in.evidence() == 0 && in.reason().starts_with(std::string(replication::kForgottenPrefix));
+  return Repair{
+      .stage = static_cast<Repair::Stage>(in.stage()),
+      .cause = in.cause() == 0 ? Repair::Cause::kDatabase : Repair::Cause::kLog,
+      .evidence = is_forgotten ? Repair::Evidence::kForgotten : static_cast<Repair::Evidence>(in.evidence()),
+      .last = {.count = in.count(),
+               .time = WallTime(std::chrono::seconds(std::min(in.unix_seconds(), kLastSecond))),
+               .reason = in.reason()},
+      .interrupts = in.interrupts(),
+      .is_guess = in.is_guess(),
+      .term = raft::Term(in.term()),
+      .min_log_end = {.term = raft::Term(in.min_log_end_term()),
+                      .index = raft::Index(in.min_log_end_index())},
+      .erases = in.erases()};
+}
+
+/// The bounds of a repair may have been lost with the file, so there has to be another.
+Repair GuessedRepair(const std::string& path) {
+  return {.stage = Repair::Stage::kFound,
+          .last = {.reason = path + " is damaged"},
+          .interrupts = true,
+          .is_guess = true};
+}
+
+/// A side file says whose it is, and a member without --join has left an older record alone.
+void TakeOwner(uint64_t id, uint64_t cluster, Record& record) {
+  if (record.stage == Record::Stage::kEmpty || record.id != MemberId(id) ||
+      record.cluster != ClusterId(cluster))
+    record = {.stage = Record::Stage::kMember, .id = MemberId(id), .cluster = ClusterId(cluster)};
+}
+
+}  // namespace
+
+std::string EncodeRecord(const Record& record) {
+  kvorumpb::Record out;
+  const auto stage = static_cast<uint32_t>(record.stage);
+  record.peer_urls.empty() ? out.set_stage_without_join(stage) : out.set_stage(stage);
+  out.set_id(record.id.value());
+  out.set_cluster(record.cluster.value());
+  out.set_epoch(record.epoch);
+  out.set_is_forcing(record.is_forcing);
+  out.set_known_commit_term(record.known_commit.term.value());
+  out.set_known_commit_index(record.known_commit.index.value());
+  out.set_token(record.token);
+  out.set_requires_tls(record.requires_tls);
+  out.mutable_peer_urls()->Add(record.peer_urls.begin(), record.peer_urls.end());
+  out.set_directory_id(record.directory_id);
+  out.set_proposal(record.proposal.value());
+  for (const cluster::Member& member : record.first_members) out.add_first_members(cluster::ToJson(member));
+  out.set_owes_restore(record.owes_restore);
+  if (record.peers) Encode(*record.peers, *out.mutable_peers());
+  if (record.repair != Repair()) Encode(record.repair, *out.mutable_repair());
+  out.set_copied_at(record.copied_at);
+  return Seal(out.SerializeAsString());
+}
+
+std::optional<Record> DecodeRecord(std::string_view content) {
+  const std::optional<kvorumpb::Record> in = Parse<kvorumpb::Record>(content);
+  if (!in) return std::nullopt;
+  const uint32_t stage = std::max(in->stage(), in->stage_without_join());
+  const std::optional<Repair> repair = in->has_repair() ? Decode(in->repair()) : Repair();
+  if (stage > static_cast<uint32_t>(Record::Stage::kLeaving) || !repair) return std::nullopt;
+  Record record{.stage = static_cast<Record::Stage>(stage),
+                .id = MemberId(in->id()),
+                .cluster = ClusterId(in->cluster()),
+                .epoch = in->epoch(),
+                .is_forcing = in->is_forcing(),
+                .known_commit = {.term = raft::Term(in->known_commit_term()),
+                                 .index = raft::Index(in->known_commit_index())},
+                .token = in->token(),
+                .requires_tls = in->requires_tls(),
+                .peer_urls = {in->peer_urls().begin(), in->peer_urls().end()},
+                .directory_id = in->directory_id(),
+                .proposal = ClusterId(in->proposal()),
+                .owes_restore = in->owes_restore(),
+                .repair = *repair,
+                .copied_at = in->copied_at()};
+  if (in->has_peers()) record.peers = Decode(in->peers());
+  for (const std::string& json : in->first_members()) {
+    record.first_members.push_back(cluster::MemberFromJson(json).value_or(cluster::Member()));
+    if (record.first_members.back().id == MemberId(0)) return std::nullopt;
+  }
+  return record;
+}
+
+RecordFile::RecordFile(const Options& options)
+    : env_(*options.wal.env),
+      layout_(LayoutOf(options.data_dir, options.wal_dir)),
+      path_(layout_.member_dir + "/identity"),
+      on_change_(options.on_record) {}
+
+absl::StatusOr<std::shared_ptr<RecordFile>> RecordFile::Open(const Options& options) {
+  auto file = std::make_shared<RecordFile>(options);
+  KVORUM_RETURN_IF_ERROR(file->Load());
+  return file;
+}
+
+absl::Status RecordFile::Load() {
+  const absl::MutexLock lock(&mutex_);
+  KVORUM_ASSIGN_OR_RETURN(const auto content, ReadSmallFile(env_, path_));
+  const std::optional<Record> record = content ? DecodeRecord(*content) : Record();
+  record_ = record.value_or(Record());
+  KVORUM_RETURN_IF_ERROR(LoadSideFiles(record_));
+  if (!record && !has_side_files_) {
+    has_lost_peers_ = true;
+    record_.copied_at = 1;
+    KVORUM_ASSIGN_OR_RETURN(const bool was_repaired, HasAside(env_, layout_));
+    if (was_repaired) record_.repair = GuessedRepair(path_);
+  }
+  if (on_change_) on_change_(record_);
+  return absl::OkStatus();
+}
+
+absl::Status RecordFile::LoadSideFiles(Record& record) {
+  KVORUM_ASSIGN_OR_RETURN(const auto peers, ReadSmallFile(env_, layout_.member_dir + "/peers"));
+  KVORUM_ASSIGN_OR_RETURN(const auto repair, ReadSmallFile(env_, layout_.member_dir + "/repair"));
+  KVORUM_ASSIGN_OR_RETURN(const auto copy, ReadSmallFile(env_, layout_.member_dir + "/copy"));
+  has_side_files_ = peers || repair || copy;
+  if (peers) {
+    const auto in = Parse<kvorumpb::RecordedPeers>(*peers);
+    has_lost_peers_ = !in;
+    if (in) TakeOwner(in->id(), in->cluster(), record);
+    if (in) record.peers = Decode(*in);
+  }
+  if (repair) {
+    const auto in = Parse<kvorumpb::RecordedRepair>(*repair);
+    const Repair read =
+        (in ? Decode(*in) : std::nullopt).value_or(GuessedRepair(layout_.member_dir + "/repair"));
+    if (read.is_under_way()) TakeOwner(in->id(), in->cluster(), record);
+    if (read.stage != Repair::Stage::kDone || in->id() == record.id.value()) record.repair = read;
+  }
+  if (copy && !absl::SimpleAtoi(Unseal(*copy).value_or(""), &record.copied_at)) record.copied_at = 1;
+  return absl::OkStatus();
+}
+
+Record RecordFile::Get() const {
+  const absl::MutexLock lock(&mutex_);
+  return record_;
+}
+
+absl::Status RecordFile::Update(absl::FunctionRef<void(Record&)> change) {
+  const absl::MutexLock lock(&mutex_);
+  const Record before = record_;
+  change(record_);
+  CheckStep(before, record_);
+  const std::string content = EncodeRecord(record_);
+  if (on_change_) on_change_(record_);
+  if (!is_saved_ || env_.ReadFile(path_).value_or("") != content) {
+    const absl::Status written = Replace(env_, path_, content);
+    is_saved_ = written.ok();
+    KVORUM_RETURN_IF_ERROR(written);
+  }
+  if (!has_side_files_) return absl::OkStatus();
+  for (const char* name : {"/peers", "/repair", "/copy"}) {
+    if (const absl::Status removed = env_.RemoveFile(layout_.member_dir + name); !absl::IsNotFound(removed))
+      KVORUM_RETURN_IF_ERROR(removed);
+  }
+  KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(layout_.member_dir));
+  has_side_files_ = false;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir) {
+  KVORUM_ASSIGN_OR_RETURN(const auto content, ReadSmallFile(env, member_dir + "/origin"));
+  return Unseal(content.value_or("")).value_or("");
+}
+
+absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin) {
+  return Replace(env, member_dir + "/origin", Seal(origin));
+}
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,186 @@
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "apply/errors.h"
+#include "base/file_state.h"
+#include "base/status.h"
+#include "bootstrap/answers.h"
+#include "bootstrap/execute.h"
+#include "bootstrap/greetings.h"
+#include "bootstrap/inspect.h"
+#include "bootstrap/record_file.h"
+#include "bootstrap/repair.h"
+#include "bootstrap/set_aside.h"
+
+namespace kvorum::bootstrap {
+namespace {
+
+using Action = Plan::Action;
+
+/// Inspect, decide and execute, once.
+class Step {
+ public:
+  /// `has_noted_damage` lasts over steps: damage that a repair does not find would be noted without end.
+  Step(const Options& options, bool has_waited, bool* has_noted_damage)
+      : options_(options),
+        has_noted_damage_(*has_noted_damage),
+        join_(options.join ? &*options.join : nullptr),
+        flags_{.force_new_cluster = options.force_new_cluster, .uses_join = join_ != nullptr},
+        heard_{.has_listened = has_waited} {}
+
+  /// Nothing if another one is to follow at once.
+  absl::StatusOr<std::optional<Prepared>> Take() {
+    absl::StatusOr<LocalState> local = Inspect(options_, prepared_);
+    if (!local.ok())
+      return prepared_.record != nullptr && prepared_.record->Get().peers ? OnDamage(local.status())
+                                                                          : local.status();
+    local_ = *std::move(local);
+    if (join_ != nullptr) Greet();
+    const Plan plan = Decide(local_, flags_, heard_);
+    KVORUM_RETURN_IF_ERROR(Save(plan));
+    const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
+    switch (plan.action) {
+      case Action::kWait:
+        return WaitingError(text);
+      case Action::kRefuse:
+        return absl::FailedPreconditionError(text);
+      case Action::kStayOut:
+        return apply::RemovedError();
+      case Action::kNoteDamage:
+        return OnDamage(absl::DataLossError(text));
+      case Action::kRenew:
+        return std::nullopt;
+      case Action::kRestore:
+        KVORUM_RETURN_IF_ERROR(join_->restore(PlaceIn(plan.record)));
+        KVORUM_RETURN_IF_ERROR(prepared_.record->Update([](Record& record) { record.owes_restore = false; }));
+        return std::nullopt;
+      case Action::kRepair:
+        KVORUM_RETURN_IF_ERROR(AdvanceRepair(options_, *prepared_.record, WhoAnswers(), heard_.has_listened));
+        return std::nullopt;
+      case Action::kFound:
+      case Action::kJoin:
+        KVORUM_LOG(*options_.wal.logger, kInfo,
+                   plan.action == Action::kFound
+                       ? "founding a cluster, because all named machines are empty and agree"
+                       : "joining a cluster that has admitted this machine",
+                   LogField::Id("cluster-id", plan.record.cluster.value()),
+                   LogField::Id("local-member-id", plan.record.id.value()));
+        break;
+      case Action::kRestart:
+      case Action::kForce:
+      case Action::kRefill:
+      case Action::kStartByFlags:
+        break;
+    }
+    if (const absl::Status opened = OpenLog(options_, plan, prepared_); !opened.ok()) return OnDamage(opened);
+    return std::move(prepared_);
+  }
+
+ private:
+  absl::StatusOr<std::optional<Prepared>> OnDamage(const absl::Status& error) {
+    if (!CallsForRepair(error) || options_.force_new_cluster || std::exchange(has_noted_damage_, true))
+      return error;
+    KVORUM_RETURN_IF_ERROR(NoteDamage(options_, *prepared_.record, Repair::Cause::kLog, error));
+    return std::nullopt;
+  }
+
+  void Greet() {
+    // Answers name more machines, such as the leader.
+    constexpr int kWaves = 3;
+    flags_.self = join_->self;
+    flags_.list = join_->list();
+    flags_.may_found = options_.initial_cluster_state != ClusterState::kExisting;
+    flags_.is_told_to_found = join_->greetings->is_told_to_found();
+    flags_.unused_id = MemberId(join_->entropy() | 1);
+    heard_.find_archived = join_->find_archived;
+    heard_.calls = join_->greetings->calls();
+    for (int wave = 0; wave < kWaves; ++wave) {
+      const std::vector<std::string> urls = WhomToGreet(local_, flags_, heard_);
+      if (urls.empty()) break;
+      const member::Greeting own = Publish();
+      const auto answers = std::make_shared<Answers<member::Greeting>>(urls.size(), options_);
+      const MonotonicTime deadline = options_.wal.clock->Now() + options_.ask_timeout;
+      for (size_t i = 0; i < urls.size(); ++i)
+        options_.calls->Greet(urls[i], own, deadline, answers->Taker(i, answers));
+      std::vector<absl::StatusOr<member::Greeting>> greetings = answers->All();
+      for (size_t i = 0; i < urls.size(); ++i)
+        heard_.replies.push_back({.url = urls[i], .greeting = std::move(greetings[i])});
+    }
+    heard_.calls = join_->greetings->calls();
+  }
+
+  member::Greeting Publish() {
+    member::Greeting own = GreetingOf(local_, flags_, heard_);
+    prepared_.greeting = own;
+    join_->greetings->Publish(own);
+    return own;
+  }
+
+  absl::Status Save(const Plan& plan) {
+    Env& env = *options_.wal.env;
+    const Record before = prepared_.record->Get();
+    if (plan.record.stage == Record::Stage::kLeaving && before.stage != Record::Stage::kLeaving)
+      KVORUM_RETURN_IF_ERROR(RemoveAside(env, prepared_.layout));
+    if (plan.action == Action::kRenew && before.stage == Record::Stage::kLeaving &&
+        (local_.has_log || local_.has_database))
+      KVORUM_RETURN_IF_ERROR(SetAside(env, prepared_.layout, OldFiles::kKept));
+    if (plan.record != before)
+      KVORUM_RETURN_IF_ERROR(prepared_.record->Update([&plan](Record& record) { record = plan.record; }));
+    local_.record = plan.record;
+    if (join_ != nullptr) Publish();
+    return absl::OkStatus();
+  }
+
+  /// Whom a repair may ask, besides those in the record.
+  ClusterMap WhoAnswers() const {
+    ClusterMap others = join_ == nullptr ? options_.initial_cluster : ClusterMap();
+    others.erase(options_.name);
+    for (const Heard::Reply& reply : heard_.replies) {
+      if (reply.greeting.ok() && reply.greeting->id != local_.record.id) others[reply.url] = {reply.url};
+    }
+    return others;
+  }
+
+  const Options& options_;
+  bool& has_noted_damage_;
+  const JoinOptions* const join_;
+  Flags flags_;
+  Heard heard_;
+  LocalState local_;
+  Prepared prepared_;
+};
+
+}  // namespace
+
+absl::StatusOr<Prepared> Start(const Options& options, Rest rest) {
+  const std::chrono::nanoseconds timeout = options.election_timeout;
+  const MonotonicTime began = options.wal.clock->Now();
+  for (bool has_noted_damage = false;;) {
+    const std::chrono::nanoseconds waited = options.wal.clock->Now() - began;
+    absl::StatusOr<std::optional<Prepared>> taken =
+        Step(options, waited > 2 * timeout, &has_noted_damage).Take();
+    if (taken.ok()) {
+      if (std::optional<Prepared>& prepared = *taken) return *std::move(prepared);
+      continue;
+    }
+    // Machines that are started together find each other quickly.
+    if (!IsWaiting(taken.status()) ||
+        !rest(taken.status(), std::clamp(waited / 4, timeout / 20, timeout / 2)))
+      return taken.status();
+    has_noted_damage = false;
+  }
+}
+
+absl::StatusOr<Prepared> Prepare(const Options& options) {
+  Prepared prepared;
+  KVORUM_ASSIGN_OR_RETURN(const LocalState local, Inspect(options, prepared));
+  Plan plan{
+      .action = local.record.repair.stage == Repair::Stage::kRefilling ? Action::kRefill : Action::kRestart,
+      .record = local.record};
+  plan.record.known_commit = {};
+  KVORUM_RETURN_IF_ERROR(OpenLog(options, plan, prepared));
+  return prepared;
+}
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include <array>
+#include <string>
+#include <vector>
+
+namespace kvorum::http {
+
+/// A pre-shared key of TLS 1.3 (docs/formats.md, "TLS by the join secret").
+struct SharedKey {
+  explicit SharedKey(const std::string& secret);
+
+  std::string identity;
+  std::array<unsigned char, 32> key{};
+};
+
+/// Has `context` make and take no other handshakes than with one of `keys`, which it borrows.
+void UseSharedKeys(SSL_CTX* context, bool is_server, const std::vector<SharedKey>* keys);
+
+}  // namespace kvorum::http

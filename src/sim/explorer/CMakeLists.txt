@@ -1,0 +1,7 @@
+kvorum_program(kvorum-explore UNSANITIZED SRCS cluster_steps.cc main.cc model.cc scenarios.cc search.cc start_steps.cc LIBS kvorum_bootstrap)
+kvorum_link_allocator(kvorum-explore)
+
+if(KVORUM_TESTS AND KVORUM_HAS_UNSANITIZED_TESTS AND NOT KVORUM_SANITIZE)
+  kvorum_add_test(explorer.usual COMMAND kvorum-explore TIMEOUT 900 COST 60)
+  kvorum_add_test(explorer.deeper COMMAND kvorum-explore --deeper PART sweeps TIMEOUT 3600 COST 600)
+endif()

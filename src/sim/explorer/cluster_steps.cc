@@ -1,0 +1,308 @@
+#include "sim/explorer/cluster_steps.h"
+
+#include <algorithm>
+#include <set>
+
+#include "fmt/format.h"
+
+namespace kvorum::explorer {
+namespace {
+
+using bootstrap::Record;
+using member::Greeting;
+
+/// Whether machine `i` would vote for a candidate with this log, and follow it.
+bool Supports(const Model& model, const World& world, size_t i, LogId log, MemberId candidate) {
+  const Machine& machine = world.machines[i];
+  const Record& record = model.RecordOf(machine);
+  const Entry& own = model[machine.disk.log];
+  const cluster::Member* const entry = model[log].Find(record.id);
+  const raft::EntryId least = record.repair.is_under_way() ? record.repair.min_log_end : raft::EntryId();
+  return machine.runs != 0 && record.cluster == model[log].cluster && entry != nullptr && entry->votes() &&
+         !own.removed.contains(candidate) &&
+         model[log].id() >= std::max({own.id(), least, record.known_commit});
+}
+
+/// Sets of machines, as bits.
+std::vector<unsigned> MajoritiesOf(const Model& model, const World& world, size_t leader) {
+  const LogId log = world.machines[leader].disk.log;
+  const MemberId id = model.RecordOf(world.machines[leader]).id;
+  std::vector<unsigned> majorities;
+  if (!Supports(model, world, leader, log, id)) return majorities;
+  for (unsigned set = (1U << model.size()) - 1; set > 0; --set) {
+    std::set<MemberId> ids;
+    bool is_good = (set >> leader & 1U) != 0;
+    for (size_t i = 0; is_good && i < model.size(); ++i) {
+      if ((set >> i & 1U) != 0)
+        is_good =
+            Supports(model, world, i, log, id) && ids.insert(model.RecordOf(world.machines[i]).id).second;
+    }
+    // A larger one is the same as this and a step that catches up.
+    if (is_good && ids.size() == model[log].majority()) majorities.push_back(set);
+  }
+  return majorities;
+}
+
+/// The promises, for a cluster that serves with `log`. Sets `is_over` if no machine could have known.
+std::string_view Judge(const Model& model, World& world, unsigned majority, LogId log) {
+  const auto is_lost = [&](LogId part) {
+    const bool is_given_up =
+        model[part].cluster == model[log].cluster && model[log].forcings > model[part].forcings;
+    const bool has_served = model[part].cluster == model[world.acknowledged].cluster;
+    return has_served && !is_given_up && !model.Contains(log, part);
+  };
+  bool are_all_wiped = !model.has_archive();
+  for (size_t i = 0; i < model.size(); ++i) {
+    if (!model.IsOurs(i)) continue;
+    if (!model[log].is_ours && model[log].Find(model.RecordOf(world.machines[i]).id) != nullptr)
+      return "a machine is in its neighbour's cluster";
+    const MachineSpec& spec = model.scenario().machines[i];
+    if (model[log].is_ours && !spec.restores.empty() && !model[log].has_backup)
+      return "the cluster has begun without the backup";
+    if (model[log].is_ours && (majority >> i & 1U) != 0 && is_lost(world.machines[i].disk.told))
+      return "a second cluster, or one that has lost writes, although one of its voters had heard of them";
+    for (const int named : spec.list)
+      are_all_wiped =
+          are_all_wiped && named != kAny && world.machines[static_cast<size_t>(named - 1)].was_wiped != 0;
+  }
+  if (!model[log].is_ours) return {};
+  std::set<std::vector<std::string>> addresses;
+  for (const cluster::Member& member : model[log].members) {
+    if (!addresses.insert(member.peer_urls).second) return "two members have one address";
+  }
+  if (is_lost(world.acknowledged)) {
+    const bool is_forced = model[world.acknowledged].forcings > 0;
+    if (!are_all_wiped && !is_forced && world.has_copy == 0)
+      return "a second cluster, or one that has lost writes";
+    world.is_over = 1;
+  }
+  world.acknowledged = log;
+  return {};
+}
+
+/// `leader` is elected, and commits up to `log`.
+void Commit(Model& model, const World& world, size_t leader, LogId log, const std::string& what,
+            Visit visit) {
+  for (const unsigned majority : MajoritiesOf(model, world, leader)) {
+    World next = world;
+    const std::string_view wrong = Judge(model, next, majority, log);
+    for (size_t i = 0; i < model.size(); ++i) {
+      if ((majority >> i & 1U) == 0) continue;
+      model.Replicate(next.machines[i], log);
+      next.machines[i].leads = i == leader ? 1 : 0;
+    }
+    const auto tell = [&] {
+      std::string voters;
+      for (size_t i = 0; i < model.size(); ++i)
+        voters += (majority >> i & 1U) != 0 ? fmt::format(" m{}", i + 1) : "";
+      return fmt::format("m{} {} cluster {:x}, with the votes of{}", leader + 1, what,
+                         model[log].cluster.value(), voters);
+    };
+    visit({.world = next, .tell = tell, .wrong = wrong});
+  }
+}
+
+void Change(Model& model, const World& world, size_t leader, const std::string& what,
+            absl::FunctionRef<void(Entry&)> change, Visit visit) {
+  Commit(model, world, leader, model.Append(world.machines[leader].disk.log, what, change), what, visit);
+}
+
+void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit) {
+  const LogId log = world.machines[leader].disk.log;
+  const Machine& machine = world.machines[i];
+  const Record& record = model.RecordOf(machine);
+  const cluster::Member* const known = model[log].Find(record.id);
+  if (record.cluster != model[log].cluster || model[log].removed.contains(record.id)) return;
+  if (known == nullptr && record.stage == Record::Stage::kEmpty) {
+    const cluster::Member learner = model.GreetingOf(i, machine, {}, {}).AsMember(cluster::Role::kLearner);
+    const auto admit = [&learner](Entry& entry) {
+      std::erase_if(entry.members, [&](const cluster::Member& old) {
+        if (old.peer_urls == learner.peer_urls) entry.removed[old.id] = Greeting::Standing::kReplaced;
+        return old.peer_urls == learner.peer_urls;
+      });
+      entry.members.push_back(learner);
+    };
+    return Change(model, world, leader, fmt::format("admits m{} as {:x} to", i + 1, record.id.value()), admit,
+                  visit);
+  }
+  if (known == nullptr || machine.runs == 0 || !model.Contains(log, machine.disk.log)) return;
+  if (machine.disk.log != log || machine.leads != 0) {
+    World next = world;
+    model.Replicate(next.machines[i], log);
+    next.machines[i].leads = 0;
+    if (machine.disk.log != log || leader < i)
+      visit({.world = next, .tell = [&] { return fmt::format("m{} follows m{}", i + 1, leader + 1); }});
+  } else if (!known->votes() && std::ranges::count_if(model[log].members, &cluster::Member::votes) < 3) {
+    const auto promote = [&record](Entry& entry) {
+      cluster::Member& member = *std::ranges::find(entry.members, record.id, &cluster::Member::id);
+      member.role = cluster::Role::kVoter;
+      member.client_urls = member.peer_urls;
+    };
+    Change(model, world, leader, fmt::format("promotes {:x} in", record.id.value()), promote, visit);
+  }
+}
+
+void Stop(Machine& machine) { machine.runs = machine.leads = 0; }
+
+/// As maintenance::Greeter takes an answer.
+void Greet(Model& model, const World& world, size_t i, size_t other, Visit visit) {
+  const Machine& machine = world.machines[i];
+  const Machine& answers = world.machines[other];
+  Record record = model.RecordOf(machine);
+  const Entry& theirs = model[answers.disk.log];
+  const Record& of_other = model.RecordOf(answers);
+  // Most greetings tell nothing.
+  if (of_other.cluster != record.cluster || (of_other.id != record.id && theirs.Find(record.id) != nullptr))
+    return;
+  const Greeting own = model.GreetingOf(i, machine, {}, {});
+  const Greeting answer = model.GreetingOf(other, answers, {}, own.id);
+  World next = world;
+  if (answers.runs != 0 && theirs.forcings > model[machine.disk.log].forcings)
+    model.Tell(next.machines[i], answers.disk.log);
+  if (own.StandingWith(answer) >= Greeting::Standing::kReplaced) {
+    record.stage = Record::Stage::kRemoved;
+    model.Set(next.machines[i], record);
+  }
+  if (record.stage == Record::Stage::kRemoved || own.IsDisplacedBy(answer)) Stop(next.machines[i]);
+  visit({.world = next, .tell = [&] {
+           return fmt::format("m{} greets m{}{}", i + 1, other + 1,
+                              next.machines[i].runs != 0 ? "" : ", and stops");
+         }});
+}
+
+void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
+  const Machine& machine = world.machines[i];
+  const Record& record = model.RecordOf(machine);
+  const auto strike = [&](Fault fault, bool applies, const char* words,
+                          absl::FunctionRef<void(World&, Machine&)> change) {
+    if ((model.scenario().faults & fault) == 0 || !applies) return;
+    World next = world;
+    ++next.faults;
+    change(next, next.machines[i]);
+    visit({.world = next, .tell = [&] { return fmt::format(fmt::runtime(words), i + 1); }});
+  };
+  const bool is_down = machine.runs == 0 && world.late_to != i + 1;
+  const bool has_log = machine.disk.log > kEmptyLog;
+  const bool has_id = record.id != MemberId(0);
+  strike(kCrash, is_down && has_id && record.stage == Record::Stage::kEmpty, "m{} crashes",
+         [](World&, Machine& it) { ++it.incarnation; });
+  strike(kWipe, is_down && has_id, "m{} is emptied", [](World&, Machine& it) {
+    it.disk = {};
+    it.forces = 0;
+    it.was_wiped = 1;
+    ++it.incarnation;
+    ++it.directory;
+  });
+  strike(kLoseLog, is_down && has_log, "m{} loses its log",
+         [](World&, Machine& it) { it.disk.log = kNoLog; });
+  strike(kDamage, is_down && has_log, "the log of m{} is damaged", [&](World&, Machine& it) {
+    Record damaged = record;
+    damaged.repair.stage = bootstrap::Repair::Stage::kFound;
+    model.Set(it, damaged);
+    it.disk.log = kEmptyLog;
+  });
+  strike(kForce, is_down && has_log && machine.forces == 0, "m{} is given --force-new-cluster",
+         [](World&, Machine& it) { it.forces = 1; });
+  strike(kSetBack, world.image_of == 0 && has_id, "an image is taken of m{}", [i](World& next, Machine& it) {
+    next.image = it.disk;
+    next.image_of = static_cast<uint8_t>(i + 1);
+  });
+  for (const bool is_volume : {false, true}) {
+    strike(kClone, has_id && world.machines.back().is_off != 0,
+           is_volume ? "m4 gets the volume of m{}" : "m4 gets the files of m{}",
+           [&](World& next, Machine& it) {
+             Machine& spare = next.machines.back();
+             spare.is_off = 0;
+             spare.disk = it.disk;
+             if (is_volume) spare.directory = it.directory, next.has_copy = 1;
+           });
+  }
+  for (size_t other = 0; other < model.size(); ++other) {
+    strike(kLate, other != i && world.late_to == 0 && has_id && world.machines[other].runs == 0,
+           "an answer of m{} is held up", [&](World& next, Machine& it) {
+             next.late = it;
+             next.late_from = static_cast<uint8_t>(i + 1);
+             next.late_to = static_cast<uint8_t>(other + 1);
+           });
+  }
+  if ((model.scenario().faults & kRemove) == 0 || machine.leads == 0) return;
+  World struck = world;
+  ++struck.faults;
+  for (const cluster::Member& member : model[machine.disk.log].members) {
+    const auto remove = [&member](Entry& entry) {
+      std::erase(entry.members, member);
+      entry.removed[member.id] = Greeting::Standing::kRemoved;
+    };
+    if (member.id != record.id)
+      Change(model, struck, i, fmt::format("removes {:x} from", member.id.value()), remove, visit);
+  }
+}
+
+}  // namespace
+
+void ForEachClusterStep(Model& model, const World& world, Visit visit) {
+  for (size_t i = 0; i < model.size(); ++i) {
+    for (size_t other = 0; other < model.size() && world.machines[i].runs != 0; ++other) {
+      if (other != i) Greet(model, world, i, other, visit);
+      if (other != i && world.machines[i].leads != 0) Lead(model, world, i, other, visit);
+    }
+  }
+  for (size_t i = 0; i < model.size(); ++i) {
+    if (world.machines[i].leads == 0) Commit(model, world, i, world.machines[i].disk.log, "leads", visit);
+  }
+}
+
+void ForEachDisturbance(Model& model, const World& world, Visit visit) {
+  for (size_t i = 0; i < model.size(); ++i) {
+    const Machine& machine = world.machines[i];
+    if (machine.is_off != 0) continue;
+    World next = world;
+    if (machine.leads != 0 && model.IsOurs(i) && std::exchange(next.has_written, 1) == 0) {
+      const auto publish = [](Entry& entry) {
+        for (cluster::Member& member : entry.members) {
+          if (member.votes()) member.client_urls = member.peer_urls;
+        }
+      };
+      Change(model, next, i, "acknowledges a write in", publish, visit);
+    }
+    next = world;
+    Stop(next.machines[i]);
+    if (machine.runs != 0) visit({.world = next, .tell = [i] { return fmt::format("m{} stops", i + 1); }});
+    if (world.image_of == i + 1 && machine.runs == 0) {
+      next.machines[i].disk = std::exchange(next.image, {});
+      ++next.machines[i].incarnation;
+      next.image_of = 0;
+      next.has_copy = 1;
+      visit({.world = next, .tell = [i] { return fmt::format("m{} is set back to its image", i + 1); }});
+    }
+    if (world.faults < model.scenario().most_faults && model.IsOurs(i)) ForEachFault(model, world, i, visit);
+  }
+}
+
+bool Serves(const Model& model, const World& world, size_t i) {
+  const Machine& machine = world.machines[i];
+  for (size_t leader = 0; leader < model.size(); ++leader) {
+    if (machine.runs != 0 && world.machines[leader].leads != 0 &&
+        world.machines[leader].disk.log == machine.disk.log && !MajoritiesOf(model, world, leader).empty())
+      return true;
+  }
+  return false;
+}
+
+bool LacksMajority(const Model& model, const World& world, size_t i) {
+  const Entry* newest = &model[world.machines[i].disk.log];
+  const ClusterId cluster = model.RecordOf(world.machines[i]).cluster;
+  for (const Machine& other : world.machines) {
+    const Entry& entry = model[other.disk.log];
+    if (other.runs != 0 && entry.cluster == cluster && entry.index > newest->index) newest = &entry;
+  }
+  const auto runs = [&](const cluster::Member& member) {
+    return member.votes() && std::ranges::any_of(world.machines, [&](const Machine& one) {
+             return one.runs != 0 && model.RecordOf(one).id == member.id;
+           });
+  };
+  return world.machines[i].runs != 0 &&
+         static_cast<size_t>(std::ranges::count_if(newest->members, runs)) < newest->majority();
+}
+
+}  // namespace kvorum::explorer

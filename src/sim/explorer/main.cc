@@ -1,0 +1,29 @@
+#include <algorithm>
+#include <cstdio>
+#include <set>
+#include <string>
+
+#include "fmt/format.h"
+#include "sim/explorer/search.h"
+
+/// usage: kvorum-explore [--deeper] [SCENARIO...]
+int main(int argc, char** argv) {
+  using namespace kvorum::explorer;  // NOLINT: a program's one function
+  std::set<std::string> names(argv + 1, argv + argc);
+  const std::vector<Scenario> scenarios = Scenarios(/*deeper=*/names.erase("--deeper") != 0);
+  for (const std::string& name : names) {
+    if (std::ranges::count(scenarios, name, &Scenario::name) != 0) continue;
+    fmt::print(stderr, "there is no scenario {}: see src/sim/explorer/scenarios.cc\n", name);
+    return 2;
+  }
+  int status = 0;
+  for (const Scenario& scenario : scenarios) {
+    if (!names.empty() && !names.contains(scenario.name)) continue;
+    const Finding finding = Explore(scenario);
+    fmt::print("scenario {}: {}; {} states, {} undetectable\n", scenario.name,
+               finding.wrong.empty() ? "holds" : finding.wrong, finding.states, finding.undetectable);
+    for (const std::string& line : finding.story) fmt::print("  {}\n", line);
+    if (std::fflush(stdout) != 0 || !finding.wrong.empty()) status = 1;
+  }
+  return status;
+}

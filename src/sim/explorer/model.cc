@@ -1,0 +1,180 @@
+#include "sim/explorer/model.h"
+
+#include <algorithm>
+
+#include "bootstrap/record_file.h"
+#include "fmt/format.h"
+
+namespace kvorum::explorer {
+
+using bootstrap::Record;
+using member::Greeting;
+
+const cluster::Member* Entry::Find(MemberId member) const {
+  const auto found = std::ranges::find(members, member, &cluster::Member::id);
+  return found == members.end() ? nullptr : &*found;
+}
+
+size_t Entry::majority() const {
+  return static_cast<size_t>(std::ranges::count_if(members, &cluster::Member::votes)) / 2 + 1;
+}
+
+Model::Model(Scenario scenario) : scenario_(std::move(scenario)), entries_(2) {
+  Machine empty;
+  Set(empty, Record());
+  for (size_t i = 0; i < size(); ++i) flags_.push_back(ConstantFlagsOf(i));
+}
+
+World Model::First() {
+  World world;
+  for (size_t i = 0; i < size(); ++i) {
+    Machine& machine = world.machines[i];
+    machine.directory = static_cast<uint8_t>(16 * (i + 1));
+    machine.is_off = scenario_.machines[i].kind == MachineSpec::Kind::kSpare ? 1 : 0;
+    if (scenario_.machines[i].kind != MachineSpec::Kind::kLeftOver) continue;
+    const Record record{.stage = Record::Stage::kMember,
+                        .id = MemberId(0xf1),
+                        .cluster = ClusterId(0xf0),
+                        .peer_urls = {UrlOf(static_cast<int>(i) + 1)},
+                        .directory_id = machine.directory};
+    Set(machine, record);
+    machine.disk.log =
+        Found(record.cluster,
+              {{.id = record.id, .peer_urls = record.peer_urls, .role = cluster::Role::kLearner},
+               {.id = MemberId(0xf2), .peer_urls = {UrlOf(1)}}},
+              i);
+  }
+  return world;
+}
+
+void Model::Set(Machine& machine, Record record) {
+  // What no longer matters would only multiply the states.
+  if (record.known_commit <= entries_[machine.disk.log].id()) record.known_commit = {};
+  if (record.stage >= Record::Stage::kMember) {
+    record.proposal = {};
+    record.first_members.clear();
+  }
+  if (!records_.empty() && record == RecordOf(machine)) return;
+  const auto [found, is_new] = record_numbers_.try_emplace(bootstrap::EncodeRecord(record), records_.size());
+  if (is_new) records_.push_back(std::move(record));
+  machine.disk.record = found->second;
+}
+
+LogId Model::Append(LogId log, const std::string& what, absl::FunctionRef<void(Entry&)> change) {
+  const auto [found, is_new] = entry_numbers_.try_emplace({log, what}, entries_.size());
+  if (is_new) {
+    Entry& entry = entries_.emplace_back(entries_[log]);
+    entry.before = log;
+    ++entry.index;
+    change(entry);
+  }
+  return found->second;
+}
+
+LogId Model::Found(ClusterId cluster, const std::vector<cluster::Member>& voters, size_t machine) {
+  const bool restores = !scenario_.machines[machine].restores.empty();
+  return Append(kEmptyLog, fmt::format("{} {}", cluster.value(), restores), [&](Entry& entry) {
+    entry.cluster = cluster;
+    entry.members = voters;
+    entry.has_backup = restores;
+    entry.is_ours = IsOurs(machine);
+  });
+}
+
+bool Model::Contains(LogId log, LogId part) const {
+  while (entries_[log].index > entries_[part].index) log = entries_[log].before;
+  return part <= kEmptyLog || log == part;
+}
+
+void Model::Tell(Machine& machine, LogId log) const {
+  const Entry& known = entries_[machine.disk.told];
+  const Entry& entry = entries_[log];
+  const bool is_forced = entry.cluster == known.cluster && entry.forcings > known.forcings;
+  if (log > kEmptyLog && entry.is_ours && (is_forced || Contains(log, machine.disk.told)))
+    machine.disk.told = log;
+}
+
+void Model::Replicate(Machine& machine, LogId log) {
+  machine.disk.log = log;
+  Tell(machine, log);
+  const auto [found, is_new] = replicated_.try_emplace({machine.disk.record, log});
+  if (!is_new) {
+    machine.disk.record = found->second;
+    return;
+  }
+  Record record = RecordOf(machine);
+  bootstrap::Peers& peers = record.peers.emplace();
+  for (const cluster::Member& member : entries_[log].members) {
+    if (member.id != record.id) peers.others[member.id] = {.urls = member.peer_urls, .votes = member.votes()};
+  }
+  if (record.repair.stage == bootstrap::Repair::Stage::kRefilling &&
+      entries_[log].id() >= record.repair.min_log_end)
+    record.repair.stage = bootstrap::Repair::Stage::kDone;
+  Set(machine, record);
+  found->second = machine.disk.record;
+}
+
+std::string Model::UrlOf(int machine) {
+  return machine == kAny ? "http://any" : fmt::format("http://m{}", machine);
+}
+
+bootstrap::LocalState Model::LocalStateOf(const Machine& machine) const {
+  const Record& record = RecordOf(machine);
+  return {.record = record,
+          .has_log = machine.disk.log != kNoLog,
+          .has_database = record.peers.has_value(),
+          .has_served = record.peers.has_value(),
+          .directory_id = machine.directory};
+}
+
+bootstrap::Flags Model::FlagsOf(size_t i, const Machine& machine) const {
+  bootstrap::Flags flags = flags_[i];
+  flags.force_new_cluster = machine.forces != 0;
+  flags.unused_id = MemberId(16 * (i + 1) + machine.ids);
+  flags.self.incarnation = 16 * (i + 1) + machine.incarnation;
+  return flags;
+}
+
+bootstrap::Flags Model::ConstantFlagsOf(size_t i) const {
+  const MachineSpec& spec = scenario_.machines[i];
+  const int number = static_cast<int>(i) + 1;
+  bootstrap::Flags flags{.uses_join = true};
+  flags.self.name = fmt::format("m{}", number);
+  flags.self.profile.peer_urls = {UrlOf(spec.advertises == 0 ? number : spec.advertises)};
+  flags.self.profile.voters = 3;
+  flags.self.terms = {.token = spec.token, .restore_place = spec.restores};
+  for (const int other : spec.list) flags.list.fixed.push_back(UrlOf(other));
+  flags.list.machines = flags.list.fixed;
+  if (spec.list.front() != kAny) return flags;
+  flags.list.shared = {UrlOf(kAny)};
+  flags.list.machines.clear();
+  for (size_t other = 1; other <= size(); ++other)
+    flags.list.machines.push_back(UrlOf(static_cast<int>(other)));
+  return flags;
+}
+
+Greeting Model::GreetingOf(size_t i, const Machine& machine, MemberId leader, MemberId asker) const {
+  Greeting own = bootstrap::GreetingOf(LocalStateOf(machine), FlagsOf(i, machine), {});
+  if (machine.runs == 0) return own;
+  const Entry& entry = entries_[machine.disk.log];
+  own.stage = Greeting::Stage::kRunning;
+  own.members = entry.members;
+  own.commit = entry.id();
+  own.leader = leader;
+  if (entry.Find(asker) != nullptr) own.standing = Greeting::Standing::kMember;
+  if (const auto found = entry.removed.find(asker); found != entry.removed.end())
+    own.standing = found->second;
+  return own;
+}
+
+MemberId Model::LeaderKnownTo(const World& world, size_t i) const {
+  const Machine& machine = world.machines[i];
+  if (machine.runs == 0) return {};
+  if (machine.leads != 0) return RecordOf(machine).id;
+  for (const Machine& other : world.machines) {
+    if (other.leads != 0 && other.disk.log == machine.disk.log) return RecordOf(other).id;
+  }
+  return {};
+}
+
+}  // namespace kvorum::explorer

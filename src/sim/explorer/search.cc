@@ -1,0 +1,180 @@
+#include "sim/explorer/search.h"
+
+#include <algorithm>
+#include <deque>
+#include <optional>
+
+#include "absl/container/flat_hash_set.h"
+#include "base/check.h"
+#include "fmt/format.h"
+#include "sim/explorer/cluster_steps.h"
+#include "sim/explorer/start_steps.h"
+
+namespace kvorum::explorer {
+namespace {
+
+/// Steps within which a world without faults has to come to rest.
+constexpr int kPatience = 100;
+
+class Search {
+ public:
+  explicit Search(const Scenario& scenario) : model_(scenario) {}
+
+  Finding Run() {
+    World first = model_.First();
+    if (model_.scenario().begins == Scenario::Begins::kFounded) {
+      // What is left over was off meanwhile.
+      const bool was_off = std::exchange(first.machines.back().is_off, 1) != 0;
+      first = Settled(first);
+      first.machines.back().is_off = was_off ? 1 : 0;
+      KVORUM_CHECK(Serves(model_, first, 0));
+    }
+    Add(first, 0);
+    for (uint32_t at = 0; at < states_.size() && finding_.wrong.empty(); ++at) {
+      const World world = states_[at].world;
+      finding_.undetectable += world.is_over;
+      if (world.is_over != 0) continue;
+      ForEachStep(world, [&](const Step& step) {
+        if (step.wrong.empty() || !finding_.wrong.empty()) return Add(step.world, at);
+        finding_.wrong = fmt::format("SAFETY: {}", step.wrong);
+        const std::string last = step.tell();
+        failed_ = {at, last};
+      });
+    }
+    if (failed_) {
+      TellWayTo(failed_->first);
+      finding_.story.push_back(failed_->second);
+    }
+    for (uint32_t at = 0; at < states_.size() && finding_.wrong.empty(); ++at) CheckProgress(at);
+    finding_.states = states_.size();
+    return finding_;
+  }
+
+ private:
+  struct State {
+    World world;
+    uint32_t before = 0;
+  };
+
+  void Add(const World& world, uint32_t before) {
+    if (seen_.insert(world).second) states_.push_back({world, before});
+  }
+
+  bool IsStarting(const World& world, size_t i) const {
+    return world.machines[i].runs == 0 && world.machines[i].is_off == 0;
+  }
+
+  void ForEachStep(const World& world, Visit visit) {
+    for (size_t i = 0; i < model_.size(); ++i) {
+      if (IsStarting(world, i)) starts_.ForEach(world, i, visit);
+    }
+    ForEachClusterStep(model_, world, visit);
+    ForEachDisturbance(model_, world, visit);
+  }
+
+  /// No answer is held up, and a leader without a majority has noticed that.
+  World WithoutFaults(World world) const {
+    world.late = {};
+    world.late_to = world.late_from = 0;
+    for (size_t i = 0; i < model_.size(); ++i) {
+      if (!Serves(model_, world, i)) world.machines[i].leads = 0;
+    }
+    return world;
+  }
+
+  /// The next step if nothing goes wrong, and no leader is deposed.
+  std::optional<World> Calm(World world, std::string* words) {
+    world = WithoutFaults(world);
+    for (size_t i = 0; i < model_.size(); ++i) {
+      if (!IsStarting(world, i)) continue;
+      const StartSteps::Outcome& outcome = starts_.Undisturbed(world, i);
+      World next = world;
+      next.machines[i] = outcome.stages.back();
+      if (words != nullptr) *words = fmt::format("m{} {}", i + 1, outcome.words);
+      if (!(next == world)) return next;
+    }
+    std::optional<World> next;
+    ForEachClusterStep(model_, world, [&](const Step& step) {
+      if (next || step.world == world || Deposes(world, step.world)) return;
+      next = step.world;
+      if (words != nullptr) *words = step.tell();
+    });
+    return next;
+  }
+
+  bool Deposes(const World& before, const World& after) const {
+    for (size_t i = 0; i < model_.size(); ++i) {
+      if (after.machines[i].leads > before.machines[i].leads && Serves(model_, before, i)) return true;
+    }
+    return false;
+  }
+
+  World Settled(World world) {
+    while (const std::optional<World> next = Calm(world, nullptr)) world = *next;
+    return world;
+  }
+
+  /// Empty if every machine serves, or names the command that it needs.
+  std::string WhoIsStuck(World world) {
+    world = WithoutFaults(world);
+    for (size_t i = 0; i < model_.size(); ++i) {
+      if (!model_.IsOurs(i) || world.machines[i].is_off != 0 || Serves(model_, world, i) ||
+          LacksMajority(model_, world, i))
+        continue;
+      if (world.machines[i].runs != 0) return fmt::format("m{} runs in a majority that has no leader", i + 1);
+      const StartSteps::Outcome& outcome = starts_.Undisturbed(world, i);
+      const auto serves = [&](int named) {
+        const auto other = static_cast<size_t>(named - 1);
+        return named != kAny && model_.IsOurs(other) && Serves(model_, world, other);
+      };
+      const bool could_join = model_.RecordOf(world.machines[i]).stage == bootstrap::Record::Stage::kEmpty &&
+                              std::ranges::any_of(model_.scenario().machines[i].list, serves);
+      if (!outcome.names_command || could_join) return fmt::format("for ever, m{} {}", i + 1, outcome.words);
+    }
+    return "";
+  }
+
+  void CheckProgress(uint32_t at) {
+    std::vector<World> way = {states_[at].world};
+    std::string stuck;
+    while (way.back().is_over == 0 && !comes_to_rest_.contains(way.back())) {
+      const std::optional<World> next = Calm(way.back(), nullptr);
+      if (!next || way.size() > kPatience) {
+        stuck = next ? "the machines never come to rest" : WhoIsStuck(way.back());
+        break;
+      }
+      way.push_back(*next);
+    }
+    if (stuck.empty()) return comes_to_rest_.insert(way.begin(), way.end());
+    finding_.wrong = "LIVENESS: " + stuck;
+    TellWayTo(at);
+    finding_.story.emplace_back("the faults end");
+    for (size_t i = 0; i + 1 < std::min<size_t>(way.size(), 20); ++i)
+      Calm(way[i], &finding_.story.emplace_back());
+  }
+
+  void TellWayTo(uint32_t at) {
+    if (at == 0) return;
+    const State& state = states_[at];
+    TellWayTo(state.before);
+    std::string words;
+    ForEachStep(states_[state.before].world, [&](const Step& step) {
+      if (words.empty() && step.world == state.world) words = step.tell();
+    });
+    finding_.story.push_back(std::move(words));
+  }
+
+  Model model_;
+  StartSteps starts_{&model_};
+  std::deque<State> states_;
+  absl::flat_hash_set<World> seen_;
+  absl::flat_hash_set<World> comes_to_rest_;
+  std::optional<std::pair<uint32_t, std::string>> failed_;  // a state, and the step from it
+  Finding finding_;
+};
+
+}  // namespace
+
+Finding Explore(const Scenario& scenario) { return Search(scenario).Run(); }
+
+}  // namespace kvorum::explorer

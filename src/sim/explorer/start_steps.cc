@@ -1,0 +1,265 @@
+#include "sim/explorer/start_steps.h"
+
+#include <algorithm>
+
+#include "bootstrap/recovery.h"
+#include "fmt/format.h"
+
+namespace kvorum::explorer {
+namespace {
+
+using bootstrap::Record;
+using member::Greeting;
+using Action = bootstrap::Plan::Action;
+
+/// Outcomes that are kept for other states.
+constexpr size_t kMostKnown = 1 << 20;
+
+bool Has(unsigned bits, size_t i) { return (bits >> i & 1U) != 0; }
+
+std::string Names(unsigned bits) {
+  std::string names;
+  for (size_t i = 0; i < kMostMachines; ++i) {
+    if (Has(bits, i)) names += fmt::format("{}m{}", names.empty() ? "" : " and ", i + 1);
+  }
+  return names.empty() ? "nobody" : names;
+}
+
+template <typename T>
+void AppendBytes(std::string& key, const T& value) {
+  key.append(reinterpret_cast<const char*>(&value), sizeof value);
+}
+
+}  // namespace
+
+unsigned StartSteps::Callers(const World& world, size_t i) const {
+  unsigned callers = 0;
+  const std::vector<std::string> urls = {Model::UrlOf(static_cast<int>(i) + 1)};
+  for (size_t other = 0; other < model_.size(); ++other) {
+    const Machine& machine = world.machines[other];
+    const std::vector<int>& list = model_.scenario().machines[other].list;
+    const bool knows =
+        list.front() == kAny || std::ranges::count(list, static_cast<int>(i) + 1) != 0 ||
+        std::ranges::count(model_[machine.disk.log].members, urls, &cluster::Member::peer_urls) != 0;
+    if (other != i && knows && machine.is_off == 0 && model_.RecordOf(machine).stage != Record::Stage::kEmpty)
+      callers |= 1U << other;
+  }
+  return callers;
+}
+
+StartSteps::Contact StartSteps::ContactOf(const World& world, size_t i, size_t other) const {
+  if (world.late_to == i + 1 && world.late_from == other + 1)
+    return {.machine = world.late,
+            .leader = world.late.leads != 0 ? model_.RecordOf(world.late).id : MemberId()};
+  return {.machine = world.machines[other], .leader = model_.LeaderKnownTo(world, other)};
+}
+
+void StartSteps::ForEach(const World& world, size_t i, Visit visit) {
+  const unsigned callers = Callers(world, i);
+  const size_t choices = model_.scenario().machines[i].list.front() == kAny ? model_.size() : 1;
+  const unsigned sets = 1U << model_.size();
+  for (unsigned choice = 0; choice < sets * sets * choices; ++choice) {
+    const Reach reach{.answers = choice % sets, .calls = choice / sets % sets, .any = choice / sets / sets};
+    // An answer says all that a call does.
+    if (!Has(reach.answers, i) || (reach.calls & ~callers) != 0 ||
+        (reach.answers & callers & ~reach.calls) != 0)
+      continue;
+    const Outcome& outcome = Attempt(world, i, reach);
+    for (const Machine& stage : outcome.stages) {
+      World next = world;
+      next.machines[i] = stage;
+      if (world.late_to == i + 1) next.late = {}, next.late_to = next.late_from = 0;
+      const auto tell = [&] {
+        return fmt::format("m{} reaches {}, is called by {}, and {}{}", i + 1,
+                           Names(reach.answers & ~(1U << i)), Names(reach.calls), outcome.words,
+                           &stage == &outcome.stages.back() ? "" : "; it crashes on the way");
+      };
+      if (!(next == world)) visit({.world = next, .tell = tell});
+    }
+  }
+}
+
+const StartSteps::Outcome& StartSteps::Undisturbed(const World& world, size_t i) {
+  return Attempt(world, i, {.answers = (1U << model_.size()) - 1, .calls = Callers(world, i)});
+}
+
+const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Reach reach) {
+  const LogId archived = model_.has_archive() ? world.acknowledged : kNoLog;
+  std::string key;
+  AppendBytes(key, std::array<uint32_t, 5>{static_cast<uint32_t>(i), reach.answers, reach.calls,
+                                           static_cast<uint32_t>(reach.any), archived});
+  AppendBytes(key, world.machines[i]);
+  for (size_t other = 0; other < model_.size(); ++other) {
+    if (other == i || !Has(reach.answers | reach.calls, other)) continue;
+    Contact contact = ContactOf(world, i, other);
+    contact.machine.disk.told = contact.machine.was_wiped = 0;
+    AppendBytes(key, contact.machine);
+    AppendBytes(key, contact.leader.value());
+  }
+  if (known_.size() > kMostKnown) known_.clear();
+  const auto [found, is_new] = known_.try_emplace(std::move(key));
+  if (!is_new) return found->second;
+  Machine machine = world.machines[i];
+  bootstrap::Heard heard = Hear(world, i, reach, machine);
+  if (archived != kNoLog)
+    heard.find_archived = [cluster = model_[archived].cluster] { return std::optional(cluster); };
+  Execute(bootstrap::Decide(model_.LocalStateOf(machine), model_.FlagsOf(i, machine), heard), i, heard,
+          machine, found->second);
+  return found->second;
+}
+
+bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Machine& machine) const {
+  const bootstrap::LocalState local = model_.LocalStateOf(machine);
+  const bootstrap::Flags flags = model_.FlagsOf(i, machine);
+  bootstrap::Heard heard;
+  if (bootstrap::WhomToGreet(local, flags, heard).empty()) return heard;
+  const auto greeting = [&](size_t other, bool answers) {
+    const Contact contact = ContactOf(world, i, other);
+    // One that does not run tells of its cluster, but not of its log.
+    LogId log = contact.machine.disk.log;
+    while (contact.machine.runs == 0 && model_[log].index > 1) log = model_[log].before;
+    // Who has its place goes on with it, whatever other cluster there is.
+    if (local.record.stage == Record::Stage::kEmpty || model_[log].cluster == local.record.cluster)
+      model_.Tell(machine, log);
+    return model_.GreetingOf(other, contact.machine, answers ? contact.leader : MemberId(),
+                             answers ? local.record.id : MemberId());
+  };
+  for (size_t other = 0; other < model_.size(); ++other) {
+    if (Has(reach.calls, other)) heard.calls.push_back(greeting(other, /*answers=*/false));
+  }
+  for (std::vector<std::string> urls; !(urls = bootstrap::WhomToGreet(local, flags, heard)).empty();) {
+    for (const std::string& url : urls) {
+      const size_t other = url == Model::UrlOf(kAny) ? reach.any : static_cast<size_t>(url.back() - '1');
+      heard.replies.push_back({.url = url, .greeting = absl::UnavailableError("no answer")});
+      if (other < model_.size() && Has(reach.answers, other) && world.machines[other].is_off == 0 &&
+          model_.RecordOf(ContactOf(world, i, other).machine).id != MemberId(0))
+        heard.replies.back().greeting = greeting(other, /*answers=*/true);
+    }
+  }
+  return heard;
+}
+
+/// As bootstrap/repair.cc asks for it.
+absl::Status StartSteps::Recover(const bootstrap::Heard& heard, Record& record) const {
+  std::vector<cluster::Member> members = {{.id = record.id}};
+  for (const auto& [id, peer] : record.peers.value_or(bootstrap::Peers()).others)
+    members.push_back({.id = id, .role = peer.votes ? cluster::Role::kVoter : cluster::Role::kLearner});
+  const auto runs = [&record](const Greeting& one) {
+    return one.cluster == record.cluster && !one.members.empty();
+  };
+  raft::EntryId newest;
+  for (const bootstrap::Heard::Reply& reply : heard.replies) {
+    if (!reply.greeting.ok() || !runs(*reply.greeting) || reply.greeting->commit <= newest) continue;
+    newest = reply.greeting->commit;
+    members = reply.greeting->members;
+  }
+  health::ClusterHealth health;
+  health.local.id = record.id;
+  for (const cluster::Member& member : members) {
+    health::MemberHealth& one = health.members.emplace_back();
+    static_cast<cluster::Member&>(one) = member;
+    const Greeting* const answer =
+        heard.Find([&](const Greeting& other) { return runs(other) && other.id == member.id; });
+    if (answer == nullptr) continue;
+    one.answers = true;
+    health::Report& report = one.report.emplace();
+    report.leader = answer->leader;
+    report.term = answer->commit.term.value();
+    report.log = {.last_term = report.term, .last_index = answer->commit.index.value()};
+  }
+  const absl::StatusOr<bootstrap::Verdict> verdict =
+      bootstrap::JudgeRecovery(health, std::nullopt, /*has_waited=*/true);
+  if (!verdict.ok()) return verdict.status();
+  record.repair.stage = bootstrap::Repair::Stage::kRefilling;
+  record.repair.min_log_end = verdict->bounds.min_log_end;
+  return absl::OkStatus();
+}
+
+void StartSteps::Execute(bootstrap::Plan plan, size_t i, const bootstrap::Heard& heard, Machine machine,
+                         Outcome& outcome) {
+  Record& record = plan.record;
+  const auto write = [&] {
+    model_.Set(machine, record);
+    outcome.stages.push_back(machine);
+  };
+  const auto run = [&](LogId log, const char* words) {
+    outcome.words = words;
+    machine.disk.log = log;
+    write();
+    record.stage = Record::Stage::kMember;
+    record.peer_urls = model_.FlagsOf(i, machine).self.profile.peer_urls;
+    record.directory_id = machine.directory;
+    if (std::exchange(machine.forces, 0) != 0) {
+      ++record.epoch;
+      record.is_forcing = false;
+      record.known_commit = {};
+      machine.disk.told = log;
+    }
+    machine.runs = 1;
+    write();
+  };
+  bootstrap::CheckStep(model_.RecordOf(machine), record);
+  outcome.words = fmt::format("{} {}", plan.action == Action::kWait ? "waits" : "stops:", plan.reason);
+  outcome.names_command = !plan.advice.empty();
+  if (plan.action == Action::kRenew) {
+    outcome.words = fmt::format("takes the ID {:x}", record.id.value());
+    machine.disk.log = kNoLog;
+    while (model_[machine.disk.told].index > 1) machine.disk.told = model_[machine.disk.told].before;
+    outcome.stages.push_back(machine);
+    ++machine.ids;
+  }
+  if (plan.action == Action::kRefuse) machine.forces = 0;
+  write();
+  const LogId log = machine.disk.log;
+  switch (plan.action) {
+    case Action::kRestart:
+      if (!bootstrap::HasLostCommits(record, model_[log].id())) return run(log, "restarts");
+      [[fallthrough]];
+    case Action::kStayOut:
+      outcome.words = "stays out";
+      outcome.names_command = true;
+      return;
+    case Action::kFound:
+      return run(model_.Found(record.cluster, record.first_members, i), "founds a cluster");
+    case Action::kJoin:
+      return run(kEmptyLog, "joins");
+    case Action::kRefill:
+      return run(log, "runs to be refilled");
+    case Action::kForce: {
+      const auto take_others_out = [&](Entry& entry) {
+        for (const cluster::Member& member : entry.members)
+          entry.removed[member.id] = Greeting::Standing::kRemoved;
+        entry.removed.erase(record.id);
+        entry.members = {{.id = record.id, .peer_urls = record.peer_urls}};
+        ++entry.forcings;
+      };
+      const bool is_done = log == kEmptyLog || (model_[log].members.size() == 1 && model_[log].forcings > 0);
+      if (log == kEmptyLog) machine.forces = 0;
+      record.is_forcing = record.is_forcing || !is_done;
+      write();
+      return run(
+          is_done ? log : model_.Append(log, fmt::format("force {}", record.id.value()), take_others_out),
+          "forces a new cluster");
+    }
+    case Action::kRestore:
+      outcome.words = "restores the backup";
+      machine.disk.log = model_.Found(record.cluster, record.first_members, i);
+      write();
+      record.owes_restore = false;
+      return write();
+    case Action::kRepair:
+      if (const absl::Status recovered = Recover(heard, record); !recovered.ok()) {
+        outcome.words = fmt::format("cannot be repaired: {}", std::string(recovered.message()));
+        outcome.names_command =
+            !absl::IsUnavailable(recovered) || outcome.words.find("--force-new-cluster") != std::string::npos;
+        return;
+      }
+      outcome.words = "gives its log up";
+      machine.disk.log = kEmptyLog;
+      return write();
+    default:
+      return;
+  }
+}
+
+}  // namespace kvorum::explorer

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/container/node_hash_map.h"
+#include "sim/explorer/model.h"
+
+namespace kvorum::explorer {
+
+/// The attempts of machines that do not run, by bootstrap::Decide.
+class StartSteps {
+ public:
+  explicit StartSteps(Model* model) : model_(*model) {}
+
+  /// With each choice of who answers and who has called, and with a crash between any two writes.
+  void ForEach(const World& world, size_t i, Visit visit);
+
+  struct Outcome {
+    std::vector<Machine> stages;  ///< after each write, and at last after the attempt
+    std::string words;
+    bool names_command = false;
+  };
+  /// All answer, and all have called.
+  const Outcome& Undisturbed(const World& world, size_t i);
+
+ private:
+  /// Bits for machines.
+  struct Reach {
+    unsigned answers = 0;
+    unsigned calls = 0;
+    size_t any = 0;  ///< to whom the shared name leads
+  };
+  struct Contact {
+    Machine machine;
+    MemberId leader;
+  };
+
+  unsigned Callers(const World& world, size_t i) const;
+  Contact ContactOf(const World& world, size_t i, size_t other) const;
+  const Outcome& Attempt(const World& world, size_t i, Reach reach);
+  bootstrap::Heard Hear(const World& world, size_t i, Reach reach, Machine& machine) const;
+  void Execute(bootstrap::Plan plan, size_t i, const bootstrap::Heard& heard, Machine machine,
+               Outcome& outcome);
+  absl::Status Recover(const bootstrap::Heard& heard, bootstrap::Record& record) const;
+
+  Model& model_;
+  absl::node_hash_map<std::string, Outcome> known_;
+};
+
+}  // namespace kvorum::explorer

@@ -1,0 +1,228 @@
+"""What keeps clusters with --join apart, and strangers out. sim/explorer has the rules in all their states."""
+
+import os
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+import dnsmasq
+from autopilot_test import Fleet, logs, wipe
+from calls import request
+from certificates import Authority
+from tool import alone
+
+import cluster
+from cluster import wait_until
+
+SECRET = "0123456789abcdef0123456789abcdef"
+
+
+def with_secret(fleet, *lines):
+    Path(fleet.folder, "secret").write_text("\n".join(lines or [SECRET]), encoding="ascii")
+    if "--join-secret-file" not in fleet.flags:
+        for flags in (fleet.flags, *(member.flags for member in fleet.members)):
+            flags += ["--join-secret-file", f"{fleet.folder}/secret"]
+    return fleet
+
+
+def plain_status(member):
+    return request(member.listen_port, "GET", "/members")[0]
+
+
+def restart_in_turn(fleet):
+    for member in fleet.members:
+        member.terminate()
+        fleet.boot(member)
+        member.client().put(member.name, "restarted")
+
+
+def the_secret_keeps_plain_peers_out():
+    with Fleet() as fleet:
+        with_secret(fleet).boot()
+        a, b, c = fleet.members
+        assert [plain_status(member) for member in fleet.members] == [401] * 3
+        a.client().put("private", "only-for-members")
+        wipe(c)
+        with socket.create_server(("127.0.0.1", c.listen_port)) as stranger:
+            for _ in range(10):
+                with stranger.accept()[0] as connection:
+                    assert connection.recv(1) in (b"\x16", b""), "a member speaks plainly"
+                    connection.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+        a.kill()
+        b.kill()
+        fleet.boot(a, wait=False)
+        wait_until(lambda: a.log().count("now serving peer") == 2, "it runs without a majority")
+        assert plain_status(a) == 401
+
+
+def the_key_follows_from_the_secret_as_documented():
+    def derive(info, size):
+        words = ["openssl", "kdf", "-keylen", str(size), "-kdfopt", "digest:SHA256", "-kdfopt", f"key:{SECRET}", "-kdfopt", f"info:{info}", "HKDF"]
+        return subprocess.run(words, check=True, capture_output=True, text=True).stdout.strip().replace(":", "").lower()
+
+    with Fleet(1) as fleet:
+        (member,) = with_secret(fleet).boot().members
+
+        def ask(key):
+            words = ["openssl", "s_client", "-quiet", "-connect", f"127.0.0.1:{member.listen_port}", "-psk", key, "-psk_identity", derive("kvorum psk identity", 8)]
+            return subprocess.run(words, input="GET /members HTTP/1.0\r\n\r\n", check=False, capture_output=True, text=True, timeout=cluster.PATIENCE).stdout
+
+        assert member.peer_url in ask(derive("kvorum psk", 32))
+        assert not ask(derive("another", 32))
+
+
+def a_certificate_is_no_secret():
+    with Fleet(2) as fleet:
+        member, other = with_secret(fleet).members
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        authority = Authority(fleet.folder)
+        context.load_cert_chain(*authority.make("server", "IP:127.0.0.1"))
+        member.environment = {"SSL_CERT_FILE": authority.file}
+        with socket.create_server(("127.0.0.1", other.listen_port)) as listener:
+            fleet.boot(member, wait=False)
+            try:
+                context.wrap_socket(listener.accept()[0], server_side=True).close()
+            except ssl.SSLError:
+                return
+    raise AssertionError("the handshake has succeeded")
+
+
+def a_secret_is_added_changed_and_taken_away_by_rolling_restarts():
+    with Fleet() as fleet:
+        fleet.boot()
+        for lines in ([SECRET], [SECRET, SECRET[::-1]], [SECRET[::-1], SECRET], [SECRET[::-1]]):
+            restart_in_turn(with_secret(fleet, *lines))
+            wait_until(lambda: all(plain_status(member) == 401 for member in fleet.members), "all refuse plain peers")
+        first = fleet.members[0]
+        first.terminate()
+        first.flags.append("--disable-abilities=peer-encryption")
+        fleet.boot(first)
+        wait_until(lambda: all(plain_status(member) == 200 for member in fleet.members), "all take plain peers")
+        for member in fleet.members:
+            at = member.flags.index("--join-secret-file")
+            del member.flags[at:at + 2]
+        restart_in_turn(fleet)
+
+
+def old_members_of_a_forced_cluster_stay_out():
+    with Fleet() as fleet:
+        a, b, c = fleet.boot().members
+        for member in fleet.members:
+            member.kill()
+        a.start(found_by=["--join", fleet.join, "--force-new-cluster"])
+        fleet.wait_ready([a])
+        fleet.boot(b, wait=False)
+        c.start()  # without --join
+        assert b.wait() == 0 and c.wait() == 0
+        a.kill()
+        fleet.boot(b, wait=False)
+        logs(b, "may come back after its removal")
+        c.start()
+        assert c.wait() == 0 and "permanently removed" in cluster.tail(c.log_path, 2)
+
+
+def an_old_image_of_the_only_voter_does_not_lead():
+    with Fleet(1) as fleet:
+        (voter,) = fleet.boot().members
+        voter.terminate()
+        shutil.copytree(voter.directory, f"{fleet.folder}/image")
+        replica = fleet.boot().grow("--role=replica")
+        voter.client().put("k", "new")
+        assert replica.client().get("k") == "new"
+        wipe(voter)
+        shutil.copytree(f"{fleet.folder}/image", voter.directory)
+        fleet.boot(voter, wait=False)
+        assert voter.wait() == 1 and "start a learner with --force-new-cluster" in cluster.tail(voter.log_path, 1)
+
+
+def an_old_image_that_has_led_alone_comes_back_to_its_cluster():
+    with Fleet(1) as fleet:
+        (first,) = fleet.boot().members
+        first.terminate()
+        shutil.copytree(first.directory, f"{fleet.folder}/image")
+        others = [fleet.boot().grow(), fleet.grow()]
+        fleet.settles()
+        first.client().put("k", "true")
+        for member in others:
+            member.signal(signal.SIGSTOP)
+        wipe(first)
+        shutil.copytree(f"{fleet.folder}/image", first.directory)
+        fleet.boot(first)
+        for _ in range(50):
+            first.client().put("k", "apart")
+        for member in others:
+            member.signal(signal.SIGCONT)
+        logs(first, "this member is repaired")
+        fleet.wait_ready()
+        assert first.client().get("k") == "true"
+
+
+def machines_that_disagree_say_how():
+    with Fleet(2) as fleet, alone() as old:
+        a, b = fleet.members
+        old.run("put", "k", "saved")
+        old.run("snapshot", "save", "a.db")
+        shutil.copy(f"{old.folder}/a.db", f"{old.folder}/b.db")
+
+        def boot(of_a, of_b):
+            for member, flags in ((a, of_a), (b, of_b)):
+                member.kill()
+                member.start(found_by=["--join", fleet.join, *flags])
+
+        boot(["--initial-cluster-token=a"], [])
+        logs(a, f"{b.peer_url} has another --initial-cluster-token")
+        logs(b, f"{a.peer_url} has another --initial-cluster-token")
+        boot(["--leader-priority=2"], [f"--restore-from={old.folder}/b.db"])
+        logs(a, "differ in --restore-from")
+        logs(b, "differ in --restore-from")
+        boot([f"--restore-from={old.folder}/a.db"], [f"--restore-from={old.folder}/b.db"])
+        fleet.wait_ready()
+        assert b.client().get("k") == "saved"
+
+
+def a_token_keeps_a_machine_out_of_another_cluster():
+    with Fleet(1) as fleet:
+        (member,) = fleet.members
+        member.start(found_by=["--join", fleet.join, "--initial-cluster-token=staging"])
+        fleet.wait_ready()
+        member.terminate()
+        fleet.boot()  # it remembers the token
+        other = fleet.new_member("kvorum", flags=["--initial-cluster-token=production"])
+        fleet.boot(other, wait=False)
+        logs(other, "has another --initial-cluster-token")
+        fleet.grow("--initial-cluster-token=staging")
+        assert [name for name, _ in fleet.roles()] == ["m1", "m3"]
+
+
+def a_name_of_several_machines_needs_an_init():
+    with Fleet(1) as fleet, dnsmasq.Dns([f"host-record=kv.test,127.0.0.{n}" for n in (1, 2)]) as dns:
+        (member,) = fleet.members
+        member.start(found_by=["--join", f"http://kv.test:{member.listen_port}", "--dns-server", dns.address])
+        logs(member, "kvorumctl init")
+        dns.set([dnsmasq.host("kv.test")])
+        fleet.wait_ready()
+
+
+def both_sides_name_the_address_that_cannot_be_reached():
+    with Fleet(1) as fleet:
+        (leader,) = fleet.boot().members
+        hidden = fleet.new_member("kvorum")
+        hidden.advertised_port = cluster.free_port()
+        fleet.boot(hidden, wait=False)
+        logs(hidden, f"the leader cannot reach {hidden.peer_url}")
+        logs(leader, hidden.peer_url)
+
+
+if __name__ == "__main__":
+    cluster.run_tests([
+        the_secret_keeps_plain_peers_out, the_key_follows_from_the_secret_as_documented, a_certificate_is_no_secret,
+        a_secret_is_added_changed_and_taken_away_by_rolling_restarts, old_members_of_a_forced_cluster_stay_out,
+        an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_comes_back_to_its_cluster,
+        machines_that_disagree_say_how,
+        a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
+        both_sides_name_the_address_that_cannot_be_reached])
