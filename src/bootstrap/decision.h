@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "bootstrap/plan.h"
 
@@ -27,6 +28,8 @@ struct Decision {
   /// Takes what the members of its cluster say into the record: a removal, a newer epoch, a newer commit.
   /// Returns the worst standing that it has with any of them.
   member::Greeting::Standing Learn();
+  /// The running members of its cluster and epoch that have answered or called.
+  std::vector<const member::Greeting*> Members() const;
   const member::Greeting* Leader() const;
   /// The others know that this ID has run.
   bool HasRun() const;

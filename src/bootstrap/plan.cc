@@ -64,6 +64,7 @@ std::optional<Plan> Return(Decision& it) {
   if (IsPlanted(PlantedBug::kCloneTrusted) && it.own.claim != Greeting::Claim::kAtHome) return std::nullopt;
   const std::string force = "If no other member is left, start this one once with --force-new-cluster";
   const Standing standing = it.Learn();
+  if (it.HasRun()) it.record.stage = std::max(it.record.stage, Stage::kMember);
   if (const Greeting* const twin =
           it.heard.Find([&it](const Greeting& one) { return it.own.IsDisplacedBy(one); }))
     return RefuseTwin(it, *twin);
@@ -85,8 +86,7 @@ std::optional<Plan> Return(Decision& it) {
         "If that was meant, move this data directory away, and this machine joins as a new member. If "
         "not, stop that leader");
   }
-  if (!it.local.has_log && !it.record.repair.is_under_way() &&
-      (it.record.stage == Stage::kMember || it.HasRun()))
+  if (!it.local.has_log && !it.record.repair.is_under_way() && it.record.stage == Stage::kMember)
     return LeaveIfLed(
         it, "its log is gone",
         "If the majority is lost, use --force-new-cluster on another member, or restore a backup");
@@ -172,29 +172,36 @@ Plan Decision::Leave(std::string_view why) {
   return Wait(fmt::format("to join as a new member: {}", why));
 }
 
+std::vector<const Greeting*> Decision::Members() const {
+  std::vector<const Greeting*> members;
+  const auto add = [&](const Greeting& one) {
+    if (one.stage == Greeting::Stage::kRunning && own.Heeds(one)) members.push_back(&one);
+    return false;
+  };
+  heard.Find(add);
+  std::ranges::for_each(heard.calls, add);
+  return members;
+}
+
 Standing Decision::Learn() {
   own.cluster = record.cluster;
   own.epoch = record.epoch;
-  std::vector<const Greeting*> members;
-  for (const Heard::Reply& reply : heard.replies) {
-    if (reply.greeting.ok()) members.push_back(&*reply.greeting);
-  }
-  for (const Greeting& call : heard.calls) members.push_back(&call);
-  std::erase_if(members, [this](const Greeting* one) {
-    return one->stage != Greeting::Stage::kRunning || !own.Heeds(*one);
-  });
   const Greeting before = own;
-  for (const Greeting* one : members) {
+  for (const Greeting* one : Members()) {
     // One that is being refilled cannot tell yet whether this member is of its epoch.
     if (!one->members.empty()) own.epoch = std::max(own.epoch, one->epoch);
   }
   if (std::exchange(record.epoch, own.epoch) != own.epoch) record.known_commit = {};
   Standing worst = Standing::kUnknown;
-  for (const Greeting* one : members) {
-    if (!own.Heeds(*one)) continue;
+  for (const Greeting* one : Members()) {
     worst = std::max(worst, before.StandingWith(*one));
     if (one->commit <= record.known_commit || IsPlanted(PlantedBug::kCommitUnheard)) continue;
     record.known_commit = one->commit;
+    // The only voter has served, whatever an image of its first moments says.
+    const cluster::Member* const self = one->Find(record.id);
+    if (!record.peers && record.stage != Stage::kEmpty && self != nullptr && self->votes() &&
+        one->members.size() > 1 && std::ranges::count_if(one->members, &cluster::Member::votes) == 1)
+      record.peers.emplace();
     // Whom to ask, if its log turns out to be an old one.
     for (const cluster::Member& member : one->members) {
       if (!record.peers || member.id == record.id) continue;
@@ -213,10 +220,10 @@ const Greeting* Decision::Leader() const {
 }
 
 bool Decision::HasRun() const {
-  return heard.Find([this](const Greeting& one) {
-    const cluster::Member* const entry = own.Heeds(one) ? one.Find(own.id) : nullptr;
+  return std::ranges::any_of(Members(), [this](const Greeting* one) {
+    const cluster::Member* const entry = one->Find(own.id);
     return entry != nullptr && !entry->client_urls.empty();
-  }) != nullptr;
+  });
 }
 
 std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard) {

@@ -138,7 +138,7 @@ FlagSection AutopilotSection() {
                "Peer URLs of the machines, or a DNS name that gives them. The same on each machine, at every "
                "start."},
               {"join-secret-file", Kind::kPath, "", "join-secret-file", &Config::join_secret_file,
-               "File with the secret that a machine needs to join. Further lines are accepted, too."},
+               "File with the secret by which members join and encrypt. Further lines are accepted, too."},
               {"join-trust-network", Kind::kBool, "false", "join-trust-network", &Config::join_trust_network,
                "Let every machine join that can reach the peer port."},
               {"voters", Kind::kUint, "3", "voters", &Config::voters,

@@ -115,14 +115,20 @@ void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit
   if (record.cluster != model[log].cluster || model[log].removed.contains(record.id)) return;
   if (known == nullptr && record.stage == Record::Stage::kEmpty) {
     const cluster::Member learner = model.GreetingOf(i, machine, {}, {}).AsMember(cluster::Role::kLearner);
-    const auto admit = [&learner](Entry& entry) {
+    const MemberId own = model.RecordOf(world.machines[leader]).id;
+    const auto admit = [&](Entry& entry) {
+      // A leader has published itself before it admits anybody.
+      for (cluster::Member& member : entry.members) {
+        if (member.id == own) member.client_urls = member.peer_urls;
+      }
       std::erase_if(entry.members, [&](const cluster::Member& old) {
         if (old.peer_urls == learner.peer_urls) entry.removed[old.id] = Greeting::Standing::kReplaced;
         return old.peer_urls == learner.peer_urls;
       });
       entry.members.push_back(learner);
     };
-    return Change(model, world, leader, fmt::format("admits m{} as {:x} to", i + 1, record.id.value()), admit,
+    return Change(model, world, leader,
+                  fmt::format("as {:x} admits m{} as {:x} to", own.value(), i + 1, record.id.value()), admit,
                   visit);
   }
   if (known == nullptr || machine.runs == 0 || !model.Contains(log, machine.disk.log)) return;
