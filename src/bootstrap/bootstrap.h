@@ -69,9 +69,10 @@ class RecordFile;
 
 /// What --join needs from outside.
 struct JoinOptions {
-  member::Greeting self;           ///< see Flags
-  Greetings* greetings = nullptr;  ///< borrowed
-  std::function<JoinList()> list;  ///< any thread; must not wait
+  member::Greeting self;                 ///< see Flags
+  Greetings* greetings = nullptr;        ///< borrowed
+  std::function<JoinList()> list;        ///< any thread; must not wait
+  std::function<member::Terms()> terms;  ///< a file to restore from may come later
   std::function<uint64_t()> entropy;
   std::function<uint64_t(const std::string& directory)> directory_id;  ///< see FileId
   decltype(Heard::find_archived) find_archived = nullptr;

@@ -182,7 +182,9 @@ absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepar
     record.id = prepared.start.id;
     record.cluster = prepared.start.cluster_id;
     if (is_forced) {
-      ++record.epoch;
+      // Of two members that were forced without knowing of each other, the later one counts.
+      const int64_t now = options.wal.clock->WallNow().time_since_epoch() / std::chrono::seconds(1);
+      record.epoch = std::max(record.epoch + 1, static_cast<uint64_t>(std::max<int64_t>(now, 0)));
       record.is_forcing = false;
       record.known_commit = {};
     }
@@ -231,6 +233,11 @@ absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepare
         HasLostCommits(record, {.term = start.log->GetTerm(last).value_or(raft::Term()), .index = last}))
       return replication::ForgottenError(fmt::format("it ends at index {}, but another member has applied {}",
                                                      last, record.known_commit.index));
+  }
+  if (start.known_commit.index > start.log->LastIndex()) {
+    KVORUM_LOG(*options.wal.logger, kInfo,
+               "another member has applied more; voting only for logs that reach it",
+               {"index", start.known_commit.index.value()});
   }
   KVORUM_LOG(*options.wal.logger, kInfo,
              prepared.initialized ? "restarting local member" : "starting local member",

@@ -32,10 +32,13 @@ constexpr const char* kEmptyAll =
     "To found a new one, move the data directories of all machines away while they are stopped";
 constexpr const char* kInit = "A new one is founded by `kvorumctl init`";
 
-/// A machine that was given a token joins no cluster with another.
+/// A machine that was given a token joins no cluster with another. A cluster without one has to know its
+/// address.
 bool IsForeign(const Decision& it, const Greeting& one) {
   const std::string token = it.own.terms.value_or(member::Terms()).token;
-  return !token.empty() && one.terms && one.terms->token != token;
+  if (token.empty() || !one.terms || one.terms->token == token) return false;
+  return !one.terms->token.empty() ||
+         std::ranges::count(it.heard.calls, one.cluster, &Greeting::cluster) == 0;
 }
 
 std::optional<Plan> Join(Decision& it, const Greeting& holder) {
@@ -53,7 +56,9 @@ std::optional<Plan> Join(Decision& it, const Greeting& holder) {
     record.proposal = {};
     record.owes_restore = false;
     record.first_members = member->members;
-    if (member->terms) record.token = member->terms->token;
+    const member::Terms terms = member->terms.value_or(member::Terms());
+    record.token = terms.token;
+    if (std::exchange(record.origin, terms.origin) != terms.origin) record.known_commit = {};
     return std::nullopt;
   }
   const Greeting* const leader = it.Leader();
@@ -97,7 +102,9 @@ std::optional<Plan> Gather(const Decision& it, const std::vector<std::string>& l
   if (self != machines.end() && self->second->incarnation == it.own.incarnation) return std::nullopt;
   return it.Wait(
       fmt::format("for {} to found a cluster; this machine is not among them", fmt::join(list, ", ")),
-      it.flags.list.shared.empty() ? "Their logs say what they wait for" : kInit);
+      it.flags.list.shared.empty()
+          ? "If they wait too, name the same machines in each --join, and each machine itself"
+          : kInit);
 }
 
 /// An odd number, unless more is asked for and there; spread over the zones. By ID.
@@ -150,7 +157,7 @@ std::optional<Plan> CheckFounders(const Decision& it, const Machines& machines,
     return it.Wait(
         fmt::format("because {} and {} differ in --restore-from, --restore-cluster or --restore-to",
                     first.url(), machine.url()),
-        "Give all machines the same");
+        "Give all machines the same, and see that each has the file that it names");
   }
   return std::nullopt;
 }
@@ -225,7 +232,7 @@ std::optional<Plan> Found(Decision& it) {
                      "If this lasts, its log says why");
     return it.Wait(fmt::format("for {} to agree on the founders: its --join is {}", one->url(),
                                fmt::join(one->terms->list, ",")),
-                   "All have to name the same machines");
+                   "If this lasts, name the same machines on both");
   }
   if (!is_founder) return it.Wait("for the founders to start");
   record.cluster = cluster;

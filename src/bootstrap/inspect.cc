@@ -109,6 +109,8 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   if (!options.join) return local;
   local.directory_id = options.join->directory_id(layout.member_dir);
   Adopt(options, layout, *options.join, local);
+  if (!prepared.origin.empty() && local.record.stage != Record::Stage::kEmpty && local.record.origin.empty())
+    local.record.origin = prepared.origin;
   return local;
 }
 

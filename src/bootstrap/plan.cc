@@ -195,7 +195,9 @@ Standing Decision::Learn() {
   Standing worst = Standing::kUnknown;
   for (const Greeting* one : Members()) {
     worst = std::max(worst, before.StandingWith(*one));
-    if (one->commit <= record.known_commit || IsPlanted(PlantedBug::kCommitUnheard)) continue;
+    if (!own.SharesLogWith(*one) || one->commit <= record.known_commit ||
+        IsPlanted(PlantedBug::kCommitUnheard))
+      continue;
     record.known_commit = one->commit;
     // The only voter has served, whatever an image of its first moments says.
     const cluster::Member* const self = one->Find(record.id);
@@ -257,8 +259,11 @@ Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& he
   own.stage = record.stage == Stage::kEmpty ? Greeting::Stage::kEmpty : Greeting::Stage::kStarting;
   own.proposal = record.proposal;
   if (flags.is_told_to_found) own.founding_list = flags.list.machines;
-  if (own.terms) own.terms->list = flags.list.fixed;
-  if (own.terms && own.terms->token.empty()) own.terms->token = record.token;
+  if (own.terms) {
+    own.terms->list = flags.list.fixed;
+    own.terms->origin = record.origin;
+    if (own.terms->token.empty()) own.terms->token = record.token;
+  }
   const bool is_known_elsewhere = heard.Find([&own](const Greeting& one) {
     const cluster::Member* const entry = one.cluster == own.cluster ? one.Find(own.id) : nullptr;
     return entry != nullptr && entry->peer_urls != own.profile.peer_urls;

@@ -78,11 +78,13 @@ struct Record {
   Stage stage = Stage::kEmpty;
   MemberId id{};
   ClusterId cluster{};  ///< while it is empty: one that it has met
-  /// How often that cluster was forced. It keeps its ID then, so this tells the new one from the old.
+  /// When that cluster was last forced, in Unix seconds. It keeps its ID then, so this tells the new one from
+  /// the old.
   uint64_t epoch = 0;
   bool is_forcing = false;       ///< the log may be that of the next epoch already
   raft::EntryId known_commit{};  ///< see raft::Config
   std::string token{};           ///< see member::Terms
+  std::string origin{};          ///< likewise
   bool requires_tls = false;     ///< see cluster::kPeerEncryption
 
   // At its last start with --join.

@@ -146,6 +146,7 @@ std::string EncodeRecord(const Record& record) {
   out.set_known_commit_term(record.known_commit.term.value());
   out.set_known_commit_index(record.known_commit.index.value());
   out.set_token(record.token);
+  out.set_origin(record.origin);
   out.set_requires_tls(record.requires_tls);
   out.mutable_peer_urls()->Add(record.peer_urls.begin(), record.peer_urls.end());
   out.set_directory_id(record.directory_id);
@@ -172,6 +173,7 @@ std::optional<Record> DecodeRecord(std::string_view content) {
                 .known_commit = {.term = raft::Term(in->known_commit_term()),
                                  .index = raft::Index(in->known_commit_index())},
                 .token = in->token(),
+                .origin = in->origin(),
                 .requires_tls = in->requires_tls(),
                 .peer_urls = {in->peer_urls().begin(), in->peer_urls().end()},
                 .directory_id = in->directory_id(),

@@ -46,6 +46,9 @@ class Step {
       case Action::kRefuse:
         return absl::FailedPreconditionError(text);
       case Action::kStayOut:
+        KVORUM_LOG(*options_.wal.logger, kWarn,
+                   "this member was removed. Keep its data unless the cluster works; if that is lost, "
+                   "--force-new-cluster goes on with this data");
         return apply::RemovedError();
       case Action::kNoteDamage:
         return OnDamage(absl::DataLossError(text));
@@ -89,6 +92,7 @@ class Step {
     // Answers name more machines, such as the leader.
     constexpr int kWaves = 3;
     flags_.self = join_->self;
+    flags_.self.terms = join_->terms();
     flags_.list = join_->list();
     flags_.may_found = options_.initial_cluster_state != ClusterState::kExisting;
     flags_.is_told_to_found = join_->greetings->is_told_to_found();

@@ -12,7 +12,6 @@ Abilities DefaultAbilities() { return {std::string(kLeaseCountdown), std::string
 Abilities KnownAbilities() {
   Abilities known = DefaultAbilities();
   known.emplace(kAutopilot);
-  known.emplace(kPeerEncryption);
   return known;
 }
 

@@ -22,6 +22,8 @@ inline constexpr std::string_view kOwnPromotion = "own-promotion";
 inline constexpr std::string_view kAutopilot = "autopilot";
 /// Has a join secret and no certificate, and speaks TLS by that secret. While all members do, they speak
 /// nothing else.
+/// It is only announced, and not among the known ones: release 0.2 would stop at an entry that switches it
+/// on.
 inline constexpr std::string_view kPeerEncryption = "peer-encryption";
 
 /// Those of this release.

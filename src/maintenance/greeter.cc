@@ -35,6 +35,7 @@ Greeting Greeter::Own() const {
   own.id = member_.id();
   own.cluster = member_.cluster_id();
   own.stage = Greeting::Stage::kRunning;
+  own.epoch = epoch_.load();
   own.founding_list.clear();
   own.members = member_.cluster().members();
   const member::MemberStatus status = member_.status();
@@ -70,7 +71,8 @@ void Greeter::OnHint(const Greeting& other) {
     const health::ClusterHealth health = member_.health().Current();
     const health::MemberHealth* const known = health.Find(other.id);
     // Not an answer to each greeting, or two members would never stop.
-    is_news = (known == nullptr || known->profile().peer_urls != other.profile.peer_urls) &&
+    is_news = (known == nullptr || other.epoch > epoch_.load() ||
+               known->profile().peer_urls != other.profile.peer_urls) &&
               hinted_.insert(other.id).second;
   }
   if (is_news) Greet(other.url(), other.stage == Greeting::Stage::kEmpty ? other.id : MemberId(0));
@@ -161,10 +163,14 @@ void Greeter::OnAnswer(const Greeting& other) {
     return options_.on_unwanted(true);
   }
   if (other.id == member_.id()) return;
+  if (other.epoch > own.epoch && other.standing == Greeting::Standing::kMember) {
+    epoch_.store(other.epoch);
+    options_.on_epoch(other.epoch);
+  }
   // The only voter has heard of every member that there ever was.
   const bool leads_alone = member_.status().ready && member_.status().is_leader &&
                            std::ranges::count_if(own.members, &cluster::Member::votes) == 1;
-  if (leads_alone && other.terms && own.Heeds(other) && other.standing == Greeting::Standing::kMember &&
+  if (leads_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
       !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {
     Stop();
     return options_.on_set_back(fmt::format("it has never heard of the member at {}", other.url()));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <set>
@@ -21,6 +22,8 @@ class Greeter {
     std::function<std::vector<std::string>()> addresses;  ///< of --join; must not wait
     /// The member has to end: it was removed, or a clone has the better right to its ID.
     std::function<void(bool is_removed)> on_unwanted;
+    /// It has joined a cluster that had been forced, without learning of that.
+    std::function<void(uint64_t epoch)> on_epoch;
     /// It leads alone with an old image of its data.
     std::function<void(const std::string& evidence)> on_set_back;
   };
@@ -67,6 +70,7 @@ class Greeter {
   member::PeerCalls& calls_;
   Executor& executor_;
   Logger& logger_;
+  std::atomic<uint64_t> epoch_{options_.own.epoch};
   bool is_running_ = false;
   uint64_t ticks_ = 0;
   std::set<std::string> asked_;    // and not answered yet

@@ -13,13 +13,16 @@
 
 namespace kvorum::member {
 
-/// The flags in which machines have to agree.
+/// What machines have to agree in.
 struct Terms {
   std::string token{};              ///< --initial-cluster-token; empty for the default
   std::vector<std::string> list{};  ///< --join, if it is a fixed list
   std::string restore_place{};      ///< --restore-from
   std::string restore_goal{};       ///< --restore-cluster and --restore-to, in words
   uint64_t restore_digest = 0;      ///< if the place is a file, which may have another path on each machine
+
+  /// The point that its cluster was restored to. etcd's way to restore can give it the IDs of the old one.
+  std::string origin{};
 
   bool RestoresSameAs(const Terms& other) const {
     const bool are_files = restore_digest != 0 && other.restore_digest != 0;
@@ -71,6 +74,10 @@ struct Greeting {
   /// The other is of this cluster, and not one of those that were left behind when it was forced.
   bool Heeds(const Greeting& other) const {
     return other.cluster == cluster && (!other.terms || other.epoch >= epoch);
+  }
+  /// Their logs are of one history, so they can be compared.
+  bool SharesLogWith(const Greeting& other) const {
+    return Heeds(other) && terms && other.terms && terms->origin == other.terms->origin;
   }
   Standing StandingWith(const Greeting& other) const {
     if (!Heeds(other)) return Standing::kUnknown;

@@ -107,6 +107,10 @@ StallMonitor::Ports MemberImpl::PortsOfStalls() {
 }
 
 absl::Status MemberImpl::Open(StartState start) {
+  KVORUM_CHECK(start.id != MemberId(0), "a member without an ID");
+  KVORUM_CHECK(start.bootstrap_members.empty() ||
+                   (start.log->LastIndex() == raft::Index(0) && start.min_log_end == raft::EntryId()),
+               "a member with a past founds a cluster");
   repair_ = start.repair;
   metrics_.ShowRepair(repair_);
   KVORUM_RETURN_IF_ERROR(state_.Open(*start.log));

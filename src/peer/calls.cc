@@ -188,7 +188,8 @@ class Calls final : public member::PeerCalls {
       if (response.status != 200 && response.status != 401) return UnexpectedStatus(response);
       const std::string* const proof = response.Find(kProofHeader);
       if (proof == nullptr || !secrets.Accepts(*proof, sent, response.body))
-        return absl::PermissionDeniedError("its --join-secret-file has another secret");
+        return absl::PermissionDeniedError(
+            "it has another secret than --join-secret-file, or only one of the two has any");
       return Readable(DecodeGreeting(response.body));
     };
     Start<member::Greeting>({std::move(url)}, std::move(request), deadline, std::move(done), std::move(read));

@@ -92,6 +92,7 @@ std::string EncodeGreeting(const Greeting& greeting) {
     terms.mutable_list()->Add(greeting.terms->list.begin(), greeting.terms->list.end());
     terms.set_restore_place(greeting.terms->restore_place);
     terms.set_restore_goal(greeting.terms->restore_goal);
+    terms.set_origin(greeting.terms->origin);
     terms.set_restore_digest(greeting.terms->restore_digest);
   }
   return encoded.SerializeAsString();
@@ -130,7 +131,8 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
                       .list = {terms.list().begin(), terms.list().end()},
                       .restore_place = terms.restore_place(),
                       .restore_goal = terms.restore_goal(),
-                      .restore_digest = terms.restore_digest()};
+                      .restore_digest = terms.restore_digest(),
+                      .origin = terms.origin()};
   }
   return greeting;
 }

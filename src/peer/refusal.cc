@@ -7,6 +7,7 @@
 namespace kvorum::peer {
 namespace {
 
+constexpr int kUnauthorized = 401;
 constexpr int kForbidden = 403;
 constexpr int kGone = 410;
 constexpr int kServerError = 500;
@@ -32,7 +33,8 @@ member::Refusal RefusalOf(const http::ClientResponse& response, raft::NodeId sen
 
 std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId cluster) {
   const ClusterId theirs = ClusterOf(response);
-  // A member that starts or stops answers 503 without saying who it is.
+  // A member that starts or stops answers 503 without saying who it is, and one that wants TLS 401.
+  if (response.status == kUnauthorized) return "";
   if (theirs == ClusterId(0)) return response.status < kServerError ? "a server that is no member" : "";
   if (theirs != cluster) return "a member of another cluster";
   const bool other = Says(response, kToMismatchedMember) || Says(response, kToFieldMismatch);

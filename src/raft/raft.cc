@@ -136,6 +136,8 @@ void Raft::BecomeCandidate() {
 
 void Raft::BecomeLeader() {
   KVORUM_CHECK(role_ != Role::kFollower, "invalid transition [follower -> leader]");
+  KVORUM_CHECK(!IsRefilling() && log_.LastEntryId() >= known_commit_,
+               "a leader lacks entries that it knows of");
   Reset(term_);
   lead_ = id_;
   role_ = Role::kLeader;

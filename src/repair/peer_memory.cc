@@ -45,7 +45,11 @@ void PeerMemory::Update() {
     peer.repairs = std::max(peer.repairs, one.report->repair.count);
     peer.acked_index = std::max(peer.acked_index, one.report->log->acked_index);
   }
-  known_ = {.peers = std::move(peers), .requires_tls = bootstrap::AllEncrypt(member_.cluster().members())};
+  std::vector<cluster::Member> members = member_.cluster().members();
+  // To add a member opens no door: one that has never run has not said what it can do.
+  if (known_.requires_tls)
+    std::erase_if(members, [](const cluster::Member& one) { return one.client_urls.empty(); });
+  known_ = {.peers = std::move(peers), .requires_tls = bootstrap::AllEncrypt(members)};
   TellMember();
   if (!is_writing_.load() && (DiffersFromSaved() || writer_.clock().Now() >= next_save_)) Flush();
 }

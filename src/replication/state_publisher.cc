@@ -49,6 +49,7 @@ void StatePublisher::Publish() {
   state_.lone_leader_term.store(lone, std::memory_order_release);
   state_.role.store(soft.role, std::memory_order_release);
   state_.leader.store(soft.lead.value(), std::memory_order_release);
+  KVORUM_CHECK(node.term().value() >= state_.term.load(std::memory_order_relaxed), "the term falls");
   state_.term.store(node.term().value(), std::memory_order_release);
   state_.vote.store(core_.hard_state().vote.value(), std::memory_order_relaxed);
   state_.committed.store(core_.hard_state().commit.value(), std::memory_order_release);

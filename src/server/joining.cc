@@ -108,10 +108,10 @@ bootstrap::JoinOptions Joining::Options(const member::MemberOptions& member) {
                    .incarnation = SystemEntropy(),
                    .name = member.name,
                    .profile = member.profile,
-                   .abilities = member.abilities,
-                   .terms = TermsOf(config_)},
+                   .abilities = member.abilities},
           .greetings = &greetings_,
           .list = [this] { return List(); },
+          .terms = [this] { return TermsOf(config_); },
           .entropy = &SystemEntropy,
           .directory_id = &FileId,
           .find_archived = [this] { return FindArchived(); }};

@@ -167,7 +167,8 @@ absl::StatusOr<ProcessTls> MakeProcessTls(const config::Config& config, bool is_
 
 bool EncryptsBySecret(const config::Config& config) {
   return !config.join_secret_file.empty() && config.peer_cert_file.empty() && !config.peer_auto_tls &&
-         config.peer_trusted_ca_file.empty() && !HasSecure(config.listen_peer_urls);
+         config.peer_trusted_ca_file.empty() && !HasSecure(config.listen_peer_urls) &&
+         !HasSecure(config.initial_advertise_peer_urls);
 }
 
 absl::Status AddSecretTls(const config::Config& config, const std::vector<std::string>& secrets,

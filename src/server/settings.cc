@@ -86,7 +86,8 @@ repair::Options RepairOptions(const config::Config& config) {
 }
 
 absl::Status CheckAbilities(const config::Config& config) {
-  const cluster::Abilities known = cluster::KnownAbilities();
+  cluster::Abilities known = cluster::KnownAbilities();
+  known.emplace(cluster::kPeerEncryption);
   for (const std::string& name : config.disable_abilities) {
     if (known.contains(name)) continue;
     return absl::InvalidArgumentError(fmt::format(

@@ -126,8 +126,7 @@ bootstrap::JoinOptions Node::JoinOptions() {
                .incarnation = scheduler_->chance().Next(),
                .name = member.name,
                .profile = member.profile,
-               .abilities = member.abilities,
-               .terms = member::Terms{.restore_place = options_.restore ? "backup" : ""}},
+               .abilities = member.abilities},
       .greetings = greetings_.get(),
       .list =
           [this] {
@@ -135,6 +134,7 @@ bootstrap::JoinOptions Node::JoinOptions() {
                 .fixed = options_.is_join_fixed ? options_.join() : std::vector<std::string>(),
                 .machines = options_.join()};
           },
+      .terms = [this] { return member::Terms{.restore_place = options_.restore ? "backup" : ""}; },
       .entropy = [this] { return scheduler_->chance().Next(); },
       .directory_id = [this](const std::string&) { return file_id_; },
       .restore = std::bind_front(&Node::Restore, this)};

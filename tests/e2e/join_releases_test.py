@@ -42,6 +42,8 @@ def a_cluster_with_a_secret_is_upgraded_and_goes_back():
             for member in fleet.members:
                 install(fleet, member, old, written)
         assert [member.id() for member in fleet.members] == ids
+        wipe(first)
+        fleet.boot(first).settles()
         assert all(set(written) <= set(member.client().prefix("k/")) for member in fleet.members)
 
 
@@ -57,6 +59,22 @@ def both_releases_found_and_join_one_cluster():
             assert member.client().get("k") == "v"
 
 
+def a_token_on_the_named_machine_alone_founds_no_second_cluster():
+    with Fleet(1) as fleet:
+        (named,) = fleet.members
+        named.flags.append("--initial-cluster-token=production")
+        fleet.new_member("kvorum")
+        fleet.new_member("kvorum")
+        for member in fleet.members:
+            member.program = kvorum_release.program("0.2")
+        fleet.boot().settles()
+        named.client().put("k", "v")
+        for member in fleet.members:
+            install(fleet, member, cluster.KVORUM, [])
+        wipe(named)
+        assert fleet.boot(named).members[0].client().get("k") == "v"
+
+
 def a_member_without_join_goes_back_and_gets_it():
     with Fleet(1) as fleet:
         (member,) = fleet.start().members
@@ -70,4 +88,4 @@ def a_member_without_join_goes_back_and_gets_it():
 
 if __name__ == "__main__":
     cluster.run_tests([a_cluster_with_a_secret_is_upgraded_and_goes_back, both_releases_found_and_join_one_cluster,
-                       a_member_without_join_goes_back_and_gets_it])
+                       a_token_on_the_named_machine_alone_founds_no_second_cluster, a_member_without_join_goes_back_and_gets_it])

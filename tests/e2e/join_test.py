@@ -7,6 +7,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
@@ -76,6 +77,23 @@ def the_key_follows_from_the_secret_as_documented():
         assert not ask(derive("another", 32))
 
 
+def a_member_that_has_never_run_opens_no_door():
+    with Fleet(1) as fleet:
+        (member,) = with_secret(fleet).members
+        member.flags.append("--disable-abilities=autopilot")
+        fleet.boot().add("kvorum", learner=True, start=False)
+        member.terminate()  # which saves what it knows
+        assert "plain peers are accepted" not in member.log() and plain_status(fleet.boot(member).members[0]) == 401
+
+
+def a_proxy_that_ends_tls_still_gets_through():
+    with Fleet(1) as fleet:
+        (member,) = with_secret(fleet).members
+        member.flags.append("--initial-advertise-peer-urls=https://127.0.0.1:1")
+        fleet.boot()
+        assert plain_status(member) == 200 and "whoever reaches the peer port" in member.log()
+
+
 def a_certificate_is_no_secret():
     with Fleet(2) as fleet:
         member, other = with_secret(fleet).members
@@ -124,6 +142,65 @@ def old_members_of_a_forced_cluster_stay_out():
         logs(b, "may come back after its removal")
         c.start()
         assert c.wait() == 0 and "permanently removed" in cluster.tail(c.log_path, 2)
+
+
+def of_two_forced_members_the_later_one_counts():
+    with Fleet() as fleet:
+        a, b, _ = fleet.boot().members
+        for member in fleet.members:
+            member.kill()
+        for member in (a, a, b):
+            second = int(time.time()) + 2
+            wait_until(lambda second=second: time.time() >= second, "the clock has gone on")
+            member.start(found_by=["--join", fleet.join, "--force-new-cluster"])
+            fleet.wait_ready([member])
+            member.client().put("k", member.name)
+            member.kill()
+        fleet.boot(a).boot(b)
+        assert a.wait() == 0 and b.client().get("k") == b.name
+
+
+def members_that_were_added_by_hand_learn_of_a_forcing():
+    with Fleet(1) as fleet:
+        (a,) = fleet.start().members
+        a.terminate()
+        a.start(extra=["--force-new-cluster"])
+        fleet.wait_ready()
+        b, c = fleet.add("kvorum"), fleet.add("kvorum")
+        fleet.join = ",".join(member.peer_url for member in fleet.members)
+        for member in (b, c, a):
+            member.terminate()
+            fleet.boot(member)
+        fleet.says("it runs itself")
+        a.kill()
+        d = fleet.grow()
+        for member in (b, c, d):
+            member.kill()
+        fleet.boot(a, wait=False)
+        wait_until(lambda: a.log().count("now serving peer") == 4, "it runs")
+        fleet.boot(d, wait=False)
+        wait_until(lambda: d.log().count("now serving peer") == 2 or not d.alive(), "it has decided")
+        fleet.boot(b, c).wait_ready()
+
+
+def a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one():
+    with Fleet() as fleet:
+        a, b, c = fleet.start().members
+        fleet.tool(a).run("snapshot", "save", "saved.db")
+        c.client().put("k", "later")
+        c.terminate()
+        for member in (a, b):
+            wipe(member)
+            subprocess.run([Path(cluster.KVORUM).with_name("kvorumutl"), "snapshot", "restore", f"{fleet.folder}/saved.db", "--name", member.name,
+                            "--data-dir", member.directory, "--initial-cluster", fleet.initial_cluster(),
+                            "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
+        fleet.boot(c, wait=False)
+        wait_until(lambda: c.log().count("now serving peer") == 2, "the old member runs")
+        fleet.boot(a, b, wait=False)
+        logs(a, "now serving peer")
+        logs(b, "now serving peer")
+        c.kill()
+        fleet.wait_ready([a, b])
 
 
 def an_old_image_of_the_only_voter_does_not_lead():
@@ -180,7 +257,9 @@ def machines_that_disagree_say_how():
         boot(["--leader-priority=2"], [f"--restore-from={old.folder}/b.db"])
         logs(a, "differ in --restore-from")
         logs(b, "differ in --restore-from")
-        boot([f"--restore-from={old.folder}/a.db"], [f"--restore-from={old.folder}/b.db"])
+        boot([f"--restore-from={old.folder}/a.db"], [f"--restore-from={old.folder}/late.db"])
+        wait_until(lambda: "differ in" in fleet.tool(b).run("status", status=None), "it waits")
+        os.rename(f"{old.folder}/b.db", f"{old.folder}/late.db")
         fleet.wait_ready()
         assert b.client().get("k") == "saved"
 
@@ -225,4 +304,6 @@ if __name__ == "__main__":
         an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_comes_back_to_its_cluster,
         machines_that_disagree_say_how,
         a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
-        both_sides_name_the_address_that_cannot_be_reached])
+        both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_the_later_one_counts,
+        members_that_were_added_by_hand_learn_of_a_forcing, a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,
+        a_member_that_has_never_run_opens_no_door, a_proxy_that_ends_tls_still_gets_through])

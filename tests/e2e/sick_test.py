@@ -203,7 +203,8 @@ def a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_ot
             Path(sick.directory, "member/identity").unlink()
             damage(sick, pattern, b"members_removed" if count == 1 else b"damage2")
             sick.start()
-            await_repair(sick, count)
+            wait_until(lambda count=count: sick.log().count("this member is repaired") == count, "it is repaired")
+            await_repair(sick)
             assert sick.client().prefix("fixed/") == keys
 
 

@@ -54,6 +54,16 @@ std::optional<maintenance::Greeter::Options> Assembly::GreeterOptions(const boot
       .addresses = [list = bootstrap_.join->list] { return list().all(); },
       .on_unwanted =
           [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_unwanted(/*can_stop=*/false); },
+      .on_epoch =
+          [this](uint64_t epoch) {
+            platform_.threads().background->Post([this, epoch] {
+              // If this fails, the next write of the record has it.
+              record_
+                  ->Update(
+                      [epoch](bootstrap::Record& record) { record.epoch = std::max(record.epoch, epoch); })
+                  .IgnoreError();
+            });
+          },
       .on_set_back =
           [this](const std::string& evidence) {
             platform_.threads().background->Post(

@@ -37,6 +37,7 @@ std::vector<Scenario> Scenarios(bool deeper) {
       {"archive", {first, first}, kWipe, 2, kWithArchive},
       {"old-image", {first, first}, kSetBack, 1},
       {"neighbour", {ours, ours, neighbour}, kCrash | kWipe, 2},
+      {"token-on-one", {{.list = {1}, .token = "ours"}, {.list = {1}, .keeps_token = false}}, kWipe, 1},
       {"left-over", {all, all, all, left_over}, kWipe, 1, kFounded},
       {"lost-data", {all, all, all}, kWipe | kLoseLog | kDamage | kRemove, 1, kFounded},
       {"forcing", {all, all, all}, kForce, 1, kFounded},

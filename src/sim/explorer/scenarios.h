@@ -30,7 +30,8 @@ struct MachineSpec {
   Kind kind = Kind::kOurs;
   std::string token{};
   std::string restores{};
-  int advertises = 0;  ///< the address of this machine, if not its own
+  bool keeps_token = true;  ///< of its cluster, as one that has joined with release 0.2 does not
+  int advertises = 0;       ///< the address of this machine, if not its own
 };
 inline constexpr int kAny = 0;
 

@@ -198,6 +198,7 @@ void StartSteps::Execute(bootstrap::Plan plan, size_t i, const bootstrap::Heard&
     machine.runs = 1;
     write();
   };
+  if (!model_.scenario().machines[i].keeps_token) record.token.clear();
   bootstrap::CheckStep(model_.RecordOf(machine), record);
   outcome.words = fmt::format("{} {}", plan.action == Action::kWait ? "waits" : "stops:", plan.reason);
   outcome.names_command = !plan.advice.empty();
