@@ -234,11 +234,6 @@ absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepare
       return replication::ForgottenError(fmt::format("it ends at index {}, but another member has applied {}",
                                                      last, record.known_commit.index));
   }
-  if (start.known_commit.index > start.log->LastIndex()) {
-    KVORUM_LOG(*options.wal.logger, kInfo,
-               "another member has applied more; voting only for logs that reach it",
-               {"index", start.known_commit.index.value()});
-  }
   KVORUM_LOG(*options.wal.logger, kInfo,
              prepared.initialized ? "restarting local member" : "starting local member",
              LogField::Id("cluster-id", start.cluster_id.value()),

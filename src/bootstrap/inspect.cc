@@ -1,5 +1,7 @@
 #include "bootstrap/inspect.h"
 
+#include <utility>
+
 #include "base/check.h"
 #include "base/status.h"
 #include "bootstrap/record_file.h"
@@ -104,13 +106,19 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
       .record = prepared.record->Get(), .record_path = prepared.record->path(), .wal_dir = layout.wal_dir};
   KVORUM_ASSIGN_OR_RETURN(local.has_log, wal::Exists(env, layout.wal_dir));
   KVORUM_ASSIGN_OR_RETURN(local.has_database, env.Exists(layout.backend_dir));
+  // The record of a removed member may be all that is left of it.
+  if (local.record.stage == Record::Stage::kRemoved && local.has_log) {
+    const std::optional<wal::Metadata> owner = ReadSalvage(layout, options.wal).owner;
+    if (owner && owner->node_id != local.record.id.value()) local.record = {};
+  }
   local.has_served = local.record.peers || prepared.record->has_lost_peers();
   prepared.initialized = local.has_log;
   if (!options.join) return local;
   local.directory_id = options.join->directory_id(layout.member_dir);
   Adopt(options, layout, *options.join, local);
-  if (!prepared.origin.empty() && local.record.stage != Record::Stage::kEmpty && local.record.origin.empty())
-    local.record.origin = prepared.origin;
+  if (!prepared.origin.empty() && local.record.stage != Record::Stage::kEmpty &&
+      std::exchange(local.record.origin, prepared.origin) != prepared.origin)
+    local.record.known_commit = {};
   return local;
 }
 

@@ -188,8 +188,10 @@ Standing Decision::Learn() {
   own.epoch = record.epoch;
   const Greeting before = own;
   for (const Greeting* one : Members()) {
-    // One that is being refilled cannot tell yet whether this member is of its epoch.
-    if (!one->members.empty()) own.epoch = std::max(own.epoch, one->epoch);
+    // One that lags cannot tell whether this member is of its epoch.
+    const bool can_tell = own.stage == Greeting::Stage::kEmpty || one->Find(own.id) != nullptr ||
+                          before.StandingWith(*one) != Standing::kUnknown;
+    if (can_tell) own.epoch = std::max(own.epoch, one->epoch);
   }
   if (std::exchange(record.epoch, own.epoch) != own.epoch) record.known_commit = {};
   Standing worst = Standing::kUnknown;
@@ -200,10 +202,7 @@ Standing Decision::Learn() {
       continue;
     record.known_commit = one->commit;
     // The only voter has served, whatever an image of its first moments says.
-    const cluster::Member* const self = one->Find(record.id);
-    if (!record.peers && record.stage != Stage::kEmpty && self != nullptr && self->votes() &&
-        one->members.size() > 1 && std::ranges::count_if(one->members, &cluster::Member::votes) == 1)
-      record.peers.emplace();
+    if (!record.peers && record.stage != Stage::kEmpty && one->VotesAlone(record.id)) record.peers.emplace();
     // Whom to ask, if its log turns out to be an old one.
     for (const cluster::Member& member : one->members) {
       if (!record.peers || member.id == record.id) continue;

@@ -45,8 +45,9 @@ void CheckStep(const Record& before, const Record& after) {
   }
   KVORUM_CHECK(after.epoch >= before.epoch, "the epoch falls");
   const bool has_recovered = after.repair.last.count > before.repair.last.count;
-  KVORUM_CHECK(after.known_commit >= before.known_commit || is_forced || after.origin != before.origin,
-               "a commit is forgotten");
+  KVORUM_CHECK(after.known_commit >= before.known_commit || after.known_commit == raft::EntryId() ||
+                   is_forced || after.origin != before.origin,
+               "the known commit falls");
   if (after.repair.stage == Repair::Stage::kNone) return;
   KVORUM_CHECK(after.repair.term >= before.repair.term, "the term falls");
   KVORUM_CHECK(after.repair.min_log_end >= before.repair.min_log_end || has_recovered, "the log's end falls");

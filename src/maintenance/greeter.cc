@@ -39,7 +39,9 @@ Greeting Greeter::Own() const {
   own.founding_list.clear();
   own.members = member_.cluster().members();
   const member::MemberStatus status = member_.status();
-  own.commit = {.term = raft::Term(status.applied_term), .index = raft::Index(status.applied_index)};
+  // etcd's restore leaves the old cluster's term in the database.
+  const uint64_t term = std::min(status.applied_term, member_.condition().log.last_term);
+  own.commit = {.term = raft::Term(term), .index = raft::Index(status.applied_index)};
   return own;
 }
 
@@ -167,9 +169,7 @@ void Greeter::OnAnswer(const Greeting& other) {
     epoch_.store(other.epoch);
     options_.on_epoch(other.epoch);
   }
-  // The only voter has heard of every member that there ever was.
-  const bool leads_alone = member_.status().ready && member_.status().is_leader &&
-                           std::ranges::count_if(own.members, &cluster::Member::votes) == 1;
+  const bool leads_alone = member_.status().ready && member_.status().is_leader && own.VotesAlone(own.id);
   if (leads_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
       !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {
     Stop();

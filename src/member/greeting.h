@@ -79,10 +79,16 @@ struct Greeting {
   bool SharesLogWith(const Greeting& other) const {
     return Heeds(other) && terms && other.terms && terms->origin == other.terms->origin;
   }
+  /// By its list. The only voter has heard of every member that there ever was.
+  bool VotesAlone(MemberId member) const {
+    const cluster::Member* const entry = Find(member);
+    return entry != nullptr && entry->votes() && std::ranges::count_if(members, &cluster::Member::votes) == 1;
+  }
   Standing StandingWith(const Greeting& other) const {
     if (!Heeds(other)) return Standing::kUnknown;
-    // A cluster that was forced from older data has never heard of this member.
-    const bool is_left_behind = stage != Stage::kEmpty && other.epoch > epoch && !other.members.empty() &&
+    // A cluster that was forced from older data has never heard of this member. Nor has a follower that lags.
+    const bool knows_all = other.leader == other.id || other.VotesAlone(other.id);
+    const bool is_left_behind = stage != Stage::kEmpty && other.epoch > epoch && knows_all &&
                                 other.standing == Standing::kUnknown && other.Find(id) == nullptr;
     return is_left_behind ? Standing::kRemoved : other.standing;
   }

@@ -17,6 +17,11 @@ PeerMemory::PeerMemory(const Parts& parts, bootstrap::RecordFile* record,
       compresses_(parts.backend->compresses()),
       known_{.peers = record->Get().peers, .requires_tls = record->Get().requires_tls},
       saved_(known_) {
+  // The record may have been lost, and it takes a majority until Update knows better.
+  if (!known_.peers && !known_.requires_tls && bootstrap::AllEncrypt(member_.cluster().members())) {
+    known_.requires_tls = saved_.requires_tls = true;
+    Save();
+  }
   TellMember();
 }
 

@@ -54,11 +54,14 @@ def the_secret_keeps_plain_peers_out():
                 with stranger.accept()[0] as connection:
                     assert connection.recv(1) in (b"\x16", b""), "a member speaks plainly"
                     connection.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
-        a.kill()
+        a.terminate()
         b.kill()
-        fleet.boot(a, wait=False)
-        wait_until(lambda: a.log().count("now serving peer") == 2, "it runs without a majority")
-        assert plain_status(a) == 401
+        for starts in (2, 3):
+            fleet.boot(a, wait=False)
+            wait_until(lambda starts=starts: a.log().count("now serving peer") == starts, "it runs without a majority")
+            assert plain_status(a) == 401
+            a.kill()
+            Path(a.directory, "member/identity").write_bytes(b"damaged")
 
 
 def the_key_follows_from_the_secret_as_documented():
@@ -143,6 +146,15 @@ def old_members_of_a_forced_cluster_stay_out():
         c.start()
         assert c.wait() == 0 and "permanently removed" in cluster.tail(c.log_path, 2)
 
+        # Its record says nothing of another member in the same directory.
+        other = fleet.new_member("kvorum")
+        other.start()
+        fleet.wait_ready([other])
+        other.terminate()
+        shutil.copy(Path(c.directory, "member/identity"), Path(other.directory, "member"))
+        other.start()
+        fleet.wait_ready([other])
+
 
 def of_two_forced_members_the_later_one_counts():
     with Fleet() as fleet:
@@ -183,17 +195,42 @@ def members_that_were_added_by_hand_learn_of_a_forcing():
         fleet.boot(b, c).wait_ready()
 
 
+def restore(fleet, member):
+    wipe(member)
+    subprocess.run([Path(cluster.KVORUM).with_name("kvorumutl"), "snapshot", "restore", f"{fleet.folder}/saved.db", "--name", member.name,
+                    "--data-dir", member.directory, "--initial-cluster", fleet.initial_cluster(),
+                    "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
+
+
+def a_commit_that_no_voter_has_is_not_waited_for():
+    with Fleet() as fleet:
+        a, b, c = fleet.start().members
+        fleet.tool(a).run("snapshot", "save", "saved.db")
+        for member in fleet.members:
+            restore(fleet, member)
+        fleet.boot().members[2].client().put("k", "first attempt")
+        a.kill()
+        b.kill()
+        c.terminate()
+        Path(c.directory, "member/identity").unlink()  # with it, it would tell the others that they are set back
+        fleet.boot(c, wait=False)
+        wait_until(lambda: c.log().count("now serving peer") == 2, "it runs alone")
+        for member in fleet.members:
+            restore(fleet, member)
+            fleet.boot(member, wait=False)
+            logs(member, "now serving peer")
+        fleet.wait_ready()
+        assert "going on without it" in a.log() + b.log()
+
+
 def a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one():
     with Fleet() as fleet:
         a, b, c = fleet.start().members
         fleet.tool(a).run("snapshot", "save", "saved.db")
         c.client().put("k", "later")
         c.terminate()
-        for member in (a, b):
-            wipe(member)
-            subprocess.run([Path(cluster.KVORUM).with_name("kvorumutl"), "snapshot", "restore", f"{fleet.folder}/saved.db", "--name", member.name,
-                            "--data-dir", member.directory, "--initial-cluster", fleet.initial_cluster(),
-                            "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
+        restore(fleet, a)
+        restore(fleet, b)
         fleet.boot(c, wait=False)
         wait_until(lambda: c.log().count("now serving peer") == 2, "the old member runs")
         fleet.boot(a, b, wait=False)
@@ -306,4 +343,5 @@ if __name__ == "__main__":
         a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
         both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_the_later_one_counts,
         members_that_were_added_by_hand_learn_of_a_forcing, a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,
-        a_member_that_has_never_run_opens_no_door, a_proxy_that_ends_tls_still_gets_through])
+        a_commit_that_no_voter_has_is_not_waited_for, a_member_that_has_never_run_opens_no_door,
+        a_proxy_that_ends_tls_still_gets_through])

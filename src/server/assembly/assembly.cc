@@ -15,7 +15,9 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
   bootstrap_.calls = nullptr;  // they were for the start
   record_ = prepared.record;
   repair_ = std::make_unique<repair::SelfRepair>(
-      options_.repair, &bootstrap_, prepared, repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage});
+      options_.repair, &bootstrap_, prepared,
+      repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage,
+                                [this] { owner_.on_unwanted(/*can_stop=*/false); }});
   platform_.Hold(std::move(prepared.lock));
   absl::Status status = OpenParts(std::move(prepared));
   if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
@@ -112,17 +114,16 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   KVORUM_ASSIGN_OR_RETURN(
       member_, member::Member::Create(std::move(member_options), ports, std::move(prepared.start)));
   maintenance_ = std::make_unique<maintenance::Maintenance>(
-      options_.maintenance,
-      maintenance::Maintenance::Ports{.member = member_.get(),
-                                      .executor = threads.maintenance,
-                                      .calls = network.calls,
-                                      .logger = owner_.logger,
-                                      .on_serving = owner_.on_serving,
-                                      .on_compact = owner_.on_compact,
-                                      .on_polled = [this] { repair_->peer_memory().Update(); },
-                                      .is_being_repaired = prepared.is_being_repaired,
-                                      .metrics = owner_.metrics,
-                                      .greeter = GreeterOptions(prepared)});
+      options_.maintenance, maintenance::Maintenance::Ports{.member = member_.get(),
+                                                            .executor = threads.maintenance,
+                                                            .calls = network.calls,
+                                                            .logger = owner_.logger,
+                                                            .on_serving = owner_.on_serving,
+                                                            .on_compact = owner_.on_compact,
+                                                            .on_polled = [this] { repair_->OnPolled(); },
+                                                            .is_being_repaired = prepared.is_being_repaired,
+                                                            .metrics = owner_.metrics,
+                                                            .greeter = GreeterOptions(prepared)});
   repair_->Watch({.member = member_.get(),
                   .backend = ports.backend,
                   .scheduler = &maintenance_->scheduler(),
