@@ -62,6 +62,10 @@ std::optional<Plan> Join(Decision& it, const Greeting& holder) {
     return std::nullopt;
   }
   const Greeting* const leader = it.Leader();
+  if (leader == nullptr && holder.leader != MemberId(0)) {
+    return it.Wait(fmt::format("for the leader of {} to answer", holder.url()),
+                   "It has to be Kvorum with --join, and within reach");
+  }
   if (leader == nullptr) {
     return it.Wait(
         fmt::format("for a leader of cluster {:x}: {} has its data, so no new one is founded",

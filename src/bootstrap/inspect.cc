@@ -53,10 +53,12 @@ void Adopt(const Options& options, const Layout& layout, const JoinOptions& join
   const bool has_run = local.has_log || (local.has_served && local.has_database) ||
                        record.repair.stage != Repair::Stage::kNone;
   if ((record.stage == Record::Stage::kEmpty || record.id == MemberId(0)) && has_run) {
-    const wal::Metadata owner = ReadSalvage(layout, options.wal).owner.value_or(wal::Metadata());
+    const Salvage salvage = ReadSalvage(layout, options.wal);
+    const wal::Metadata owner = salvage.owner.value_or(wal::Metadata());
     record = {.stage = Record::Stage::kMember,
               .id = MemberId(owner.node_id),
               .cluster = ClusterId(owner.cluster_id),
+              .first_members = salvage.members,
               .repair = record.repair,
               .copied_at = record.copied_at};
   }

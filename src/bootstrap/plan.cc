@@ -236,6 +236,9 @@ std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags
   add(record.peer_urls);
   for (const Greeting& call : heard.calls) urls.insert(call.url());
   for (const auto& [id, peer] : record.peers.value_or(Peers()).others) add(peer.urls);
+  if (!record.peers && record.stage == Stage::kMember) {
+    for (const cluster::Member& member : record.first_members) add(member.peer_urls);
+  }
   for (const Heard::Reply& reply : heard.replies) {
     if (!reply.greeting.ok()) continue;
     add(reply.greeting->founding_list);

@@ -73,7 +73,8 @@ TEST_F(ConfigLoad, JoinFindsTheOwnAddress) {
   };
   EXPECT_THAT(found("own,other"), HasSubstr(" http://10.0.0.2:2380 "));
   EXPECT_THAT(found("FD00::1,http://fd00::2,[fd00::3]:2380"), HasSubstr(" http://[fd00::9]:2380 "));
-  Config config = Good({"--join=10.0.0.3", "--join-trust-network"});
+  EXPECT_THAT(found("fd00::1,other"), HasSubstr(" http://10.0.0.2:2380 "));
+  const Config config = Good({"--join=10.0.0.3", "--join-trust-network"});
   EXPECT_EQ(BetterPeerUrl(sources_, config), std::nullopt);
   sources_.is_local = [](const std::string&) { return true; };
   EXPECT_EQ(BetterPeerUrl(sources_, config).value_or(Url()).Text(), "http://10.0.0.3:2380");

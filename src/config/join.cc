@@ -58,8 +58,10 @@ absl::StatusOr<Url> OwnPeerUrl(const Sources& sources, const Config& config, con
   if (present != nullptr &&
       (own.empty() ? sources.is_local(present->Hostname()) : std::ranges::count(own, *present) != 0))
     return *present;
-  if (!own.empty()) return own.front();
   const std::string host = sources.default_host();
+  // Of several ways, nothing says which of the others work.
+  if (!own.empty() && std::ranges::count(own, At(like, host)) == 0)
+    return *std::ranges::min_element(own, {}, [](const Url& url) { return url.host.starts_with('['); });
   if (host.empty())
     return Invalid("--join does not name this machine: give its address with --initial-advertise-peer-urls");
   return At(like, host);

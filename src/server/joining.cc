@@ -58,6 +58,15 @@ member::Terms TermsOf(const config::Config& config) {
 
 bool IsLoopback(const std::string& address) { return address.starts_with("127.") || address == "::1"; }
 
+bool IsV6(const std::string& address) { return address.find(':') != std::string::npos; }
+
+/// A machine with both kinds of addresses listens at one.
+std::vector<std::string> OfFamilyOf(const std::string& own, std::vector<std::string> addresses) {
+  const auto differs = [&own](const std::string& one) { return IsV6(one) != IsV6(own); };
+  if (!std::ranges::all_of(addresses, differs)) std::erase_if(addresses, differs);
+  return addresses;
+}
+
 /// One machine may have an address in each family, and any number of its own.
 bool AreOfOneMachine(std::vector<std::string> addresses) {
   const bool has_real = !std::ranges::all_of(addresses, IsLoopback);
@@ -66,9 +75,8 @@ bool AreOfOneMachine(std::vector<std::string> addresses) {
   });
   std::ranges::sort(addresses);
   addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
-  const auto is_v6 = [](const std::string& one) { return one.find(':') != std::string::npos; };
-  return (std::ranges::count_if(addresses, is_v6) <= 1 &&
-          std::ranges::count_if(addresses, std::not_fn(is_v6)) <= 1) ||
+  return (std::ranges::count_if(addresses, IsV6) <= 1 &&
+          std::ranges::count_if(addresses, std::not_fn(IsV6)) <= 1) ||
          (has_real && std::ranges::all_of(addresses, IsLocalHost));
 }
 
@@ -138,7 +146,7 @@ void Joining::AddMachinesOf(const config::Url& name, std::set<std::string>& mach
   // Debian gives a machine's own name to 127.0.1.1, which means nothing to the others.
   const std::string own = config_.initial_advertise_peer_urls.front().Hostname();
   for (const std::string& address :
-       resolver_.LookupHost(name.Hostname()).value_or(std::vector<std::string>()))
+       OfFamilyOf(own, resolver_.LookupHost(name.Hostname()).value_or(std::vector<std::string>())))
     machines.insert(config::At(name, IsLoopback(address) && !IsLoopback(own) ? own : address).Text());
 }
 
@@ -158,8 +166,12 @@ void Joining::LookUp(bool with_fixed_names) {
     if (given_.names.empty()) list.fixed.push_back(url.Text());
     const bool is_one = AreOfOneMachine(addresses);
     if (addresses.empty() || !is_one) list.shared.insert(url.Text());
-    if (is_one) machines.insert(url.Text());
-    for (const std::string& address : is_one ? std::vector<std::string>() : addresses)
+    if (is_one) {
+      machines.insert(url.Text());
+      continue;
+    }
+    for (const std::string& address :
+         OfFamilyOf(config_.initial_advertise_peer_urls.front().Hostname(), addresses))
       machines.insert(config::At(url, address).Text());
   }
   list.machines.assign(machines.begin(), machines.end());

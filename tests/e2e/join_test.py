@@ -195,6 +195,17 @@ def members_that_were_added_by_hand_learn_of_a_forcing():
         fleet.boot(b, c).wait_ready()
 
 
+def a_copy_without_its_record_still_looks_for_the_original():
+    with Fleet(1) as fleet:
+        (original,) = fleet.boot().members
+        original.terminate()
+        copy = fleet.new_member("kvorum")
+        shutil.copytree(original.directory, copy.directory, ignore=shutil.ignore_patterns("identity"))
+        fleet.boot(original)
+        copy.start(found_by=["--join", copy.peer_url])
+        assert copy.wait() == 1 and f"runs at {original.peer_url} already" in copy.log()
+
+
 def restore(fleet, member):
     wipe(member)
     subprocess.run([Path(cluster.KVORUM).with_name("kvorumutl"), "snapshot", "restore", f"{fleet.folder}/saved.db", "--name", member.name,
@@ -213,8 +224,8 @@ def a_commit_that_no_voter_has_is_not_waited_for():
         b.kill()
         c.terminate()
         Path(c.directory, "member/identity").unlink()  # with it, it would tell the others that they are set back
-        fleet.boot(c, wait=False)
-        wait_until(lambda: c.log().count("now serving peer") == 2, "it runs alone")
+        c.start(found_by=["--join", fleet.join], extra=["--election-timeout=50000", "--initial-election-tick-advance=false"])
+        wait_until(lambda: c.log().count("now serving peer") == 2, "it runs, and does not campaign")
         for member in fleet.members:
             restore(fleet, member)
             fleet.boot(member, wait=False)
@@ -324,6 +335,14 @@ def a_name_of_several_machines_needs_an_init():
         fleet.wait_ready()
 
 
+def a_name_with_both_kinds_of_addresses_gives_each_machine_once():
+    with Fleet(1) as fleet, dnsmasq.Dns(["host-record=kv.test,127.0.0.1,::1"]) as dns:
+        (member,) = fleet.members
+        member.start(found_by=["--join", "kv.test", "--dns-server", dns.address])
+        logs(member, "kvorumctl init")
+        assert fleet.tool().run("init") == "The cluster runs\n"
+
+
 def both_sides_name_the_address_that_cannot_be_reached():
     with Fleet(1) as fleet:
         (leader,) = fleet.boot().members
@@ -341,7 +360,8 @@ if __name__ == "__main__":
         an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_comes_back_to_its_cluster,
         machines_that_disagree_say_how,
         a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
+        a_name_with_both_kinds_of_addresses_gives_each_machine_once,
         both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_the_later_one_counts,
         members_that_were_added_by_hand_learn_of_a_forcing, a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,
         a_commit_that_no_voter_has_is_not_waited_for, a_member_that_has_never_run_opens_no_door,
-        a_proxy_that_ends_tls_still_gets_through])
+        a_proxy_that_ends_tls_still_gets_through, a_copy_without_its_record_still_looks_for_the_original])
