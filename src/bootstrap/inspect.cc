@@ -58,6 +58,7 @@ void Adopt(const Options& options, const Layout& layout, const JoinOptions& join
     record = {.stage = Record::Stage::kMember,
               .id = MemberId(owner.node_id),
               .cluster = ClusterId(owner.cluster_id),
+              .requires_tls = AllEncrypt(salvage.members),
               .first_members = salvage.members,
               .repair = record.repair,
               .copied_at = record.copied_at};

@@ -59,10 +59,14 @@ Plan RefuseTwin(const Decision& it, const Greeting& twin) {
       "Either may have more data. Keep the one that you need, and move the other's data directory away");
 }
 
+const Greeting* WhoHasRemovedIt(const Decision& it) {
+  return it.heard.Find(
+      [&it](const Greeting& one) { return it.own.StandingWith(one) >= Standing::kReplaced; });
+}
+
 /// Nothing if a machine that has had a place may take it again.
 std::optional<Plan> Return(Decision& it) {
   if (IsPlanted(PlantedBug::kCloneTrusted) && it.own.claim != Greeting::Claim::kAtHome) return std::nullopt;
-  const std::string force = "If no other member is left, start this one once with --force-new-cluster";
   const Standing standing = it.Learn();
   if (it.HasRun()) it.record.stage = std::max(it.record.stage, Stage::kMember);
   if (const Greeting* const twin =
@@ -71,12 +75,14 @@ std::optional<Plan> Return(Decision& it) {
   if (standing == Standing::kRemoved)
     return IsPlanted(PlantedBug::kRemovedReturns) ? it.Leave("") : it.Do(Action::kStayOut);
   if (standing == Standing::kReplaced)
-    return LeaveIfLed(it, "the cluster has replaced it while it was away", force);
+    return LeaveIfLed(
+        it, "the cluster has replaced it while it was away",
+        "If the majority is lost, use --force-new-cluster on another member, which has newer data");
   if (it.record.stage == Stage::kRemoved) {
     return it.Wait(
         fmt::format("for a member of cluster {:x}, to learn whether this one may come back after its removal",
                     it.record.cluster.value()),
-        force);
+        "If no other member is left, start this one once with --force-new-cluster");
   }
   if (const Greeting* const leader = it.Leader();
       leader != nullptr && leader->standing == Standing::kUnknown && it.record.stage == Stage::kMember) {
@@ -123,12 +129,19 @@ const Greeting* FindRival(const Decision& it) {
 /// The operator's word counts, and the bounds of a repair belong to the cluster that is left behind.
 Plan Force(Decision& it) {
   const Repair& repair = it.record.repair;
+  it.Learn();
   if (const Greeting* const rival = FindRival(it)) {
     return it.Do(
         Action::kRefuse,
         fmt::format("--force-new-cluster would make a second cluster: {} runs in a majority of this one",
                     rival->url()),
         "Start without the flag, or stop the other members first");
+  }
+  if (const Greeting* const newer = WhoHasRemovedIt(it)) {
+    return it.Do(Action::kRefuse,
+                 fmt::format("--force-new-cluster would give newer data up: {} has seen this member removed",
+                             newer->url()),
+                 "Use the flag there, or stop that member first");
   }
   if (repair.is_guess) {
     return it.Do(
@@ -145,8 +158,6 @@ Plan Force(Decision& it) {
   }
   if (!it.local.has_log)
     return it.Do(Action::kRefuse, "--force-new-cluster needs the data of a member", "Use another member");
-  // The new epoch has to be above that of a member which was forced before this one.
-  it.Learn();
   it.record.repair = {};
   return it.Do(Action::kForce);
 }
@@ -155,6 +166,7 @@ Plan Force(Decision& it) {
 
 std::vector<std::string> JoinList::all() const {
   std::vector<std::string> urls = machines;
+  urls.insert(urls.end(), others.begin(), others.end());
   std::ranges::copy_if(fixed, std::back_inserter(urls),
                        [this](const std::string& url) { return std::ranges::count(machines, url) == 0; });
   return urls;

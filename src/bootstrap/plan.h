@@ -32,6 +32,7 @@ struct JoinList {
   /// Those of `fixed` whose host name gives several addresses, or none yet.
   std::set<std::string> shared{};
   std::vector<std::string> machines{};  ///< with all names that stand for several looked up
+  std::vector<std::string> others{};    ///< their addresses of the other family, at which a cluster may run
 
   std::vector<std::string> all() const;
 };

@@ -61,7 +61,9 @@ absl::Status WhyWait(const Tally& tally) {
   std::vector<std::string> missing = tally.silent;
   missing.insert(missing.end(), tally.unable.begin(), tally.unable.end());
   if (!missing.empty())
-    return absl::UnavailableError(fmt::format("no answer from {}", fmt::join(missing, ", ")));
+    return absl::UnavailableError(fmt::format(
+        "no answer from {}; if a majority is lost for good, use --force-new-cluster on a sound member",
+        fmt::join(missing, ", ")));
   return absl::UnavailableError(
       fmt::format("{} waits too; if that lasts, a majority has lost data, and only --force-new-cluster on a "
                   "sound member, or a "
@@ -104,7 +106,8 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
     return WhyWait(tally);
   }
   if (tally.best_copy < tally.highest.min_log_end)
-    return absl::UnavailableError("no member that runs has all the data");
+    return absl::UnavailableError(
+        "no member that runs has all the data; if none comes back, see --force-new-cluster");
   return Verdict{tally.highest};
 }
 

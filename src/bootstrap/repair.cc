@@ -141,6 +141,7 @@ class Repairer {
       record.id = id_;
       record.cluster = cluster_;
       record.peers = PeersIn(*health);
+      if (AllEncrypt({health->members.begin(), health->members.end()})) record.requires_tls = true;
       record.repair = repair_;
     });
   }

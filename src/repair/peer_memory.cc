@@ -17,11 +17,6 @@ PeerMemory::PeerMemory(const Parts& parts, bootstrap::RecordFile* record,
       compresses_(parts.backend->compresses()),
       known_{.peers = record->Get().peers, .requires_tls = record->Get().requires_tls},
       saved_(known_) {
-  // The record may have been lost, and it takes a majority until Update knows better.
-  if (!known_.peers && !known_.requires_tls && bootstrap::AllEncrypt(member_.cluster().members())) {
-    known_.requires_tls = saved_.requires_tls = true;
-    Save();
-  }
   TellMember();
 }
 
@@ -50,11 +45,7 @@ void PeerMemory::Update() {
     peer.repairs = std::max(peer.repairs, one.report->repair.count);
     peer.acked_index = std::max(peer.acked_index, one.report->log->acked_index);
   }
-  std::vector<cluster::Member> members = member_.cluster().members();
-  // To add a member opens no door: one that has never run has not said what it can do.
-  if (known_.requires_tls)
-    std::erase_if(members, [](const cluster::Member& one) { return one.client_urls.empty(); });
-  known_ = {.peers = std::move(peers), .requires_tls = bootstrap::AllEncrypt(members)};
+  known_ = {.peers = std::move(peers), .requires_tls = bootstrap::AllEncrypt(member_.cluster().members())};
   TellMember();
   if (!is_writing_.load() && (DiffersFromSaved() || writer_.clock().Now() >= next_save_)) Flush();
 }

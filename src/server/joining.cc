@@ -60,11 +60,16 @@ bool IsLoopback(const std::string& address) { return address.starts_with("127.")
 
 bool IsV6(const std::string& address) { return address.find(':') != std::string::npos; }
 
-/// A machine with both kinds of addresses listens at one.
-std::vector<std::string> OfFamilyOf(const std::string& own, std::vector<std::string> addresses) {
+/// A machine with both kinds of addresses listens at one, and founds only with those of that kind.
+void AddAddresses(const config::Url& name, const std::vector<std::string>& addresses, const std::string& own,
+                  bootstrap::JoinList& list) {
   const auto differs = [&own](const std::string& one) { return IsV6(one) != IsV6(own); };
-  if (!std::ranges::all_of(addresses, differs)) std::erase_if(addresses, differs);
-  return addresses;
+  const bool has_own_kind = !std::ranges::all_of(addresses, differs);
+  for (const std::string& address : addresses) {
+    // Debian gives a machine's own name to 127.0.1.1, which means nothing to the others.
+    const config::Url url = config::At(name, IsLoopback(address) && !IsLoopback(own) ? own : address);
+    (has_own_kind && differs(address) ? list.others : list.machines).push_back(url.Text());
+  }
 }
 
 /// One machine may have an address in each family, and any number of its own.
@@ -135,25 +140,21 @@ bootstrap::JoinList Joining::List() {
   return list_;
 }
 
-void Joining::AddMachinesOf(const config::Url& name, std::set<std::string>& machines) const {
+void Joining::AddMachinesOf(const config::Url& name, bootstrap::JoinList& list) const {
   const auto records =
       resolver_.LookupSrv(name.IsSecure() ? "etcd-server-ssl" : "etcd-server", "tcp", name.Hostname());
   for (dns::SrvRecord record : records.value_or(std::vector<dns::SrvRecord>())) {
     if (record.target.ends_with('.')) record.target.pop_back();
-    machines.insert(fmt::format("{}://{}:{}", name.scheme, record.target, record.port));
+    list.machines.push_back(fmt::format("{}://{}:{}", name.scheme, record.target, record.port));
   }
   if (records.ok()) return;
-  // Debian gives a machine's own name to 127.0.1.1, which means nothing to the others.
-  const std::string own = config_.initial_advertise_peer_urls.front().Hostname();
-  for (const std::string& address :
-       OfFamilyOf(own, resolver_.LookupHost(name.Hostname()).value_or(std::vector<std::string>())))
-    machines.insert(config::At(name, IsLoopback(address) && !IsLoopback(own) ? own : address).Text());
+  AddAddresses(name, resolver_.LookupHost(name.Hostname()).value_or(std::vector<std::string>()),
+               config_.initial_advertise_peer_urls.front().Hostname(), list);
 }
 
 void Joining::LookUp(bool with_fixed_names) {
   bootstrap::JoinList list;
-  std::set<std::string> machines;
-  for (const config::Url& name : given_.names) AddMachinesOf(name, machines);
+  for (const config::Url& name : given_.names) AddMachinesOf(name, list);
   const config::Url& listens = config_.listen_peer_urls.front();
   for (config::Url url : given_.fixed) {
     std::vector<std::string> addresses = {url.Hostname()};
@@ -166,15 +167,11 @@ void Joining::LookUp(bool with_fixed_names) {
     if (given_.names.empty()) list.fixed.push_back(url.Text());
     const bool is_one = AreOfOneMachine(addresses);
     if (addresses.empty() || !is_one) list.shared.insert(url.Text());
-    if (is_one) {
-      machines.insert(url.Text());
-      continue;
-    }
-    for (const std::string& address :
-         OfFamilyOf(config_.initial_advertise_peer_urls.front().Hostname(), addresses))
-      machines.insert(config::At(url, address).Text());
+    is_one ? list.machines.push_back(url.Text())
+           : AddAddresses(url, addresses, config_.initial_advertise_peer_urls.front().Hostname(), list);
   }
-  list.machines.assign(machines.begin(), machines.end());
+  std::ranges::sort(list.machines);
+  list.machines.erase(std::unique(list.machines.begin(), list.machines.end()), list.machines.end());
   const absl::MutexLock lock(&mutex_);
   list_ = std::move(list);
   if (with_fixed_names) next_lookup_ = SystemClock().Now() + kLookupInterval;

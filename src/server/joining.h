@@ -3,7 +3,6 @@
 #include <atomic>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -46,7 +45,7 @@ class Joining {
   /// By the last answers of DNS. Has it asked again meanwhile.
   bootstrap::JoinList List();
   void LookUp(bool with_fixed_names);
-  void AddMachinesOf(const config::Url& name, std::set<std::string>& machines) const;
+  void AddMachinesOf(const config::Url& name, bootstrap::JoinList& list) const;
   absl::StatusOr<std::optional<ClusterId>> FindArchived();
 
   const config::Config& config_;

@@ -6,6 +6,8 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+import dnsmasq
+from autopilot_test import Fleet, logs
 from containers import Network, isolated, run
 
 import cluster
@@ -54,5 +56,20 @@ def debian_gives_the_own_name_to_the_loopback():
     isolated(test)
 
 
+def a_name_with_both_kinds_of_addresses_gives_each_machine_once():
+    def test(_):
+        with Fleet(1) as fleet, dnsmasq.Dns(["host-record=kv.test,127.0.0.1,::1"]) as dns:
+            (member,) = fleet.members
+            member.start(found_by=["--join", "kv.test", "--dns-server", dns.address])
+            logs(member, "kvorumctl init")
+            assert fleet.tool().run("init") == "The cluster runs\n"
+            other = fleet.new_member("kvorum", flags=[f"--{flag}-peer-urls=http://[::1]:{member.listen_port}" for flag in ("listen", "initial-advertise")])
+            other.start(found_by=["--join", "kv.test", "--dns-server", dns.address])
+            fleet.settles(m2="standby")
+
+    isolated(test)
+
+
 if __name__ == "__main__":
-    cluster.run_tests([a_second_network_comes_up_late, debian_gives_the_own_name_to_the_loopback])
+    cluster.run_tests([a_second_network_comes_up_late, debian_gives_the_own_name_to_the_loopback,
+                       a_name_with_both_kinds_of_addresses_gives_each_machine_once])

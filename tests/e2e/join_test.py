@@ -86,7 +86,8 @@ def a_member_that_has_never_run_opens_no_door():
         member.flags.append("--disable-abilities=autopilot")
         fleet.boot().add("kvorum", learner=True, start=False)
         member.terminate()  # which saves what it knows
-        assert "plain peers are accepted" not in member.log() and plain_status(fleet.boot(member).members[0]) == 401
+        Path(member.directory, "member/identity").unlink()
+        assert plain_status(fleet.boot(member).members[0]) == 401 and "plain peers are accepted" not in member.log()
 
 
 def a_proxy_that_ends_tls_still_gets_through():
@@ -335,14 +336,6 @@ def a_name_of_several_machines_needs_an_init():
         fleet.wait_ready()
 
 
-def a_name_with_both_kinds_of_addresses_gives_each_machine_once():
-    with Fleet(1) as fleet, dnsmasq.Dns(["host-record=kv.test,127.0.0.1,::1"]) as dns:
-        (member,) = fleet.members
-        member.start(found_by=["--join", "kv.test", "--dns-server", dns.address])
-        logs(member, "kvorumctl init")
-        assert fleet.tool().run("init") == "The cluster runs\n"
-
-
 def both_sides_name_the_address_that_cannot_be_reached():
     with Fleet(1) as fleet:
         (leader,) = fleet.boot().members
@@ -360,7 +353,6 @@ if __name__ == "__main__":
         an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_comes_back_to_its_cluster,
         machines_that_disagree_say_how,
         a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
-        a_name_with_both_kinds_of_addresses_gives_each_machine_once,
         both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_the_later_one_counts,
         members_that_were_added_by_hand_learn_of_a_forcing, a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,
         a_commit_that_no_voter_has_is_not_waited_for, a_member_that_has_never_run_opens_no_door,

@@ -41,7 +41,7 @@ std::vector<Scenario> Scenarios(bool deeper) {
       {"left-over", {all, all, all, left_over}, kWipe, 1, kFounded},
       {"lost-data", {all, all, all}, kWipe | kLoseLog | kDamage | kRemove, 1, kFounded},
       {"forcing", {all, all, all}, kForce, 1, kFounded},
-      {"forcing-early", {first, first}, kForce, 1},
+      {"forcing-twice", {first, first}, kForce, 2},
   };
 }
 

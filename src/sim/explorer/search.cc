@@ -114,6 +114,12 @@ class Search {
     return world;
   }
 
+  bool AwaitsCommit(const World& world) const {
+    return std::ranges::any_of(world.machines, [this](const Machine& one) {
+      return one.runs != 0 && model_.RecordOf(one).known_commit > model_[one.disk.log].id();
+    });
+  }
+
   /// Empty if every machine serves, or names the command that it needs.
   std::string WhoIsStuck(World world) {
     world = WithoutFaults(world);
@@ -121,6 +127,8 @@ class Search {
       if (!model_.IsOurs(i) || world.machines[i].is_off != 0 || Serves(model_, world, i) ||
           LacksMajority(model_, world, i))
         continue;
+      // repair::SelfRepair names the command then.
+      if (world.machines[i].runs != 0 && AwaitsCommit(world)) continue;
       if (world.machines[i].runs != 0) return fmt::format("m{} runs in a majority that has no leader", i + 1);
       const StartSteps::Outcome& outcome = starts_.Undisturbed(world, i);
       const auto serves = [&](int named) {

@@ -103,7 +103,7 @@ const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Rea
   bootstrap::Heard heard = Hear(world, i, reach, machine);
   if (archived != kNoLog)
     heard.find_archived = [cluster = model_[archived].cluster] { return std::optional(cluster); };
-  Execute(bootstrap::Decide(model_.LocalStateOf(machine), model_.FlagsOf(i, machine), heard), i, heard,
+  Execute(bootstrap::Decide(model_.LocalStateOf(machine), model_.FlagsOf(i, machine), heard), world, i, heard,
           machine, found->second);
   return found->second;
 }
@@ -140,7 +140,7 @@ bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Mac
 }
 
 /// As bootstrap/repair.cc asks for it.
-absl::Status StartSteps::Recover(const bootstrap::Heard& heard, Record& record) const {
+absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& heard, Record& record) const {
   std::vector<cluster::Member> members = {{.id = record.id}};
   for (const auto& [id, peer] : record.peers.value_or(bootstrap::Peers()).others)
     members.push_back({.id = id, .role = peer.votes ? cluster::Role::kVoter : cluster::Role::kLearner});
@@ -165,7 +165,14 @@ absl::Status StartSteps::Recover(const bootstrap::Heard& heard, Record& record) 
     health::Report& report = one.report.emplace();
     report.leader = answer->leader;
     report.term = answer->commit.term.value();
-    report.log = {.last_term = report.term, .last_index = answer->commit.index.value()};
+    raft::EntryId end = answer->commit;
+    for (const Machine& machine : world.machines) {
+      const Record& its = model_.RecordOf(machine);
+      if (its.id == member.id && its.repair.is_under_way()) end = std::max(end, its.repair.min_log_end);
+    }
+    report.log = {.last_term = end.term.value(),
+                  .last_index = end.index.value(),
+                  .is_refilling = end != answer->commit};
   }
   const absl::StatusOr<bootstrap::Verdict> verdict =
       bootstrap::JudgeRecovery(health, std::nullopt, /*has_waited=*/true);
@@ -175,8 +182,8 @@ absl::Status StartSteps::Recover(const bootstrap::Heard& heard, Record& record) 
   return absl::OkStatus();
 }
 
-void StartSteps::Execute(bootstrap::Plan plan, size_t i, const bootstrap::Heard& heard, Machine machine,
-                         Outcome& outcome) {
+void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, const bootstrap::Heard& heard,
+                         Machine machine, Outcome& outcome) {
   Record& record = plan.record;
   const auto write = [&] {
     model_.Set(machine, record);
@@ -249,7 +256,7 @@ void StartSteps::Execute(bootstrap::Plan plan, size_t i, const bootstrap::Heard&
       record.owes_restore = false;
       return write();
     case Action::kRepair:
-      if (const absl::Status recovered = Recover(heard, record); !recovered.ok()) {
+      if (const absl::Status recovered = Recover(world, heard, record); !recovered.ok()) {
         outcome.words = fmt::format("cannot be repaired: {}", std::string(recovered.message()));
         outcome.names_command =
             !absl::IsUnavailable(recovered) || outcome.words.find("--force-new-cluster") != std::string::npos;

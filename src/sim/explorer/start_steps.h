@@ -40,9 +40,9 @@ class StartSteps {
   Contact ContactOf(const World& world, size_t i, size_t other) const;
   const Outcome& Attempt(const World& world, size_t i, Reach reach);
   bootstrap::Heard Hear(const World& world, size_t i, Reach reach, Machine& machine) const;
-  void Execute(bootstrap::Plan plan, size_t i, const bootstrap::Heard& heard, Machine machine,
-               Outcome& outcome);
-  absl::Status Recover(const bootstrap::Heard& heard, bootstrap::Record& record) const;
+  void Execute(bootstrap::Plan plan, const World& world, size_t i, const bootstrap::Heard& heard,
+               Machine machine, Outcome& outcome);
+  absl::Status Recover(const World& world, const bootstrap::Heard& heard, bootstrap::Record& record) const;
 
   Model& model_;
   absl::node_hash_map<std::string, Outcome> known_;
