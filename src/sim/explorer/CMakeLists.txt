@@ -1,4 +1,4 @@
-kvorum_program(kvorum-explore UNSANITIZED SRCS cluster_steps.cc main.cc model.cc scenarios.cc search.cc start_steps.cc LIBS kvorum_bootstrap)
+kvorum_program(kvorum-explore SRCS cluster_steps.cc main.cc model.cc scenarios.cc search.cc start_steps.cc LIBS kvorum_bootstrap)
 kvorum_link_allocator(kvorum-explore)
 
 if(KVORUM_TESTS AND KVORUM_HAS_UNSANITIZED_TESTS AND NOT KVORUM_SANITIZE)

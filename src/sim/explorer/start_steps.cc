@@ -56,7 +56,8 @@ StartSteps::Contact StartSteps::ContactOf(const World& world, size_t i, size_t o
 
 void StartSteps::ForEach(const World& world, size_t i, Visit visit) {
   const unsigned callers = Callers(world, i);
-  const size_t choices = model_.scenario().machines[i].list.front() == kAny ? model_.size() : 1;
+  const auto choices =
+      static_cast<unsigned>(model_.scenario().machines[i].list.front() == kAny ? model_.size() : 1);
   const unsigned sets = 1U << model_.size();
   for (unsigned choice = 0; choice < sets * sets * choices; ++choice) {
     const Reach reach{.answers = choice % sets, .calls = choice / sets % sets, .any = choice / sets / sets};
