@@ -35,8 +35,10 @@ kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
 kvorum_cluster_tests(sick sick_test.py BUSY flipped_bits)
 kvorum_cluster_tests(autopilot autopilot_test.py BUSY fills_the_quota)
 kvorum_cluster_tests(join join_test.py)
-kvorum_add_test(kvorum_release_0.2 COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py 0.2
-                PROVIDES kvorum_release_0.2 PART etcd ALONE TIMEOUT 1800)
+if(KVORUM_HAS_UNSANITIZED_TESTS)
+  kvorum_add_test(kvorum_release_0.2 COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py 0.2
+                  PROVIDES kvorum_release_0.2 PART etcd ALONE TIMEOUT 1800)
+endif()
 kvorum_cluster_tests(join_releases join_releases_test.py NEEDS kvorum_release_0.2 PART etcd)
 kvorum_cluster_tests(truth truth_test.py BUSY rollback)
 kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
