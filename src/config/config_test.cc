@@ -76,7 +76,7 @@ TEST_F(ConfigLoad, JoinFindsTheOwnAddress) {
   EXPECT_THAT(found("fd00::1,other"), HasSubstr(" http://10.0.0.2:2380 "));
   const Config config = Good({"--join=10.0.0.3", "--join-trust-network"});
   EXPECT_EQ(BetterPeerUrl(sources_, config), std::nullopt);
-  sources_.is_local = [](const std::string&) { return true; };
+  sources_.is_local = [](const std::string& host) { return host == "10.0.0.3" || host == "127.0.0.1"; };
   EXPECT_EQ(BetterPeerUrl(sources_, config).value_or(Url()).Text(), "http://10.0.0.3:2380");
   EXPECT_THAT(ErrorOf({"--join=a=http://a:2380"}), HasSubstr("neither a peer URL"));
   EXPECT_THAT(ErrorOf({"--join=10.0.0.2"}), HasSubstr("--join-secret-file"));
