@@ -370,11 +370,19 @@ def a_single_member_with_a_damaged_log_is_restored_from_its_database():
         assert members.start().any_client().prefix("fixed/") == keys
 
 
+def remove_beneath(member):
+    """Removes the files of a member that runs. It is held meanwhile, or it could make a file in a folder that is being emptied."""
+    member.signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, member.process.pid, os.WSTOPPED)
+    shutil.rmtree(member.directory)
+    member.signal(signal.SIGCONT)
+
+
 def a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         keys = fill(member)
-        shutil.rmtree(member.directory)
+        remove_beneath(member)
         wait_until(lambda: "save a snapshot now" in page(member, "/health")[1], "it says so")
         assert [page(member, path)[0] for path in ("/readyz", "/livez", "/health?serializable=true")] == [503, 200, 200]
         for command in (["endpoint", "health"], ["doctor"]):
@@ -392,7 +400,7 @@ def a_single_voter_without_its_files_takes_no_write_through_a_learner():
         voter = members.start().members[0]
         replica = members.add("kvorum", learner=True)
         wait_until(replica.status, "it has joined")
-        shutil.rmtree(voter.directory)
+        remove_beneath(voter)
         wait_until(lambda: "save a snapshot now" in page(voter, "/health")[1], "it says so")
         with contextlib.suppress(*LOST):
             assert request(replica.client_port, "PUT", "/v2/keys/k?value=v", timeout=2)[0] >= 500

@@ -11,7 +11,7 @@ import sys
 from typing import Any, Self
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-from cluster import Cluster, Member, text64  # pylint: disable=wrong-import-position
+from cluster import Cluster, Member, text64, wait_until  # pylint: disable=wrong-import-position
 
 # What differs between any two members, in JSON and in text.
 OWN = {"cluster_id", "member_id", "raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "dbSizeInUse",
@@ -258,6 +258,9 @@ class Pair:
         for cluster in self.clusters:
             cluster.__enter__().start()
         self.etcd, self.kvorum = (cluster.members[0] for cluster in self.clusters)
+        # etcd notes it up to four seconds after the version of the cluster.
+        wait_until(lambda: self.etcd.status().get("storageVersion") == self.kvorum.status()["storageVersion"],
+                   "etcd has the version of its storage")
         self.ids = {member: str(member.id()) for member in (self.etcd, self.kvorum)}
         return self
 
@@ -302,6 +305,8 @@ def answer_to(pair: Pair, member: Member, path: str, request: Any) -> tuple[int,
     status, _, text = ask(member, "POST", "/v3/" + path, json.dumps(request))
     for own, name in ((pair.ids[member], "ID"), (str(member.client_port), "CLIENTS"), (str(member.listen_port), "PEERS")):
         text = text.replace(own, name)
+    if added := re.search(r'"member":\s*{"ID":\s*"(\d+)"', text):  # it depends on the second
+        text = text.replace(added[1], "ADDED")
     try:
         return status, [common(json.loads(line)) for line in text.splitlines()]
     except ValueError:
