@@ -67,7 +67,7 @@ set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.
 set(KVORUM_USES_sim_check "base;raft;mvcc;v2store;lease;cluster")
-set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;http;grpc;peer;api_admin;api_v2;api_v3;server_assembly")
-set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member;archive")
+set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;config;restore;http;grpc;peer;api_admin;api_v2;api_v3;server_assembly")
+set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member;archive;restore;base_testing")
 set(KVORUM_USES_sim_explorer "base;raft;cluster;health;member;bootstrap")
 set(KVORUM_USES_cmd_kvorum_sim "base;sim;sim_check")

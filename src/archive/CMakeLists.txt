@@ -1,11 +1,15 @@
 kvorum_library(archive COLD
   SRCS
-    archive_state.cc archiver.cc base_copy.cc catalog.cc codec.cc cut_back.cc directory_target.cc encryption.cc find_point.cc
-    impatient_target.cc link.cc log_object.cc log_reader.cc moments.cc own_log.cc pack.cc rebuild.cc recent_log.cc
-    s3_target.cc survey.cc timeline.cc upkeep.cc verify.cc
+    moments.cc
+    format/base_copy.cc format/catalog.cc format/codec.cc format/condition.cc format/encryption.cc format/link.cc
+    format/log_object.cc format/pack.cc format/timeline.cc
+    target/directory_target.cc target/impatient_target.cc target/s3_target.cc target/target.cc
+    reader/cut_back.cc reader/find_point.cc reader/log_reader.cc reader/rebuild.cc reader/verify.cc
+    writer/archive_state.cc writer/archiver.cc writer/own_log.cc writer/own_timeline.cc writer/recent_log.cc
+    writer/survey.cc writer/upkeep.cc
   USES base s3 raft wal backend mvcc lease auth cluster v2store apply member
   LIBS kvorum_proto isal zstd OpenSSL::Crypto
-  TESTS archive_test.cc encryption_test.cc moments_test.cc recent_log_test.cc
+  TESTS archive_test.cc moments_test.cc format/encryption_test.cc writer/recent_log_test.cc
   TEST_LIBS kvorum_base_testing)
 
 kvorum_fuzzer(archive_fuzzer SRCS archive_fuzzer.cc LIBS kvorum_archive CORPUS corpus)

@@ -2,9 +2,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "archive/encryption.h"
-#include "archive/log_reader.h"
-#include "archive/pack.h"
+#include "archive/format/encryption.h"
+#include "archive/format/pack.h"
+#include "archive/reader/log_reader.h"
 #include "base/check.h"
 
 // What an archive gives back may have been changed by anybody.

@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "archive/catalog.h"
-#include "archive/log_reader.h"
-#include "archive/pack.h"
-#include "archive/target.h"
-#include "archive/upkeep.h"
+#include "archive/format/catalog.h"
+#include "archive/format/pack.h"
+#include "archive/reader/log_reader.h"
+#include "archive/target/target.h"
+#include "archive/writer/upkeep.h"
 #include "base/testing/fault_env.h"
 #include "proto/archive.pb.h"
 
@@ -177,6 +177,17 @@ TEST_F(CatalogTest, ASpliceWithoutLinksIsFoundByItsTerms) {
     write(11, 20, term);
     EXPECT_THAT(ReadTo(20), ::testing::HasSubstr("another history")) << term;
   }
+}
+
+TEST(Place, IsTheSameHoweverItIsSpelt) {
+  for (const char* text : {"s3://b/p", "S3://b/./p/", "s3://b/p//."})
+    EXPECT_EQ(ParsePlace(text)->Text(), "s3://b/p/");
+  for (const char* text : {"s3://b", "s3://b//", "s3://b/."}) EXPECT_EQ(ParsePlace(text)->Text(), "s3://b/");
+  for (const char* text : {"/a/b", "file:///a//b/", "/a/./b/."}) EXPECT_EQ(ParsePlace(text)->Text(), "/a/b");
+  EXPECT_EQ(ParsePlace("a")->Text(), ParsePlace("./a/")->Text());
+  EXPECT_EQ(ParsePlace("s3://b//p//q")->path, "/p//q/") << "objects have been written under these names";
+  for (const char* text : {"", "s3:/b", "s3:///p", "s3://b/p/../q", "gs://b"})
+    EXPECT_FALSE(ParsePlace(text).ok()) << text;
 }
 
 TEST(Link, TellsHistoriesApartBehindTheirLastRequest) {

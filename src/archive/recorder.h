@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "archive/archiver.h"
 #include "archive/moments.h"
+#include "archive/writer/archiver.h"
 #include "base/executor.h"
 #include "member/history.h"
 

@@ -69,6 +69,7 @@
   X(kProposesLate, "proposes-late", "a leader takes proposals that were meant for the one before it")        \
   X(kArchiveSkips, "archive-skips", "the archive goes on behind entries that could not be written")          \
   X(kArchivePurgesLog, "archive-purges-log", "the log is removed before the archive has it")                 \
+  X(kStopLeavesArchive, "stop-leaves-archive", "a member that stops leaves the archive to the leader") \
   X(kForkUnseen, "fork-unseen", "a log that reaches the archive's end is taken for its continuation")        \
   X(kDamageUnmended, "damage-unmended", "the archiver does not read what it has written")                    \
   X(kClockTrusted, "clock-trusted", "times from a clock that has jumped are believed")                       \

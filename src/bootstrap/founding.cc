@@ -159,7 +159,7 @@ std::optional<Plan> CheckFounders(const Decision& it, const Machines& machines,
     if (!first.terms || !machine.terms || machine.terms->RestoresSameAs(*first.terms)) continue;
     if (voters.size() == 1 && machine.terms->restore_place.empty()) continue;
     return it.Wait(
-        fmt::format("because {} and {} differ in --restore-from, --restore-cluster or --restore-to",
+        fmt::format("because {} and {} differ in --restore-from, or in another flag of the restore",
                     first.url(), machine.url()),
         "Give all machines the same, and see that each has the file that it names");
   }

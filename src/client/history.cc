@@ -5,9 +5,11 @@
 
 #include "base/record_room.h"
 #include "base/status.h"
+#include "client/changes.h"
 #include "client/client_impl.h"
 #include "client/etcd_history.h"
 #include "client/pages.h"
+#include "client/too_large.h"
 #include "fmt/format.h"
 #include "proto/history.pb.h"
 
@@ -39,7 +41,7 @@ class Restorer {
     if (steps_.size() >= options_.max_ops || bytes_ + bytes > kMaxBytes) KVORUM_RETURN_IF_ERROR(Flush());
     bytes_ += bytes;
     steps_.push_back({.key = key,
-                      .guard = now != nullptr ? ModRevision(key) == now->mod_revision : Version(key) == 0,
+                      .revision = now != nullptr ? now->mod_revision : 0,
                       .then = then != nullptr ? std::optional(*then) : std::nullopt});
     return absl::OkStatus();
   }
@@ -50,7 +52,8 @@ class Restorer {
     if (steps.empty()) return absl::OkStatus();
     // NotFound: a lease has ended just now.
     const absl::StatusOr<bool> all = Try(steps);
-    if (!all.ok() && !absl::IsNotFound(all.status())) return all.status();
+    if (!all.ok() && !absl::IsNotFound(all.status()) && !client::IsTooLarge(all.status()))
+      return all.status();
     if (all.value_or(false)) {
       result_.changed += static_cast<int64_t>(steps.size());
       return absl::OkStatus();
@@ -62,7 +65,7 @@ class Restorer {
  private:
   struct Step {
     std::string key;
-    Condition guard;
+    int64_t revision = 0;  ///< of its last change that is known; 0: it does not exist
     std::optional<KeyValue> then;
   };
 
@@ -73,16 +76,47 @@ class Restorer {
   }
 
   absl::Status TryAlone(const Step& step) {
-    const absl::StatusOr<bool> done = Try({step});
+    absl::StatusOr<bool> done = Try({step});
+    if (client::IsTooLarge(done.status()) && step.then) done = PutWithoutGuard(step, *step.then);
     if (absl::IsNotFound(done.status()) && step.then) return LeaveOut(*step.then);
-    if (done.ok()) *done ? static_cast<void>(++result_.changed) : result_.conflicts.push_back(step.key);
-    return done.status();
+    KVORUM_RETURN_IF_ERROR(done.status());
+    if (*done) {
+      ++result_.changed;
+      return absl::OkStatus();
+    }
+    // The change may be that of an earlier run.
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<KeyValue> now, Read(step.key, 0));
+    const bool is_back = now && step.then ? now->value == step.then->value && now->lease == step.then->lease
+                                          : !now && !step.then;
+    if (!is_back) result_.conflicts.push_back(step.key);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::optional<KeyValue>> Read(const std::string& key, int64_t revision) {
+    KVORUM_ASSIGN_OR_RETURN(GetResult found, client_.Get(KeyRange::Key(key), {.revision = revision}).Wait());
+    return found.pairs.empty() ? std::nullopt : std::optional(std::move(found.pairs.front()));
+  }
+
+  /// For a value that fits only into a put. It looks before and after, and puts back a change that came
+  /// between.
+  absl::StatusOr<bool> PutWithoutGuard(const Step& step, const KeyValue& then) {
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<KeyValue> now, Read(step.key, 0));
+    if ((now ? now->mod_revision : 0) != step.revision) return false;
+    KVORUM_ASSIGN_OR_RETURN(const PutResult put,
+                            client_.Put(step.key, then.value, {.lease = then.lease}).Wait());
+    KVORUM_ASSIGN_OR_RETURN(std::optional<KeyValue> replaced, Read(step.key, put.revision - 1));
+    if ((replaced ? replaced->mod_revision : 0) == step.revision) return true;
+    const Step back{.key = step.key, .revision = put.revision, .then = std::move(replaced)};
+    absl::StatusOr<bool> is_back = Try({back});
+    if (client::IsTooLarge(is_back.status()) && back.then) is_back = PutWithoutGuard(back, *back.then);
+    KVORUM_RETURN_IF_ERROR(is_back.status());
+    return false;
   }
 
   absl::StatusOr<bool> Try(const std::vector<Step>& steps) {
     TxnSpec txn;
     for (const Step& step : steps) {
-      txn.when.push_back(step.guard);
+      txn.when.push_back(ModRevision(step.key) == step.revision);
       txn.then.push_back(step.then ? Op::Put(step.key, step.then->value, {.lease = step.then->lease})
                                    : Op::Delete(step.key));
     }
@@ -161,19 +195,24 @@ absl::Status CheckRoom(const Client::Impl& impl, const KeyRange& keys, int64_t r
 
 }  // namespace
 
-absl::StatusOr<std::vector<Change>> HistoryOf(Client& client, const std::string& key, size_t most) {
+absl::Status client::ForEachChange(Client& client, const std::string& key, size_t most,
+                                   absl::FunctionRef<void(Change)> visit) {
   const std::shared_ptr<Client::Impl> impl = client.impl();
-  std::vector<Change> changes;
-  for (int64_t before = 0; changes.size() < most;) {
+  size_t told_so_far = 0;
+  for (int64_t before = 0; told_so_far < most;) {
     kvorumpb::ChangesRequest request;
     request.set_key(impl->encoder.Key(key));
     request.set_before(before);
-    request.set_limit(static_cast<int64_t>(most - changes.size()));
+    request.set_limit(static_cast<int64_t>(std::min<size_t>(most - told_so_far, INT64_MAX)));
     auto asked = impl->Make<kvorumpb::ChangesResponse, kvorumpb::ChangesResponse>(
         "/kvorumpb.History/Changes", std::move(request), client::Repeat::kYes,
         [](auto& response) { return std::move(response); });
     absl::StatusOr<kvorumpb::ChangesResponse> response = std::move(asked).Wait();
-    if (absl::IsUnimplemented(response.status())) return client::HistoryOnEtcd(client, key, most);
+    if (absl::IsUnimplemented(response.status())) {
+      KVORUM_ASSIGN_OR_RETURN(std::vector<Change> changes, HistoryOnEtcd(client, key, most));
+      for (size_t i = told_so_far; i < changes.size(); ++i) visit(std::move(changes[i]));
+      break;
+    }
     if (!response.ok()) return response.status();
     for (kvorumpb::Change& told : *response->mutable_changes()) {
       Change change{.event = impl->encoder.Decode(*told.mutable_event()), .time = {}, .user = told.user()};
@@ -181,10 +220,18 @@ absl::StatusOr<std::vector<Change>> HistoryOf(Client& client, const std::string&
         change.time = std::chrono::system_clock::time_point(std::chrono::seconds(told.unix_seconds()));
       }
       before = change.event.pair.mod_revision;
-      changes.push_back(std::move(change));
+      ++told_so_far;
+      visit(std::move(change));
     }
     if (!response->more()) break;
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<Change>> HistoryOf(Client& client, const std::string& key, size_t most) {
+  std::vector<Change> changes;
+  KVORUM_RETURN_IF_ERROR(client::ForEachChange(
+      client, key, most, [&changes](Change one) { changes.push_back(std::move(one)); }));
   return changes;
 }
 

@@ -57,7 +57,9 @@ struct Config {
   std::vector<std::string> join;
   std::string restore_from;
   std::string restore_cluster;
+  std::string restore_timeline;
   std::string restore_to;
+  uint64_t restore_to_index = 0;
   std::string join_secret_file;
   bool join_trust_network = false;
   uint64_t voters = 0;

@@ -150,9 +150,14 @@ FlagSection AutopilotSection() {
                "How long a standby has to keep up until it may vote. Leadership moves by priority after "
                "three times as long."},
               {"restore-from", Kind::kString, "", "restore-from", &Config::restore_from,
-               "With --join: a new cluster begins with the keys of this archive or snapshot file."},
+               "With --join: a new cluster begins with the keys of this archive, snapshot file or data "
+               "directory."},
               {"restore-cluster", Kind::kString, "", "restore-cluster", &Config::restore_cluster,
                "ID of the cluster to restore, if the archive has several."},
+              {"restore-timeline", Kind::kString, "", "restore-timeline", &Config::restore_timeline,
+               "The timeline to restore, as `kvorumutl list` names it (empty: the newest)."},
+              {"restore-to-index", Kind::kUint, "0", "restore-to-index", &Config::restore_to_index,
+               "The last log entry to restore, in place of --restore-to."},
               {"restore-to", Kind::kString, "", "restore-to", &Config::restore_to,
                "The revision or time to restore (empty: the newest)."},
               {"zone", Kind::kString, "", "zone", &Config::zone,

@@ -174,6 +174,10 @@ absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::stri
   if (config.voters > kMaxVoters) return Invalid(fmt::format("--voters must be at most {}", kMaxVoters));
   if (config.restore_from.empty() && !(config.restore_cluster.empty() && config.restore_to.empty()))
     return Invalid("--restore-cluster and --restore-to need --restore-from");
+  if (config.restore_from.empty() && (!config.restore_timeline.empty() || config.restore_to_index != 0))
+    return Invalid("--restore-timeline and --restore-to-index need --restore-from");
+  if (!config.restore_to.empty() && config.restore_to_index != 0)
+    return Invalid("use only one of --restore-to and --restore-to-index");
   if (config.promote_after < kLeastPromoteAfter) return Invalid("--promote-after must be at least 100ms");
   if (given("join") && config.join.empty()) return Invalid("--join names no machine");
   if (config.join.empty()) {

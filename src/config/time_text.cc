@@ -84,6 +84,12 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
   std::smatch found;
   if (!std::regex_match(text, found, form)) return NoTime();
   if (!found[kDayWord].matched && !found[kYear].matched && !found[kHour].matched) return NoTime();
+  // As `date +%F-%H:%M` prints it, this is a time of day, and no offset.
+  if (!found[kHour].matched && found[kSign] == "-" &&
+      found[kSign].first == found[found[kDay].matched ? kDay : kDayWord].second) {
+    const std::string spaced = std::string(text).replace(static_cast<size_t>(found.position(kSign)), 1, " ");
+    return ParseMoment(spaced, now);
+  }
   const auto number = [&](Group group) { return found[group].matched ? std::stoi(found[group]) : 0; };
   if (number(kHour) > 23 || number(kMinute) > 59 || number(kSecond) > 59 || number(kZoneHour) > 23)
     return NoTime();

@@ -28,6 +28,8 @@ TEST(TimeText, SaysAMomentInManyWays) {
         "2026-04-30 23:50:00.5 +0000 UTC", "2026-04-30T23:50:00,1+00:00", "12 hours 10 minutes"}) {
     EXPECT_EQ(ParseTime(text, now).value(), At("2026-04-30T23:50:00Z")) << text;
   }
+  EXPECT_EQ(ParseTime("2026-04-29-10:30", now).value(), ParseTime("2026-04-29 10:30", now).value());
+  EXPECT_FALSE(ParseTime("2026-04-29-1030", now).ok());
   EXPECT_EQ(ParseTime("1d", now).value(), At("2026-04-30T12:00:00Z"));
   EXPECT_EQ(ParseTime("2 weeks ago", now).value(), At("2026-04-17T12:00:00Z"));
   EXPECT_EQ(ParseTime(TimeTextWithZone(now), now).value(), now);

@@ -8,57 +8,32 @@
 #include "absl/time/clock.h"
 #include "apply/revision_times.h"
 #include "archive/moments.h"
-#include "backend/backend_format.h"
-#include "backend/database_builder.h"
-#include "backend/lmdb_backend.h"
+#include "backend/database_file.h"
 #include "base/status.h"
-#include "bbolt/bbolt.h"
-#include "bootstrap/bootstrap.h"
 #include "config/time_text.h"
 #include "fmt/format.h"
 #include "restore/snapshot_file.h"
-#include "restore/wait.h"
-#include "snap/snapshotter.h"
 
 namespace kvorum::restore {
 namespace {
 
-using backend::LmdbOptions;
-
-/// What may wait for the disk while more is unpacked.
-constexpr uint64_t kBufferBytes = 256 << 20;
 /// An archive is listed so many times if what was listed is gone when it is read.
 constexpr int kMostListings = 3;
 
-int64_t NowSeconds() { return absl::ToUnixSeconds(absl::FromChrono(SystemClock().WallNow())); }
-
-/// A database to begin with, outside of an archive.
-struct Start {
-  std::unique_ptr<backend::ReadView> view;
-  backend::AppliedPosition position;
-  uint64_t file_bytes = 0;
-  std::vector<raft::Entry> rest{};  ///< the log behind it
-  std::string moments{};            ///< the file, if this is the only member
-};
-
 class Rebuilder {
  public:
-  Rebuilder(const Source& source, const Wanted& wanted, const std::string& directory, Env& env,
-            Logger& logger)
+  Rebuilder(const Source& source, const Wanted& wanted, const std::string& directory, const Ports& ports)
       : source_(source),
         wanted_(wanted),
         directory_(directory),
-        env_(env),
-        logger_(logger),
+        ports_(ports),
+        logger_(ports.logger),
         goal_(wanted.goal) {}
 
   absl::Status Run(absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use) {
-    KVORUM_RETURN_IF_ERROR(Open());
-    Reached reached;
-    reached.cluster = beginning_.cluster;
-    const auto history = wanted_.history_since ? archive::History::kKeep : archive::History::kCompact;
-    KVORUM_ASSIGN_OR_RETURN(static_cast<archive::Rebuilt&>(reached),
-                            archive::Replay(*database_, std::move(beginning_), goal_, history));
+    KVORUM_ASSIGN_OR_RETURN(const SourceKind kind, KindOf(ports_.env, source_.place));
+    KVORUM_ASSIGN_OR_RETURN(const Reached reached,
+                            kind == SourceKind::kArchive ? FromArchive() : FromStored(kind));
     const std::chrono::seconds time(apply::TimeOf(reached.times, reached.revision).value_or(0));
     KVORUM_LOG(logger_, kInfo, "reached the requested point", {"revision", reached.revision},
                {"log-index", reached.position.index},
@@ -68,31 +43,36 @@ class Rebuilder {
   }
 
  private:
-  absl::Status Open() {
-    const std::string& place = source_.place;
-    if (place.find("://") != std::string::npos) return OpenArchive();
-    KVORUM_ASSIGN_OR_RETURN(const bool exists, env_.Exists(place));
-    KVORUM_ASSIGN_OR_RETURN(const bool is_directory, env_.Exists(place + "/member"));
-    const bool is_file = exists && !env_.ListDirectory(place).ok();
-    if (!is_directory && !is_file) return OpenArchive();
-    if (!source_.timeline.empty() || !source_.key_file.empty())
-      return absl::InvalidArgumentError(
-          fmt::format("{} is no archive: it has no timelines and no keys", place));
-    KVORUM_ASSIGN_OR_RETURN(Start start, is_file ? OpenFile() : OpenDirectory());
-    return BeginWith(std::move(start));
+  int64_t NowSeconds() const { return ports_.clock.WallNow().time_since_epoch() / std::chrono::seconds(1); }
+
+  DatabaseMaker::Order OrderFor(backend::AppliedPosition position, uint64_t bytes) const {
+    return {.directory = directory_,
+            .position = position,
+            .bytes = bytes,
+            .compression = wanted_.compression,
+            .logger = &logger_};
   }
 
-  absl::Status OpenDatabase(uint64_t bytes) {
-    KVORUM_ASSIGN_OR_RETURN(database_,
-                            backend::OpenLmdbBackend({.directory = directory_,
-                                                      .batch_limit_writes = UINT64_MAX,
-                                                      .buffer_limit_bytes = kBufferBytes,
-                                                      .map_size_bytes = LmdbOptions::MapSizeFor(bytes),
-                                                      .replace_step_bytes = LmdbOptions::kQuickStepBytes,
-                                                      .durable_at_close = true,
-                                                      .compression = wanted_.compression,
-                                                      .logger = &logger_}));
-    return absl::OkStatus();
+  absl::StatusOr<Reached> Replay(archive::Beginning beginning) {
+    Reached reached;
+    reached.cluster = beginning.cluster;
+    const auto history = wanted_.history_since ? archive::History::kKeep : archive::History::kCompact;
+    KVORUM_ASSIGN_OR_RETURN(static_cast<archive::Rebuilt&>(reached),
+                            archive::Replay(*database_, std::move(beginning), goal_, history, source_.flags));
+    return reached;
+  }
+
+  // ---- An archive.
+
+  absl::StatusOr<Reached> FromArchive() {
+    KVORUM_ASSIGN_OR_RETURN(target_, ports_.open_archive(source_.place, source_.key_file, &ports_.env));
+    for (int listings = 1;; ++listings) {
+      KVORUM_ASSIGN_OR_RETURN(const archive::Point point, FindPoint());
+      absl::StatusOr<Reached> reached = FromPoint(point);
+      if (!archive::IsLost(reached.status()) || listings == kMostListings ||
+          !archive::WasPruned(*target_, point.timeline.catalog, point.bases.front().at.index).value_or(false))
+        return reached;
+    }
   }
 
   /// The name of the one that is wanted; empty: the usual one.
@@ -108,11 +88,11 @@ class Rebuilder {
     std::optional<std::string> name;
     for (int listings = 0, waits = 0;;) {
       KVORUM_ASSIGN_OR_RETURN(std::vector<archive::Catalog> timelines,
-                              archive::FindCluster(*target_, source_.cluster));
+                              archive::FindCluster(*target_, source_.cluster, source_.flags));
       if (!name) name = TimelineAmong(timelines);
-      absl::StatusOr<archive::Point> point =
-          archive::FindPoint(*target_, std::move(timelines), *name, goal_, NowSeconds());
-      if (absl::IsAborted(point.status())) {
+      absl::StatusOr<archive::Point> point = archive::FindPoint(*target_, std::move(timelines), *name,
+                                                                wanted_.goal, NowSeconds(), source_.flags);
+      if (absl::IsAborted(point.status()) && ports_.may_wait) {
         if (waits++ == 0) KVORUM_LOG(logger_, kInfo, "waiting for the archive to reach that time");
         absl::SleepFor(absl::Seconds(1));
       } else if (!absl::IsNotFound(point.status()) || ++listings == kMostListings) {
@@ -121,9 +101,7 @@ class Rebuilder {
     }
   }
 
-  absl::Status OpenArchive() {
-    KVORUM_ASSIGN_OR_RETURN(target_, archive::OpenTarget(source_.place, source_.key_file, &env_));
-    KVORUM_ASSIGN_OR_RETURN(archive::Point point, FindPoint());
+  absl::StatusOr<Reached> FromPoint(archive::Point point) {
     const archive::Catalog& catalog = point.timeline.catalog;
     KVORUM_LOG(logger_, kInfo, "reading the archive", LogField::Id("cluster-id", catalog.cluster.value()),
                {"timeline", catalog.timeline.Name()});
@@ -131,7 +109,7 @@ class Rebuilder {
       KVORUM_LOG(logger_, kWarn,
                  "these times are of an earlier release: they say when one member applied a change, which is "
                  "too late "
-                 "if it lagged. Check the result, or use --to-revision");
+                 "if it lagged. Check the result, or give a revision");
     }
     goal_ = point.goal;
     if (const std::optional<archive::Goal>& since = wanted_.history_since) {
@@ -144,79 +122,36 @@ class Rebuilder {
                         std::find_if(point.bases.begin(), point.bases.end() - 1, is_earlier));
     }
     KVORUM_ASSIGN_OR_RETURN(
-        beginning_, archive::BeginningOf(*target_, point, logger_,
-                                         [this](const archive::BaseInfo& base) { return Fill(base); }));
-    return absl::OkStatus();
+        archive::Beginning beginning,
+        archive::BeginningOf(*target_, point, logger_,
+                             [this](const archive::BaseInfo& base) { return Fill(base); }));
+    return Replay(std::move(beginning));
   }
 
   absl::Status Fill(const archive::BaseInfo& base) {
-    KVORUM_RETURN_IF_ERROR(env_.RemoveTree(directory_));
-    KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(directory_));
+    database_.reset();
     KVORUM_ASSIGN_OR_RETURN(
-        auto builder, backend::DatabaseBuilder::Create(directory_, LmdbOptions::MapSizeFor(base.record_bytes),
-                                                       LmdbOptions::kQuickStepBytes, wanted_.compression));
-    KVORUM_RETURN_IF_ERROR(archive::ReadRecords(
-        *target_, base.copy,
-        [&builder](backend::Bucket bucket, std::string_view key, std::string_view value) {
-          return builder->Put(bucket, key, value);
-        }));
-    KVORUM_RETURN_IF_ERROR(
-        builder->Finish({.index = base.tip.link.index, .term = base.tip.link.term}).status());
-    builder.reset();
-    return OpenDatabase(base.record_bytes);
+        database_,
+        ports_.databases.OfRecords(
+            OrderFor({.index = base.tip.link.index, .term = base.tip.link.term}, base.record_bytes),
+            [&](backend::RecordDecoder::Take take) {
+              return archive::ReadRecords(*target_, base.copy, take);
+            }));
+    return absl::OkStatus();
   }
 
-  absl::StatusOr<Start> OpenEtcdDatabase(const std::string& path) {
-    Start start;
-    KVORUM_ASSIGN_OR_RETURN(start.view, bbolt::OpenFile(path, &logger_));
-    KVORUM_ASSIGN_OR_RETURN(start.position, bbolt::PositionOf(*start.view));
-    KVORUM_ASSIGN_OR_RETURN(start.file_bytes, env_.FileSize(path));
-    return start;
-  }
+  // ---- A file, or a data directory.
 
-  absl::StatusOr<Start> OpenFile() {
-    KVORUM_RETURN_IF_ERROR(CheckSumIfAny(env_, source_.place, logger_));
-    KVORUM_ASSIGN_OR_RETURN(Start start, OpenEtcdDatabase(source_.place));
-    // A file says who is in its cluster, and nothing else that a log's snapshot does.
-    beginning_.log = std::make_unique<raft::MemoryStorage>();
-    if (start.position.index > 0) {
-      KVORUM_RETURN_IF_ERROR(beginning_.log->ApplySnapshot(
-          {.data = {},
-           .metadata = {.conf_state = {},
-                        .index = raft::Index(start.position.index),
-                        .term = raft::Term(std::max<uint64_t>(start.position.term, 1))}}));
-    }
-    return start;
-  }
-
-  absl::StatusOr<Start> OpenOwnDatabase() {
-    const std::string& directory = prepared_.layout.backend_dir;
-    KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes,
-                            env_.FileSize(fmt::format("{}/{}", directory, backend::kDataFile)));
-    KVORUM_ASSIGN_OR_RETURN(own_, backend::OpenLmdbBackend({.directory = directory,
-                                                            .map_size_bytes = LmdbOptions::MapSizeFor(bytes),
-                                                            .logger = &logger_}));
-    return Start{.view = own_->NewReadView(), .position = own_->applied(), .file_bytes = bytes};
-  }
-
-  absl::StatusOr<Start> OpenDirectory() {
-    bootstrap::Options restart;
-    restart.data_dir = source_.place;
-    restart.wal = {.env = &env_, .logger = &logger_};
-    KVORUM_ASSIGN_OR_RETURN(prepared_, bootstrap::Prepare(restart));
-    const std::string of_etcd = fmt::format("{}/{}", prepared_.layout.snap_dir, snap::kEtcdDatabaseName);
-    KVORUM_ASSIGN_OR_RETURN(const bool is_etcds, env_.Exists(of_etcd));
-    KVORUM_ASSIGN_OR_RETURN(Start start, is_etcds ? OpenEtcdDatabase(of_etcd) : OpenOwnDatabase());
-    beginning_.cluster = prepared_.start.cluster_id;
-    beginning_.member = prepared_.start.id;
-    beginning_.log = std::move(prepared_.start.log);
-    KVORUM_ASSIGN_OR_RETURN(start.rest, EntriesAfter(*beginning_.log, start.position.index));
-    size_t members = 0;
-    KVORUM_RETURN_IF_ERROR(
-        start.view->Scan(backend::Bucket::kMembers, {}, {},
-                         [&members](std::string_view, std::string_view) { return ++members > 0; }));
-    if (members == 1) start.moments = prepared_.layout.member_dir + "/moments";
-    return start;
+  absl::StatusOr<Stored> Open(SourceKind kind) {
+    const std::string& place = source_.place;
+    if (!source_.timeline.empty() || !source_.key_file.empty())
+      return absl::InvalidArgumentError(
+          fmt::format("{} is no archive: it has no timelines and no keys", place));
+    if (kind == SourceKind::kDirectory) return OpenDirectory(place, ports_);
+    // Each of its records has a checksum.
+    KVORUM_ASSIGN_OR_RETURN(const bool is_ours, backend::IsDatabaseFile(place));
+    if (!is_ours) KVORUM_RETURN_IF_ERROR(CheckSumIfAny(ports_.env, place, logger_));
+    return OpenFile(place, ports_);
   }
 
   /// A member notes late that an entry is committed, so after a crash the last acknowledged writes lie behind
@@ -228,24 +163,28 @@ class Rebuilder {
     if (state.hard_state.commit < log.LastIndex()) {
       KVORUM_LOG(
           logger_, kWarn,
-          "the log ends with writes that may or may not have been acknowledged; --to-index leaves them out",
+          fmt::format(
+              "the log ends with writes that may or may not have been acknowledged; {} leaves them out",
+              source_.flags.index),
           {"certain-up-to-index", std::max(index, state.hard_state.commit.value())},
           {"last-index", log.LastIndex().value()});
     }
     return log.Entries(begin, log.LastIndex() + 1, raft::kNoLimit);
   }
 
-  absl::Status BeginWith(Start start) {
+  absl::StatusOr<Reached> FromStored(SourceKind kind) {
+    KVORUM_ASSIGN_OR_RETURN(Stored start, Open(kind));
     if (goal_.index && *goal_.index < start.position.index) {
-      return absl::OutOfRangeError(fmt::format(
-          "the database is already at log entry {}: to go further back, use --to-revision or --to-time",
-          start.position.index));
+      return absl::OutOfRangeError(
+          fmt::format("the database is already at log entry {}: to go further back, use {} or a time",
+                      start.position.index, source_.flags.revision));
     }
     KVORUM_ASSIGN_OR_RETURN(const int64_t revision, archive::RevisionOf(*start.view));
     KVORUM_ASSIGN_OR_RETURN(
         const apply::RevisionTimes::Stored times,
-        apply::RevisionTimes::Read(*start.view, start.position, revision, beginning_.log.get()));
-    archive::LogPart rest{.entries = std::move(start.rest), .marks = {}};
+        apply::RevisionTimes::Read(*start.view, start.position, revision, start.log.get()));
+    archive::LogPart rest;
+    KVORUM_ASSIGN_OR_RETURN(rest.entries, EntriesAfter(*start.log, start.position.index));
     if (!rest.entries.empty()) {
       const uint64_t before = rest.entries.front().index.value() - 1;
       archive::Tip tip{
@@ -255,22 +194,34 @@ class Rebuilder {
       rest.marks = archive::Continue(&tip, archive::ToChunks(rest.entries), 0).marks;
     }
     if (!goal_.index && !goal_.revision && goal_.unix_seconds)
-      KVORUM_RETURN_IF_ERROR(FindTime(times.stamps, rest, start.moments));
+      KVORUM_RETURN_IF_ERROR(FindTime(times.stamps, rest, start));
     if (!goal_.index && goal_.revision && *goal_.revision < revision) {
       KVORUM_ASSIGN_OR_RETURN(start.view, archive::CutBack(std::move(start.view), *goal_.revision));
     }
-    beginning_.next = [rest = std::move(rest)]() mutable -> std::optional<archive::LogPart> {
-      if (rest.entries.empty()) return std::nullopt;
-      return std::exchange(rest, {});
-    };
-    KVORUM_RETURN_IF_ERROR(OpenDatabase(start.file_bytes));
-    return WaitFor(
-        [&](Done done) { database_->Replace(std::move(start.view), start.position, std::move(done)); });
+    KVORUM_ASSIGN_OR_RETURN(database_, ports_.databases.OfView(OrderFor(start.position, start.file_bytes),
+                                                               std::move(start.view)));
+    return Replay({.cluster = start.cluster,
+                   .member = start.member,
+                   .log = std::move(start.log),
+                   .next = [&rest]() -> std::optional<archive::LogPart> {
+                     if (rest.entries.empty()) return std::nullopt;
+                     return std::exchange(rest, {});
+                   }});
+  }
+
+  /// What an earlier release has noted is used only if it was the only member.
+  absl::StatusOr<int64_t> NotedRevisionAt(const Stored& start, int64_t time) {
+    size_t members = 0;
+    KVORUM_RETURN_IF_ERROR(
+        start.view->Scan(backend::Bucket::kMembers, {}, {},
+                         [&members](std::string_view, std::string_view) { return ++members > 0; }));
+    if (members != 1 || start.member_dir.empty()) return absl::NotFoundError("");
+    return archive::Moments(&ports_.env, start.member_dir + "/moments", &logger_)
+        .RevisionAt(time, NowSeconds());
   }
 
   /// The database tells times by revision, and the log behind it by index.
-  absl::Status FindTime(std::vector<apply::Stamp> stamps, const archive::LogPart& rest,
-                        const std::string& moments) {
+  absl::Status FindTime(std::vector<apply::Stamp> stamps, const archive::LogPart& rest, const Stored& start) {
     const int64_t time = *goal_.unix_seconds;
     const size_t of_database = stamps.size();
     uint64_t first = rest.entries.empty() ? 0 : rest.entries.front().index.value();
@@ -278,15 +229,14 @@ class Rebuilder {
       stamps.push_back({.from = static_cast<int64_t>(std::exchange(first, mark.index + 1)),
                         .unix_seconds = mark.unix_ms / 1000});
     const apply::TimeFound found = apply::FindTime(stamps, time, NowSeconds());
-    if (!found.last && !moments.empty()) {
-      const absl::StatusOr<int64_t> noted =
-          archive::Moments(&env_, moments, &logger_).RevisionAt(time, NowSeconds());
+    if (!found.last) {
+      const absl::StatusOr<int64_t> noted = NotedRevisionAt(start, time);
       if (noted.value_or(INT64_MAX) != INT64_MAX) goal_.revision = *noted;
       if (noted.ok()) return absl::OkStatus();
     }
     if (!found.last || !found.is_certain())
       return absl::OutOfRangeError(
-          fmt::format("{} has no record of that time: use --to-revision", source_.place));
+          fmt::format("{} has no record of that time: use {}", source_.place, source_.flags.revision));
     if (found.next < of_database) {
       goal_.revision = stamps[found.next].from - 1;
     } else if (found.next < stamps.size()) {
@@ -302,22 +252,19 @@ class Rebuilder {
   const Source& source_;
   const Wanted& wanted_;
   const std::string& directory_;
-  Env& env_;
+  const Ports& ports_;
   Logger& logger_;
   archive::Goal goal_;
   std::unique_ptr<archive::Target> target_;
-  bootstrap::Prepared prepared_;
-  std::unique_ptr<backend::Backend> own_;  ///< of a data directory
-  archive::Beginning beginning_;
-  std::unique_ptr<backend::Backend> database_;
+  std::shared_ptr<backend::Backend> database_;
 };
 
 }  // namespace
 
-absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std::string& directory, Env& env,
-                          Logger& logger,
+absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std::string& directory,
+                          const Ports& ports,
                           absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use) {
-  return Rebuilder(source, wanted, directory, env, logger).Run(use);
+  return Rebuilder(source, wanted, directory, ports).Run(use);
 }
 
 }  // namespace kvorum::restore

@@ -6,21 +6,12 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "archive/rebuild.h"
+#include "archive/reader/rebuild.h"
 #include "backend/backend.h"
-#include "base/env.h"
-#include "base/log.h"
+#include "restore/ports.h"
+#include "restore/source.h"
 
 namespace kvorum::restore {
-
-/// An archive, the data directory of a stopped member, ours or etcd's, or a snapshot file.
-struct Source {
-  std::string place;
-  // Of an archive.
-  std::string cluster{};
-  std::string timeline{};
-  std::string key_file{};
-};
 
 struct Wanted {
   archive::Goal goal;
@@ -38,8 +29,8 @@ struct Reached : archive::Rebuilt {
 /// Makes the database of a point in time in `directory`, logs which point that is, and lets `use` read or
 /// change it. Errors: OutOfRange for a point that the source does not reach, Unavailable for a directory in
 /// use, DataLoss; those of `use`.
-absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std::string& directory, Env& env,
-                          Logger& logger,
+absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std::string& directory,
+                          const Ports& ports,
                           absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use);
 
 }  // namespace kvorum::restore

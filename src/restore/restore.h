@@ -9,8 +9,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/env.h"
-#include "base/log.h"
 #include "bootstrap/bootstrap.h"
 #include "restore/point.h"
 #include "restore/snapshot_file.h"
@@ -48,6 +46,6 @@ absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialClus
 /// members of the new cluster, a log that adds them, and a snapshot that both meet in. The log is written
 /// last: what was left unfinished does not start. Errors: AlreadyExists where there is something already;
 /// those of the configuration and the file.
-absl::Status Restore(const RestoreOptions& options, Env& env, Logger& logger);
+absl::Status Restore(const RestoreOptions& options, const Ports& ports);
 
 }  // namespace kvorum::restore

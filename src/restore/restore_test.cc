@@ -53,7 +53,7 @@ class KvorumutlRestore : public ::testing::Test {
   void Write(const std::string& content) {
     std::ofstream(options_.source.place, std::ios::binary) << content;
   }
-  absl::Status Run() { return Restore(options_, PosixEnv(), NullLogger()); }
+  absl::Status Run() { return Restore(options_, {.env = PosixEnv(), .logger = NullLogger()}); }
 
   const kvorum::testing::TempDirectory temp_;
   RestoreOptions options_;

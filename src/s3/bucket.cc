@@ -2,6 +2,7 @@
 
 #include <openssl/evp.h>
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "absl/time/clock.h"
 #include "base/status.h"
 #include "fmt/format.h"
+#include "s3/errors.h"
 
 namespace kvorum::s3 {
 namespace {
@@ -17,8 +19,8 @@ namespace {
 /// With pauses that double, they take between three and six seconds.
 constexpr int kAttempts = 7;
 constexpr uint64_t kFirstPauseMilliseconds = 50;
-/// No attempt begins later.
-constexpr auto kPatience = std::chrono::seconds(20);
+/// No attempt begins later. A server that is silent is asked at least twice.
+constexpr auto kPatience = 5 * kLongestSilence / 2;
 
 /// Empty where OpenSSL is not allowed to use the method.
 std::string Digest(std::string_view data, const EVP_MD* method) {
@@ -29,23 +31,15 @@ std::string Digest(std::string_view data, const EVP_MD* method) {
   return digest.substr(0, size);
 }
 
-absl::Status Ignore(const std::string& /*answer*/) { return absl::OkStatus(); }
+std::string PathOf(const std::string& key) { return absl::StrReplaceAll(Escaped(key), {{"%2F", "/"}}); }
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Bucket>> Bucket::Open(const std::string& name, Settings settings) {
-  KVORUM_ASSIGN_OR_RETURN(auto https, Https::Create(settings.Authorities()));
-  auto bucket = std::make_unique<Bucket>(name, std::move(settings), std::move(https));
-  KVORUM_RETURN_IF_ERROR(bucket->credentials_.CheckSource());
-  return bucket;
-}
-
-Bucket::Bucket(const std::string& name, Settings settings, std::unique_ptr<Https> https)
-    : settings_(std::move(settings)),
-      url_(settings_.UrlOfBucket(name)),
-      scope_(settings_.Region() + ":s3"),
-      https_(std::move(https)),
-      credentials_(&settings_, https_.get()) {}
+Bucket::Bucket(std::string name, Settings settings)
+    : name_(std::move(name)),
+      settings_(std::move(settings)),
+      https_(settings_.Authorities()),
+      credentials_(&settings_, &https_) {}
 
 absl::StatusOr<std::vector<Object>> Bucket::List(const std::string& prefix) {
   std::vector<Object> objects;
@@ -54,15 +48,8 @@ absl::StatusOr<std::vector<Object>> Bucket::List(const std::string& prefix) {
   do {
     if (!tokens.insert(page.next).second)
       return absl::UnavailableError(fmt::format("the listing of {} goes round in a circle", url_));
-    // libcurl signs the parameters as they stand, so they are sorted here.
-    const std::string url = fmt::format(
-        "{}?{}encoding-type=url&list-type=2&prefix={}", url_,
-        page.next.empty() ? "" : fmt::format("continuation-token={}&", Escaped(page.next)), Escaped(prefix));
-    KVORUM_RETURN_IF_ERROR(Ask({.url = url}, [&](const std::string& answer) {
-      absl::StatusOr<Page> parsed = ParseListing(answer, prefix);
-      if (!parsed.ok())
-        return absl::UnavailableError(fmt::format("GET {}: {}", url, std::string(parsed.status().message())));
-      page = *std::move(parsed);
+    KVORUM_RETURN_IF_ERROR(Repeat([&]() -> absl::Status {
+      KVORUM_ASSIGN_OR_RETURN(page, ListPage(prefix, page.next));
       return absl::OkStatus();
     }));
     std::ranges::move(page.objects, std::back_inserter(objects));
@@ -71,54 +58,84 @@ absl::StatusOr<std::vector<Object>> Bucket::List(const std::string& prefix) {
 }
 
 absl::StatusOr<std::string> Bucket::Get(const std::string& key) {
-  std::string content;
-  KVORUM_RETURN_IF_ERROR(Ask({.url = UrlOf(key)}, [&content](std::string answer) {
-    content = std::move(answer);
-    return absl::OkStatus();
-  }));
+  absl::StatusOr<std::string> content;
+  KVORUM_RETURN_IF_ERROR(Repeat([&] { return (content = AskAbout(key, "GET")).status(); }));
   return content;
 }
 
 absl::Status Bucket::Put(const std::string& key, std::string_view content) {
-  Request request{.method = "PUT", .url = UrlOf(key), .body = content};
+  Request request{.method = "PUT", .url = PathOf(key), .body = content};
   // Object Lock needs a checksum, and this is the one that all servers know.
   const std::string md5 = Digest(content, EVP_md5());
   if (!md5.empty()) request.headers.push_back("Content-MD5: " + absl::Base64Escape(md5));
-  return Ask(std::move(request), &Ignore);
+  return Repeat([&] { return Ask(request).status(); });
 }
 
 absl::Status Bucket::Delete(const std::string& key) {
-  const absl::Status deleted = Ask({.method = "DELETE", .url = UrlOf(key)}, &Ignore);
+  const absl::Status deleted = Repeat([&] { return AskAbout(key, "DELETE").status(); });
   return absl::IsNotFound(deleted) ? absl::OkStatus() : deleted;
 }
 
-std::string Bucket::UrlOf(const std::string& key) const {
-  return url_ + absl::StrReplaceAll(Escaped(key), {{"%2F", "/"}});
-}
-
-absl::Status Bucket::Ask(Request request, absl::FunctionRef<absl::Status(std::string)> take) {
-  request.headers.push_back("x-amz-content-sha256: " +
-                            absl::BytesToHexString(Digest(request.body, EVP_sha256())));
-  request.headers.emplace_back("Content-Type: application/octet-stream");
-  request.scope = scope_;
+absl::Status Bucket::Repeat(absl::FunctionRef<absl::Status()> attempt) {
   const MonotonicTime end = SystemClock().Now() + kPatience;
   uint64_t pause = kFirstPauseMilliseconds;
-  for (int attempt = 1;; ++attempt, pause *= 2) {
-    absl::Status status = AskOnce(request, take);
+  for (int count = 1;; ++count, pause *= 2) {
+    absl::Status status = attempt();
     const bool may_pass =
         absl::IsUnavailable(status) || (absl::IsPermissionDenied(status) && credentials_.OnRefused());
-    if (!may_pass || attempt == kAttempts || SystemClock().Now() >= end || https_->HasGivenUp())
-      return status;
+    if (!may_pass || count == kAttempts || SystemClock().Now() >= end || https_.HasGivenUp()) return status;
     absl::SleepFor(absl::Milliseconds(pause + jitter_.Below(pause)));
   }
 }
 
-absl::Status Bucket::AskOnce(Request request, absl::FunctionRef<absl::Status(std::string)> take) {
-  if (https_->HasGivenUp()) return absl::CancelledError("the time to finish is over");
+absl::StatusOr<Page> Bucket::ListPage(const std::string& prefix, const std::string& token) {
+  // libcurl signs the parameters as they stand, so they are sorted here.
+  const std::string query = fmt::format(
+      "?{}encoding-type=url&list-type=2&prefix={}",
+      token.empty() ? "" : fmt::format("continuation-token={}&", Escaped(token)), Escaped(prefix));
+  KVORUM_ASSIGN_OR_RETURN(const std::string answer, Ask({.url = query}));
+  absl::StatusOr<Page> page = ParseListing(answer, prefix);
+  if (page.ok()) return page;
+  return absl::UnavailableError(
+      fmt::format("GET {}{}: {}", url_, query, std::string(page.status().message())));
+}
+
+/// Some servers say of a missing object that it is forbidden, or do not say what is not found. A listing
+/// tells.
+absl::StatusOr<std::string> Bucket::AskAbout(const std::string& key, const char* method) {
+  absl::StatusOr<std::string> answer = Ask({.method = method, .url = PathOf(key)});
+  if (answer.ok() || absl::IsNotFound(answer.status()) || (last_status_ != 403 && last_status_ != 404))
+    return answer;
+  const absl::StatusOr<Page> page = ListPage(key, "");
+  if (!page.ok() || !page->next.empty() || std::ranges::count(page->objects, key, &Object::key) > 0)
+    return answer;
+  return absl::NotFoundError(fmt::format("{}{} does not exist", url_, PathOf(key)));
+}
+
+absl::StatusOr<std::string> Bucket::Ask(Request request) {
+  last_status_ = 0;
+  if (https_.HasGivenUp()) return absl::CancelledError("the time to finish is over");
   KVORUM_ASSIGN_OR_RETURN(const Keys keys, credentials_.Get());
+  if (url_.empty()) {
+    const std::string region = region_.empty() ? settings_.Region() : region_;
+    KVORUM_ASSIGN_OR_RETURN(url_, settings_.UrlOfBucket(name_, region));
+    region_ = region;
+  }
+  request.url.insert(0, url_);
+  request.headers.push_back("x-amz-content-sha256: " +
+                            absl::BytesToHexString(Digest(request.body, EVP_sha256())));
+  request.headers.emplace_back("Content-Type: application/octet-stream");
   request.keys = &keys;
-  KVORUM_ASSIGN_OR_RETURN(std::string answer, https_->Send(request));
-  return take(std::move(answer));
+  request.scope = region_ + ":s3";
+  KVORUM_ASSIGN_OR_RETURN(Response response, https_.Send(request));
+  last_status_ = response.status;
+  if (const std::string region = RegionIn(response); !region.empty() && region != region_) {
+    region_ = region;
+    url_.clear();
+    return absl::UnavailableError(fmt::format("the bucket {} is in the region {}", name_, region));
+  }
+  KVORUM_RETURN_IF_ERROR(Judge(request, response));
+  return std::move(response.body);
 }
 
 }  // namespace kvorum::s3

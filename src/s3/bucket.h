@@ -1,7 +1,6 @@
 #pragma once
 
 #include <chrono>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,13 +15,11 @@
 
 namespace kvorum::s3 {
 
-/// The objects of one bucket. Calls block, and repeat what fails on the way for some seconds. Only
-/// GiveUpAfter is thread-safe. Errors: those of Https::Send.
+/// The objects of one bucket. Calls block, and repeat what fails on the way for some seconds. Nothing is
+/// looked up before the first one. Only GiveUpAfter is thread-safe. Errors: those of Https::Send and Judge.
 class Bucket {
  public:
-  /// Errors: FailedPrecondition where there is no libcurl, or no source of credentials.
-  static absl::StatusOr<std::unique_ptr<Bucket>> Open(const std::string& name, Settings settings);
-  Bucket(const std::string& name, Settings settings, std::unique_ptr<Https> https);
+  Bucket(std::string name, Settings settings);
 
   /// All objects whose key begins with `prefix`.
   absl::StatusOr<std::vector<Object>> List(const std::string& prefix);
@@ -32,18 +29,23 @@ class Bucket {
   absl::Status Delete(const std::string& key);
 
   /// From then on every call fails; one that is running does so within a few seconds.
-  void GiveUpAfter(std::chrono::nanoseconds time) { https_->GiveUpAt(SystemClock().Now() + time); }
+  void GiveUpAfter(std::chrono::nanoseconds time) { https_.GiveUpAt(SystemClock().Now() + time); }
 
  private:
-  /// An error of `take` counts like one of the request.
-  absl::Status Ask(Request request, absl::FunctionRef<absl::Status(std::string answer)> take);
-  absl::Status AskOnce(Request request, absl::FunctionRef<absl::Status(std::string answer)> take);
-  std::string UrlOf(const std::string& key) const;
+  /// The one policy for failures: what is repeated, how often, and after which pauses.
+  absl::Status Repeat(absl::FunctionRef<absl::Status()> attempt);
+  // One attempt each.
+  absl::StatusOr<Page> ListPage(const std::string& prefix, const std::string& token);
+  absl::StatusOr<std::string> AskAbout(const std::string& key, const char* method);
+  /// `request.url` is relative to the bucket.
+  absl::StatusOr<std::string> Ask(Request request);
 
+  const std::string name_;
   const Settings settings_;
-  const std::string url_;
-  const std::string scope_;
-  const std::unique_ptr<Https> https_;
+  std::string region_;    ///< as it is set, or as the server has said
+  std::string url_;       ///< empty: to be made
+  long last_status_ = 0;  ///< of the answer to the last Ask, if there was one
+  Https https_;
   Credentials credentials_;
   Random jitter_{SystemEntropy()};
 };

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "fmt/format.h"
 #include "s3/credential_process.h"
+#include "s3/errors.h"
 #include "s3/xml.h"
 
 namespace kvorum::s3 {
@@ -38,11 +39,20 @@ absl::StatusOr<Keys> KeysOf(const std::function<std::string(const char*)>& field
   return keys;
 }
 
-std::optional<Keys> KeysIn(Profile& profile) {
-  if (profile["aws_access_key_id"].empty() || profile["aws_secret_access_key"].empty()) return std::nullopt;
-  return Keys{.id = profile["aws_access_key_id"],
-              .secret = profile["aws_secret_access_key"],
-              .token = profile["aws_session_token"]};
+/// Half of them are an error: going on to the next source would be another identity.
+absl::StatusOr<Keys> Whole(Keys keys, std::string_view id, std::string_view secret) {
+  if (!keys.secret.empty()) return keys;
+  return absl::FailedPreconditionError(fmt::format("{} is set, but {} is not", id, secret));
+}
+
+bool HasKeys(Profile& profile) { return !profile["aws_access_key_id"].empty(); }
+
+absl::StatusOr<Keys> KeysIn(Profile& profile) {
+  const std::string token = profile["aws_security_token"];  // the older name
+  return Whole({.id = profile["aws_access_key_id"],
+                .secret = profile["aws_secret_access_key"],
+                .token = token.empty() ? profile["aws_session_token"] : token},
+               "aws_access_key_id", "aws_secret_access_key");
 }
 
 std::string RoleForm(std::string_view action, const std::string& role, const std::string& session) {
@@ -75,8 +85,6 @@ absl::StatusOr<Keys> KeysFromXml(std::string_view text) {
   KVORUM_ASSIGN_OR_RETURN(const XmlElement root, ParseXml(text));
   return KeysOf([&root](const char* name) { return root.TextOf(name); });
 }
-
-absl::Status Credentials::CheckSource() { return FindSource() ? absl::OkStatus() : Get().status(); }
 
 absl::StatusOr<Keys> Credentials::Get() {
   const Clock& clock = SystemClock();
@@ -115,11 +123,18 @@ absl::StatusOr<Keys> Credentials::Fetch() {
                                             : absl::FailedPreconditionError(text);
 }
 
+std::optional<Credentials::Source> Credentials::SourceInVariables() {
+  const Keys keys{.id = settings_.Variable({"AWS_ACCESS_KEY_ID"}),
+                  .secret = settings_.Variable({"AWS_SECRET_ACCESS_KEY"}),
+                  .token = settings_.Variable({"AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"})};
+  if (keys.id.empty()) return std::nullopt;
+  return Source{"variables", [keys] { return Whole(keys, "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"); }};
+}
+
 std::optional<Credentials::Source> Credentials::FindSource() {
-  Keys keys{.id = settings_.Variable({"AWS_ACCESS_KEY_ID"}),
-            .secret = settings_.Variable({"AWS_SECRET_ACCESS_KEY"}),
-            .token = settings_.Variable({"AWS_SESSION_TOKEN"})};
-  if (!keys.id.empty() && !keys.secret.empty()) return Source{"variables", [keys] { return keys; }};
+  if (std::optional<Source> source = SourceInVariables()) return source;
+  if (const absl::Status sound = settings_.CheckProfile(); !sound.ok())
+    return Source{"a profile", [sound] { return sound; }};
   if (std::optional<Source> source = SourceInProfile(settings_.ProfileName(), 0)) return source;
   if (const std::string file = settings_.Variable({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty()) {
     return Source{"web identity", [this, file] {
@@ -137,8 +152,13 @@ std::optional<Credentials::Source> Credentials::FindSource() {
 std::optional<Credentials::Source> Credentials::SourceInProfile(const std::string& name, int depth) {
   Profile profile = settings_.ReadProfile(name);
   Source source{.name = "profile " + name, .fetch = nullptr};
-  if (const std::optional<Keys> keys = KeysIn(profile); keys && profile["source_profile"].empty()) {
-    source.fetch = [keys] { return *keys; };
+  // Keys end a chain of roles, and at its beginning the role counts.
+  const bool has_role =
+      !profile["role_arn"].empty() &&
+      !(profile["source_profile"] + profile["credential_source"] + profile["web_identity_token_file"])
+           .empty();
+  if (HasKeys(profile) && (depth > 0 || !has_role)) {
+    source.fetch = [keys = KeysIn(profile)] { return keys; };
   } else if (!profile["role_arn"].empty()) {
     source.fetch = [this, name, depth] { return AssumeRole(name, depth); };
   } else if (const std::string command = profile["credential_process"]; !command.empty()) {
@@ -148,7 +168,7 @@ std::optional<Credentials::Source> Credentials::SourceInProfile(const std::strin
                               RunCredentialProcess(command, [this] { return https_.HasGivenUp(); }));
       return KeysFromJson(output);
     };
-  } else if (!profile["sso_account_id"].empty()) {
+  } else if (!(profile["sso_account_id"] + profile["sso_session"] + profile["login_session"]).empty()) {
     source.fetch = [] {
       return absl::FailedPreconditionError(
           "for single sign-on, make a profile with credential_process = aws configure export-credentials "
@@ -166,12 +186,12 @@ absl::StatusOr<Keys> Credentials::AssumeRole(const std::string& name, int depth)
   absl::StatusOr<Keys> keys = absl::FailedPreconditionError(
       "its role needs a source_profile with credentials, or a credential_source of Ec2InstanceMetadata or "
       "EcsContainer");
+  if (!profile["mfa_serial"].empty())
+    return absl::FailedPreconditionError("mfa_serial is not supported: nobody could type the code");
   if (profile["credential_source"] == "Ec2InstanceMetadata") {
     keys = FromInstance();
   } else if (profile["credential_source"] == "EcsContainer") {
     keys = FromContainer();
-  } else if (const std::optional<Keys> own = KeysIn(profile); own && profile["source_profile"] == name) {
-    keys = *own;
   } else if (const auto source = SourceInProfile(profile["source_profile"], depth + 1);
              source && depth < kMostRolesInChain) {
     keys = source->fetch();
@@ -179,6 +199,8 @@ absl::StatusOr<Keys> Credentials::AssumeRole(const std::string& name, int depth)
   KVORUM_RETURN_IF_ERROR(keys.status());
   std::string form = RoleForm("AssumeRole", profile["role_arn"], profile["role_session_name"]);
   if (!profile["external_id"].empty()) form += "&ExternalId=" + Escaped(profile["external_id"]);
+  if (!profile["duration_seconds"].empty())
+    form += "&DurationSeconds=" + Escaped(profile["duration_seconds"]);
   return AskSts(form, &*keys);
 }
 
@@ -190,13 +212,14 @@ absl::StatusOr<Keys> Credentials::FromWebIdentity(const std::string& role, const
 }
 
 absl::StatusOr<Keys> Credentials::AskSts(const std::string& form, const Keys* keys) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string endpoint, settings_.Endpoint("sts", settings_.Region()));
   KVORUM_ASSIGN_OR_RETURN(const std::string answer,
-                          https_.Send({.method = "POST",
-                                       .url = settings_.Endpoint("sts") + "/",
-                                       .headers = {"Content-Type: application/x-www-form-urlencoded"},
-                                       .body = form,
-                                       .keys = keys,
-                                       .scope = settings_.Region() + ":sts"}));
+                          Ask({.method = "POST",
+                               .url = endpoint + "/",
+                               .headers = {"Content-Type: application/x-www-form-urlencoded"},
+                               .body = form,
+                               .keys = keys,
+                               .scope = settings_.Region() + ":sts"}));
   return KeysFromXml(answer);
 }
 
@@ -214,33 +237,41 @@ absl::StatusOr<Keys> Credentials::FromContainer() {
     KVORUM_ASSIGN_OR_RETURN(token, ReadToken(file));
   }
   if (!token.empty()) request.headers.push_back("Authorization: " + token);
-  KVORUM_ASSIGN_OR_RETURN(const std::string answer, https_.Send(request));
+  KVORUM_ASSIGN_OR_RETURN(const std::string answer, Ask(request));
   return KeysFromJson(answer);
 }
 
-/// By version 2 of the metadata service.
 absl::StatusOr<Keys> Credentials::FromInstance() {
   if (absl::AsciiStrToLower(settings_.Variable({"AWS_EC2_METADATA_DISABLED"})) == "true")
     return absl::FailedPreconditionError("AWS_EC2_METADATA_DISABLED is set");
-  std::string service = settings_.Variable({"AWS_EC2_METADATA_SERVICE_ENDPOINT"});
-  if (service.empty()) service = "http://169.254.169.254";
+  const bool by_v6 = absl::AsciiStrToLower(settings_.Get("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE",
+                                                         "ec2_metadata_service_endpoint_mode")) == "ipv6";
+  std::string service = settings_.Get("AWS_EC2_METADATA_SERVICE_ENDPOINT", "ec2_metadata_service_endpoint");
+  if (service.empty()) service = by_v6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
   if (!service.ends_with('/')) service += '/';
-  KVORUM_ASSIGN_OR_RETURN(const std::string token,
-                          https_.Send({.method = "PUT",
-                                       .url = service + "latest/api/token",
-                                       .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"},
-                                       .is_local = true}));
-  Request request{.url = service + "latest/meta-data/iam/security-credentials/",
-                  .headers = {"X-aws-ec2-metadata-token: " + token},
-                  .is_local = true};
-  KVORUM_ASSIGN_OR_RETURN(const std::string roles, https_.Send(request));
+  const absl::StatusOr<std::string> token = Ask({.method = "PUT",
+                                                 .url = service + "latest/api/token",
+                                                 .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"},
+                                                 .is_local = true});
+  // Version 1 has no tokens. From a container, the answer with one may not get through.
+  if (settings_.IsOn("AWS_EC2_METADATA_V1_DISABLED", "ec2_metadata_v1_disabled"))
+    KVORUM_RETURN_IF_ERROR(token.status());
+  Request request{.url = service + "latest/meta-data/iam/security-credentials/", .is_local = true};
+  if (token.ok()) request.headers.push_back("X-aws-ec2-metadata-token: " + *token);
+  KVORUM_ASSIGN_OR_RETURN(const std::string roles, Ask(request));
   request.url += roles.substr(0, roles.find_first_of("\r\n"));
-  KVORUM_ASSIGN_OR_RETURN(const std::string answer, https_.Send(request));
+  KVORUM_ASSIGN_OR_RETURN(const std::string answer, Ask(request));
   return KeysFromJson(answer);
 }
 
+absl::StatusOr<std::string> Credentials::Ask(const Request& request) {
+  KVORUM_ASSIGN_OR_RETURN(Response response, https_.Send(request));
+  KVORUM_RETURN_IF_ERROR(Judge(request, response));
+  return std::move(response.body);
+}
+
 absl::StatusOr<std::string> Credentials::ReadToken(const std::string& file) const {
-  KVORUM_ASSIGN_OR_RETURN(const std::string content, settings_.env().ReadFile(file));
+  KVORUM_ASSIGN_OR_RETURN(const std::string content, settings_.env().ReadFile(settings_.Expanded(file)));
   return std::string(absl::StripAsciiWhitespace(content));
 }
 

@@ -23,8 +23,6 @@ class Credentials {
   /// Both are borrowed.
   Credentials(const Settings* settings, Https* https) : settings_(*settings), https_(*https) {}
 
-  /// Errors: FailedPrecondition where there is no source at all. One that is away for now is no error.
-  absl::Status CheckSource();
   /// They are renewed when half of their time is over. If that fails, the old ones serve to their end.
   absl::StatusOr<Keys> Get();
   /// The server has refused them. Returns whether the next Get may give others.
@@ -36,6 +34,7 @@ class Credentials {
     std::function<absl::StatusOr<Keys>()> fetch;
   };
   std::optional<Source> FindSource();
+  std::optional<Source> SourceInVariables();
   std::optional<Source> SourceInProfile(const std::string& name, int depth);
   absl::StatusOr<Keys> Fetch();
   absl::StatusOr<Keys> AssumeRole(const std::string& name, int depth);
@@ -44,6 +43,7 @@ class Credentials {
   absl::StatusOr<Keys> AskSts(const std::string& form, const Keys* keys);
   absl::StatusOr<Keys> FromContainer();
   absl::StatusOr<Keys> FromInstance();
+  absl::StatusOr<std::string> Ask(const Request& request);
   absl::StatusOr<std::string> ReadToken(const std::string& file) const;
 
   const Settings& settings_;

@@ -8,18 +8,15 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "base/check.h"
 #include "base/status.h"
 #include "fmt/format.h"
-#include "s3/xml.h"
 
 namespace kvorum::s3 {
 namespace {
 
-constexpr long kConnectSeconds = 10;
 constexpr long kLocalSeconds = 2;
-/// A transfer that is slower than a kilobyte a second for so long is given up.
-constexpr long kStalledSeconds = 30;
 constexpr size_t kMostAnswerBytes = size_t{1} << 30;
 
 template <typename Function>
@@ -34,6 +31,13 @@ size_t Append(char* data, size_t /*one*/, size_t count, void* to) {
   return answer.size() > kMostAnswerBytes ? 0 : count;
 }
 
+size_t NoteRegion(char* data, size_t /*one*/, size_t count, void* region) {
+  constexpr absl::string_view kName = "x-amz-bucket-region:";
+  if (const absl::string_view line(data, count); absl::StartsWithIgnoreCase(line, kName))
+    *static_cast<std::string*>(region) = std::string(absl::StripAsciiWhitespace(line.substr(kName.size())));
+  return count;
+}
+
 /// libcurl calls it at least once a second.
 int ShouldAbort(void* https, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<const Https*>(https)->HasGivenUp() ? 1 : 0;
@@ -45,20 +49,6 @@ absl::StatusCode CodeOf(CURLcode code) {
                      code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL ||
                      code == CURLE_WRITE_ERROR;
   return lasts ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable;
-}
-
-absl::Status ErrorOf(const Request& request, long status, const std::string& answer) {
-  const XmlElement error = ParseXml(answer).value_or(XmlElement());
-  const std::string code = error.TextOf("Code");
-  const std::string why = error.Find("Message") != nullptr ? error.TextOf("Message") : answer.substr(0, 200);
-  const std::string text = fmt::format("{} {}: status {}: {}", request.method, request.url, status, why);
-  const bool passes = code == "RequestTimeout" || code == "BadDigest" || code == "Throttling" ||
-                      code == "IDPCommunicationError";
-  if (status >= 500 || status == 429 || status == 408 || passes) return absl::UnavailableError(text);
-  if (status == 404) return absl::NotFoundError(text);
-  // A token that has ended gets 400.
-  if (status == 400 || status == 401 || status == 403) return absl::PermissionDeniedError(text);
-  return absl::FailedPreconditionError(text);
 }
 
 }  // namespace
@@ -110,29 +100,21 @@ std::string Escaped(std::string_view text) {
   return result;
 }
 
-absl::StatusOr<std::unique_ptr<Https>> Https::Create(std::string authorities) {
-  KVORUM_ASSIGN_OR_RETURN(const Library* library, Load());
-  return std::unique_ptr<Https>(new Https(library, std::move(authorities)));
+Https::~Https() {
+  if (handle_ != nullptr) curl_->cleanup(handle_);
 }
-
-Https::Https(const Library* library, std::string authorities)
-    : curl_(*library), authorities_(std::move(authorities)), handle_(curl_.init()) {
-  KVORUM_CHECK(handle_ != nullptr, "out of memory");
-}
-
-Https::~Https() { curl_.cleanup(handle_); }
 
 template <typename Option, typename Value>
 void Https::Set(Option option, Value value) {
-  curl_.setopt(handle_, option, value);
+  curl_->setopt(handle_, option, value);
 }
 
 void Https::SetLimits(bool is_local) {
   Set(CURLOPT_NOSIGNAL, 1L);
   Set(CURLOPT_EXPECT_100_TIMEOUT_MS, 1L);  // a header that forbids it would be signed, and not sent
-  Set(CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
+  Set(CURLOPT_CONNECTTIMEOUT, long{kLongestSilence.count()});
   Set(CURLOPT_LOW_SPEED_LIMIT, 1024L);
-  Set(CURLOPT_LOW_SPEED_TIME, kStalledSeconds);
+  Set(CURLOPT_LOW_SPEED_TIME, long{kLongestSilence.count()});
   Set(CURLOPT_PROTOCOLS_STR, "http,https");
   Set(CURLOPT_NOPROGRESS, 0L);
   Set(CURLOPT_XFERINFOFUNCTION, &ShouldAbort);
@@ -143,9 +125,14 @@ void Https::SetLimits(bool is_local) {
   Set(CURLOPT_TIMEOUT, kLocalSeconds);
 }
 
-absl::StatusOr<std::string> Https::Send(const Request& request) {
+absl::StatusOr<Response> Https::Send(const Request& request) {
+  if (handle_ == nullptr) {
+    KVORUM_ASSIGN_OR_RETURN(curl_, Load());
+    handle_ = curl_->init();
+    KVORUM_CHECK(handle_ != nullptr, "out of memory");
+  }
   std::vector<std::string> lines = request.headers;
-  curl_.reset(handle_);
+  curl_->reset(handle_);
   SetLimits(request.is_local);
   if (const Keys* keys = request.keys) {
     Set(CURLOPT_AWS_SIGV4, ("aws:amz:" + request.scope).c_str());  // libcurl copies texts
@@ -154,11 +141,11 @@ absl::StatusOr<std::string> Https::Send(const Request& request) {
     if (!keys->token.empty()) lines.push_back("x-amz-security-token: " + keys->token);
   }
   curl_slist* headers = nullptr;
-  const absl::Cleanup free_headers = [this, &headers] { curl_.free_list(headers); };
+  const absl::Cleanup free_headers = [this, &headers] { curl_->free_list(headers); };
   for (const std::string& line : lines) {
     if (line.find_first_of("\r\n") != std::string::npos)
       return absl::FailedPreconditionError("a token has more than one line");
-    headers = curl_.append(headers, line.c_str());
+    headers = curl_->append(headers, line.c_str());
   }
   Set(CURLOPT_HTTPHEADER, headers);
   Set(CURLOPT_URL, request.url.c_str());
@@ -167,19 +154,19 @@ absl::StatusOr<std::string> Https::Send(const Request& request) {
     Set(CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
     Set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
   }
-  std::string answer;
+  Response response;
   Set(CURLOPT_WRITEFUNCTION, &Append);
-  Set(CURLOPT_WRITEDATA, &answer);
-  if (const CURLcode code = curl_.perform(handle_); code != CURLE_OK) {
+  Set(CURLOPT_WRITEDATA, &response.body);
+  Set(CURLOPT_HEADERFUNCTION, &NoteRegion);
+  Set(CURLOPT_HEADERDATA, &response.region);
+  if (const CURLcode code = curl_->perform(handle_); code != CURLE_OK) {
     const char* const advice =
         code == CURLE_PEER_FAILED_VERIFICATION ? "; AWS_CA_BUNDLE names a private authority" : "";
     return absl::Status(
-        CodeOf(code), fmt::format("{} {}: {}{}", request.method, request.url, curl_.strerror(code), advice));
+        CodeOf(code), fmt::format("{} {}: {}{}", request.method, request.url, curl_->strerror(code), advice));
   }
-  long status = 0;
-  curl_.getinfo(handle_, CURLINFO_RESPONSE_CODE, &status);
-  if (status / 100 != 2) return ErrorOf(request, status, answer);
-  return answer;
+  curl_->getinfo(handle_, CURLINFO_RESPONSE_CODE, &response.status);
+  return response;
 }
 
 }  // namespace kvorum::s3

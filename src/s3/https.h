@@ -2,9 +2,9 @@
 
 #include <atomic>
 #include <chrono>
-#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -29,36 +29,44 @@ struct Request {
   bool is_local = false;       ///< to an agent of this machine: no proxy, and little patience
 };
 
+struct Response {
+  long status = 0;
+  std::string body{};
+  std::string region{};  ///< of the bucket, if the server names it
+};
+
+/// A request to a server that does not answer fails after so long.
+inline constexpr std::chrono::seconds kLongestSilence(10);
+
 /// All but letters, digits and "-._~" as %XX.
 std::string Escaped(std::string_view text);
 
 /// A client of HTTP and HTTPS that keeps its connections. Blocks; only GiveUpAt is thread-safe.
 class Https {
  public:
-  /// `authorities`: a file, or empty. Errors: FailedPrecondition where there is no libcurl.
-  static absl::StatusOr<std::unique_ptr<Https>> Create(std::string authorities);
+  /// `authorities`: a file, or empty.
+  explicit Https(std::string authorities) : authorities_(std::move(authorities)) {}
   ~Https();
   Https(const Https&) = delete;
   Https& operator=(const Https&) = delete;
 
-  /// The body of a successful answer. Errors: Unavailable where another try may help, NotFound,
-  /// PermissionDenied where other keys may, FailedPrecondition, and Cancelled.
-  absl::StatusOr<std::string> Send(const Request& request);
+  /// Whatever the server answers. Errors: Unavailable where another try may help, FailedPrecondition (also
+  /// where there is no libcurl), and Cancelled.
+  absl::StatusOr<Response> Send(const Request& request);
 
   void GiveUpAt(MonotonicTime time) { give_up_at_.store(time); }
   bool HasGivenUp() const { return SystemClock().Now() >= give_up_at_.load(); }
 
  private:
   struct Library;
-  Https(const Library* library, std::string authorities);
   static absl::StatusOr<const Library*> Load();
   void SetLimits(bool is_local);
   template <typename Option, typename Value>
   void Set(Option option, Value value);
 
-  const Library& curl_;
   const std::string authorities_;
-  void* const handle_;
+  const Library* curl_ = nullptr;  ///< from the first request on
+  void* handle_ = nullptr;
   std::atomic<MonotonicTime> give_up_at_{MonotonicTime::max()};
 };
 

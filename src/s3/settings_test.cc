@@ -33,15 +33,15 @@ TEST_F(S3Settings, ProfilesAreReadAsPeopleSaveThem) {
 }
 
 TEST_F(S3Settings, ABucketIsInTheHostOrInThePath) {
-  EXPECT_EQ(settings_.UrlOfBucket("b"), "https://b.s3.us-east-1.amazonaws.com/");
+  EXPECT_EQ(*settings_.UrlOfBucket("b", settings_.Region()), "https://b.s3.us-east-1.amazonaws.com/");
   variables_["AWS_REGION"] = "cn-north-1";
-  EXPECT_EQ(settings_.UrlOfBucket("a.b"), "https://s3.cn-north-1.amazonaws.com.cn/a.b/");
+  EXPECT_EQ(*settings_.UrlOfBucket("a.b", settings_.Region()), "https://s3.cn-north-1.amazonaws.com.cn/a.b/");
   variables_["AWS_ENDPOINT_URL"] = "http://there:1/";
-  EXPECT_EQ(settings_.UrlOfBucket("b"), "http://there:1/b/");
+  EXPECT_EQ(*settings_.UrlOfBucket("b", settings_.Region()), "http://there:1/b/");
   Write("config", "[default]\ns3 =\n    addressing_style = virtual\n");
-  EXPECT_EQ(settings_.UrlOfBucket("b"), "http://b.there:1/");
+  EXPECT_EQ(*settings_.UrlOfBucket("b", settings_.Region()), "http://b.there:1/");
   variables_["AWS_S3_ADDRESSING_STYLE"] = "Path";
-  EXPECT_EQ(settings_.UrlOfBucket("b"), "http://there:1/b/");
+  EXPECT_EQ(*settings_.UrlOfBucket("b", settings_.Region()), "http://there:1/b/");
 }
 
 }  // namespace

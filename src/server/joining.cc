@@ -4,8 +4,9 @@
 #include <functional>
 #include <utility>
 
-#include "archive/catalog.h"
+#include "archive/format/catalog.h"
 #include "base/crc32c.h"
+#include "base/hex.h"
 #include "base/status.h"
 #include "fmt/format.h"
 #include "http/io/host_lookup.h"
@@ -43,8 +44,10 @@ member::Terms TermsOf(const config::Config& config) {
   if (config.initial_cluster_token != config::Defaults().initial_cluster_token)
     terms.token = config.initial_cluster_token;
   if (config.restore_from.empty()) return terms;
-  while (terms.restore_place.size() > 1 && terms.restore_place.ends_with('/')) terms.restore_place.pop_back();
-  terms.restore_goal = fmt::format("{} {}", config.restore_cluster, config.restore_to);
+  if (const absl::StatusOr<archive::Place> place = archive::ParsePlace(config.restore_from); place.ok())
+    terms.restore_place = place->Text();
+  terms.restore_goal = fmt::format("{:x} {} {} {}", ParseHex(config.restore_cluster).value_or(0),
+                                   config.restore_timeline, config.restore_to, config.restore_to_index);
   // A snapshot ends with its hash, and a database begins with the number of its last commit.
   constexpr uint64_t kBytes = 16 << 10;
   const uint64_t size = PosixEnv().FileSize(config.restore_from).value_or(0);
@@ -178,7 +181,8 @@ void Joining::LookUp(bool with_fixed_names) {
 }
 
 absl::StatusOr<std::optional<ClusterId>> Joining::FindArchived() {
-  if (config_.archive.empty() || config_.archive == config_.restore_from) return std::nullopt;
+  // Whoever restores knows that there was a cluster.
+  if (config_.archive.empty() || !config_.restore_from.empty()) return std::nullopt;
   if (SystemClock().Now() < archived_until_) return archived_;
   archived_ = [this]() -> absl::StatusOr<std::optional<ClusterId>> {
     KVORUM_ASSIGN_OR_RETURN(const auto target,

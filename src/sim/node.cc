@@ -2,11 +2,13 @@
 
 #include <utility>
 
-#include "archive/catalog.h"
+#include "archive/format/catalog.h"
 #include "base/check.h"
 #include "base/status.h"
 #include "bootstrap/repair.h"
 #include "member/inspect.h"
+#include "restore/at_start.h"
+#include "sim/memory_databases.h"
 
 namespace kvorum::sim {
 
@@ -134,30 +136,24 @@ bootstrap::JoinOptions Node::JoinOptions() {
                 .fixed = options_.is_join_fixed ? options_.join() : std::vector<std::string>(),
                 .machines = options_.join()};
           },
-      .terms = [this] { return member::Terms{.restore_place = options_.restore ? "backup" : ""}; },
+      .terms = [this] { return member::Terms{.restore_place = options_.restore != nullptr ? "backup" : ""}; },
       .entropy = [this] { return scheduler_->chance().Next(); },
       .directory_id = [this](const std::string&) { return file_id_; },
       .restore = std::bind_front(&Node::Restore, this)};
-  if (options_.vault != nullptr && !options_.restore)
+  if (options_.vault != nullptr && options_.restore == nullptr)
     join.find_archived = [this] { return archive::FindCluster(*options_.vault->NewTarget()); };
   return join;
 }
 
-/// The database is no file here, so this writes the rest of what a restore leaves.
 absl::Status Node::Restore(const bootstrap::Place& place) {
-  const bootstrap::Layout layout = bootstrap::LayoutOf(kDataDirectory, "");
-  KVORUM_RETURN_IF_ERROR(env().RemoveTree(layout.wal_dir));
-  KVORUM_RETURN_IF_ERROR(env().CreateDirectories(kDatabaseMarker));
-  PutDatabase(options_.restore(place));
-  const raft::Index index(backend_->applied().index);
-  const raft::Term term(backend_->applied().term);
-  KVORUM_ASSIGN_OR_RETURN(
-      const auto log,
-      wal::Wal::Create(layout.wal_dir, {.node_id = place.id.value(), .cluster_id = place.cluster.value()},
-                       WalOptions(&disk_.env(), &clock_)));
-  const wal::Batch batch{.hard_state = {.term = term, .commit = index}, .entries = {}};
-  KVORUM_RETURN_IF_ERROR(log->Save(std::span(&batch, 1)));
-  return log->SaveSnapshot({index, term, raft::ConfState{.voters = {raft::NodeId(place.id.value())}}});
+  config::Config config;
+  config.data_dir = kDataDirectory;
+  config.restore_from = Vault::kPlace;
+  MemoryDatabases databases;
+  KVORUM_RETURN_IF_ERROR(
+      restore::RestoreAtStart(config, options_.restore->PortsWith(env(), clock_, databases), place));
+  PutDatabase(databases.Take());
+  return env().CreateDirectories(kDatabaseMarker);
 }
 
 bootstrap::Options Node::BootstrapOptions() {

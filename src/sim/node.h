@@ -38,8 +38,7 @@ class Node final : server::Platform {
     /// What --join stands for; null without it. With it, the two above do not count.
     std::function<std::vector<std::string>()> join;
     bool is_join_fixed = true;
-    /// --restore-from: what a new cluster begins with; null without it.
-    std::function<std::unique_ptr<backend::MemoryBackend>(const bootstrap::Place&)> restore = nullptr;
+    Vault* restore = nullptr;  ///< --restore-from; null without it
 
     member::MemberOptions member;
     maintenance::Options maintenance;

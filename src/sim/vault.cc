@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "archive/timeline.h"
+#include "archive/format/timeline.h"
 #include "fmt/format.h"
 
 namespace kvorum::sim {
@@ -49,6 +49,15 @@ class Vault::View final : public archive::Target {
 };
 
 std::unique_ptr<archive::Target> Vault::NewTarget() { return std::make_unique<View>(this); }
+
+restore::Ports Vault::PortsWith(Env& env, const Clock& clock, restore::DatabaseMaker& databases) {
+  return {.env = env,
+          .logger = NullLogger(),
+          .clock = clock,
+          .databases = databases,
+          .open_archive = [this](const std::string&, const std::string&, Env*) { return NewTarget(); },
+          .may_wait = false};
+}
 
 uint64_t Vault::End() {
   View view(this);

@@ -5,7 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "archive/target.h"
+#include "archive/target/target.h"
+#include "restore/ports.h"
 #include "sim/history.h"
 
 namespace kvorum::sim {
@@ -13,6 +14,8 @@ namespace kvorum::sim {
 /// Where the members of a cluster keep their archive: it outlives them all, and is out of reach at times.
 class Vault {
  public:
+  static constexpr const char* kPlace = "s3://vault";
+
   enum class Fate : uint8_t {
     kStored,
     kDropped,       ///< though the writer is told that it is stored
@@ -26,6 +29,8 @@ class Vault {
   void SetFate(std::function<Fate()> fate) { fate_ = std::move(fate); }
   /// As a process sees it.
   std::unique_ptr<archive::Target> NewTarget();
+  /// For a restore from here.
+  restore::Ports PortsWith(Env& env, const Clock& clock, restore::DatabaseMaker& databases);
   std::map<std::string, std::string>& objects() { return objects_; }
 
   /// Whether those who alone had some entries may have left for good before the archive could be reached.

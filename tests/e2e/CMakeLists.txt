@@ -60,10 +60,11 @@ kvorum_cluster_tests(gateway gateway_test.py SANITIZED BUSY while_members_die)
 kvorum_cluster_tests(dns dns_test.py)
 
 kvorum_cluster_tests(archive archive_test.py BUSY kills_leave_no_gap)
-kvorum_cluster_tests(restore restore_test.py)
+kvorum_cluster_tests(restore restore_test.py BUSY memory_does_not_grow)
 kvorum_cluster_tests(timeline timeline_test.py)
 kvorum_cluster_tests(clock clock_test.py)
 kvorum_cluster_tests(s3 s3_test.py)
+kvorum_cluster_tests(s3_settings s3_settings_test.py BUSY .)
 
 kvorum_cluster_tests(kvorumctl kvorumctl_test.py)
 kvorum_cluster_tests(transfer transfer_test.py)

@@ -2,11 +2,15 @@
 
 import os
 import re
+import shutil
+import subprocess
 import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-from archive_test import restored, run
+from archive_test import FOLDER, archived, restored, run
+from autopilot_test import Fleet
+from tool import Tool, alone
 
 import cluster
 
@@ -104,6 +108,101 @@ def the_directory_of_a_killed_member_has_its_last_write():
             new.kill()
 
 
+def a_directory_is_only_read():
+    def files():
+        return {path: (path.stat().st_mtime_ns, path.stat().st_size) for path in Path(member.directory).rglob("*")}
+
+    with cluster.Cluster(["kvorum"], ["--snapshot-count=5"]) as members:
+        member = members.start().members[0]
+        for i in range(20):
+            member.client().put("a", str(i))
+        assert "in use by another process" in run("kvorumutl", "get", member.directory, "a", status=1)
+        member.kill()
+        Path(member.directory, "member/kvorum.lock").unlink()
+        max(Path(member.directory).glob("member/snap/*.snap")).write_bytes(b"damaged")
+        before = files()
+        assert run("kvorumutl", "get", member.directory, "a").startswith("19")
+        assert files() == before
+
+
+def the_log_may_go_into_an_empty_directory():
+    with cluster.Cluster(["kvorum"]) as members:
+        member = members.start().members[0]
+        member.client().put("a", "saved")
+        member.terminate()
+        disk = Path(members.folder, "disk")
+        (disk / "lost+found").mkdir(parents=True)
+        inode = disk.stat().st_ino
+        run("kvorumutl", "restore", member.directory, "--data-dir", f"{members.folder}/new", f"--wal-dir={disk}", "--to-revision=9", status=1)
+        run("kvorumutl", "restore", member.directory, "--data-dir", f"{members.folder}/new", f"--wal-dir={disk}")
+        assert disk.stat().st_ino == inode and (disk / "lost+found").exists()
+        member.directory = f"{members.folder}/new"
+        assert members.start(extra=[f"--wal-dir={disk}"]).any_client().get("a") == "saved"
+
+
+def memory_does_not_grow_with_the_log():
+    with cluster.Cluster(["kvorum"], ["--unsafe-no-fsync"]) as members:
+        place = f"{members.folder}/archive"
+        member = members.start(extra=[f"--archive={place}"]).members[0]
+        archived(place, 1)
+        revision = [member.client().put(f"k{i}", "v" * 1_000_000) for i in range(400)][-1]
+        archived(place, revision)
+        member.terminate()
+        # The limit does not count the database's map.
+        subprocess.run(["prlimit", f"--data={256 << 20}", f"{FOLDER}/kvorumutl", "restore", place, "--data-dir", f"{members.folder}/new"], check=True)
+
+
+def whatever_put_takes_is_imported_and_rolled_back():
+    with alone("kvorum", "--max-request-bytes=100000") as tool:
+        client = tool.members[0].client()
+        size = next(size for size in range(100_000, 0, -1) if "OK" in tool.run("put", "a/1", text="v" * size, status=None))
+        keys = {"a/1": "v" * size, "a/2": "w" * size}
+        before = client.put("a/2", keys["a/2"])
+        saved = tool.run("export", "a/")
+        for command, text in ((("import", "-"), saved), (("rollback", "a/", "--to", str(before), "--yes"), "")):
+            tool.run("del", "a/1")
+            client.put("a/2", "wrong")
+            tool.run(*command, text=text)
+            assert client.prefix("a/") == keys, command
+
+
+def a_rollback_can_be_run_again():
+    with alone() as tool:
+        client = tool.members[0].client()
+        before = client.put("a/changed", "good")
+        client.put("a/changed", "bad")
+        command = ("rollback", "a/", "--to", str(before), "--as-of", str(client.put("a/added", "bad")), "--yes")
+        assert "2 keys were" in tool.run(*command) and "0 keys were" in tool.run(*command)
+
+
+def a_mirror_knows_a_cluster_by_its_history():
+    with cluster.Cluster(["kvorum"]) as members, cluster.Cluster(["kvorum"]) as twins:
+        source, copy = members.start().members[0], twins.members[0]
+        copy.advertised_port = source.advertised_port  # so it has the same IDs
+        twins.start()
+        tool = Tool([source], members.folder)
+        assert "its own copies" in tool.run("make-mirror", f"http://localhost:{source.client_port}", status=128)
+        with tool.running("make-mirror", copy.endpoint) as mirror:
+            for key in ("saved", "lost"):
+                Tool([copy], twins.folder).run("snapshot", "save", "before.db")
+                source.client().put(key, "v")
+                cluster.wait_until(lambda key=key: copy.client().get(key), "it is copied")
+            copy.kill()
+            shutil.rmtree(copy.directory)
+            run("kvorumutl", "snapshot", "restore", f"{twins.folder}/before.db", "--all-members", "--data-dir", twins.folder,
+                "--initial-cluster", twins.initial_cluster(), "--bump-revision=1000", "--mark-compacted")
+            twins.start()
+            source.client().put("later", "v")
+            mirror.wait_for("was restored or replaced")
+
+
+def a_snapshot_comes_from_replicas_alone():
+    with Fleet(1) as fleet:
+        fleet.boot()
+        replicas = [fleet.grow("--role=replica") for _ in range(2)]
+        assert "Snapshot saved" in fleet.tool(*replicas).run("snapshot", "save", "db")
+
+
 if __name__ == "__main__":
     cluster.run_tests([
         a_rollback_puts_leases_back_and_revives_nothing,
@@ -112,4 +211,11 @@ if __name__ == "__main__":
         whatever_reads_a_snapshot_checks_it,
         a_snapshot_comes_from_the_member_that_is_furthest,
         the_directory_of_a_killed_member_has_its_last_write,
+        a_directory_is_only_read,
+        the_log_may_go_into_an_empty_directory,
+        memory_does_not_grow_with_the_log,
+        whatever_put_takes_is_imported_and_rolled_back,
+        a_rollback_can_be_run_again,
+        a_mirror_knows_a_cluster_by_its_history,
+        a_snapshot_comes_from_replicas_alone,
     ])

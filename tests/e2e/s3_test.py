@@ -43,7 +43,7 @@ def put(bucket, member):
 
 def keys(name, seconds=3600):
     end = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=seconds)
-    return {"AccessKeyId": name, "SecretAccessKey": "s:s", "SessionToken": "t", "Expiration": end.isoformat()}
+    return {"AccessKeyId": name, "SecretAccessKey": "s:s", "SessionToken": "t", "Token": "t", "Expiration": end.isoformat()}
 
 
 def signer(request):
@@ -64,7 +64,7 @@ def agents(request):
     if request.key == "/latest/api/token" and request.kind == "PUT":
         return 200, "session"
     if request.key.startswith("/latest/meta-data/") and request.headers["X-aws-ec2-metadata-token"] == "session":
-        return 200, json.dumps(keys("instance")) if request.key.endswith("/a-role") else "a-role\n"
+        return 200, json.dumps(keys("instance")) if request.key.endswith("/a-role") else "a-role"
     return None
 
 
@@ -194,6 +194,39 @@ def pieces_may_be_joined_while_they_are_read():
             run("kvorumutl", *command, **bucket.variables())
 
 
+def a_member_serves_while_it_has_no_credentials():
+    bucket = Bucket()
+    bucket.before = lambda request: (503, "") if request.key.startswith("/latest/") else None
+    with archiving(bucket, AWS_EC2_METADATA_DISABLED="false", **NO_KEYS) as member:
+        cluster.wait_until(lambda: "no credentials for s3" in member.log(), "it says what it lacks")
+        bucket.before = agents
+        put(bucket, member)
+
+
+def the_server_may_name_another_region_and_forbid_what_is_missing():
+    def before(request):
+        if "/eu-west-1/" not in request.headers["Authorization"]:
+            return *error(301, "PermanentRedirect"), {"x-amz-bucket-region": "eu-west-1"}
+        return error(403, "AccessDenied") if request.kind == "GET" and request.key not in bucket.objects else None
+
+    bucket = Bucket()
+    bucket.before = before
+    with archiving(bucket) as member:
+        put(bucket, member)
+        member.terminate()
+        assert "cannot write to the archive" not in member.log()
+        run("kvorumutl", "verify", PLACE.replace("/b/", "/b/./"), **bucket.variables())
+
+
+def what_is_not_supported_is_named():
+    bucket = Bucket()
+    with tempfile.NamedTemporaryFile("w") as config:
+        print("[default]\nrole_arn=arn:a/b\nsource_profile=other\nmfa_serial=1", file=config, flush=True)
+        assert "mfa_serial is not supported" in run("kvorumutl", "list", PLACE, status=1, **bucket.variables(AWS_CONFIG_FILE=config.name, **NO_KEYS))
+    assert "not supported" in run("kvorumutl", "list", "s3://b--usw2-az1--x-s3", status=1, **bucket.variables())
+    assert not bucket.requests
+
+
 if __name__ == "__main__":
     cluster.run_tests([
         credentials_come_from_each_source,
@@ -203,4 +236,7 @@ if __name__ == "__main__":
         a_stop_does_not_wait_for_a_silent_bucket,
         failed_copies_leave_nothing,
         pieces_may_be_joined_while_they_are_read,
+        a_member_serves_while_it_has_no_credentials,
+        the_server_may_name_another_region_and_forbid_what_is_missing,
+        what_is_not_supported_is_named,
     ])

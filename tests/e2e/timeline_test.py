@@ -206,12 +206,13 @@ def a_file_system_that_hangs_does_not_delay_a_stop():
         fill(member, "key", 1)
         head = wait_until(lambda: next(Path(place).glob("*/head"), None), "there is a head")
         member.terminate()
-        os.mkfifo(f"{head}.part")  # to open it takes for ever
+        head.rename(f"{place}.head")
+        os.mkfifo(head)  # to open it takes for ever
         start(member)
         revision = member.client().put("key1", "key")
         member.terminate()
-        assert "does not answer" in member.log()
-        os.remove(f"{head}.part")
+        assert "does not answer" in member.log() and "the archive may lack the last changes" in member.log()
+        os.rename(f"{place}.head", head)
         start(member)
         fill(member, "key", 0)
         assert exported(place, f"--to-revision={revision}") == {"key": 2}
@@ -276,6 +277,81 @@ def what_version_2_stored_is_restored():
             assert exported(*source, f"--to-time={time} UTC") == {"both": 3, "new": 1}
 
 
+def a_member_that_never_leads_keeps_the_archive_up():
+    with cluster.Cluster(["kvorum"] * 2) as members:
+        leader, writer = members.members
+        place = f"{members.folder}/archive"
+        writer.flags += ["--leader-priority=0", f"--archive={place}", "--archive-base-interval=1s", "--archive-keep-bytes=1"]
+        members.start()
+        first = wait_until(lambda: next(Path(place).glob("*/base/*/info"), None), "there is a copy")
+        wait_until(lambda: leader.client().put("key", "key") and not first.exists(), "a newer copy takes its place")
+        assert members.leader() is leader
+
+
+def a_key_that_is_wrong_for_a_moment_spoils_nothing():
+    with archiving(1, "--archive-key-file={folder}/keys") as (members, place):
+        keys, right = Path(members.folder, "keys"), secrets.token_hex(32)
+        member = members.start().members[0]
+        wait_until(lambda: "--archive-key-file" in member.log() and failing(member), "it serves without its keys")
+        for count, key in enumerate((right, secrets.token_hex(32), right)):
+            keys.with_suffix(".new").write_text(key)
+            keys.with_suffix(".new").rename(keys)
+            member.client().put(f"key{count}", "key")
+            wait_until(lambda key=key: failing(member) == (key != right), "it says how the archive is")
+        member.terminate()
+        assert exported(place, f"--archive-key-file={keys}") == {"key": 3}
+        assert "timeline" not in run("kvorumutl", "verify", place, f"--archive-key-file={keys}")
+
+
+@contextlib.contextmanager
+def two_at_once():
+    """The member that has the first timeline, and a copy of it that has the second."""
+    with archiving(1, QUICK) as (members, place):
+        old = members.start().members[0]
+        fill(old, "both", 1)
+        old.terminate()
+        new = members.new_member("kvorum", flags=[*old.flags, "--force-new-cluster"])
+        shutil.copytree(old.directory, new.directory)
+        for member, name in ((old, "old"), (new, "new")):
+            start(member)
+            fill(member, name, 2)
+        wait_until(lambda: fill(old, "old", 2) and exported(place) is None, "a restore cannot tell which is meant")
+        yield old, new, place
+
+
+def a_restore_follows_the_cluster_that_is_left():
+    with two_at_once() as (old, _, place):
+        old.kill()
+        wait_until(lambda: exported(place) == {"both": 1, "new": 2}, "no choice is needed")
+
+
+def a_start_has_the_choices_of_a_restore():
+    with two_at_once() as (old, new, place), cluster.Cluster(["kvorum"]) as members:
+        for member in (new, old):
+            member.kill()
+        member = members.members[0]
+        flags = ["--join", member.peer_url, f"--restore-from={place}"]
+        member.start(found_by=flags)
+        assert member.wait() == 1 and "choose one with --restore-timeline" in member.log()
+        index = re.search(r"timeline 1\n.*?log up to .*? log entry (\d+)", run("kvorumutl", "list", place), re.DOTALL)[1]
+        member.start(found_by=[*flags, "--restore-timeline=1", f"--restore-to-index={index}"])
+        members.wait_ready()
+        assert [member.client().get(key) for key in ("old1", "new1")] == ["old", None]
+
+
+def a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():
+    with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 2, [f"--archive={place}"]) as members:
+        member = old.start().members[0]
+        run("kvorumctl", "--endpoints", member.endpoint, "pause")
+        fill(member, "key", 1)
+        run("kvorumutl", "snapshot", "save", f"{place}.db", "--endpoints", member.endpoint)
+        member.terminate()
+        for one in members.members:
+            one.start(found_by=["--join", ",".join(each.peer_url for each in members.members), f"--restore-from={place}.db"])
+        members.wait_ready()
+        assert [one.client().get("key0") for one in members.members] == ["key"] * 2
+
+
 if __name__ == "__main__":
     cluster.run_tests([
         a_forced_cluster_begins_a_timeline,
@@ -290,4 +366,10 @@ if __name__ == "__main__":
         an_encrypted_archive_keeps_its_secrets_while_keys_change,
         what_the_first_releases_wrote_goes_on,
         what_version_2_stored_is_restored,
+        a_member_that_never_leads_keeps_the_archive_up,
+        a_key_that_is_wrong_for_a_moment_spoils_nothing,
+        two_at_once,
+        a_restore_follows_the_cluster_that_is_left,
+        a_start_has_the_choices_of_a_restore,
+        a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive,
     ])

@@ -115,6 +115,10 @@ def memory_does_not_grow_with_the_values():
         Path(tool.folder, "keys").write_bytes(output(tool, "export", "-o", "yaml"))
         Path(tool.folder, "small").write_text(lines((f"b/{i}", "") for i in range(150)), encoding="utf-8")
         revision = str(tool.members[0].client().revision())
+        for i in range(150):
+            tool.members[0].client().put("c", str(i % 10) * 1_000_000)
+        for command in (["get", "--prefix", "b/", "-o", "tree"], ["history", "--limit=0", "c"]):
+            assert peak(*command) < 100 << 20, command
         for command in (["export"], ["diff", "--from", revision], ["rollback", "", "--to", revision], ["import", "keys"],
                         ["import", "small"]):
             assert peak(*command) < 100 << 20, command

@@ -9,11 +9,12 @@ from types import SimpleNamespace
 
 
 class Bucket:
-    """`before(request)` may answer in its place with (status, body). `requests` has all that came."""
+    """`before(request)` may answer in its place with (status, body), and perhaps headers; status 0 hangs up. `requests` has all that came."""
 
     def __init__(self, certificate=None):
         self.objects = {}
         self.requests = []
+        self.page = 3  # so many objects are listed at a time
         self.before = lambda request: None
         bucket = self
 
@@ -29,10 +30,14 @@ class Bucket:
                                           query=dict(urllib.parse.parse_qsl(url.query)),
                                           body=self.rfile.read(int(self.headers.get("Content-Length", 0))))
                 bucket.requests.append(request)
-                status, body = bucket.before(request) or bucket.answer(request)
+                status, body, *headers = bucket.before(request) or bucket.answer(request)
+                if status == 0:
+                    self.close_connection = True
+                    return
                 body = body.encode() if isinstance(body, str) else body
                 self.send_response(status)
-                self.send_header("Content-Length", str(len(body)))
+                for name, value in ({"Content-Length": str(len(body))} | dict(*headers)).items():
+                    self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(body)
 
@@ -46,8 +51,12 @@ class Bucket:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(*certificate)
             self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
         self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.server.server_port}"
+
+    def close(self):
+        self.server.shutdown()
+        self.server.socket.close()
 
     def variables(self, **more):
         """They lead here and nowhere else, whatever this machine has set up."""
@@ -68,12 +77,11 @@ class Bucket:
         return 200, content if request.kind == "GET" else ""
 
     def listing(self, prefix, after):
-        """In pages of three."""
         found = sorted(item for item in self.objects.copy().items() if item[0].startswith(prefix) and item[0] > after)
-        xml = f"<EncodingType>url</EncodingType><IsTruncated>{str(len(found) > 3).lower()}</IsTruncated>"
-        if len(found) > 3:
-            xml += f"<NextContinuationToken>{found[2][0]}</NextContinuationToken>"
-        for key, content in found[:3]:
+        xml = f"<EncodingType>url</EncodingType><IsTruncated>{str(len(found) > self.page).lower()}</IsTruncated>"
+        if len(found) > self.page:
+            xml += f"<NextContinuationToken>{found[self.page - 1][0]}</NextContinuationToken>"
+        for key, content in found[:self.page]:
             xml += f"<Contents><Key>{urllib.parse.quote_plus(key)}</Key><Size>{len(content)}</Size></Contents>"
         return f"<ListBucketResult>{xml}</ListBucketResult>"
 

@@ -155,7 +155,7 @@ absl::StatusOr<std::string> Save(Connection& connection, const std::string& path
 /// To the endpoint that has applied most: a member that is cut off answers too, with old data.
 absl::StatusOr<std::unique_ptr<Connection>> ConnectToFurthest(const Settings& settings, Logger& logger) {
   if (settings.cluster.endpoints.size() <= 1) return Connection::Open(settings);
-  absl::Status failure = ExitWith(kExitInterrupted, "only learners answer, and they make no snapshots");
+  absl::Status failure;
   std::unique_ptr<Connection> furthest;
   etcdserverpb::StatusResponse of_furthest;
   for (const std::string& endpoint : settings.cluster.endpoints) {
@@ -175,9 +175,11 @@ absl::StatusOr<std::unique_ptr<Connection>> ConnectToFurthest(const Settings& se
       return ExitWith(kExitInterrupted, fmt::format("{} and {} are members of different clusters",
                                                     furthest->settings().cluster.endpoints[0], endpoint));
     }
-    if (status->islearner() ||
-        (furthest != nullptr && status->raftappliedindex() <= of_furthest.raftappliedindex()))
-      continue;
+    // Replicas and standbys make snapshots, and other learners do not.
+    const auto rank = [](const etcdserverpb::StatusResponse& one) {
+      return std::pair(!one.islearner(), one.raftappliedindex());
+    };
+    if (furthest != nullptr && rank(*status) <= rank(of_furthest)) continue;
     furthest = *std::move(connection);
     of_furthest = *status;
   }

@@ -21,7 +21,6 @@ kvorum_library(cmd_kvorum COLD
     process.cc
     proxy_mode.cc
     restart.cc
-    restore_as_founder.cc
     run_member.cc
     startup_log.cc
     watchdog.cc

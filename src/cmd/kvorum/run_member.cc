@@ -15,11 +15,11 @@
 #include "cmd/kvorum/leave_for_etcd.h"
 #include "cmd/kvorum/process.h"
 #include "cmd/kvorum/proxy_mode.h"
-#include "cmd/kvorum/restore_as_founder.h"
 #include "cmd/kvorum/startup_log.h"
 #include "cmd/kvorum/watchdog.h"
 #include "config/join.h"
 #include "health/verdicts.h"
+#include "restore/at_start.h"
 #include "server/initial_cluster.h"
 #include "server/routes.h"
 #include "server/server.h"
@@ -70,7 +70,8 @@ class MemberProcess {
                   .client_descriptors = FilesForClients(ProcessKind::kMember, config_.io_threads).value_or(0),
                   .resolve = [deadline = SystemClock().Now() + kResolvePatience](
                                  const std::string& host) { return ResolveHostUntil(host, deadline); },
-                  .restore = std::bind_front(&RestoreAsFounder, std::cref(config_), std::ref(logger_)),
+                  .restore = std::bind_front(&restore::RestoreAtStart, std::cref(config_),
+                                             restore::Ports{.env = PosixEnv(), .logger = logger_}),
                   .on_waiting =
                       [this](const std::string& reason) {
                         has_status_ = true;

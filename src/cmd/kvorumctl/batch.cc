@@ -11,6 +11,7 @@ namespace kvorum::ctl {
 namespace {
 
 constexpr std::chrono::hours kGhostLife(1);
+constexpr std::chrono::milliseconds kQuickestRestore(100);
 
 const std::string& KeyOf(const etcdserverpb::RequestOp& op) {
   return op.has_request_put() ? op.request_put().key() : op.request_delete_range().key();
@@ -76,6 +77,37 @@ absl::Status Batch::DeleteGhosts() {
   return status;
 }
 
+/// A restore can give the same ID, and move the revision ahead. Then the last key that was put tells.
+absl::StatusOr<bool> Batch::HasSameHistory(const etcdserverpb::ResponseHeader& header) {
+  if (revision_ == 0) return true;
+  if (header.cluster_id() != cluster_ || header.revision() < revision_) return false;
+  if (!guards_ || last_put_.key().empty() || header.revision() <= revision_ + 1 ||
+      SystemClock().Now() < answered_ + kQuickestRestore)
+    return true;
+  etcdserverpb::RangeRequest range = last_put_;
+  const client::CallOptions call = to_.OptionsFor(within_, client::Repeat::kYes);
+  auto found = to_.cluster()->Await<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range, call);
+  if (absl::IsOutOfRange(found.status())) {  // compacted
+    if (is_last_put_deleted_) return true;
+    range.set_revision(header.revision() - 1);
+    found = to_.cluster()->Await<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range, call);
+    if (absl::IsOutOfRange(found.status())) return true;
+  }
+  if (!found.ok()) return to_.Explain(found.status());
+  return !found->kvs().empty() && found->kvs(0).mod_revision() >= last_put_.revision();
+}
+
+void Batch::NoteLastPut() {
+  for (const etcdserverpb::RequestOp& op : request_.success()) {
+    if (op.has_request_put()) {
+      last_put_.set_key(KeyOf(op));
+      last_put_.set_revision(revision_);
+      last_put_.set_keys_only(true);
+    }
+    if (KeyOf(op) == last_put_.key()) is_last_put_deleted_ = !op.has_request_put();
+  }
+}
+
 absl::Status Batch::Flush() {
   if (request_.success_size() == 0) return absl::OkStatus();
   bool is_repeated = false;
@@ -89,14 +121,18 @@ absl::Status Batch::Flush() {
     if (absl::StrContains(response.status().message(), "permission denied") && std::exchange(guards_, false))
       continue;
     if (!response.ok()) return to_.Explain(response.status());
-    if (response->header().revision() < revision_) {
+    KVORUM_ASSIGN_OR_RETURN(const bool is_same, HasSameHistory(response->header()));
+    if (!is_same) {
       return cli::ExitWith(cli::kExitError, "the destination was restored or replaced, and lacks changes",
                            "Delete the copy, and begin again.");
     }
+    cluster_ = response->header().cluster_id();
     revision_ = response->header().revision();
+    answered_ = SystemClock().Now();
     is_written = response->succeeded();
   }
   NoteGhosts(is_repeated);
+  NoteLastPut();
   written_ += static_cast<uint64_t>(request_.success_size());
   request_.Clear();
   bytes_ = 0;

@@ -33,6 +33,8 @@ class Batch {
   absl::Status MakeRoomFor(size_t bytes);
   void SetGuards();
   void NoteGhosts(bool is_repeated);
+  void NoteLastPut();
+  absl::StatusOr<bool> HasSameHistory(const etcdserverpb::ResponseHeader& header);
 
   struct Ghost {
     MonotonicTime until{};
@@ -43,7 +45,12 @@ class Batch {
   const size_t max_ops_;
   const cli::Within within_;
   bool guards_;
-  int64_t revision_ = 0;  // of the last response
+  // Of the last response.
+  uint64_t cluster_ = 0;
+  int64_t revision_ = 0;
+  MonotonicTime answered_{};
+  etcdserverpb::RangeRequest last_put_;  // finds it
+  bool is_last_put_deleted_ = false;
   etcdserverpb::TxnRequest request_;
   std::map<std::string, Ghost> ghosts_;
   size_t bytes_ = 0;

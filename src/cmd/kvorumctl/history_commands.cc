@@ -3,6 +3,7 @@
 
 #include "absl/strings/numbers.h"
 #include "base/status.h"
+#include "client/changes.h"
 #include "client/client_impl.h"
 #include "cmd/cli/progress.h"
 #include "cmd/cli/readable.h"
@@ -48,19 +49,23 @@ absl::Status ShowHistory(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const int64_t limit, IntegerOf(session.arguments(), "limit"));
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   const std::unique_ptr<Client> client = ClientOf(*connection);
-  const auto changes =
-      HistoryOf(*client, session.words()[0], limit <= 0 ? SIZE_MAX : static_cast<size_t>(limit));
-  if (!changes.ok()) return connection->Explain(changes.status());
-  if (changes->empty()) return cli::ExitWith(cli::kExitError, "there is no history of this key");
-  for (size_t i = 0; i < changes->size(); ++i) {
-    const Change& change = (*changes)[i];
-    const Event* const earlier = i + 1 < changes->size() ? &(*changes)[i + 1].event : nullptr;
+  // A change is shown when the one before it has come.
+  std::optional<Change> later;
+  const auto show = [&session](const Change& change, const Change* earlier) {
     const bool compares = session.IsOn("lines") && earlier != nullptr && change.event.pair.version > 1;
     const auto lines =
-        compares ? LineDifferences(earlier->pair.value, change.event.pair.value) : std::nullopt;
+        compares ? LineDifferences(earlier->event.pair.value, change.event.pair.value) : std::nullopt;
     PrintChange(session, change, lines.has_value());
     if (lines && !session.json()) session.out << Colored(*lines);
-  }
+  };
+  const absl::Status read = client::ForEachChange(
+      *client, session.words()[0], limit <= 0 ? SIZE_MAX : static_cast<size_t>(limit), [&](Change change) {
+        if (later) show(*later, &change);
+        later = std::move(change);
+      });
+  if (!read.ok()) return connection->Explain(read);
+  if (!later) return cli::ExitWith(cli::kExitError, "there is no history of this key");
+  show(*later, nullptr);
   return absl::OkStatus();
 }
 

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "client/too_large.h"
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
 #include "fmt/format.h"
@@ -102,6 +103,23 @@ absl::StatusOr<std::vector<mvccpb::KeyValue>> Importer::ReadWaiting() {
   return found;
 }
 
+absl::Status Importer::Write(const etcdserverpb::TxnRequest& txn) {
+  const client::CallOptions call = to_.OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kNo);
+  absl::Status status = to_.cluster()->Await<etcdserverpb::TxnResponse>(kTxnMethod, txn, call).status();
+  if (client::MayHaveHappened(status)) counts_.uncertain = static_cast<uint64_t>(txn.success_size());
+  if (!client::IsTooLarge(status)) return status.ok() ? status : to_.Explain(status);
+  // A put alone is a few bytes smaller than any transaction.
+  for (const etcdserverpb::RequestOp& op : txn.success()) {
+    status = to_.cluster()
+                 ->Await<etcdserverpb::PutResponse>("/etcdserverpb.KV/Put", op.request_put(), call)
+                 .status();
+    if (client::MayHaveHappened(status)) counts_.uncertain = 1;
+    if (!status.ok()) return to_.Explain(status);
+    ++counts_.written;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Importer::TryFlush() {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<mvccpb::KeyValue> found, ReadWaiting());
   Counts counts = counts_;
@@ -135,15 +153,7 @@ absl::Status Importer::TryFlush() {
       put.set_lease(*lease);
     }
   }
-  if (txn.success_size() > 0) {
-    const absl::Status status =
-        to_.cluster()
-            ->Await<etcdserverpb::TxnResponse>(
-                kTxnMethod, txn, to_.OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kNo))
-            .status();
-    if (client::MayHaveHappened(status)) counts_.uncertain = counts.written - counts_.written;
-    if (!status.ok()) return to_.Explain(status);
-  }
+  if (txn.success_size() > 0) KVORUM_RETURN_IF_ERROR(Write(txn));
   if (!left_out.empty()) cli::PrintNotice(left_out);
   counts_ = counts;
   return absl::OkStatus();

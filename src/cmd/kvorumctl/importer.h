@@ -47,6 +47,7 @@ class Importer {
   absl::StatusOr<int64_t> Grant(int64_t lease, int64_t ttl);
   /// What the cluster has for the keys that wait, in their order; without a key where it has nothing.
   absl::StatusOr<std::vector<mvccpb::KeyValue>> ReadWaiting();
+  absl::Status Write(const etcdserverpb::TxnRequest& txn);
   absl::Status TryFlush();
 
   Session& session_;

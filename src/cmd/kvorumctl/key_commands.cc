@@ -64,6 +64,20 @@ void PrintTextJson(Session& session, const RangeResponse& response) {
   }
 }
 
+/// Page by page, because it shows no value.
+absl::Status PrintTree(Session& session, cli::Connection& connection,
+                       const etcdserverpb::RangeRequest& request) {
+  KeySizes keys;
+  client::PairReader pairs = connection.ReadPairs(request);
+  while (request.limit() <= 0 || std::ssize(keys) < request.limit()) {
+    KVORUM_ASSIGN_OR_RETURN(const mvccpb::KeyValue* pair, pairs.Next());
+    if (pair == nullptr) break;
+    keys.emplace_back(pair->key(), pair->value().size());
+  }
+  session.out << KeyTree(keys);
+  return absl::OkStatus();
+}
+
 /// The formats of --output.
 absl::Status PrintAs(Session& session, const std::string& output, const RangeResponse& response) {
   if (output == "raw") {
@@ -71,7 +85,9 @@ absl::Status PrintAs(Session& session, const std::string& output, const RangeRes
   } else if (output == "json") {
     PrintTextJson(session, response);
   } else if (output == "tree") {
-    session.out << KeyTree(response.kvs());
+    KeySizes keys;
+    for (const mvccpb::KeyValue& pair : response.kvs()) keys.emplace_back(pair.key(), pair.value().size());
+    session.out << KeyTree(keys);
   } else {
     return cli::ExitWith(cli::kExitBadFeature,
                          fmt::format("unknown output format {}: use raw, json or tree", Quoted(output)));
@@ -85,6 +101,9 @@ absl::Status Get(Session& session) {
       session.Text("write-out") != session.Text("output"))
     return BadArguments("--output and --write-out contradict each other");
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
+  const bool is_by_key = request.sort_target() == etcdserverpb::RangeRequest::KEY &&
+                         request.sort_order() != etcdserverpb::RangeRequest::DESCEND;
+  if (session.Text("output") == "tree" && is_by_key) return PrintTree(session, *connection, request);
   KVORUM_ASSIGN_OR_RETURN(const RangeResponse response,
                           session.IsOn("stream")
                               ? ReadStream(*connection, request)

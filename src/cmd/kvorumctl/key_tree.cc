@@ -21,10 +21,9 @@ struct Branch {
   bool is_key = false;
 };
 
-void Add(Branch* root, const mvccpb::KeyValue& pair) {
-  std::string_view rest = pair.key();
+void Add(Branch* root, std::string_view rest, uint64_t value_bytes) {
   Branch* at = root;
-  const uint64_t bytes = pair.key().size() + pair.value().size();
+  const uint64_t bytes = rest.size() + value_bytes;
   for (int depth = 0;; ++depth) {
     ++at->keys;
     at->bytes += bytes;
@@ -49,9 +48,9 @@ struct Line {
 
 }  // namespace
 
-std::string KeyTree(const google::protobuf::RepeatedPtrField<mvccpb::KeyValue>& pairs) {
+std::string KeyTree(const KeySizes& keys) {
   Branch root;
-  for (const mvccpb::KeyValue& pair : pairs) Add(&root, pair);
+  for (const auto& [key, bytes] : keys) Add(&root, key, bytes);
   std::string text;
   std::vector<Line> waiting;
   const auto push = [&](const Branch& branch, const std::string& indent) {

@@ -1,13 +1,16 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
-
-#include "google/protobuf/repeated_field.h"
-#include "proto/kv.pb.h"
+#include <utility>
+#include <vector>
 
 namespace kvorum::ctl {
 
-/// Keys as a tree by their slashes, with the number of keys and bytes under each branch. `pairs` are sorted.
-std::string KeyTree(const google::protobuf::RepeatedPtrField<mvccpb::KeyValue>& pairs);
+/// Each key, and how long its value is.
+using KeySizes = std::vector<std::pair<std::string, uint64_t>>;
+
+/// Keys as a tree by their slashes, with the number of keys and bytes under each branch.
+std::string KeyTree(const KeySizes& keys);
 
 }  // namespace kvorum::ctl

@@ -6,12 +6,7 @@ namespace kvorum::ctl {
 namespace {
 
 TEST(KvorumctlKeyTree, IsDrawn) {
-  google::protobuf::RepeatedPtrField<mvccpb::KeyValue> pairs;
-  for (const char* key : {"a", "a/b/c/1", "a/b/c/2", "z"}) {
-    mvccpb::KeyValue* pair = pairs.Add();
-    pair->set_key(key);
-    pair->set_value("12");
-  }
+  KeySizes pairs = {{"a", 2}, {"a/b/c/1", 2}, {"a/b/c/2", 2}, {"z", 2}};
   EXPECT_EQ(KeyTree(pairs),
             "├── a  (3 B)\n"
             "├── a/b/c/  (2 keys, 18 B)\n"
@@ -19,7 +14,7 @@ TEST(KvorumctlKeyTree, IsDrawn) {
             "│   └── 2  (9 B)\n"
             "└── z  (3 B)\n"
             "4 keys, 24 B\n");
-  pairs.Add()->set_key(std::string(100'000, '/'));
+  pairs.emplace_back(std::string(100'000, '/'), 0);
   EXPECT_FALSE(KeyTree(pairs).empty()) << "deeper than any stack";
 }
 

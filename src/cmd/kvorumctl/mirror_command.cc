@@ -3,6 +3,7 @@
 #include <iostream>
 #include <map>
 
+#include "base/random.h"
 #include "base/status.h"
 #include "client/watcher.h"
 #include "cmd/cli/ending.h"
@@ -16,6 +17,7 @@ namespace {
 
 constexpr std::chrono::seconds kReportInterval(30);
 constexpr std::chrono::seconds kGhostInterval(1);
+constexpr int64_t kProbeSeconds = 60;
 
 /// The other cluster: --dest-… in place of the flags that say how this one is reached.
 absl::StatusOr<std::unique_ptr<cli::Connection>> Destination(Session& session, const cli::Settings& source) {
@@ -149,6 +151,43 @@ class Mirror {
   cli::Ending ended_;
 };
 
+/// Whether both show the same keys of one cluster, however they are named. Two clusters can have the same ID,
+/// but not each other's leases.
+absl::StatusOr<bool> AreOne(cli::Connection& a, cli::Connection& b, const std::string& prefix) {
+  const auto is_of_a = [&a](const std::string& one) {
+    return std::ranges::count(a.settings().cluster.endpoints, one) != 0;
+  };
+  if (std::ranges::any_of(b.settings().cluster.endpoints, is_of_a)) return true;
+  etcdserverpb::LeaseTimeToLiveRequest look;
+  look.set_id(static_cast<int64_t>(SystemEntropy() >> 1 | 1));
+  const auto look_in = [&look](cli::Connection& one) {
+    return one.Read<etcdserverpb::LeaseTimeToLiveResponse>("/etcdserverpb.Lease/LeaseTimeToLive", look,
+                                                           cli::Within::kAnyTime);
+  };
+  KVORUM_ASSIGN_OR_RETURN(const auto of_a, look_in(a));
+  KVORUM_ASSIGN_OR_RETURN(const auto of_b, look_in(b));
+  if (of_a.header().cluster_id() != of_b.header().cluster_id()) return false;
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_id(look.id());
+  grant.set_ttl(kProbeSeconds);
+  KVORUM_RETURN_IF_ERROR(
+      b.Write<etcdserverpb::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant", grant).status());
+  const auto granted = look_in(a);
+  etcdserverpb::LeaseRevokeRequest revoke;
+  revoke.set_id(look.id());
+  b.Write<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", revoke).IgnoreError();
+  KVORUM_RETURN_IF_ERROR(granted.status());
+  if (granted->grantedttl() <= 0) return false;
+  // A proxy may show another namespace.
+  etcdserverpb::RangeRequest range = PrefixRange(prefix);
+  range.set_count_only(true);
+  KVORUM_ASSIGN_OR_RETURN(const auto in_a,
+                          a.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
+  range.set_revision(in_a.header().revision());
+  const auto in_b = b.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range);
+  return !in_b.ok() || in_b->count() == in_a.count();
+}
+
 absl::Status MakeMirror(Session& session) {
   if (session.words().size() != 1) return BadArguments("make-mirror takes one destination argument");
   const std::string& prefix = session.Text("prefix");
@@ -163,10 +202,9 @@ absl::Status MakeMirror(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * from, session.Connect());
   std::string new_prefix = session.Text("dest-prefix");
   if (new_prefix.empty() && !bare) new_prefix = prefix;
-  const auto is_of_source = [&](const std::string& endpoint) {
-    return std::ranges::count(settings->cluster.endpoints, endpoint) != 0;
-  };
-  if (new_prefix.starts_with(prefix) && std::ranges::any_of(to->settings().cluster.endpoints, is_of_source))
+  KVORUM_ASSIGN_OR_RETURN(const bool loops,
+                          new_prefix.starts_with(prefix) ? AreOne(*from, *to, new_prefix) : false);
+  if (loops)
     return BadArguments("the mirror would copy its own copies: choose another cluster or --dest-prefix");
   return Mirror(*from, *to, prefix, new_prefix, max_ops).Run(std::max<int64_t>(revision, 0));
 }

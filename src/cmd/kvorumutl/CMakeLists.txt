@@ -5,6 +5,7 @@ kvorum_library(cmd_kvorumutl COLD
     defragment.cc
     run.cc
     reading.cc
+    scratch_directory.cc
   USES base config cmd_cli snap backend bbolt mvcc archive bootstrap restore
   TESTS
     commands_test.cc

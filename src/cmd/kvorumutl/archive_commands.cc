@@ -6,8 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "archive/encryption.h"
-#include "archive/verify.h"
+#include "archive/reader/verify.h"
 #include "base/status.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/readable.h"
@@ -61,19 +60,15 @@ absl::StatusOr<Archive> Open(const restore::Source& source, Env& env) {
   KVORUM_ASSIGN_OR_RETURN(opened.timelines, wants_all ? archive::ReadCatalogs(*opened.target)
                                                       : archive::FindCluster(*opened.target, source.cluster));
   if (opened.timelines.empty()) return absl::NotFoundError("there is no archive at this location");
+  // Where there is only a first copy that is still being written, that is shown.
+  if (std::vector<Catalog> existing = archive::Existing(opened.timelines); !existing.empty())
+    opened.timelines = std::move(existing);
   if (!source.timeline.empty()) {
     KVORUM_ASSIGN_OR_RETURN(const size_t chosen, archive::FindTimeline(opened.timelines, source.timeline));
     opened.timelines = {Catalog(opened.timelines[chosen])};
   }
   std::ranges::sort(opened.timelines, [](const Catalog& a, const Catalog& b) {
     return std::pair(a.cluster, b.timeline) < std::pair(b.cluster, a.timeline);
-  });
-  // A first copy that was given up is no timeline.
-  const std::vector<Catalog> all = opened.timelines;
-  std::erase_if(opened.timelines, [&all](const Catalog& one) {
-    return one.empty() && std::ranges::any_of(all, [&one](const Catalog& other) {
-             return other.cluster == one.cluster && !other.empty();
-           });
   });
   return opened;
 }
@@ -115,7 +110,7 @@ absl::Status ListArchive(const restore::Source& source, Env& env, std::ostream& 
       fmt::print(out, "cluster {:x}\n", catalog.cluster.value());
     const absl::StatusOr<Timeline> read = archive::ReadTimeline(*opened.target, catalog);
     // The names tell most of it without a key.
-    const bool lacks_key = archive::LacksKey(read.status()) || archive::IsNotEncrypted(read.status());
+    const bool lacks_key = archive::IsLocked(read.status());
     if (!read.ok() && !lacks_key) return read.status();
     Timeline timeline = read.value_or(Timeline{.catalog = catalog, .head = {}});
     timeline.EraseDamaged();
@@ -137,7 +132,8 @@ absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream
     const bool is_earlier = std::ranges::any_of(opened.timelines, [&catalog](const Catalog& other) {
       return other.cluster == catalog.cluster && other.timeline > catalog.timeline;
     });
-    if (is_earlier && archive::IsNotEncrypted(found.status())) {  // it is from before the first key
+    if (is_earlier && archive::ConditionOf(found.status()) ==
+                          archive::Condition::kForeign) {  // it is from before the first key
       KVORUM_ASSIGN_OR_RETURN(const auto plain, archive::OpenTarget(source.place, "", &env));
       fmt::print(out, "timeline {} is not encrypted\n", catalog.timeline.Name());
       std::tie(timeline, found) = Read(*plain, catalog);
@@ -154,7 +150,7 @@ absl::Status VerifyArchive(const restore::Source& source, Env& env, std::ostream
     for (const std::string& problem : problems)
       fmt::print(out, "{}: {}\n", folder.substr(0, folder.size() - 1), problem);
     is_whole = is_whole && problems.empty();
-    if (!problems.empty()) continue;
+    if (!problems.empty() || timeline->catalog.bases.empty()) continue;
     out << "every point in time can be restored\n";
     if (opened.HasSeveral(catalog.cluster) || catalog.timeline.number > 1)
       fmt::print(out, "  in    {}\n", TitleOf(*timeline));

@@ -134,7 +134,7 @@ int RestoreFrom(restore::RestoreOptions options, const Arguments& arguments, con
   auto cluster = restore::ParseInitialCluster(arguments.Text("initial-cluster"));
   if (!cluster.ok()) return Fail(with, cluster.status(), cli::kExitBadArguments);
   options.initial_cluster = *std::move(cluster);
-  const absl::Status restored = restore::Restore(options, with.env, with.logger);
+  const absl::Status restored = restore::Restore(options, {.env = with.env, .logger = with.logger});
   return restored.ok() ? 0 : Fail(with, restored);
 }
 

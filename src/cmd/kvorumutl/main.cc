@@ -15,8 +15,8 @@
 #include "cmd/kvorumutl/commands.h"
 
 // Read by jemalloc. A restore takes as much memory again as it has just given back; the system would clear it
-// each time.
-const char* malloc_conf = "dirty_decay_ms:-1,thp:never";
+// each time. With one arena, each thread can use what another has given back.
+const char* malloc_conf = "dirty_decay_ms:-1,thp:never,narenas:1,retain:false";
 
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();

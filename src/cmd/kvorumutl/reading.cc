@@ -3,19 +3,18 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <numeric>
 #include <ostream>
 #include <tuple>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/time/clock.h"
 #include "base/status.h"
 #include "cmd/cli/pair_text.h"
 #include "cmd/cli/readable.h"
 #include "cmd/cli/terminal.h"
+#include "cmd/kvorumutl/scratch_directory.h"
 #include "config/time_text.h"
 #include "fmt/format.h"
 #include "mvcc/record_format.h"
@@ -35,18 +34,9 @@ using Use = absl::FunctionRef<absl::Status(backend::ReadView&, const Reached&)>;
 
 absl::Status WithDatabase(const Source& source, const Wanted& wanted, const Context& with,
                           absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use) {
-  const char* const temporary = std::getenv("TMPDIR");
-  std::string directory =
-      fmt::format("{}/kvorumutl-XXXXXX", temporary == nullptr || *temporary == 0 ? "/tmp" : temporary);
-  if (mkdtemp(directory.data()) == nullptr)
-    return absl::InternalError(fmt::format("cannot make {}: set TMPDIR", directory));
-  const absl::Cleanup remove = [&] { with.env.RemoveTree(directory).IgnoreError(); };
-  return restore::RebuildPoint(source, wanted, directory + "/backend", with.env, with.logger,
-                               [&](backend::Backend& database, const Reached& reached) {
-                                 // It has every secret, and a closed pipe ends the process while it prints.
-                                 KVORUM_RETURN_IF_ERROR(with.env.RemoveTree(directory));
-                                 return use(database, reached);
-                               });
+  KVORUM_ASSIGN_OR_RETURN(const auto directory, ScratchDirectory::Make());
+  return restore::RebuildPoint(source, wanted, directory->path() + "/backend",
+                               {.env = with.env, .logger = with.logger}, use);
 }
 
 absl::Status WithView(const Source& source, const Wanted& wanted, const Context& with, Use use) {

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "archive/target.h"
+#include "archive/target/target.h"
 #include "base/env.h"
 #include "base/executor.h"
 #include "base/random.h"

@@ -1,6 +1,6 @@
 kvorum_library(sim_scenarios
   SRCS scene.cc
-  USES sim archive
+  USES sim archive restore
   TESTS
     archive_scenario_test.cc
     backup_scenario_test.cc

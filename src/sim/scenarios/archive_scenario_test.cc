@@ -1,3 +1,5 @@
+#include <algorithm>
+#include <array>
 #include <string>
 
 #include "gtest/gtest.h"
@@ -29,6 +31,28 @@ TEST(ArchiveScenario, GetsWhatWasWrittenWhileItWasOutOfReach) {
   EXPECT_TRUE(scene.Until([&] { return vault.End() >= node.member()->applied_index(); }, 120 * kSecond));
   scene.Let(30 * kSecond);
   EXPECT_EQ(vault.Check(scene.history(), Vault::Losses::kNone), Violations());
+}
+
+TEST(ArchiveScenario, HasEverythingAfterAStopInAnyOrder) {
+  std::array<size_t, 3> order = {0, 1, 2};
+  do {
+    for (const Instant pause : {Instant{0}, 50 * kMillisecond, 400 * kMillisecond}) {
+      Vault vault;
+      Scene scene({.vault = &vault});
+      ASSERT_TRUE(scene.Until([&] { return vault.End() > 0; }));
+      Node& asked = scene.Other(scene.Leader());
+      scene.Put(asked, "k", "last");
+      const uint64_t acknowledged = asked.member()->applied_index();
+      for (const size_t i : order) {
+        scene.node(i).Terminate();
+        scene.Let(pause);
+      }
+      ASSERT_TRUE(scene.Until([&] {
+        return std::ranges::none_of(scene.nodes(), [](Node* one) { return one->up() && !one->ended(); });
+      }));
+      EXPECT_GE(vault.End(), acknowledged) << order[0] << order[1] << order[2] << " " << pause;
+    }
+  } while (std::ranges::next_permutation(order).found);
 }
 
 TEST(ArchiveScenario, NeverGoesOnBehindAWriteThatWasRefused) {

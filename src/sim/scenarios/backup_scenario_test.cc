@@ -6,12 +6,14 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "archive/rebuild.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "base/testing/fault_env.h"
 #include "fmt/format.h"
 #include "gtest/gtest.h"
 #include "mvcc/record_format.h"
+#include "restore/restore.h"
+#include "sim/memory_databases.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {
@@ -170,28 +172,18 @@ class BackupRun {
   /// The values of all revisions.
   absl::StatusOr<std::vector<std::string>> Restore(const archive::Goal& goal,
                                                    const std::string& timeline = "") {
-    const std::unique_ptr<archive::Target> target = vault_.NewTarget();
-    KVORUM_ASSIGN_OR_RETURN(std::vector<archive::Catalog> timelines, archive::FindCluster(*target, ""));
-    KVORUM_ASSIGN_OR_RETURN(const archive::Point point,
-                            archive::FindPoint(*target, std::move(timelines), timeline, goal, Now()));
-    std::unique_ptr<backend::MemoryBackend> database;
-    const auto fill = [&](const archive::BaseInfo& base) {
-      database = backend::MemoryBackend::Create();
-      database->BeginEntry();
-      absl::Status read = archive::ReadRecords(
-          *target, base.copy, [&](backend::Bucket bucket, std::string_view key, std::string_view value) {
-            database->Put(bucket, key, Bytes::Copy(value));
-            return absl::OkStatus();
-          });
-      database->EndEntry({.index = base.tip.link.index, .term = base.tip.link.term});
-      return read;
-    };
-    KVORUM_ASSIGN_OR_RETURN(archive::Beginning beginning,
-                            archive::BeginningOf(*target, point, NullLogger(), fill));
-    KVORUM_RETURN_IF_ERROR(
-        archive::Replay(*database, std::move(beginning), point.goal, archive::History::kCompact).status());
+    kvorum::testing::FaultEnv env;
+    MemoryDatabases databases;
+    const NodeClock clock(&scene_.scheduler());
+    KVORUM_RETURN_IF_ERROR(restore::Restore({.source = {.place = Vault::kPlace, .timeline = timeline},
+                                             .goal = goal,
+                                             .data_dir = "/new",
+                                             .name = "new",
+                                             .initial_cluster = {{"new", {"http://new:1"}}},
+                                             .advertise_peer_urls = {"http://new:1"}},
+                                            vault_.PortsWith(env, clock, databases)));
     std::vector<std::string> values;
-    KVORUM_RETURN_IF_ERROR(database->NewReadView()->Scan(
+    KVORUM_RETURN_IF_ERROR(databases.Take()->NewReadView()->Scan(
         backend::Bucket::kKey, "", "", [&](std::string_view, std::string_view record) {
           values.emplace_back(mvcc::ParseRecord(record).value_or(mvcc::Record()).value);
           return true;

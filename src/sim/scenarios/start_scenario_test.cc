@@ -1,27 +1,14 @@
 #include <algorithm>
 
 #include "absl/strings/match.h"
-#include "base/check.h"
 #include "gtest/gtest.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {
 namespace {
 
-/// The database of `old`, with the founder as its only member.
-std::unique_ptr<backend::MemoryBackend> Restored(Node& old, const bootstrap::Place& place) {
-  std::unique_ptr<backend::MemoryBackend> database = old.CopyDatabase();
-  cluster::Cluster members(place.id, place.cluster, database.get());
-  KVORUM_CHECK(members.Load().ok());
-  const backend::AppliedPosition position = database->applied();
-  database->BeginEntry();
-  members.RemoveMember(old.id(), cluster::Cluster::Persist::kYes);
-  members.AddMember(place.members.front(), cluster::Cluster::Persist::kYes);
-  const raft::ConfState voters{.voters = {raft::NodeId(place.id.value())}};
-  database->Put(backend::Bucket::kMeta, "confState", Bytes::Copy(cluster::ToJson(voters)));
-  database->EndEntry(position);
-  database->CommitNow();
-  return database;
+bool HasFailed(const absl::Status& start) {
+  return absl::IsInternal(start) || absl::StartsWith(start.message(), "--restore-from: ");
 }
 
 TEST(StartScenario, EmptyMachinesWaitForTheArchiveAndItsCluster) {
@@ -38,20 +25,20 @@ TEST(StartScenario, EmptyMachinesWaitForTheArchiveAndItsCluster) {
 }
 
 TEST(StartScenario, ARestoreSurvivesPowerCutsAtAnyTime) {
-  for (uint64_t operations = 0; operations < 60; operations += 3) {
-    Scene scene(1);
+  for (uint64_t operations = 0; operations < 90; operations += 3) {
+    Vault vault;
+    Scene scene({.members = 1, .vault = &vault});
     scene.ForgetHistory();  // of two clusters
     Node& old = scene.node(0);
     scene.Put(old, "k", "saved");
-    scene.Let(kSecond);
+    ASSERT_TRUE(scene.Until([&] { return vault.End() >= old.member()->applied_index(); }));
     old.Kill(false);
     std::vector<Node*> nodes(3);
-    for (Node*& node : nodes)
-      node = &scene.AddWithJoin({.restore = std::bind_front(&Restored, std::ref(old))});
+    for (Node*& node : nodes) node = &scene.AddWithJoin({.restore = &vault});
     for (Node* node : nodes) node->disk().env().StopAfter(operations);
     for (int round = 0; round < 60 && !std::ranges::all_of(nodes, &Node::ready); ++round) {
       for (Node* node : nodes) {
-        const bool has_failed = node->up() ? node->ended() : absl::IsInternal(node->Start());
+        const bool has_failed = node->up() ? node->ended() : HasFailed(node->Start());
         if (has_failed || round == 20) node->Kill(/*power_cut=*/true);
       }
       scene.Let(kSecond / 2);

@@ -1,0 +1,119 @@
+#include "archive/format/pack.h"
+
+#include <utility>
+
+#include "archive/format/encryption.h"
+#include "base/check.h"
+#include "base/crc32c.h"
+#include "base/status.h"
+#include "fmt/format.h"
+
+namespace kvorum::archive {
+namespace {
+
+// magic | head: size 4, sum 4, bytes | body: size unpacked 4, size 4, sum 4, bytes. Numbers little-endian;
+// the sums are CRC-32C, that of the body over its compressed bytes.
+constexpr std::string_view kDeflateMagic = "kvorum archive 1\n";
+constexpr std::string_view kZstdMagic = "kvorum archive 3\n";
+static_assert(kDeflateMagic.size() == kZstdMagic.size());
+constexpr size_t kNumberBytes = 4;
+/// Room for the numbers, and for what compressing adds where nothing shrinks.
+constexpr size_t kSlack = 1024;
+
+void AppendNumber(std::string& out, size_t number) {
+  for (size_t i = 0; i < kNumberBytes; ++i) out.push_back(static_cast<char>(number >> (8 * i)));
+}
+
+/// Takes a number off the front of `*rest`. REQUIRES: it has one
+uint32_t TakeNumber(std::string_view* rest) {
+  uint32_t number = 0;
+  for (size_t i = 0; i < kNumberBytes; ++i) {
+    number |= static_cast<uint32_t>(static_cast<uint8_t>((*rest)[i])) << (8 * i);
+  }
+  rest->remove_prefix(kNumberBytes);
+  return number;
+}
+
+absl::Status Damaged(std::string_view why) {
+  return absl::DataLossError(fmt::format("an object of the archive is damaged: {}", why));
+}
+
+absl::StatusOr<std::string> TakeHead(std::string_view* rest) {
+  if (rest->starts_with(kEncryptedMagic))
+    return LacksKeyError("the archive is encrypted: its keys are needed in --archive-key-file");
+  if (!rest->starts_with(kDeflateMagic) && !rest->starts_with(kZstdMagic))
+    return Damaged("it does not begin as one does");
+  rest->remove_prefix(kDeflateMagic.size());
+  if (rest->size() < 2 * kNumberBytes) return Damaged("it is cut short");
+  const uint32_t size = TakeNumber(rest);
+  const uint32_t crc = TakeNumber(rest);
+  if (rest->size() < size) return Damaged("it is cut short");
+  std::string head(rest->substr(0, size));
+  rest->remove_prefix(size);
+  if (Crc32c(0, head) != crc) return Damaged("the checksum of its head does not match");
+  return head;
+}
+
+}  // namespace
+
+Packer::Packer(std::string_view head, size_t body_bytes, Codec codec)
+    : encoder_(Encoder::New(codec, body_bytes)) {
+  object_.reserve(head.size() + body_bytes + body_bytes / kPackedTogether + kSlack);
+  object_ += codec == Codec::kZstd ? kZstdMagic : kDeflateMagic;
+  AppendNumber(object_, head.size());
+  AppendNumber(object_, Crc32c(0, head));
+  object_ += head;
+  numbers_at_ = object_.size();
+  object_.append(3 * kNumberBytes, '\0');
+}
+
+void Packer::Append(std::string_view body) {
+  unpacked_ += body.size();
+  KVORUM_CHECK(unpacked_ <= kMostUnpackedBytes, "an object of {} bytes", unpacked_);
+  while (!body.empty()) {
+    const std::string_view block =
+        body.substr(0, body.size() <= kMostTogether ? body.size() : kPackedTogether);
+    body.remove_prefix(block.size());
+    const size_t begin = object_.size();
+    encoder_->Append(block, &object_);
+    crc_ = Crc32c(crc_, std::string_view(object_).substr(begin));
+  }
+}
+
+std::string Packer::Finish() {
+  const size_t begin = object_.size();
+  encoder_->Finish(&object_);
+  std::string numbers;
+  AppendNumber(numbers, unpacked_);
+  AppendNumber(numbers, object_.size() - numbers_at_ - 3 * kNumberBytes);
+  AppendNumber(numbers, Crc32c(crc_, std::string_view(object_).substr(begin)));
+  object_.replace(numbers_at_, numbers.size(), numbers);
+  return std::move(object_);
+}
+
+std::string Pack(std::string_view head, std::string_view body, Codec codec) {
+  Packer packer(head, body.size(), codec);
+  packer.Append(body);
+  return packer.Finish();
+}
+
+absl::StatusOr<std::string> UnpackHead(std::string_view object) { return TakeHead(&object); }
+
+absl::StatusOr<Unpacked> Unpack(std::string_view object) {
+  const Codec codec = object.starts_with(kZstdMagic) ? Codec::kZstd : Codec::kDeflate;
+  Unpacked unpacked;
+  KVORUM_ASSIGN_OR_RETURN(unpacked.head, TakeHead(&object));
+  if (object.size() < 3 * kNumberBytes) return Damaged("it is cut short");
+  const uint32_t size = TakeNumber(&object);
+  const uint32_t packed = TakeNumber(&object);
+  const uint32_t crc = TakeNumber(&object);
+  if (object.size() != packed) return Damaged("it is cut short");
+  if (Crc32c(0, object) != crc) return Damaged("its checksum does not match");
+  if (size > kMostUnpackedBytes || !MayDecodeTo(codec, object, size))
+    return Damaged("it says that it is too large");
+  unpacked.body.resize(size);
+  if (!Decode(codec, object, &unpacked.body)) return Damaged("it cannot be unpacked");
+  return unpacked;
+}
+
+}  // namespace kvorum::archive

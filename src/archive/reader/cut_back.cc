@@ -1,0 +1,121 @@
+#include <map>
+#include <set>
+#include <utility>
+
+#include "archive/reader/rebuild.h"
+#include "backend/backend_format.h"
+#include "base/status.h"
+#include "fmt/format.h"
+#include "mvcc/record_format.h"
+#include "proto/lease.pb.h"
+
+namespace kvorum::archive {
+namespace {
+
+using backend::Bucket;
+
+constexpr int64_t kRevivedLeaseSeconds = 3600;
+
+/// A database without what came after a revision.
+class CutView final : public backend::ReadView {
+ public:
+  CutView(std::unique_ptr<ReadView> view, int64_t revision)
+      : view_(std::move(view)), end_(mvcc::RevisionKey({.main = revision + 1}).view()) {}
+
+  /// Finds out which leases are to be had again.
+  absl::Status Prepare() {
+    std::set<int64_t> used;
+    bool parsed = true;
+    KVORUM_RETURN_IF_ERROR(view_->Scan(Bucket::kKey, {}, end_, [&](std::string_view, std::string_view value) {
+      const std::optional<mvcc::Record> record = mvcc::ParseRecord(value);
+      parsed = record.has_value();
+      if (parsed && record->lease != LeaseId(0)) used.insert(static_cast<int64_t>(record->lease.value()));
+      return parsed;
+    }));
+    if (!parsed) return absl::DataLossError("a record of the store is malformed");
+    for (const int64_t id : used) {
+      const std::string key(backend::BigEndian64(static_cast<uint64_t>(id)).view());
+      KVORUM_ASSIGN_OR_RETURN(const auto there, view_->Get(Bucket::kLease, key));
+      if (there) continue;
+      leasepb::Lease lease;
+      lease.set_id(id);
+      lease.set_ttl(kRevivedLeaseSeconds);
+      revived_.emplace(key, lease.SerializeAsString());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::optional<std::string_view>> Get(Bucket bucket, std::string_view key) override {
+    if (bucket == Bucket::kKey && key >= end_) return std::nullopt;
+    if (const auto revived = revived_.find(key); bucket == Bucket::kLease && revived != revived_.end()) {
+      return revived->second;
+    }
+    return view_->Get(bucket, key);
+  }
+
+  absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
+                    absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
+    if (bucket == Bucket::kKey) return view_->Scan(bucket, from, to.empty() || to > end_ ? end_ : to, visit);
+    if (bucket != Bucket::kLease || revived_.empty()) return view_->Scan(bucket, from, to, visit);
+    auto revived = revived_.lower_bound(from);
+    bool goes_on = true;
+    const auto visit_revived = [&](std::string_view before) {
+      for (; goes_on && revived != revived_.end() && (before.empty() || revived->first < before); ++revived) {
+        goes_on = visit(revived->first, revived->second);
+      }
+    };
+    KVORUM_RETURN_IF_ERROR(view_->Scan(bucket, from, to, [&](std::string_view key, std::string_view value) {
+      visit_revived(key);
+      goes_on = goes_on && visit(key, value);
+      return goes_on;
+    }));
+    visit_revived(to);
+    return absl::OkStatus();
+  }
+
+ private:
+  const std::unique_ptr<ReadView> view_;
+  const std::string end_;
+  std::map<std::string, std::string, std::less<>> revived_;
+};
+
+}  // namespace
+
+absl::StatusOr<int64_t> RevisionOf(backend::ReadView& view) {
+  // Whether there is a record from there on is quickly seen; the last one is where that ends.
+  const auto has_from = [&view](int64_t revision) -> absl::StatusOr<bool> {
+    bool found = false;
+    KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
+                                     [&](std::string_view, std::string_view) {
+                                       found = true;
+                                       return false;
+                                     }));
+    return found;
+  };
+  int64_t low = 1;
+  int64_t high = INT64_MAX;
+  while (high - low > 1) {
+    const int64_t middle = low + (high - low) / 2;
+    KVORUM_ASSIGN_OR_RETURN(const bool found, has_from(middle));
+    (found ? low : high) = middle;
+  }
+  return low;
+}
+
+absl::StatusOr<std::unique_ptr<backend::ReadView>> CutBack(std::unique_ptr<backend::ReadView> view,
+                                                           int64_t revision) {
+  KVORUM_ASSIGN_OR_RETURN(const auto compacted, view->Get(Bucket::kMeta, mvcc::kScheduledCompactKey));
+  if (compacted) {
+    const std::optional<mvcc::ParsedRevision> at = mvcc::ParseRevisionKey(*compacted);
+    if (at && at->revision.main > revision) {
+      return absl::OutOfRangeError(fmt::format(
+          "revision {} was compacted: the history here begins at {}; an archive may reach further back",
+          revision, at->revision.main));
+    }
+  }
+  auto cut = std::make_unique<CutView>(std::move(view), revision);
+  KVORUM_RETURN_IF_ERROR(cut->Prepare());
+  return std::unique_ptr<backend::ReadView>(std::move(cut));
+}
+
+}  // namespace kvorum::archive

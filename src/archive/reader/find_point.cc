@@ -1,0 +1,265 @@
+#include "archive/reader/find_point.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "apply/find_time.h"
+#include "base/hex.h"
+#include "base/status.h"
+#include "fmt/format.h"
+
+namespace kvorum::archive {
+namespace {
+
+/// A head that is younger has a writer, as far as can be told.
+constexpr int64_t kLiveSeconds = 45;
+/// Heads of machines whose clocks differ by more than that are not compared.
+constexpr int64_t kSkewSeconds = 300;
+
+/// Finds the last entry of a second in one stretch of a timeline. The names of the pieces tell about where
+/// that is, and only the pieces there are read.
+class TimeSearch {
+ public:
+  TimeSearch(Target* target, const Catalog& catalog, const Position& from)
+      : target_(*target), cluster_(catalog.cluster), from_(from), pieces_(catalog.After(from.index)) {
+    for (const LogPiece& piece : pieces_) times_[piece.last.index] = piece.last.unix_ms / 1000;
+  }
+
+  struct Found {
+    std::optional<uint64_t> index;  ///< null: every entry is later
+    bool is_end = false;            ///< none is
+    int64_t unix_seconds = 0;       ///< of that entry
+  };
+  absl::StatusOr<Found> Run(int64_t unix_seconds, int64_t now, const FlagNames& flags) {
+    for (;;) {
+      std::vector<apply::Stamp> stamps;
+      std::vector<uint64_t> ends;
+      for (const auto& [index, time] : times_) {
+        stamps.push_back({.from = static_cast<int64_t>(ends.empty() ? from_.index : ends.back()) + 1,
+                          .unix_seconds = time});
+        ends.push_back(index);
+      }
+      const apply::TimeFound found = apply::FindTime(stamps, unix_seconds, now);
+      const size_t after = found.last ? *found.last + 1 : 0;
+      bool has_read = false;
+      for (const size_t i : {found.last.value_or(after), after, std::min(found.next, ends.size() - 1)}) {
+        if (i >= ends.size()) continue;
+        KVORUM_ASSIGN_OR_RETURN(const bool is_new, ReadAround(ends[i]));
+        has_read = has_read || is_new;
+      }
+      if (has_read) continue;
+      if (!found.is_certain()) {
+        return absl::OutOfRangeError(
+            fmt::format("it is not known when the log entries {} to {} were made (etcd or an earlier release "
+                        "led, or a clock "
+                        "jumped): use {} or {}",
+                        stamps[after].from, ends[found.next - 1], flags.revision, flags.index));
+      }
+      if (!found.last) return Found{.index = std::nullopt, .is_end = stamps.empty()};
+      return Found{.index = ends[*found.last],
+                   .is_end = found.next == stamps.size(),
+                   .unix_seconds = stamps[*found.last].unix_seconds};
+    }
+  }
+
+  /// Whether Run has gone by times that an earlier release has noted, by the clock of whoever archived.
+  bool has_old_times() const { return has_old_times_; }
+
+ private:
+  /// Returns false if that piece was read before.
+  absl::StatusOr<bool> ReadAround(uint64_t index) {
+    const auto piece =
+        std::ranges::lower_bound(pieces_, index, {}, [](const LogPiece& one) { return one.last.index; });
+    if (!read_.insert(piece->name).second) return false;
+    KVORUM_ASSIGN_OR_RETURN(const LogPart part, ReadPiece(target_, cluster_, *piece));
+    has_old_times_ = has_old_times_ || !part.previous;
+    const uint64_t before = piece == pieces_.begin() ? from_.index : (piece - 1)->last.index;
+    for (const Position& mark : part.marks) {
+      if (mark.index > before && mark.index <= piece->last.index) times_[mark.index] = mark.unix_ms / 1000;
+    }
+    return true;
+  }
+
+  Target& target_;
+  const ClusterId cluster_;
+  const Position from_;
+  const std::vector<LogPiece> pieces_;
+  std::map<uint64_t, int64_t> times_;  ///< of the entries up to an index, behind the one before
+  std::set<std::string> read_;
+  bool has_old_times_ = false;
+};
+
+/// No entry of `stretch` is later than `unix_seconds`: is none missing either? `last`: the time of the last.
+absl::Status CheckComplete(const Timeline& timeline, const Catalog::Stretch& stretch, int64_t last,
+                           int64_t unix_seconds, int64_t now, const FlagNames& flags) {
+  const kvorumpb::TimelineHead& head = timeline.head;
+  // What is missing may be of the same second.
+  if (stretch.to.index < timeline.LastIndex()) {
+    return absl::OutOfRangeError(
+        fmt::format("the archive has a gap after log entry {0}, {1}. To restore the last state before the "
+                    "gap, use {2} {0}",
+                    stretch.to.index, UtcText(last), flags.index));
+  }
+  int64_t complete = std::max(last, head.complete_unix_ms() / 1000);
+  for (const BaseCopy& base : timeline.catalog.bases) {
+    if (base.at.index == stretch.to.index) complete = std::max(complete, base.at.unix_ms / 1000);
+  }
+  const bool is_live = !head.is_closed() && now < complete + kLiveSeconds && complete < now + kSkewSeconds;
+  // More of its last second may be on the way.
+  if (unix_seconds < complete || (unix_seconds == complete && !is_live)) return absl::OkStatus();
+  const std::string text = fmt::format(
+      "timeline {0} is complete up to {1}, revision {2}; it may lack later changes. To restore its end, give "
+      "{3} {0} and no time",
+      timeline.catalog.timeline.Name(), UtcText(complete), stretch.to.revision, flags.timeline);
+  return is_live ? absl::AbortedError(text) : absl::OutOfRangeError(text);
+}
+
+/// Null: the timeline begins later.
+absl::StatusOr<std::optional<uint64_t>> IndexAt(Target& target, const Timeline& timeline,
+                                                int64_t unix_seconds, int64_t now, const FlagNames& flags,
+                                                bool* has_old_times) {
+  std::vector<Catalog::Stretch> stretches = timeline.catalog.Stretches();
+  std::ranges::reverse(stretches);
+  for (const Catalog::Stretch& stretch : stretches) {
+    TimeSearch search(&target, timeline.catalog, stretch.from);
+    KVORUM_ASSIGN_OR_RETURN(TimeSearch::Found found, search.Run(unix_seconds, now, flags));
+    if (!found.index) {
+      // What the first copy has may be older than the timeline, and then the cluster had other data since.
+      found.unix_seconds = stretch.from.unix_ms / 1000;
+      if (unix_seconds < found.unix_seconds) continue;
+      found.index = stretch.from.index;
+    }
+    *has_old_times = search.has_old_times();
+    if (found.is_end)
+      KVORUM_RETURN_IF_ERROR(CheckComplete(timeline, stretch, found.unix_seconds, unix_seconds, now, flags));
+    return found.index;
+  }
+  return std::nullopt;
+}
+
+/// Null: the timeline begins later.
+absl::StatusOr<std::optional<Point>> FindIn(Target& target, const Timeline& timeline, Goal goal,
+                                            uint64_t last, int64_t now, const FlagNames& flags) {
+  bool has_old_times = false;
+  if (!goal.index && !goal.revision && goal.unix_seconds) {
+    KVORUM_ASSIGN_OR_RETURN(goal.index,
+                            IndexAt(target, timeline, *goal.unix_seconds, now, flags, &has_old_times));
+    if (!goal.index) return std::nullopt;
+  }
+  if (!goal.index && !goal.revision) goal.index = last;
+  Point point{.timeline = timeline,
+              .goal = goal,
+              .last = std::min(last, goal.index.value_or(last)),
+              .bases = {},
+              .has_old_times = has_old_times};
+  for (const BaseCopy& base : timeline.catalog.bases) {
+    if (base.at.index <= point.last && (goal.index || base.at.revision <= *goal.revision))
+      point.bases.insert(point.bases.begin(), base);
+  }
+  if (point.bases.empty()) return std::nullopt;
+  return point;
+}
+
+std::string NamesOf(const std::vector<Catalog>& timelines) {
+  std::vector<std::string> names;
+  names.reserve(timelines.size());
+  for (const Catalog& catalog : timelines) names.push_back(catalog.timeline.Name());
+  return absl::StrJoin(names, ", ");
+}
+
+/// Of two that are being written, the one with the higher number may be a forgotten trial.
+absl::Status CheckIsNewest(Target& target, const std::vector<Catalog>& timelines, const Timeline& newest,
+                           int64_t now, const FlagNames& flags) {
+  for (const Catalog& catalog : std::span(timelines).first(timelines.size() - 1)) {
+    const absl::StatusOr<kvorumpb::TimelineHead> head = ReadHead(target, catalog);
+    if (ConditionOf(head.status()) == Condition::kUnreadable) {
+      return absl::UnavailableError(
+          fmt::format("it is not known whether timeline {} is still written, so choose one with {}: {}",
+                      catalog.timeline.Name(), flags.timeline, std::string(head.status().message())));
+    }
+    const int64_t written = head.ok() ? head->complete_unix_ms() : 0;
+    const int64_t seen =
+        newest.head.has_parting() ? newest.head.parting().seen_unix_ms() : newest.LastWritten();
+    if (written <= seen || written / 1000 > now + kSkewSeconds) continue;
+    return absl::InvalidArgumentError(
+        fmt::format("timeline {} was written after timeline {} began: choose one with {}",
+                    catalog.timeline.Name(), newest.catalog.timeline.Name(), flags.timeline));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<size_t> FindTimeline(const std::vector<Catalog>& timelines, const std::string& name,
+                                    const FlagNames& flags) {
+  const auto is_meant = [name = absl::AsciiStrToLower(name)](const Catalog& catalog) {
+    return catalog.timeline.Name() == name || std::to_string(catalog.timeline.number) == name;
+  };
+  if (std::ranges::count_if(timelines, is_meant) == 1)
+    return static_cast<size_t>(std::ranges::find_if(timelines, is_meant) - timelines.begin());
+  return absl::InvalidArgumentError(fmt::format("the archive has the timelines {}: choose one with {}",
+                                                NamesOf(timelines), flags.timeline));
+}
+
+std::string UtcText(int64_t unix_seconds) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixSeconds(unix_seconds), absl::UTCTimeZone());
+}
+
+absl::StatusOr<std::vector<Catalog>> FindCluster(Target& target, const std::string& cluster,
+                                                 const FlagNames& flags) {
+  KVORUM_ASSIGN_OR_RETURN(std::vector<Catalog> timelines, ReadCatalogs(target));
+  if (timelines.empty()) return absl::NotFoundError("there is no archive at this location");
+  std::set<std::string> ids;
+  for (const Catalog& catalog : timelines) ids.insert(fmt::format("{:016x}", catalog.cluster.value()));
+  if (cluster.empty() && ids.size() == 1) return timelines;
+  std::erase_if(timelines,
+                [id = ParseHex(cluster)](const Catalog& one) { return one.cluster.value() != id; });
+  if (!timelines.empty()) return timelines;
+  return absl::InvalidArgumentError(fmt::format("the archive has the clusters {}: choose one with {} ID",
+                                                absl::StrJoin(ids, ", "), flags.cluster));
+}
+
+absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, const std::string& name,
+                                const Goal& goal, int64_t now_seconds, const FlagNames& flags) {
+  timelines = Existing(std::move(timelines));
+  if (timelines.empty()) return absl::NotFoundError("the archive has no base copy that is complete");
+  KVORUM_ASSIGN_OR_RETURN(const size_t chosen,
+                          name.empty() ? timelines.size() - 1 : FindTimeline(timelines, name, flags));
+  KVORUM_ASSIGN_OR_RETURN(Timeline timeline, ReadTimeline(target, timelines[chosen]));
+  if (timeline.catalog.bases.empty()) {
+    return absl::NotFoundError(
+        fmt::format("timeline {} has no base copy that is complete{}", timeline.catalog.timeline.Name(),
+                    timelines.size() > 1 ? fmt::format(": choose another with {}", flags.timeline) : ""));
+  }
+  if (name.empty()) KVORUM_RETURN_IF_ERROR(CheckIsNewest(target, timelines, timeline, now_seconds, flags));
+  const Position first = timeline.catalog.bases.front().at;
+  const bool by_time = !goal.index && !goal.revision;
+  uint64_t last = timeline.LastIndex();
+  for (;;) {
+    KVORUM_ASSIGN_OR_RETURN(std::optional<Point> point,
+                            FindIn(target, timeline, goal, last, now_seconds, flags));
+    if (point) return *std::move(point);
+    // At an earlier time the cluster had what the parent has. A revision is the same there only up to the
+    // fork.
+    const kvorumpb::Parting parting = timeline.head.parting();
+    const auto parent = std::ranges::find(timelines, parting.parent(),
+                                          [](const Catalog& one) { return one.timeline.Name(); });
+    if (parent == timelines.end() || parent->timeline >= timeline.catalog.timeline) break;
+    if (by_time && !name.empty()) break;
+    if (!by_time && (!parting.has_common() || goal.index > parting.common().index())) break;
+    KVORUM_ASSIGN_OR_RETURN(timeline, ReadTimeline(target, *parent));
+    last = by_time ? timeline.LastIndex() : std::min(last, parting.common().index());
+  }
+  return absl::OutOfRangeError(fmt::format(
+      "the archive begins later: at revision {}, log entry {}, {}{}", first.revision, first.index,
+      UtcText(first.unix_ms / 1000),
+      timelines.size() > 1 ? fmt::format(". With {}, choose among {}", flags.timeline, NamesOf(timelines))
+                           : ""));
+}
+
+}  // namespace kvorum::archive

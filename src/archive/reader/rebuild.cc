@@ -1,0 +1,160 @@
+#include "archive/reader/rebuild.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "apply/entry_applier.h"
+#include "apply/state.h"
+#include "archive/reader/log_reader.h"
+#include "base/status.h"
+#include "cluster/cluster.h"
+#include "cluster/v2_store_json.h"
+#include "fmt/format.h"
+
+namespace kvorum::archive {
+namespace {
+
+constexpr size_t kCompactionStep = 100'000;
+
+class Observer final : public apply::Observer {
+ public:
+  void OnCompaction() override { compacting = true; }
+  bool compacting = false;
+};
+
+/// Some member of the cluster, as which the log is applied.
+absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const Beginning& beginning) {
+  cluster::Cluster members(MemberId(0), beginning.cluster, &database);
+  KVORUM_RETURN_IF_ERROR(members.Load());
+  if (!members.members().empty()) return members.members().front().id;
+  if (beginning.member != MemberId(0)) return beginning.member;
+  KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, beginning.log->GetSnapshot());
+  KVORUM_ASSIGN_OR_RETURN(const cluster::Roster roster, cluster::RosterFromV2StoreJson(snapshot.data.view()));
+  if (roster.members.empty()) return absl::DataLossError("the state to begin with has no members");
+  return roster.members.front().id;
+}
+
+/// Applies entries until the goal.
+class Replayer {
+ public:
+  Replayer(apply::State* state, Observer* observer, const Goal& goal, History history)
+      : state_(*state),
+        observer_(*observer),
+        goal_(goal),
+        history_(history),
+        applier_(state),
+        index_(state->backend().applied().index),
+        times_(state->times().stamps()) {}
+
+  absl::Status Take(const LogPart& part) {
+    auto mark = part.marks.begin();
+    for (const raft::Entry& entry : part.entries) {
+      if (entry.index.value() <= index_) continue;
+      if (IsThere()) break;
+      if (entry.index.value() != index_ + 1)
+        return absl::OutOfRangeError(fmt::format("the log has a gap behind entry {}", index_));
+      const auto outcome = applier_.Apply(entry, [](apply::RequestId) { return false; });
+      KVORUM_RETURN_IF_ERROR(outcome.status());
+      ++index_;
+      while (mark->index < index_) ++mark;
+      const int64_t unix_seconds = mark->unix_ms / 1000;
+      if (outcome->revision != 0 && (times_.empty() || times_.back().unix_seconds != unix_seconds))
+        times_.push_back({.from = outcome->revision, .unix_seconds = unix_seconds});
+      if (std::exchange(observer_.compacting, false) && history_ == History::kCompact) {
+        while (state_.store().CompactStep(kCompactionStep)) {
+        }
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  bool IsThere() const {
+    if (goal_.index) return index_ >= *goal_.index;
+    return goal_.revision && state_.store().current_revision() >= *goal_.revision;
+  }
+  std::vector<apply::Stamp> TakeTimes() { return std::move(times_); }
+
+ private:
+  apply::State& state_;
+  Observer& observer_;
+  const Goal& goal_;
+  const History history_;
+  apply::EntryApplier applier_;
+  uint64_t index_;
+  std::vector<apply::Stamp> times_;
+};
+
+}  // namespace
+
+absl::StatusOr<Rebuilt> Replay(backend::Backend& database, Beginning beginning, const Goal& goal,
+                               History history, const FlagNames& flags) {
+  KVORUM_ASSIGN_OR_RETURN(const MemberId local, AnyMember(database, beginning));
+  Observer observer;
+  apply::State state({.local = local,
+                      .cluster = beginning.cluster,
+                      .quota_bytes = -1,
+                      .backend = &database,
+                      .clock = &SystemClock(),
+                      .v2_clock = &SystemClock()},
+                     &observer);
+  KVORUM_RETURN_IF_ERROR(state.Open(*beginning.log));
+  Rebuilt rebuilt;
+  rebuilt.history_from = state.store().compact_revision() + 1;
+  Replayer replayer(&state, &observer, goal, history);
+  while (!replayer.IsThere()) {
+    const absl::StatusOr<std::optional<LogPart>> next = beginning.next();
+    if (absl::IsDataLoss(next.status())) {
+      return absl::DataLossError(
+          fmt::format("{}. To restore the last state before that, use {} {} (revision {})",
+                      std::string(next.status().message()), flags.index, database.applied().index,
+                      state.store().current_revision()));
+    }
+    KVORUM_RETURN_IF_ERROR(next.status());
+    const std::optional<LogPart>& part = *next;
+    if (!part) break;
+    KVORUM_RETURN_IF_ERROR(replayer.Take(*part));
+  }
+  rebuilt.position = database.applied();
+  rebuilt.revision = state.store().current_revision();
+  if (goal.index && rebuilt.position.index != *goal.index) {
+    return absl::OutOfRangeError(fmt::format("log entry {} cannot be restored: the last one there is {}",
+                                             *goal.index, rebuilt.position.index));
+  }
+  if (!goal.index && goal.revision && rebuilt.revision != *goal.revision) {
+    return absl::OutOfRangeError(fmt::format("revision {} cannot be restored: the last one there is {}",
+                                             *goal.revision, rebuilt.revision));
+  }
+  if (state.v2().store().HasUserKeys()) rebuilt.v2_keys = state.v2().store().SaveView()->ToJson();
+  rebuilt.times = replayer.TakeTimes();
+  return rebuilt;
+}
+
+absl::StatusOr<Beginning> BeginningOf(Target& target, const Point& point, Logger& logger,
+                                      absl::FunctionRef<absl::Status(const BaseInfo&)> fill) {
+  const Catalog& catalog = point.timeline.catalog;
+  absl::Status status;
+  for (const BaseCopy& copy : point.bases) {
+    absl::StatusOr<BaseInfo> base = ReadBaseInfo(target, catalog.cluster, copy);
+    status = base.ok() ? fill(*base) : base.status();
+    if (IsLost(status)) {
+      KVORUM_LOG(logger, kWarn, "a base copy cannot be used", {"name", copy.folder},
+                 {"error", std::string(status.message())});
+      continue;
+    }
+    KVORUM_RETURN_IF_ERROR(status);
+    const auto reader = std::make_shared<LogReader>(&target, catalog, base->tip.link, point.last);
+    Beginning beginning{.cluster = catalog.cluster,
+                        .member = {},
+                        .log = std::make_unique<raft::MemoryStorage>(),
+                        .next = [reader, last = point.last]() -> absl::StatusOr<std::optional<LogPart>> {
+                          KVORUM_ASSIGN_OR_RETURN(std::optional<LogPart> part, reader->Next());
+                          while (part && part->entries.back().index.value() > last) part->entries.pop_back();
+                          return part;
+                        }};
+    KVORUM_RETURN_IF_ERROR(beginning.log->ApplySnapshot(std::move(base->snapshot)));
+    return beginning;
+  }
+  return status;
+}
+
+}  // namespace kvorum::archive

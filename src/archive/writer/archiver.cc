@@ -1,0 +1,262 @@
+#include "archive/writer/archiver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/planted_bug.h"
+#include "base/status.h"
+
+namespace kvorum::archive {
+namespace {
+
+using std::chrono::nanoseconds;
+using std::chrono::seconds;
+
+/// Who does not lead writes where nobody has for so long.
+constexpr seconds kPatience(15);
+/// The pause after a failure doubles so often. It stays below kPatience.
+constexpr int kMostDoublings = 3;
+/// A stop does not wait longer. The log keeps the rest for the next start.
+constexpr seconds kTimeToFinish(5);
+/// Members that stop together get in each other's way.
+constexpr int kTurnsToFinish = 3;
+/// A listing takes a request for so many objects.
+constexpr size_t kObjectsPerRequest = 1000;
+
+}  // namespace
+
+Archiver::Archiver(ArchiverOptions options, std::unique_ptr<Target> target)
+    : options_(std::move(options)),
+      target_(std::move(target)),
+      log_(options_.env, options_.wal_dir),
+      state_(options_.clock, options_.metrics),
+      timeline_(&options_, target_.get(), &log_, &state_),
+      confirmer_(&options_) {}
+
+void Archiver::Start() {
+  options_.executor->Post([this] {
+    waiting_since_ = options_.clock->Now();
+    Turn();
+  });
+}
+
+void Archiver::Finish() {
+  finishing_.store(true);
+  target_->GiveUpAfter(kTimeToFinish);
+  options_.executor->Post([this] {
+    for (int turn = 0; turn < kTurnsToFinish && (turn == 0 || IsBehind()); ++turn) Report(Work());
+    if (!IsBehind()) return;
+    KVORUM_LOG(*options_.logger, kWarn,
+               "stopping, although the archive may lack the last changes; they stay in this member's log",
+               {"archived-index", state_.position()}, {"applied-index", log_.last().index});
+  });
+}
+
+void Archiver::Take(std::span<const raft::Entry> entries, int64_t revision) {
+  if (entries.empty()) return;
+  log_.Take(entries, revision);
+  state_.FallBehind();
+}
+
+void Archiver::Skip(const RecentLog::State& state) {
+  log_.Skip(state);
+  state_.FallBehind();
+}
+
+// ---- A turn.
+
+void Archiver::Turn() {
+  if (finishing_.load()) return;
+  if (options_.clock->Now() >= resume_at_) Report(Work());
+  PurgeLog();
+  options_.executor->PostAfter(kTurnInterval, [this] { Turn(); });
+}
+
+absl::Status Archiver::Work() {
+  const uint64_t taken = log_.last().index;
+  if (taken == 0) return absl::OkStatus();
+  const MonotonicTime now = options_.clock->Now();
+  TakeRole();
+  if (Is<Beginning>()) phase_ = Lost();  // the copy has not come
+  if (Is<Following>()) KVORUM_RETURN_IF_ERROR(Enter(Follow()));
+  if (Is<Lost>() && (role_ == Role::kLeader || ShouldLook() || now >= std::get<Lost>(phase_).until))
+    KVORUM_RETURN_IF_ERROR(Enter(List()));
+  if (Is<Surveying>()) KVORUM_RETURN_IF_ERROR(Enter(Judge(std::get<Surveying>(std::move(phase_)))));
+  if (Is<Writing>()) KVORUM_RETURN_IF_ERROR(Enter(Write()));
+  if (state_.position() >= taken) {  // what came since is younger than this turn
+    state_.CatchUp(std::nullopt);
+    if (IsBehind()) state_.CatchUp(now);
+  }
+  return absl::OkStatus();
+}
+
+void Archiver::TakeRole() {
+  if (finishing_.load() || options_.is_leader() == (role_ == Role::kLeader)) return;
+  role_ = role_ == Role::kLeader ? Role::kReader : Role::kLeader;
+  // The leader before may have written since this member looked.
+  if (role_ == Role::kLeader) phase_ = Lost();
+  if (Is<Writing>()) phase_ = Following();
+}
+
+absl::Status Archiver::Enter(absl::StatusOr<Phase> step) {
+  phase_ = step.ok() ? *std::move(step) : Lost();
+  if (Is<Writing>() && role_ == Role::kReader) role_ = Role::kDeputy;
+  return step.ok() ? absl::OkStatus() : step.status();
+}
+
+void Archiver::Report(const absl::Status& status) {
+  if (!status.ok()) {
+    // The others may not have reached the archive either: their time begins when it is back.
+    waiting_since_ = options_.clock->Now();
+    resume_at_ = waiting_since_ + kTurnInterval * (1 << std::min(failures_, kMostDoublings));
+    state_.SetError(status);
+    if (failures_++ > 0) return;
+    KVORUM_LOG(*options_.logger, kError, "cannot write to the archive; trying again",
+               {"error", std::string(status.message())});
+  } else if (failures_ > 0 && (Is<Following>() || (Is<Writing>() && timeline_.IsHeadStored()))) {
+    failures_ = 0;
+    state_.SetError(status);
+    KVORUM_LOG(*options_.logger, kInfo, "writing to the archive again",
+               {"archived-index", state_.position()});
+  }
+}
+
+nanoseconds Archiver::Stalled() const {
+  return std::min<nanoseconds>(state_.lag(),
+                               options_.clock->Now() - std::max(waiting_since_, timeline_.advanced()));
+}
+
+bool Archiver::ShouldWrite() const {
+  if (finishing_.load() && IsBehind() && !IsPlanted(PlantedBug::kStopLeavesArchive)) return true;
+  return role_ != Role::kReader || Stalled() >= kPatience;
+}
+
+bool Archiver::ShouldLook() const {
+  if (finishing_.load()) return IsBehind();
+  return options_.clock->Now() >= looked_ + (IsBehind() ? nanoseconds(kHeadInterval) : 2 * options_.tick());
+}
+
+bool Archiver::AcceptsGap() const { return options_.is_alone() || Stalled() >= 2 * kPatience; }
+
+void Archiver::PurgeLog() {
+  log_.Purge(options_.keep_segments, options_.free_bytes ? options_.free_bytes() : UINT64_MAX);
+}
+
+// ---- The phases.
+
+absl::StatusOr<Archiver::Phase> Archiver::Follow() {
+  if (ShouldLook()) {
+    KVORUM_ASSIGN_OR_RETURN(const OwnTimeline::Head head, timeline_.FollowHead());
+    looked_ = options_.clock->Now();
+    const bool lags = state_.lag() > nanoseconds(0);
+    // Without a head, only listings tell how far the log is. If it stands still, the others may have gone on
+    // in another timeline.
+    const bool is_stale =
+        lags ? head == OwnTimeline::Head::kNone || Stalled() >= 2 * kHeadInterval : looked_ >= next_listing_;
+    if (head == OwnTimeline::Head::kStrange || (head != OwnTimeline::Head::kMoved && is_stale)) return Lost();
+  }
+  return ShouldWrite() ? Phase(Lost()) : Following();
+}
+
+absl::StatusOr<Archiver::Phase> Archiver::List() {
+  const MonotonicTime now = options_.clock->Now();
+  KVORUM_ASSIGN_OR_RETURN(Survey survey, Survey::Begin(target_.get(), &log_,
+                                                       {.cluster = options_.cluster,
+                                                        .origin = options_.origin,
+                                                        .writes = ShouldWrite() && !finishing_.load(),
+                                                        .is_alone = options_.is_alone(),
+                                                        .now_ms = options_.now_ms(),
+                                                        .silent_ms = options_.silent_ms()}));
+  looked_ = now;
+  // So that listings cost about a request a minute, however large the archive is.
+  next_listing_ =
+      now + options_.tick() * static_cast<int64_t>(4 + 2 * (survey.objects() / kObjectsPerRequest));
+  if (std::exchange(listed_bytes_, survey.bytes()) != survey.bytes()) waiting_since_ = now;
+  return Surveying{.survey = std::move(survey), .rounds = confirmer_.rounds()};
+}
+
+absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
+  Survey& survey = surveying.survey;
+  const Confirmer::Answer& confirmed = confirmer_.last();
+  KVORUM_ASSIGN_OR_RETURN(const Survey::Verdict verdict,
+                          survey.Judge(confirmed.round > surveying.rounds ? confirmed.index : 0));
+  if (verdict == Survey::Verdict::kAsk && !finishing_.load()) confirmer_.Ask();
+  if (verdict == Survey::Verdict::kAsk || verdict == Survey::Verdict::kLater) return surveying;
+  if (verdict == Survey::Verdict::kOwn) {
+    if (role_ == Role::kDeputy && timeline_.IsNews(survey.timeline())) role_ = Role::kReader;
+    KVORUM_RETURN_IF_ERROR(timeline_.Adopt(std::move(survey.timeline()), survey.end(), ShouldWrite()));
+    return ShouldWrite() ? Phase(Writing()) : Following();
+  }
+  state_.SetRange(std::nullopt);
+  state_.FallBehind();
+  if (verdict == Survey::Verdict::kNone) state_.SetPosition(0);
+  const bool begins = !finishing_.load() && (role_ == Role::kLeader || Stalled() >= kPatience) &&
+                      (verdict == Survey::Verdict::kNone || AcceptsGap());
+  // If the first copy is about to come, it costs little to look.
+  if (!begins) return Lost{.until = survey.objects() == 0 ? MonotonicTime() : next_listing_};
+  KVORUM_ASSIGN_OR_RETURN(Timeline next, survey.Fork());
+  AskForCopy();
+  return Beginning{.next = std::move(next)};
+}
+
+absl::StatusOr<Archiver::Phase> Archiver::Write() {
+  // First, because it makes room in a place that is full.
+  if (!finishing_.load()) KVORUM_RETURN_IF_ERROR(timeline_.KeepUp());
+  KVORUM_ASSIGN_OR_RETURN(const bool has_entries, timeline_.WriteLog());
+  // Another member may have what this one lacks; a listing tells whether it has written it.
+  if (!has_entries) next_listing_ = std::min(next_listing_, options_.clock->Now() + kHeadInterval);
+  KVORUM_ASSIGN_OR_RETURN(Phase phase, WriteHead());
+  if (!std::holds_alternative<Writing>(phase) || finishing_.load()) return phase;
+  if (timeline_.WantsBase() || (!has_entries && AcceptsGap())) {
+    AskForCopy();
+    return phase;
+  }
+  // Only a listing shows what has gone, or has never arrived.
+  return options_.clock->Now() >= next_listing_ ? Lost() : std::move(phase);
+}
+
+absl::StatusOr<Archiver::Phase> Archiver::WriteHead() {
+  const MonotonicTime now = options_.clock->Now();
+  const bool is_last = finishing_.load();
+  if (!is_last && now + kTurnInterval >= timeline_.HeadDue()) confirmer_.Ask();
+  if (!is_last && now < timeline_.HeadDue()) return Writing();
+  looked_ = now;
+  KVORUM_ASSIGN_OR_RETURN(const bool is_written,
+                          timeline_.WriteHead(confirmer_.last(), is_last && options_.is_alone()));
+  return is_written ? Phase(Writing()) : Lost();
+}
+
+void Archiver::AskForCopy() {
+  // Meanwhile nothing is written, so the memory keeps the entries that the copy's link is made of.
+  resume_at_ = options_.clock->Now() + kPatience;
+  options_.copy_state([this](member::StateCopy copy) {
+    options_.executor->Post([this, copy = std::move(copy)]() mutable {
+      if (!Is<Beginning>() && !Is<Writing>()) return;
+      resume_at_ = {};
+      Report(Enter(AddBase(std::move(copy))));
+    });
+  });
+}
+
+absl::StatusOr<Archiver::Phase> Archiver::AddBase(member::StateCopy copy) {
+  const Link link = timeline_.LinkOf(copy);
+  std::optional<Timeline> next;
+  if (Is<Beginning>()) next = std::move(std::get<Beginning>(phase_).next);
+  // What the copy has is not written afterwards.
+  if (!next) KVORUM_RETURN_IF_ERROR(timeline_.WriteLog().status());
+  const bool continues = !next && timeline_.end() >= link.index;
+  if (!next && !continues) {
+    if (!AcceptsGap() || log_.last().index < link.index) return Writing();
+    KVORUM_LOG(*options_.logger, kWarn, "the archive will have a gap: the log no longer has the next entries",
+               {"archived-index", timeline_.end()});
+  }
+  // A large copy takes its time; the log goes on meanwhile.
+  KVORUM_RETURN_IF_ERROR(timeline_.AddBase(std::move(copy), link, std::move(next), [&] {
+    PurgeLog();
+    if (finishing_.load() && continues) return absl::CancelledError("the member stops");
+    return continues ? timeline_.WriteLog().status() : absl::OkStatus();
+  }));
+  return WriteHead();
+}
+
+}  // namespace kvorum::archive

@@ -1,0 +1,105 @@
+#include "archive/writer/own_log.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/planted_bug.h"
+#include "base/status.h"
+#include "wal/log_reader.h"
+#include "wal/segments.h"
+#include "wal/wal.h"
+
+namespace kvorum::archive {
+namespace {
+
+constexpr uint64_t kSegmentBytes = uint64_t{64} << 20;
+/// So many segments wait for an archive that cannot be reached; then it gets a gap.
+constexpr size_t kMostSegments = 256;
+/// They leave so much of the disk to the member.
+constexpr uint64_t kReserveBytes = uint64_t{1} << 30;
+
+}  // namespace
+
+void OwnLog::Release(const Link& link) {
+  released_ = link;
+  recent_.ForgetTo(link.index);
+}
+
+absl::StatusOr<EncodedLog> OwnLog::After(Tip* tip, size_t bytes) {
+  if (const auto recent = recent_.After(tip->link.index, bytes); !recent.empty())
+    return Continue(tip, {recent.begin(), recent.end()}, recent.back()->revision);
+  const RecentLog::State now = last();
+  KVORUM_ASSIGN_OR_RETURN(std::vector<raft::Entry> entries, ReadFiles(tip->link.index));
+  size_t count = 0;
+  for (size_t taken = 0; count < entries.size() && taken < kMostWaitingBytes; ++count)
+    taken += sizeof(raft::Entry) + entries[count].data.size();
+  entries.resize(count);
+  // The files do not tell revisions.
+  const bool is_all = entries.back().index.value() == now.index;
+  return Continue(tip, ToChunks(entries), is_all ? now.revision : tip->at.revision);
+}
+
+Link OwnLog::LinkAt(uint64_t index, uint64_t look_back_to) {
+  if (index == released_.index) return released_;
+  const Chunks chunks = recent_.Between(look_back_to, index);
+  const RecentLog::State skipped = recent_.skipped();
+  if (chunks.empty()) return {.index = index, .term = skipped.index == index ? skipped.term : 0};
+  const uint64_t before = chunks.front()->first - 1;
+  Chain chain(before == released_.index ? released_ : Link{.index = before});
+  for (const std::shared_ptr<const LogChunk>& chunk : chunks) {
+    chunk->ForEach(index, [&chain](raft::EntryType type, raft::Term term, std::string_view data) {
+      chain.Add(type, term, data);
+    });
+  }
+  return chain.link();
+}
+
+Kinship OwnLog::Knows(const Link& link) {
+  if (IsPlanted(PlantedBug::kForkUnseen)) return Kinship::kSame;
+  const uint64_t first = link.witness == 0 ? link.index : link.witness;
+  const Kinship by_memory = Compare(LinkAt(link.index, first), link);
+  if (by_memory != Kinship::kUnknown || first == 0 || first > link.index) return by_memory;
+  const absl::StatusOr<std::vector<raft::Entry>> entries = ReadFiles(first - 1);
+  if (!entries.ok() || entries->back().index.value() < link.index) return Kinship::kUnknown;
+  Chain chain({.index = first - 1});
+  chain.Add(std::span(*entries).first(link.index - first + 1));
+  // Where `link` has a request, this log has none.
+  if (link.witness != 0 && chain.link().witness == 0) return Kinship::kOther;
+  return Compare(chain.link(), link);
+}
+
+absl::StatusOr<std::vector<raft::Entry>> OwnLog::ReadFiles(uint64_t index) {
+  KVORUM_ASSIGN_OR_RETURN(std::vector<wal::Segment> all, wal::ListSegments(env_, wal_dir_, NullLogger()));
+  KVORUM_ASSIGN_OR_RETURN(std::vector<wal::Segment> segments,
+                          wal::SelectSegments(std::move(all), raft::Index(index + 1)));
+  // Two are enough to go on: an entry is believed where a later state says that it was committed.
+  if (segments.size() > 2) segments.resize(2);
+  const wal::SnapshotRecord start{.index = raft::Index(index), .term = {}, .conf_state = {}};
+  KVORUM_ASSIGN_OR_RETURN(wal::LogContents contents,
+                          wal::ReadSegments(env_, wal_dir_, segments, start, wal::Collect::kUntilReplaced));
+  const uint64_t committed = std::min(contents.hard_state.commit.value(), last().index);
+  std::erase_if(contents.entries,
+                [committed](const raft::Entry& entry) { return entry.index.value() > committed; });
+  if (contents.entries.empty() || contents.entries.front().index.value() != index + 1)
+    return absl::NotFoundError("the log has no entry that follows the archive's");
+  return std::move(contents.entries);
+}
+
+void OwnLog::Purge(size_t at_least, uint64_t free_bytes) {
+  if (at_least == 0) return;
+  const auto segments = wal::ListSegments(env_, wal_dir_, NullLogger());
+  if (!segments.ok()) return;
+  // With the witness, the next start proves that the archive is of this log.
+  const uint64_t first = released_.witness == 0 ? released_.index : released_.witness;
+  const size_t needed =
+      1 + static_cast<size_t>(std::ranges::count_if(*segments, [first](const wal::Segment& segment) {
+        return segment.index.value() > first && !IsPlanted(PlantedBug::kArchivePurgesLog);
+      }));
+  const uint64_t lacking =
+      (kReserveBytes - std::min(kReserveBytes, free_bytes) + kSegmentBytes - 1) / kSegmentBytes;
+  const size_t room = segments->size() - std::min<size_t>(segments->size(), lacking);
+  const size_t keep = std::max(at_least, std::min({needed, kMostSegments, room}));
+  if (segments->size() > keep) wal::Purge(env_, wal_dir_, keep).IgnoreError();
+}
+
+}  // namespace kvorum::archive

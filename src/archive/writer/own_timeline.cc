@@ -1,0 +1,243 @@
+#include "archive/writer/own_timeline.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "archive/format/base_copy.h"
+#include "base/status.h"
+
+namespace kvorum::archive {
+namespace {
+
+using std::chrono::nanoseconds;
+
+constexpr size_t kPieceBytes = size_t{8} << 20;
+constexpr std::chrono::hours kTidyInterval(1);
+/// Small pieces are joined when there are so many.
+constexpr int kPiecesToJoin = 64;
+/// The scrub reads no more in a tick, on average: some gigabytes a day.
+constexpr uint64_t kScrubBytes = uint64_t{2} << 20;
+/// So many pieces of others are compared with the log after a listing.
+constexpr int kMostStrays = 4;
+
+}  // namespace
+
+// ---- Where it ends.
+
+absl::Status OwnTimeline::Adopt(Timeline timeline, const Tip& end, bool writes) {
+  if (timeline.catalog.folder() == timeline_.catalog.folder()) {
+    if (!timeline.head.has_to()) timeline.head = timeline_.head;  // which was lost
+    if (writes) KVORUM_RETURN_IF_ERROR(DiscardStrays(&timeline));
+    for (const std::string& name : timeline_.head.damaged()) {
+      if (timeline.catalog.Has(name)) timeline.Discard(name);
+    }
+  } else {
+    BeginChores();
+  }
+  timeline_ = std::move(timeline);
+  if (end.link.index < end_.link.index) timeline_.head.clear_complete_unix_ms();
+  MoveEnd(end);
+  Reckon();
+  return absl::OkStatus();
+}
+
+void OwnTimeline::BeginChores() {
+  chores_ = {};
+  chores_.next_scrub = options_.clock->Now() + 10 * options_.tick();  // a start has more urgent things to do
+}
+
+/// A copy of this cluster may have written here before it noticed this one.
+absl::Status OwnTimeline::DiscardStrays(Timeline* timeline) {
+  int compared = 0;
+  for (const LogPiece& piece :
+       std::vector<LogPiece>(timeline->catalog.log.rbegin(), timeline->catalog.log.rend())) {
+    if (std::ranges::binary_search(timeline_.catalog.log, piece.name, {}, &LogPiece::name)) continue;
+    if (piece.last.index > log_.last().index || ++compared > kMostStrays) continue;
+    const absl::StatusOr<LogPart> part = ReadPiece(target_, options_.cluster, piece);
+    if (ConditionOf(part.status()) == Condition::kUnreadable) return part.status();
+    if (part.ok() && log_.Knows(part->LinkAt(piece.last.index)) == Kinship::kOther) {
+      timeline->catalog.Erase(piece.name);
+      timeline->head.add_foreign(piece.name);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<OwnTimeline::Head> OwnTimeline::FollowHead() {
+  KVORUM_ASSIGN_OR_RETURN(kvorumpb::TimelineHead head, ReadHead(target_, timeline_.catalog));
+  if (!head.has_to()) return timeline_.stored_head.empty() ? Head::kNone : Head::kStrange;
+  const Tip end{.link = archive::LinkOf(head.end()), .at = PositionOf(head.to())};
+  const bool is_new = end.link.index > end_.link.index && end.link.index <= log_.last().index;
+  if (is_new && log_.Knows(end.link) != Kinship::kSame) return Head::kStrange;
+  if (head.SerializeAsString() == timeline_.stored_head && !is_new) return Head::kSame;
+  timeline_.stored_head = head.SerializeAsString();
+  timeline_.head = std::move(head);
+  if (is_new) MoveEnd(end);
+  Publish();
+  return Head::kMoved;
+}
+
+void OwnTimeline::MoveEnd(const Tip& end) {
+  if (end.link.index > end_.link.index) advanced_ = options_.clock->Now();
+  end_ = end;
+  log_.Release(end.link);
+  state_.SetPosition(end.link.index);
+}
+
+void OwnTimeline::Reckon() {
+  const std::optional<Position> from = timeline_.RestorableFrom(end_.link.index);
+  from ? static_cast<void>(*timeline_.head.mutable_from() = MessageOf(*from)) : timeline_.head.clear_from();
+  Publish();
+}
+
+void OwnTimeline::Publish() {
+  const kvorumpb::TimelineHead& head = timeline_.head;
+  if (!head.has_from()) return state_.SetRange(std::nullopt);
+  const int64_t to_ms = head.complete_unix_ms() != 0 ? head.complete_unix_ms()
+                                                     : std::max(end_.at.unix_ms, head.from().unix_ms());
+  state_.SetRange({{.from_revision = head.from().revision(),
+                    .to_revision = end_.at.revision,
+                    .from_unix_seconds = std::min(head.from().unix_ms(), to_ms) / 1000,
+                    .to_unix_seconds = to_ms / 1000}});
+}
+
+// ---- The log and the head.
+
+absl::StatusOr<bool> OwnTimeline::WriteLog() {
+  // What came while a piece was written waits for the next turn, unless it is much.
+  for (const uint64_t taken = log_.last().index; end() < taken || log_.waiting_bytes() >= kPieceBytes;) {
+    Tip end = end_;
+    const absl::StatusOr<EncodedLog> log = log_.After(&end, kPieceBytes);
+    if (!log.ok()) return false;
+    KVORUM_RETURN_IF_ERROR(WritePiece(target_, &timeline_, *log, options_.codec));
+    if (++chores_.pieces == 1) chores_.joined_to = end_.link.index;
+    MoveEnd(end);
+  }
+  return true;
+}
+
+MonotonicTime OwnTimeline::HeadDue() const {
+  if (!timeline_.head.has_to() || !IsHeadStored()) return {};
+  if (timeline_.head.to().index() != end()) return written_ + kHeadInterval;
+  // After the last entry, ever less often.
+  return written_ +
+         std::clamp<nanoseconds>(options_.clock->Now() - advanced_, kTurnInterval, options_.tick());
+}
+
+absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, bool closes) {
+  const MonotonicTime now = options_.clock->Now();
+  KVORUM_ASSIGN_OR_RETURN(const kvorumpb::TimelineHead found, ReadHead(target_, timeline_.catalog));
+  if (found.SerializeAsString() != timeline_.stored_head) return false;
+  kvorumpb::TimelineHead& head = timeline_.head;
+  *head.mutable_to() = MessageOf(end_.at);
+  *head.mutable_end() = MessageOf(end_.link);
+  head.set_is_closed(closes && end() == log_.last().index);
+  if (confirmed.index != 0 && confirmed.index <= end()) head.set_complete_unix_ms(confirmed.unix_ms);
+  if (head.is_closed()) head.set_complete_unix_ms(options_.now_ms());
+  Reckon();
+  KVORUM_RETURN_IF_ERROR(archive::WriteHead(target_, timeline_));
+  timeline_.stored_head = head.SerializeAsString();
+  written_ = now;
+  return true;
+}
+
+// ---- Base copies.
+
+bool OwnTimeline::WantsBase() const {
+  if (!timeline_.head.has_from()) return true;
+  const Position& last = timeline_.catalog.bases.back().at;
+  // One from the future was written while the clock was wrong.
+  return end() > last.index &&
+         std::abs(options_.now_ms() - last.unix_ms) >= Milliseconds(options_.base_interval);
+}
+
+Link OwnTimeline::LinkOf(const member::StateCopy& copy) {
+  Link link = log_.LinkAt(copy.snapshot.metadata.index.value());
+  link.term = copy.snapshot.metadata.term.value();
+  link.unix_seconds = copy.unix_seconds;
+  return link;
+}
+
+absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std::optional<Timeline> next,
+                                  absl::FunctionRef<absl::Status()> between) {
+  Timeline& timeline = next ? *next : timeline_;
+  if (next && timeline.catalog.timeline.number > 1) timeline.catalog.timeline.tag = link.digest;
+  // If this fails, Prune tries again.
+  if (!chores_.unfinished.empty()) {
+    const auto objects = target_.List(chores_.unfinished + "info");
+    if (objects.ok() && objects->empty()) RemoveBase(target_, chores_.unfinished).IgnoreError();
+  }
+  const Position at{.index = link.index, .revision = copy.revision, .unix_ms = options_.now_ms()};
+  chores_.unfinished = FolderOfBase(timeline.catalog.folder(), at);
+  KVORUM_LOG(*options_.logger, kInfo, "writing a base copy to the archive", {"index", at.index},
+             {"revision", at.revision}, {"timeline", timeline.catalog.timeline.Name()});
+  KVORUM_ASSIGN_OR_RETURN(BaseCopy base, WriteBase(target_, timeline.catalog, std::move(copy), link,
+                                                   at.unix_ms, options_.codec, between));
+  timeline.catalog.bases.push_back(std::move(base));
+  chores_.unfinished.clear();
+  chores_.next_tidy = {};
+  if (next) {
+    if (next->head.has_parting()) {
+      KVORUM_LOG(*options_.logger, kWarn, "the log does not continue the archive: a new timeline begins",
+                 {"timeline", next->catalog.timeline.Name()}, {"parent", next->head.parting().parent()},
+                 {"last-common-index", next->head.parting().common().index()});
+    }
+    timeline_ = *std::move(next);
+    BeginChores();
+  }
+  if (next || end() < link.index) {
+    MoveEnd({.link = link,
+             .at = {.index = at.index,
+                    .revision = at.revision,
+                    .unix_ms = link.unix_seconds == 0 ? at.unix_ms : link.unix_seconds * 1000}});
+  }
+  advanced_ = options_.clock->Now();
+  Reckon();
+  return absl::OkStatus();
+}
+
+// ---- Upkeep.
+
+absl::Status OwnTimeline::KeepUp() {
+  const MonotonicTime now = options_.clock->Now();
+  if (now >= chores_.next_scrub) {
+    chores_.next_scrub = now + options_.tick();
+    KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes, chores_.scrub.Step(target_, &timeline_, *options_.logger));
+    chores_.next_scrub += options_.tick() * static_cast<int64_t>(bytes / kScrubBytes);
+    Reckon();
+  }
+  if (chores_.pieces >= kPiecesToJoin) {
+    chores_.pieces = 0;
+    KVORUM_RETURN_IF_ERROR(Join(target_, &timeline_, chores_.joined_to, end(), options_.codec));
+  }
+  timeline_.NoteTime(options_.now_ms(), timeline_.LastWritten());
+  if (now < chores_.next_tidy || !timeline_.RestorableFrom(end())) return absl::OkStatus();
+  absl::Status tidied = Tidy();
+  // A place that never lets anything be removed still gets the log.
+  chores_.tidy_pause =
+      tidied.ok() ? nanoseconds(0)
+                  : std::clamp<nanoseconds>(2 * chores_.tidy_pause, 2 * options_.tick(), kTidyInterval);
+  chores_.next_tidy = options_.clock->Now() + (tidied.ok() ? kTidyInterval : chores_.tidy_pause);
+  Reckon();
+  return tidied;
+}
+
+absl::Status OwnTimeline::Tidy() {
+  const int64_t now_ms = options_.now_ms();
+  const Retention retention{
+      .now_ms = now_ms,
+      .keep_ms = now_ms < timeline_.head.hold_until_unix_ms() ? 0 : Milliseconds(options_.keep),
+      .keep_bytes = options_.keep_bytes,
+      .silent_ms = options_.silent_ms()};
+  KVORUM_RETURN_IF_ERROR(Prune(
+      target_, &timeline_, retention, [this] { return WriteLog().status(); }, *options_.logger));
+  const std::vector<BaseCopy>& bases = timeline_.catalog.bases;
+  if (bases.size() < 2 || bases.back().at.index == chores_.joined_base) return absl::OkStatus();
+  const uint64_t last = bases.back().at.index;
+  KVORUM_RETURN_IF_ERROR(Join(target_, &timeline_, bases[bases.size() - 2].at.index, last, options_.codec));
+  chores_.joined_base = last;
+  return absl::OkStatus();
+}
+
+}  // namespace kvorum::archive

@@ -1,0 +1,151 @@
+#include "archive/writer/survey.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "archive/format/base_copy.h"
+#include "base/status.h"
+
+namespace kvorum::archive {
+
+absl::StatusOr<Survey> Survey::Begin(Target* target, OwnLog* log, Member member) {
+  Survey survey(target, log, std::move(member));
+  KVORUM_ASSIGN_OR_RETURN(survey.catalogs_, ReadCatalogs(*target, survey.member_.cluster));
+  const std::vector<Catalog> existing = Existing(survey.catalogs_);
+  if (!existing.empty()) survey.highest_ = existing.back().timeline;
+  std::ranges::reverse(survey.catalogs_);
+  return survey;
+}
+
+absl::StatusOr<bool> Survey::Open(const Catalog& catalog) {
+  const auto read = [&]() -> absl::StatusOr<bool> {
+    KVORUM_ASSIGN_OR_RETURN(timeline_, ReadTimeline(*target_, catalog));
+    timeline_.EraseDamaged();
+    seen_ms_ = std::max(seen_ms_, timeline_.head.complete_unix_ms());
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<Tip> end, ReadEnd(*target_, &timeline_));
+    end_ = end.value_or(Tip());
+    return end.has_value();
+  };
+  absl::StatusOr<bool> opened = !catalog.empty() ? read() : false;
+  // What is not encrypted is not continued with a key. The key of an older timeline may be given up.
+  const bool is_passed_over =
+      ConditionOf(opened.status()) == Condition::kForeign || (kinship_ && IsLocked(opened.status()));
+  return is_passed_over ? false : opened;
+}
+
+Kinship Survey::KinshipOfEnd() {
+  const Kinship kinship = log_->Knows(end_.link);
+  if (kinship != Kinship::kUnknown) return kinship;
+  if (!member_.origin.empty() && member_.origin != timeline_.head.origin()) return Kinship::kOther;
+  // A snapshot has taken this member past the last request. Had its cluster forked, the sender would have
+  // noticed.
+  const Link own = log_->LinkAt(end_.link.index);
+  return !member_.is_alone && own.witness == 0 && own.term == end_.link.term ? Kinship::kSame : kinship;
+}
+
+absl::StatusOr<Survey::Verdict> Survey::Judge(uint64_t committed) {
+  for (; judged_ < catalogs_.size(); ++judged_, is_open_ = false) {
+    if (!is_open_) {
+      KVORUM_ASSIGN_OR_RETURN(is_open_, Open(catalogs_[judged_]));
+      if (!is_open_) continue;
+    }
+    const bool is_ahead = end_.link.index > log_->last().index;
+    if (is_ahead && committed == 0) return Verdict::kAsk;
+    if (is_ahead && committed >= end_.link.index) return Verdict::kLater;
+    const Kinship kinship = is_ahead ? Kinship::kOther : KinshipOfEnd();
+    if (kinship == Kinship::kSame) {
+      const bool is_highest = timeline_.catalog.timeline == highest_;
+      if (is_highest && member_.writes) NoteThatOlderOnesHaveEnded();
+      if (is_highest || !member_.writes || !IsSilent(newest_)) return Verdict::kOwn;
+      // A newer one was a trial, or is of no use. Restores follow the highest number, so that has to be ours.
+      newest_ = timeline_;
+      kinship_ = Kinship::kOther;
+      break;
+    }
+    if (kinship_) continue;
+    kinship_ = kinship;
+    newest_ = timeline_;
+  }
+  return kinship_ == Kinship::kUnknown ? Verdict::kUnknown : Verdict::kNone;
+}
+
+bool Survey::IsSilent(const Timeline& timeline) const {
+  return timeline.head.is_closed() || timeline.LastWritten() < member_.now_ms - member_.silent_ms;
+}
+
+/// Until then, a restore cannot tell which of two clusters is meant.
+void Survey::NoteThatOlderOnesHaveEnded() {
+  if (!timeline_.head.has_parting()) return;
+  kvorumpb::Parting& parting = *timeline_.head.mutable_parting();
+  int64_t seen = parting.seen_unix_ms();
+  for (const Catalog& catalog : std::span(catalogs_).subspan(judged_ + 1)) {
+    const absl::StatusOr<Timeline> older = catalog.has_head ? ReadTimeline(*target_, catalog) : Timeline();
+    // This timeline does not depend on it, and goes on without.
+    if (!older.ok() || older->head.complete_unix_ms() <= parting.seen_unix_ms()) continue;
+    if (!IsSilent(*older)) return;
+    seen = std::max(seen, older->head.complete_unix_ms());
+  }
+  parting.set_seen_unix_ms(seen);
+}
+
+uint64_t Survey::bytes() const {
+  uint64_t bytes = 0;
+  for (const Catalog& catalog : catalogs_) bytes += catalog.bytes();
+  return bytes;
+}
+
+size_t Survey::objects() const {
+  size_t objects = 0;
+  for (const Catalog& catalog : catalogs_) {
+    objects += catalog.log.size();
+    for (const BaseCopy& base : catalog.bases) objects += base.parts + 1;
+  }
+  return objects;
+}
+
+absl::StatusOr<Timeline> Survey::Fork() {
+  Timeline next{.catalog = {.cluster = member_.cluster, .timeline = {}}, .head = {}};
+  if (highest_) next.catalog.timeline.number = highest_->number + 1;
+  next.head.set_origin(member_.origin.empty() ? newest_.head.origin() : member_.origin);
+  if (!kinship_) return next;
+  kvorumpb::Parting& parting = *next.head.mutable_parting();
+  parting.set_parent(newest_.catalog.timeline.Name());
+  parting.set_is_gap(kinship_ == Kinship::kUnknown);
+  parting.set_seen_unix_ms(seen_ms_);
+  next.NoteTime(member_.now_ms, newest_.LastWritten());
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<Position> common, LastCommon(newest_.catalog));
+  if (common) *parting.mutable_common() = MessageOf(*common);
+  return next;
+}
+
+/// From the oldest entry on, this log first has nothing to compare, then the same, and then something else.
+absl::StatusOr<std::optional<Position>> Survey::LastCommon(const Catalog& catalog) {
+  uint64_t low = catalog.bases.empty() ? 1 : catalog.bases.front().at.index;
+  uint64_t high = std::min(catalog.LastIndex(), log_->last().index);
+  std::optional<Position> common;
+  if (!catalog.bases.empty() && low <= high) {
+    const absl::StatusOr<BaseInfo> base = ReadBaseInfo(*target_, member_.cluster, catalog.bases.front());
+    if (!base.ok() && !IsUnusable(base.status())) return base.status();
+    if (base.ok() && log_->Knows(base->tip.link) == Kinship::kSame) common = base->tip.at;
+    ++low;
+  }
+  while (low <= high) {
+    const uint64_t middle = low + (high - low) / 2;
+    const auto piece = std::ranges::find_if(catalog.log, [middle](const LogPiece& one) {
+      return one.first <= middle && middle <= one.last.index;
+    });
+    const absl::StatusOr<LogPart> part =
+        piece == catalog.log.end() ? absl::NotFoundError("") : ReadPiece(*target_, member_.cluster, *piece);
+    if (!part.ok() && !IsUnusable(part.status())) return part.status();
+    const Kinship kinship = part.ok() ? log_->Knows(part->LinkAt(middle)) : Kinship::kUnknown;
+    if (kinship == Kinship::kSame) {
+      common = *std::ranges::lower_bound(part->marks, middle, {}, &Position::index);
+      common->index = middle;
+    }
+    kinship == Kinship::kOther ? high = middle - 1 : low = middle + 1;
+  }
+  return common;
+}
+
+}  // namespace kvorum::archive

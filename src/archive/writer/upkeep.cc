@@ -1,0 +1,296 @@
+#include "archive/writer/upkeep.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "archive/format/base_copy.h"
+#include "archive/format/pack.h"
+#include "archive/reader/log_reader.h"
+#include "base/planted_bug.h"
+#include "base/status.h"
+
+namespace kvorum::archive {
+namespace {
+
+/// A piece as large as that stays as it is: to join it costs as much as to write it did.
+constexpr size_t kLargePieceBytes = size_t{1} << 20;
+/// In memory at a time; what is compressed well is much more than its pieces.
+constexpr size_t kMostJoinedBytes = size_t{32} << 20;
+/// After so long, nobody is still writing a base copy.
+constexpr std::chrono::milliseconds kLongestCopy = std::chrono::hours(24);
+
+void Discard(Timeline* timeline, const std::string& name, const absl::Status& why, Logger& logger) {
+  KVORUM_LOG(logger, kError, "a part of the archive cannot be read", {"name", name},
+             {"error", std::string(why.message())});
+  timeline->Discard(name);
+}
+
+bool IsLarge(const LogPiece& piece) { return piece.bytes >= kLargePieceBytes; }
+
+/// Joins the first of `pieces`, which follow one another, and returns how many it has dealt with.
+absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<const LogPiece> pieces,
+                                Codec codec) {
+  LogPart joined;
+  Link end;
+  size_t bytes = 0;
+  size_t count = 0;
+  for (; count < pieces.size() && !IsLarge(pieces[count]) && bytes < kMostJoinedBytes; ++count) {
+    absl::StatusOr<LogPart> part = ReadPiece(target, timeline->catalog.cluster, pieces[count]);
+    if (ConditionOf(part.status()) == Condition::kDamaged || IsLocked(part.status())) {
+      timeline->Discard(pieces[count].name);
+      return count + 1;
+    }
+    KVORUM_RETURN_IF_ERROR(part.status());
+    if (count == 0) {
+      joined.previous = part->previous;
+      end = part->LinkAt(pieces[0].first - 1);
+    }
+    // A splice stays at the edge of a piece, where readers look for it.
+    if (!Stitch(&end, &*part).ok()) break;
+    for (raft::Entry& entry : part->entries) {
+      bytes += sizeof(entry) + entry.data.size();
+      joined.entries.push_back(std::move(entry));
+    }
+    for (const Position& mark : part->marks) {
+      if (!joined.marks.empty() && joined.marks.back().unix_ms == mark.unix_ms) joined.marks.pop_back();
+      joined.marks.push_back(mark);
+    }
+  }
+  if (count < 2) return 1;
+  const EncodedLog log{
+      .chunks = ToChunks(joined.entries), .marks = joined.marks, .previous = joined.previous};
+  KVORUM_RETURN_IF_ERROR(WritePiece(target, timeline, log, codec));
+  const LogPiece written{.first = pieces[0].first,
+                         .last = log.marks.back(),
+                         .name = NameOfLog(timeline->catalog.folder(), pieces[0].first, log.marks.back())};
+  // Its entries are about to be nowhere else.
+  const absl::Status is_there = ReadPiece(target, timeline->catalog.cluster, written).status();
+  if (IsLost(is_there)) timeline->Discard(written.name);
+  KVORUM_RETURN_IF_ERROR(IsLost(is_there) ? absl::OkStatus() : is_there);
+  for (const LogPiece& piece : pieces.first(is_there.ok() ? count : 0)) {
+    if (piece.name == written.name) continue;
+    KVORUM_RETURN_IF_ERROR(target.Remove(piece.name));
+    timeline->catalog.Erase(piece.name);
+  }
+  return count;
+}
+
+class Pruner {
+ public:
+  Pruner(Target* target, const Retention& retention, absl::FunctionRef<absl::Status()> between,
+         Logger* logger)
+      : target_(*target), retention_(retention), between_(between), logger_(*logger) {}
+
+  absl::Status Run(Timeline* own) {
+    KVORUM_ASSIGN_OR_RETURN(std::vector<Catalog> all, ReadCatalogs(target_, own->catalog.cluster));
+    std::erase_if(all, [own](const Catalog& one) { return one.timeline > own->catalog.timeline; });
+    for (const Catalog& catalog : all) bytes_ += catalog.bytes();
+    for (Catalog& catalog : all) {
+      for (const std::string& name : catalog.leftovers) KVORUM_RETURN_IF_ERROR(target_.Remove(name));
+      for (const BaseCopy& base : catalog.unfinished) {
+        if (base.at.unix_ms < retention_.now_ms - kLongestCopy.count()) KVORUM_RETURN_IF_ERROR(Remove(base));
+      }
+      if ((retention_.keep_ms == 0 && retention_.keep_bytes == 0) || own->catalog.bases.empty()) continue;
+      const bool is_own = catalog.timeline == own->catalog.timeline;
+      KVORUM_RETURN_IF_ERROR(is_own ? Shorten(own, &catalog) : PruneEarlier(&catalog, own));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  bool IsTooOld(int64_t unix_ms) const {
+    return retention_.keep_ms > 0 && unix_ms <= retention_.now_ms - retention_.keep_ms;
+  }
+  bool IsTooLarge() const { return retention_.keep_bytes > 0 && bytes_ > retention_.keep_bytes; }
+
+  absl::Status Remove(const BaseCopy& base) {
+    bytes_ -= std::min(bytes_, base.bytes);
+    return RemoveBase(target_, base.folder);
+  }
+
+  /// Whether all of `base` can be read; else it is discarded.
+  absl::StatusOr<bool> Proves(Timeline* timeline, const BaseCopy& base) {
+    absl::Status status = ReadBaseInfo(target_, timeline->catalog.cluster, base).status();
+    for (uint32_t part = 0; part < base.parts && status.ok(); ++part) {
+      KVORUM_RETURN_IF_ERROR(between_());
+      const absl::StatusOr<std::string> object = target_.Read(PartName(base.folder, part));
+      status = object.ok() ? Unpack(*object).status() : object.status();
+    }
+    if (!status.ok() && !IsUnusable(status)) return status;
+    if (!status.ok()) Discard(timeline, base.folder, status, logger_);
+    return status.ok();
+  }
+
+  /// The oldest base copy goes where the next one covers all that is to be kept. `listed` has what is
+  /// damaged, too.
+  absl::Status Shorten(Timeline* timeline, Catalog* listed) {
+    Catalog* const usable = &timeline->catalog;
+    KVORUM_RETURN_IF_ERROR(FinishRemoving(listed));
+    while (usable->bases.size() > 1) {
+      const BaseCopy next = usable->bases[1];
+      if (!IsTooOld(std::max(usable->bases[0].at.unix_ms, next.at.unix_ms)) && !IsTooLarge()) break;
+      KVORUM_ASSIGN_OR_RETURN(const bool is_good, listed->Has(next.folder) ? Proves(timeline, next) : false);
+      if (!is_good) break;
+      KVORUM_RETURN_IF_ERROR(RemoveBefore(listed, &next));
+      usable->bases.erase(usable->bases.begin());
+      std::erase_if(usable->log,
+                    [&next](const LogPiece& piece) { return piece.last.index <= next.at.index; });
+    }
+    return absl::OkStatus();
+  }
+
+  /// What an interrupted removal has left.
+  absl::Status FinishRemoving(Catalog* listed) {
+    if (listed->bases.empty() || listed->log.empty()) return absl::OkStatus();
+    const BaseCopy first = listed->bases.front();
+    const bool is_due = IsTooOld(first.at.unix_ms) || IsTooLarge();
+    return is_due && listed->log.front().last.index <= first.at.index ? RemoveBefore(listed, &first)
+                                                                      : absl::OkStatus();
+  }
+
+  /// Everything if `kept` is null.
+  absl::Status RemoveBefore(Catalog* listed, const BaseCopy* kept) {
+    const uint64_t index = kept == nullptr ? listed->LastIndex() : kept->at.index;
+    while (!listed->bases.empty() && (kept == nullptr || listed->bases.front().folder != kept->folder)) {
+      KVORUM_RETURN_IF_ERROR(Remove(listed->bases.front()));
+      listed->bases.erase(listed->bases.begin());
+    }
+    for (const LogPiece& piece : listed->log) {
+      if (piece.last.index > index) continue;
+      KVORUM_RETURN_IF_ERROR(target_.Remove(piece.name));
+      bytes_ -= std::min(bytes_, piece.bytes);
+    }
+    std::erase_if(listed->log, [index](const LogPiece& piece) { return piece.last.index <= index; });
+    KVORUM_LOG(logger_, kInfo, "removed the oldest part of the archive",
+               {"timeline", listed->timeline.Name()}, {"up-to-index", index});
+    return absl::OkStatus();
+  }
+
+  /// It may be the last copy of what a mistake has wiped out, so it goes as a whole only when `own` has been
+  /// there for long.
+  absl::Status PruneEarlier(Catalog* listed, Timeline* own) {
+    const std::vector<BaseCopy> bases = own->catalog.bases;
+    absl::StatusOr<Timeline> timeline = ReadTimeline(target_, *listed);
+    if (IsLocked(timeline.status()))
+      timeline = Timeline{.catalog = *listed, .head = {}};  // written with another key, or none
+    KVORUM_RETURN_IF_ERROR(timeline.status());
+    if (timeline->head.complete_unix_ms() > retention_.now_ms - retention_.silent_ms) return absl::OkStatus();
+    KVORUM_RETURN_IF_ERROR(Shorten(&*timeline, listed));
+    const bool is_too_old = IsTooOld(bases.front().at.unix_ms) && IsTooOld(timeline->head.complete_unix_ms());
+    if (!is_too_old && !(IsTooLarge() && bases.size() > 1)) return absl::OkStatus();
+    KVORUM_ASSIGN_OR_RETURN(const bool is_replaced, Proves(own, bases.back()));
+    if (!is_replaced) return absl::OkStatus();
+    // First, so that readers take what is left for pruned, and not for damaged.
+    KVORUM_RETURN_IF_ERROR(target_.Remove(NameOfHead(*listed)));
+    return RemoveBefore(listed, nullptr);
+  }
+
+  Target& target_;
+  const Retention retention_;
+  const absl::FunctionRef<absl::Status()> between_;
+  Logger& logger_;
+  uint64_t bytes_ = 0;
+};
+
+/// An object, and the piece or base copy that it belongs to.
+struct Object {
+  std::string name;
+  std::string owner;
+  const LogPiece* piece = nullptr;
+  const BaseCopy* info_of = nullptr;
+};
+
+/// Those that restoring the entries from `first` up to `end` needs, by name.
+std::vector<Object> ObjectsBetween(const Catalog& catalog, uint64_t first, uint64_t end) {
+  std::vector<Object> objects;
+  for (const BaseCopy& base : catalog.bases) {
+    if (base.at.index < first || base.at.index >= end) continue;
+    objects.push_back({.name = base.folder + "info", .owner = base.folder, .info_of = &base});
+    for (uint32_t part = 0; part < base.parts; ++part)
+      objects.push_back({.name = PartName(base.folder, part), .owner = base.folder});
+  }
+  for (const LogPiece& piece : catalog.log) {
+    if (piece.last.index > first && piece.first <= end)
+      objects.push_back({.name = piece.name, .owner = piece.name, .piece = &piece});
+  }
+  std::ranges::sort(objects, {}, &Object::name);
+  return objects;
+}
+
+/// `*end`: of the piece before, and then of this one.
+absl::StatusOr<uint64_t> Check(Target& target, ClusterId cluster, const Object& object, Link* end) {
+  if (object.info_of != nullptr) {
+    KVORUM_RETURN_IF_ERROR(ReadBaseInfo(target, cluster, *object.info_of).status());
+    return 0;
+  }
+  KVORUM_ASSIGN_OR_RETURN(const std::string content, target.Read(object.name));
+  if (object.piece == nullptr) {
+    KVORUM_RETURN_IF_ERROR(Unpack(content).status());
+    return content.size();
+  }
+  const LogPiece& piece = *object.piece;
+  KVORUM_ASSIGN_OR_RETURN(LogPart part, DecodeLog(cluster, piece, content));
+  Link before = std::exchange(*end, part.LinkAt(piece.last.index));
+  if (piece.first <= before.index + 1 && before.index < piece.last.index)
+    KVORUM_RETURN_IF_ERROR(Stitch(&before, &part));
+  return content.size();
+}
+
+}  // namespace
+
+absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& log, Codec codec) {
+  Catalog* const catalog = &timeline->catalog;
+  LogPiece piece{.first = log.chunks.front()->first, .last = log.marks.back(), .name = {}};
+  piece.name = NameOfLog(catalog->folder(), piece.first, piece.last);
+  const std::string object = EncodeLog(catalog->cluster, log, codec);
+  piece.bytes = object.size();
+  const absl::Status written = target.Write(piece.name, object);
+  if (!IsPlanted(PlantedBug::kArchiveSkips)) KVORUM_RETURN_IF_ERROR(written);
+  // It may take the place of a damaged one.
+  auto& damaged = *timeline->head.mutable_damaged();
+  damaged.erase(std::remove(damaged.begin(), damaged.end(), piece.name), damaged.end());
+  const auto place = std::ranges::lower_bound(catalog->log, piece.name, {}, &LogPiece::name);
+  if (place == catalog->log.end() || place->name != piece.name) catalog->log.insert(place, std::move(piece));
+  return absl::OkStatus();
+}
+
+absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t to, Codec codec) {
+  std::vector<LogPiece> pieces = timeline->catalog.After(after);
+  std::erase_if(pieces, [to](const LogPiece& piece) { return piece.last.index > to; });
+  for (std::span<const LogPiece> rest = pieces; rest.size() > 1;) {
+    size_t count = 1;
+    if (!IsLarge(rest[0]) && !IsLarge(rest[1])) {
+      KVORUM_ASSIGN_OR_RETURN(count, JoinSome(target, timeline, rest, codec));
+    }
+    rest = rest.subspan(count);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Prune(Target& target, Timeline* own, const Retention& retention,
+                   absl::FunctionRef<absl::Status()> between, Logger& logger) {
+  return Pruner(&target, retention, between, &logger).Run(own);
+}
+
+absl::StatusOr<uint64_t> Scrub::Step(Target& target, Timeline* timeline, Logger& logger) {
+  const Catalog& catalog = timeline->catalog;
+  if (catalog.bases.empty() || IsPlanted(PlantedBug::kDamageUnmended)) return 0;
+  const uint64_t oldest = catalog.Stretches().back().from.index;
+  const uint64_t newest = catalog.bases.back().at.index;
+  is_newest_ = !is_newest_ || oldest == newest;
+  const std::vector<Object> objects =
+      is_newest_ ? ObjectsBetween(catalog, newest, UINT64_MAX) : ObjectsBetween(catalog, oldest, newest);
+  std::string& last = is_newest_ ? last_of_newest_ : last_of_older_;
+  const auto next = std::ranges::upper_bound(objects, last, {}, &Object::name);
+  const Object& object = next == objects.end() ? objects.front() : *next;
+  last = object.name;
+  absl::StatusOr<uint64_t> bytes = Check(target, catalog.cluster, object, &ends_[is_newest_ ? 1 : 0]);
+  if (!IsUnusable(bytes.status())) return bytes;
+  Discard(timeline, object.owner, bytes.status(), logger);
+  return 0;
+}
+
+}  // namespace kvorum::archive

@@ -1,0 +1,14 @@
+#pragma once
+
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "kvorum/history.h"
+
+namespace kvorum::client {
+
+/// HistoryOf, one change at a time. On etcd, all are read before the first.
+absl::Status ForEachChange(Client& client, const std::string& key, size_t most,
+                           absl::FunctionRef<void(Change)> visit);
+
+}  // namespace kvorum::client

@@ -1,0 +1,15 @@
+#pragma once
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+
+namespace kvorum::client {
+
+/// Whether a request was refused for its size. etcd's protocol tells that by the text alone.
+inline bool IsTooLarge(const absl::Status& status) {
+  return absl::StrContains(status.message(), "request is too large") ||
+         (absl::IsResourceExhausted(status) &&
+          absl::StrContains(status.message(), "message larger than max"));
+}
+
+}  // namespace kvorum::client

@@ -1,0 +1,66 @@
+#include "restore/at_start.h"
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "config/time_text.h"
+#include "restore/restore.h"
+
+namespace kvorum::restore {
+namespace {
+
+constexpr archive::FlagNames kFlags{.cluster = "--restore-cluster",
+                                    .timeline = "--restore-timeline",
+                                    .revision = "--restore-to",
+                                    .index = "--restore-to-index"};
+
+/// Clients of the old cluster may still run, and must never meet a revision again that they have seen.
+constexpr uint64_t kRevisionBump = 1'000'000'000;
+
+/// Grows faster than the revision of a cluster, so a second restore of one backup begins above all that
+/// followed the first. It stays below 10^14 for decades, from where Lua prints numbers with an exponent.
+int64_t RevisionOfNow(const Clock& clock) {
+  constexpr std::chrono::sys_days kEpoch = std::chrono::year(2026) / 1 / 1;
+  return (clock.WallNow() - kEpoch) / std::chrono::microseconds(10);
+}
+
+absl::StatusOr<archive::Goal> GoalOf(const config::Config& config, const Clock& clock) {
+  if (config.restore_to_index != 0) return archive::Goal{.index = config.restore_to_index};
+  const std::string& text = config.restore_to;
+  if (text.empty()) return archive::Goal();
+  if (int64_t revision = 0; absl::SimpleAtoi(text, &revision)) return archive::Goal{.revision = revision};
+  KVORUM_ASSIGN_OR_RETURN(const WallTime time, config::ParseTime(text, clock.WallNow()));
+  return archive::Goal{.unix_seconds = time.time_since_epoch() / std::chrono::seconds(1)};
+}
+
+absl::Status RestoreByFlags(const config::Config& config, const Ports& ports, const bootstrap::Place& place) {
+  const cluster::Member& self = place.members.front();
+  RestoreOptions options{.source = {.place = config.restore_from,
+                                    .cluster = config.restore_cluster,
+                                    .timeline = config.restore_timeline,
+                                    .flags = kFlags},
+                         .data_dir = config.data_dir,
+                         .wal_dir = config.wal_dir,
+                         .name = self.name,
+                         .advertise_peer_urls = self.peer_urls,
+                         .bump_revision = kRevisionBump,
+                         .bump_to = RevisionOfNow(ports.clock),
+                         .mark_compacted = true,
+                         .compression = config.compression,
+                         .place = place};
+  // The keys may be for the archive that is written from now on.
+  KVORUM_ASSIGN_OR_RETURN(const SourceKind kind, KindOf(ports.env, config.restore_from));
+  if (kind == SourceKind::kArchive) options.source.key_file = config.archive_key_file;
+  KVORUM_ASSIGN_OR_RETURN(options.goal, GoalOf(config, ports.clock));
+  return Restore(options, ports);
+}
+
+}  // namespace
+
+absl::Status RestoreAtStart(const config::Config& config, const Ports& ports, const bootstrap::Place& place) {
+  const absl::Status status = RestoreByFlags(config, ports, place);
+  return status.ok() ? status
+                     : absl::FailedPreconditionError(absl::StrCat("--restore-from: ", status.message()));
+}
+
+}  // namespace kvorum::restore

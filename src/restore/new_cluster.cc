@@ -1,0 +1,194 @@
+#include "restore/new_cluster.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "apply/revision_times.h"
+#include "base/crc32c.h"
+#include "base/status.h"
+#include "bootstrap/record_file.h"
+#include "cluster/v2_store_json.h"
+#include "fmt/format.h"
+#include "mvcc/record_format.h"
+#include "raft/codec.h"
+#include "snap/snapshotter.h"
+#include "v2store/store.h"
+#include "wal/wal.h"
+
+namespace kvorum::restore {
+namespace {
+
+using backend::Bucket;
+using cluster::Cluster;
+using raft::Index;
+using raft::NodeId;
+using raft::Term;
+
+constexpr Term kFirstTerm(1);
+
+/// A tree of the v2 API with other members in it.
+absl::StatusOr<std::string> WithMembers(const std::string& v2_keys,
+                                        const std::vector<cluster::Member>& members, const Clock& clock) {
+  v2store::Store store(&clock);
+  KVORUM_RETURN_IF_ERROR(store.Recover(v2_keys));
+  store.Delete("/0/members", /*dir=*/true, /*recursive=*/true);
+  store.Delete("/0/removed_members", true, true);
+  for (const cluster::Member& member : members) {
+    const std::string folder = fmt::format("/0/members/{:x}", member.id.value());
+    store.Set(folder + "/raftAttributes", false, cluster::RaftAttributesToJson(member), {});
+    store.Set(folder + "/attributes", false, cluster::AttributesToJson({.name = member.name}), {});
+  }
+  return store.SaveView()->ToJson();
+}
+
+}  // namespace
+
+NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<Reached> rebuilt)
+    : options_(*options),
+      env_(ports->env),
+      logger_(ports->logger),
+      clock_(ports->clock),
+      rebuilt_(std::move(rebuilt)) {
+  // The old cluster may still be running: without a token that was chosen, the new one gets ids of its own,
+  // the same ones in each of its members' directories.
+  const std::string token =
+      rebuilt_ && options_.has_own_ids
+          ? fmt::format("restored-{:x}-{}", rebuilt_->cluster.value(), rebuilt_->position.index)
+          : options_.initial_cluster_token;
+  std::vector<MemberId> ids;
+  for (const auto& [name, urls] : options_.initial_cluster) {
+    members_.push_back({.id = cluster::MemberIdOf(urls, token), .peer_urls = urls, .name = name});
+    ids.push_back(members_.back().id);
+  }
+  std::ranges::sort(members_, {}, &cluster::Member::id);
+  id_ = cluster::ClusterIdOf(std::move(ids));
+  if (const std::optional<bootstrap::Place>& place = options_.place) {
+    members_ = {{.id = place->id, .peer_urls = options_.advertise_peer_urls, .name = options_.name}};
+    id_ = place->cluster;
+  }
+  position_ = rebuilt_ ? rebuilt_->position : backend::AppliedPosition{.index = members_.size()};
+  position_.term = std::max(position_.term, kFirstTerm.value());  // etcd 3.4 keeps none in its database
+  const auto local = std::ranges::find(members_, options_.name, &cluster::Member::name);
+  for (const cluster::Member& member : members_) {
+    conf_state_.voters.emplace_back(member.id.value());
+    KVORUM_LOG(logger_, kInfo, "added member", LogField::Id("cluster-id", id_.value()),
+               LogField::Id("local-member-id", (local == members_.end() ? member : *local).id.value()),
+               LogField::Id("added-peer-id", member.id.value()), {"added-peer-peer-urls", member.peer_urls});
+  }
+}
+
+absl::Status NewCluster::Adapt(backend::Backend& database) {
+  const std::unique_ptr<backend::ReadView> view = database.NewReadView();
+  KVORUM_ASSIGN_OR_RETURN(const int64_t revision, archive::RevisionOf(*view));
+  KVORUM_RETURN_IF_ERROR(NameOrigin(*view, revision));
+  database.BeginEntry();
+  absl::Status reset = Reset(database, *view, revision);
+  if (reset.ok()) MoveRevision(database, revision);
+  database.EndEntry(position_);
+  return reset;
+}
+
+/// Tells this point from others. Members that have compacted differently may still be restored together.
+absl::Status NewCluster::NameOrigin(backend::ReadView& view, int64_t revision) {
+  uint32_t sum = 0;
+  KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
+                                   [&sum](std::string_view, std::string_view value) {
+                                     sum = Crc32c(sum, value);
+                                     return true;
+                                   }));
+  origin_ = fmt::format("revision {} ({:08x})", revision, sum);
+  if (options_.bump_revision > 0) origin_ += fmt::format(" plus {}", options_.bump_revision);
+  if (rebuilt_) origin_ += fmt::format(" at log entry {}", position_.index);
+  return absl::OkStatus();
+}
+
+/// The one list of what a restore does not keep: all that speaks of the old cluster's machines, or of what
+/// its operator was doing.
+absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const {
+  for (const Bucket bucket : {Bucket::kAlarm, Bucket::kMembers, Bucket::kMembersRemoved}) {
+    KVORUM_RETURN_IF_ERROR(view.Scan(bucket, {}, {}, [&](std::string_view key, std::string_view) {
+      database.Delete(bucket, key);
+      return true;
+    }));
+  }
+  Cluster members(members_.front().id, id_, &database);
+  for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
+  members.SetPaused(false);
+  database.Put(Bucket::kMeta, "confState", Bytes::Copy(cluster::ToJson(conf_state_)));
+  // Nobody knows what the old cluster had from then on.
+  apply::RevisionTimes times(&database);
+  KVORUM_RETURN_IF_ERROR(times.Load(revision, nullptr));
+  times.Interrupt(revision);
+  return absl::OkStatus();
+}
+
+void NewCluster::MoveRevision(backend::Backend& database, int64_t revision) const {
+  if (options_.bump_revision > 0) {
+    const int64_t bumped = revision < options_.bump_to
+                               ? options_.bump_to
+                               : revision + static_cast<int64_t>(options_.bump_revision);
+    KVORUM_LOG(logger_, kInfo, "bumping latest revision", {"latest-revision", revision},
+               {"bump-amount", bumped - revision}, {"new-latest-revision", bumped});
+    revision = bumped;
+    database.Put(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), Bytes::Copy(""));
+  }
+  if (options_.mark_compacted) {
+    KVORUM_LOG(logger_, kInfo, "marking revision compacted", {"revision", revision});
+    database.Put(Bucket::kMeta, mvcc::kScheduledCompactKey,
+                 Bytes::Copy(mvcc::RevisionKey({.main = revision}).view()));
+  }
+}
+
+absl::Status NewCluster::WriteFiles(const std::string& name, const bootstrap::Layout& layout) const {
+  const MemberId id = std::ranges::find(members_, name, &cluster::Member::name)->id;
+  KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.snap_dir));
+  KVORUM_RETURN_IF_ERROR(bootstrap::WriteOrigin(env_, layout.member_dir, origin_));
+  KVORUM_RETURN_IF_ERROR(WriteSnapshot(id, layout));
+  return WriteLog(id, layout);
+}
+
+absl::Status NewCluster::WriteSnapshot(MemberId of, const bootstrap::Layout& layout) const {
+  // As a member of any release would have written it: etcd 3.4 and 3.5 take the members from here.
+  Cluster members(of, id_, nullptr);
+  for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kNo);
+  snap::Snapshotter files(&env_, layout.snap_dir, &logger_, nullptr);
+  const bool has_v2_keys = rebuilt_ && !rebuilt_->v2_keys.empty();
+  KVORUM_ASSIGN_OR_RETURN(const std::string data, has_v2_keys
+                                                      ? WithMembers(rebuilt_->v2_keys, members_, clock_)
+                                                      : cluster::V2StoreJson(members));
+  return files.Save(
+      {.data = Bytes::Copy(data),
+       .metadata = {
+           .conf_state = conf_state_, .index = Index(position_.index), .term = Term(position_.term)}});
+}
+
+absl::Status NewCluster::WriteLog(MemberId of, const bootstrap::Layout& layout) const {
+  std::vector<raft::Entry> entries;
+  // A database that stands further on has them from its snapshot.
+  for (const cluster::Member& member : rebuilt_ ? std::vector<cluster::Member>() : members_) {
+    const raft::ConfChange change = {.node_id = NodeId(member.id.value()),
+                                     .context = Bytes::Copy(cluster::ToJson(member))};
+    entries.push_back({.type = raft::EntryType::kConfChange,
+                       .term = kFirstTerm,
+                       .index = Index(entries.size() + 1),
+                       .data = Bytes::Copy(raft::Encode(change))});
+  }
+  const wal::Options options = {.env = &env_, .logger = &logger_, .clock = &clock_};
+  // It may be a mount point.
+  KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.wal_dir));
+  KVORUM_ASSIGN_OR_RETURN(
+      const auto log,
+      wal::Wal::CreateInside(layout.wal_dir, {.node_id = of.value(), .cluster_id = id_.value()}, options));
+  const wal::SnapshotRecord record = {
+      .index = Index(position_.index), .term = Term(position_.term), .conf_state = conf_state_};
+  const wal::Batch batch = {.hard_state = {.term = Term(position_.term),
+                                           .vote = NodeId(members_.front().id.value()),
+                                           .commit = Index(position_.index)},
+                            .entries = entries,
+                            .snapshot = rebuilt_ ? &record : nullptr};
+  KVORUM_RETURN_IF_ERROR(log->Save(std::span(&batch, 1)));
+  if (!rebuilt_) KVORUM_RETURN_IF_ERROR(log->SaveSnapshot(record));
+  return log->Sync();
+}
+
+}  // namespace kvorum::restore

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "backend/backend.h"
+#include "bootstrap/bootstrap.h"
+#include "cluster/cluster.h"
+#include "restore/restore.h"
+
+namespace kvorum::restore {
+
+/// The cluster that begins with a backup: who is in it, what it keeps of the old one, and the files that say
+/// so.
+class NewCluster {
+ public:
+  /// Borrows the first two. `rebuilt`: the log goes on from that point; without it, it begins with entries
+  /// that add the members, as after etcd's restore.
+  NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<Reached> rebuilt);
+
+  backend::AppliedPosition position() const { return position_; }
+  /// Makes it the database of this cluster.
+  absl::Status Adapt(backend::Backend& database);
+  /// All but the database; the log comes last. REQUIRES: Adapt was called
+  absl::Status WriteFiles(const std::string& name, const bootstrap::Layout& layout) const;
+
+ private:
+  absl::Status NameOrigin(backend::ReadView& view, int64_t revision);
+  absl::Status Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const;
+  void MoveRevision(backend::Backend& database, int64_t revision) const;
+  absl::Status WriteSnapshot(MemberId of, const bootstrap::Layout& layout) const;
+  absl::Status WriteLog(MemberId of, const bootstrap::Layout& layout) const;
+
+  const RestoreOptions& options_;
+  Env& env_;
+  Logger& logger_;
+  const Clock& clock_;
+  const std::optional<Reached> rebuilt_;
+  std::vector<cluster::Member> members_;  ///< by id
+  ClusterId id_;
+  raft::ConfState conf_state_;
+  backend::AppliedPosition position_;
+  std::string origin_;
+};
+
+}  // namespace kvorum::restore

@@ -1,0 +1,190 @@
+#include "restore/source.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "backend/backend_format.h"
+#include "base/file_state.h"
+#include "base/status.h"
+#include "bbolt/bbolt.h"
+#include "bootstrap/bootstrap.h"
+#include "bootstrap/import.h"
+#include "bootstrap/received_database.h"
+#include "bootstrap/record_file.h"
+#include "fmt/format.h"
+#include "snap/snapshotter.h"
+#include "wal/segments.h"
+#include "wal/wal.h"
+
+namespace kvorum::restore {
+namespace {
+
+/// Conflicts with a member's lock, and with no other reader's. It needs no right to write.
+class ReadLock final : public FileLock {
+ public:
+  explicit ReadLock(const std::string& path) : descriptor_(open(path.c_str(), O_RDONLY | O_CLOEXEC)) {}
+  ~ReadLock() override {
+    if (descriptor_ >= 0) close(descriptor_);
+  }
+  ReadLock(const ReadLock&) = delete;
+  ReadLock& operator=(const ReadLock&) = delete;
+
+  /// False if somebody else has it. Where there is no such file, or no locking, nobody can.
+  bool Take() const {
+    struct flock whole_file = {};
+    whole_file.l_type = F_RDLCK;
+    return fcntl(descriptor_, F_OFD_SETLK, &whole_file) == 0 || (errno != EAGAIN && errno != EACCES);
+  }
+
+ private:
+  const int descriptor_;
+};
+
+class DirectoryOpener {
+ public:
+  DirectoryOpener(const std::string& path, const Ports& ports)
+      : ports_(ports),
+        env_(ports.env),
+        layout_(bootstrap::LayoutOf(path, "")),
+        wal_{.env = &env_, .logger = &ports.logger} {}
+
+  absl::StatusOr<Stored> Run() {
+    KVORUM_ASSIGN_OR_RETURN(auto locks, Lock());
+    KVORUM_ASSIGN_OR_RETURN(const std::vector<wal::SnapshotRecord> noted,
+                            wal::ValidSnapshots(layout_.wal_dir, wal_));
+    if (noted.empty())
+      return absl::DataLossError(fmt::format("the log in {} has no beginning", layout_.wal_dir));
+    KVORUM_ASSIGN_OR_RETURN(Stored stored, OpenDatabase(noted.back().index));
+    stored.locks = std::move(locks);
+    stored.member_dir = layout_.member_dir;
+    KVORUM_RETURN_IF_ERROR(ReadLog(noted, stored));
+    return stored;
+  }
+
+ private:
+  /// etcd locks only the files of its log.
+  absl::StatusOr<std::vector<std::unique_ptr<FileLock>>> Lock() {
+    KVORUM_ASSIGN_OR_RETURN(const bool is_half_made, env_.Exists(layout_.restoring));
+    if (is_half_made)
+      return absl::FailedPreconditionError(
+          fmt::format("the restore into {} has not come to its end", layout_.data_dir));
+    const absl::StatusOr<std::vector<wal::Segment>> segments =
+        wal::ListSegments(env_, layout_.wal_dir, NullLogger());
+    if (absl::IsNotFound(segments.status()) || (segments.ok() && segments->empty())) {
+      return absl::NotFoundError(fmt::format(
+          "there is no log in {}; if the member had --wal-dir, put a link to that there", layout_.wal_dir));
+    }
+    KVORUM_RETURN_IF_ERROR(segments.status());
+    std::vector<std::unique_ptr<FileLock>> locks;
+    for (const std::string& path :
+         {layout_.member_dir + "/kvorum.lock", layout_.wal_dir + "/" + segments->back().name}) {
+      auto lock = std::make_unique<ReadLock>(path);
+      if (!lock->Take())
+        return absl::UnavailableError(
+            fmt::format("the data directory {} is in use by another process", layout_.data_dir));
+      locks.push_back(std::move(lock));
+    }
+    return locks;
+  }
+
+  absl::StatusOr<Stored> OpenDatabase(raft::Index snapshot) {
+    const std::string of_etcd = fmt::format("{}/{}", layout_.snap_dir, snap::kEtcdDatabaseName);
+    KVORUM_ASSIGN_OR_RETURN(const bool is_etcds, env_.Exists(of_etcd));
+    KVORUM_ASSIGN_OR_RETURN(
+        Stored stored,
+        OpenFile(is_etcds ? of_etcd : fmt::format("{}/{}", layout_.backend_dir, backend::kDataFile), ports_));
+    // The member has ended before it put the leader's in the place of its own.
+    const std::string received = fmt::format("{}/{}", layout_.snap_dir, snap::DatabaseName(snapshot));
+    KVORUM_ASSIGN_OR_RETURN(const bool has_newer,
+                            stored.position.index < snapshot.value() ? env_.Exists(received) : false);
+    return has_newer ? OpenFile(received, ports_) : std::move(stored);
+  }
+
+  /// The newest one whose file is sound. Only the keys of the v2 API are nowhere else.
+  absl::StatusOr<raft::Snapshot> FindSnapshot(const std::vector<wal::SnapshotRecord>& noted) {
+    absl::Status lost;
+    for (auto record = noted.rbegin(); record != noted.rend() && record->index > raft::Index(0); ++record) {
+      const std::string path =
+          fmt::format("{}/{}", layout_.snap_dir, snap::FileName(record->term, record->index));
+      const absl::StatusOr<std::string> content = env_.ReadFile(path);
+      absl::StatusOr<raft::Snapshot> snapshot = content.ok() ? snap::DecodeFile(*content) : content.status();
+      if (!CallsForRepair(AbsentIsDamaged(snapshot.status()))) return snapshot;
+      lost.Update(absl::DataLossError(bootstrap::Annotated(snapshot.status(), path).message()));
+    }
+    if (lost.ok()) return raft::Snapshot();
+    bootstrap::Options options;
+    options.data_dir = layout_.data_dir;
+    options.wal = wal_;
+    KVORUM_ASSIGN_OR_RETURN(const auto record, bootstrap::RecordFile::Open(options));
+    const wal::SnapshotRecord& newest = noted.back();
+    if (!newest.conf_state || record->Get().peers.value_or(bootstrap::Peers()).has_v2_keys)
+      return noted.front().index == raft::Index(0) ? absl::StatusOr<raft::Snapshot>(raft::Snapshot()) : lost;
+    KVORUM_LOG(ports_.logger, kWarn, "going on without a snapshot file",
+               {"error", std::string(lost.message())});
+    return raft::Snapshot{
+        .data = {},
+        .metadata = {.conf_state = *newest.conf_state, .index = newest.index, .term = newest.term}};
+  }
+
+  absl::Status ReadLog(const std::vector<wal::SnapshotRecord>& noted, Stored& stored) {
+    KVORUM_ASSIGN_OR_RETURN(raft::Snapshot snapshot, FindSnapshot(noted));
+    const wal::SnapshotRecord start{
+        .index = snapshot.metadata.index, .term = snapshot.metadata.term, .conf_state = {}};
+    KVORUM_ASSIGN_OR_RETURN(wal::Recovered read, wal::ReadOnly(layout_.wal_dir, start, wal_));
+    stored.cluster = ClusterId(read.metadata.cluster_id);
+    stored.member = MemberId(read.metadata.node_id);
+    stored.log = std::make_unique<raft::MemoryStorage>();
+    if (!snapshot.empty()) KVORUM_RETURN_IF_ERROR(stored.log->ApplySnapshot(std::move(snapshot)));
+    stored.log->SetHardState(read.hard_state);
+    stored.log->Append(std::move(read.entries));
+    if (read.hard_state.commit <= stored.log->LastIndex()) return absl::OkStatus();
+    return absl::DataLossError(
+        fmt::format("the log in {} ends at index {}, but entries up to {} were committed", layout_.wal_dir,
+                    stored.log->LastIndex(), read.hard_state.commit));
+  }
+
+  const Ports& ports_;
+  Env& env_;
+  const bootstrap::Layout layout_;
+  const wal::Options wal_;
+};
+
+}  // namespace
+
+absl::StatusOr<SourceKind> KindOf(Env& env, const std::string& place) {
+  if (place.find("://") != std::string::npos) return SourceKind::kArchive;
+  KVORUM_ASSIGN_OR_RETURN(const bool exists, env.Exists(place));
+  if (!exists) return SourceKind::kArchive;
+  const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(place);
+  if (absl::IsNotFound(names.status())) return SourceKind::kFile;
+  KVORUM_RETURN_IF_ERROR(names.status());
+  const bool is_of_member =
+      std::ranges::count(*names, "member") + std::ranges::count(*names, "restoring") > 0;
+  return is_of_member ? SourceKind::kDirectory : SourceKind::kArchive;
+}
+
+absl::StatusOr<Stored> OpenFile(const std::string& path, const Ports& ports) {
+  Stored stored;
+  KVORUM_ASSIGN_OR_RETURN(stored.view, bootstrap::OpenReceivedDatabase(path, &ports.logger));
+  KVORUM_RETURN_IF_ERROR(bootstrap::CheckUsable(*stored.view, path));
+  KVORUM_ASSIGN_OR_RETURN(stored.position, bbolt::PositionOf(*stored.view));
+  KVORUM_ASSIGN_OR_RETURN(stored.file_bytes, ports.env.FileSize(path));
+  if (stored.position.index == 0) return stored;
+  // A file says who is in its cluster, and nothing else that a log's snapshot does.
+  KVORUM_RETURN_IF_ERROR(stored.log->ApplySnapshot(
+      {.data = {},
+       .metadata = {.conf_state = {},
+                    .index = raft::Index(stored.position.index),
+                    .term = raft::Term(std::max<uint64_t>(stored.position.term, 1))}}));
+  return stored;
+}
+
+absl::StatusOr<Stored> OpenDirectory(const std::string& path, const Ports& ports) {
+  return DirectoryOpener(path, ports).Run();
+}
+
+}  // namespace kvorum::restore

@@ -1,0 +1,103 @@
+"""Fails each request to an archive in turn, and harms each of its objects at rest. See README.md.
+
+A run is named SUBJECT/PLACE/FAULT/NUMBER, such as restore/bucket/403/7.
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import contextlib
+import fnmatch
+import os
+import random
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+sys.path[1:1] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("sweep", "support", "robustness")]
+import runs
+from places import PLACES
+from story import Story
+
+READERS = ("restore", "export", "verify", "list")
+OVERTAKEN = {"export-overtaken": "export", "verify-overtaken": "verify"}
+SUBJECTS = [(subject, place) for subject in (*READERS, *runs.DUTIES, "rest") for place in PLACES] + [(subject, "bucket") for subject in OVERTAKEN]
+Run = collections.namedtuple("Run", "subject place fault number")
+
+
+@contextlib.contextmanager
+def scene_of(story, place):
+    with tempfile.TemporaryDirectory(dir=story.folder) as folder, contextlib.closing(PLACES[place](Path(folder))) as made:
+        yield runs.Scene(story, Path(folder), made)
+
+
+def plan(story, subject, place):
+    """Counts the requests of a run without a fault."""
+    with scene_of(story, place) as scene:
+        if subject == "rest":
+            counts = dict.fromkeys(runs.HARMS, len(runs.names_in(story.stages["whole"][0])))
+        elif subject in OVERTAKEN:
+            counts, last = {}, len(story.film) - 1
+            for first in range(last):
+                runs.overtake(scene, OVERTAKEN[subject], first, first)
+                counts |= {f"{first}-{min(first + step, last)}": scene.place.count(None) for step in (1, 4, last)}
+        elif subject in READERS:
+            runs.read(scene, subject)
+            counts = {fault: scene.place.count(fault) for fault in scene.place.FAULTS}
+        else:
+            counts = runs.write(scene, subject)
+    assert any(count > 1 for count in counts.values()), f"{subject} makes no request"
+    return [Run(subject, place, fault, number) for fault, count in counts.items() for number in range(1, count + 1)]
+
+
+def execute(story, run):
+    """What the fault has met, and what went wrong; each may be empty."""
+    met = problem = ""
+    with scene_of(story, run.place) as scene:
+        try:
+            if run.subject == "rest":
+                met = runs.names_in(story.stages["whole"][0])[run.number - 1]
+                runs.harm(scene, run.fault, met)
+            elif run.subject in OVERTAKEN:
+                runs.overtake(scene, OVERTAKEN[run.subject], *map(int, run.fault.split("-")), run.number)
+            else:
+                (runs.read if run.subject in READERS else runs.write)(scene, run.subject, run.fault, run.number)
+        except AssertionError as error:
+            log = scene.folder / "m.log"
+            grave = [line for line in log.read_text().splitlines() if '"level":"info"' not in line] if log.exists() else []
+            problem = "\n    ".join([str(error).strip(), *grave[-3:]])
+        return met or scene.place.hit(), problem
+
+
+def is_named(parts, patterns):
+    return any(all(map(fnmatch.fnmatchcase, map(str, parts), pattern.split("/"))) for pattern in patterns)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("patterns", nargs="*", default=["*"], help="beginnings of names, such as 'rest/*/missing'")
+    parser.add_argument("--sample", type=int, help="so many runs of each subject and place")
+    parser.add_argument("--seed", type=int, default=1, help="of the sample")
+    parser.add_argument("--jobs", type=int, default=8 * len(os.sched_getaffinity(0)))
+    given = parser.parse_args()
+    pairs = [pair for pair in SUBJECTS if is_named(pair, given.patterns)]
+    if not pairs:
+        parser.error(f"nothing has such a name; there are {', '.join(dict(SUBJECTS))}")
+    began, chance, chosen, tally = time.monotonic(), random.Random(given.seed), [], collections.Counter()
+    with tempfile.TemporaryDirectory(prefix="kvorum-sweep-") as folder, concurrent.futures.ProcessPoolExecutor(given.jobs) as pool:
+        story = Story(Path(folder))
+        for planned in pool.map(plan, [story] * len(pairs), *zip(*pairs, strict=True)):
+            named = [run for run in planned if is_named(run, given.patterns)]
+            tally["planned"] += len(named)
+            chosen += chance.sample(named, min(given.sample, len(named))) if given.sample else named
+        for run, (met, problem) in zip(chosen, pool.map(execute, [story] * len(chosen), chosen), strict=True):
+            tally.update(met=bool(met), failed=bool(problem))
+            if problem:
+                print(f"FAILED {'/'.join(map(str, run))} ({met}): {problem}", flush=True)
+    print(f"{len(chosen)} of {tally['planned']} runs in {time.monotonic() - began:.0f} s: {tally['met']} met their fault, {tally['failed']} failed")
+    return 0 if tally["met"] and not tally["failed"] else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
