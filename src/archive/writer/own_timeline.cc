@@ -232,11 +232,16 @@ absl::Status OwnTimeline::Tidy() {
       .silent_ms = options_.silent_ms()};
   KVORUM_RETURN_IF_ERROR(Prune(
       target_, &timeline_, retention, [this] { return WriteLog().status(); }, *options_.logger));
-  const std::vector<BaseCopy>& bases = timeline_.catalog.bases;
-  if (bases.size() < 2 || bases.back().at.index == chores_.joined_base) return absl::OkStatus();
-  const uint64_t last = bases.back().at.index;
-  KVORUM_RETURN_IF_ERROR(Join(target_, &timeline_, bases[bases.size() - 2].at.index, last, options_.codec));
-  chores_.joined_base = last;
+  const std::vector<BaseCopy> bases = timeline_.catalog.bases;
+  // The writer before may have been interrupted. To look further back would cost more than it saves.
+  if (!chores_.joined_base && !bases.empty())
+    chores_.joined_base = bases[bases.size() - std::min<size_t>(bases.size(), 3)].at.index;
+  for (size_t i = 1; i < bases.size(); ++i) {
+    if (bases[i].at.index <= chores_.joined_base) continue;
+    KVORUM_RETURN_IF_ERROR(
+        Join(target_, &timeline_, bases[i - 1].at.index, bases[i].at.index, options_.codec));
+    chores_.joined_base = bases[i].at.index;
+  }
   return absl::OkStatus();
 }
 

@@ -69,10 +69,10 @@ class OwnTimeline {
   /// Begins anew with each timeline.
   struct Chores {
     Scrub scrub;
-    int pieces = 0;            ///< written since the last join
-    uint64_t joined_to = 0;    ///< they follow this entry
-    uint64_t joined_base = 0;  ///< all pieces before this copy are joined
-    std::string unfinished{};  ///< the folder of the last base copy, if that has failed
+    int pieces = 0;                         ///< written since the last join
+    uint64_t joined_to = 0;                 ///< they follow this entry
+    std::optional<uint64_t> joined_base{};  ///< all pieces before this copy are joined
+    std::string unfinished{};               ///< the folder of the last base copy, if that has failed
     MonotonicTime next_scrub{};
     MonotonicTime next_tidy{};
     std::chrono::nanoseconds tidy_pause{0};  ///< after the last failure
