@@ -75,6 +75,16 @@ def a_token_on_the_named_machine_alone_founds_no_second_cluster():
         assert fleet.boot(named).members[0].client().get("k") == "v"
 
 
+def release_0_2_joins_whatever_the_token():
+    with Fleet(1) as fleet:
+        fleet.members[0].flags.append("--initial-cluster-token=staging")
+        fleet.boot().members[0].client().put("k", "v")
+        old = fleet.new_member("kvorum", flags=["--initial-cluster-token=production"])
+        old.program = kvorum_release.program("0.2")
+        fleet.boot(old)
+        assert old.client().get("k") == "v"
+
+
 def a_member_without_join_goes_back_and_gets_it():
     with Fleet(1) as fleet:
         (member,) = fleet.start().members
@@ -88,4 +98,5 @@ def a_member_without_join_goes_back_and_gets_it():
 
 if __name__ == "__main__":
     cluster.run_tests([a_cluster_with_a_secret_is_upgraded_and_goes_back, both_releases_found_and_join_one_cluster,
-                       a_token_on_the_named_machine_alone_founds_no_second_cluster, a_member_without_join_goes_back_and_gets_it])
+                       a_token_on_the_named_machine_alone_founds_no_second_cluster, a_member_without_join_goes_back_and_gets_it,
+                       release_0_2_joins_whatever_the_token])

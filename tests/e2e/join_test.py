@@ -131,6 +131,28 @@ def a_secret_is_added_changed_and_taken_away_by_rolling_restarts():
         restart_in_turn(fleet)
 
 
+def certificates_take_the_place_of_the_secret():
+    with Fleet() as fleet:
+        first = with_secret(fleet).boot().members[0]
+        first.terminate()
+        first.flags.append("--disable-abilities=peer-encryption")
+        fleet.boot(first)
+        wait_until(lambda: all(plain_status(member) == 200 for member in fleet.members), "all take plain peers")
+        authority = Authority(fleet.folder)
+        certificate, key = authority.make("peer", "IP:127.0.0.1")
+        for member in fleet.members:
+            member.flags += [f"--peer-cert-file={certificate}", f"--peer-key-file={key}", f"--peer-trusted-ca-file={authority.file}",
+                             f"--listen-peer-urls={member.peer_url},{member.peer_url.replace('http', 'https')}"]
+        restart_in_turn(fleet)
+        fleet.join = fleet.join.replace("http", "https")
+        for member in fleet.members:
+            member.peer_scheme = "https"
+            fleet.tool().run("member", "update", f"{member.id():x}", f"--peer-urls={member.peer_url}")
+            member.flags.pop()
+        restart_in_turn(fleet)
+        assert fleet.tool().run("member", "list").count("https://") == 3
+
+
 def old_members_of_a_forced_cluster_stay_out():
     with Fleet() as fleet:
         a, b, c = fleet.boot().members
@@ -351,7 +373,7 @@ if __name__ == "__main__":
         the_secret_keeps_plain_peers_out, the_key_follows_from_the_secret_as_documented, a_certificate_is_no_secret,
         a_secret_is_added_changed_and_taken_away_by_rolling_restarts, old_members_of_a_forced_cluster_stay_out,
         an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_comes_back_to_its_cluster,
-        machines_that_disagree_say_how,
+        machines_that_disagree_say_how, certificates_take_the_place_of_the_secret,
         a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
         both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_the_later_one_counts,
         members_that_were_added_by_hand_learn_of_a_forcing, a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,

@@ -86,7 +86,7 @@ class World(Bucket):
         super().__init__()
         self.authority, self.contexts, self.seen, self.lock = Authority(folder), {}, [], threading.Lock()
         self.before = self.play
-        self.server.RequestHandlerClass.do_CONNECT = lambda handler: self.tunnel(handler)  # noqa: PLW0108 - it has to become a method
+        self.server.RequestHandlerClass.do_CONNECT = lambda handler: self.tunnel(handler)  # a function becomes a method
 
     def tunnel(self, handler):
         host = handler.path.rpartition(":")[0]
