@@ -27,8 +27,10 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
   bool proxy = false;
   for (const std::string& name : *names) {
     if (name == kRestoringName) {
-      return absl::FailedPreconditionError(fmt::format(
-          "the restore into {} has not come to its end: give its command again", layout.data_dir));
+      return absl::FailedPreconditionError(
+          fmt::format("the restore into {} has not come to its end: give its command again. If you have put "
+                      "other data back there, remove the file {}",
+                      layout.data_dir, layout.restoring));
     }
     member = member || name == kMemberName;
     proxy = proxy || name == kProxyName;

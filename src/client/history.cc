@@ -248,6 +248,8 @@ absl::StatusOr<int64_t> RevisionAt(Client& client, std::chrono::system_clock::ti
 absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, int64_t revision,
                                         const RollbackOptions& options) {
   if (revision <= 0) return absl::InvalidArgumentError("a rollback needs a revision to go back to");
+  if (options.as_of > 0 && options.as_of < revision)
+    return absl::InvalidArgumentError("the revision of the preview is before the one to go back to");
   RollbackResult result;
   Restorer restorer(client, options, &result);
   const Client::Impl& impl = *client.impl();

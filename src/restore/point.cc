@@ -105,6 +105,7 @@ class Rebuilder {
     const archive::Catalog& catalog = point.timeline.catalog;
     KVORUM_LOG(logger_, kInfo, "reading the archive", LogField::Id("cluster-id", catalog.cluster.value()),
                {"timeline", catalog.timeline.Name()});
+    if (!point.warning.empty()) KVORUM_LOG(logger_, kWarn, point.warning);
     if (point.has_old_times) {
       KVORUM_LOG(logger_, kWarn,
                  "these times are of an earlier release: they say when one member applied a change, which is "

@@ -16,9 +16,11 @@
 namespace kvorum::restore {
 namespace {
 
-/// A new volume has that one.
+/// A new volume has the one, and an interrupted restore leaves the other.
 bool IsEmpty(const absl::StatusOr<std::vector<std::string>>& names) {
-  return names.ok() && (names->empty() || *names == std::vector<std::string>{"lost+found"});
+  return names.ok() && std::ranges::all_of(*names, [](const std::string& name) {
+           return name == "lost+found" || name == "restoring";
+         });
 }
 
 /// One member of the new cluster, and the directory that it is to find.
@@ -131,15 +133,22 @@ class Restorer {
     return env_.RemoveTree(member.had_directory ? member.layout.restoring : member.layout.data_dir);
   }
 
+  /// Its mark stays until this restore has ended.
   absl::Status RemoveUnfinished(const bootstrap::Layout& layout) {
-    const absl::StatusOr<std::string> wal_dir = env_.ReadFile(layout.restoring);
-    if (absl::IsNotFound(wal_dir.status())) return absl::OkStatus();
-    KVORUM_RETURN_IF_ERROR(wal_dir.status());
     // It may be under way.
     KVORUM_ASSIGN_OR_RETURN(const auto lock, env_.LockFile(layout.restoring));
-    const bool has_same_log = *wal_dir == std::filesystem::absolute(layout.wal_dir).native();
-    return TakeBack({.layout = bootstrap::LayoutOf(layout.data_dir, has_same_log ? layout.wal_dir : ""),
-                     .had_directory = true});
+    // A restore makes none of these, and each member that has run makes one.
+    for (const char* name : {"/kvorum.lock", "/identity", "/snap/db"}) {
+      KVORUM_ASSIGN_OR_RETURN(const bool has_run, env_.Exists(layout.member_dir + name));
+      if (!has_run) continue;
+      return absl::AlreadyExistsError(fmt::format(
+          "{} is not of the restore that was interrupted: move it away, or remove {} to start from it",
+          layout.member_dir, layout.restoring));
+    }
+    KVORUM_ASSIGN_OR_RETURN(const std::string wal_dir, env_.ReadFile(layout.restoring));
+    if (wal_dir == std::filesystem::absolute(layout.wal_dir).native())
+      KVORUM_RETURN_IF_ERROR(RemoveLog(layout));
+    return env_.RemoveTree(layout.member_dir);
   }
 
   absl::Status MakeDirectories() {
@@ -161,8 +170,9 @@ class Restorer {
     configuration.advertise_peer_urls = member->peer_urls;
     KVORUM_RETURN_IF_ERROR(bootstrap::CheckConfiguration(configuration));
     const bootstrap::Layout& layout = member->layout;
-    KVORUM_RETURN_IF_ERROR(RemoveUnfinished(layout));
     KVORUM_ASSIGN_OR_RETURN(member->had_directory, env_.Exists(layout.data_dir));
+    KVORUM_ASSIGN_OR_RETURN(const bool is_unfinished, env_.Exists(layout.restoring));
+    if (is_unfinished) KVORUM_RETURN_IF_ERROR(RemoveUnfinished(layout));
     if (member->had_directory && !IsEmpty(env_.ListDirectory(layout.data_dir)))
       return absl::AlreadyExistsError(
           fmt::format("data-dir \"{}\" not empty or could not be read", layout.data_dir));
@@ -246,6 +256,8 @@ absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialClus
 }
 
 absl::Status Restore(const RestoreOptions& options, const Ports& ports) {
+  if (options.bump_revision > INT64_MAX / 2)
+    return absl::InvalidArgumentError("--bump-revision leaves no room for more revisions");
   KVORUM_ASSIGN_OR_RETURN(std::vector<NewMember> members, NewMembersOf(options));
   return Restorer(options, std::move(members), ports).Run();
 }

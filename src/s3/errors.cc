@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "s3/xml.h"
 
@@ -42,9 +43,20 @@ StatusCode CodeOf(const Request& request, long status, const std::string& code) 
   return status == 401 || status == 403 ? StatusCode::kPermissionDenied : StatusCode::kFailedPrecondition;
 }
 
+/// As a gateway shows during maintenance. An object may have any content, but keeps its type.
+bool IsWebPage(const Request& request, const Response& response) {
+  const std::string head = absl::AsciiStrToLower(response.body.substr(0, kShownBytes));
+  const bool is_html = absl::StrContains(head, "<html") || absl::StrContains(head, "<!doctype html");
+  return is_html && (std::string_view(request.method) != "GET" ||
+                     absl::StartsWithIgnoreCase(response.content_type, "text/html"));
+}
+
 }  // namespace
 
 absl::Status Judge(const Request& request, const Response& response) {
+  if (response.status / 100 == 2 && IsWebPage(request, response))
+    return absl::UnavailableError(
+        fmt::format("{} {}: a web page has answered, and not the service", request.method, request.url));
   if (response.status / 100 == 2) return absl::OkStatus();
   const XmlElement error = ParseXml(response.body).value_or(XmlElement());
   const std::string code = error.TextOf("Code");

@@ -166,6 +166,9 @@ absl::StatusOr<Response> Https::Send(const Request& request) {
         CodeOf(code), fmt::format("{} {}: {}{}", request.method, request.url, curl_->strerror(code), advice));
   }
   curl_->getinfo(handle_, CURLINFO_RESPONSE_CODE, &response.status);
+  const char* type = nullptr;
+  curl_->getinfo(handle_, CURLINFO_CONTENT_TYPE, &type);
+  if (type != nullptr) response.content_type = type;
   return response;
 }
 

@@ -32,6 +32,7 @@ struct Request {
 struct Response {
   long status = 0;
   std::string body{};
+  std::string content_type{};
   std::string region{};  ///< of the bucket, if the server names it
 };
 

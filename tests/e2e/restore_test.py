@@ -140,6 +140,26 @@ def the_log_may_go_into_an_empty_directory():
         assert members.start(extra=[f"--wal-dir={disk}"]).any_client().get("a") == "saved"
 
 
+def a_second_try_removes_only_what_the_first_has_made():
+    with cluster.Cluster(["kvorum"]) as members:
+        member = members.start().members[0]
+        run("kvorumutl", "snapshot", "save", f"{members.folder}/db", "--endpoints", member.endpoint)
+        member.client().put("k", "nowhere else")
+        member.terminate()
+        restore = ("kvorumutl", "restore", f"{members.folder}/db", "--data-dir")
+        mark = Path(member.directory, "restoring")
+        mark.touch()
+        assert "not of the restore" in run(*restore, member.directory, status=1)
+        mark.unlink()
+        assert members.start().any_client().get("k") == "nowhere else"
+        other = Path(members.folder, "other")
+        other.mkdir()
+        for name in ("restoring", "notes"):
+            (other / name).touch()
+        assert "not empty" in run(*restore, str(other), status=1) and (other / "restoring").exists()
+        assert "no room" in run(*restore, f"{other}2", f"--bump-revision={2**63 - 1}", "--mark-compacted", status=1)
+
+
 def memory_does_not_grow_with_the_log():
     with cluster.Cluster(["kvorum"], ["--unsafe-no-fsync"]) as members:
         place = f"{members.folder}/archive"
@@ -183,6 +203,10 @@ def a_mirror_knows_a_cluster_by_its_history():
         tool = Tool([source], members.folder)
         assert "its own copies" in tool.run("make-mirror", f"http://localhost:{source.client_port}", status=128)
         with tool.running("make-mirror", copy.endpoint) as mirror:
+            source.client().put("consumed", "v")
+            cluster.wait_until(lambda: copy.client().get("consumed"), "it is copied")
+            Tool([copy], twins.folder).run("del", "consumed")
+            copy.client().call("kv/compaction", {"revision": copy.client().revision()})
             for key in ("saved", "lost"):
                 Tool([copy], twins.folder).run("snapshot", "save", "before.db")
                 source.client().put(key, "v")
@@ -190,7 +214,7 @@ def a_mirror_knows_a_cluster_by_its_history():
             copy.kill()
             shutil.rmtree(copy.directory)
             run("kvorumutl", "snapshot", "restore", f"{twins.folder}/before.db", "--all-members", "--data-dir", twins.folder,
-                "--initial-cluster", twins.initial_cluster(), "--bump-revision=1000", "--mark-compacted")
+                "--initial-cluster", twins.initial_cluster(), "--bump-revision=1000000000", "--mark-compacted")
             twins.start()
             source.client().put("later", "v")
             mirror.wait_for("was restored or replaced")
@@ -213,6 +237,7 @@ if __name__ == "__main__":
         the_directory_of_a_killed_member_has_its_last_write,
         a_directory_is_only_read,
         the_log_may_go_into_an_empty_directory,
+        a_second_try_removes_only_what_the_first_has_made,
         memory_does_not_grow_with_the_log,
         whatever_put_takes_is_imported_and_rolled_back,
         a_rollback_can_be_run_again,

@@ -288,6 +288,32 @@ def a_member_that_never_leads_keeps_the_archive_up():
         assert members.leader() is leader
 
 
+def a_restore_warns_of_a_cluster_that_was_started_empty():
+    with archiving(1) as (members, place):
+        member = members.start().members[0]
+        fill(member, "key", 3)
+        member.kill()
+        shutil.rmtree(member.directory)
+        start(member)
+        fill(member, "key", 0)
+        assert "started empty by mistake, use --timeline 1" in run("kvorumutl", "export", place)
+
+
+def a_stop_says_what_the_archive_lacks():
+    for lost in ("nothing", "*/base/*/info", "*/log/*", "**/*"):
+        with archiving(1) as (members, place):
+            member = members.start().members[0]
+            for _ in range(2):
+                fill(member, "key", 1)
+            for path in Path(place).glob(lost):
+                if path.is_file():
+                    path.unlink(missing_ok=True)
+            member.client().put("key1", "key")
+            member.terminate()
+            has_all = exported(place) == {"key": 2}
+            assert has_all != ("the archive may lack" in member.log()) and (has_all or lost != "nothing"), lost
+
+
 def a_key_that_is_wrong_for_a_moment_spoils_nothing():
     with archiving(1, "--archive-key-file={folder}/keys") as (members, place):
         keys, right = Path(members.folder, "keys"), secrets.token_hex(32)
@@ -367,6 +393,8 @@ if __name__ == "__main__":
         what_the_first_releases_wrote_goes_on,
         what_version_2_stored_is_restored,
         a_member_that_never_leads_keeps_the_archive_up,
+        a_restore_warns_of_a_cluster_that_was_started_empty,
+        a_stop_says_what_the_archive_lacks,
         a_key_that_is_wrong_for_a_moment_spoils_nothing,
         two_at_once,
         a_restore_follows_the_cluster_that_is_left,

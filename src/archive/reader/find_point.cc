@@ -193,6 +193,21 @@ absl::Status CheckIsNewest(Target& target, const std::vector<Catalog>& timelines
   return absl::OkStatus();
 }
 
+/// Members that have lost their disks, and are started as before, begin an empty cluster with the same ID.
+std::string WarningOf(const std::vector<Catalog>& timelines, const Timeline& timeline,
+                      const FlagNames& flags) {
+  const kvorumpb::Parting& parting = timeline.head.parting();
+  const auto parent =
+      std::ranges::find(timelines, parting.parent(), [](const Catalog& one) { return one.timeline.Name(); });
+  if (parent == timelines.end() || parting.has_common() || parting.is_gap() ||
+      parent->End().revision <= timeline.catalog.End().revision)
+    return "";
+  return fmt::format(
+      "timeline {0} does not continue timeline {1}, which reaches further, to revision {2}. If the cluster "
+      "was started empty by mistake, use {3} {1}",
+      timeline.catalog.timeline.Name(), parting.parent(), parent->End().revision, flags.timeline);
+}
+
 }  // namespace
 
 absl::StatusOr<size_t> FindTimeline(const std::vector<Catalog>& timelines, const std::string& name,
@@ -237,12 +252,14 @@ absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, 
                     timelines.size() > 1 ? fmt::format(": choose another with {}", flags.timeline) : ""));
   }
   if (name.empty()) KVORUM_RETURN_IF_ERROR(CheckIsNewest(target, timelines, timeline, now_seconds, flags));
+  const std::string warning = WarningOf(timelines, timeline, flags);
   const Position first = timeline.catalog.bases.front().at;
   const bool by_time = !goal.index && !goal.revision;
   uint64_t last = timeline.LastIndex();
   for (;;) {
     KVORUM_ASSIGN_OR_RETURN(std::optional<Point> point,
                             FindIn(target, timeline, goal, last, now_seconds, flags));
+    if (point && name.empty() && !goal.unix_seconds) point->warning = warning;
     if (point) return *std::move(point);
     // At an earlier time the cluster had what the parent has. A revision is the same there only up to the
     // fork.

@@ -32,6 +32,7 @@ struct Point {
   Goal goal;          ///< by index or revision
   uint64_t last = 0;  ///< entries behind this one are not needed, or of another history than the one wanted
   std::vector<BaseCopy> bases;  ///< from which it can be reached, newest first; not empty
+  std::string warning{};        ///< why it may not be what was meant
   bool has_old_times = false;   ///< it was found by times that an earlier release has noted
 };
 

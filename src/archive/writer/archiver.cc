@@ -45,7 +45,12 @@ void Archiver::Finish() {
   target_->GiveUpAfter(kTimeToFinish);
   options_.executor->Post([this] {
     for (int turn = 0; turn < kTurnsToFinish && (turn == 0 || IsBehind()); ++turn) Report(Work());
-    if (!IsBehind()) return;
+    // Whoever has written sees whether all of it is still there.
+    if (role_ != Role::kReader && !IsBehind()) {
+      phase_ = Lost();
+      Report(Work());
+    }
+    if (log_.last().index == 0 || (!IsBehind() && status().restorable)) return;
     KVORUM_LOG(*options_.logger, kWarn,
                "stopping, although the archive may lack the last changes; they stay in this member's log",
                {"archived-index", state_.position()}, {"applied-index", log_.last().index});
@@ -148,6 +153,7 @@ absl::StatusOr<Archiver::Phase> Archiver::Follow() {
   if (ShouldLook()) {
     KVORUM_ASSIGN_OR_RETURN(const OwnTimeline::Head head, timeline_.FollowHead());
     looked_ = options_.clock->Now();
+    if (head == OwnTimeline::Head::kMoved) confirmer_.Drop();
     const bool lags = state_.lag() > nanoseconds(0);
     // Without a head, only listings tell how far the log is. If it stands still, the others may have gone on
     // in another timeline.
@@ -160,13 +166,16 @@ absl::StatusOr<Archiver::Phase> Archiver::Follow() {
 
 absl::StatusOr<Archiver::Phase> Archiver::List() {
   const MonotonicTime now = options_.clock->Now();
-  KVORUM_ASSIGN_OR_RETURN(Survey survey, Survey::Begin(target_.get(), &log_,
-                                                       {.cluster = options_.cluster,
-                                                        .origin = options_.origin,
-                                                        .writes = ShouldWrite() && !finishing_.load(),
-                                                        .is_alone = options_.is_alone(),
-                                                        .now_ms = options_.now_ms(),
-                                                        .silent_ms = options_.silent_ms()}));
+  KVORUM_ASSIGN_OR_RETURN(
+      Survey survey,
+      Survey::Begin(target_.get(), &log_,
+                    {.cluster = options_.cluster,
+                     .origin = options_.origin,
+                     .writes = ShouldWrite() && !finishing_.load(),
+                     .has_majority = confirmer_.last().unix_ms > options_.now_ms() - options_.silent_ms(),
+                     .is_alone = options_.is_alone(),
+                     .now_ms = options_.now_ms(),
+                     .silent_ms = options_.silent_ms()}));
   looked_ = now;
   // So that listings cost about a request a minute, however large the archive is.
   next_listing_ =
@@ -177,13 +186,18 @@ absl::StatusOr<Archiver::Phase> Archiver::List() {
 
 absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
   Survey& survey = surveying.survey;
-  const Confirmer::Answer& confirmed = confirmer_.last();
-  KVORUM_ASSIGN_OR_RETURN(const Survey::Verdict verdict,
-                          survey.Judge(confirmed.round > surveying.rounds ? confirmed.index : 0));
-  if (verdict == Survey::Verdict::kAsk && !finishing_.load()) confirmer_.Ask();
-  if (verdict == Survey::Verdict::kAsk || verdict == Survey::Verdict::kLater) return surveying;
+  const uint64_t committed = confirmer_.last().round > surveying.rounds ? confirmer_.last().index : 0;
+  KVORUM_ASSIGN_OR_RETURN(const Survey::Verdict verdict, survey.Judge(committed));
+  const auto wait = [&]() -> Phase {
+    if (committed == 0 && !finishing_.load()) confirmer_.Ask();
+    return options_.clock->Now() < next_listing_ || committed != 0 ? Phase(std::move(surveying)) : Lost();
+  };
+  if (verdict == Survey::Verdict::kAsk || verdict == Survey::Verdict::kLater) return wait();
   if (verdict == Survey::Verdict::kOwn) {
-    if (role_ == Role::kDeputy && timeline_.IsNews(survey.timeline())) role_ = Role::kReader;
+    if (timeline_.IsNews(survey.timeline())) {
+      if (role_ == Role::kDeputy) role_ = Role::kReader;
+      confirmer_.Drop();
+    }
     KVORUM_RETURN_IF_ERROR(timeline_.Adopt(std::move(survey.timeline()), survey.end(), ShouldWrite()));
     return ShouldWrite() ? Phase(Writing()) : Following();
   }
@@ -194,6 +208,8 @@ absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
                       (verdict == Survey::Verdict::kNone || AcceptsGap());
   // If the first copy is about to come, it costs little to look.
   if (!begins) return Lost{.until = survey.objects() == 0 ? MonotonicTime() : next_listing_};
+  // Without a majority, this may be what is left of a cluster that was given up.
+  if (survey.has_timelines() && committed == 0) return wait();
   KVORUM_ASSIGN_OR_RETURN(Timeline next, survey.Fork());
   AskForCopy();
   return Beginning{.next = std::move(next)};

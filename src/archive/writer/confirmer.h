@@ -26,6 +26,8 @@ class Confirmer {
       });
     });
   }
+  /// Somebody else has told of a later time.
+  void Drop() { last_ = {}; }
   uint64_t rounds() const { return asked_; }
   const Answer& last() const { return last_; }
 

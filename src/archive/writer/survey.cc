@@ -56,11 +56,12 @@ absl::StatusOr<Survey::Verdict> Survey::Judge(uint64_t committed) {
     const Kinship kinship = is_ahead ? Kinship::kOther : KinshipOfEnd();
     if (kinship == Kinship::kSame) {
       const bool is_highest = timeline_.catalog.timeline == highest_;
-      if (is_highest && member_.writes) NoteThatOlderOnesHaveEnded();
+      if (is_highest && member_.writes && member_.has_majority) NoteThatOlderOnesHaveEnded();
       if (is_highest || !member_.writes || !IsSilent(newest_)) return Verdict::kOwn;
       // A newer one was a trial, or is of no use. Restores follow the highest number, so that has to be ours.
       newest_ = timeline_;
       kinship_ = Kinship::kOther;
+      judged_ = catalogs_.size();
       break;
     }
     if (kinship_) continue;

@@ -20,6 +20,7 @@ class Survey {
     ClusterId cluster;
     std::string origin;  ///< see ArchiverOptions
     bool writes = false;
+    bool has_majority = false;  ///< lately
     bool is_alone = false;
     int64_t now_ms = 0;
     int64_t silent_ms = 0;  ///< a timeline whose head is older has no writer
@@ -35,11 +36,12 @@ class Survey {
     kUnknown,  ///< none is known to be the one, but this log does not reach back to the end of the newest
   };
   /// `committed`: an index that the cluster had not gone beyond when the survey began; 0: not known. May be
-  /// called again after kAsk and kLater.
+  /// called again, but not after kOwn.
   absl::StatusOr<Verdict> Judge(uint64_t committed);
   Timeline& timeline() { return timeline_; }
   const Tip& end() const { return end_; }
 
+  bool has_timelines() const { return highest_.has_value(); }
   /// Changes as long as somebody writes.
   uint64_t bytes() const;
   size_t objects() const;

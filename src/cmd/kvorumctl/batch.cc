@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::chrono::hours kGhostLife(1);
 constexpr std::chrono::milliseconds kQuickestRestore(100);
+/// So many revisions between two of our writes come from --bump-revision.
+constexpr int64_t kLeap = 100'000'000;
 
 const std::string& KeyOf(const etcdserverpb::RequestOp& op) {
   return op.has_request_put() ? op.request_put().key() : op.request_delete_range().key();
@@ -92,6 +94,8 @@ absl::StatusOr<bool> Batch::HasSameHistory(const etcdserverpb::ResponseHeader& h
     range.set_revision(header.revision() - 1);
     found = to_.cluster()->Await<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range, call);
     if (absl::IsOutOfRange(found.status())) return true;
+    // Others may have deleted it.
+    if (found.ok() && found->kvs().empty()) return header.revision() - revision_ < kLeap;
   }
   if (!found.ok()) return to_.Explain(found.status());
   return !found->kvs().empty() && found->kvs(0).mod_revision() >= last_put_.revision();

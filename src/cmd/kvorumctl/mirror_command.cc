@@ -3,6 +3,7 @@
 #include <iostream>
 #include <map>
 
+#include "absl/cleanup/cleanup.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "client/watcher.h"
@@ -172,20 +173,23 @@ absl::StatusOr<bool> AreOne(cli::Connection& a, cli::Connection& b, const std::s
   grant.set_ttl(kProbeSeconds);
   KVORUM_RETURN_IF_ERROR(
       b.Write<etcdserverpb::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant", grant).status());
-  const auto granted = look_in(a);
-  etcdserverpb::LeaseRevokeRequest revoke;
-  revoke.set_id(look.id());
-  b.Write<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", revoke).IgnoreError();
-  KVORUM_RETURN_IF_ERROR(granted.status());
-  if (granted->grantedttl() <= 0) return false;
-  // A proxy may show another namespace.
-  etcdserverpb::RangeRequest range = PrefixRange(prefix);
-  range.set_count_only(true);
-  KVORUM_ASSIGN_OR_RETURN(const auto in_a,
+  const absl::Cleanup revoke = [&b, &look] {
+    etcdserverpb::LeaseRevokeRequest request;
+    request.set_id(look.id());
+    b.Write<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", request).IgnoreError();
+  };
+  KVORUM_ASSIGN_OR_RETURN(const auto granted, look_in(a));
+  if (granted.grantedttl() <= 0) return false;
+  // Proxies may show different namespaces of one cluster.
+  etcdserverpb::PutRequest probe;
+  probe.set_key(fmt::format("{}make-mirror-{:x}", prefix, look.id()));
+  probe.set_lease(look.id());
+  KVORUM_RETURN_IF_ERROR(b.Write<etcdserverpb::PutResponse>("/etcdserverpb.KV/Put", probe).status());
+  etcdserverpb::RangeRequest range;
+  range.set_key(probe.key());
+  KVORUM_ASSIGN_OR_RETURN(const auto found,
                           a.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
-  range.set_revision(in_a.header().revision());
-  const auto in_b = b.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range);
-  return !in_b.ok() || in_b->count() == in_a.count();
+  return found.count() > 0;
 }
 
 absl::Status MakeMirror(Session& session) {

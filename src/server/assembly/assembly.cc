@@ -174,7 +174,10 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .metrics = owner_.metrics,
       .free_bytes = bootstrap_.free_bytes,
       .is_leader = [this] { return member_->status().is_leader; },
-      .is_alone = [this] { return member_->cluster().members().size() == 1; },
+      .is_alone =
+          [this] {
+            return member_->cluster().members().size() == 1 && member_->cluster().Find(member_->id());
+          },
       .confirm =
           [this](auto done) {
             member_->reads().Confirm(MonotonicTime::max(),

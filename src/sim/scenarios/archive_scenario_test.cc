@@ -2,6 +2,7 @@
 #include <array>
 #include <string>
 
+#include "archive/format/timeline.h"
 #include "gtest/gtest.h"
 #include "sim/scenarios/scene.h"
 #include "sim/vault.h"
@@ -53,6 +54,58 @@ TEST(ArchiveScenario, HasEverythingAfterAStopInAnyOrder) {
       EXPECT_GE(vault.End(), acknowledged) << order[0] << order[1] << order[2] << " " << pause;
     }
   } while (std::ranges::next_permutation(order).found);
+}
+
+TEST(ArchiveScenario, WhatIsLeftOfAnAbandonedClusterBeginsNoTimeline) {
+  for (const bool has_written : {true, false}) {
+    Vault vault;
+    Scene scene({.vault = &vault});
+    scene.ForgetHistory();  // of two clusters
+    Node& leader = scene.Leader();
+    Node& forced = scene.Other(leader);
+    Node& left = scene.Other(leader, &forced);
+    scene.Put(leader, "k", "both");
+    scene.Let(10 * kSecond);
+    forced.Kill(false);
+    vault.SetReachable(false);
+    for (int i = 0; i < 30; ++i) scene.Put(left, "k", "abandoned");
+    leader.Kill(false);
+    scene.CutOff(left);
+    vault.SetReachable(true);
+    has_written ? scene.Let(60 * kSecond) : left.Pause();
+    forced.SetForceNewCluster(true);
+    scene.Start(forced);
+    scene.Put(forced, "k", "new");
+    scene.Let(10 * kSecond);
+    forced.Kill(false);
+    const size_t timelines = archive::ReadCatalogs(*vault.NewTarget())->size();
+    if (!has_written) left.Resume();
+    scene.Let(600 * kSecond);
+    EXPECT_EQ(archive::ReadCatalogs(*vault.NewTarget())->size(), timelines) << has_written;
+  }
+}
+
+TEST(ArchiveScenario, AFormerLeaderThatStopsDoesNotSetTheTimeBack) {
+  Vault vault;
+  Scene scene({.vault = &vault});
+  const auto complete = [&vault] {
+    const auto target = vault.NewTarget();
+    return archive::ReadHead(*target, archive::ReadCatalogs(*target)->at(0))->complete_unix_ms();
+  };
+  Node& former = scene.Leader();
+  scene.Let(20 * kSecond);
+  former.Pause();
+  scene.Let(10 * kSecond);
+  former.Resume();
+  scene.Let(100 * kSecond);
+  Node& leader = scene.Leader();
+  ASSERT_NE(&leader, &former);
+  scene.Put(former, "k", "last");
+  leader.Kill(false);
+  const int64_t before = complete();
+  former.Terminate();
+  scene.Let(10 * kSecond);
+  EXPECT_GE(complete(), before);
 }
 
 TEST(ArchiveScenario, NeverGoesOnBehindAWriteThatWasRefused) {

@@ -17,7 +17,7 @@ class InBucket:
     """A request is one of HTTP."""
 
     # "errors" and "forbidden" last until heal(). "closed" and "cut" do what was asked for, and then fail to say so.
-    FAULTS = ("error", "errors", "403", "forbidden", "404", "silent", "closed", "cut", "kill")
+    FAULTS = ("error", "errors", "403", "forbidden", "404", "page", "silent", "closed", "cut", "kill")
     url = "s3://b/a"
     launcher = ()
 
@@ -77,7 +77,8 @@ class InBucket:
         if fault in ("closed", "cut"):
             status, body = self.bucket.answer(request)
             return (0, "") if fault == "closed" else (status, body[:len(body) // 2], {"Content-Length": str(len(body) + 1), "Connection": "close"})
-        refusals = {"error": error(500, "InternalError"), "403": error(403, "AccessDenied"), "404": (404, "404 page not found")}
+        refusals = {"error": error(500, "InternalError"), "403": error(403, "AccessDenied"), "404": (404, "404 page not found"),
+                    "page": (200, "<html>maintenance</html>", {"Content-Type": "text/html"})}
         return refusals.get({"errors": "error", "forbidden": "403"}.get(fault, fault), (0, ""))
 
 
