@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <future>
+#include <span>
 #include <utility>
 
 #include "backend/backend_format.h"
@@ -70,8 +71,9 @@ class Restorer {
       return status;
     }
     if (!status.ok()) {
-      // So that the command can be given again, with another point or more room.
-      for (const NewMember& member : made_) TakeBack(member).IgnoreError();
+      // So that the command can be given again, with another point or more room. What it has not claimed
+      // may be that of another restore.
+      for (const NewMember& member : std::span(made_).first(locks_.size())) TakeBack(member).IgnoreError();
       return status;
     }
     for (const NewMember& member : made_) {
@@ -119,8 +121,9 @@ class Restorer {
   /// the file names the directory of the log. With a place, the member's identity does the same.
   absl::Status Claim(const bootstrap::Layout& layout) {
     KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.data_dir));
+    KVORUM_ASSIGN_OR_RETURN(auto lock, env_.LockFile(layout.restoring));
+    locks_.push_back(std::move(lock));
     KVORUM_ASSIGN_OR_RETURN(const auto file, env_.OpenForWriting(layout.restoring, Env::Create::kTruncate));
-    KVORUM_ASSIGN_OR_RETURN(locks_.emplace_back(), env_.LockFile(layout.restoring));
     KVORUM_RETURN_IF_ERROR(file->Append(std::filesystem::absolute(layout.wal_dir).native()));
     KVORUM_RETURN_IF_ERROR(file->Sync());
     return env_.SyncDirectory(layout.data_dir);
@@ -173,7 +176,15 @@ class Restorer {
     KVORUM_ASSIGN_OR_RETURN(member->had_directory, env_.Exists(layout.data_dir));
     KVORUM_ASSIGN_OR_RETURN(const bool is_unfinished, env_.Exists(layout.restoring));
     if (is_unfinished) KVORUM_RETURN_IF_ERROR(RemoveUnfinished(layout));
-    if (member->had_directory && !IsEmpty(env_.ListDirectory(layout.data_dir)))
+    absl::StatusOr<std::vector<std::string>> names = env_.ListDirectory(layout.data_dir);
+    // The log's directory may lie inside.
+    const auto inside =
+        std::filesystem::absolute(layout.wal_dir)
+            .lexically_normal()
+            .lexically_relative(std::filesystem::absolute(layout.data_dir).lexically_normal());
+    if (names.ok() && !options_.wal_dir.empty() && !inside.empty() && *inside.begin() != "member")
+      std::erase(*names, inside.begin()->native());
+    if (member->had_directory && !IsEmpty(names))
       return absl::AlreadyExistsError(
           fmt::format("data-dir \"{}\" not empty or could not be read", layout.data_dir));
     KVORUM_ASSIGN_OR_RETURN(const bool has_wal_dir, env_.Exists(layout.wal_dir));

@@ -61,7 +61,13 @@ class DirectoryOpener {
     KVORUM_ASSIGN_OR_RETURN(Stored stored, OpenDatabase(noted.back().index));
     stored.locks = std::move(locks);
     stored.member_dir = layout_.member_dir;
+    bootstrap::Options options;
+    options.data_dir = layout_.data_dir;
+    options.wal = wal_;
+    KVORUM_ASSIGN_OR_RETURN(const auto record, bootstrap::RecordFile::Open(options));
+    record_ = record->Get();
     KVORUM_RETURN_IF_ERROR(ReadLog(noted, stored));
+    KVORUM_RETURN_IF_ERROR(CheckOwner(stored));
     return stored;
   }
 
@@ -116,12 +122,8 @@ class DirectoryOpener {
       lost.Update(absl::DataLossError(bootstrap::Annotated(snapshot.status(), path).message()));
     }
     if (lost.ok()) return raft::Snapshot();
-    bootstrap::Options options;
-    options.data_dir = layout_.data_dir;
-    options.wal = wal_;
-    KVORUM_ASSIGN_OR_RETURN(const auto record, bootstrap::RecordFile::Open(options));
     const wal::SnapshotRecord& newest = noted.back();
-    if (!newest.conf_state || record->Get().peers.value_or(bootstrap::Peers()).has_v2_keys)
+    if (!newest.conf_state || record_.peers.value_or(bootstrap::Peers()).has_v2_keys)
       return noted.front().index == raft::Index(0) ? absl::StatusOr<raft::Snapshot>(raft::Snapshot()) : lost;
     KVORUM_LOG(ports_.logger, kWarn, "going on without a snapshot file",
                {"error", std::string(lost.message())});
@@ -147,10 +149,21 @@ class DirectoryOpener {
                     stored.log->LastIndex(), read.hard_state.commit));
   }
 
+  /// The record may be left from an earlier member, and a new member's database may not know it yet.
+  absl::Status CheckOwner(const Stored& stored) const {
+    KVORUM_ASSIGN_OR_RETURN(const auto known, stored.view->Get(backend::Bucket::kMembers,
+                                                               fmt::format("{:x}", stored.member.value())));
+    if (known || record_.id == MemberId(0) || record_.id == stored.member) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        fmt::format("the log in {} is that of member {:x}, but the database is that of {:x}", layout_.wal_dir,
+                    stored.member.value(), record_.id.value()));
+  }
+
   const Ports& ports_;
   Env& env_;
   const bootstrap::Layout layout_;
   const wal::Options wal_;
+  bootstrap::Record record_;
 };
 
 }  // namespace

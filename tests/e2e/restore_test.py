@@ -125,6 +125,18 @@ def a_directory_is_only_read():
         assert files() == before
 
 
+def the_log_of_another_member_is_refused():
+    with cluster.Cluster(["kvorum"]) as one, cluster.Cluster(["kvorum"]) as other:
+        logs = [Path(members.start().members[0].directory, "member/wal") for members in (one, other)]
+        for members in (one, other):
+            members.any_client().put("k", "v")
+            members.members[0].terminate()
+        shutil.rmtree(logs[0])
+        assert "there is no log" in run("kvorumutl", "export", one.members[0].directory, status=1)
+        logs[0].symlink_to(logs[1])
+        assert "is that of member" in run("kvorumutl", "export", one.members[0].directory, status=1)
+
+
 def the_log_may_go_into_an_empty_directory():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
@@ -236,6 +248,7 @@ if __name__ == "__main__":
         a_snapshot_comes_from_the_member_that_is_furthest,
         the_directory_of_a_killed_member_has_its_last_write,
         a_directory_is_only_read,
+        the_log_of_another_member_is_refused,
         the_log_may_go_into_an_empty_directory,
         a_second_try_removes_only_what_the_first_has_made,
         memory_does_not_grow_with_the_log,

@@ -218,6 +218,21 @@ def the_server_may_name_another_region_and_forbid_what_is_missing():
         run("kvorumutl", "verify", PLACE.replace("/b/", "/b/./"), **bucket.variables())
 
 
+def a_join_does_not_hold_up_the_log_or_a_stop():
+    bucket = Bucket()
+    with archiving(bucket, "--archive-base-interval=8s") as member:
+        removals = []
+        # Time passes for the member, too.
+        bucket.before = lambda request: removals.append(threading.Event().wait(1.5)) if request.kind == "DELETE" else None
+        cluster.wait_until(lambda: member.client().put("k", "v") and removals, "it joins pieces")
+        before = len(removals)
+        put(bucket, member)
+        assert len(removals) <= before + 3
+        member.client().put("k", "last")
+        member.terminate()
+        assert run("kvorumutl", "get", PLACE, "k", **bucket.variables()).startswith("last") and "may lack" not in member.log()
+
+
 def what_is_not_supported_is_named():
     bucket = Bucket()
     with tempfile.NamedTemporaryFile("w") as config:
@@ -238,5 +253,6 @@ if __name__ == "__main__":
         pieces_may_be_joined_while_they_are_read,
         a_member_serves_while_it_has_no_credentials,
         the_server_may_name_another_region_and_forbid_what_is_missing,
+        a_join_does_not_hold_up_the_log_or_a_stop,
         what_is_not_supported_is_named,
     ])

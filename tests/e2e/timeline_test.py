@@ -288,6 +288,22 @@ def a_member_that_never_leads_keeps_the_archive_up():
         assert members.leader() is leader
 
 
+def the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():
+    with archiving(1) as (members, place):
+        old = members.start().members[0]
+        fill(old, "both", 1)
+        old.terminate()
+        drill = members.new_member("kvorum", flags=[*old.flags, "--force-new-cluster", "--archive-base-interval=1s", "--archive-keep-bytes=1"])
+        shutil.copytree(old.directory, drill.directory)
+        start(old)
+        fill(old, "old", 1)
+        wait_until(lambda: "unchanged" in run("kvorumutl", "list", place), "it is quiet")
+        old.signal(signal.SIGSTOP)  # as between two of its looks
+        start(drill)
+        wait_until(lambda: drill.client().put("k", "drill") and drill.log().count("removed the oldest part") > 10, "the copy prunes")
+        assert exported(place, "--timeline=1") == {"both": 1, "old": 1}
+
+
 def a_restore_warns_of_a_cluster_that_was_started_empty():
     with archiving(1) as (members, place):
         member = members.start().members[0]
@@ -363,6 +379,10 @@ def a_start_has_the_choices_of_a_restore():
         member.start(found_by=[*flags, "--restore-timeline=1", f"--restore-to-index={index}"])
         members.wait_ready()
         assert [member.client().get(key) for key in ("old1", "new1")] == ["old", None]
+        assert "is ignored" not in member.log()
+        member.terminate()
+        member.start(found_by=flags)
+        wait_until(lambda: "--restore-from is ignored" in member.log(), "it says why it does not restore")
 
 
 def a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():
@@ -393,6 +413,7 @@ if __name__ == "__main__":
         what_the_first_releases_wrote_goes_on,
         what_version_2_stored_is_restored,
         a_member_that_never_leads_keeps_the_archive_up,
+        the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy,
         a_restore_warns_of_a_cluster_that_was_started_empty,
         a_stop_says_what_the_archive_lacks,
         a_key_that_is_wrong_for_a_moment_spoils_nothing,

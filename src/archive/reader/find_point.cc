@@ -253,7 +253,7 @@ absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, 
   }
   if (name.empty()) KVORUM_RETURN_IF_ERROR(CheckIsNewest(target, timelines, timeline, now_seconds, flags));
   const std::string warning = WarningOf(timelines, timeline, flags);
-  const Position first = timeline.catalog.bases.front().at;
+  Position first = timeline.catalog.bases.front().at;
   const bool by_time = !goal.index && !goal.revision;
   uint64_t last = timeline.LastIndex();
   for (;;) {
@@ -270,6 +270,7 @@ absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, 
     if (by_time && !name.empty()) break;
     if (!by_time && (!parting.has_common() || goal.index > parting.common().index())) break;
     KVORUM_ASSIGN_OR_RETURN(timeline, ReadTimeline(target, *parent));
+    if (by_time && !timeline.catalog.bases.empty()) first = timeline.catalog.bases.front().at;
     last = by_time ? timeline.LastIndex() : std::min(last, parting.common().index());
   }
   return absl::OutOfRangeError(fmt::format(

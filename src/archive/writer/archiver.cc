@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "archive/writer/writers_target.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 
@@ -27,7 +28,7 @@ constexpr size_t kObjectsPerRequest = 1000;
 
 Archiver::Archiver(ArchiverOptions options, std::unique_ptr<Target> target)
     : options_(std::move(options)),
-      target_(std::move(target)),
+      target_(std::make_unique<DistrustingTarget>(std::move(target))),
       log_(options_.env, options_.wal_dir),
       state_(options_.clock, options_.metrics),
       timeline_(&options_, target_.get(), &log_, &state_),
@@ -44,11 +45,20 @@ void Archiver::Finish() {
   finishing_.store(true);
   target_->GiveUpAfter(kTimeToFinish);
   options_.executor->Post([this] {
-    for (int turn = 0; turn < kTurnsToFinish && (turn == 0 || IsBehind()); ++turn) Report(Work());
+    for (int turn = 0; turn < kTurnsToFinish && (turn == 0 || IsBehind()); ++turn) {
+      resume_at_ = {};
+      Report(Work());
+    }
     // Whoever has written sees whether all of it is still there.
     if (role_ != Role::kReader && !IsBehind()) {
       phase_ = Lost();
-      Report(Work());
+      const absl::Status listed = Work();
+      if (absl::IsCancelled(listed)) {
+        KVORUM_LOG(*options_.logger, kWarn,
+                   "the last changes are in the archive, but there was no time to list the rest");
+        return;
+      }
+      Report(listed);
     }
     if (log_.last().index == 0 || (!IsBehind() && status().restorable)) return;
     KVORUM_LOG(*options_.logger, kWarn,
@@ -110,6 +120,9 @@ absl::Status Archiver::Enter(absl::StatusOr<Phase> step) {
 }
 
 void Archiver::Report(const absl::Status& status) {
+  if (absl::IsAborted(status)) return;
+  // Nothing has shown that it works while a copy is on its way.
+  const bool is_done = options_.clock->Now() >= resume_at_;
   if (!status.ok()) {
     // The others may not have reached the archive either: their time begins when it is back.
     waiting_since_ = options_.clock->Now();
@@ -118,7 +131,7 @@ void Archiver::Report(const absl::Status& status) {
     if (failures_++ > 0) return;
     KVORUM_LOG(*options_.logger, kError, "cannot write to the archive; trying again",
                {"error", std::string(status.message())});
-  } else if (failures_ > 0 && (Is<Following>() || (Is<Writing>() && timeline_.IsHeadStored()))) {
+  } else if (failures_ > 0 && is_done && (Is<Following>() || (Is<Writing>() && timeline_.IsHeadStored()))) {
     failures_ = 0;
     state_.SetError(status);
     KVORUM_LOG(*options_.logger, kInfo, "writing to the archive again",
@@ -142,6 +155,10 @@ bool Archiver::ShouldLook() const {
 }
 
 bool Archiver::AcceptsGap() const { return options_.is_alone() || Stalled() >= 2 * kPatience; }
+
+absl::Status Archiver::MayGoOn() const {
+  return finishing_.load() ? absl::AbortedError("the member stops") : absl::OkStatus();
+}
 
 void Archiver::PurgeLog() {
   log_.Purge(options_.keep_segments, options_.free_bytes ? options_.free_bytes() : UINT64_MAX);
@@ -181,7 +198,10 @@ absl::StatusOr<Archiver::Phase> Archiver::List() {
   next_listing_ =
       now + options_.tick() * static_cast<int64_t>(4 + 2 * (survey.objects() / kObjectsPerRequest));
   if (std::exchange(listed_bytes_, survey.bytes()) != survey.bytes()) waiting_since_ = now;
-  return Surveying{.survey = std::move(survey), .rounds = confirmer_.rounds()};
+  return Surveying{
+      .survey = std::move(survey),
+      .rounds = confirmer_.rounds(),
+      .had_majority = confirmer_.last().unix_ms > options_.now_ms() - Milliseconds(4 * kPatience)};
 }
 
 absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
@@ -189,8 +209,10 @@ absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
   const uint64_t committed = confirmer_.last().round > surveying.rounds ? confirmer_.last().index : 0;
   KVORUM_ASSIGN_OR_RETURN(const Survey::Verdict verdict, survey.Judge(committed));
   const auto wait = [&]() -> Phase {
+    const MonotonicTime now = options_.clock->Now();
     if (committed == 0 && !finishing_.load()) confirmer_.Ask();
-    return options_.clock->Now() < next_listing_ || committed != 0 ? Phase(std::move(surveying)) : Lost();
+    if (!surveying.until) surveying.until = now + kPatience;
+    return committed != 0 || now < *surveying.until ? Phase(std::move(surveying)) : Lost();
   };
   if (verdict == Survey::Verdict::kAsk || verdict == Survey::Verdict::kLater) return wait();
   if (verdict == Survey::Verdict::kOwn) {
@@ -210,6 +232,10 @@ absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
   if (!begins) return Lost{.until = survey.objects() == 0 ? MonotonicTime() : next_listing_};
   // Without a majority, this may be what is left of a cluster that was given up.
   if (survey.has_timelines() && committed == 0) return wait();
+  if (survey.has_timelines() && role_ != Role::kLeader && !surveying.had_majority) {
+    waiting_since_ = options_.clock->Now();  // the leader's time begins when there is one
+    return Lost{.until = next_listing_};
+  }
   KVORUM_ASSIGN_OR_RETURN(Timeline next, survey.Fork());
   AskForCopy();
   return Beginning{.next = std::move(next)};
@@ -217,7 +243,7 @@ absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
 
 absl::StatusOr<Archiver::Phase> Archiver::Write() {
   // First, because it makes room in a place that is full.
-  if (!finishing_.load()) KVORUM_RETURN_IF_ERROR(timeline_.KeepUp());
+  if (!finishing_.load()) KVORUM_RETURN_IF_ERROR(timeline_.KeepUp([this] { return MayGoOn(); }));
   KVORUM_ASSIGN_OR_RETURN(const bool has_entries, timeline_.WriteLog());
   // Another member may have what this one lacks; a listing tells whether it has written it.
   if (!has_entries) next_listing_ = std::min(next_listing_, options_.clock->Now() + kHeadInterval);
@@ -260,6 +286,7 @@ absl::StatusOr<Archiver::Phase> Archiver::AddBase(member::StateCopy copy) {
   if (Is<Beginning>()) next = std::move(std::get<Beginning>(phase_).next);
   // What the copy has is not written afterwards.
   if (!next) KVORUM_RETURN_IF_ERROR(timeline_.WriteLog().status());
+  if (next) next_listing_ = {};  // another member may have begun one, too
   const bool continues = !next && timeline_.end() >= link.index;
   if (!next && !continues) {
     if (!AcceptsGap() || log_.last().index < link.index) return Writing();
@@ -267,10 +294,11 @@ absl::StatusOr<Archiver::Phase> Archiver::AddBase(member::StateCopy copy) {
                {"archived-index", timeline_.end()});
   }
   // A large copy takes its time; the log goes on meanwhile.
-  KVORUM_RETURN_IF_ERROR(timeline_.AddBase(std::move(copy), link, std::move(next), [&] {
+  KVORUM_RETURN_IF_ERROR(timeline_.AddBase(std::move(copy), link, std::move(next), [&]() -> absl::Status {
     PurgeLog();
-    if (finishing_.load() && continues) return absl::CancelledError("the member stops");
-    return continues ? timeline_.WriteLog().status() : absl::OkStatus();
+    if (!continues) return absl::OkStatus();
+    KVORUM_RETURN_IF_ERROR(MayGoOn());
+    return timeline_.WriteLog().status();
   }));
   return WriteHead();
 }

@@ -49,7 +49,9 @@ class Archiver {
   /// Has a listing, and waits for the cluster's answer or for its own log to tell what that means.
   struct Surveying {
     Survey survey;
-    uint64_t rounds = 0;  ///< of the Confirmer, at the listing
+    uint64_t rounds = 0;                   ///< of the Confirmer, at the listing
+    bool had_majority = false;             ///< shortly before it
+    std::optional<MonotonicTime> until{};  ///< then the listing is too old
   };
   /// Waits for the copy of the state with which `next` begins.
   struct Beginning {
@@ -92,6 +94,7 @@ class Archiver {
   bool ShouldLook() const;
   /// Nobody is likely to have the entries that follow the archive's end.
   bool AcceptsGap() const;
+  absl::Status MayGoOn() const;
   void PurgeLog();
 
   const ArchiverOptions options_;

@@ -22,6 +22,9 @@ inline constexpr std::chrono::seconds kLongestTick(30);
 
 inline int64_t Milliseconds(std::chrono::nanoseconds time) { return time / std::chrono::milliseconds(1); }
 
+/// In milliseconds. A timeline whose head is older has no writer with this tick.
+inline int64_t SilenceOf(std::chrono::nanoseconds tick) { return Milliseconds(4 * tick + kHeadInterval); }
+
 struct ArchiverOptions {
   ClusterId cluster;
   std::string origin;  ///< the point that this member was restored to, if any
@@ -51,8 +54,7 @@ struct ArchiverOptions {
   std::chrono::nanoseconds tick() const {
     return std::clamp<std::chrono::nanoseconds>(base_interval / 100, kTurnInterval, kLongestTick);
   }
-  /// A timeline whose head is older has no writer.
-  int64_t silent_ms() const { return Milliseconds(4 * tick() + kHeadInterval); }
+  int64_t silent_ms() const { return SilenceOf(tick()); }
   int64_t now_ms() const { return Milliseconds(clock->WallNow().time_since_epoch()); }
 };
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "archive/format/base_copy.h"
+#include "archive/writer/writers_target.h"
 #include "base/status.h"
 
 namespace kvorum::archive {
@@ -199,21 +200,29 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
 
 // ---- Upkeep.
 
-absl::Status OwnTimeline::KeepUp() {
+absl::Status OwnTimeline::KeepUp(absl::FunctionRef<absl::Status()> may_go_on) {
   const MonotonicTime now = options_.clock->Now();
   if (now >= chores_.next_scrub) {
-    chores_.next_scrub = now + options_.tick();
     KVORUM_ASSIGN_OR_RETURN(const uint64_t bytes, chores_.scrub.Step(target_, &timeline_, *options_.logger));
-    chores_.next_scrub += options_.tick() * static_cast<int64_t>(bytes / kScrubBytes);
+    chores_.next_scrub = now + options_.tick() * static_cast<int64_t>(1 + bytes / kScrubBytes);
     Reckon();
   }
+  MonotonicTime log_due = now + kTurnInterval;
+  const auto between = [&]() -> absl::Status {
+    KVORUM_RETURN_IF_ERROR(may_go_on());
+    if (options_.clock->Now() < log_due) return absl::OkStatus();
+    KVORUM_RETURN_IF_ERROR(WriteLog().status());
+    log_due = options_.clock->Now() + kTurnInterval;
+    return absl::OkStatus();
+  };
+  InterleavedTarget target(&target_, between);
   if (chores_.pieces >= kPiecesToJoin) {
     chores_.pieces = 0;
-    KVORUM_RETURN_IF_ERROR(Join(target_, &timeline_, chores_.joined_to, end(), options_.codec));
+    KVORUM_RETURN_IF_ERROR(Join(target, &timeline_, chores_.joined_to, end(), options_.codec));
   }
   timeline_.NoteTime(options_.now_ms(), timeline_.LastWritten());
   if (now < chores_.next_tidy || !timeline_.RestorableFrom(end())) return absl::OkStatus();
-  absl::Status tidied = Tidy();
+  absl::Status tidied = Tidy(target);
   // A place that never lets anything be removed still gets the log.
   chores_.tidy_pause =
       tidied.ok() ? nanoseconds(0)
@@ -223,15 +232,14 @@ absl::Status OwnTimeline::KeepUp() {
   return tidied;
 }
 
-absl::Status OwnTimeline::Tidy() {
+absl::Status OwnTimeline::Tidy(Target& target) {
   const int64_t now_ms = options_.now_ms();
   const Retention retention{
       .now_ms = now_ms,
       .keep_ms = now_ms < timeline_.head.hold_until_unix_ms() ? 0 : Milliseconds(options_.keep),
       .keep_bytes = options_.keep_bytes,
       .silent_ms = options_.silent_ms()};
-  KVORUM_RETURN_IF_ERROR(Prune(
-      target_, &timeline_, retention, [this] { return WriteLog().status(); }, *options_.logger));
+  KVORUM_RETURN_IF_ERROR(Prune(target, &timeline_, retention, *options_.logger));
   const std::vector<BaseCopy> bases = timeline_.catalog.bases;
   // The writer before may have been interrupted. To look further back would cost more than it saves.
   if (!chores_.joined_base && !bases.empty())
@@ -239,7 +247,7 @@ absl::Status OwnTimeline::Tidy() {
   for (size_t i = 1; i < bases.size(); ++i) {
     if (bases[i].at.index <= chores_.joined_base) continue;
     KVORUM_RETURN_IF_ERROR(
-        Join(target_, &timeline_, bases[i - 1].at.index, bases[i].at.index, options_.codec));
+        Join(target, &timeline_, bases[i - 1].at.index, bases[i].at.index, options_.codec));
     chores_.joined_base = bases[i].at.index;
   }
   return absl::OkStatus();

@@ -52,7 +52,8 @@ class OwnTimeline {
                        absl::FunctionRef<absl::Status()> between);
 
   /// What is due of reading objects again, removing old ones, and joining small ones.
-  absl::Status KeepUp();
+  /// Errors: also those of `may_go_on`, which is asked before each request.
+  absl::Status KeepUp(absl::FunctionRef<absl::Status()> may_go_on);
 
   uint64_t end() const { return end_.link.index; }
   /// When that last moved, whoever moved it.
@@ -60,7 +61,7 @@ class OwnTimeline {
 
  private:
   absl::Status DiscardStrays(Timeline* timeline);
-  absl::Status Tidy();
+  absl::Status Tidy(Target& target);
   void MoveEnd(const Tip& end);
   /// Brings the beginning of the range up to date with the catalog, and publishes it.
   void Reckon();

@@ -9,6 +9,7 @@
 #include "archive/format/base_copy.h"
 #include "archive/format/pack.h"
 #include "archive/reader/log_reader.h"
+#include "archive/writer/archiver_options.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 
@@ -80,9 +81,8 @@ absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<co
 
 class Pruner {
  public:
-  Pruner(Target* target, const Retention& retention, absl::FunctionRef<absl::Status()> between,
-         Logger* logger)
-      : target_(*target), retention_(retention), between_(between), logger_(*logger) {}
+  Pruner(Target* target, const Retention& retention, Logger* logger)
+      : target_(*target), retention_(retention), logger_(*logger) {}
 
   absl::Status Run(Timeline* own) {
     KVORUM_ASSIGN_OR_RETURN(std::vector<Catalog> all, ReadCatalogs(target_, own->catalog.cluster));
@@ -115,7 +115,6 @@ class Pruner {
   absl::StatusOr<bool> Proves(Timeline* timeline, const BaseCopy& base) {
     absl::Status status = ReadBaseInfo(target_, timeline->catalog.cluster, base).status();
     for (uint32_t part = 0; part < base.parts && status.ok(); ++part) {
-      KVORUM_RETURN_IF_ERROR(between_());
       const absl::StatusOr<std::string> object = target_.Read(PartName(base.folder, part));
       status = object.ok() ? Unpack(*object).status() : object.status();
     }
@@ -177,7 +176,9 @@ class Pruner {
     if (IsLocked(timeline.status()))
       timeline = Timeline{.catalog = *listed, .head = {}};  // written with another key, or none
     KVORUM_RETURN_IF_ERROR(timeline.status());
-    if (timeline->head.complete_unix_ms() > retention_.now_ms - retention_.silent_ms) return absl::OkStatus();
+    // Its cluster may have other flags than this one, and write its head less often.
+    const int64_t silent_ms = timeline->head.is_closed() ? retention_.silent_ms : SilenceOf(kLongestTick);
+    if (timeline->head.complete_unix_ms() > retention_.now_ms - silent_ms) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(Shorten(&*timeline, listed));
     const bool is_too_old = IsTooOld(bases.front().at.unix_ms) && IsTooOld(timeline->head.complete_unix_ms());
     if (!is_too_old && !(IsTooLarge() && bases.size() > 1)) return absl::OkStatus();
@@ -190,7 +191,6 @@ class Pruner {
 
   Target& target_;
   const Retention retention_;
-  const absl::FunctionRef<absl::Status()> between_;
   Logger& logger_;
   uint64_t bytes_ = 0;
 };
@@ -270,9 +270,8 @@ absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t t
   return absl::OkStatus();
 }
 
-absl::Status Prune(Target& target, Timeline* own, const Retention& retention,
-                   absl::FunctionRef<absl::Status()> between, Logger& logger) {
-  return Pruner(&target, retention, between, &logger).Run(own);
+absl::Status Prune(Target& target, Timeline* own, const Retention& retention, Logger& logger) {
+  return Pruner(&target, retention, &logger).Run(own);
 }
 
 absl::StatusOr<uint64_t> Scrub::Step(Target& target, Timeline* timeline, Logger& logger) {
@@ -286,9 +285,13 @@ absl::StatusOr<uint64_t> Scrub::Step(Target& target, Timeline* timeline, Logger&
   std::string& last = is_newest_ ? last_of_newest_ : last_of_older_;
   const auto next = std::ranges::upper_bound(objects, last, {}, &Object::name);
   const Object& object = next == objects.end() ? objects.front() : *next;
-  last = object.name;
   absl::StatusOr<uint64_t> bytes = Check(target, catalog.cluster, object, &ends_[is_newest_ ? 1 : 0]);
-  if (!IsUnusable(bytes.status())) return bytes;
+  if (ConditionOf(bytes.status()) == Condition::kUnreadable) {
+    is_newest_ = !is_newest_;  // the same again
+    return bytes;
+  }
+  last = object.name;
+  if (bytes.ok()) return bytes;
   Discard(timeline, object.owner, bytes.status(), logger);
   return 0;
 }

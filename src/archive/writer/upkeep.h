@@ -26,10 +26,9 @@ struct Retention {
   int64_t silent_ms = 0;    ///< a timeline whose head is older has no writer
 };
 /// Removes the oldest parts of `own` and of the timelines before it, and base copies that were given up.
-/// A copy is read, with calls of `between`, before it takes the place of an older one. REQUIRES: its end can
+/// A copy is read before it takes the place of an older one. REQUIRES: its end can
 /// be restored
-absl::Status Prune(Target& target, Timeline* own, const Retention& retention,
-                   absl::FunctionRef<absl::Status()> between, Logger& logger);
+absl::Status Prune(Target& target, Timeline* own, const Retention& retention, Logger& logger);
 
 /// Reads a timeline again and again, an object at a time. Every other one is of what the newest state needs.
 class Scrub {

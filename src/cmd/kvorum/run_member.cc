@@ -24,6 +24,7 @@
 #include "server/routes.h"
 #include "server/server.h"
 #include "server/settings.h"
+#include "wal/wal.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -59,6 +60,10 @@ class MemberProcess {
 
  private:
   absl::StatusOr<std::unique_ptr<server::Server>> Open(std::vector<std::string> arguments) {
+    const std::string wal_dir = bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).wal_dir;
+    if (!config_.restore_from.empty() && wal::Exists(PosixEnv(), wal_dir).value_or(false))
+      KVORUM_LOG(logger_, kWarn, "--restore-from is ignored, because this machine has a log",
+                 {"wal-dir", wal_dir});
     // Other members may let it wait for long, or without end.
     std::optional<StopAtOnce> stop_at_once(std::in_place, [this](int signal) {
       LogSignal(signal);

@@ -85,6 +85,29 @@ TEST(ArchiveScenario, WhatIsLeftOfAnAbandonedClusterBeginsNoTimeline) {
   }
 }
 
+TEST(ArchiveScenario, MembersThatComeBackLateBeginOneTimeline) {
+  for (Instant late = 14 * kSecond; late < 34 * kSecond; late += 2 * kSecond) {
+    Vault vault;
+    Scene scene({.vault = &vault});
+    scene.ForgetHistory();  // which forks
+    scene.Put(scene.Leader(), "k", "both");
+    scene.Settle();
+    std::vector<Node::Image> images;
+    images.reserve(scene.nodes().size());
+    for (Node* node : scene.nodes()) images.push_back(node->TakeImage());
+    scene.Put(scene.Leader(), "k", "abandoned");
+    scene.Let(10 * kSecond);
+    for (Node* node : scene.nodes()) node->Kill(false);
+    scene.Let(kSecond);
+    for (size_t i = 0; i < images.size(); ++i) scene.node(i).PutImage(std::move(images[i]));
+    ASSERT_TRUE(scene.node(0).Start().ok());
+    scene.Let(late);
+    for (const size_t i : {size_t{1}, size_t{2}}) ASSERT_TRUE(scene.node(i).Start().ok());
+    scene.Let(60 * kSecond);
+    EXPECT_EQ(archive::ReadCatalogs(*vault.NewTarget())->size(), 2U) << late;
+  }
+}
+
 TEST(ArchiveScenario, AFormerLeaderThatStopsDoesNotSetTheTimeBack) {
   Vault vault;
   Scene scene({.vault = &vault});

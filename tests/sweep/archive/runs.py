@@ -157,7 +157,7 @@ class Duty(NamedTuple):
     stage: str
     flag: str
     is_done: object  # of the names before and now
-    loses: str = ""  # objects of the newest timeline that are missing at the beginning
+    loses: str = ""  # objects of the newest timeline that are missing at the beginning, or stay unreadable
 
 
 def has_new_copy(before, now):
@@ -172,14 +172,18 @@ DUTIES = {"begin": Duty("empty", EACH_SECOND, has_new_copy),
           "fork": Duty("both", EACH_SECOND, has_new_copy),
           "copy": Duty("forked", COPY, lambda before, now: has_new_copy(before, now) and is_joined(pieces(before)[0], now)),
           "prune": Duty("whole", PRUNE, lambda before, now: copies(before)[0] not in now and pieces(before)[0] not in now),
-          "mend": Duty("forked", EACH_SECOND, has_new_copy, "/part-")}
+          "mend": Duty("forked", EACH_SECOND, has_new_copy, "/part-"),
+          "replace": Duty("forked", EACH_SECOND, has_new_copy, "/info")}
 
 
 def write(scene, name, fault=None, number=0):
     """One request of a member fails. Afterwards it does its duty, and what it reports can be restored."""
     duty, story, place = DUTIES[name], scene.story, scene.place
     objects = story.stages["abandoned" if name == "fork" else duty.stage][0]
-    place.load({one: content for one, content in objects.items() if not (duty.loses and duty.loses in one and "/timeline-" in one)})
+    lost = [one for one in objects if duty.loses and duty.loses in one and "/timeline-" in one]
+    place.load({one: content for one, content in objects.items() if name != "mend" or one not in lost})
+    if name == "replace":
+        place.make_unreadable(lost[0])
     if duty.stage != "empty":
         copy(story.directory_of(duty.stage), scene.folder / "m")
     writer = Writer(scene.folder / "m", place, story.keys, story.stages[duty.stage][1])

@@ -22,7 +22,8 @@ from story import Story
 
 READERS = ("restore", "export", "verify", "list")
 OVERTAKEN = {"export-overtaken": "export", "verify-overtaken": "verify"}
-SUBJECTS = [(subject, place) for subject in (*READERS, *runs.DUTIES, "rest") for place in PLACES] + [(subject, "bucket") for subject in OVERTAKEN]
+SUBJECTS = [(subject, place) for subject in (*READERS, *runs.DUTIES, "rest") for place in PLACES if (subject, place) != ("replace", "directory")]
+SUBJECTS += [(subject, "bucket") for subject in OVERTAKEN]
 Run = collections.namedtuple("Run", "subject place fault number")
 
 
