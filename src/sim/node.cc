@@ -146,7 +146,7 @@ bootstrap::JoinOptions Node::JoinOptions() {
 }
 
 absl::Status Node::Restore(const bootstrap::Place& place) {
-  config::Config config;
+  config::Config config = config::Defaults();
   config.data_dir = kDataDirectory;
   config.restore_from = Vault::kPlace;
   MemoryDatabases databases;

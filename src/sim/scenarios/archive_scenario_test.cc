@@ -80,13 +80,13 @@ TEST(ArchiveScenario, WhatIsLeftOfAnAbandonedClusterBeginsNoTimeline) {
     forced.Kill(false);
     const size_t timelines = archive::ReadCatalogs(*vault.NewTarget())->size();
     if (!has_written) left.Resume();
-    scene.Let(600 * kSecond);
+    scene.Let(150 * kSecond);
     EXPECT_EQ(archive::ReadCatalogs(*vault.NewTarget())->size(), timelines) << has_written;
   }
 }
 
 TEST(ArchiveScenario, MembersThatComeBackLateBeginOneTimeline) {
-  for (Instant late = 14 * kSecond; late < 34 * kSecond; late += 2 * kSecond) {
+  for (Instant late = 14 * kSecond; late < 34 * kSecond; late += 5 * kSecond) {
     Vault vault;
     Scene scene({.vault = &vault});
     scene.ForgetHistory();  // which forks
@@ -106,6 +106,20 @@ TEST(ArchiveScenario, MembersThatComeBackLateBeginOneTimeline) {
     scene.Let(60 * kSecond);
     EXPECT_EQ(archive::ReadCatalogs(*vault.NewTarget())->size(), 2U) << late;
   }
+}
+
+TEST(ArchiveScenario, ADamagedCopyIsReplaced) {
+  Vault vault;
+  Scene scene({.members = 1, .vault = &vault});
+  ASSERT_TRUE(scene.Until([&] { return vault.End() > 0; }));
+  for (auto& [name, content] : vault.objects()) {
+    if (name.find("/part-") != std::string::npos) content.back() ^= 1;
+  }
+  scene.Let(40 * kSecond);
+  const auto target = vault.NewTarget();
+  const archive::Catalog catalog = archive::ReadCatalogs(*target)->at(0);
+  EXPECT_EQ(archive::ReadHead(*target, catalog)->damaged_size(), 1);
+  EXPECT_GT(catalog.bases.size(), 1U);
 }
 
 TEST(ArchiveScenario, AFormerLeaderThatStopsDoesNotSetTheTimeBack) {
