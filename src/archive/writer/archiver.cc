@@ -45,6 +45,7 @@ void Archiver::Finish() {
   finishing_.store(true);
   target_->GiveUpAfter(kTimeToFinish);
   options_.executor->Post([this] {
+    if (IsPlanted(PlantedBug::kStopLeavesArchive) && !options_.is_leader()) return;
     for (int turn = 0; turn < kTurnsToFinish && (turn == 0 || IsBehind()); ++turn) {
       resume_at_ = {};
       Report(Work());
@@ -145,8 +146,7 @@ nanoseconds Archiver::Stalled() const {
 }
 
 bool Archiver::ShouldWrite() const {
-  if (finishing_.load() && IsBehind() && !IsPlanted(PlantedBug::kStopLeavesArchive)) return true;
-  return role_ != Role::kReader || Stalled() >= kPatience;
+  return role_ != Role::kReader || Stalled() >= kPatience || (finishing_.load() && IsBehind());
 }
 
 bool Archiver::ShouldLook() const {

@@ -41,10 +41,12 @@ TEST(ArchiveScenario, HasEverythingAfterAStopInAnyOrder) {
       Vault vault;
       Scene scene({.vault = &vault});
       ASSERT_TRUE(scene.Until([&] { return vault.End() > 0; }));
-      Node& asked = scene.Other(scene.Leader());
+      scene.node(order[0]).Terminate();
+      ASSERT_TRUE(scene.Until([&] { return !scene.node(order[0]).up() || scene.node(order[0]).ended(); }));
+      Node& asked = scene.node(order[1]);
       scene.Put(asked, "k", "last");
       const uint64_t acknowledged = asked.member()->applied_index();
-      for (const size_t i : order) {
+      for (const size_t i : {order[1], order[2]}) {
         scene.node(i).Terminate();
         scene.Let(pause);
       }
