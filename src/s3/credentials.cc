@@ -134,7 +134,7 @@ std::optional<Credentials::Source> Credentials::SourceInVariables() {
 std::optional<Credentials::Source> Credentials::FindSource() {
   if (std::optional<Source> source = SourceInVariables()) return source;
   if (const absl::Status sound = settings_.CheckProfile(); !sound.ok())
-    return Source{"a profile", [sound] { return sound; }};
+    return Source{"a profile", [sound] { return absl::StatusOr<Keys>(sound); }};
   if (std::optional<Source> source = SourceInProfile(settings_.ProfileName(), 0)) return source;
   if (const std::string file = settings_.Variable({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty()) {
     return Source{"web identity", [this, file] {

@@ -115,9 +115,10 @@ void Archiver::TakeRole() {
 }
 
 absl::Status Archiver::Enter(absl::StatusOr<Phase> step) {
-  phase_ = step.ok() ? *std::move(step) : Lost();
+  absl::Status status = step.status();
+  phase_ = status.ok() ? *std::move(step) : Lost();
   if (Is<Writing>() && role_ == Role::kReader) role_ = Role::kDeputy;
-  return step.ok() ? absl::OkStatus() : step.status();
+  return status;
 }
 
 void Archiver::Report(const absl::Status& status) {

@@ -162,6 +162,7 @@ Link OwnTimeline::LinkOf(const member::StateCopy& copy) {
 
 absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std::optional<Timeline> next,
                                   absl::FunctionRef<absl::Status()> between) {
+  const bool begins = next.has_value();
   Timeline& timeline = next ? *next : timeline_;
   if (next && timeline.catalog.timeline.number > 1) timeline.catalog.timeline.tag = link.digest;
   // If this fails, Prune tries again.
@@ -187,7 +188,7 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
     timeline_ = *std::move(next);
     BeginChores();
   }
-  if (next || end() < link.index) {
+  if (begins || end() < link.index) {
     MoveEnd({.link = link,
              .at = {.index = at.index,
                     .revision = at.revision,

@@ -58,6 +58,22 @@ TEST(ArchiveScenario, HasEverythingAfterAStopInAnyOrder) {
   } while (std::ranges::next_permutation(order).found);
 }
 
+TEST(ArchiveScenario, AFollowerThatStopsWritesWhatIsMissing) {
+  Vault vault;
+  Scene scene({.vault = &vault});
+  ASSERT_TRUE(scene.Until([&] { return vault.End() > 0; }));
+  Node& leader = scene.Leader();
+  Node& follower = scene.Other(leader);
+  scene.Put(follower, "k", "last");
+  const uint64_t acknowledged = follower.member()->applied_index();
+  ASSERT_LT(vault.End(), acknowledged);
+  scene.Other(leader, &follower).Kill(false);
+  leader.Kill(false);
+  follower.Terminate();
+  scene.Let(10 * kSecond);
+  EXPECT_GE(vault.End(), acknowledged);
+}
+
 TEST(ArchiveScenario, WhatIsLeftOfAnAbandonedClusterBeginsNoTimeline) {
   for (const bool has_written : {true, false}) {
     Vault vault;
