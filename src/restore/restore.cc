@@ -24,6 +24,12 @@ bool IsEmpty(const absl::StatusOr<std::vector<std::string>>& names) {
          });
 }
 
+std::string MarkIn(const std::string& directory) { return directory + "/restoring"; }
+
+std::filesystem::path Absolute(const std::string& directory) {
+  return (std::filesystem::absolute(directory) / "").lexically_normal();
+}
+
 /// One member of the new cluster, and the directory that it is to find.
 struct NewMember {
   std::string name;
@@ -78,8 +84,10 @@ class Restorer {
     }
     for (const NewMember& member : made_) {
       if (options_.place) break;
-      KVORUM_RETURN_IF_ERROR(env_.RemoveFile(member.layout.restoring));
-      KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(member.layout.data_dir));
+      for (const std::string& directory : MarkedOf(member.layout)) {
+        KVORUM_RETURN_IF_ERROR(env_.RemoveTree(MarkIn(directory)));
+        KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(directory));
+      }
     }
     Log("restored snapshot");
     return absl::OkStatus();
@@ -117,22 +125,34 @@ class Restorer {
     return env_.RemoveTree(layout_.snap_dir);
   }
 
-  /// Keeps a member from starting on what is half made, and tells the next restore that all here is its own:
-  /// the file names the directory of the log. With a place, the member's identity does the same.
+  /// Keeps a member from starting on what is half made, and tells the next restore that all here is its own.
+  /// With a place, the member's identity does the same.
   absl::Status Claim(const bootstrap::Layout& layout) {
     KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.data_dir));
     KVORUM_ASSIGN_OR_RETURN(auto lock, env_.LockFile(layout.restoring));
     locks_.push_back(std::move(lock));
-    KVORUM_ASSIGN_OR_RETURN(const auto file, env_.OpenForWriting(layout.restoring, Env::Create::kTruncate));
-    KVORUM_RETURN_IF_ERROR(file->Append(std::filesystem::absolute(layout.wal_dir).native()));
-    KVORUM_RETURN_IF_ERROR(file->Sync());
-    return env_.SyncDirectory(layout.data_dir);
+    for (const std::string& directory : MarkedOf(layout)) {
+      KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(directory));
+      KVORUM_ASSIGN_OR_RETURN(const auto file,
+                              env_.OpenForWriting(MarkIn(directory), Env::Create::kTruncate));
+      KVORUM_RETURN_IF_ERROR(file->Append(Absolute(layout.data_dir).native()));
+      KVORUM_RETURN_IF_ERROR(file->Sync());
+      KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(directory));
+    }
+    return absl::OkStatus();
+  }
+
+  /// A log's own directory has a mark, too: another member may have been given it since.
+  std::vector<std::string> MarkedOf(const bootstrap::Layout& layout) const {
+    if (options_.wal_dir.empty()) return {layout.data_dir};
+    return {layout.data_dir, layout.wal_dir};
   }
 
   absl::Status TakeBack(const NewMember& member) {
     KVORUM_RETURN_IF_ERROR(RemoveLog(member.layout));
     KVORUM_RETURN_IF_ERROR(env_.RemoveTree(member.layout.member_dir));
     KVORUM_RETURN_IF_ERROR(env_.SyncDirectory(member.layout.data_dir));
+    KVORUM_RETURN_IF_ERROR(env_.RemoveTree(MarkIn(member.layout.wal_dir)));
     return env_.RemoveTree(member.had_directory ? member.layout.restoring : member.layout.data_dir);
   }
 
@@ -148,9 +168,9 @@ class Restorer {
           "{} is not of the restore that was interrupted: move it away, or remove {} to start from it",
           layout.member_dir, layout.restoring));
     }
-    KVORUM_ASSIGN_OR_RETURN(const std::string wal_dir, env_.ReadFile(layout.restoring));
-    if (wal_dir == std::filesystem::absolute(layout.wal_dir).native())
-      KVORUM_RETURN_IF_ERROR(RemoveLog(layout));
+    const absl::StatusOr<std::string> owner = env_.ReadFile(MarkIn(layout.wal_dir));
+    if (!owner.ok() && !absl::IsNotFound(owner.status())) return owner.status();
+    if (owner.ok() && *owner == Absolute(layout.data_dir).native()) KVORUM_RETURN_IF_ERROR(RemoveLog(layout));
     return env_.RemoveTree(layout.member_dir);
   }
 
@@ -178,10 +198,7 @@ class Restorer {
     if (is_unfinished) KVORUM_RETURN_IF_ERROR(RemoveUnfinished(layout));
     absl::StatusOr<std::vector<std::string>> names = env_.ListDirectory(layout.data_dir);
     // The log's directory may lie inside.
-    const auto inside =
-        std::filesystem::absolute(layout.wal_dir)
-            .lexically_normal()
-            .lexically_relative(std::filesystem::absolute(layout.data_dir).lexically_normal());
+    const auto inside = Absolute(layout.wal_dir).lexically_relative(Absolute(layout.data_dir));
     if (names.ok() && !options_.wal_dir.empty() && !inside.empty() && *inside.begin() != "member")
       std::erase(*names, inside.begin()->native());
     if (member->had_directory && !IsEmpty(names))

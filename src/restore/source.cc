@@ -149,14 +149,22 @@ class DirectoryOpener {
                     stored.log->LastIndex(), read.hard_state.commit));
   }
 
-  /// The record may be left from an earlier member, and a new member's database may not know it yet.
+  /// The record may be missing, or left from an earlier member, and a new member's database may not know it
+  /// yet.
   absl::Status CheckOwner(const Stored& stored) const {
-    KVORUM_ASSIGN_OR_RETURN(const auto known, stored.view->Get(backend::Bucket::kMembers,
-                                                               fmt::format("{:x}", stored.member.value())));
-    if (known || record_.id == MemberId(0) || record_.id == stored.member) return absl::OkStatus();
-    return absl::FailedPreconditionError(
-        fmt::format("the log in {} is that of member {:x}, but the database is that of {:x}", layout_.wal_dir,
-                    stored.member.value(), record_.id.value()));
+    const std::string owner = fmt::format("{:x}", stored.member.value());
+    bool has_members = false;
+    bool is_known = record_.id == stored.member;
+    for (const backend::Bucket bucket : {backend::Bucket::kMembers, backend::Bucket::kMembersRemoved}) {
+      KVORUM_RETURN_IF_ERROR(stored.view->Scan(bucket, {}, {}, [&](std::string_view id, std::string_view) {
+        has_members = true;
+        is_known = is_known || id == owner;
+        return true;
+      }));
+    }
+    if (is_known || (!has_members && record_.id == MemberId(0))) return absl::OkStatus();
+    return absl::FailedPreconditionError(fmt::format(
+        "the log in {} is that of member {}, which the database does not know", layout_.wal_dir, owner));
   }
 
   const Ports& ports_;

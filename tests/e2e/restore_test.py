@@ -135,6 +135,8 @@ def the_log_of_another_member_is_refused():
         assert "there is no log" in run("kvorumutl", "export", one.members[0].directory, status=1)
         logs[0].symlink_to(logs[1])
         assert "is that of member" in run("kvorumutl", "export", one.members[0].directory, status=1)
+        Path(one.members[0].directory, "member/identity").unlink()
+        assert "is that of member" in run("kvorumutl", "export", one.members[0].directory, status=1)
 
 
 def the_log_may_go_into_an_empty_directory():
@@ -170,6 +172,27 @@ def a_second_try_removes_only_what_the_first_has_made():
             (other / name).touch()
         assert "not empty" in run(*restore, str(other), status=1) and (other / "restoring").exists()
         assert "no room" in run(*restore, f"{other}2", f"--bump-revision={2**63 - 1}", "--mark-compacted", status=1)
+
+
+def a_second_try_spares_a_log_that_another_member_has_got():
+    with cluster.Cluster(["kvorum"]) as members:
+        member = members.start().members[0]
+        run("kvorumutl", "snapshot", "save", f"{members.folder}/db", "--endpoints", member.endpoint)
+        first, log = Path(members.folder, "first"), Path(members.folder, "log")
+        restore = ("kvorumutl", "restore", f"{members.folder}/db", f"--wal-dir={log}", "--data-dir")
+
+        def interrupt():
+            for folder in (first, log):
+                folder.mkdir(exist_ok=True)
+                (folder / "restoring").write_text(f"{first}/")
+
+        interrupt()
+        run(*restore, f"{members.folder}/second")
+        files = sorted(log.iterdir())
+        assert "exists" in run(*restore, str(first), status=1) and sorted(log.iterdir()) == files
+        interrupt()
+        run(*restore, str(first))
+        assert not list(Path(members.folder).glob("*/restoring"))
 
 
 def memory_does_not_grow_with_the_log():
@@ -249,6 +272,7 @@ if __name__ == "__main__":
         the_directory_of_a_killed_member_has_its_last_write,
         a_directory_is_only_read,
         the_log_of_another_member_is_refused,
+        a_second_try_spares_a_log_that_another_member_has_got,
         the_log_may_go_into_an_empty_directory,
         a_second_try_removes_only_what_the_first_has_made,
         memory_does_not_grow_with_the_log,

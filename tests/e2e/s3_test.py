@@ -7,6 +7,7 @@ import hashlib
 import json
 import os
 import re
+import shutil
 import sys
 import tempfile
 import threading
@@ -17,6 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from archive_test import archived, run
 from bucket import Bucket, error
 from certificates import Authority
+from timeline_test import start
 
 import cluster
 
@@ -162,6 +164,39 @@ def a_stop_does_not_wait_for_a_silent_bucket():
         archived(PLACE, revision, **bucket.variables())
 
 
+def two_pieces_that_stay_unreadable_are_replaced():
+    bucket = Bucket()
+    with archiving(bucket, "--archive-base-interval=150s") as member:
+        for _ in range(3):
+            put(bucket, member)
+        hidden = sorted(key for key in bucket.objects.copy() if "/log/" in key)[-2:]
+        bucket.before = lambda request: error(403, "AccessDenied") if request.kind == "GET" and request.key in hidden else None
+        cluster.wait_until(lambda: "writing to the archive again" in member.log(), "it goes on without them", 2 * cluster.PATIENCE)
+        put(bucket, member)
+
+
+def a_copy_spares_a_timeline_whose_head_it_cannot_read():
+    bucket = Bucket()
+    with cluster.Cluster(["kvorum"], flags=[f"--archive={PLACE}"]) as members:
+        old = members.members[0]
+        old.environment = bucket.variables()
+        members.start()
+        put(bucket, old)
+        old.terminate()
+        drill = members.new_member("kvorum", flags=[*old.flags, "--force-new-cluster", "--archive-base-interval=1s", "--archive-keep-bytes=1"])
+        drill.environment = bucket.variables(AWS_ACCESS_KEY_ID="drill")
+        shutil.copytree(old.directory, drill.directory)
+        start(old)
+        put(bucket, old)
+        start(drill)
+        cluster.wait_until(lambda: any("timeline-" in key for key in bucket.objects.copy()), "the copy has a timeline")
+        (head,) = (key for key in bucket.objects.copy() if key.endswith("/head") and "timeline-" not in key)
+        bucket.before = lambda request: error(403, "AccessDenied") if request.key == head and signer(request) == "drill" else None
+        before = drill.log().count("removed the oldest part")
+        cluster.wait_until(lambda: drill.client().put("k", "drill") and drill.log().count("removed the oldest part") > before + 5, "the copy prunes")
+        assert not [one.key for one in bucket.requests if one.kind == "DELETE" and signer(one) == "drill" and "timeline-" not in one.key]
+
+
 def failed_copies_leave_nothing():
     bucket = Bucket()
     failures = [error(409, "OperationAborted")] * 3
@@ -249,6 +284,8 @@ if __name__ == "__main__":
         a_private_authority_and_a_bucket_in_the_host_name,
         failures_are_outlasted_and_never_hide_a_piece,
         a_stop_does_not_wait_for_a_silent_bucket,
+        two_pieces_that_stay_unreadable_are_replaced,
+        a_copy_spares_a_timeline_whose_head_it_cannot_read,
         failed_copies_leave_nothing,
         pieces_may_be_joined_while_they_are_read,
         a_member_serves_while_it_has_no_credentials,

@@ -192,8 +192,7 @@ absl::StatusOr<Archiver::Phase> Archiver::List() {
                      .writes = ShouldWrite() && !finishing_.load(),
                      .has_majority = confirmer_.last().unix_ms > options_.now_ms() - options_.silent_ms(),
                      .is_alone = options_.is_alone(),
-                     .now_ms = options_.now_ms(),
-                     .silent_ms = options_.silent_ms()}));
+                     .now_ms = options_.now_ms()}));
   looked_ = now;
   // So that listings cost about a request a minute, however large the archive is.
   next_listing_ =

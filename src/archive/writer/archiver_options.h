@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "member/ports.h"
+#include "proto/archive.pb.h"
 
 namespace kvorum::archive {
 
@@ -24,6 +25,10 @@ inline int64_t Milliseconds(std::chrono::nanoseconds time) { return time / std::
 
 /// In milliseconds. A timeline whose head is older has no writer with this tick.
 inline int64_t SilenceOf(std::chrono::nanoseconds tick) { return Milliseconds(4 * tick + kHeadInterval); }
+/// The same for the timeline of another cluster, which may have other flags.
+inline int64_t SilenceOf(const kvorumpb::TimelineHead& head) {
+  return head.silent_ms() != 0 ? head.silent_ms() : SilenceOf(kLongestTick);
+}
 
 struct ArchiverOptions {
   ClusterId cluster;

@@ -121,7 +121,7 @@ absl::StatusOr<bool> OwnTimeline::WriteLog() {
 MonotonicTime OwnTimeline::HeadDue() const {
   if (!timeline_.head.has_to() || !IsHeadStored()) return {};
   if (timeline_.head.to().index() != end()) return written_ + kHeadInterval;
-  // After the last entry, ever less often.
+  // Soon after the last entry, and then seldom.
   return written_ +
          std::clamp<nanoseconds>(options_.clock->Now() - advanced_, kTurnInterval, options_.tick());
 }
@@ -133,6 +133,7 @@ absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, 
   kvorumpb::TimelineHead& head = timeline_.head;
   *head.mutable_to() = MessageOf(end_.at);
   *head.mutable_end() = MessageOf(end_.link);
+  head.set_silent_ms(options_.silent_ms());
   head.set_is_closed(closes && end() == log_.last().index);
   if (confirmed.index != 0 && confirmed.index <= end()) head.set_complete_unix_ms(confirmed.unix_ms);
   if (head.is_closed()) head.set_complete_unix_ms(options_.now_ms());
@@ -146,7 +147,7 @@ absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, 
 // ---- Base copies.
 
 bool OwnTimeline::WantsBase() const {
-  if (!timeline_.head.has_from()) return true;
+  if (!timeline_.head.has_from()) return options_.clock->Now() >= chores_.next_mend;
   const Position& last = timeline_.catalog.bases.back().at;
   // One from the future was written while the clock was wrong.
   return end() > last.index &&
@@ -179,6 +180,13 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
   timeline.catalog.bases.push_back(std::move(base));
   chores_.unfinished.clear();
   chores_.next_tidy = {};
+  // A place may take copies and not give them back. Then they come no more often than usual, in the end.
+  if (!next && !timeline_.head.has_from()) {
+    chores_.next_mend = options_.clock->Now() + chores_.mend_pause;
+    chores_.mend_pause = std::min(std::max(4 * chores_.mend_pause, options_.tick()), options_.base_interval);
+  } else {
+    chores_.mend_pause = {};
+  }
   if (next) {
     if (next->head.has_parting()) {
       KVORUM_LOG(*options_.logger, kWarn, "the log does not continue the archive: a new timeline begins",
@@ -238,8 +246,7 @@ absl::Status OwnTimeline::Tidy(Target& target) {
   const Retention retention{
       .now_ms = now_ms,
       .keep_ms = now_ms < timeline_.head.hold_until_unix_ms() ? 0 : Milliseconds(options_.keep),
-      .keep_bytes = options_.keep_bytes,
-      .silent_ms = options_.silent_ms()};
+      .keep_bytes = options_.keep_bytes};
   KVORUM_RETURN_IF_ERROR(Prune(target, &timeline_, retention, *options_.logger));
   const std::vector<BaseCopy> bases = timeline_.catalog.bases;
   // The writer before may have been interrupted. To look further back would cost more than it saves.

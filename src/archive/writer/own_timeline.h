@@ -77,6 +77,8 @@ class OwnTimeline {
     MonotonicTime next_scrub{};
     MonotonicTime next_tidy{};
     std::chrono::nanoseconds tidy_pause{0};  ///< after the last failure
+    MonotonicTime next_mend{};               ///< the earliest time for a copy in place of damage
+    std::chrono::nanoseconds mend_pause{0};  ///< after that one
   };
   void BeginChores();
 

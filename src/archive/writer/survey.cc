@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "archive/format/base_copy.h"
+#include "archive/writer/archiver_options.h"
 #include "base/status.h"
 
 namespace kvorum::archive {
@@ -72,7 +73,7 @@ absl::StatusOr<Survey::Verdict> Survey::Judge(uint64_t committed) {
 }
 
 bool Survey::IsSilent(const Timeline& timeline) const {
-  return timeline.head.is_closed() || timeline.LastWritten() < member_.now_ms - member_.silent_ms;
+  return timeline.head.is_closed() || timeline.LastWritten() < member_.now_ms - SilenceOf(timeline.head);
 }
 
 /// Until then, a restore cannot tell which of two clusters is meant.

@@ -23,7 +23,6 @@ class Survey {
     bool has_majority = false;  ///< lately
     bool is_alone = false;
     int64_t now_ms = 0;
-    int64_t silent_ms = 0;  ///< a timeline whose head is older has no writer
   };
   /// Borrows `target` and `log`.
   static absl::StatusOr<Survey> Begin(Target* target, OwnLog* log, Member member);

@@ -22,6 +22,8 @@ constexpr size_t kLargePieceBytes = size_t{1} << 20;
 constexpr size_t kMostJoinedBytes = size_t{32} << 20;
 /// After so long, nobody is still writing a base copy.
 constexpr std::chrono::milliseconds kLongestCopy = std::chrono::hours(24);
+/// After so long without a change, a timeline counts as ended if its head does not tell.
+constexpr std::chrono::milliseconds kLongestQuiet = std::chrono::hours(24);
 
 void Discard(Timeline* timeline, const std::string& name, const absl::Status& why, Logger& logger) {
   KVORUM_LOG(logger, kError, "a part of the archive cannot be read", {"name", name},
@@ -176,11 +178,13 @@ class Pruner {
     if (IsLocked(timeline.status()))
       timeline = Timeline{.catalog = *listed, .head = {}};  // written with another key, or none
     KVORUM_RETURN_IF_ERROR(timeline.status());
-    // Its cluster may have other flags than this one, and write its head less often.
-    const int64_t silent_ms = timeline->head.is_closed() ? retention_.silent_ms : SilenceOf(kLongestTick);
-    if (timeline->head.complete_unix_ms() > retention_.now_ms - silent_ms) return absl::OkStatus();
+    // Behind a head that cannot be read, a quiet cluster may run.
+    const bool is_unknown = listed->has_head && !timeline->head.has_to();
+    const int64_t written_ms = is_unknown ? timeline->LastWritten() : timeline->head.complete_unix_ms();
+    const int64_t silent_ms = is_unknown ? kLongestQuiet.count() : SilenceOf(timeline->head);
+    if (written_ms > retention_.now_ms - silent_ms) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(Shorten(&*timeline, listed));
-    const bool is_too_old = IsTooOld(bases.front().at.unix_ms) && IsTooOld(timeline->head.complete_unix_ms());
+    const bool is_too_old = IsTooOld(bases.front().at.unix_ms) && IsTooOld(written_ms);
     if (!is_too_old && !(IsTooLarge() && bases.size() > 1)) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(const bool is_replaced, Proves(own, bases.back()));
     if (!is_replaced) return absl::OkStatus();

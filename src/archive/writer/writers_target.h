@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -22,12 +24,13 @@ class DistrustingTarget final : public Target {
   absl::StatusOr<std::string> Read(const std::string& name) override {
     absl::StatusOr<std::string> content = inner_->Read(name);
     if (ConditionOf(content.status()) != Condition::kUnreadable) {
-      has_read_another_ = name != suspect_;
-      if (name == suspect_) failures_ = 0;
+      ++answers_;
+      suspects_.erase(name);
       return content;
     }
-    if (std::exchange(suspect_, name) != name) failures_ = 0;
-    if (!std::exchange(has_read_another_, false) || ++failures_ < kMostFailures) return content;
+    Suspect& suspect = suspects_[name];
+    const bool has_read_another = std::exchange(suspect.answers, answers_) != answers_;
+    if (!has_read_another || ++suspect.failures < kMostFailures) return content;
     return absl::DataLossError(
         fmt::format("it stays unreadable: {}", std::string(content.status().message())));
   }
@@ -37,16 +40,22 @@ class DistrustingTarget final : public Target {
   absl::Status Write(const std::string& name, std::string_view content) override {
     return inner_->Write(name, content);
   }
-  absl::Status Remove(const std::string& name) override { return inner_->Remove(name); }
+  absl::Status Remove(const std::string& name) override {
+    suspects_.erase(name);
+    return inner_->Remove(name);
+  }
   void GiveUpAfter(std::chrono::nanoseconds time) override { inner_->GiveUpAfter(time); }
 
  private:
   static constexpr int kMostFailures = 4;
+  struct Suspect {
+    int failures = 0;
+    uint64_t answers = 0;  ///< at the last of them
+  };
 
   const std::unique_ptr<Target> inner_;
-  std::string suspect_;
-  int failures_ = 0;
-  bool has_read_another_ = false;
+  uint64_t answers_ = 0;  ///< reads that have worked
+  std::map<std::string, Suspect> suspects_;
 };
 
 /// Calls `between` before each request, so that long work does not hold up the log. Its error is the
