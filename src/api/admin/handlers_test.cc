@@ -77,6 +77,8 @@ class Listener {
 
 class ApiAdmin : public ::testing::Test {
  protected:
+  ~ApiAdmin() override { member_.StopThreads(); }  // they post to the listener's loop
+
   HandlerOptions Options() {
     HandlerOptions options;
     options.member = &member_;
