@@ -72,10 +72,7 @@ class Importer {
     if (from_etcd) {
       KVORUM_ASSIGN_OR_RETURN(source, OpenSource(etcd_path_, &logger_));
       KVORUM_RETURN_IF_ERROR(CheckLogOfEtcd(source.position));
-      if (HasNothingNew(source)) {
-        source.view.reset();
-        return SetAside("etcd's database has nothing new; the file is no longer needed");
-      }
+      if (HasNothingNew(source)) return KeepOwn(std::move(source));
     } else {
       source.position = backend_.applied();
     }
@@ -85,10 +82,8 @@ class Importer {
       KVORUM_ASSIGN_OR_RETURN(const raft::Term term, log_.GetTerm(Index(source.position.index)));
       source.position.term = term.value();
     }
-    KVORUM_ASSIGN_OR_RETURN(const auto version, source.view->Get(Bucket::kMeta, kStorageVersionKey));
-    const bool members_from_log = from_etcd && !version && source.position.index > 0;
     std::optional<Cluster> members;
-    if (members_from_log) KVORUM_RETURN_IF_ERROR(ReadMembers(source.position, &members));
+    if (from_etcd) KVORUM_RETURN_IF_ERROR(ReadMembers(source, &members));
 
     KVORUM_LOG(logger_, kInfo, "importing a database", {"path", source.path},
                {"applied-index", source.position.index}, {"snapshot-index", snapshot_index_.value()});
@@ -120,13 +115,24 @@ class Importer {
     if (own.index == 0 || own.index < of_etcd.position.index) return false;
     if (log_.GetTerm(Index(own.index)).value_or(raft::Term(0)).value() != own.term) return false;
     if (own.index > of_etcd.position.index) return true;
-    // Of such a file, an import may have got as far as the database, and not to the members.
-    if (!of_etcd.view->Get(Bucket::kMeta, kStorageVersionKey).value_or(std::nullopt)) return false;
     // Migrate lowers it in its copy alone.
     const auto version = [](backend::ReadView& view) {
       return std::string(view.Get(Bucket::kCluster, "clusterVersion").value_or(std::nullopt).value_or(""));
     };
     return version(*of_etcd.view) == version(*backend_.NewReadView());
+  }
+
+  absl::Status KeepOwn(Source of_etcd) {
+    // An import may have got as far as the database, and not to the members.
+    std::optional<Cluster> members;
+    if (of_etcd.position.index == backend_.applied().index)
+      KVORUM_RETURN_IF_ERROR(ReadMembers(of_etcd, &members));
+    of_etcd.view.reset();
+    if (members) {
+      KVORUM_RETURN_IF_ERROR(WriteMembers(*members));
+      KVORUM_RETURN_IF_ERROR(DropLogClock());
+    }
+    return SetAside("etcd's database has nothing new; the file is no longer needed");
   }
 
   /// The log must be of the same past as the database.
@@ -170,8 +176,14 @@ class Importer {
     return absl::OkStatus();
   }
 
-  /// Who is in the cluster at `position` by the snapshot and the log behind it.
-  absl::Status ReadMembers(AppliedPosition position, std::optional<Cluster>* members) const {
+  /// Who is in the cluster at the file's position by the snapshot and the log behind it, if the file is of a
+  /// release whose own copy of that is not to be trusted.
+  absl::Status ReadMembers(const Source& of_etcd, std::optional<Cluster>* members) const {
+    const AppliedPosition position = of_etcd.position;
+    KVORUM_ASSIGN_OR_RETURN(const auto version, of_etcd.view->Get(Bucket::kMeta, kStorageVersionKey));
+    // That may be nobody: etcd 3.4 leaves the position at 0 until the first write to a key.
+    if (version || log_.LastIndex() == Index(0) || position.index < snapshot_index_.value())
+      return absl::OkStatus();
     Cluster& cluster =
         members->emplace(prepared_.start.id, prepared_.start.cluster_id, nullptr, max_learners_);
     KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, log_.GetSnapshot());

@@ -111,6 +111,8 @@ class Migration {
   absl::Status Run() {
     KVORUM_ASSIGN_OR_RETURN(const bool has_database, env_.Exists(layout_.backend_dir + "/data.mdb"));
     KVORUM_ASSIGN_OR_RETURN(const bool has_log, wal::Exists(env_, layout_.wal_dir));
+    KVORUM_ASSIGN_OR_RETURN(const bool exists, env_.Exists(options_.data_dir));
+    if (options_.if_needed && exists && !has_database) return Leave("Kvorum has not run here");
     if (!has_database || !has_log) {
       return absl::FailedPreconditionError(
           fmt::format("{} is not a data directory of Kvorum", options_.data_dir));
@@ -123,6 +125,12 @@ class Migration {
     KVORUM_ASSIGN_OR_RETURN(const auto backend,
                             backend::OpenLmdbBackend({.directory = layout_.backend_dir, .logger = &logger_}));
     const backend::AppliedPosition position = backend->applied();
+    KVORUM_ASSIGN_OR_RETURN(const bool is_overtaken, EtcdIsBeyond(position));
+    if (is_overtaken) {
+      const std::string why =
+          fmt::format("{} is newer than Kvorum's database: etcd was the last to run here", database_path_);
+      return options_.if_needed ? Leave(why) : absl::AlreadyExistsError(why);
+    }
     KVORUM_RETURN_IF_ERROR(CheckPosition(*prepared.start.log, position));
     Cluster members(prepared.start.id, prepared.start.cluster_id, backend.get());
     KVORUM_RETURN_IF_ERROR(members.Load());
@@ -144,6 +152,19 @@ class Migration {
   }
 
  private:
+  absl::Status Leave(std::string_view why) const {
+    KVORUM_LOG(logger_, kInfo, "nothing to convert", {"data-dir", options_.data_dir}, {"reason", why});
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<bool> EtcdIsBeyond(backend::AppliedPosition position) const {
+    KVORUM_ASSIGN_OR_RETURN(const bool has_etcds, env_.Exists(database_path_));
+    if (!has_etcds) return false;
+    KVORUM_ASSIGN_OR_RETURN(const auto other, bbolt::OpenFile(database_path_, &logger_));
+    KVORUM_ASSIGN_OR_RETURN(const backend::AppliedPosition there, bbolt::PositionOf(*other));
+    return there.index > position.index;
+  }
+
   /// Log and database must meet, and what the database has not must be readable to the release.
   absl::Status CheckPosition(const raft::MemoryStorage& log, backend::AppliedPosition position) const {
     const Index applied(position.index);
@@ -151,15 +172,6 @@ class Migration {
       return absl::FailedPreconditionError(fmt::format(
           "the database is at log index {}, but the log has entries {} to {}: start the member once", applied,
           log.FirstIndex(), log.LastIndex()));
-    }
-    KVORUM_ASSIGN_OR_RETURN(const bool has_etcds, env_.Exists(database_path_));
-    if (has_etcds) {
-      KVORUM_ASSIGN_OR_RETURN(const auto other, bbolt::OpenFile(database_path_, &logger_));
-      KVORUM_ASSIGN_OR_RETURN(const backend::AppliedPosition there, bbolt::PositionOf(*other));
-      if (there.index > position.index) {
-        return absl::AlreadyExistsError(
-            fmt::format("{} is newer than Kvorum's database: etcd was the last to run here", database_path_));
-      }
     }
     if (applied == log.LastIndex()) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,

@@ -25,6 +25,8 @@ struct MigrateOptions {
   Release target;
   /// The cluster version is lowered though there are other members: they are migrated too.
   bool force = false;
+  /// A directory on which Kvorum has not run, or etcd has since, is left as it is, and that is no error.
+  bool if_needed = false;
 };
 
 /// Makes of a data directory of a stopped Kvorum one that etcd of the release starts from: a snapshot of

@@ -346,6 +346,7 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
   KVORUM_RETURN_IF_ERROR(SettleV2(given("enable-v2"), &config));
   config.voters_given = given("voters");
   config.console_given = given("console");
+  config.leave_for_etcd_given = given("leave-for-etcd");
   config.peer_urls_given = given("initial-advertise-peer-urls");
   if (file.empty() && given("listen-client-urls") && !given("advertise-client-urls")) {
     config.advertise_client_urls.clear();

@@ -104,6 +104,7 @@ struct Config {
   bool strict_reconfig_check;
   std::string cluster_version_limit;
   bool leave_for_etcd = false;
+  bool leave_for_etcd_given = false;
   std::vector<std::string> disable_abilities;
   int64_t max_learners;
   std::string auto_compaction_mode;

@@ -201,8 +201,8 @@ FlagSection ClusteringSection() {
                  "can join or come back."),
           {"leave-for-etcd", Kind::kBool, "false", "leave-for-etcd", &Config::leave_for_etcd,
            "At each stop, leave a data directory that etcd starts from, and never raise the cluster version. "
-           "On by "
-           "default if the program is called etcd."},
+           "If the program is called etcd, this is the default, but only a database of up to 256 MiB is "
+           "converted."},
           {"disable-abilities", Kind::kList, "", "disable-abilities", &Config::disable_abilities,
            "Abilities that this member does not announce, so that the cluster stops using them."},
           {"enable-v2", Kind::kBool, "true", "enable-v2", &Config::enable_v2,

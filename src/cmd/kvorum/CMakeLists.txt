@@ -24,7 +24,7 @@ kvorum_library(cmd_kvorum COLD
     run_member.cc
     startup_log.cc
     watchdog.cc
-  USES base config wal backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
+  USES base config wal snap backend bbolt cluster health http grpc apply bootstrap dns discovery proxy_tcp proxy_grpc proxy_http server
        archive restore
   TESTS
     adopt_service_test.cc

@@ -1,18 +1,47 @@
 #include "cmd/kvorum/leave_for_etcd.h"
 
 #include "base/status.h"
+#include "bbolt/bbolt.h"
+#include "bootstrap/bootstrap.h"
 #include "bootstrap/migrate.h"
 #include "cmd/kvorum/process.h"
+#include "fmt/format.h"
+#include "snap/snapshotter.h"
 
 namespace kvorum::cmd {
+namespace {
 
-std::string VersionToLeaveFor(const config::Config& config, const cluster::Cluster& cluster) {
-  if (const cluster::Downgrade downgrade = cluster.downgrade(); downgrade.enabled)
-    return downgrade.target_version;
-  return config.leave_for_etcd ? cluster.version() : "";
+/// Takes about 4 s, and Talos allows 10.
+constexpr uint64_t kMaxUnaskedBytes = uint64_t{256} << 20;
+
+/// etcd leaves an empty database where it fails to start, and our start has set that aside.
+bool EtcdWasTried(const bootstrap::Layout& layout) {
+  const auto file =
+      bbolt::OpenFile(fmt::format("{}/{}", layout.snap_dir, snap::kImportedDatabaseName), &NullLogger());
+  if (!file.ok()) return false;
+  const absl::StatusOr<backend::AppliedPosition> position = bbolt::PositionOf(**file);
+  return position.ok() && position->index == 0;
 }
 
-void LeaveForEtcd(const config::Config& config, const std::string& target_version, Logger& logger) {
+}  // namespace
+
+WayBack WayBackOf(const config::Config& config, const cluster::Cluster& cluster) {
+  if (const cluster::Downgrade downgrade = cluster.downgrade(); downgrade.enabled)
+    return {.version = downgrade.target_version, .is_asked = true};
+  return {.version = config.leave_for_etcd ? cluster.version() : "", .is_asked = config.leave_for_etcd_given};
+}
+
+void LeaveForEtcd(const config::Config& config, const WayBack& way, Logger& logger) {
+  const std::string& target_version = way.version;
+  const bootstrap::Layout layout = bootstrap::LayoutOf(config.data_dir, config.wal_dir);
+  const uint64_t bytes = PosixEnv().FileSize(layout.backend_dir + "/data.mdb").value_or(0);
+  if (!way.is_asked && bytes > kMaxUnaskedBytes && !EtcdWasTried(layout)) {
+    KVORUM_LOG(logger, kInfo,
+               "the database is too large to convert at each stop; before etcd, run `etcdutl migrate`",
+               {"data-dir", config.data_dir},
+               {"target-version", target_version.substr(0, target_version.rfind('.'))});
+    return;
+  }
   // The whole database is written: longer than a service manager waits for the end of a process.
   NotifyServiceManager("EXTEND_TIMEOUT_USEC=900000000");
   const auto leave = [&]() -> absl::Status {

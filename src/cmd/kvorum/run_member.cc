@@ -145,13 +145,13 @@ class MemberProcess {
     stop_signal_.store(signal);
     const bool removed = server->removed();
     if (!removed && signal != 0) LogSignal(signal);
-    const std::string etcd_version = VersionToLeaveFor(config_, server->member().cluster());
+    const WayBack way_back = WayBackOf(config_, server->member().cluster());
     if (signal != 0 && !server->member().condition().stall.Why().empty()) LimitClose();
     server->Close();
     serving_.store(nullptr);
     if (signal == 0) restart_.Now(logger_);
     server.reset();
-    if (!removed && !etcd_version.empty()) LeaveForEtcd(config_, etcd_version, logger_);
+    if (!removed && !way_back.version.empty()) LeaveForEtcd(config_, way_back, logger_);
     logger_.Flush();
     if (removed) return 0;
     DieBySignal(signal);

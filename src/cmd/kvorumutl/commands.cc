@@ -337,6 +337,7 @@ int MigrateCommand(const Arguments& arguments, const Context& with) {
   if (release.empty()) return Fail(with, "required flag(s) \"to\" not set", cli::kExitError);
   options.wal_dir = arguments.Text("wal-dir");
   options.force = arguments.IsOn("force");
+  options.if_needed = arguments.IsOn("if-needed");
   const absl::StatusOr<bootstrap::Release> target = bootstrap::ReleaseFrom(release);
   if (!target.ok()) return Fail(with, target.status(), cli::kExitBadArguments);
   options.target = *target;
@@ -457,6 +458,7 @@ const std::vector<Command>& Commands() {
             kWalDir,
             {"to", "", "Release of etcd, from etcd-3.4 to etcd-3.7"},
             {"target-version", "", "The same, as etcdutl takes it: 3.6"},
+            {"if-needed", "false", "Succeed without a change if etcd was the last to run there", true},
             {"force", "false",
              "Lower the cluster version even if there are other members. Migrate those as well", true}}),
        &MigrateCommand},

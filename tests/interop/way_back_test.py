@@ -1,0 +1,73 @@
+"""From a server that is called etcd back to etcd: Debian's, unless KVORUM_TEST_ETCD_RELEASE names a release."""
+
+import os
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+from etcd_cluster_test import etcd_version
+
+import cluster
+
+CONVERTED = "etcd can start from this data directory"
+
+
+def a_large_database_is_converted_only_for_etcd():
+    with cluster.Cluster(["etcd"], flags=["--snapshot-count=50"]) as members:
+        member = members.start().members[0]
+        ours = os.path.join(members.folder, "etcd")
+        os.symlink(cluster.KVORUM, ours)
+        written = []
+
+        def run_as(program, *flags):
+            member.program = program
+            member.start(extra=flags)
+            cluster.wait_until(member.serves, f"{program} serves")
+            assert all(member.client().get(key) == "v" for key in written)
+            for _ in range(60):  # up to the next snapshot
+                written.append(f"k{len(written)}")
+                member.client().put(written[-1], "v")
+
+        def stop():
+            """Whether it has converted."""
+            before = member.log().count(CONVERTED)
+            member.terminate()
+            return member.log().count(CONVERTED) > before
+
+        def migrate():
+            release = etcd_version().rpartition(".")[0]
+            subprocess.run([cluster.KVORUM + "utl", "migrate", "--data-dir", member.directory, "--to", release, "--if-needed"], check=True)
+
+        stop()
+        migrate()
+        run_as(ours)
+        assert stop()
+        run_as(ours)
+        assert member.log().count("importing a database") == 1, "its own copy is not imported"
+        value = cluster.noise(1 << 20)
+        for number in range(260):
+            member.client().put(f"large{number}", value)
+        assert not stop()
+
+        member.program = cluster.ETCD
+        member.start()
+        assert member.process.wait(cluster.PATIENCE) != 0
+        run_as(ours)
+        assert stop(), "etcd was tried"
+        run_as(ours)
+        assert not stop()
+        run_as(ours, "--leave-for-etcd")
+        assert stop()
+
+        run_as(ours)
+        member.kill()
+        for _ in range(2):
+            migrate()
+            run_as(cluster.ETCD)
+            member.kill()
+        run_as(ours)
+        assert member.client().get("large259") == value
+
+
+if __name__ == "__main__":
+    cluster.run_tests([a_large_database_is_converted_only_for_etcd])
