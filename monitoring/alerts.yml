@@ -12,6 +12,25 @@ groups:
           description: "The cluster {{ $labels.job }} keeps working as long as more than half of its members are up."
           docs: a-member-does-not-answer
 
+      # A pod that does not exist is no target, so it is never down.
+      - alert: KvorumMemberMissing
+        expr: max by (job) (kvorum_cluster_voters) > count by (job) (up)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} voters, but Prometheus knows fewer members"
+          description: "A pod is missing or Pending, or Prometheus was not told of a member."
+          docs: a-member-does-not-answer
+
+      - alert: KvorumClusterMissing
+        expr: count by (job) (last_over_time(kvorum_cluster_voters[6h])) unless count by (job) (up)
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus no longer knows any member of {{ $labels.job }}"
+          description: "All its pods are missing or Pending. If you have removed the cluster, this ends after six hours."
+          docs: there-is-no-leader
+
       - alert: KvorumMajorityLost
         expr: >
           sum by (job) (up{job=~".*(kvorum|etcd).*"}) <= count by (job) (up{job=~".*(kvorum|etcd).*"}) / 2

@@ -25,12 +25,29 @@ tests:
       - { series: 'kvorum_cluster_voters{job="etcd", instance="m1"}', values: "3x60" }
       - { series: 'kvorum_cluster_failure_tolerance{job="etcd", instance="m1"}', values: "1x5 -1 0 1x60" }
       - { series: 'kvorum_cluster_paused{job="etcd", instance="m1"}', values: "0 1x30 0x30" }
+      - { series: 'up{job="a single kvorum", instance="m1"}', values: "1x60" }
       - { series: 'kvorum_cluster_voters{job="a single kvorum", instance="m1"}', values: "1x60" }
       - { series: 'kvorum_cluster_failure_tolerance{job="a single kvorum", instance="m1"}', values: "0x60" }
       - { series: 'kvorum_disk_free_bytes{job="etcd", instance="m1"}', values: "9e9-1e6x60" }
       - { series: 'kvorum_disk_needed_bytes{job="etcd", instance="m1"}', values: "1.1e9x60" }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: [] }
+
+  - name: one pod of five does not exist, and later none does
+    interval: 1m
+    input_series:
+      - { series: 'up{job="default/kvorum", instance="p0"}', values: "1x20 stale" }
+      - { series: 'up{job="default/kvorum", instance="p1"}', values: "1x20 stale" }
+      - { series: 'up{job="default/kvorum", instance="p2"}', values: "1x20 stale" }
+      - { series: 'up{job="default/kvorum", instance="p3"}', values: "1x20 stale" }
+      - { series: 'kvorum_cluster_voters{job="default/kvorum", instance="p0"}', values: "5x20 stale" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="KvorumMemberMissing"}', value: 1 }]
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{alertname="KvorumClusterMissing"}', value: 1 }]
 
   - name: one member of three is down
     interval: 1m
@@ -64,6 +81,9 @@ tests:
       - { series: 'kvorum_cluster_failure_tolerance{job="kvorum", instance="m1"}', values: "0x130" }
       - { series: 'kvorum_cluster_failure_tolerance{job="kvorum", instance="m3"}', values: "-1x130" }
       - { series: 'kvorum_cluster_paused{job="kvorum", instance="m1"}', values: "1x130" }
+      - { series: 'up{job="kvorum", instance="m1"}', values: "1x130" }
+      - { series: 'up{job="kvorum", instance="m2"}', values: "1x130" }
+      - { series: 'up{job="kvorum", instance="m3"}', values: "1x130" }
       - { series: 'kvorum_disk_free_bytes{job="kvorum", instance="m1"}', values: "1e8x130" }
       - { series: 'kvorum_disk_needed_bytes{job="kvorum", instance="m1"}', values: "1e9x130" }
       - { series: 'kvorum_disk_free_bytes{job="kvorum", instance="m2"}', values: "9e9-4e7x130" }

@@ -132,6 +132,7 @@ kvorum_cluster_tests(install install_test.py EXCEPT ${make_system} NEEDS bare_sy
 # Under Kubernetes and on it, with its own programs.
 kvorum_add_test(kubernetes.programs_are_installed COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kubernetes.py
                 PROVIDES kubernetes PART containers TIMEOUT 1200)
-set(in_containers NEEDS bare_system kubernetes PART containers BUSY . TIMEOUT 600)
-kvorum_cluster_tests(kubeadm kubeadm_test.py ${in_containers})
-kvorum_cluster_tests(helm helm_test.py EXCEPT chart ${in_containers})
+set(in_containers NEEDS bare_system kubernetes PART containers BUSY .)
+kvorum_cluster_tests(kubeadm kubeadm_test.py ${in_containers} TIMEOUT 900)
+kvorum_cluster_tests(helm helm_test.py EXCEPT chart ${in_containers} TIMEOUT 1500)
+kvorum_cluster_tests(bad_days bad_days_test.py ${in_containers} TIMEOUT 3000)

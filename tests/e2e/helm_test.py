@@ -1,132 +1,148 @@
-"""The Helm chart, installed by Helm in a real control plane. Its pods run from the real image."""
+"""The Helm chart, installed by Helm on nodes with a real kubelet. Its pods run from the real image."""
 
-import json
 import os
-import subprocess
+import re
 import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-from containers import Image, isolated, run
+import kvorum_release
+from chart import SERVICE, Client, Release, Witness, helm, kubectl, wait_until
+from containers import run
 from install_test import packages
-from kubernetes import ControlPlane, Kubelet, program
+from kubernetes import FOLDER, Kubernetes, program, with_nodes
+from node import image_of
 
 import cluster
-
-PATIENCE = 3 * cluster.PATIENCE
 
 
 def chart():
     return next(Path(packages()).glob("kvorum-*.tgz"))
 
 
-class Release:
-    def __init__(self, folder):
-        self.api = ControlPlane(folder)
-        self.kubelet = Kubelet(self.api, Image.load(next(Path(packages()).glob("kvorum-etcd-*.image.tar")), folder))
-        self.api.call("PATCH", "/api/v1/namespaces/default", {"metadata": {"labels": {"pod-security.kubernetes.io/warn": "restricted"}}})
-
-    def helm(self, *values):
-        done = subprocess.run([program("helm"), "upgrade", "--install", "kvorum", chart(), *(f"--set={value}" for value in values)],
-                              capture_output=True, text=True, check=False)
-        return done.stdout + done.stderr
-
-    def kubectl(self, *words, check=True):
-        return run(program("kubectl"), *words, check=check)
-
-    def ctl(self, *words, pod="kvorum-0"):
-        """None if it fails."""
-        found = self.kubelet.pod(pod)
-        return found and found.container.run("kvorumctl", *words, check=False)
-
-    def settles(self, members):
-        def ids():
-            status = json.loads(self.ctl("status", "-w", "json") or "{}")
-            is_calm = status.get("failure_tolerance") == members // 2 and "nothing to do" in status["summary"]
-            return is_calm and len(status["members"]) == members and {one["name"]: one["id"] for one in status["members"]}
-
-        self.kubectl("rollout", "status", "statefulset/kvorum", f"--timeout={PATIENCE}s")
-        return cluster.wait_until(ids, f"{members} members vote", PATIENCE)
-
-    def evict(self, pod):
-        body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
-        return run(program("kubectl"), "create", "--raw", f"/api/v1/namespaces/default/pods/{pod}/eviction", "-f", "-",
-                   text=json.dumps(body), check=False)
+def release_on(folder, *values, more_images=()):
+    images = [next(Path(packages()).glob("kvorum-etcd-*.image.tar")), *more_images]
+    return Release(Kubernetes(folder, 3, images), chart(), *values)
 
 
-def it_mends_itself_and_is_drained_upgraded_and_scaled():
+def shell(commands):
+    return run("bash", "-ec", "cd $KVORUM_TEST_FOLDER\n" + commands, PATH=f"{FOLDER}/bin:{os.environ['PATH']}")
+
+
+def a_new_user_follows_the_notes_and_the_refusals():
     def test(folder):
-        release = Release(folder)
-        said = release.helm()
-        assert "Clients connect to https://kvorum.default.svc:2379" in said and "PodSecurity" not in said, said
-        before = release.settles(3)
-        pods = release.api.call("GET", "/api/v1/pods")["items"]
-        assert {int(pod["spec"]["nodeName"].removeprefix("node")) % 3 for pod in pods} == {0, 1, 2}, "each zone has one"
-        first = release.kubelet.pod("kvorum-0")
-        assert first.network.passes(first.spec["containers"][0]["livenessProbe"], first.spec["containers"][0])
-        assert release.ctl("--endpoints=https://kvorum.default.svc:2379", "put", "k", "v") == "OK\n"
+        release = release_on(folder)
+        assert not release.upgrade()
+        notes = run(program("helm"), "get", "notes", "kvorum")
+        assert shell("\n".join(re.findall(r"^  ((?:kubectl|curl|\w+=).*)", notes, re.M))).endswith("OK\nhello\n")
+        password = release.secret("kvorum-root")["password"]
+        assert run("etcdctl", f"--endpoints=https://{SERVICE}:2379", f"--cacert={folder}/ca.crt", f"--user=root:{password}", "get", "greeting")
         assert release.ctl("--password=wrong", "get", "k") is None
+        assert len({pod["spec"]["nodeName"] for pod in release.pods().values()}) == 3
+        assert list(release.secret("kvorum-tls")) == ["ca.crt"]
+        for name, content in release.secret("kvorum-server").items():
+            (folder / name).write_text(content)
+        assert run("curl", "-fsk", "--cert", folder / "tls.crt", "--key", folder / "tls.key",
+                   "https://kvorum-0.kvorum-members.default.svc:2380/members", check=False) is None, "the server's key makes no member"
 
-        release.kubectl("delete", "--wait=false", "pvc/data-kvorum-0", "pod/kvorum-0")
-        cluster.wait_until(lambda: release.kubelet.pod("kvorum-0") not in (None, first), "there is a new pod", PATIENCE)
-        after = release.settles(3)
-        assert after["kvorum-0"] != before["kvorum-0"] and release.ctl("get", "k") == "k\nv\n"
+        with Witness(release) as witness:
+            release.settles()
+            before = release.uids()
+            larger = ("quota=8GiB", "storage.size=32Gi")
+            shell("\n".join(re.findall(r"^  (kubectl .*)", release.upgrade(*larger), re.M)))
+            assert release.uids() == before and not release.upgrade(*larger, "tls.extraNames={etcd.example.com,192.0.2.7}")
+            release.settles()
+            assert {claim["spec"]["resources"]["requests"]["storage"] for claim in release.kubernetes.items("persistentvolumeclaims")} == {"32Gi"}
+            address = release.pods()["kvorum-0"]["status"]["podIP"]
+            for name in ("etcd.example.com", "192.0.2.7"):
+                run("curl", "-fsS", "--cacert", folder / "ca.crt", "--connect-to", f"::{address}:", f"https://{name}:2379/version")
 
-        cluster.wait_until(lambda: release.evict("kvorum-1"), "one may be evicted")
-        assert release.evict("kvorum-2") is None, "but no second one"
-        quick = "extraArgs={--replace-after=2s}"
-        release.helm(quick)
-        assert release.settles(3) == after
+            release.values = larger
+            assert not release.upgrade()
+            certificate, before = release.secret("kvorum-server"), release.uids()
+            assert not release.upgrade() and release.secret("kvorum-server") == certificate
+            kubectl("annotate", "--overwrite", "secret", "kvorum-server", "kvorum/day=1")
+            assert not release.upgrade() and release.secret("kvorum-server")["tls.crt"] != certificate["tls.crt"], "it is renewed"
+            assert release.uids() == before
 
-        release.helm(quick, "members=5")
-        release.settles(5)
-        assert "would lose the majority" in release.helm(quick, "members=1")
-        release.helm(quick)
-        assert release.settles(3) == after and release.ctl("get", "k", pod="kvorum-2") == "k\nv\n"
-        assert not release.kubelet.restarts
+            with release.pending("kvorum-0"):
+                assert "would lose the majority" in release.upgrade("podLabels.a=b")
+                assert "lose the majority" in release.roll_back()
+                assert not release.upgrade("podLabels.a=b", "updateStrategy=OnDelete")
+                witness.goes_on(10)
+            assert not release.upgrade("podLabels.a=b")
+            release.settles()
 
-    isolated(test)
+    with_nodes(test)
 
 
-def a_lost_cluster_is_restored_by_a_value():
+def no_set_of_empty_pods_founds_a_second_cluster():
     def test(folder):
-        release = Release(folder)
-        (folder / "archive").mkdir()
-        (folder / "archive").chmod(0o777)
-        release.kubectl("create", "secret", "generic", "keys", "--from-literal=keys=" + "ab" * 32)
-        values = ["archive.url=/archive/a", f"archive.volume.hostPath.path={folder}/archive", "archive.keySecret=keys"]
-        release.helm(*values, "members=1")
-        release.settles(1)
-        release.ctl("put", "k", "v")
-        container = release.kubelet.pod("kvorum-0").container
-        cluster.wait_until(lambda: list(folder.glob("archive/a/cluster-*/base/*/info")), "there is a copy")
-        run(program("helm"), "uninstall", "kvorum")
-        release.kubectl("delete", "pvc/data-kvorum-0")
-        assert not container.is_running()
+        release = release_on(folder, "oneMemberPerNode=false")
+        assert not release.upgrade("members=1")
+        release.settles()
+        with Witness(release):
+            first = release.uids()["kvorum-0"]
+            assert not release.upgrade("members=5") and release.settles() == 5 and release.uids()["kvorum-0"] == first
+            assert "would take the voter" in release.roll_back()
+            assert "would lose the majority" in release.upgrade("members=1")
+            assert "by itself" in release.upgrade("podLabels.a=b")
+        kubectl("wait", "--for=jsonpath={.data.ETCD_INITIAL_CLUSTER_STATE}=existing", "configmap/kvorum-founded")
+        release.lose_volumes(*release.pods())
+        wait_until(lambda: all("--initial-cluster-state is existing" in release.kubernetes.logs(pod) for pod in release.pods()), "all wait")
+        wait_until(lambda: all(pod["status"].get("containerStatuses", [{}])[0].get("started") for pod in release.pods().values()), "they count as alive")
+        assert not release.metrics()
+        release.uninstall()
+        assert not release.upgrade() and release.settles() == 3
 
-        release.helm(*values)
-        cluster.wait_until(lambda: release.kubelet.pod("kvorum-2") and "which is in the archive" in
-                           (folder / "kvorum-2.log").read_text(), "no empty cluster is founded", PATIENCE)
-        waiting = release.kubelet.pod("kvorum-2")
-        (spec,) = waiting.spec["containers"]
-        assert waiting.network.passes(spec["livenessProbe"], spec) and not waiting.network.passes(spec["readinessProbe"], spec)
-        run(program("helm"), "uninstall", "kvorum", "--cascade=foreground", "--wait")
-        release.helm(*values, "restore.from=/archive/a")
-        release.settles(3)
-        assert release.ctl("get", "k", pod="kvorum-1") == "k\nv\n"
+    with_nodes(test)
 
-    isolated(test)
+
+def a_release_of_0_2_0_is_upgraded_and_gets_new_secrets():
+    def test(folder):
+        image = image_of(folder / "old.tar", "localhost/old:0.2.0", kvorum_release.program("0.2"), "/usr/bin/kvorum")
+        release = release_on(folder, more_images=[image])
+        run("sh", "-ec", f"git -C {kvorum_release.ROOT} archive {kvorum_release.COMMITS['0.2']} packaging/helm | tar -xC {folder}")
+        assert not helm("install", "kvorum", folder / "packaging/helm/kvorum", "--set=image.repository=localhost/old")
+        release.settles()
+        secrets = [release.secret(name) for name in ("kvorum-tls", "kvorum-root")]
+        with Witness(release):
+            assert "not all pods" in release.upgrade("tls.authorities={0,1}")
+            assert not helm("upgrade", "kvorum", release.chart, "--reuse-values", "--set=image.repository=kvorum-etcd")
+            release.settles()
+            assert secrets == [release.secret(name) for name in ("kvorum-tls", "kvorum-root")]
+            assert not release.roll_back(1)
+            release.settles()
+            assert not release.upgrade()
+            release.settles()
+            assert "{0,1}, {1,0} and {1}" in run(program("helm"), "get", "notes", "kvorum")
+            assert "three upgrades" in release.upgrade("tls.authorities={1}")
+            for step in ("{0,1}", "{1,0}"):
+                assert not release.upgrade(f"tls.authorities={step}")
+                release.settles()
+            assert not release.upgrade("tls.authorities={1}")
+            release.settles()
+            assert list(release.secret("kvorum-tls")) == ["ca.crt"]
+            assert secrets[0]["ca.crt"] not in release.secret("kvorum-peer")["ca.crt"]
+            Client(release).log_in()
+
+    with_nodes(test)
 
 
 def values_are_checked():
     template = [program("helm"), "template", "x", chart()]
     for value in ("members=2", "member=3", "archive.url=/archive/a", "archive.url=bucket", "quota=2Gi", "quota=20GiB",
-                  "storage.size=10GB", "archive.url=s3://", "restore.to=5"):
+                  "storage.size=10GB", "archive.url=s3://", "restore.to=5", "tls.authorities={0}", "tls.existingSecret=a,tls.extraNames={b}"):
         assert run(*template, f"--set={value}", check=False) is None, value
     text = run(*template, "--set=enabled=true,monitoring.podMonitor=true,tls.existingSecret=own,auth.existingSecret=own,restore.from=s3://b",
                "--set-json=restore.to=12345678")
-    assert "kind: PodMonitor" in text and "kind: Secret" not in text and "--restore-to=12345678" in text
+    assert "kind: PodMonitor" in text and "pre-install" not in text and "--restore-to=12345678" in text
+    values = ["commonLabels.a", "commonAnnotations.a", "podLabels.b", "service.annotations.b", "extraEnv[0].name", "tls.existingPeerSecret",
+              "extraEnvFrom[0].secretRef.name", "extraVolumes[0].name", "extraVolumeMounts[0].name", "affinity.nodeAffinity.a"]
+    text = run(*template, "--set=foundOnce=false", *(f"--set={name}=value{number}" for number, name in enumerate(values)))
+    assert all(f"value{number}" in text for number in range(len(values))) and "kind: Role" not in text
 
 
 if __name__ == "__main__":
-    cluster.run_tests([it_mends_itself_and_is_drained_upgraded_and_scaled, a_lost_cluster_is_restored_by_a_value, values_are_checked])
+    cluster.run_tests([a_new_user_follows_the_notes_and_the_refusals, no_set_of_empty_pods_founds_a_second_cluster,
+                       a_release_of_0_2_0_is_upgraded_and_gets_new_secrets, values_are_checked])

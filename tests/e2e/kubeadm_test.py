@@ -2,6 +2,8 @@
 
 import json
 import os
+import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -9,9 +11,11 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 import etcd_release
-from containers import Container, Image, Network, isolated, run
+from containers import HOST, Container, Image, Network, isolated, run
 from install_test import packages
-from kubernetes import VERSION, program
+from kubernetes import VERSION, program, with_nodes
+from node import Node as RealNode
+from node import image_of
 from tool import Process
 
 import cluster
@@ -143,7 +147,10 @@ def one_member_changes_its_image_and_back():
         assert not node.start("etcd", etcd).is_running()
         node.start("etcd", ours)
         node.etcdctl("snapshot", "save", "/var/lib/etcd/backup.db")
-        node.containers["etcd"].run("etcdutl", "snapshot", "status", "/var/lib/etcd/backup.db")
+        status = node.containers["etcd"].run("etcdutl", "snapshot", "status", "/var/lib/etcd/backup.db", "-w", "json")
+        assert node.etcdctl("--endpoints", "127.0.0.1:2379", "-w", "json", "snapshot", "status", "/var/lib/etcd/backup.db") == status
+        node.etcdctl("snapshot", "restore", "/var/lib/etcd/backup.db", "--data-dir", "/var/lib/etcd/of-a-job")
+        assert (node.paths["/var/lib/etcd"] / "of-a-job/member/wal").exists()
         node.replace(etcd)
 
         node.containers["etcd"].stop()
@@ -177,6 +184,69 @@ def three_members_are_replaced_under_an_api_server():
         assert first.has_all_objects()
 
     isolated(test)
+
+
+def kubeadm_goes_back_to_an_old_etcd_after_a_kill():
+    """Under a real kubelet, by the commands of the manual."""
+    def test(folder):
+        old = shutil.which("etcd")
+        manual = Path(__file__).parents[2].joinpath("docs/kubernetes.md").read_text(encoding="utf-8")
+        release = re.search(r"Version: (3\.\d+)", run(old, "--version"))[1]
+        Path("/etc/kubernetes/manifests").mkdir(parents=True)
+        node = RealNode(folder, 0, [program("kubelet")], [next(Path(packages()).glob("kvorum-etcd-*.image.tar")),
+                                                          image_of(folder / "old.tar", f"localhost/etcd:{release}.0-0", old, "/usr/bin/etcd")],
+                        staticPodPath="/etc/kubernetes/manifests")
+        ours = next(name for name in node.ctr("images", "list", "--quiet").split() if "/kvorum-etcd:" in name and "@" not in name)
+        node.ctr("images", "tag", ours, "localhost/etcd:3.7.0-kvorum.0.2.0")
+        patch = re.search(r"```yaml\n(spec:\n  initContainers.*?)```", manual, re.S)[1]
+        (folder / "patches").mkdir()
+        (folder / "patches/etcd.yaml").write_text(patch.replace("REGISTRY", "localhost").replace("3.5", release))
+
+        def kubeadm(tag, *words, **settings):
+            parts = [{"kind": "InitConfiguration", "localAPIEndpoint": {"advertiseAddress": HOST},
+                      "nodeRegistration": {"name": node.name, "criSocket": f"unix://{node.socket}"}, **settings},
+                     {"kind": "ClusterConfiguration", "kubernetesVersion": f"v{VERSION}", "encryptionAlgorithm": "ECDSA-P256",
+                      "etcd": {"local": {"imageRepository": "localhost", "imageTag": tag, "dataDir": str(folder / "data"),
+                                         "extraArgs": [{"name": "snapshot-count", "value": "5"}]}}}]
+            (folder / "kubeadm.yaml").write_text("\n---\n".join(json.dumps({"apiVersion": "kubeadm.k8s.io/v1beta4"} | one) for one in parts))
+            run(program("kubeadm"), "init", "phase", *words, "--config", folder / "kubeadm.yaml")
+
+        def etcdctl(*words):
+            files = "/etc/kubernetes/pki/etcd"
+            return run("etcdctl", f"--endpoints=https://{HOST}:2379", f"--cacert={files}/ca.crt", f"--cert={files}/peer.crt",
+                       f"--key={files}/peer.key", *words, check=False) or ""
+
+        written = []
+
+        def serves(version, times=20):
+            wait_until(lambda: f'"version":"{version}' in etcdctl("endpoint", "status", "-w", "json"), f"{version} serves", PATIENCE)
+            assert etcdctl("get", "k", "--prefix", "--keys-only").split() == written
+            for _ in range(times):
+                written.append(f"k{len(written):03}")
+                assert etcdctl("put", written[-1], "v") == "OK\n"
+
+        def server():
+            return int(run("pgrep", "-x", "etcd"))
+
+        kubeadm(f"{release}.0-0", "certs", "all")
+        kubeadm(f"{release}.0-0", "etcd", "local")
+        serves(release)
+        kubeadm("3.7.0-kvorum.0.2.0", "etcd", "local")
+        serves("3.7")
+        os.kill(server(), signal.SIGTERM)
+        wait_until(lambda: "has nothing new" in node.logs("etcd-node0"), "a restart imports nothing", PATIENCE)
+        serves("3.7")
+
+        os.kill(server(), signal.SIGSTOP)  # so that the kubelet has to kill it
+        kubeadm(f"{release}.0-0", "etcd", "local", patches={"directory": f"{folder}/patches"})
+        serves(release)
+        assert "updated storage version" in node.logs("etcd-node0")
+        manifest = Path("/etc/kubernetes/manifests/etcd.yaml")
+        manifest.write_text(manifest.read_text().replace("failureThreshold: 8", "failureThreshold: 9"))
+        wait_until(lambda: "nothing to convert" in node.logs("etcd-node0"), "the patch may stay", PATIENCE)
+        serves(release)
+
+    with_nodes(test)
 
 
 def it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2():
@@ -222,4 +292,5 @@ def it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2():
 
 if __name__ == "__main__":
     cluster.run_tests([one_member_changes_its_image_and_back, three_members_are_replaced_under_an_api_server,
+                       kubeadm_goes_back_to_an_old_etcd_after_a_kill,
                        it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2])

@@ -1,41 +1,80 @@
-"""Kubernetes' own programs, from conda-forge, and a kubelet of ours for them. Run by itself, it installs the programs."""
+"""Kubernetes' own programs, from conda-forge, and a cluster of them. Run by itself, it installs the programs."""
 
-import base64
+from __future__ import annotations
+
 import json
 import os
 import shutil
-import signal
 import ssl
 import subprocess
 import threading
-import time
 import urllib.error
 import urllib.request
+from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import Any
 
+import containers
 import etcd_release
-from containers import HOST, Container, Network, run
+from containers import HOST, run
+from node import Node, control_groups
 
 import cluster
 
 VERSION = "1.34.3"
-PACKAGES = [f"kubernetes-{part}={VERSION}" for part in ("server", "node", "client")] + ["kubernetes-helm=4.2.0"]
+PACKAGES = [f"kubernetes-{part}={VERSION}" for part in ("server", "node", "client")] + ["kubernetes-helm=4.2.0", "coredns=1.8.4"]
 FOLDER = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum", f"kubernetes-{VERSION}")
-NODES = 7
+SERVICES = "10.96.0.0/16"
 
 
-def program(name):
-    cluster.skip_unless((FOLDER / "bin/helm").exists(), "Kubernetes' programs are missing: micromamba installs them")
+def program(name: str) -> str:
+    cluster.skip_unless((FOLDER / "bin/coredns").exists(), "Kubernetes' programs are missing: micromamba installs them")
     return str(FOLDER / "bin" / name)
 
 
-class ControlPlane:
-    """An API server on Kvorum, with the scheduler and the controllers that a StatefulSet needs."""
+def with_nodes(test: Callable[[Path], None]) -> None:
+    """As `containers.isolated`, for a test that starts a `Node`."""
+    if "KVORUM_TEST_FOLDER" in os.environ:
+        containers.isolated(test)
+        return
+    with control_groups():
+        containers.isolated(test)
 
-    def __init__(self, folder):
+
+class Kubernetes:
+    """A control plane on Kvorum, a name server, a proxy for services, nodes in three zones, and volumes for all claims."""
+
+    def __init__(self, folder: Path, nodes: int, images: Sequence[Path]) -> None:
         self.folder = folder
-        self.store = cluster.Member("kvorum", "store", str(folder / "store"), ["--unsafe-no-fsync"])
-        self.store.start()
+        self.tls = ssl.create_default_context()
+        self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
+        config = self.start_api_server()
+        common = [f"--kubeconfig={config}", "--leader-elect=false", "--secure-port=0"]
+        self.start("kube-scheduler", *common)
+        self.start("kube-controller-manager", *common, f"--root-ca-file={folder}/certificates/apiserver.crt",
+                   f"--flex-volume-plugin-dir={folder}/plugins")
+        # It would raise limits of the whole machine.
+        self.start("kube-proxy", common[0], "--proxy-mode=nftables", "--conntrack-max-per-core=0", "--oom-score-adj=0",
+                   "--hostname-override=node0")
+        (folder / "Corefile").write_text(f".:53 {{\nbind {HOST}\nkubernetes cluster.local {{\nkubeconfig {config} test\n}}\n}}\n")
+        self.start("coredns", "-conf", str(folder / "Corefile"))
+        run("ip", "route", "add", SERVICES, "dev", "bridge0")
+        Path("/etc/resolv.conf").unlink()
+        Path("/etc/resolv.conf").write_text(f"nameserver {HOST}\nsearch cluster.local\noptions ndots:3\n")
+        self.nodes = [Node(folder, number, [program("kubelet"), common[0], f"--node-labels=topology.kubernetes.io/zone={'abc'[number % 3]}"],
+                           images, volumePluginDir=f"{folder}/plugins") for number in range(nodes)]
+        self.call("POST", "/apis/storage.k8s.io/v1/storageclasses", {
+            "metadata": {"name": "disks", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
+            "provisioner": "example.com/disks", "allowVolumeExpansion": True})
+        self.stopped = threading.Event()
+        threading.Thread(target=self.provide_volumes, daemon=True).start()
+        cluster.wait_until(lambda: [node["spec"].get("taints") for node in self.items("nodes")] == [None] * nodes,
+                           "the nodes are ready", 3 * cluster.PATIENCE)
+
+    def start_api_server(self) -> Path:
+        folder = self.folder
+        store = cluster.Member("kvorum", "store", str(folder / "store"), ["--unsafe-no-fsync"])
+        store.start()
         key, tokens, config = folder / "key.pem", folder / "tokens.csv", folder / "kubeconfig"
         run("openssl", "genrsa", "-out", key)
         tokens.write_text("token,admin,admin,system:masters\n", encoding="ascii")
@@ -45,29 +84,24 @@ class ControlPlane:
             "users": [{"name": "test", "user": {"token": "token"}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}), encoding="ascii")
         os.environ.update(KUBECONFIG=str(config), KUBECACHEDIR=str(folder / "cache"), HELM_CACHE_HOME=str(folder / "cache"))
-        self.tls = ssl.create_default_context()
-        self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
-        self.start("kube-apiserver", f"--etcd-servers=http://{self.store.endpoint}", f"--cert-dir={folder}/certificates",
+        self.start("kube-apiserver", f"--etcd-servers=http://{store.endpoint}", f"--cert-dir={folder}/certificates",
                    f"--token-auth-file={tokens}", f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}",
-                   "--service-account-issuer=test", "--service-cluster-ip-range=10.96.0.0/16", f"--advertise-address={HOST}",
-                   "--disable-admission-plugins=TaintNodesByCondition")
+                   "--service-account-issuer=test", f"--service-cluster-ip-range={SERVICES}", f"--advertise-address={HOST}",
+                   "--authorization-mode=RBAC", "--kubelet-preferred-address-types=InternalIP")
         cluster.wait_until(self.is_ready, "the API server is ready", 3 * cluster.PATIENCE)
-        common = [f"--kubeconfig={config}", "--leader-elect=false", "--secure-port=0"]
-        self.start("kube-scheduler", *common)
-        self.start("kube-controller-manager", *common,
-                   "--controllers=statefulset,disruption,persistentvolume-binder,pvc-protection,garbagecollector,endpointslice")
+        return config
 
-    def start(self, name, *flags):
+    def start(self, name: str, *flags: str) -> None:
         with open(self.folder / f"{name}.log", "wb") as log:
             subprocess.Popen([program(name), *flags], stdout=log, stderr=log)
 
-    def is_ready(self):
+    def is_ready(self) -> bool:
         try:
-            return self.call("GET", "/api/v1/namespaces/default")
+            return bool(self.call("GET", "/api/v1/namespaces/default"))
         except OSError:
             return False
 
-    def call(self, method, path, body=None):
+    def call(self, method: str, path: str, body: Any = None) -> Any:
         """None if the object is gone, or has changed meanwhile."""
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         request = urllib.request.Request("https://127.0.0.1:6443" + path, body and json.dumps(body).encode(), method=method,
@@ -80,130 +114,29 @@ class ControlPlane:
                 return None
             raise
 
+    def items(self, kind: str) -> list[Any]:
+        return list(self.call("GET", f"/api/v1/{kind}")["items"])
 
-class Pod:
-    """Runs a pod's container at a new address, restarts it, probes it and reports it, until the pod is deleted."""
+    def provide_volumes(self) -> None:
+        """Like disks of a network, they can be used on each node, unless that has a label with their name."""
+        while not self.stopped.wait(0.5):
+            for claim in self.items("persistentvolumeclaims"):
+                about = {key: claim["metadata"][key] for key in ("name", "namespace", "uid")}
+                path = self.folder / f"volume-{about['uid']}"
+                if not path.exists():
+                    path.mkdir()
+                    anywhere = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": path.name, "operator": "DoesNotExist"}]}]}}
+                    self.call("POST", "/api/v1/persistentvolumes", {"metadata": {"name": path.name}, "spec": {
+                        "capacity": claim["spec"]["resources"]["requests"], "accessModes": claim["spec"]["accessModes"],
+                        "storageClassName": "disks", "local": {"path": str(path)}, "nodeAffinity": anywhere, "claimRef": about}})
 
-    def __init__(self, kubelet, pod):
-        self.kubelet, self.api, self.spec, self.uid = kubelet, kubelet.api, pod["spec"], pod["metadata"]["uid"]
-        self.name, self.namespace = pod["metadata"]["name"], f"/api/v1/namespaces/{pod['metadata']['namespace']}"
-        self.network = Network()
-        self.is_deleted = False
-        self.container = self.start()
-        threading.Thread(target=self.look_after, daemon=True).start()
-
-    def secret(self, name):
-        data = self.api.call("GET", f"{self.namespace}/secrets/{name}")["data"]
-        return {key: base64.b64decode(value).decode() for key, value in data.items()}
-
-    def volume(self, volume):
-        if "hostPath" in volume:
-            return volume["hostPath"]["path"]
-        if claim := volume.get("persistentVolumeClaim"):
-            path = self.kubelet.folder / self.api.call("GET", f"{self.namespace}/persistentvolumeclaims/{claim['claimName']}")["spec"]["volumeName"]
-            path.mkdir(exist_ok=True)
-            os.chown(path, 0, self.spec["securityContext"]["fsGroup"])
-            path.chmod(0o2770)
-            return path
-        path = self.kubelet.folder / f"{self.uid}-{volume['name']}"
-        path.mkdir(exist_ok=True)
-        for key, value in self.secret(volume["secret"]["secretName"]).items():
-            (path / key).write_text(value, encoding="utf-8")
-        return path
-
-    def value(self, variable):
-        if "value" in variable:
-            return variable["value"]
-        if secret := variable["valueFrom"].get("secretKeyRef"):
-            return self.secret(secret["name"])[secret["key"]]
-        return {"metadata.name": self.name}[variable["valueFrom"]["fieldRef"]["fieldPath"]]
-
-    def start(self):
-        (spec,) = self.spec["containers"]
-        assert any(tag.endswith("/" + spec["image"]) for tag in self.kubelet.image.tags), spec["image"]
-        volumes = {one["name"]: self.volume(one) for one in self.spec["volumes"]}
-        mounts = {one["mountPath"]: (volumes[one["name"]], one.get("readOnly")) for one in spec["volumeMounts"]}
-        mounts["/etc/resolv.conf"] = (self.kubelet.folder / "resolv.conf", True)
-        return Container(self.kubelet.image, spec, self.network, mounts, self.kubelet.folder / f"{self.name}.log",
-                         {one["name"]: self.value(one) for one in spec["env"]}, self.spec["securityContext"]["runAsUser"])
-
-    def look_after(self):
-        (spec,) = self.spec["containers"]
-        path, reported = f"{self.namespace}/pods/{self.name}", None
-        while not self.is_deleted:
-            if not self.container.is_running():
-                self.kubelet.restarts.append(self.name)
-                self.container = self.start()
-            if (is_ready := self.network.passes(spec["readinessProbe"], spec)) != reported:
-                reported = is_ready
-                condition = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": time.strftime("%FT%TZ", time.gmtime())}
-                self.api.call("PATCH", path + "/status", {"status": {"phase": "Running", "podIP": self.network.address,
-                                                                     "conditions": [condition]}})
-            self.kubelet.stopped.wait(0.5)
-        self.container.stop()
-        self.network.close()
-        self.api.call("DELETE", path, {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
-
-
-class Kubelet:
-    """For seven nodes in three zones. It also makes the volumes that are claimed, and serves the names of headless services."""
-
-    def __init__(self, api, image):
-        self.api, self.image, self.folder = api, image, api.folder
-        self.pods = {}
-        self.restarts = []
-        self.stopped = threading.Event()
-        for i in range(NODES):
-            room = {"cpu": "8", "memory": "16Gi", "pods": "100"}
-            labels = {"kubernetes.io/hostname": f"node{i}", "topology.kubernetes.io/zone": "abc"[i % 3]}
-            api.call("POST", "/api/v1/nodes", {"metadata": {"name": f"node{i}", "labels": labels},
-                                               "status": {"capacity": room, "allocatable": room}})
-        (self.folder / "resolv.conf").write_text(
-            f"nameserver {HOST}\nsearch default.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n", encoding="ascii")
-        self.names = self.folder / "names"
-        self.names.touch()
-        self.dns = subprocess.Popen(["/usr/sbin/dnsmasq", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--keep-in-foreground",
-                                     "--bind-interfaces", f"--listen-address={HOST}", "--local=/#/", "--pid-file", "--user=root",
-                                     "--log-facility=/dev/null", f"--addn-hosts={self.names}"])
-        threading.Thread(target=self.follow, daemon=True).start()
-
-    def follow(self):
-        while not self.stopped.wait(0.2):
-            for claim in self.api.call("GET", "/api/v1/persistentvolumeclaims")["items"]:
-                if "volumeName" not in claim["spec"]:
-                    self.provide(claim)
-            for pod in self.api.call("GET", "/api/v1/pods")["items"]:
-                uid = pod["metadata"]["uid"]
-                if "nodeName" in pod["spec"] and uid not in self.pods:
-                    self.pods[uid] = Pod(self, pod)
-                if "deletionTimestamp" in pod["metadata"] and uid in self.pods:
-                    self.pods[uid].is_deleted = True
-            self.publish_names()
-
-    def provide(self, claim):
-        about = {key: claim["metadata"][key] for key in ("name", "namespace", "uid")}
-        self.api.call("POST", "/api/v1/persistentvolumes", {"metadata": {"name": "volume-" + about["uid"]}, "spec": {
-            "capacity": claim["spec"]["resources"]["requests"], "accessModes": claim["spec"]["accessModes"],
-            "hostPath": {"path": "/unused"}, "claimRef": about}})
-
-    def publish_names(self):
-        names = ""
-        for one in self.api.call("GET", "/apis/discovery.k8s.io/v1/endpointslices")["items"]:
-            domain = f"{one['metadata']['labels']['kubernetes.io/service-name']}.{one['metadata']['namespace']}.svc.cluster.local"
-            for end in one["endpoints"] or []:
-                if end["conditions"]["ready"]:
-                    own = f"{end['hostname']}.{domain}" if "hostname" in end else ""
-                    names += f"{end['addresses'][0]} {own} {domain}\n"
-        if names != self.names.read_text(encoding="ascii"):
-            self.names.write_text(names, encoding="ascii")
-            self.dns.send_signal(signal.SIGHUP)
-
-    def pod(self, name):
-        return next((pod for pod in list(self.pods.values()) if pod.name == name and not pod.is_deleted), None)
+    def logs(self, pod: str) -> str:
+        return "".join(node.logs(pod) for node in self.nodes)
 
 
 if __name__ == "__main__":
-    if not (FOLDER / "bin/helm").exists() and shutil.which("micromamba"):
+    if not (FOLDER / "bin/coredns").exists() and shutil.which("micromamba"):
+        shutil.rmtree(FOLDER, ignore_errors=True)
         subprocess.run(["micromamba", "create", "-q", "-y", "-p", FOLDER, "-c", "conda-forge", *PACKAGES], check=False)
     print(program("helm"))
     if etcd_release.go_program():

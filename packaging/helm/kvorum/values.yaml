@@ -6,6 +6,11 @@ imagePullSecrets: []
 
 # 1, 3, 5 or 7. All of them vote. You can go down by one step at a time, but not below 3.
 members: 3
+# Once the cluster has run, a job notes that in a ConfigMap, and empty pods never found another. It needs a Role.
+foundOnce: true
+updateStrategy: RollingUpdate  # or OnDelete: you delete the pods yourself
+# A pod that is deleted goes on while the majority depends on it, until 30 s before this time is over.
+terminationGracePeriodSeconds: 300
 
 storage:
   size: 10Gi     # at least four times the quota
@@ -14,8 +19,13 @@ quota: 2GiB      # --quota-backend-bytes
 
 tls:
   clients: true  # members always use TLS among themselves
-  # A secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. Empty: the chart makes one, for ten years.
+  extraNames: []  # more names and addresses under which clients reach the members
+  days: 3650      # how long a certificate lasts. An upgrade in the second half renews it
+  # The numbers of the chart's authorities: the first signs, and all are trusted. Empty: as they are, or [1].
+  authorities: []
+  # Secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them. Empty: the chart makes them.
   existingSecret: ""
+  existingPeerSecret: ""  # for the members among themselves. Empty: existingSecret, if you give that
 
 auth:
   enabled: true
@@ -45,6 +55,10 @@ networkPolicy:
   monitoring:  # who may read the metrics: the pods of all namespaces
     - namespaceSelector: {}
 
+service:
+  type: ClusterIP
+  annotations: {}
+
 serviceAccount:
   annotations: {}  # for a role that may use the bucket
 
@@ -54,8 +68,12 @@ resources:
     memory: 256Mi
 oneMemberPerNode: true  # turn it off to try three members on a single node
 nodeSelector: {}
+affinity: {}
 tolerations: []
 priorityClassName: ""
+commonLabels: {}       # of all objects and pods
+commonAnnotations: {}  # of all objects
+podLabels: {}
 podAnnotations: {}
 podSecurityContext:
   runAsUser: 65532
@@ -67,3 +85,7 @@ podSecurityContext:
     type: RuntimeDefault
 clusterDomain: cluster.local
 extraArgs: []  # more flags of the server
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []

@@ -32,9 +32,11 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     members.cc
     metrics.cc
     mirror_command.cc
+    moved_commands.cc
     open_accounts.cc
     pager.cc
     patients.cc
+    pod_commands.cc
     process.cc
     role_commands.cc
     session.cc

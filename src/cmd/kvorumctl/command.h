@@ -58,5 +58,6 @@ std::vector<Command> DoctorCommands();
 std::vector<Command> TopCommands();
 std::vector<Command> ContextCommands();
 std::vector<Command> AutopilotCommands();
+std::vector<Command> PodCommands();
 
 }  // namespace kvorum::ctl

@@ -15,6 +15,7 @@
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/completion.h"
 #include "cmd/kvorumctl/help.h"
+#include "cmd/kvorumctl/moved_commands.h"
 #include "cmd/kvorumctl/pager.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
@@ -179,7 +180,7 @@ const std::vector<Command>& Commands() {
           &EditCommands,      &ExportCommands, &ImportCommands,   &DiffCommands,        &HistoryCommands,
           &AutopilotCommands, &MemberCommands, &EndpointCommands, &MaintenanceCommands, &SnapshotCommands,
           &DoctorCommands,    &TopCommands,    &LockCommands,     &UserCommands,        &RoleCommands,
-          &CheckCommands,     &MirrorCommands, &ContextCommands,  &OwnCommands}) {
+          &CheckCommands,     &MirrorCommands, &ContextCommands,  &PodCommands,         &OwnCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;
@@ -194,6 +195,7 @@ absl::Status RunCommand(Words words, std::ostream& out, Logger& logger) {
     cli::AnswerCompletion(std::span(rest).subspan(1), std::bind_front(&Complete, std::ref(logger)), out);
     return absl::OkStatus();
   }
+  if (program == "etcdctl") KVORUM_RETURN_IF_ERROR(RunIfMoved(words[0], rest));
   KVORUM_ASSIGN_OR_RETURN(const Found found, FindCommand(program, &rest));
   absl::Status status;
   if (found.command != nullptr) {

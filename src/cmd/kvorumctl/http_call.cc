@@ -28,12 +28,14 @@ http::ClientRequest RequestFor(const std::string& endpoint, bool secure, std::st
 }  // namespace
 
 absl::StatusOr<http::ClientResponse> CallHttp(const cli::Settings& settings, std::string method,
-                                              std::string path) {
+                                              std::string path, http::Headers headers, std::string body) {
   http::SystemLoop loop("http");
   http::Client client(&loop, {.dial_timeout = settings.cluster.dial_timeout, .tls = settings.cluster.tls});
   http::ClientRequest request =
       RequestFor(settings.cluster.endpoints[0], settings.cluster.tls != nullptr, std::move(path));
   request.method = std::move(method);
+  request.headers = std::move(headers);
+  request.body = std::move(body);
   absl::Notification ended;
   absl::StatusOr<http::ClientResponse> response;
   client.Call(std::move(request), SystemClock().Now() + settings.command_timeout,

@@ -10,6 +10,7 @@ namespace kvorum::ctl {
 
 /// Asks the first endpoint over plain HTTP or HTTPS, within the command's time-out. It does not log in.
 absl::StatusOr<http::ClientResponse> CallHttp(const cli::Settings& settings, std::string method,
-                                              std::string path);
+                                              std::string path, http::Headers headers = {},
+                                              std::string body = {});
 
 }  // namespace kvorum::ctl

@@ -1,16 +1,16 @@
+{{- include "kvorum.defaults" . }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ include "kvorum.name" . }}
-  labels: {{ include "kvorum.selector" . }}
-  annotations: {{ toJson .Values.serviceAccount.annotations }}
+  {{ include "kvorum.metadata" (list . .Values.serviceAccount.annotations) }}
 automountServiceAccountToken: false
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "kvorum.name" . }}
-  labels: {{ include "kvorum.selector" . }}
+  {{ include "kvorum.metadata" (list . dict) }}
 spec:
   maxUnavailable: 1
   selector:
@@ -21,7 +21,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "kvorum.name" . }}
-  labels: {{ include "kvorum.selector" . }}
+  {{ include "kvorum.metadata" (list . dict) }}
 spec:
   podSelector:
     matchLabels: {{ include "kvorum.selector" . }}
@@ -35,6 +35,10 @@ spec:
       from: {{ toJson .Values.networkPolicy.clients }}
     - ports: [{port: 2381}]
       from: {{ toJson .Values.networkPolicy.monitoring }}
+    - ports: [{port: 2381}]
+      from:
+        - podSelector:
+            matchLabels: {{ include "kvorum.jobSelector" . }}
 {{- end }}
 {{- if .Values.monitoring.podMonitor }}
 ---
@@ -42,7 +46,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "kvorum.name" . }}
-  labels: {{ merge (include "kvorum.selector" . | fromYaml) .Values.monitoring.labels | toJson }}
+  labels: {{ merge (include "kvorum.selector" . | fromYaml) .Values.monitoring.labels .Values.commonLabels | toJson }}
+  annotations: {{ toJson .Values.commonAnnotations }}
 spec:
   selector:
     matchLabels: {{ include "kvorum.selector" . }}

@@ -1,9 +1,11 @@
+{{- include "kvorum.defaults" . }}
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "kvorum.name" . }}
-  labels: {{ include "kvorum.selector" . }}
+  {{ include "kvorum.metadata" (list . .Values.service.annotations) }}
 spec:
+  type: {{ .Values.service.type }}
   selector: {{ include "kvorum.selector" . }}
   ports:
     - {name: client, port: 2379, targetPort: client}
@@ -13,7 +15,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "kvorum.name" . }}-members
-  labels: {{ include "kvorum.selector" . }}
+  {{ include "kvorum.metadata" (list . dict) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -1,0 +1,84 @@
+{{- include "kvorum.defaults" . }}
+{{/* Not if the values ask for the newest state of the same cluster, or say themselves whether pods may found. */}}
+{{- define "kvorum.foundsOnce" }}
+{{- $restores := and .Values.restore.from (eq .Values.restore.from .Values.archive.url) (not .Values.restore.to) }}
+{{- if and .Values.foundOnce (not $restores) (not (contains "initial-cluster-state" (join " " .Values.extraArgs))) }}yes{{ end }}
+{{- end }}
+
+{{- define "kvorum.jobPod" -}}
+metadata:
+  labels: {{ merge (include "kvorum.jobSelector" .root | fromYaml) .root.Values.commonLabels | toJson }}
+spec:
+  restartPolicy: {{ .restart }}
+  serviceAccountName: {{ .account }}
+  {{- include "kvorum.placement" .root | nindent 2 }}
+  affinity: {{ pick .root.Values.affinity "nodeAffinity" | toJson }}
+  containers:
+    - name: kvorumctl
+      {{- include "kvorum.container" .root | nindent 6 }}
+      command: {{ concat (list "kvorumctl" "pod") .words | toJson }}
+      resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {cpu: 500m, memory: 128Mi}}
+{{- end }}
+
+{{- $name := include "kvorum.name" . }}
+{{- $urls := list }}
+{{- range until 7 }}
+  {{- $urls = append $urls (printf "http://%s-%d.%s:2381" $name . (include "kvorum.members" $)) }}
+{{- end }}
+# A rollback renders no template, so the checks of an upgrade do not see it.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-rollback
+  {{ include "kvorum.metadata" (list . (dict "helm.sh/hook" "pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed")) }}
+spec:
+  backoffLimit: 0
+  ttlSecondsAfterFinished: 3600
+  template:
+    {{- include "kvorum.jobPod" (dict "root" . "restart" "Never" "account" $name "words" (prepend (slice $urls (sub .Values.members 1)) "check-rollback")) | nindent 4 }}
+
+{{- if include "kvorum.foundsOnce" . }}
+{{- $founded := print $name "-founded" }}
+{{- $pod := include "kvorum.jobPod" (dict "root" . "restart" "OnFailure" "account" $founded "words" (list "note-founding" (first $urls) $founded)) }}
+---
+# The job fills it when the cluster runs. Pods that have lost all their volumes then know that there was one.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $founded }}
+  {{ include "kvorum.metadata" (list . dict) }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- /* A job cannot be changed, and an upgrade with --force empties the ConfigMap. */}}
+  name: {{ trunc 45 $name }}-founded-{{ print $pod .Release.Revision | sha256sum | trunc 8 }}
+  {{ include "kvorum.metadata" (list . dict) }}
+spec:
+  backoffLimit: 1000
+  template:
+    {{- $pod | nindent 4 }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $founded }}
+  {{ include "kvorum.metadata" (list . dict) }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $founded }}
+  {{ include "kvorum.metadata" (list . dict) }}
+rules:
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $founded }}], verbs: [patch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $founded }}
+  {{ include "kvorum.metadata" (list . dict) }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $founded }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ $founded }}, namespace: {{ .Release.Namespace }}}
+{{- end }}

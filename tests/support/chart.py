@@ -1,0 +1,220 @@
+"""A release of the Helm chart in a real Kubernetes, and a client that writes to it all the time."""
+
+import base64
+import collections
+import contextlib
+import http.client
+import itertools
+import json
+import re
+import ssl
+import subprocess
+import threading
+import urllib.error
+import urllib.request
+
+from containers import run
+from kubernetes import program
+
+import cluster
+
+PATIENCE = 5 * cluster.PATIENCE
+SERVICE = "kvorum.default.svc"
+
+
+def wait_until(condition, what):
+    """With pauses that spare the API server."""
+    return cluster.wait_until(lambda: condition() or threading.Event().wait(0.3), what, PATIENCE)
+
+
+def kubectl(*words, check=True):
+    return run(program("kubectl"), *words, check=check)
+
+
+def helm(*words):
+    """What it says if it fails; else nothing."""
+    done = subprocess.run([program("helm"), *map(str, words)], capture_output=True, text=True, check=False)
+    assert "PodSecurity" not in done.stderr, done.stderr
+    print("helm", *words, done.stderr, flush=True)
+    return done.stderr if done.returncode != 0 else ""
+
+
+class Release:
+    def __init__(self, kubernetes, chart, *values):
+        self.kubernetes, self.chart, self.values = kubernetes, chart, values
+        kubectl("label", "namespace", "default", "pod-security.kubernetes.io/warn=" + ("privileged" if "hostPath" in str(values) else "restricted"))
+
+    def upgrade(self, *values):
+        return helm("upgrade", "--install", "kvorum", self.chart, *(f"--set={value}" for value in (*self.values, *values)))
+
+    def history(self):
+        return json.loads(run(program("helm"), "history", "kvorum", "-o", "json"))
+
+    def roll_back(self, *revision):
+        """After a refusal, it does what that advises."""
+        refusal = helm("rollback", "kvorum", *revision)
+        if "pending now" in refusal:
+            deployed = [one["revision"] for one in self.history() if one["status"] == "deployed"]
+            assert not helm("rollback", "kvorum", deployed[-1], "--no-hooks")
+        return refusal
+
+    def uninstall(self):
+        assert not helm("uninstall", "kvorum")
+        wait_until(lambda: not self.pods(), "the pods are gone")
+
+    def secret(self, name):
+        data = (self.kubernetes.call("GET", f"/api/v1/namespaces/default/secrets/{name}") or {}).get("data", {})
+        return {key: base64.b64decode(value).decode() for key, value in data.items()}
+
+    def set_password(self, password):
+        kubectl("patch", "secret", "kvorum-root", "--patch", json.dumps({"stringData": {"password": password}}))
+
+    def group(self):
+        return self.kubernetes.call("GET", "/apis/apps/v1/namespaces/default/statefulsets/kvorum")
+
+    def pods(self):
+        return {pod["metadata"]["name"]: pod for pod in self.kubernetes.items("pods?labelSelector=app.kubernetes.io/name=kvorum")}
+
+    def uids(self):
+        return {name: pod["metadata"]["uid"] for name, pod in self.pods().items()}
+
+    def ctl(self, *words, pod="kvorum-0"):
+        """None if it fails."""
+        return kubectl("exec", pod, "--", "kvorumctl", *words, check=False)
+
+    def metrics(self):
+        """Of each pod that runs a member."""
+        found = {}
+        for name, pod in self.pods().items():
+            with contextlib.suppress(OSError, KeyError, http.client.HTTPException):
+                address = pod["status"]["podIP"]
+                # To an address that has just gone, nothing is sent twice.
+                connection = http.client.HTTPConnection(address, 2381, timeout=0.9)
+                with contextlib.closing(connection):
+                    connection.connect()
+                    connection.sock.settimeout(cluster.PATIENCE / 6)
+                    connection.request("GET", "/metrics")
+                    values = {key: float(value) for key, value in re.findall(r"^(\w+) (\S+)$", connection.getresponse().read().decode(), re.M)}
+                if "etcd_server_is_learner" in values:  # release 0.2, which is only tried with three, tells no more
+                    found[name] = {"kvorum_cluster_voters": 3, "kvorum_cluster_failure_tolerance": values["etcd_server_has_leader"]} | values
+        return found
+
+    def settles(self):
+        """Until all pods are of the present revision, and vote. Returns how many there are."""
+        def count():
+            group, pods = self.group(), self.pods()
+            members, status = group["spec"]["replicas"], group["status"]
+            is_rolled_out = status.get("observedGeneration") == group["metadata"]["generation"] and all(
+                status.get(name) == members for name in ("replicas", "updatedReplicas", "availableReplicas"))
+            if not is_rolled_out or any("deletionTimestamp" in pod["metadata"] for pod in pods.values()):
+                return None
+            views = [(one["kvorum_cluster_voters"], one["kvorum_cluster_failure_tolerance"]) for one in self.metrics().values()]
+            return views == [(members, members // 2)] * members and members
+
+        return wait_until(count, "all pods are replaced, and vote")
+
+    def lose_volumes(self, *pods):
+        """With the machines that had them."""
+        before = self.uids()
+        kubectl("delete", "--now", "--wait=false", *(f"pvc/data-{pod}" for pod in pods), *(f"pod/{pod}" for pod in pods))
+        wait_until(lambda: all(self.uids().get(pod, before[pod]) != before[pod] for pod in pods), "there are new pods")
+
+    @contextlib.contextmanager
+    def pending(self, pod):
+        """Meanwhile no node can have its volume."""
+        volume = kubectl("get", "pvc", f"data-{pod}", "-o", "jsonpath={.spec.volumeName}")
+        kubectl("label", "nodes", "--all", f"{volume}=out-of-reach")
+        kubectl("delete", "--now", "pod", pod)
+        wait_until(lambda: pod in self.pods() and all(one["kvorum_cluster_failure_tolerance"] < one["kvorum_cluster_voters"] // 2
+                                                      for one in self.metrics().values()), "the others miss it")
+        yield
+        kubectl("label", "nodes", "--all", f"{volume}-")
+
+    def describe(self):
+        logs = "".join(f"---- {pod}\n{self.kubernetes.logs(pod)[-2500:]}" for pod in self.pods())
+        return logs + kubectl("get", "pods,pvc,jobs,statefulsets", "-o", "wide")
+
+
+class Client:
+    """Python's own HTTP and OpenSSL, with the secrets as they are now."""
+
+    def __init__(self, release):
+        self.release, self.token, self.tls = release, None, None
+
+    def post(self, path, body, token=""):
+        request = urllib.request.Request(f"https://{SERVICE}:2379/v3/{path}", json.dumps(body).encode(), {"Authorization": token} if token else {})
+        with urllib.request.urlopen(request, context=self.tls, timeout=5) as response:
+            return json.load(response)
+
+    def log_in(self, password=None):
+        self.tls = ssl.create_default_context(cadata=self.release.secret("kvorum-tls")["ca.crt"])
+        self.tls.verify_flags |= ssl.VERIFY_X509_STRICT
+        # OpenSSL refuses the certificate of version 0.2.0, which has the name of its authority.
+        if any(authority["subject"] == ((("commonName", "kvorum"),),) for authority in self.tls.get_ca_certs()):
+            self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
+        self.token = self.post("auth/authenticate", {"name": "root", "password": password or self.release.secret("kvorum-root")["password"]})["token"]
+
+    def call(self, path, **body):
+        """None if it fails."""
+        try:
+            if not self.token:
+                self.log_in()
+            return self.post(path, body, self.token)
+        except (OSError, KeyError, http.client.HTTPException):
+            self.token = None
+            return None
+
+
+class Witness:
+    """Writes, and watches the majority, while the test does things to the release."""
+
+    def __init__(self, release):
+        self.release, self.stopped = release, threading.Event()
+        self.acknowledged, self.clusters, self.outages = [], collections.Counter(), []
+        self.expects_majority = True
+        self.threads = [threading.Thread(target=work, daemon=True) for work in (self.write, self.watch)]
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+        self.goes_on()
+        return self
+
+    def __exit__(self, error, *_):
+        if error:
+            print(self.release.describe())
+        else:
+            self.check()
+        self.stopped.set()
+
+    def write(self):
+        client = Client(self.release)
+        for number in itertools.count():
+            if self.stopped.wait(0.2):
+                return
+            key = cluster.text64(f"witness/{number}")
+            if answer := client.call("kv/put", key=key):
+                self.acknowledged.append(key)
+                self.clusters[answer["header"]["cluster_id"]] += 1
+
+    def watch(self):
+        """The pods are not asked at one instant, so it takes three looks in a row."""
+        misses = 0
+        while not self.stopped.wait(0.3):
+            voters = {pod: one["kvorum_cluster_voters"] for pod, one in self.release.metrics().items() if not one["etcd_server_is_learner"]}
+            misses = misses + 1 if self.expects_majority and 2 * len(voters) <= max(voters.values(), default=0) else 0
+            if misses >= 3:
+                self.outages.append(voters)
+
+    def goes_on(self, writes=1):
+        enough = len(self.acknowledged) + writes
+        wait_until(lambda: self.outages or len(self.acknowledged) >= enough, "writes work")
+        assert not self.outages, f"the majority was lost: {self.outages[0]}"
+
+    def check(self):
+        self.goes_on()
+        assert all(thread.is_alive() for thread in self.threads)
+        assert len(self.clusters) == 1, f"there is a second cluster: {self.clusters}"
+        client, acknowledged = Client(self.release), set(self.acknowledged)
+        answer = wait_until(lambda: client.call("kv/range", key=cluster.text64("witness/"), range_end=cluster.text64("witness0")), "a read works")
+        assert not (lost := acknowledged - {one["key"] for one in answer.get("kvs", [])}), f"{len(lost)} writes are lost"
