@@ -41,7 +41,7 @@ class Day:
         refusal = helm("upgrade", "kvorum", self.release.chart, "--reuse-values", "--set-json=tls.authorities=[]",
                        *(f"--set={value}" for value in values))
         assert not refusal or "lose the majority" in refusal, refusal
-        assert not refusal or self.missing or "wait three minutes" in refusal, refusal
+        assert not refusal or self.missing, refusal
         return not refusal
 
     def upgrade(self):
@@ -74,6 +74,11 @@ class Day:
             finally:
                 drain.kill()
         kubectl("uncordon", node)
+
+    def delete_all_pods(self):
+        """As when a drain meets an upgrade."""
+        kubectl("delete", "--wait=false", "pods", *self.release.pods())
+        yield
 
     def lose_a_volume(self):
         self.release.lose_volumes(self.missing or self.chance.choice(sorted(self.release.pods())))
@@ -139,7 +144,7 @@ def nothing_that_people_do_costs_data_or_the_majority():
         release.settles()
         with Witness(release) as witness:
             day = Day(release, witness, random.Random(seed))
-            alone = [day.change_the_authority, day.uninstall_and_restore]
+            alone = [day.delete_all_pods, day.change_the_authority, day.uninstall_and_restore]
             either = [day.upgrade, day.restart, day.roll_back, day.scale, day.drain, day.lose_a_volume, day.exceed_the_memory,
                       day.change_the_password]
             steps = [(step, False) for step in alone + either] + [(step, True) for step in either]

@@ -69,6 +69,7 @@ def a_new_user_follows_the_notes_and_the_refusals():
                 assert "would lose the majority" in release.upgrade("podLabels.a=b")
                 assert "lose the majority" in release.roll_back()
                 assert not release.upgrade("podLabels.a=b", "updateStrategy=OnDelete")
+                assert "would lose the majority" in release.upgrade("podLabels.a=b")
                 witness.goes_on(10)
             assert not release.upgrade("podLabels.a=b")
             release.settles()
@@ -78,7 +79,7 @@ def a_new_user_follows_the_notes_and_the_refusals():
 
 def no_set_of_empty_pods_founds_a_second_cluster():
     def test(folder):
-        release = release_on(folder, "oneMemberPerNode=false")
+        release = release_on(folder, "oneMemberPerNode=false", "extraArgs={--replace-after=10s}")
         assert not release.upgrade("members=1")
         release.settles()
         with Witness(release):
@@ -86,7 +87,7 @@ def no_set_of_empty_pods_founds_a_second_cluster():
             assert not release.upgrade("members=5") and release.settles() == 5 and release.uids()["kvorum-0"] == first
             assert "would take the voter" in release.roll_back()
             assert "would lose the majority" in release.upgrade("members=1")
-            assert "by itself" in release.upgrade("podLabels.a=b")
+            assert not release.upgrade("podLabels.a=b") and release.settles() == 3
         kubectl("wait", "--for=jsonpath={.data.ETCD_INITIAL_CLUSTER_STATE}=existing", "configmap/kvorum-founded")
         release.lose_volumes(*release.pods())
         wait_until(lambda: all("--initial-cluster-state is existing" in release.kubernetes.logs(pod) for pod in release.pods()), "all wait")
@@ -94,6 +95,8 @@ def no_set_of_empty_pods_founds_a_second_cluster():
         assert not release.metrics()
         release.uninstall()
         assert not release.upgrade() and release.settles() == 3
+        with release.pending("kvorum-0"):
+            release.uninstall()
 
     with_nodes(test)
 
@@ -139,7 +142,7 @@ def values_are_checked():
     assert "kind: PodMonitor" in text and "pre-install" not in text and "--restore-to=12345678" in text
     values = ["commonLabels.a", "commonAnnotations.a", "podLabels.b", "service.annotations.b", "extraEnv[0].name", "tls.existingPeerSecret",
               "extraEnvFrom[0].secretRef.name", "extraVolumes[0].name", "extraVolumeMounts[0].name", "affinity.nodeAffinity.a"]
-    text = run(*template, "--set=foundOnce=false", *(f"--set={name}=value{number}" for number, name in enumerate(values)))
+    text = run(*template, "--set=foundOnce=false,podAnnotations=null,serviceAccount.annotations=null", *(f"--set={name}=value{number}" for number, name in enumerate(values)))
     assert all(f"value{number}" in text for number in range(len(values))) and "kind: Role" not in text
 
 

@@ -60,7 +60,7 @@ class Release:
 
     def uninstall(self):
         assert not helm("uninstall", "kvorum")
-        wait_until(lambda: not self.pods(), "the pods are gone")
+        cluster.wait_until(lambda: not self.pods(), "the pods are gone, long before their time is over", 2 * cluster.PATIENCE)
 
     def secret(self, name):
         data = (self.kubernetes.call("GET", f"/api/v1/namespaces/default/secrets/{name}") or {}).get("data", {})

@@ -25,6 +25,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     key_requests.cc
     key_tree.cc
     lease_commands.cc
+    leaving_sign.cc
     list_command.cc
     lock_commands.cc
     maintenance_commands.cc

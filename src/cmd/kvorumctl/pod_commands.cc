@@ -1,15 +1,20 @@
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <random>
 #include <string>
+#include <vector>
 
 #include "base/env.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/http_call.h"
+#include "cmd/kvorumctl/leaving_sign.h"
 #include "cmd/kvorumctl/metrics.h"
 #include "config/go_text.h"
 #include "fmt/format.h"
+#include "http/io/host_lookup.h"
 
 // The hooks of the Helm chart, whose image has no shell. They ask the members at their ports for metrics,
 // which need no password: a pod's own copy of it is stale while it is being changed.
@@ -21,9 +26,10 @@ constexpr std::chrono::seconds kAskEvery(1);
 constexpr std::chrono::seconds kAnswerTimeout(5);
 /// A member without a leader may only be in the middle of an election.
 constexpr std::chrono::seconds kElectionPatience(10);
-/// Services take the pod out meanwhile. And pods that are deleted together, as by `helm uninstall`, have all
-/// asked before the first of them stops.
+/// Services take the pod out meanwhile.
 constexpr std::chrono::seconds kLinger(2);
+/// Of fewer voters, none can stop without an outage.
+constexpr int kFewestWithSpare = 3;
 constexpr std::string_view kAccountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 cli::Settings At(const std::string& url) {
@@ -41,34 +47,65 @@ enum class Part : uint8_t {
   kNeeded,  ///< without it, the majority is lost
 };
 
-Part PartOf(const std::string& url) {
-  const absl::StatusOr<Metrics> metrics = ReadMetrics(At(url));
+struct View {
+  Part part = Part::kNone;
+  int voters = 0;
+};
+
+View ViewOf(const std::string& host) {
+  const absl::StatusOr<Metrics> metrics = ReadMetrics(At(fmt::format("http://{}:2381", host)));
   if (!metrics.ok() || !metrics->Has("etcd_server_is_learner") || metrics->Sum("etcd_server_is_learner") != 0)
-    return Part::kNone;
+    return {};
   const double tolerance = metrics->Sum("kvorum_cluster_failure_tolerance");
-  if (metrics->Sum("kvorum_cluster_voters") < 3 || tolerance > 0) return Part::kSpare;
-  return tolerance < 0 ? Part::kAdrift : Part::kNeeded;
+  const auto voters = static_cast<int>(metrics->Sum("kvorum_cluster_voters"));
+  if (voters < kFewestWithSpare || tolerance > 0) return {Part::kSpare, voters};
+  return {tolerance < 0 ? Part::kAdrift : Part::kNeeded, voters};
+}
+
+/// Whether a majority stays, also if other pods are being stopped. This pod then counts as gone for them.
+absl::StatusOr<bool> TakeTurn(const std::vector<std::string>& pods, int voters) {
+  if (voters < kFewestWithSpare) return true;
+  KVORUM_ASSIGN_OR_RETURN(const LeavingSign sign, LeavingSign::Raise());
+  // In this order, because a sign goes when its member has gone.
+  const auto stays = [](const std::string& pod) {
+    return !LeavingSign::MayBeRaisedAt(pod) && ViewOf(pod).part != Part::kNone;
+  };
+  if (2 * std::ranges::count_if(pods, stays) <= voters) return false;
+  KVORUM_RETURN_IF_ERROR(sign.Keep());
+  return true;
 }
 
 absl::Status AwaitStop(Session& session) {
   const auto limit = config::ParseDuration(session.Text("within"));
-  if (session.words().size() != 1 || !limit) return BadArguments("it takes one URL, and --within a duration");
+  if (session.words().size() != 1 || !limit)
+    return BadArguments("it takes one name, and --within a duration");
   const MonotonicTime begin = SystemClock().Now();
-  for (MonotonicTime worked = begin; SystemClock().Now() - begin < *limit; cli::Pause(kAskEvery)) {
-    const Part part = PartOf(session.words()[0]);
-    if (part == Part::kNeeded) worked = SystemClock().Now();
-    if (part == Part::kNeeded || (part == Part::kAdrift && SystemClock().Now() - worked < kElectionPatience))
-      continue;
-    if (part == Part::kSpare) cli::Pause(kLinger);
-    session.Say("The majority does not depend on this member", cli::JsonObject().Add("may_stop", true));
+  MonotonicTime worked = begin;
+  // Two that have given way to each other do not meet again.
+  std::random_device chance;
+  for (; SystemClock().Now() - begin < *limit;
+       cli::Pause(kAskEvery + std::chrono::milliseconds(chance() % 1000))) {
+    const View own = ViewOf("127.0.0.1");
+    const absl::StatusOr<std::vector<std::string>> pods = http::LookupHost(session.words()[0]);
+    if (own.part != Part::kAdrift) worked = SystemClock().Now();
+    // The name goes when the release is uninstalled.
+    bool may_stop = own.part == Part::kNone || absl::IsNotFound(pods.status()) ||
+                    SystemClock().Now() - worked > kElectionPatience;
+    if (!may_stop && own.part == Part::kSpare) {
+      KVORUM_ASSIGN_OR_RETURN(may_stop, TakeTurn(pods.value_or(std::vector<std::string>()), own.voters));
+      if (may_stop) cli::Pause(kLinger);
+    }
+    if (!may_stop) continue;
+    session.Say("There is nothing to wait for", cli::JsonObject().Add("may_stop", true));
     return absl::OkStatus();
   }
   return cli::ExitWith(cli::kExitError, "the majority still depends on this member");
 }
 
 absl::Status CheckRollback(Session& session) {
-  const std::vector<std::string>& urls = session.words();
-  if (urls.empty()) return BadArguments("it takes the URL of the last pod that stays, and those of the rest");
+  const std::vector<std::string>& pods = session.words();
+  if (pods.empty())
+    return BadArguments("it takes the name of the last pod that stays, and those of the rest");
   const auto refuse = [](const std::string& why, std::string_view advice) {
     return cli::ExitWith(cli::kExitError, why,
                          fmt::format("Nothing was changed, but Helm takes the release for pending now. To "
@@ -76,22 +113,23 @@ absl::Status CheckRollback(Session& session) {
                                      "--no-hooks` to the revision that `helm history` calls deployed. {}",
                                      advice));
   };
-  for (size_t i = 1; i < urls.size(); ++i) {
-    if (PartOf(urls[i]) == Part::kNone) continue;
-    return refuse(fmt::format("the rollback would take the voter {} away", urls[i]),
+  for (size_t i = 1; i < pods.size(); ++i) {
+    if (ViewOf(pods[i]).part == Part::kNone) continue;
+    return refuse(fmt::format("the rollback would take the voter {} away", pods[i]),
                   "Then scale down with `helm upgrade`.");
   }
-  if (PartOf(urls[0]) == Part::kNeeded) {
-    return refuse(fmt::format("the rollback would stop {} first, and lose the majority", urls[0]),
+  if (ViewOf(pods[0]).part == Part::kNeeded) {
+    return refuse(fmt::format("the rollback would stop {} first, and lose the majority", pods[0]),
                   "Then bring the pod back that is not ready.");
   }
-  session.Say("The rollback stops no member that the majority depends on",
+  session.Say("No pod that answers stands in the way of the rollback",
               cli::JsonObject().Add("may_roll_back", true));
   return absl::OkStatus();
 }
 
-/// Merges `patch` into an object of the pod's namespace, with the rights of its service account.
-absl::Status PatchInKubernetes(std::string_view object, std::string patch) {
+/// Reads an object of the pod's namespace, with the rights of its service account, or merges `patch` into it.
+absl::StatusOr<std::string> CallKubernetes(std::string_view group, std::string_view object,
+                                           const std::string& patch = "") {
   const char* const host = std::getenv("KUBERNETES_SERVICE_HOST");  // NOLINT(concurrency-mt-unsafe)
   const char* const port = std::getenv("KUBERNETES_SERVICE_PORT");  // NOLINT(concurrency-mt-unsafe)
   if (host == nullptr || port == nullptr)
@@ -106,22 +144,26 @@ absl::Status PatchInKubernetes(std::string_view object, std::string patch) {
   KVORUM_ASSIGN_OR_RETURN(settings.cluster.tls, http::TlsContext::ForClient(tls));
   KVORUM_ASSIGN_OR_RETURN(
       const http::ClientResponse response,
-      CallHttp(settings, "PATCH", fmt::format("/api/v1/namespaces/{}/{}", space, object),
+      CallHttp(settings, patch.empty() ? "GET" : "PATCH",
+               fmt::format("/{}/namespaces/{}/{}", group, space, object),
                {{"authorization", "Bearer " + token}, {"content-type", "application/merge-patch+json"}},
-               std::move(patch)));
-  if (response.status == 200) return absl::OkStatus();
+               patch));
+  if (response.status == 200) return response.body;
   return absl::UnavailableError(fmt::format("Kubernetes answers {}: {}", response.status, response.body));
 }
 
 absl::Status NoteFounding(Session& session) {
-  if (session.words().size() != 2) return BadArguments("it takes a URL, and the name of a ConfigMap");
-  const auto is_ready = [&session] {
-    const absl::StatusOr<http::ClientResponse> response = CallHttp(At(session.words()[0]), "GET", "/readyz");
-    return response.ok() && response->status == 200;
-  };
-  while (!is_ready()) cli::Pause(kAskEvery);
-  KVORUM_RETURN_IF_ERROR(PatchInKubernetes("configmaps/" + session.words()[1],
-                                           R"({"data":{"ETCD_INITIAL_CLUSTER_STATE":"existing"}})"));
+  if (session.words().size() != 2) return BadArguments("it takes the names of a StatefulSet and a ConfigMap");
+  // The members are not asked, for they may be those of an earlier release that have not stopped yet.
+  for (;; cli::Pause(kAskEvery)) {
+    KVORUM_ASSIGN_OR_RETURN(const std::string group,
+                            CallKubernetes("apis/apps/v1", "statefulsets/" + session.words()[0]));
+    // Kubernetes leaves a count of 0 out.
+    if (group.find(R"("readyReplicas":)") != std::string::npos) break;
+  }
+  KVORUM_RETURN_IF_ERROR(CallKubernetes("api/v1", "configmaps/" + session.words()[1],
+                                        R"({"data":{"ETCD_INITIAL_CLUSTER_STATE":"existing"}})")
+                             .status());
   session.Say("The cluster exists: from now on, empty pods only join it",
               cli::JsonObject().Add("noted", true));
   return absl::OkStatus();
@@ -131,25 +173,25 @@ absl::Status NoteFounding(Session& session) {
 
 std::vector<Command> PodCommands() {
   return {{.name = "pod await-stop",
-           .usage = "URL",
-           .summary = "For the Helm chart: waits while the majority depends on a member",
-           .example = "pod await-stop http://localhost:2381",
+           .usage = "SERVICE",
+           .summary = "For the Helm chart: waits while the majority depends on this pod",
+           .example = "pod await-stop kvorum-members",
            .group = Group::kUtility,
            .flags = {{"within", "5m", "Fail after so long"}},
            .output = Output::kText,
            .run = &AwaitStop},
           {.name = "pod check-rollback",
-           .usage = "URL [URL...]",
+           .usage = "HOST [HOST...]",
            .summary = "For the Helm chart: fails if the first member is needed, or another one votes",
-           .example = "pod check-rollback http://kvorum-2:2381 http://kvorum-3:2381",
+           .example = "pod check-rollback kvorum-2.kvorum-members kvorum-3.kvorum-members",
            .group = Group::kUtility,
            .flags = {},
            .output = Output::kText,
            .run = &CheckRollback},
           {.name = "pod note-founding",
-           .usage = "URL CONFIGMAP",
-           .summary = "For the Helm chart: waits until a member is ready, and notes that in Kubernetes",
-           .example = "pod note-founding http://kvorum-0:2381 kvorum-founded",
+           .usage = "STATEFULSET CONFIGMAP",
+           .summary = "For the Helm chart: waits until a pod is ready, and notes that in Kubernetes",
+           .example = "pod note-founding kvorum kvorum-founded",
            .group = Group::kUtility,
            .flags = {},
            .output = Output::kText,

@@ -40,7 +40,7 @@
 {{- end }}
 {{- end }}
 
-{{/* Takes the same, and `sum` of the new pod. Gives a note for the next upgrade: how many may still vote, and until when. */}}
+{{/* Takes the same, and `sum` of the new pod. */}}
 {{- define "kvorum.checkMajority" }}
 {{- $members := int .root.Values.members }}
 {{- $pods := 0 }}
@@ -60,10 +60,8 @@
 {{- end }}
 {{- /* The pods are without a StatefulSet while their volumes grow. */}}
 {{- $before := dig "spec" "replicas" (.root.Release.IsUpgrade | ternary $pods 0) .live | int }}
-{{- $restarts := and (ne .sum (dig "metadata" "annotations" "kvorum/pod" "" .live)) (eq .root.Values.updateStrategy "RollingUpdate") }}
-{{- $note := dig "metadata" "annotations" "kvorum/voters" "0 0" .live }}
-{{- $now := now | unixEpoch | int64 }}
-{{- $voters := gt (splitList " " $note | last | int64) $now | ternary (splitList " " $note | first) 0 | max $before }}
+{{- $is_behind := or (ne .sum (dig "metadata" "annotations" "kvorum/pod" "" .live)) (eq (dig "spec" "updateStrategy" "type" "" .live) "OnDelete") }}
+{{- $restarts := and $is_behind (eq .root.Values.updateStrategy "RollingUpdate") }}
 {{- $works := gt (mul (len $ready) 2) $before }}
 
 {{- if lt $members $before }}
@@ -71,16 +69,10 @@
     {{- fail (printf "going from %d to %d members would lose the majority" $before $members) }}
   {{- else if and $works (le (mul $staying 2) $before) }}
     {{- fail (printf "going from %d to %d members would lose the majority, because only %d of them are ready" $before $members $staying) }}
-  {{- else if and $works (le (mul $staying 2) $voters) }}
-    {{- fail (printf "%d members may still vote since the last step down, so this one could lose the majority: wait three minutes" $voters) }}
-  {{- else if $restarts }}
-    {{- fail "this upgrade takes pods away and restarts the others, which could lose the majority: change `members` by itself" }}
   {{- end }}
-  {{- $note = printf "%d %d" $voters (add $now 180) }}
 {{- else if and $restarts $works (ge $before 3) (le (mul (sub (len $ready) 1) 2) $before) (has (sub $before 1 | int) $ready) }}
   {{- fail (printf "only %d of %d pods are ready, so to restart one of them would lose the majority. Bring the others back. If that needs this upgrade, add --set updateStrategy=OnDelete, and delete the pods that are not ready" (len $ready) $before) }}
 {{- end }}
-{{- $note }}
 {{- end }}
 
 {{/* Members must trust an authority before it signs, and as long as it does. */}}

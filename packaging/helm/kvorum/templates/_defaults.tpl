@@ -1,6 +1,6 @@
 {{/* `helm upgrade --reuse-values` from version 0.2.0 does not read values.yaml. Each file begins with this. */}}
 {{- define "kvorum.defaults" }}
-{{- $newer := dict "foundOnce" true "updateStrategy" "RollingUpdate" "terminationGracePeriodSeconds" 300 "service" dict "affinity" dict "commonLabels" dict "commonAnnotations" dict "podLabels" dict }}
+{{- $newer := dict "foundOnce" true "updateStrategy" "RollingUpdate" "terminationGracePeriodSeconds" 300 "service" dict "affinity" dict "commonLabels" dict "commonAnnotations" dict "podLabels" dict "podAnnotations" dict }}
 {{- range $key, $value := $newer }}
   {{- if not (hasKey $.Values $key) }}{{ $_ := set $.Values $key $value }}{{ end }}
 {{- end }}

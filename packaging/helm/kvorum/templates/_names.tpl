@@ -32,7 +32,7 @@
 {{- define "kvorum.metadata" -}}
 {{- $root := first . -}}
 labels: {{ include "kvorum.labels" $root }}
-  annotations: {{ merge (deepCopy (last .)) $root.Values.commonAnnotations | toJson }}
+  annotations: {{ merge (last . | default dict | deepCopy) $root.Values.commonAnnotations | toJson }}
 {{- end }}
 
 {{/* How many bytes a size such as 10Gi or 2GB has. */}}

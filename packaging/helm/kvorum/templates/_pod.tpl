@@ -112,11 +112,11 @@ spec:
         timeoutSeconds: 8
         failureThreshold: 6
         terminationGracePeriodSeconds: 30
-      # The controller deletes the last pod whatever the state of the others is.
+      # The controller deletes the last pod whatever the state of the others is, and does not know of a drain.
       lifecycle:
         preStop:
           exec:
-            command: [kvorumctl, pod, await-stop, "http://127.0.0.1:2381", --within={{ sub $grace 30 }}s]
+            command: [kvorumctl, pod, await-stop, {{ $domain }}., --within={{ sub $grace 30 }}s]
       resources: {{ toJson .Values.resources }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/kvorum}

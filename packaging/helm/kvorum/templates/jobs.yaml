@@ -21,9 +21,9 @@ spec:
 {{- end }}
 
 {{- $name := include "kvorum.name" . }}
-{{- $urls := list }}
-{{- range until 7 }}
-  {{- $urls = append $urls (printf "http://%s-%d.%s:2381" $name . (include "kvorum.members" $)) }}
+{{- $pods := list }}
+{{- range untilStep (sub .Values.members 1 | int) 7 1 }}
+  {{- $pods = append $pods (printf "%s-%d.%s." $name . (include "kvorum.members" $)) }}
 {{- end }}
 # A rollback renders no template, so the checks of an upgrade do not see it.
 apiVersion: batch/v1
@@ -35,11 +35,11 @@ spec:
   backoffLimit: 0
   ttlSecondsAfterFinished: 3600
   template:
-    {{- include "kvorum.jobPod" (dict "root" . "restart" "Never" "account" $name "words" (prepend (slice $urls (sub .Values.members 1)) "check-rollback")) | nindent 4 }}
+    {{- include "kvorum.jobPod" (dict "root" . "restart" "Never" "account" $name "words" (prepend $pods "check-rollback")) | nindent 4 }}
 
 {{- if include "kvorum.foundsOnce" . }}
 {{- $founded := print $name "-founded" }}
-{{- $pod := include "kvorum.jobPod" (dict "root" . "restart" "OnFailure" "account" $founded "words" (list "note-founding" (first $urls) $founded)) }}
+{{- $pod := include "kvorum.jobPod" (dict "root" . "restart" "OnFailure" "account" $founded "words" (list "note-founding" $name $founded)) }}
 ---
 # The job fills it when the cluster runs. Pods that have lost all their volumes then know that there was one.
 apiVersion: v1
@@ -72,6 +72,7 @@ metadata:
   {{ include "kvorum.metadata" (list . dict) }}
 rules:
   - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $founded }}], verbs: [patch]}
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -27,7 +27,7 @@ spec:
     matchLabels: {{ include "kvorum.selector" . }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 2379}, {port: 2380}]
+    - ports: [{port: 2379}, {port: 2380}, {port: 2381}, {port: 2382}]  # the last says that a pod is about to stop
       from:
         - podSelector:
             matchLabels: {{ include "kvorum.selector" . }}

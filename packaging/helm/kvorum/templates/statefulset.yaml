@@ -5,7 +5,7 @@
 {{- include "kvorum.checkValues" . }}
 {{- include "kvorum.checkStorage" $step }}
 {{- include "kvorum.checkAuthorities" $step }}
-{{- $voters := include "kvorum.checkMajority" $step }}
+{{- include "kvorum.checkMajority" $step }}
 
 {{- $join := list }}
 {{- range until (int .Values.members) }}
@@ -25,7 +25,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  {{ include "kvorum.metadata" (list . (dict "kvorum/pod" $step.sum "kvorum/voters" $voters)) }}
+  {{ include "kvorum.metadata" (list . (dict "kvorum/pod" $step.sum)) }}
 spec:
   replicas: {{ len $join }}
   serviceName: {{ $name }}-members
