@@ -71,6 +71,7 @@ def a_new_user_follows_the_notes_and_the_refusals():
                 assert not release.upgrade("podLabels.a=b", "updateStrategy=OnDelete")
                 assert "would lose the majority" in release.upgrade("podLabels.a=b")
                 witness.goes_on(10)
+            kubectl("wait", "--for=condition=Ready", "--timeout=5m", "pod/kvorum-0")
             assert not release.upgrade("podLabels.a=b")
             release.settles()
 

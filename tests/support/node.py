@@ -160,12 +160,12 @@ class Node:
             file = self.folder / name.replace("/", ".")
             script += [f"echo {value} > {file}", f"mount --bind {file} /proc/sys/{name}"]
         script += ["mount --make-rshared /", f"containerd --config {self.folder}/containerd.toml &",
-                   f"ctr --address {self.socket} --connect-timeout 60s version", shlex.join(self.kubelet)]
+                   f"until ctr --address {self.socket} version; do :; done", shlex.join(self.kubelet)]
         enter = "".join(f"echo $$ > {group}/cgroup.procs; " for group in self.groups)
         namespaces = "unshare --mount --uts --ipc --cgroup --pid --fork --kill-child --mount-proc"
         with open(self.folder.with_suffix(".log"), "ab") as log:
-            self.process = subprocess.Popen(["sh", "-ec", f'{enter} exec {namespaces} sh -ec "$0"', "\n".join(script)], stdout=log, stderr=log)
-        cluster.wait_until(lambda: os.path.exists(self.socket) or self.process.poll() is not None, f"containerd runs on {self.name}")
+            subprocess.Popen(["sh", "-ec", f'{enter} exec {namespaces} sh -ec "$0"', "\n".join(script)], stdout=log, stderr=log)
+        cluster.wait_until(lambda: run("ctr", "--address", self.socket, "version", check=False), f"containerd runs on {self.name}")
 
     def ctr(self, *words: str | pathlib.Path) -> str:
         return str(run("ctr", "--address", self.socket, "--namespace", "k8s.io", *words))

@@ -246,7 +246,8 @@ absl::Status OwnTimeline::Tidy(Target& target) {
   const Retention retention{
       .now_ms = now_ms,
       .keep_ms = now_ms < timeline_.head.hold_until_unix_ms() ? 0 : Milliseconds(options_.keep),
-      .keep_bytes = options_.keep_bytes};
+      .keep_bytes = options_.keep_bytes,
+      .silent_ms = options_.silent_ms()};
   KVORUM_RETURN_IF_ERROR(Prune(target, &timeline_, retention, *options_.logger));
   const std::vector<BaseCopy> bases = timeline_.catalog.bases;
   // The writer before may have been interrupted. To look further back would cost more than it saves.

@@ -181,7 +181,8 @@ class Pruner {
     // Behind a head that cannot be read, a quiet cluster may run.
     const bool is_unknown = listed->has_head && !timeline->head.has_to();
     const int64_t written_ms = is_unknown ? timeline->LastWritten() : timeline->head.complete_unix_ms();
-    const int64_t silent_ms = is_unknown ? kLongestQuiet.count() : SilenceOf(timeline->head);
+    int64_t silent_ms = is_unknown ? kLongestQuiet.count() : SilenceOf(timeline->head);
+    if (timeline->head.is_closed()) silent_ms = retention_.silent_ms;
     if (written_ms > retention_.now_ms - silent_ms) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(Shorten(&*timeline, listed));
     const bool is_too_old = IsTooOld(bases.front().at.unix_ms) && IsTooOld(written_ms);

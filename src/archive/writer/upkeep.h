@@ -23,6 +23,7 @@ struct Retention {
   int64_t now_ms = 0;
   int64_t keep_ms = 0;      ///< 0: for ever
   uint64_t keep_bytes = 0;  ///< 0: no limit
+  int64_t silent_ms = 0;    ///< a member that has closed its timeline does not come back after so long
 };
 /// Removes the oldest parts of `own` and of the timelines before it, and base copies that were given up.
 /// A copy is read before it takes the place of an older one. REQUIRES: its end can
