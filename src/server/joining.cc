@@ -165,7 +165,7 @@ void Joining::LookUp(bool with_fixed_names) {
       addresses = with_fixed_names ? http::LookupHost(url.Hostname()).value_or(std::vector<std::string>())
                                    : std::vector<std::string>();
     if (addresses == std::vector<std::string>{"127.0.1.1"} && !config::IsAddress(url) &&
-        !config::IsWildcard(listens) && url.Port() == listens.Port())
+        !config::IsWildcard(listens) && url.Port() == listens.Port() && !IsLoopback(listens.Hostname()))
       url = config::At(url, listens.Hostname());
     if (given_.names.empty()) list.fixed.push_back(url.Text());
     const bool is_one = AreOfOneMachine(addresses);

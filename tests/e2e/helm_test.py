@@ -2,6 +2,7 @@
 
 import os
 import re
+import signal
 import sys
 from pathlib import Path
 
@@ -70,7 +71,16 @@ def a_new_user_follows_the_notes_and_the_refusals():
                 assert "lose the majority" in release.roll_back()
                 assert not release.upgrade("podLabels.a=b", "updateStrategy=OnDelete")
                 assert "would lose the majority" in release.upgrade("podLabels.a=b")
-                witness.goes_on(10)
+                kubectl("delete", "--wait=false", "pod/kvorum-2")
+                server = int(run("pgrep", "-f", "^kvorum --name=kvorum-2"))
+                witness.expects_majority = False
+                os.kill(server, signal.SIGSTOP)
+                for _ in range(2):
+                    assert release.ctl("--command-timeout=6s", "put", "k", "v", pod="kvorum-1") is None
+                os.kill(server, signal.SIGCONT)
+                witness.goes_on(40)
+                witness.expects_majority = True
+                assert Path(f"/proc/{server}").exists(), "a stall does not end its wait"
             kubectl("wait", "--for=condition=Ready", "--timeout=5m", "pod/kvorum-0")
             assert not release.upgrade("podLabels.a=b")
             release.settles()

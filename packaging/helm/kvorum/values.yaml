@@ -38,7 +38,7 @@ archive:
   keySecret: ""          # its key `keys` encrypts the archive
   volume: {}             # one that all members share, such as {nfs: {server: …, path: …}}
 
-# Where a new cluster takes its keys from. It has no effect while a member has data.
+# Where a new cluster takes its keys from. It has no effect once the release has founded one.
 restore:
   from: ""     # an archive; or a snapshot file below /archive
   cluster: ""  # its ID, if the archive has several

@@ -1,11 +1,11 @@
 #include "cmd/kvorumctl/leaving_sign.h"
 
-#include <arpa/inet.h>
+#include <netdb.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdint>
+#include <memory>
 
 #include "base/status.h"
 #include "fmt/format.h"
@@ -14,7 +14,7 @@ namespace kvorum::ctl {
 namespace {
 
 /// The chart's network policy opens it.
-constexpr uint16_t kPort = 2382;
+constexpr const char* kPort = "2382";
 
 }  // namespace
 
@@ -25,16 +25,17 @@ absl::StatusOr<LeavingSign> LeavingSign::Raise() {
 }
 
 bool LeavingSign::MayBeRaisedAt(const std::string& address) {
-  sockaddr_in to{};
-  to.sin_family = AF_INET;
-  to.sin_port = htons(kPort);
-  if (inet_pton(AF_INET, address.c_str(), &to.sin_addr) != 1) return true;
-  const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  addrinfo hints{};
+  hints.ai_flags = AI_NUMERICHOST;
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* to = nullptr;
+  if (getaddrinfo(address.c_str(), kPort, &hints, &to) != 0) return true;
+  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(to, &freeaddrinfo);
+  const int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return true;
   const timeval timeout{.tv_sec = 1, .tv_usec = 0};
   setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
-  const bool is_refused =
-      connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to) != 0 && errno == ECONNREFUSED;
+  const bool is_refused = connect(fd, to->ai_addr, to->ai_addrlen) != 0 && errno == ECONNREFUSED;
   close(fd);
   return !is_refused;
 }

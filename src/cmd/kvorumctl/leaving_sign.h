@@ -14,7 +14,7 @@ class LeavingSign {
  public:
   /// Until it is destroyed.
   static absl::StatusOr<LeavingSign> Raise();
-  /// True unless the pod at this IPv4 address says no.
+  /// True unless the pod at this IP address says no.
   static bool MayBeRaisedAt(const std::string& address);
 
   /// Hands it to a process that ends with the container. REQUIRES: this one has no other thread

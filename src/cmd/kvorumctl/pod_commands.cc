@@ -1,11 +1,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
-#include <random>
 #include <string>
 #include <vector>
 
 #include "base/env.h"
+#include "base/random.h"
 #include "base/status.h"
 #include "cmd/cli/ending.h"
 #include "cmd/kvorumctl/command.h"
@@ -32,18 +32,22 @@ constexpr std::chrono::seconds kLinger(2);
 constexpr int kFewestWithSpare = 3;
 constexpr std::string_view kAccountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-cli::Settings At(const std::string& url) {
+cli::Settings At(std::string_view scheme, const std::string& host, std::string_view port) {
   cli::Settings settings;
-  settings.cluster.endpoints = {url};
+  const bool is_ipv6 = host.find(':') != std::string::npos;
+  settings.cluster.endpoints = {fmt::format("{}://{}:{}", scheme, is_ipv6 ? "[" + host + "]" : host, port)};
   settings.cluster.dial_timeout = settings.command_timeout = kAnswerTimeout;
   return settings;
 }
 
-/// What the cluster has of a member.
+cli::Settings MetricsAt(const std::string& host) { return At("http", host, "2381"); }
+
+/// What the cluster has of a member, as far as that knows.
 enum class Part : uint8_t {
-  kNone,    ///< it does not answer, or has no vote
-  kAdrift,  ///< it votes, and sees no cluster that works
-  kSpare,   ///< it votes, and the others can go on without it, or never could
+  kNone,    ///< it does not run, or has no vote
+  kSilent,  ///< it does not answer in time
+  kAdrift,  ///< it sees no cluster that works
+  kSpare,   ///< the others can go on without it, or never could
   kNeeded,  ///< without it, the majority is lost
 };
 
@@ -53,7 +57,8 @@ struct View {
 };
 
 View ViewOf(const std::string& host) {
-  const absl::StatusOr<Metrics> metrics = ReadMetrics(At(fmt::format("http://{}:2381", host)));
+  const absl::StatusOr<Metrics> metrics = ReadMetrics(MetricsAt(host));
+  if (absl::IsDeadlineExceeded(metrics.status())) return {.part = Part::kSilent};
   if (!metrics.ok() || !metrics->Has("etcd_server_is_learner") || metrics->Sum("etcd_server_is_learner") != 0)
     return {};
   const double tolerance = metrics->Sum("kvorum_cluster_failure_tolerance");
@@ -62,15 +67,28 @@ View ViewOf(const std::string& host) {
   return {tolerance < 0 ? Part::kAdrift : Part::kNeeded, voters};
 }
 
+bool Votes(const View& view) { return view.part != Part::kNone && view.part != Part::kSilent; }
+
+bool IsReady(const std::string& host) {
+  const absl::StatusOr<http::ClientResponse> response = CallHttp(MetricsAt(host), "GET", "/readyz");
+  return response.ok() && response->status == 200;
+}
+
 /// Whether a majority stays, also if other pods are being stopped. This pod then counts as gone for them.
-absl::StatusOr<bool> TakeTurn(const std::vector<std::string>& pods, int voters) {
-  if (voters < kFewestWithSpare) return true;
+absl::StatusOr<bool> TakeTurn(const std::vector<std::string>& pods, const View& own) {
   KVORUM_ASSIGN_OR_RETURN(const LeavingSign sign, LeavingSign::Raise());
-  // In this order, because a sign goes when its member has gone.
-  const auto stays = [](const std::string& pod) {
-    return !LeavingSign::MayBeRaisedAt(pod) && ViewOf(pod).part != Part::kNone;
-  };
-  if (2 * std::ranges::count_if(pods, stays) <= voters) return false;
+  int voters = own.part == Part::kSilent ? static_cast<int>(pods.size()) : own.voters;
+  int staying = 0;
+  for (const std::string& pod : pods) {
+    // In this order: a sign goes when its member has gone, and one that is catching up does not know yet that
+    // it has no vote.
+    if (LeavingSign::MayBeRaisedAt(pod)) continue;
+    const bool is_ready = IsReady(pod);
+    const View view = ViewOf(pod);
+    voters = std::max(voters, view.voters);
+    staying += is_ready && Votes(view) ? 1 : 0;
+  }
+  if (voters >= kFewestWithSpare && 2 * staying <= voters) return false;
   KVORUM_RETURN_IF_ERROR(sign.Keep());
   return true;
 }
@@ -81,18 +99,17 @@ absl::Status AwaitStop(Session& session) {
     return BadArguments("it takes one name, and --within a duration");
   const MonotonicTime begin = SystemClock().Now();
   MonotonicTime worked = begin;
-  // Two that have given way to each other do not meet again.
-  std::random_device chance;
+  Random chance(SystemEntropy());  // two that have given way to each other do not meet again
   for (; SystemClock().Now() - begin < *limit;
-       cli::Pause(kAskEvery + std::chrono::milliseconds(chance() % 1000))) {
+       cli::Pause(kAskEvery + std::chrono::milliseconds(chance.Below(1000)))) {
     const View own = ViewOf("127.0.0.1");
     const absl::StatusOr<std::vector<std::string>> pods = http::LookupHost(session.words()[0]);
     if (own.part != Part::kAdrift) worked = SystemClock().Now();
     // The name goes when the release is uninstalled.
     bool may_stop = own.part == Part::kNone || absl::IsNotFound(pods.status()) ||
                     SystemClock().Now() - worked > kElectionPatience;
-    if (!may_stop && own.part == Part::kSpare) {
-      KVORUM_ASSIGN_OR_RETURN(may_stop, TakeTurn(pods.value_or(std::vector<std::string>()), own.voters));
+    if (!may_stop && pods.ok() && (own.part == Part::kSpare || own.part == Part::kSilent)) {
+      KVORUM_ASSIGN_OR_RETURN(may_stop, TakeTurn(*pods, own));
       if (may_stop) cli::Pause(kLinger);
     }
     if (!may_stop) continue;
@@ -114,7 +131,7 @@ absl::Status CheckRollback(Session& session) {
                                      advice));
   };
   for (size_t i = 1; i < pods.size(); ++i) {
-    if (ViewOf(pods[i]).part == Part::kNone) continue;
+    if (!Votes(ViewOf(pods[i]))) continue;
     return refuse(fmt::format("the rollback would take the voter {} away", pods[i]),
                   "Then scale down with `helm upgrade`.");
   }
@@ -137,8 +154,7 @@ absl::StatusOr<std::string> CallKubernetes(std::string_view group, std::string_v
   const auto file = [](std::string_view name) { return fmt::format("{}/{}", kAccountFolder, name); };
   KVORUM_ASSIGN_OR_RETURN(const std::string token, PosixEnv().ReadFile(file("token")));
   KVORUM_ASSIGN_OR_RETURN(const std::string space, PosixEnv().ReadFile(file("namespace")));
-  const bool is_ipv6 = std::string_view(host).find(':') != std::string_view::npos;
-  cli::Settings settings = At(fmt::format("https://{}:{}", is_ipv6 ? fmt::format("[{}]", host) : host, port));
+  cli::Settings settings = At("https", host, port);
   http::TlsOptions tls;
   tls.trusted_ca_file = file("ca.crt");
   KVORUM_ASSIGN_OR_RETURN(settings.cluster.tls, http::TlsContext::ForClient(tls));

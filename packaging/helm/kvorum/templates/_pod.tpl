@@ -86,7 +86,7 @@ spec:
         {{- end }}
       envFrom:
         {{- if include "kvorum.foundsOnce" . }}
-        - configMapRef: {name: {{ $name }}-founded}
+        - configMapRef: {name: {{ $name }}-founded, optional: true}  # an upgrade may take it away
         {{- end }}
         {{- with .Values.archive.credentialsSecret }}
         - secretRef: {name: {{ . }}}

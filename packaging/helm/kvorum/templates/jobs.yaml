@@ -1,8 +1,7 @@
 {{- include "kvorum.defaults" . }}
-{{/* Not if the values ask for the newest state of the same cluster, or say themselves whether pods may found. */}}
+{{/* A flag and its variable do not go together. */}}
 {{- define "kvorum.foundsOnce" }}
-{{- $restores := and .Values.restore.from (eq .Values.restore.from .Values.archive.url) (not .Values.restore.to) }}
-{{- if and .Values.foundOnce (not $restores) (not (contains "initial-cluster-state" (join " " .Values.extraArgs))) }}yes{{ end }}
+{{- if and .Values.foundOnce (not (contains "initial-cluster-state" (join " " .Values.extraArgs))) }}yes{{ end }}
 {{- end }}
 
 {{- define "kvorum.jobPod" -}}
@@ -25,17 +24,18 @@ spec:
 {{- range untilStep (sub .Values.members 1 | int) 7 1 }}
   {{- $pods = append $pods (printf "%s-%d.%s." $name . (include "kvorum.members" $)) }}
 {{- end }}
+{{- $check := include "kvorum.jobPod" (dict "root" . "restart" "Never" "account" $name "words" (prepend $pods "check-rollback")) }}
 # A rollback renders no template, so the checks of an upgrade do not see it.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-rollback
+  name: {{ trunc 45 $name }}-rollback-{{ sha256sum $check | trunc 8 }}
   {{ include "kvorum.metadata" (list . (dict "helm.sh/hook" "pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed")) }}
 spec:
   backoffLimit: 0
   ttlSecondsAfterFinished: 3600
   template:
-    {{- include "kvorum.jobPod" (dict "root" . "restart" "Never" "account" $name "words" (prepend $pods "check-rollback")) | nindent 4 }}
+    {{- $check | nindent 4 }}
 
 {{- if include "kvorum.foundsOnce" . }}
 {{- $founded := print $name "-founded" }}
