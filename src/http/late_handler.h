@@ -22,7 +22,7 @@ class LateHandler final : public Handler {
     const bool set = set_.load(std::memory_order_acquire);
     if (door_ != nullptr && request.path == door_path_ && (!set || door_stays_))
       return door_->Start(request, writer);
-    if (Handler* target = target_.load(std::memory_order_relaxed); target != nullptr) {
+    if (Handler* target = target_.load(std::memory_order_relaxed); set && target != nullptr) {
       return target->Start(request, writer);
     }
     if (set) {
