@@ -96,7 +96,7 @@ def no_set_of_empty_pods_founds_a_second_cluster():
         with Witness(release):
             first = release.uids()["kvorum-0"]
             assert not release.upgrade("members=5") and release.settles() == 5 and release.uids()["kvorum-0"] == first
-            assert "would take the voter" in release.roll_back()
+            assert "would take the member" in release.roll_back()
             assert "would lose the majority" in release.upgrade("members=1")
             assert not release.upgrade("podLabels.a=b") and release.settles() == 3
         kubectl("wait", "--for=jsonpath={.data.ETCD_INITIAL_CLUSTER_STATE}=existing", "configmap/kvorum-founded")

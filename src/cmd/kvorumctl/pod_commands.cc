@@ -24,8 +24,8 @@ namespace {
 
 constexpr std::chrono::seconds kAskEvery(1);
 constexpr std::chrono::seconds kAnswerTimeout(5);
-/// A member without a leader may only be in the middle of an election.
-constexpr std::chrono::seconds kElectionPatience(10);
+/// An election or a short stall is over by then. Afterwards, there is no majority to keep.
+constexpr std::chrono::seconds kOutagePatience(30);
 /// Services take the pod out meanwhile.
 constexpr std::chrono::seconds kLinger(2);
 /// Of fewer voters, none can stop without an outage.
@@ -104,11 +104,11 @@ absl::Status AwaitStop(Session& session) {
        cli::Pause(kAskEvery + std::chrono::milliseconds(chance.Below(1000)))) {
     const View own = ViewOf("127.0.0.1");
     const absl::StatusOr<std::vector<std::string>> pods = http::LookupHost(session.words()[0]);
-    if (own.part != Part::kAdrift) worked = SystemClock().Now();
+    if (own.part == Part::kSpare || own.part == Part::kNeeded) worked = SystemClock().Now();
     // The name goes when the release is uninstalled.
     bool may_stop = own.part == Part::kNone || absl::IsNotFound(pods.status()) ||
-                    SystemClock().Now() - worked > kElectionPatience;
-    if (!may_stop && pods.ok() && (own.part == Part::kSpare || own.part == Part::kSilent)) {
+                    SystemClock().Now() - worked > kOutagePatience;
+    if (!may_stop && pods.ok()) {
       KVORUM_ASSIGN_OR_RETURN(may_stop, TakeTurn(*pods, own));
       if (may_stop) cli::Pause(kLinger);
     }
@@ -131,8 +131,10 @@ absl::Status CheckRollback(Session& session) {
                                      advice));
   };
   for (size_t i = 1; i < pods.size(); ++i) {
-    if (!Votes(ViewOf(pods[i]))) continue;
-    return refuse(fmt::format("the rollback would take the voter {} away", pods[i]),
+    // One that has no vote may get it before it is stopped.
+    const absl::Status answer = CallHttp(MetricsAt(pods[i]), "GET", "/livez").status();
+    if (!answer.ok() && !absl::IsDeadlineExceeded(answer)) continue;
+    return refuse(fmt::format("the rollback would take the member {} away", pods[i]),
                   "Then scale down with `helm upgrade`.");
   }
   if (ViewOf(pods[0]).part == Part::kNeeded) {
@@ -198,7 +200,7 @@ std::vector<Command> PodCommands() {
            .run = &AwaitStop},
           {.name = "pod check-rollback",
            .usage = "HOST [HOST...]",
-           .summary = "For the Helm chart: fails if the first member is needed, or another one votes",
+           .summary = "For the Helm chart: fails if the first member is needed, or another one runs",
            .example = "pod check-rollback kvorum-2.kvorum-members kvorum-3.kvorum-members",
            .group = Group::kUtility,
            .flags = {},
