@@ -35,7 +35,7 @@ def a_new_user_follows_the_notes_and_the_refusals():
         release = release_on(folder)
         assert not release.upgrade()
         notes = run(program("helm"), "get", "notes", "kvorum")
-        assert shell("\n".join(re.findall(r"^  ((?:kubectl|curl|\w+=).*)", notes, re.M))).endswith("OK\nhello\n")
+        assert shell("\n".join(re.findall(r"^  ((?:kubectl|curl|\w+=).*)", notes, re.MULTILINE))).endswith("OK\nhello\n")
         password = release.secret("kvorum-root")["password"]
         assert run("etcdctl", f"--endpoints=https://{SERVICE}:2379", f"--cacert={folder}/ca.crt", f"--user=root:{password}", "get", "greeting")
         assert release.ctl("--password=wrong", "get", "k") is None
@@ -50,7 +50,7 @@ def a_new_user_follows_the_notes_and_the_refusals():
             release.settles()
             before = release.uids()
             larger = ("quota=8GiB", "storage.size=32Gi")
-            shell("\n".join(re.findall(r"^  (kubectl .*)", release.upgrade(*larger), re.M)))
+            shell("\n".join(re.findall(r"^  (kubectl .*)", release.upgrade(*larger), re.MULTILINE)))
             assert release.uids() == before and not release.upgrade(*larger, "tls.extraNames={etcd.example.com,192.0.2.7}")
             release.settles()
             assert {claim["spec"]["resources"]["requests"]["storage"] for claim in release.kubernetes.items("persistentvolumeclaims")} == {"32Gi"}

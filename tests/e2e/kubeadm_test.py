@@ -198,7 +198,7 @@ def kubeadm_goes_back_to_an_old_etcd_after_a_kill():
                         staticPodPath="/etc/kubernetes/manifests")
         ours = next(name for name in node.ctr("images", "list", "--quiet").split() if "/kvorum-etcd:" in name and "@" not in name)
         node.ctr("images", "tag", ours, "localhost/etcd:3.7.0-kvorum.0.2.0")
-        patch = re.search(r"```yaml\n(spec:\n  initContainers.*?)```", manual, re.S)[1]
+        patch = re.search(r"```yaml\n(spec:\n  initContainers.*?)```", manual, re.DOTALL)[1]
         (folder / "patches").mkdir()
         (folder / "patches/etcd.yaml").write_text(patch.replace("REGISTRY", "localhost").replace("3.5", release))
 

@@ -94,7 +94,7 @@ class Release:
                     connection.connect()
                     connection.sock.settimeout(cluster.PATIENCE / 6)
                     connection.request("GET", "/metrics")
-                    values = {key: float(value) for key, value in re.findall(r"^(\w+) (\S+)$", connection.getresponse().read().decode(), re.M)}
+                    values = {key: float(value) for key, value in re.findall(r"^(\w+) (\S+)$", connection.getresponse().read().decode(), re.MULTILINE)}
                 if "etcd_server_is_learner" in values:  # release 0.2, which is only tried with three, tells no more
                     found[name] = {"kvorum_cluster_voters": 3, "kvorum_cluster_failure_tolerance": values["etcd_server_has_leader"]} | values
         return found
