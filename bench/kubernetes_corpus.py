@@ -12,13 +12,14 @@ import hashlib
 import http.client
 import json
 import os
+import random
 import ssl
 import struct
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 import kubernetes_objects
@@ -31,6 +32,7 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum
 API_SERVER = CACHE / f"kubernetes-{VERSION}/bin/kube-apiserver"
 RESOURCES = tuple(f"/registry/{name}/".encode() for name in
                   ("pods", "minions", "leases/kube-node-lease", "events", "example.com/releases", "secrets"))
+ENCRYPTED = b"k8s:enc:aescbc:v1:key1:"
 
 
 def call(api: http.client.HTTPSConnection, request: kubernetes_objects.Request) -> None:
@@ -101,6 +103,19 @@ def puts(target: str, last_revision: int) -> Iterator[tuple[bytes, bytes]]:
     fail("the watch ended before the history did")
 
 
+def write(path: Path, records: Iterable[tuple[bytes, bytes]]) -> None:
+    """The file gets its name when it is whole."""
+    with path.with_suffix(".new").open("wb") as file:
+        file.writelines(struct.pack("<I", len(part)) + part for record in records for part in record)
+    path.with_suffix(".new").rename(path)
+
+
+def read(path: Path) -> Iterator[tuple[bytes, bytes]]:
+    with path.open("rb") as file:
+        parts = (file.read(struct.unpack("<I", size)[0]) for size in iter(lambda: file.read(4), b""))
+        yield from zip(parts, parts, strict=True)
+
+
 def make(path: Path) -> None:
     objects = kubernetes_objects.Objects(seed=1)
     with tempfile.TemporaryDirectory(prefix="kvorum-bench-") as folder:
@@ -114,13 +129,10 @@ def make(path: Path) -> None:
                 wait_for(api, "/apis/example.com/v1/releases")
                 for request in objects.history():
                     call(api, request)
-            with path.with_suffix(".new").open("wb") as file:
-                for key, value in puts(store.target, int(cluster.status(store)["header"]["revision"])):
-                    if key.startswith(RESOURCES):
-                        file.write(struct.pack("<I", len(key)) + key + struct.pack("<I", len(value)) + value)
+            history = puts(store.target, int(cluster.status(store)["header"]["revision"]))
+            write(path, ((key, value) for key, value in history if key.startswith(RESOURCES)))
         finally:
             store.stop()
-    path.with_suffix(".new").rename(path)
 
 
 def corpus() -> Path:
@@ -132,6 +144,15 @@ def corpus() -> Path:
             fail("there is no kube-apiserver: python3 tests/support/kubernetes.py installs it")
         print(f"making {path}", file=sys.stderr)
         make(path)
+    return path
+
+
+def encrypted_corpus() -> Path:
+    """The same sizes, as an API server stores them that encrypts every object."""
+    path = corpus().with_suffix(".encrypted")
+    if not path.exists():
+        chance = random.Random(1)
+        write(path, ((key, ENCRYPTED + chance.randbytes(len(value) - len(ENCRYPTED))) for key, value in read(corpus())))
     return path
 
 

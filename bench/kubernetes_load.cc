@@ -27,6 +27,7 @@ constexpr std::string_view kPods = kResources[0];
 constexpr uint64_t kPodsInPage = 500;
 constexpr std::chrono::milliseconds kProgressInterval{100};
 constexpr std::chrono::seconds kListInterval{1};
+constexpr std::chrono::milliseconds kLoneListInterval{250};
 constexpr std::chrono::seconds kCompactionInterval{5};
 constexpr std::chrono::seconds kPatience{60};
 
@@ -84,7 +85,7 @@ std::string GuardedRequest(const Corpus::Write& write, uint64_t revision) {
 class ResourceWatchers {
  public:
   /// REQUIRES: nothing was written to the store yet.
-  explicit ResourceWatchers(const Connections& connections) {
+  ResourceWatchers(const Connections& connections, bool prev_kv) : prev_kv_(prev_kv) {
     for (const auto& connection : connections) {
       for (const std::string_view prefix : kResources) Open(*connection, prefix);
     }
@@ -119,7 +120,7 @@ class ResourceWatchers {
     std::string create = KeysFrom(prefix, prefix);
     wire::AppendUint(create, 3, 2);  // start_revision: that of the first write
     wire::AppendUint(create, 4, 1);  // progress_notify
-    wire::AppendUint(create, 6, 1);  // prev_kv
+    wire::AppendUint(create, 6, prev_kv_ ? 1 : 0);
     watcher.stream->Send(Wrapped(1, create));
   }
 
@@ -132,12 +133,14 @@ class ResourceWatchers {
       const uint64_t revision = FieldOf(pair, 3).varint;
       Require(revision > watcher.revision, "events are out of order");
       const bool is_created = FieldOf(pair, 2).varint == revision;
-      Require(is_created || !FieldOf(event.bytes, 3).bytes.empty(), "an event lacks its previous value");
+      Require(FieldOf(event.bytes, 3).bytes.empty() == (is_created || !prev_kv_),
+              "an event's previous value is not as asked");
       watcher.revision = revision;
       ++events_;
     }
   }
 
+  const bool prev_kv_;
   std::list<Watcher> watchers_;
   uint64_t events_ = 0;
 };
@@ -218,7 +221,7 @@ class ApiServers {
         options_(options),
         corpus_(corpus),
         connections_(std::move(connections)),
-        watchers_(connections_),
+        watchers_(connections_, options.prev_kv != 0),
         objects_(corpus.objects()) {
     Every(kProgressInterval, [this] { watchers_.RequestProgress(); });
   }
@@ -229,13 +232,16 @@ class ApiServers {
     KeepBusy();
   }
 
-  /// Writes until `Stop`.
+  /// Until `Stop`: only lists, only writes at a rate, or else writes at full speed with lists and
+  /// compactions.
   void GoOn() {
-    Reset(UINT64_MAX, options_.rate);
-    if (rate_ != 0) {
-      Every(std::chrono::nanoseconds(1'000'000'000 / rate_), [this] { TakeWrite(); });
-      if (options_.lists == 0) return;
+    Reset(options_.lists != 0 ? 0 : UINT64_MAX, options_.rate);
+    if (options_.lists != 0) {
+      return Every(kLoneListInterval, [this] {
+        if (!lister_.busy()) lister_.Begin(connections_);
+      });
     }
+    if (rate_ != 0) return Every(std::chrono::nanoseconds(1'000'000'000 / rate_), [this] { TakeWrite(); });
     compact_next_ = watchers_.revision();
     Every(kCompactionInterval, [this] { Compact(); });
     Every(kListInterval, [this] {
@@ -259,11 +265,12 @@ class ApiServers {
       return times.Quantile(quantile) / 1000;
     };
     fmt::print(R"({{"requests":{},"seconds":{},"value_bytes":{},"p50_us":{},"p99_us":{},)"
-               R"("paged_list_us":{},"streamed_list_us":{},"compactions":{}}})"
+               R"("paged_list_us":{},"streamed_list_us":{},"lists":{},"compactions":{}}})"
                "\n",
                latency_.count(), std::chrono::duration<double>(Now() - began_).count(), value_bytes_,
                micros(latency_, 0.5), micros(latency_, 0.99), micros(lister_.paged(), 0.5),
-               micros(lister_.streamed(), 0.5), compactions_);
+               micros(lister_.streamed(), 0.5), lister_.paged().count() + lister_.streamed().count(),
+               compactions_);
     done.Notify();
   }
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
+import functools
+import math
 import os
 import re
 import socket
 import subprocess
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import certificates
@@ -23,13 +26,29 @@ Figures = dict[str, float]
 
 API_SERVERS, WRITES_UNDER_WAY = 2, 64  # the latter of each
 LEAST_SECONDS = 12  # two compactions, and several lists of each kind
-SETTLE_SECONDS = 1  # until the last writes are in every database
-STEADY_RATE, WRITES_BEFORE_STEADY_RATE = 150, 5000
-STEADY_SECONDS = 62  # until the writes have filled a segment of the log, whose zeros are written all at once
+SETTLE_SECONDS = 1.5  # until the last writes are in every database
+WRITES_BEFORE_STEADY_RATE = 5000
+WRITES_IN_SEGMENT = 9300  # of the log, whose zeros are written all at once
+
+
+def block_device(directory: str) -> Path:
+    number = Path(directory).stat().st_dev
+    device = Path(f"/sys/dev/block/{os.major(number)}:{os.minor(number)}")
+    if not device.exists():
+        fail(f"{directory} is not on a block device: set TMPDIR")
+    return device.resolve()
+
+
+def require_journal(directory: str) -> None:
+    """Without one, syncs cost less than they do where people keep their data."""
+    name = block_device(directory).name
+    if Path("/proc/fs/ext4", name).exists() and not any(Path("/proc/fs/jbd2").glob(f"{name}-*")):
+        fail(f"{directory} is on a file system without a journal: set TMPDIR")
 
 
 def secure_cluster(kind: str, program: str, directory: str, flags: Sequence[str] = ()) -> cluster.Cluster:
-    kubernetes_corpus.corpus()
+    require_journal(directory)
+    kubernetes_corpus.encrypted_corpus()
     authority = certificates.Authority(directory)
     authority.make("member", "IP:127.0.0.1")
     return cluster.Cluster(kind, program, directory, str(Path(directory, "member")), authority.file, list(flags))
@@ -80,12 +99,8 @@ def metric(member: Server, name: str) -> float:
 
 def disk_bytes(directory: str) -> int:
     """What was written to its device, by anybody. A process's own count has the whole of each large folio that it touches."""
-    device = Path(directory).stat().st_dev
-    counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-    if not counters.exists():
-        fail(f"{directory} is not on a block device: set TMPDIR")
     os.sync()
-    return int(counters.read_text(encoding="ascii").split()[6]) * 512
+    return int((block_device(directory) / "stat").read_text(encoding="ascii").split()[6]) * 512
 
 
 def totals(three: cluster.Cluster) -> Figures:
@@ -106,12 +121,12 @@ def api_servers(three: cluster.Cluster, corpus: Path | None = None, **options: i
     """The load generator, when it has written its first records, and their figures. It uses the leader and the first follower."""
     three.target = f"{three.leader().target},{three.followers()[0].target}"
     process, figures = held(three, "kubernetes", corpus=corpus or kubernetes_corpus.corpus(), cacert=three.authority,
-                            connections=API_SERVERS, streams=WRITES_UNDER_WAY, **options)
-    try:
-        yield process, figures
-    finally:
-        process.kill()
-        process.wait()
+                            **{"connections": API_SERVERS, "streams": WRITES_UNDER_WAY} | options)
+    with process:
+        try:
+            yield process, figures
+        finally:
+            process.kill()
 
 
 def go_on(process: subprocess.Popen[str]) -> None:
@@ -156,20 +171,59 @@ def snapshot_bytes(three: cluster.Cluster, leader: Server) -> int:
     return received
 
 
-def full_speed(three: cluster.Cluster, seconds: float) -> Figures:
+def write_a_byte(leader: Server) -> None:
+    cluster.ask(leader, "/v3/kv/put", {"key": "AQ=="}, PATIENCE_SECONDS)
+
+
+def join(three: cluster.Cluster, leader: Server) -> float:
+    """The seconds until a new member has caught up."""
+    add(three, three.new_member("m5"), leader)
+    index = int(cluster.ask(leader, "/v3/maintenance/status", {}, PATIENCE_SECONDS)["raftIndex"])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        seconds = pool.submit(cluster.join, three.members[-1], index)
+        # A member of etcd does not serve before it has applied an entry behind its snapshot.
+        while concurrent.futures.wait([seconds], timeout=0.1).not_done:
+            write_a_byte(leader)
+    return float(seconds.result())
+
+
+def bytes_after_compaction(leader: Server) -> int:
+    """Of the pages that are in use when all history is gone."""
+    revision = cluster.status(leader)["header"]["revision"]
+    if not cluster.ask(leader, "/v3/kv/compaction", {"revision": revision, "physical": True}, PATIENCE_SECONDS):
+        fail(f"{leader.kind} did not compact")
+    # Pages count as free only after later commits.
+    for _ in range(3):
+        write_a_byte(leader)
+        time.sleep(SETTLE_SECONDS)
+    return int(cluster.status(leader)["dbSizeInUse"])
+
+
+def history(three: cluster.Cluster, seconds: float) -> Figures:
+    """The writes of the corpus, and then one thing at a time."""
     before, leader = totals(three), three.leader()
-    with api_servers(three) as (process, written):
-        history = costs(three, before, written) | {
-            "per second": written["requests"] / written["seconds"],
-            "database MiB": int(cluster.status(leader)["dbSize"]) / 2**20,
-            "snapshot MiB": snapshot_bytes(three, leader) / 2**20}
+    with api_servers(three, lists=1) as (process, written):
+        figures = costs(three, before, written) | {"per second": written["requests"] / written["seconds"],
+                                                   "database MiB": int(cluster.status(leader)["dbSize"]) / 2**20}
+        cpu = -three.cpu_seconds()
+        go_on(process)
+        time.sleep(max(seconds, LEAST_SECONDS / 2))
+        lists = finish(process, three)
+        cpu += three.cpu_seconds()
+    return figures | {"paged list µs": lists["paged_list_us"], "streamed list µs": lists["streamed_list_us"],
+                      "CPU ms per list": cpu * 1e3 / lists["lists"], "snapshot MiB": snapshot_bytes(three, leader) / 2**20,
+                      "new member's seconds": join(three, leader), "MiB in use after a compaction": bytes_after_compaction(leader) / 2**20}
+
+
+def full_speed(three: cluster.Cluster, seconds: float) -> Figures:
+    leader = three.leader()
+    with api_servers(three) as (process, _):
         (spare,) = (member for member in three.members if member.target not in three.target.split(","))
         end, cpu = time.monotonic() + max(seconds, LEAST_SECONDS), -three.cpu_seconds()
         go_on(process)
         time.sleep(LEAST_SECONDS / 4)
         cpu += remove(three, spare, leader)
-        add(three, three.new_member("m5"), leader)
-        joined = cluster.join(three.members[-1], int(cluster.ask(leader, "/v3/maintenance/status", {}, PATIENCE_SECONDS)["raftIndex"]))
+        joined = join(three, leader)
         time.sleep(max(0, end - time.monotonic()))
         memory = max(member.memory_bytes() for member in three.members)
         load = finish(process, three)
@@ -178,29 +232,27 @@ def full_speed(three: cluster.Cluster, seconds: float) -> Figures:
         fail(f"{three.kind} did not finish a list of each kind and a compaction")
     return {"per second": load["requests"] / load["seconds"], "p50 µs": load["p50_us"], "p99 µs": load["p99_us"],
             "paged list µs": load["paged_list_us"], "streamed list µs": load["streamed_list_us"], "new member's seconds": joined,
-            "CPU ms per 1,000": cpu * 1e6 / load["requests"], "MiB": memory / 2**20,
-            **{f"history: {name}": figure for name, figure in history.items()}}
+            "CPU ms per 1,000": cpu * 1e6 / load["requests"], "MiB": memory / 2**20}
 
 
-def steady_rate(three: cluster.Cluster, seconds: float) -> Figures:
-    with api_servers(three, writes=WRITES_BEFORE_STEADY_RATE, rate=STEADY_RATE) as (process, _):
+def steady_rate(three: cluster.Cluster, seconds: float, *, rate: int, corpus: Callable[[], Path] = kubernetes_corpus.corpus,
+                prev_kv: int = 1) -> Figures:
+    segments = math.ceil(max(seconds, LEAST_SECONDS / 2) * rate / WRITES_IN_SEGMENT)
+    with api_servers(three, corpus(), writes=WRITES_BEFORE_STEADY_RATE, rate=rate, prev_kv=prev_kv) as (process, _):
         time.sleep(SETTLE_SECONDS)
         before = totals(three)
         go_on(process)
-        time.sleep(max(seconds, STEADY_SECONDS))
+        time.sleep(segments * WRITES_IN_SEGMENT / rate)
         load = finish(process, three)
     return costs(three, before, load) | {"p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
 
 
-def lists_at_steady_rate(three: cluster.Cluster, seconds: float) -> Figures:
-    with api_servers(three, rate=STEADY_RATE, lists=1) as (process, _):
-        time.sleep(SETTLE_SECONDS)
-        go_on(process)
-        time.sleep(max(seconds, LEAST_SECONDS))
-        load = finish(process, three)
-    return {"paged list µs": load["paged_list_us"], "streamed list µs": load["streamed_list_us"]}
-
-
-MEASUREMENTS = {"Kubernetes at full speed": full_speed, f"Kubernetes at {STEADY_RATE} writes a second": steady_rate,
-                f"Kubernetes' lists at {STEADY_RATE} writes a second": lists_at_steady_rate}
+MEASUREMENTS = {
+    "Kubernetes at 150 writes a second": functools.partial(steady_rate, rate=150),
+    "Kubernetes at 1,000 writes a second": functools.partial(steady_rate, rate=1000),
+    "Kubernetes at 1,000 writes a second, encrypted": functools.partial(steady_rate, rate=1000, corpus=kubernetes_corpus.encrypted_corpus),
+    "Kubernetes at 1,000 writes a second, without prev_kv": functools.partial(steady_rate, rate=1000, prev_kv=0),
+    "Kubernetes' history": history,
+    "Kubernetes at full speed": full_speed,
+}
 WITH_COMPRESSION = {re.sub("^Kubernetes'?", "compression:", name): measure for name, measure in MEASUREMENTS.items()}

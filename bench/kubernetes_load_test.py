@@ -1,6 +1,5 @@
 """The mode `kubernetes` of kvorum-bench, with a small corpus on one member."""
 
-import struct
 import subprocess
 import tempfile
 import unittest
@@ -14,16 +13,16 @@ from sick import wait_for
 import cluster
 
 POD = (b"/registry/pods/default/one", f"uid: {uuid.UUID(int=1)}".encode())
-RECORDS = (POD, (b"/registry/secrets/default/one", b"k8s:enc:aescbc:v1:key1:" + b"?" * 32), (POD[0], POD[1] + b", ready"))
+RECORDS = (POD, (b"/registry/secrets/default/one", kubernetes_corpus.ENCRYPTED + b"?" * 32), (POD[0], POD[1] + b", ready"))
 
 
 class Load(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
-        corpus = Path(folder.name, "corpus")
-        corpus.write_bytes(b"".join(struct.pack("<I", len(part)) + part for record in RECORDS for part in record))
-        self.options = {"corpus": corpus, "connections": 1, "streams": 1}
+        self.corpus = Path(folder.name, "corpus")
+        kubernetes_corpus.write(self.corpus, RECORDS)
+        self.options = {"corpus": self.corpus, "connections": 1, "streams": 1}
         self.server = Server("kvorum", str(Path(BIN, "kvorum")), folder.name).start()
         self.addCleanup(self.server.stop)
 
@@ -38,6 +37,9 @@ class Load(unittest.TestCase):
         self.assertEqual(tuple(puts[:len(RECORDS)]), RECORDS)
         self.assertEqual(len({value for _, value in puts}), len(puts))
         self.assertLessEqual(len(cluster.ask(self.server, "/v3/kv/range", {"key": "AA==", "range_end": "AA=="}, 60)["kvs"]), 2)
+
+    def test_a_corpus_is_read_as_it_was_written(self) -> None:
+        self.assertEqual(tuple(kubernetes_corpus.read(self.corpus)), RECORDS)
 
     def test_a_guard_that_does_not_hold_fails_the_run(self) -> None:
         command = bench_command(self.server, "kubernetes", self.options)

@@ -19,7 +19,8 @@ namespace {
       "[--name=value …]\n"
       "  --target=HOST:PORT[,HOST:PORT…] --workload --connections --streams --seconds --keys --key-bytes "
       "--value-bytes\n"
-      "  --watchers --watch-streams --events --leases --rate --log --corpus --writes --lists --cacert\n",
+      "  --watchers --watch-streams --events --leases --rate --log --corpus --writes --lists --prev-kv "
+      "--cacert\n",
       static_cast<int>(problem.size()), problem.data());
   std::exit(1);
 }
@@ -58,6 +59,7 @@ Options ParseOptions(int argc, char** argv) {
                                                          {"leases", &options.leases},
                                                          {"writes", &options.writes},
                                                          {"lists", &options.lists},
+                                                         {"prev-kv", &options.prev_kv},
                                                          {"rate", &options.rate}};
   for (int i = 2; i < argc; ++i) {
     std::string_view argument = argv[i];

@@ -23,12 +23,13 @@ struct Options {
   uint64_t watch_streams = 100;
   uint64_t events = 100;
   uint64_t leases = 100'000;
-  uint64_t rate = 0;    ///< requests a second over all connections; 0: as fast as answers come
-  uint64_t writes = 0;  ///< of mode kubernetes: how many records come first; 0: all
-  uint64_t lists = 0;   ///< of mode kubernetes: 1 lists also at a fixed rate
-  std::string corpus;   ///< of mode kubernetes: the file that kubernetes_corpus.py makes
-  std::string cacert;   ///< the authority of servers that speak TLS; empty: no TLS
-  std::string token;    ///< of a login, sent with each call of mode run; empty: none
+  uint64_t rate = 0;     ///< requests a second over all connections; 0: as fast as answers come
+  uint64_t writes = 0;   ///< of mode kubernetes: how many records come first; 0: all
+  uint64_t lists = 0;    ///< of mode kubernetes: 1 only lists after these
+  uint64_t prev_kv = 1;  ///< of mode kubernetes: whether watchers ask for previous values
+  std::string corpus;    ///< of mode kubernetes: the file that kubernetes_corpus.py makes
+  std::string cacert;    ///< the authority of servers that speak TLS; empty: no TLS
+  std::string token;     ///< of a login, sent with each call of mode run; empty: none
   std::string
       log;  ///< of modes nothing and replicate: where writes go before they are answered; empty: nowhere
 };

@@ -30,7 +30,7 @@ class Headline(NamedTuple):
 
 
 FULL_SPEED, STEADY_RATE = "Kubernetes at full speed", "Kubernetes at 150 writes a second"
-COMPRESSED = "compression: at full speed"
+HISTORY, COMPRESSED, COMPRESSED_HISTORY = "Kubernetes' history", "compression: at full speed", "compression: history"
 HEADLINES = (
     Headline(FULL_SPEED, "per second", 1, "Kubernetes: writes a second", "Kubernetes：每秒写入次数"),
     Headline(FULL_SPEED, "p99 µs", 1000, "Kubernetes: 99th percentile of these writes, ms"),
@@ -39,7 +39,7 @@ HEADLINES = (
              "Kubernetes：同时流式列出 3,000 个 pod（毫秒）"),
     Headline(FULL_SPEED, "new member's seconds", 1, "Kubernetes: a new member catches up meanwhile, s", "Kubernetes：同时新成员追上进度（秒）"),
     Headline(FULL_SPEED, "MiB", 1, "Kubernetes: memory of a member, MiB", "Kubernetes：单个成员的内存（MiB）"),
-    Headline(FULL_SPEED, "history: database MiB", 1, "Kubernetes: database for the same history, MiB",
+    Headline(HISTORY, "database MiB", 1, "Kubernetes: database for the same history, MiB",
              "Kubernetes：相同历史的数据库大小（MiB）"),
     Headline(STEADY_RATE, "CPU ms per 1,000", 1, "Kubernetes at 150 writes a second: CPU of all members for each, µs",
              "Kubernetes，每秒 150 次写入：每次写入所有成员的 CPU 时间（微秒）"),
@@ -49,8 +49,8 @@ HEADLINES = (
              "Kubernetes，每秒 150 次写入：每次写入磁盘的数据量（KiB）"),
     Headline(COMPRESSED, "per second", 1, "Kubernetes with `--compression`: writes a second"),
     Headline(COMPRESSED, "streamed list µs", 1000, "Kubernetes with `--compression`: streamed list meanwhile, ms"),
-    Headline(COMPRESSED, "history: database MiB", 1, "Kubernetes with `--compression`: database, MiB"),
-    Headline(COMPRESSED, "history: peer bytes per write", 1024, "Kubernetes with `--compression`: sent between members for a write, KiB"),
+    Headline(COMPRESSED_HISTORY, "database MiB", 1, "Kubernetes with `--compression`: database, MiB"),
+    Headline(COMPRESSED_HISTORY, "peer bytes per write", 1024, "Kubernetes with `--compression`: sent between members for a write, KiB"),
     Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads a second",
              "256 字节的值：每秒线性一致读取次数"),
     Headline("three members: put, 16 × 8", "per second", 1, "256-byte values: writes a second", "256 字节的值：每秒写入次数"),
