@@ -14,4 +14,5 @@ if(KVORUM_TESTS)
   kvorum_add_test(bench.training ${alone}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/training.py $<TARGET_FILE:kvorum> --scale=0.02)
   kvorum_add_test(bench.kubernetes_load ${alone} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_load_test.py)
+  kvorum_add_test(bench.kubernetes_work ${alone} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_work_test.py)
 endif()

@@ -12,6 +12,7 @@
 #include "base/status.h"
 #include "base/wire.h"
 #include "lease/lessor.h"
+#include "mvcc/keys_only.h"
 
 namespace kvorum::apply {
 namespace {
@@ -231,12 +232,22 @@ bool Holds(const CompareView& compare, const RecordView& record) {
   }
 }
 
+/// Every write of Kubernetes compares a revision, on every member. That must not decompress the old value.
+absl::StatusOr<mvcc::RangeResult> ReadWithoutValues(Read read, const mvcc::KeyRange& range) {
+  KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, read({.range = range, .check_later = true}));
+  for (size_t i = 0; i < found.records.size(); ++i) KVORUM_RETURN_IF_ERROR(mvcc::CheckWithoutValue(found, i));
+  return found;
+}
+
 absl::StatusOr<bool> Holds(Read read, const CompareView& compare) {
-  absl::StatusOr<mvcc::RangeResult> found = read({.range = RangeOf(compare.key, compare.range_end)});
+  constexpr int32_t kValueTarget = 3;
+  const bool needs_values = compare.target == kValueTarget;
+  const mvcc::KeyRange range = RangeOf(compare.key, compare.range_end);
+  const absl::StatusOr<mvcc::RangeResult> found =
+      needs_values ? read({.range = range}) : ReadWithoutValues(read, range);
   if (!found.ok() && IsPlanted(PlantedBug::kDamageIsFalse)) return false;
   if (!found.ok()) return found.status();
-  constexpr int32_t kValueTarget = 3;
-  if (found->records.empty()) return compare.target != kValueTarget && Holds(compare, RecordView());
+  if (found->records.empty()) return !needs_values && Holds(compare, RecordView());
   for (std::string_view record : found->records) {
     if (!Holds(compare, ParseRecord(record))) return false;
   }

@@ -9,3 +9,9 @@ target_link_libraries(kvorum_test_support PUBLIC kvorum_base)
 add_library(kvorum_slow_disk MODULE slow_disk.cc)
 set_target_properties(kvorum_slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 target_link_libraries(kvorum_slow_disk PRIVATE ${CMAKE_DL_LIBS})
+
+# Preloaded by the test that counts the work of a write.
+add_library(kvorum_byte_counter MODULE byte_counter.cc)
+set_target_properties(kvorum_byte_counter PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+target_compile_options(kvorum_byte_counter PRIVATE -fno-builtin)  # or its memmove would become its memcpy
+target_link_libraries(kvorum_byte_counter PRIVATE ${CMAKE_DL_LIBS})

@@ -1,0 +1,69 @@
+"""How often three members compress, decompress and copy a value of the Kubernetes load. More would cost CPU."""
+
+import random
+import struct
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parent.parent / "tests/support"))
+
+import certificates
+import kubernetes_corpus
+from harness import BIN
+from kubernetes_load import api_servers
+
+import cluster
+
+# As in tests/support/byte_counter.cc.
+COUNTS = ("compressed_records", "decompressed_records", "compressed_streams", "decompressed_streams", "copied")
+LAYOUT = struct.Struct(f"={len(COUNTS)}Q")
+PODS, VERSIONS = 300, 5
+UPDATES = (VERSIONS - 1) / VERSIONS  # of all writes
+LINES = [f"field-{random.Random(i).getrandbits(64):x}: " for i in range(300)]
+
+
+def pod(number: int, version: int) -> tuple[bytes, bytes]:
+    chance = random.Random(f"{number}/{version}")
+    value = "".join(f"{line}{chance.random() if i % 40 == 0 else i}\n" for i, line in enumerate(LINES))
+    return f"/registry/pods/default/{number}".encode(), value.encode()
+
+
+class Work(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.corpus, self.counts = Path(folder.name, "corpus"), Path(folder.name, "counts")
+        kubernetes_corpus.write(self.corpus, (pod(number, version) for version in range(VERSIONS) for number in range(PODS)))
+        self.counts.write_bytes(bytes(LAYOUT.size))
+        authority = certificates.Authority(folder.name)
+        authority.make("member", "IP:127.0.0.1")
+        # Values that wait for their commit are plain, and the scrub's work does not depend on the writes.
+        flags = ["--compression", "--backend-batch-interval=1ms", "--scrub-interval=0", "--unsafe-no-fsync"]
+        self.three = cluster.Cluster("kvorum", str(Path(BIN, "kvorum")), folder.name, f"{folder.name}/member", authority.file, flags)
+        for member in self.three.members:
+            member.launcher = ["env", f"LD_PRELOAD={BIN}/libkvorum_byte_counter.so", f"KVORUM_BYTE_COUNTS={self.counts}"]
+        self.addCleanup(self.three.stop)
+        self.three.start()
+
+    def check(self, prev_kv: int, **bounds: tuple[float, float]) -> None:
+        """How often each thing is done to a value is between its two bounds."""
+        with api_servers(self.three, self.corpus, streams=2, prev_kv=prev_kv) as (_, written):
+            value_bytes = written["value_bytes"]
+        self.three.stop()
+        times = {name: count / value_bytes for name, count in zip(COUNTS, LAYOUT.unpack(self.counts.read_bytes()), strict=True)}
+        for name, (least, most) in bounds.items():
+            self.assertTrue(least <= times[name] <= most, f"{name}: {times}")
+
+    def test_a_previous_value_is_decompressed_once_on_each_member_with_watchers(self) -> None:
+        # Half of the values go to the leader first.
+        self.check(1, compressed_records=(3, 3.1), decompressed_records=(1, 2 * UPDATES + 0.05), compressed_streams=(2, 2.7),
+                   decompressed_streams=(2, 2.7), copied=(10, 41))
+
+    def test_a_comparison_of_revisions_decompresses_nothing(self) -> None:
+        self.check(0, compressed_records=(3, 3.1), decompressed_records=(0, 0))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,86 @@
+// Preloaded into a process, it adds up the bytes that this compresses, decompresses and copies. The sums are
+// the fields of Counts, in the file KVORUM_BYTE_COUNTS, which several processes may share.
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include <atomic>
+#include <cstdint>
+#include <cstdlib>
+
+namespace {
+
+/// All of plain bytes. Records are those of the database, streams those between members.
+struct Counts {
+  std::atomic<uint64_t> compressed_records;
+  std::atomic<uint64_t> decompressed_records;
+  std::atomic<uint64_t> compressed_streams;
+  std::atomic<uint64_t> decompressed_streams;
+  std::atomic<uint64_t> copied;
+};
+
+/// Shorter copies are of keys and headers.
+constexpr size_t kLeastCopyBytes = 1024;
+
+Counts* counts = nullptr;
+
+[[gnu::constructor]] void MapCounts() {
+  const char* const path = std::getenv("KVORUM_BYTE_COUNTS");  // NOLINT(concurrency-mt-unsafe)
+  const int fd = path == nullptr ? -1 : open(path, O_RDWR | O_CLOEXEC);
+  void* const file = mmap(nullptr, sizeof(Counts), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+  if (file == MAP_FAILED) std::abort();
+  close(fd);
+  counts = static_cast<Counts*>(file);
+}
+
+template <typename Function>
+Function* Real(Function& /*ours*/, const char* name) {
+  return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name));
+}
+
+}  // namespace
+
+// NOLINTBEGIN(readability-identifier-naming, readability-inconsistent-declaration-parameter-name)
+extern "C" {
+
+void* memmove(void* to, const void* from, size_t bytes) {
+  static auto* const real = Real(memmove, "memmove");
+  if (bytes >= kLeastCopyBytes && counts != nullptr) counts->copied += bytes;
+  return real(to, from, bytes);
+}
+
+void* memcpy(void* to, const void* from, size_t bytes) { return memmove(to, from, bytes); }
+
+size_t ZSTD_compress2(ZSTD_CCtx* context, void* to, size_t room, const void* from, size_t bytes) {
+  static auto* const real = Real(ZSTD_compress2, "ZSTD_compress2");
+  counts->compressed_records += bytes;
+  return real(context, to, room, from, bytes);
+}
+
+size_t ZSTD_decompress_usingDDict(ZSTD_DCtx* context, void* to, size_t room, const void* from, size_t bytes,
+                                  const ZSTD_DDict* dictionary) {
+  static auto* const real = Real(ZSTD_decompress_usingDDict, "ZSTD_decompress_usingDDict");
+  counts->decompressed_records += room;
+  return real(context, to, room, from, bytes, dictionary);
+}
+
+size_t ZSTD_compressStream2(ZSTD_CCtx* context, ZSTD_outBuffer* out, ZSTD_inBuffer* in,
+                            ZSTD_EndDirective directive) {
+  static auto* const real = Real(ZSTD_compressStream2, "ZSTD_compressStream2");
+  // ZSTD_compress2 calls it, too, and each of its frames ends.
+  if (directive != ZSTD_e_end) counts->compressed_streams += in->size - in->pos;
+  return real(context, out, in, directive);
+}
+
+size_t ZSTD_decompressStream(ZSTD_DCtx* context, ZSTD_outBuffer* out, ZSTD_inBuffer* in) {
+  static auto* const real = Real(ZSTD_decompressStream, "ZSTD_decompressStream");
+  const size_t before = out->pos;
+  const size_t result = real(context, out, in);
+  counts->decompressed_streams += out->pos - before;
+  return result;
+}
+
+}  // extern "C"
+// NOLINTEND(readability-identifier-naming, readability-inconsistent-declaration-parameter-name)
