@@ -93,7 +93,6 @@ absl::StatusOr<RangeAnswer> RangeChunks::AnswerWith(RecordPiece piece) const {
                      .last = reader.complete()};
   if (reader.checks_later()) {
     answer.records.Add(std::move(piece));
-    KVORUM_RETURN_IF_ERROR(answer.records.Check());
   } else {
     piece.found.records.resize(piece.count);
     answer.records.AddChecked(std::move(piece.found.records), /*keys_only=*/true);

@@ -22,9 +22,9 @@ class RangeChunks {
   /// Ends what runs on other threads.
   ~RangeChunks();
 
-  /// The next chunk, with up to `records`, all checked. It has to be copied before the next call. Returns
-  /// nothing if the caller has to Wait first. Errors: those of RangeRead, and apply::ReadsTooMuchError for a
-  /// sorted range. REQUIRES: the last chunk has not come yet
+  /// The next chunk, with up to `records`. It has to be copied with Records::Read before the next call.
+  /// Returns nothing if the caller has to Wait first. Errors: those of RangeRead, and
+  /// apply::ReadsTooMuchError for a sorted range. REQUIRES: the last chunk has not come yet
   std::optional<absl::StatusOr<RangeAnswer>> Next(int64_t records);
   /// Calls `ready` on `threads.home` when Next has something, unless this object is gone by then. REQUIRES:
   /// Next returned nothing

@@ -79,7 +79,9 @@ def every_way_of_reading_gives_plain_bytes():
         assert [(plain(one["prev_kv"]["value"]), plain(one["kv"]["value"])) for one in events[:KEYS]] == [
             (value_of(key, 0), value_of(key, 1)) for key in range(KEYS)]
 
-        Tool([member], members.folder).run("snapshot", "save", "backup.db")
+        tool = Tool([member], members.folder)
+        assert tool.run("get", "--prefix", "--stream", "pod/") == "".join(f"pod/{key:03}\n{value_of(key, VERSIONS - 1)}\n" for key in range(KEYS))
+        tool.run("snapshot", "save", "backup.db")
         assert value_of(7, 0).encode() in Path(members.folder, "backup.db").read_bytes()
         member.terminate()
         restored = Path(members.folder, "restored")

@@ -78,10 +78,10 @@ class RangeStreamHandler final : public grpc::StreamHandler {
 
   void Pump() {
     while (!waiting_ && writer_.buffered() < http::ResponseWriter::kHighWater) {
-      const auto chunk = chunks_->Next(chunk_records_);
+      auto chunk = chunks_->Next(chunk_records_);
       if (!chunk) return Wait();
-      if (!chunk->ok()) return End(ToClientError(chunk->status()));
-      Adapt(Send(**chunk));
+      const absl::Status sent = chunk->ok() ? Send(**chunk) : chunk->status();
+      if (!sent.ok()) return End(ToClientError(sent));
       if ((*chunk)->last) return End(absl::OkStatus());
     }
   }
@@ -94,8 +94,8 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     });
   }
 
-  /// Returns the size of the message. Only the last one has a header and a count.
-  size_t Send(const reads::RangeAnswer& chunk) {
+  /// Only the last message has a header and a count. Nothing is sent of a chunk with a damaged record.
+  absl::Status Send(reads::RangeAnswer& chunk) {
     std::string header;
     if (chunk.last) core_->header().Append(header, chunk.revision, core_->member().status().term);
     const std::string tail = chunk.last ? EncodeRangeTail(chunk) : "";
@@ -104,13 +104,17 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     wire::AppendVarint(message, wire::Tag(kRangeResponse, wire::Type::kLength));
     wire::AppendVarint(message, header.size() + chunk.records.size() + tail.size());
     message += header;
-    const size_t records_at = message.size();
-    message.resize(records_at + chunk.records.size() + tail.size());
-    std::ranges::copy(tail, chunk.records.CopyTo(message.data() + records_at));
-    const size_t size = payload.size();
-    counter_.Sent(size);
+    absl::Status read;
+    const size_t records_bytes = chunk.records.size();
+    payload.shared.push_back(Bytes::Build(records_bytes + tail.size(), [&](char* out) {
+      read = chunk.records.Read(out, records_bytes);
+      std::ranges::copy(tail, out + records_bytes);
+    }));
+    if (!read.ok()) return read;
+    counter_.Sent(payload.size());
+    Adapt(payload.size());
     writer_.Send(std::move(payload));
-    return size;
+    return absl::OkStatus();
   }
 
   /// Keeps chunks near the request limit in bytes.

@@ -474,7 +474,7 @@ void TlsCore::Flush() {
       output_begin_ += static_cast<size_t>(n);
     }
   }
-  output_ = std::string();
+  output_.clear();
   output_begin_ = 0;
   if (std::exchange(close_write_, false)) stream_->CloseWrite();
 }
