@@ -16,7 +16,8 @@ namespace kvorum::backend {
 namespace {
 
 constexpr int kLevel = 3;
-constexpr size_t kMaxDictionaryBytes = 512 << 10;
+/// With half as much, Kubernetes' objects are a quarter larger, and take longer to compress.
+constexpr size_t kMaxDictionaryBytes = 1 << 20;
 /// A dictionary takes at most this part of the values that it was made from.
 constexpr uint64_t kBytesPerSampledByte = 8;
 /// Each doubles the wait for the next attempt.
