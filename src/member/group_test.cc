@@ -34,6 +34,31 @@ TEST_F(GroupTest, AllMembersPublishAndApplyTheSame) {
   }
 }
 
+TEST_F(GroupTest, EachFollowerAnswersAWriteOnce) {
+  int answers = 0;
+  group_.Watch([&](const raft::Message& message) { answers += message.type == raft::MessageType::kAppResp; });
+  ASSERT_TRUE(Put(leader(), "a", milliseconds(500))->status.ok());
+  group_.Pass(milliseconds(500));
+  for (World* world : group_.worlds()) EXPECT_TRUE(world->Get("a"));
+  EXPECT_EQ(answers, 2);
+}
+
+TEST_F(GroupTest, AnAnswerThatWasLostComesAfterTheNextHeartbeat) {
+  const uint64_t leader_id = Group::IdOf(leader());
+  std::vector<uint64_t> answered;
+  group_.Watch([&](const raft::Message& message) {
+    // The second answer is lost, but not the notice of the commit that the first one has made.
+    if (message.type != raft::MessageType::kAppResp) return group_.Heal();
+    answered.push_back(message.from.value());
+    if (answered.size() == 1) group_.CutOff(1 + 2 + 3 - leader_id - answered[0]);
+  });
+  ASSERT_TRUE(Put(leader(), "a", milliseconds(500))->status.ok());
+  EXPECT_EQ(answered.size(), 1u);
+  group_.Pass(milliseconds(200));
+  ASSERT_EQ(answered.size(), 2u);
+  EXPECT_NE(answered[0], answered[1]);
+}
+
 TEST_F(GroupTest, AReadOnAFollowerSeesWhatWasAcknowledged) {
   ASSERT_TRUE(Put(leader(), "a", milliseconds(500))->status.ok());
   EXPECT_EQ(group_.Read(group_.Follower(), milliseconds(500)), absl::OkStatus());

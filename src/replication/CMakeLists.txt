@@ -22,4 +22,5 @@ kvorum_library(replication
     inbox_test.cc
     memory_log_test.cc
     read_rounds_test.cc
-    read_witness_test.cc)
+    read_witness_test.cc
+    repeated_acks_test.cc)

@@ -25,6 +25,7 @@ LogPipeline::LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, 
 // ---- To the disk.
 
 void LogPipeline::Append(raft::Message&& message) {
+  repeated_acks_.RemoveFrom(message);
   const raft::HardState state{.term = message.term, .vote = message.vote, .commit = message.commit};
   const bool promises =
       !message.entries.empty() || !message.responses.empty() || message.snapshot.has_value();

@@ -13,6 +13,7 @@
 #include "replication/memory_log.h"
 #include "replication/outbox.h"
 #include "replication/ports.h"
+#include "replication/repeated_acks.h"
 #include "replication/stage_times.h"
 #include "wal/log_storage.h"
 
@@ -92,6 +93,7 @@ class LogPipeline {
   Core& core_;
 
   MemoryLog log_;
+  RepeatedAcks repeated_acks_;
   std::vector<wal::LogStorage::Write> inline_writes_;
   bool hard_state_unwritten_ = false;  // only the commit index has moved since the last write
   uint64_t unwritten_bytes_ = 0;       // submitted, and not back through OnAppended

@@ -20,12 +20,11 @@ class Outbox {
   void Add(std::vector<raft::Message> messages);
   /// A message that waited for the disk or the state machine: gives it to the core if it is for this member.
   void Deliver(raft::Message&& message);
-  ///
   void Flush();
   /// A client of `follower` waits, so commits are not held back from it. Thread-safe.
   void OnRequestFrom(raft::NodeId follower) { commit_notices_.OnRequest(follower); }
-  /// Drops what is held back, because this member no longer leads.
   void SetAckedIndexes(AckedIndexes::Map acked) { acked_.Set(std::move(acked)); }
+  /// Drops what is held back, because this member no longer leads.
   void OnLeadershipLost() { commit_notices_.End(); }
 
   /// REQUIRES: between two turns
