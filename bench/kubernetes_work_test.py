@@ -17,7 +17,7 @@ from kubernetes_load import api_servers
 import cluster
 
 # As in tests/support/byte_counter.cc.
-COUNTS = ("compressed_records", "decompressed_records", "compressed_streams", "decompressed_streams", "copied")
+COUNTS = ("compressed_records", "decompressed_records", "compressed_streams", "decompressed_streams", "copied", "compressed_by_raft")
 LAYOUT = struct.Struct(f"={len(COUNTS)}Q")
 PODS, VERSIONS = 300, 5
 UPDATES = (VERSIONS - 1) / VERSIONS  # of all writes
@@ -59,7 +59,7 @@ class Work(unittest.TestCase):
     def test_a_previous_value_is_decompressed_once_on_each_member_with_watchers(self) -> None:
         # Half of the values go to the leader first.
         self.check(1, compressed_records=(3, 3.1), decompressed_records=(1, 2 * UPDATES + 0.05), compressed_streams=(2, 2.7),
-                   decompressed_streams=(2, 2.7), copied=(10, 41))
+                   decompressed_streams=(2, 2.7), copied=(10, 41), compressed_by_raft=(0, 0))
 
     def test_a_comparison_of_revisions_decompresses_nothing(self) -> None:
         self.check(0, compressed_records=(3, 3.1), decompressed_records=(0, 0))

@@ -9,7 +9,7 @@
 namespace kvorum::peer {
 namespace {
 
-/// The Raft thread compresses, so speed counts. With a table this large, it finds nearly as much as level 2.
+/// Writes wait for it, so speed counts. With a table this large, it finds nearly as much as level 2.
 constexpr int kLevel = -1;
 constexpr int kHashLog = 16;
 /// Each end of a stream keeps so much of the past: 2 MiB, or 200 pods.

@@ -7,7 +7,6 @@ namespace kvorum::peer {
 
 namespace {
 
-constexpr auto kInterval = std::chrono::seconds(4);
 constexpr auto kProbeTimeout = std::chrono::seconds(5);
 constexpr auto kMaxClockDifference = std::chrono::seconds(1);
 constexpr std::string_view kRoundTripper = "ROUND_TRIPPER_RAFT_MESSAGE";
@@ -41,7 +40,7 @@ void Prober::Stop() {
 }
 
 void Prober::ProbeLater() {
-  timer_ = hub_->loop().PostAfter(kInterval, [weak = weak_from_this()] {
+  timer_ = hub_->loop().PostAfter(kProbeInterval, [weak = weak_from_this()] {
     const std::shared_ptr<Prober> self = weak.lock();
     if (self == nullptr || self->stopped_) return;
     self->timer_ = 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -8,7 +9,9 @@
 
 namespace kvorum::peer {
 
-/// Asks a peer every 4 s whether it is there, for the round-trip time and the difference of the clocks
+inline constexpr std::chrono::seconds kProbeInterval(4);
+
+/// Asks a peer again and again whether it is there, for the round-trip time and the difference of the clocks
 /// (docs/reference/peer-protocol.md, "Probes"). On the transport's loop only; shared between its peer and the
 /// probe under way.
 class Prober final : public std::enable_shared_from_this<Prober> {

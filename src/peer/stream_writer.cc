@@ -40,15 +40,14 @@ size_t ChunkBytes(size_t size) { return fmt::formatted_size("{:x}", size) + 4 + 
 
 }  // namespace
 
-StreamWriter::StreamWriter(StreamType type, bool compression, http::ResponseWriter* writer,
+StreamWriter::StreamWriter(StreamType type, Executor* compressor, http::ResponseWriter* writer,
                            OnClosed on_closed)
     : type_(type),
       loop_(writer->loop()),
+      compressor_(compressor),
       writer_(writer),
       on_closed_(std::move(on_closed)),
-      encoder_(NewStreamEncoder(type)) {
-  if (compression) blocks_.emplace();
-}
+      encoder_(NewStreamEncoder(type)) {}
 
 void StreamWriter::Run(void (StreamWriter::*action)()) {
   loop_.Post([self = shared_from_this(), action] { (*self.*action)(); });
@@ -58,7 +57,7 @@ void StreamWriter::Open(const http::Headers& headers, metrics::Counter* sent_byt
                         std::shared_ptr<FollowerMeter> meter) {
   loop_.Post([self = shared_from_this(), headers = headers, sent_bytes, meter = std::move(meter)]() mutable {
     if (self->writer_ == nullptr) return;
-    if (self->blocks_) headers.emplace_back(kCompression, kZstd);
+    if (self->compressor_ != nullptr) headers.emplace_back(kCompression, kZstd);
     self->writer_->SendHead(200, headers);
     self->sent_bytes_ = sent_bytes;
     self->meter_ = meter;
@@ -133,7 +132,7 @@ void StreamWriter::Drain() {
   size_t messages = 0;
   size_t bytes = 0;
   FollowerMeter::Batch appends;
-  while (!waiting_.empty() && writer_->buffered() < http::ResponseWriter::kHighWater) {
+  while (!waiting_.empty() && !is_compressing_ && writer_->buffered() < http::ResponseWriter::kHighWater) {
     FrameOutput out;
     bytes += EncodeBatch(out, &messages, &appends);
     Put(out);
@@ -150,7 +149,7 @@ size_t StreamWriter::EncodeBatch(FrameOutput& out, size_t* messages, FollowerMet
   while (!waiting_.empty() && bytes < kBatchBytes) {
     const Waiting& next = waiting_.front();
     encoder_->Encode(next.message, out);
-    if (blocks_) compressible_bytes_ += CompressibleBytes(next.message);
+    if (compressor_ != nullptr) compressible_bytes_ += CompressibleBytes(next.message);
     if (IsAppend(next.message)) appends->Add(now - next.since);
     bytes += next.bytes;
     waiting_.pop_front();
@@ -160,12 +159,12 @@ size_t StreamWriter::EncodeBatch(FrameOutput& out, size_t* messages, FollowerMet
 }
 
 void StreamWriter::Put(FrameOutput& out) {
-  // Longer work would delay the heartbeats of this thread.
+  // Longer work would delay the heartbeats behind it.
   constexpr size_t kMostCompressedBytes = 4 << 20;
-  if (blocks_) {
+  if (compressor_ != nullptr) {
     const size_t bytes = out.size();
     if (std::exchange(compressible_bytes_, 0) > bytes / 4 && bytes <= kMostCompressedBytes)
-      return Put(blocks_->Compress(out.Take()));
+      return PutCompressed(out.Take());
     out.Prepend(BlockEncoder::PlainHead(bytes));
   }
   for (Bytes& piece : out.Take()) Put(std::move(piece));
@@ -175,6 +174,18 @@ void StreamWriter::Put(Bytes piece) {
   put_bytes_ += ChunkBytes(piece.size());
   sent_bytes_->Add(piece.size());
   writer_->Send(std::move(piece));
+}
+
+void StreamWriter::PutCompressed(std::vector<Bytes> pieces) {
+  is_compressing_ = true;
+  compressor_->Post([self = shared_from_this(), pieces = std::move(pieces)] {
+    self->loop_.Post([self, block = self->blocks_.Compress(pieces)]() mutable {
+      self->is_compressing_ = false;
+      if (self->writer_ == nullptr) return;
+      self->Put(std::move(block));
+      self->Drain();
+    });
+  });
 }
 
 void StreamWriter::BeatLater() {
@@ -196,7 +207,7 @@ void StreamWriter::Beat() {
     return CloseOnLoop();
   }
   // What still waits for the system keeps the link alive as well.
-  if (writer_->buffered() == 0) {
+  if (writer_->buffered() == 0 && !is_compressing_) {
     FrameOutput out;
     encoder_->EncodeHeartbeat(out);
     Put(out);

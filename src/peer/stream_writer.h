@@ -27,8 +27,9 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
   /// in did not leave.
   using OnClosed = std::function<void(StreamWriter* stream, bool lost_messages)>;
 
-  /// On the connection's loop. `writer` is valid until `Gone`.
-  StreamWriter(StreamType type, bool compression, http::ResponseWriter* writer, OnClosed on_closed);
+  /// On the connection's loop. `writer` and `compressor` are valid until `Gone`. Without the latter, the
+  /// stream is plain.
+  StreamWriter(StreamType type, Executor* compressor, http::ResponseWriter* writer, OnClosed on_closed);
 
   /// Answers with the stream's head; messages leave from now on, and `meter` gets to know those that append.
   void Open(const http::Headers& headers, metrics::Counter* sent_bytes, std::shared_ptr<FollowerMeter> meter);
@@ -61,6 +62,8 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
   void Drain();
   void Put(FrameOutput& out);
   void Put(Bytes piece);
+  /// The next batch waits until this one is back.
+  void PutCompressed(std::vector<Bytes> pieces);
   /// Encodes what waits until a batch is full; its bytes, and how long those that append had waited.
   size_t EncodeBatch(FrameOutput& out, size_t* messages, FollowerMeter::Batch* appends);
   /// Once every third of the time-out: keeps the link alive, or finds that the other side does not read.
@@ -68,7 +71,9 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
   void BeatLater();
 
   const StreamType type_;
-  http::Loop& loop_;  // the connection's
+  http::Loop& loop_;            // the connection's
+  Executor* const compressor_;  // null unless the stream is made of blocks
+  BlockEncoder blocks_;         // owned by `compressor_`
 
   // Owned by the connection's loop.
   http::ResponseWriter* writer_;  // null once gone
@@ -76,8 +81,8 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
   metrics::Counter* sent_bytes_ = nullptr;
   std::shared_ptr<FollowerMeter> meter_;  // null before Open
   std::unique_ptr<StreamEncoder> encoder_;
-  std::optional<BlockEncoder> blocks_;  // if the stream is made of them
-  size_t compressible_bytes_ = 0;       // of the batch that is being encoded
+  bool is_compressing_ = false;
+  size_t compressible_bytes_ = 0;  // of the batch that is being encoded
   std::deque<Waiting> waiting_;
   bool open_ = false;
   uint64_t put_bytes_ = 0;      // given to the connection, as it counts them

@@ -38,7 +38,7 @@ struct TransportOptions {
   http::Loop* loop = nullptr;
   Logger* logger = nullptr;
   metrics::Registry* metrics = nullptr;
-  StartWorker start_worker = &StartThread;  ///< for reading and writing databases
+  StartWorker start_worker = &StartThread;  ///< for reading and writing databases, and for compressing
   /// Takes the records of a database that is received, in place of a file in `snap_dir`; may be null.
   std::function<std::unique_ptr<RecordSink>(backend::AppliedPosition)> new_database = nullptr;
 };

@@ -2,6 +2,8 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "base/check.h"
+#include "peer/peer_handler.h"
+#include "peer/prober.h"
 
 namespace kvorum::peer {
 
@@ -10,6 +12,9 @@ namespace {
 /// Members that are no peers but post to us.
 constexpr size_t kMaxRemotes = 256;
 constexpr size_t kIdleConnections = 4;
+/// Each probe finds the connection of the one before, or it would cost a TLS handshake, and measure that.
+constexpr auto kIdleTimeout = kProbeInterval + std::chrono::milliseconds(250);
+static_assert(kIdleTimeout < kSilenceLimit);
 constexpr size_t kMaxResponseBytes = 64 << 10;
 constexpr auto kRefusalLogInterval = std::chrono::seconds(1);
 /// Snapshots that are received at once.
@@ -49,8 +54,7 @@ TransportCore::TransportCore(const TransportOptions& options)
       metrics_(options.metrics != nullptr ? *options.metrics : unused_metrics_, local()),
       client_(options.loop, {.dial_timeout = options.dial_timeout,
                              .max_idle_connections = kIdleConnections,
-                             // The other side closes one that is silent for 5 s.
-                             .idle_timeout = std::chrono::seconds(4),
+                             .idle_timeout = kIdleTimeout,
                              .max_response_bytes = kMaxResponseBytes,
                              .tls = options.tls}) {
   KVORUM_CHECK(options.env != nullptr && options.logger != nullptr, "a transport without its options");
@@ -79,6 +83,7 @@ void TransportCore::Stop() {
   client_.Stop();
   snapshot_reader_->Stop();
   snapshot_writer_->Stop();
+  if (compressor_ != nullptr) compressor_->Stop();
   // What they posted last answers requests on loops that may be gone once this has returned.
   loop().RunAndWait([] {});
 }

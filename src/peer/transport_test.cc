@@ -64,6 +64,21 @@ TEST(TransportOverSockets, CarriesMessages) {
   EXPECT_TRUE(one.receiver.AwaitMessages(1));
 }
 
+TEST(TransportOverSockets, PlainMessagesDoNotOvertakeThoseThatAreBeingCompressed) {
+  TestNode one(1, kTestCluster, "http://127.0.0.1:0", /*compression=*/true);
+  TestNode two(2, kTestCluster, "http://127.0.0.1:0", /*compression=*/true);
+  one.Meet(two);
+  one.Start();
+  two.Start();
+  ASSERT_TRUE(one.AwaitStreams() && two.AwaitStreams());
+  std::vector<Message> sent;
+  for (uint64_t i = 0; i < 300; ++i) one.Send(sent.emplace_back(App(1, 2, i, i % 3 == 0 ? 100'000 : 1)));
+  ASSERT_TRUE(two.receiver.AwaitMessages(sent.size()));
+  EXPECT_TRUE(two.receiver.messages() == sent);
+  // It stops while more is under way.
+  for (uint64_t i = 300; i < 400; ++i) one.Send(App(1, 2, i, 100'000));
+}
+
 class TransportTest : public ::testing::Test {
  protected:
   void StartBoth() {

@@ -78,7 +78,11 @@ server::Platform::Network Endpoints::Open(const member::StartState& start,
        .loop = parts_.peer_loop,
        .logger = parts_.logger,
        .metrics = parts_.metrics,
-       .start_worker = [this](const std::string&) { return parts_.snapshots->NewWorker(); },
+       .start_worker =
+           [this](const std::string& name) {
+             // The thread of the snapshots waits for the disk.
+             return (name.starts_with("snap-") ? parts_.snapshots : parts_.peer_loop)->NewWorker();
+           },
        .new_database =
            [this](backend::AppliedPosition position) {
              return std::make_unique<ReceivedInMemory>(parts_.disk, position);

@@ -2,6 +2,7 @@
 // the fields of Counts, in the file KVORUM_BYTE_COUNTS, which several processes may share.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/mman.h>
 #include <unistd.h>
 #include <zstd.h>
@@ -9,6 +10,7 @@
 #include <atomic>
 #include <cstdint>
 #include <cstdlib>
+#include <string_view>
 
 namespace {
 
@@ -19,6 +21,7 @@ struct Counts {
   std::atomic<uint64_t> compressed_streams;
   std::atomic<uint64_t> decompressed_streams;
   std::atomic<uint64_t> copied;
+  std::atomic<uint64_t> compressed_by_raft;  ///< of `compressed_streams`
 };
 
 /// Shorter copies are of keys and headers.
@@ -33,6 +36,12 @@ Counts* counts = nullptr;
   if (file == MAP_FAILED) std::abort();
   close(fd);
   counts = static_cast<Counts*>(file);
+}
+
+bool IsRaftThread() {
+  char name[16] = "";
+  pthread_getname_np(pthread_self(), name, sizeof name);
+  return std::string_view(name) == "peer-io0";
 }
 
 template <typename Function>
@@ -71,6 +80,7 @@ size_t ZSTD_compressStream2(ZSTD_CCtx* context, ZSTD_outBuffer* out, ZSTD_inBuff
   static auto* const real = Real(ZSTD_compressStream2, "ZSTD_compressStream2");
   // ZSTD_compress2 calls it, too, and each of its frames ends.
   if (directive != ZSTD_e_end) counts->compressed_streams += in->size - in->pos;
+  if (IsRaftThread()) counts->compressed_by_raft += in->size - in->pos;
   return real(context, out, in, directive);
 }
 

@@ -124,7 +124,8 @@ class CountingLogger final : public Logger {
 /// Transport, peer listener, and what they stand on. The listener has two loops that are not the transport's.
 class TestNode {
  public:
-  explicit TestNode(uint64_t id, ClusterId cluster_id = kTestCluster, std::string url = "http://127.0.0.1:0")
+  explicit TestNode(uint64_t id, ClusterId cluster_id = kTestCluster, std::string url = "http://127.0.0.1:0",
+                    bool compression = false)
       : id(id), cluster(MemberId(id), cluster_id, backend.get()) {
     Listen(url);
     TransportOptions options;
@@ -132,6 +133,7 @@ class TestNode {
     options.cluster = cluster_id;
     options.advertise_peer_urls = {url_};
     options.snap_dir = directory.path();
+    options.compression = compression;
     options.env = &PosixEnv();
     options.loop = &loop;
     options.logger = &logger;
