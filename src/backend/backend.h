@@ -81,6 +81,13 @@ class ReadView {
   virtual absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                             absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) = 0;
 
+  /// As Scan to the end, but values are as they are stored: checked, and perhaps compressed.
+  virtual absl::Status ScanStored(
+      Bucket bucket, std::string_view from,
+      absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) {
+    return Scan(bucket, from, "", visit);
+  }
+
   /// As Scan of Bucket::kKey to its end, but a record may come without the user's value in it, which then is
   /// neither read nor checked.
   virtual absl::Status ScanSummaries(

@@ -107,17 +107,19 @@ void Backlog::AfterWrites() {
   const uint64_t bytes = active_->bytes();
   const uint64_t buffered =
       buffered_bytes_.fetch_add(bytes - counted_bytes_, std::memory_order_relaxed) + bytes - counted_bytes_;
-  counted_bytes_ = bytes;
+  const bool outgrows = std::exchange(counted_bytes_, bytes) <= LmdbOptions::kSmallBatchBytes &&
+                        bytes > LmdbOptions::kSmallBatchBytes;
   const bool over_limit = buffered > options_.buffer_limit_bytes;
   const bool full = over_limit || active_->writes() >= options_.batch_limit_writes ||
                     bytes > options_.buffer_limit_bytes / kBuffersInLimit;
-  if (full || !dirty_) {
+  if (full || !dirty_ || outgrows) {
     absl::MutexLock lock(&mutex_);
     if (full) {
       Rotate();
     } else {
-      dirty_ = true;
-      deadline_ = SystemClock().Now() + options_.batch_interval;
+      if (!std::exchange(dirty_, true))
+        deadline_ = SystemClock().Now() + options_.batch_interval + options_.small_batch_delay;
+      if (outgrows && deadline_) *deadline_ -= options_.small_batch_delay;
     }
     wake_.SignalAll();
   }

@@ -20,6 +20,8 @@ namespace {
 /// Buffers that one commit takes when several wait: enough to catch up with a slow disk, few enough that a
 /// commit stays short.
 constexpr size_t kBuffersInCommit = 4;
+/// Of a value: copying them takes less than a microsecond, and compressing them a little more.
+constexpr size_t kBytesPerStep = 256;
 
 absl::Status CheckPagesToChange(LmdbEnv& env, const std::vector<std::shared_ptr<WriteBuffer>>& batch) {
   KVORUM_ASSIGN_OR_RETURN(MDB_txn * txn, env.BeginRead());
@@ -128,7 +130,7 @@ absl::Status Committer::Write(LmdbEnv& env, const Backlog::Buffers& batch) {
   Yielder yielder;
   for (const auto& buffer : batch) {
     KVORUM_RETURN_IF_ERROR(buffer->ForEachChange([&](const BufferedChange& change) {
-      yielder.Step();
+      yielder.Step(1 + change.value.value_or("").size() / kBytesPerStep);
       switch_to(!change.value);
       // Compressing takes its time, which must not look like a disk that is stuck.
       if (options_.compression == true && change.value && change.value->size() >= Compressor::kLeastBytes)

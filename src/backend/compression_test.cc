@@ -151,6 +151,23 @@ TEST_F(CompressedDatabase, ADamagedRecordIsFound) {
   EXPECT_TRUE(absl::IsDataLoss(backend_->NewReadView()->Get(Bucket::kKey, "00000000").status()));
 }
 
+TEST_F(CompressedDatabase, TheScrubChecksRecordsAsTheyAreStored) {
+  for (int i = 0; i < 3; ++i) Put(std::string(10'000, 'x'));
+  Reopen(true);
+  int compressed = 0;
+  const auto count = [&](std::string_view, std::string_view value) {
+    compressed += CompressedRecord::Is(value) ? 1 : 0;
+    return true;
+  };
+  EXPECT_EQ(backend_->NewReadView()->ScanStored(Bucket::kKey, "", count), absl::OkStatus());
+  EXPECT_EQ(compressed, 3);
+  Scrub scrub(backend_.get());
+  EXPECT_TRUE(scrub.Step(15'000).value());
+  EXPECT_FALSE(scrub.Step(15'000).value());
+  FlipBit(File().find("\x28\xb5\x2f\xfd") + 8);  // within a frame of Zstandard
+  EXPECT_TRUE(absl::IsDataLoss(scrub.Step(1 << 20).status()));
+}
+
 TEST_F(CompressedDatabase, ADamagedDictionaryIsFoundByTheScrubAndAtTheStart) {
   for (int i = 0; i < 150; ++i) Put(Object(8 << 10));
   Reopen(true);

@@ -16,6 +16,10 @@ namespace kvorum::backend {
 struct LmdbOptions {
   std::string directory;  ///< made where it is missing
   std::chrono::nanoseconds batch_interval = std::chrono::milliseconds(100);
+  /// A batch waits so much longer while it is small, because a commit writes some ten pages besides its
+  /// records.
+  std::chrono::nanoseconds small_batch_delay{0};
+  static constexpr uint64_t kSmallBatchBytes = 512 << 10;
   uint64_t batch_limit_writes = 10'000;
   /// EndEntry waits while more than this waits to be committed.
   uint64_t buffer_limit_bytes = 64 << 20;

@@ -423,6 +423,30 @@ TEST(BackendLmdb, CommitsByItselfAfterTheInterval) {
   EXPECT_EQ(commits.Read().cumulative.back(), 1u);
 }
 
+TEST(BackendLmdb, OnlyASmallBatchIsDelayed) {
+  TempDirectory directory;
+  LmdbOptions options = Options(directory);
+  options.batch_interval = std::chrono::nanoseconds(1);
+  options.small_batch_delay = std::chrono::hours(1);
+  metrics::Registry registry;
+  options.metrics = &registry;
+  auto backend = Open(std::move(options));
+  const std::string value(LmdbOptions::kSmallBatchBytes / 10, 'x');
+  int revision = 0;
+  for (int batch = 0; batch < 3; ++batch) {
+    for (int i = 1; i < 10; ++i) {
+      Put(*backend, Bucket::kKey, Revision(++revision), value);
+      EXPECT_GE(backend->sizes().buffered_bytes, i * std::ssize(value));
+    }
+    Put(*backend, Bucket::kKey, Revision(++revision), value + value);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    while (backend->sizes().buffered_bytes > 0) {
+      ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+      std::this_thread::yield();
+    }
+  }
+}
+
 TEST(BackendLmdb, WaitsWhereTheBufferIsOverItsLimit) {
   TempDirectory directory;
   LmdbOptions options = Options(directory);

@@ -89,6 +89,15 @@ ColdValues LmdbView::FindCold(std::span<const std::string_view> values) {
 }
 
 absl::Status LmdbView::Scan(Bucket bucket, std::string_view from, std::string_view to, Visit visit) {
+  return ScanAs(Values::kWhole, bucket, from, to, visit);
+}
+
+absl::Status LmdbView::ScanStored(Bucket bucket, std::string_view from, Visit visit) {
+  return ScanAs(Values::kStored, bucket, from, "", visit);
+}
+
+absl::Status LmdbView::ScanAs(Values values, Bucket bucket, std::string_view from, std::string_view to,
+                              Visit visit) {
   if (!txn_.ok()) return Noted(txn_.status());
   if (!to.empty() && from >= to) return absl::OkStatus();
   if (bucket == Bucket::kKey && from.empty()) {
@@ -105,8 +114,8 @@ absl::Status LmdbView::Scan(Bucket bucket, std::string_view from, std::string_vi
     return more;
   };
   const std::string first(from);  // `visit` may change what `from` shows
-  KVORUM_RETURN_IF_ERROR(Noted(only_appended ? ScanAppended(from, to, visit_and_note)
-                                             : ScanMerged(bucket, from, to, visit_and_note)));
+  KVORUM_RETURN_IF_ERROR(Noted(only_appended ? ScanAppended(values, from, to, visit_and_note)
+                                             : ScanMerged(values, bucket, from, to, visit_and_note)));
   return Noted(CheckPages(bucket, first, last));
 }
 
@@ -129,7 +138,7 @@ absl::Status LmdbView::ScanSummaries(std::string_view from, Visit visit) {
 absl::Status LmdbView::ScanStoredSummaries(std::string_view from, Visit visit) {
   const Table keys = state_->env->TableOf(*txn_, Bucket::kKey);
   ReadAround read_around(keys);
-  RecordCursor cursor(keys, RecordCursor::Values::kSummaries);
+  RecordCursor cursor(keys, Values::kSummaries);
   KVORUM_RETURN_IF_ERROR(cursor.Seek(from));
   while (cursor.valid() && visit(cursor.key(), cursor.value())) {
     read_around.Count(cursor.value().size(), cursor.record_bytes());
@@ -138,7 +147,7 @@ absl::Status LmdbView::ScanStoredSummaries(std::string_view from, Visit visit) {
   return absl::OkStatus();
 }
 
-absl::Status LmdbView::ScanAppended(std::string_view from, std::string_view to, Visit visit) {
+absl::Status LmdbView::ScanAppended(Values values, std::string_view from, std::string_view to, Visit visit) {
   // Appended records are above everything older. LMDB may have some of them by now: the buffers give them.
   std::string_view stored_end = to;
   for (size_t i = 0; i < state_->buffers.size(); ++i) {
@@ -148,7 +157,7 @@ absl::Status LmdbView::ScanAppended(std::string_view from, std::string_view to, 
     break;
   }
   if (stored_end.empty() || from < stored_end) {
-    RecordCursor cursor(state_->env->TableOf(*txn_, Bucket::kKey));
+    RecordCursor cursor(state_->env->TableOf(*txn_, Bucket::kKey), values);
     KVORUM_RETURN_IF_ERROR(cursor.Seek(from));
     while (cursor.valid() && (stored_end.empty() || cursor.key() < stored_end)) {
       if (!visit(cursor.key(), cursor.value())) return absl::OkStatus();
@@ -167,7 +176,8 @@ absl::Status LmdbView::ScanAppended(std::string_view from, std::string_view to, 
   return absl::OkStatus();
 }
 
-absl::Status LmdbView::ScanMerged(Bucket bucket, std::string_view from, std::string_view to, Visit visit) {
+absl::Status LmdbView::ScanMerged(Values values, Bucket bucket, std::string_view from, std::string_view to,
+                                  Visit visit) {
   std::map<std::string_view, Finding> overlay;
   for (size_t i = 0; i < state_->buffers.size(); ++i) {
     const WriteBuffer& buffer = *state_->buffers[i];
@@ -183,7 +193,7 @@ absl::Status LmdbView::ScanMerged(Bucket bucket, std::string_view from, std::str
     }
     buffer.ordered(bucket).Overlay(from, to, sequence_, overlay);
   }
-  RecordCursor cursor(state_->env->TableOf(*txn_, bucket));
+  RecordCursor cursor(state_->env->TableOf(*txn_, bucket), values);
   KVORUM_RETURN_IF_ERROR(cursor.Seek(from));
   auto buffered = overlay.begin();
   while (cursor.valid() || buffered != overlay.end()) {

@@ -48,23 +48,28 @@ class LmdbView final : public ReadView {
   ColdValues FindCold(std::span<const std::string_view> values) override;
   absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override;
+  absl::Status ScanStored(Bucket bucket, std::string_view from,
+                          absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override;
   absl::Status ScanSummaries(std::string_view from,
                              absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override;
 
  private:
   using Visit = absl::FunctionRef<bool(std::string_view, std::string_view)>;
+  using Values = RecordCursor::Values;
 
   /// Reports damage to the owner.
   absl::Status Noted(absl::Status status);
   absl::StatusOr<std::optional<Located>> LocateStored(Bucket bucket, std::string_view key);
+  absl::Status ScanAs(Values values, Bucket bucket, std::string_view from, std::string_view to, Visit visit);
   absl::Status ScanStoredSummaries(std::string_view from, Visit visit);
   /// Whether a scan from `first` to `last` (empty: to the end) can have missed nothing.
   absl::Status CheckPages(Bucket bucket, std::string_view first, std::string_view last);
   /// How many records appended to buffer `i` are to be seen.
   size_t AppendedTo(size_t i) const;
   /// For Bucket::kKey where it has nothing but appended records in the buffers.
-  absl::Status ScanAppended(std::string_view from, std::string_view to, Visit visit);
-  absl::Status ScanMerged(Bucket bucket, std::string_view from, std::string_view to, Visit visit);
+  absl::Status ScanAppended(Values values, std::string_view from, std::string_view to, Visit visit);
+  absl::Status ScanMerged(Values values, Bucket bucket, std::string_view from, std::string_view to,
+                          Visit visit);
 
   ViewOwner& owner_;
   std::shared_ptr<const DatabaseState> state_;

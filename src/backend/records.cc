@@ -362,9 +362,8 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
   }
   if (values_ == Values::kWhole) {
     KVORUM_ASSIGN_OR_RETURN(value_, DecompressRecord(table_, key_, value_, decompressed_));
-  } else if (const auto compressed = CompressedRecord::Parse(value_);
-             compressed && table_.compression->is_used()) {
-    value_ = compressed->summary;
+  } else if (values_ == Values::kSummaries && table_.compression->is_used()) {
+    if (const auto compressed = CompressedRecord::Parse(value_)) value_ = compressed->summary;
   }
   valid_ = true;
   return absl::OkStatus();

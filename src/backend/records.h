@@ -93,11 +93,11 @@ absl::Status CheckRecord(const Table& table, std::string_view key, std::string_v
 absl::StatusOr<std::string_view> DecompressRecord(const Table& table, std::string_view key,
                                                   std::string_view stored, std::string& buffer);
 
-/// Walks over the records of a table in key order, and decompresses them.
+/// Walks over the records of a table in key order.
 class RecordCursor {
  public:
-  /// What `value()` is of a record that has a summary.
-  enum class Values : uint8_t { kWhole, kSummaries };
+  /// What `value()` is of a record that is compressed, or has a summary.
+  enum class Values : uint8_t { kWhole, kStored, kSummaries };
 
   explicit RecordCursor(const Table& table, Values values = Values::kWhole)
       : table_(table), values_(values) {}

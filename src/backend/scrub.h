@@ -17,18 +17,20 @@ class Scrub {
   /// Borrows the backend.
   explicit Scrub(Backend* backend) : backend_(*backend) {}
 
-  /// Reads about `bytes`. Returns false at the end; the next step begins again. Errors: DataLoss.
+  /// Checks about `bytes`. Nothing is decompressed, but plain bytes count, because the rounds set the pace of
+  /// the hashes. Returns false at the end; the next step begins again. Errors: DataLoss.
   absl::StatusOr<bool> Step(size_t bytes) {
     size_t read = 0;
     const std::unique_ptr<ReadView> view = backend_.NewReadView();
     for (; bucket_ < kBucketCount; ++bucket_) {
+      const auto bucket = static_cast<Bucket>(bucket_);
       const std::string from = std::exchange(next_key_, {});
-      const absl::Status status = view->Scan(static_cast<Bucket>(bucket_), from, "",
-                                             [&](std::string_view key, std::string_view value) {
-                                               if (read >= bytes) next_key_ = key;
-                                               read += key.size() + value.size();
-                                               return next_key_.empty();
-                                             });
+      const absl::Status status =
+          view->ScanStored(bucket, from, [&](std::string_view key, std::string_view value) {
+            if (read >= bytes) next_key_ = key;
+            read += key.size() + (bucket == Bucket::kKey ? view->PlainSize(value) : value.size());
+            return next_key_.empty();
+          });
       if (!status.ok()) return status;
       if (!next_key_.empty()) return true;
     }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <functional>
 #include <thread>
 #include <utility>
@@ -16,16 +17,17 @@ namespace kvorum {
 /// that is always busy. For one computation, on one thread.
 class Yielder {
  public:
-  static constexpr int kStepsPerYield = 128;
+  static constexpr size_t kStepsPerYield = 128;
   /// What it may give away before it has had any.
   static constexpr std::chrono::milliseconds kAdvance{1};
 
   explicit Yielder(const Clock& clock = SystemClock(), std::function<void()> yield = std::this_thread::yield)
       : clock_(clock), yield_(std::move(yield)) {}
 
-  /// After each step of about a microsecond.
-  void Step() {
-    if (++steps_ < kStepsPerYield) return;
+  /// After so many steps of about a microsecond.
+  void Step(size_t steps = 1) {
+    steps_ += steps;
+    if (steps_ < kStepsPerYield) return;
     steps_ = 0;
     const MonotonicTime now = clock_.Now();
     if (now < even_at_) return;
@@ -36,7 +38,7 @@ class Yielder {
  private:
   const Clock& clock_;
   const std::function<void()> yield_;
-  int steps_ = 0;
+  size_t steps_ = 0;
   MonotonicTime even_at_ = clock_.Now() - kAdvance;  // from then on it has had as much as it has given
 };
 

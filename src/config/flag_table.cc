@@ -102,7 +102,7 @@ FlagSection MemberSection() {
            "'array' or 'map'. Accepted for compatibility with etcd, but has no effect.", true, "|array|map"},
           {"backend-batch-interval", Kind::kDuration, "0s", "backend-batch-interval",
            &Config::backend_batch_interval,
-           "Maximum time before the database commits its writes (0: 100ms)."},
+           "Maximum time before the database commits its writes (0: 100ms, or 500ms for a few)."},
           {"backend-batch-limit", Kind::kInt, "0", "backend-batch-limit", &Config::backend_batch_limit,
            "Maximum number of writes before the database commits them (0: 10000)."},
           {"max-txn-ops", Kind::kUint, "128", "max-txn-ops", &Config::max_txn_ops,

@@ -38,8 +38,11 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
                                                               BackendHooks hooks) {
   backend::LmdbOptions options;
   options.directory = prepared.layout.backend_dir;
-  if (config_.backend_batch_interval > config::Duration(0))
+  if (config_.backend_batch_interval > config::Duration(0)) {
     options.batch_interval = config_.backend_batch_interval;
+  } else {
+    options.small_batch_delay = std::chrono::milliseconds(400);
+  }
   if (config_.backend_batch_limit > 0) {
     options.batch_limit_writes = static_cast<uint64_t>(config_.backend_batch_limit);
   }
