@@ -121,8 +121,10 @@ int Run(const std::vector<std::string>& arguments) {
 
 /// jemalloc's settings; MALLOC_CONF overrides them. Freed memory goes back to the system within five seconds,
 /// even if the process is idle by then; faster, it would keep a processor from requests for milliseconds at a
-/// time. Huge pages would make each thread's first allocation take 2 MiB.
-const char* malloc_conf = "background_thread:true,max_background_threads:1,dirty_decay_ms:5000,thp:never";
+/// time. Huge pages would make each thread's first allocation take 2 MiB. Threads cache blocks of up to 64
+/// KiB, which connections take and give back for each read.
+const char* malloc_conf =
+    "background_thread:true,max_background_threads:1,dirty_decay_ms:5000,thp:never,lg_tcache_max:16";
 
 int main(int argc, char** argv) {
   kvorum::OpenStandardStreams();
