@@ -54,8 +54,12 @@ def secure_cluster(kind: str, program: str, directory: str, flags: Sequence[str]
     return cluster.Cluster(kind, program, directory, str(Path(directory, "member")), authority.file, list(flags))
 
 
-def compressing_cluster(kind: str, program: str, directory: str) -> cluster.Cluster:
-    return secure_cluster(kind, program, directory, ["--compression"])
+def compressing_cluster(program: str, directory: str) -> cluster.Cluster:
+    return secure_cluster("kvorum", program, directory, ["--compression"])
+
+
+def with_compression(measurement: str) -> str:
+    return re.sub("^Kubernetes'?", "compression:", measurement)
 
 
 class Relay:
@@ -255,4 +259,3 @@ MEASUREMENTS = {
     "Kubernetes' history": history,
     "Kubernetes at full speed": full_speed,
 }
-WITH_COMPRESSION = {re.sub("^Kubernetes'?", "compression:", name): measure for name, measure in MEASUREMENTS.items()}
