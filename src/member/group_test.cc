@@ -43,6 +43,16 @@ TEST_F(GroupTest, EachFollowerAnswersAWriteOnce) {
   EXPECT_EQ(answers, 2);
 }
 
+TEST_F(GroupTest, AFollowerWritesDownACommitWithoutWaitingForATick) {
+  for (int i = 0; i < 5; ++i) {
+    const std::string key = std::to_string(i);
+    ASSERT_TRUE(Put(leader(), key, milliseconds(500))->status.ok());
+    World& follower = group_.Follower();
+    while (!follower.Get(key)) group_.Pass(milliseconds(10));
+    EXPECT_EQ(follower.disk().hard_state().commit, follower.disk().Recover()->LastIndex());
+  }
+}
+
 TEST_F(GroupTest, AnAnswerThatWasLostComesAfterTheNextHeartbeat) {
   const uint64_t leader_id = Group::IdOf(leader());
   std::vector<uint64_t> answered;

@@ -25,13 +25,15 @@ LogPipeline::LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, 
 // ---- To the disk.
 
 void LogPipeline::Append(raft::Message&& message) {
-  repeated_acks_.RemoveFrom(message);
+  const bool is_notice = repeated_acks_.RemoveFrom(message);
   const raft::HardState state{.term = message.term, .vote = message.vote, .commit = message.commit};
   const bool promises =
       !message.entries.empty() || !message.responses.empty() || message.snapshot.has_value();
   if (!promises) {
     // Nothing waits for the commit index alone to be on disk, so it goes with the next write.
     hard_state_unwritten_ = hard_state_unwritten_ || !state.empty();
+    // After a notice none may follow, and --force-new-cluster keeps only what the log says is committed.
+    if (is_notice) FlushHardState();
     return;
   }
   wal::LogStorage::Write write;
