@@ -335,7 +335,12 @@ server::Platform::Network Node::OpenNetwork(const bootstrap::Prepared& prepared)
 
 // ---- What happens to the machine.
 
+std::optional<Instant> Node::ran_at() const {
+  return paused_ || member_ == nullptr ? halted_at_ : scheduler_->now();
+}
+
 void Node::Kill(bool power_cut) {
+  halted_at_ = ran_at();
   host_.EndProcess(power_cut);
   on_started_ = nullptr;
   if (endpoints_ != nullptr) {
@@ -375,6 +380,7 @@ void Node::Terminate() {
 
 void Node::Pause() {
   if (!up() || paused_) return;
+  halted_at_ = ran_at();
   paused_ = true;
   for (auto& thread : threads_) thread->Pause();
 }

@@ -166,6 +166,8 @@ class Node final : server::Platform {
 
   /// The same, but null while it is stopped.
   member::Member* member() { return paused_ ? nullptr : member_; }
+  /// When that was last not null.
+  std::optional<Instant> ran_at() const;
   const std::vector<std::string>& peer_urls() const { return peer_urls_; }
 
  private:
@@ -240,6 +242,7 @@ class Node final : server::Platform {
   bool dropped_ = false;  // for its damage
   bool apply_hangs_ = false;
   bool paused_ = false;
+  std::optional<Instant> halted_at_;
   bool ready_ = false;
   bool removed_ = false;
   absl::Status fatal_;

@@ -21,7 +21,7 @@ void StatusCheck::Begin() { Look(); }
 
 void StatusCheck::NoteRunning() {
   for (Node* node : stage_.present()) {
-    if (node->member() != nullptr) ran_at_[node->id()] = stage_.scheduler().now();
+    if (const std::optional<Instant> ran_at = node->ran_at()) ran_at_[node->id()] = *ran_at;
   }
 }
 

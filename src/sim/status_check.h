@@ -26,7 +26,7 @@ class StatusCheck {
   void Check(const Node& observer, const health::ClusterHealth& view, Instant asked_at);
 
   Stage& stage_;
-  std::map<MemberId, Instant> ran_at_;  // when its process was last seen to run
+  std::map<MemberId, Instant> ran_at_;  // when its process last ran
   uint64_t looks_ = 0;
   bool is_over_ = false;
 };
