@@ -64,7 +64,7 @@ TEST(SimFaults, HarmedFilesAreSeenAtTheStartAndTheirMachinesReplaced) {
   plan.set_back_every = 3 * kSecond;
   plan.log_loss_every = 4 * kSecond;
   plan.faulty = 60 * kSecond;
-  const Told told(3, plan);
+  const Told told(4, plan);
   EXPECT_GT(told.Times("bits flip on"), 2u);
   EXPECT_GT(told.Times("gets its database"), 0u);
   const size_t lost = told.Times("loses its log");
