@@ -169,8 +169,9 @@ void Greeter::OnAnswer(const Greeting& other) {
     epoch_.store(other.epoch);
     options_.on_epoch(other.epoch);
   }
-  const bool leads_alone = member_.status().ready && member_.status().is_leader && own.VotesAlone(own.id);
-  if (leads_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
+  // It need not lead any more: the others' leader may have reached it before their greetings did.
+  const bool has_led_alone = member_.status().ready && own.VotesAlone(own.id);
+  if (has_led_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
       !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {
     Stop();
     return options_.on_set_back(fmt::format("it has never heard of the member at {}", other.url()));

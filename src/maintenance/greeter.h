@@ -24,7 +24,7 @@ class Greeter {
     std::function<void(bool is_removed)> on_unwanted;
     /// It has joined a cluster that had been forced, without learning of that.
     std::function<void(uint64_t epoch)> on_epoch;
-    /// It leads alone with an old image of its data.
+    /// It has led alone with an old image of its data.
     std::function<void(const std::string& evidence)> on_set_back;
   };
   /// Borrows the pointers.

@@ -288,7 +288,7 @@ def an_old_image_of_the_only_voter_does_not_lead():
         assert voter.wait() == 1 and "start a learner with --force-new-cluster" in cluster.tail(voter.log_path, 1)
 
 
-def an_old_image_that_has_led_alone_comes_back_to_its_cluster():
+def old_image_comes_back(is_deposed_first):
     with Fleet(1) as fleet:
         (first,) = fleet.boot().members
         first.terminate()
@@ -303,11 +303,25 @@ def an_old_image_that_has_led_alone_comes_back_to_its_cluster():
         fleet.boot(first)
         for _ in range(50):
             first.client().put("k", "apart")
+        if is_deposed_first:
+            first.signal(signal.SIGSTOP)
         for member in others:
             member.signal(signal.SIGCONT)
+        if is_deposed_first:
+            # By then its own greetings have timed out.
+            wait_until(lambda: any("prober detected unhealthy status" in member.log() for member in others), "the others miss it")
+            first.signal(signal.SIGCONT)
         logs(first, "this member is repaired")
         fleet.wait_ready()
         assert first.client().get("k") == "true"
+
+
+def an_old_image_that_has_led_alone_comes_back_to_its_cluster():
+    old_image_comes_back(is_deposed_first=False)
+
+
+def an_old_image_that_has_led_alone_comes_back_after_the_others_have_elected():
+    old_image_comes_back(is_deposed_first=True)
 
 
 def machines_that_disagree_say_how():
@@ -373,6 +387,7 @@ if __name__ == "__main__":
         the_secret_keeps_plain_peers_out, the_key_follows_from_the_secret_as_documented, a_certificate_is_no_secret,
         a_secret_is_added_changed_and_taken_away_by_rolling_restarts, old_members_of_a_forced_cluster_stay_out,
         an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_comes_back_to_its_cluster,
+        an_old_image_that_has_led_alone_comes_back_after_the_others_have_elected,
         machines_that_disagree_say_how, certificates_take_the_place_of_the_secret,
         a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
         both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_the_later_one_counts,
