@@ -29,28 +29,33 @@ class Headline(NamedTuple):
     chinese_label: str = ""
 
 
-FULL_SPEED, STEADY_RATE = "Kubernetes at full speed", "Kubernetes at 150 writes a second"
-HISTORY, COMPRESSED, COMPRESSED_HISTORY = "Kubernetes' history", "compression: at full speed", "compression: history"
+CPU, DISK = "CPU ms per 1,000", "disk bytes per write"
+AT_150, AT_1000 = "Kubernetes at 150 writes a second", "Kubernetes at 1,000 writes a second"
+FULL_SPEED, HISTORY = "Kubernetes at full speed", "Kubernetes' history"
+COMPRESSED_AT_150, COMPRESSED_HISTORY = "compression: at 150 writes a second", "compression: history"
 HEADLINES = (
-    Headline(FULL_SPEED, "per second", 1, "Kubernetes: writes a second", "Kubernetes：每秒写入次数"),
-    Headline(FULL_SPEED, "p99 µs", 1000, "Kubernetes: 99th percentile of these writes, ms"),
-    Headline(FULL_SPEED, "paged list µs", 1000, "Kubernetes: paged list of 3,000 pods meanwhile, ms"),
-    Headline(FULL_SPEED, "streamed list µs", 1000, "Kubernetes: streamed list of 3,000 pods meanwhile, ms",
-             "Kubernetes：同时流式列出 3,000 个 pod（毫秒）"),
-    Headline(FULL_SPEED, "new member's seconds", 1, "Kubernetes: a new member catches up meanwhile, s", "Kubernetes：同时新成员追上进度（秒）"),
-    Headline(FULL_SPEED, "MiB", 1, "Kubernetes: memory of a member, MiB", "Kubernetes：单个成员的内存（MiB）"),
-    Headline(HISTORY, "database MiB", 1, "Kubernetes: database for the same history, MiB",
-             "Kubernetes：相同历史的数据库大小（MiB）"),
-    Headline(STEADY_RATE, "CPU ms per 1,000", 1, "Kubernetes at 150 writes a second: CPU of all members for each, µs",
+    Headline(AT_150, CPU, 1, "Kubernetes, 150 writes/s: CPU of all members for each, µs",
              "Kubernetes，每秒 150 次写入：每次写入所有成员的 CPU 时间（微秒）"),
-    Headline(STEADY_RATE, "p99 µs", 1000, "Kubernetes at 150 writes a second: 99th percentile, ms",
-             "Kubernetes，每秒 150 次写入：p99 延迟（毫秒）"),
-    Headline(STEADY_RATE, "disk bytes per write", 1024, "Kubernetes at 150 writes a second: written to a disk for each, KiB",
-             "Kubernetes，每秒 150 次写入：每次写入磁盘的数据量（KiB）"),
-    Headline(COMPRESSED, "per second", 1, "Kubernetes with `--compression`: writes a second"),
-    Headline(COMPRESSED, "streamed list µs", 1000, "Kubernetes with `--compression`: streamed list meanwhile, ms"),
-    Headline(COMPRESSED_HISTORY, "database MiB", 1, "Kubernetes with `--compression`: database, MiB"),
-    Headline(COMPRESSED_HISTORY, "peer bytes per write", 1024, "Kubernetes with `--compression`: sent between members for a write, KiB"),
+    Headline(AT_150, "p99 µs", 1000, "150 writes/s: p99, ms", "每秒 150 次写入：p99 延迟（毫秒）"),
+    Headline(AT_150, DISK, 1024, "150 writes/s: written to a disk for each, KiB", "每秒 150 次写入：每次写入磁盘的数据量（KiB）"),
+    Headline(AT_1000, CPU, 1, "1,000 writes/s: CPU, µs", "每秒 1,000 次写入：CPU 时间（微秒）"),
+    Headline(AT_1000, "p99 µs", 1000, "1,000 writes/s: p99, ms", "每秒 1,000 次写入：p99 延迟（毫秒）"),
+    Headline(AT_1000, DISK, 1024, "1,000 writes/s: disk, KiB", "每秒 1,000 次写入：写入磁盘的数据量（KiB）"),
+    Headline(f"{AT_1000}, encrypted", CPU, 1, "1,000 encrypted writes/s: CPU, µs"),
+    Headline(f"{AT_1000}, without prev_kv", CPU, 1, "1,000 writes/s without `prev_kv`: CPU, µs"),
+    Headline(FULL_SPEED, "per second", 1, "full speed: writes/s", "全速：每秒写入次数"),
+    Headline(FULL_SPEED, "MiB", 1, "full speed: memory of a member, MiB", "全速：单个成员的内存（MiB）"),
+    Headline(FULL_SPEED, "new member's seconds", 1, "full speed: a new member catches up, s", "全速：新成员追上进度（秒）"),
+    Headline(HISTORY, "paged list µs", 1000, "paged list of 3,000 pods, ms"),
+    Headline(HISTORY, "streamed list µs", 1000, "streamed list of 3,000 pods, ms", "流式列出 3,000 个 pod（毫秒）"),
+    Headline(HISTORY, "database MiB", 1, "database, MiB", "数据库大小（MiB）"),
+    Headline(HISTORY, "MiB in use after a compaction", 1, "in use after a compaction, MiB"),
+    Headline(COMPRESSED_AT_150, CPU, 1, "`--compression`, 150 writes/s: CPU, µs"),
+    Headline(COMPRESSED_AT_150, DISK, 1024, "`--compression`, 150 writes/s: disk, KiB"),
+    Headline(COMPRESSED_HISTORY, "streamed list µs", 1000, "`--compression`: streamed list, ms"),
+    Headline("compression: at full speed", "new member's seconds", 1, "`--compression`, full speed: new member, s"),
+    Headline(COMPRESSED_HISTORY, "database MiB", 1, "`--compression`: database, MiB"),
+    Headline(COMPRESSED_HISTORY, "peer bytes per write", 1024, "`--compression`: between members for a write, KiB"),
     Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads a second",
              "256 字节的值：每秒线性一致读取次数"),
     Headline("three members: put, 16 × 8", "per second", 1, "256-byte values: writes a second", "256 字节的值：每秒写入次数"),
