@@ -328,7 +328,8 @@ Inbox::Wakeups RaftLoop::NeededWakeups() const {
 void RaftLoop::Tick() {
   const MonotonicTime now = ports_.executor->clock().Now();
   const auto late = now - std::exchange(last_tick_, now) - options_.heartbeat_interval;
-  if (late > options_.heartbeat_interval && core_->HasFollowers() && core_->is_leader()) {
+  const bool was_held_up = late > options_.heartbeat_interval;
+  if (was_held_up && core_->HasFollowers() && core_->is_leader()) {
     late_heartbeats_.Add();
     KVORUM_LOG(*ports_.logger, kWarn,
                "leader failed to send out heartbeat on time; took too long, leader is overloaded",
@@ -337,7 +338,8 @@ void RaftLoop::Tick() {
   tick_timer_ = ports_.executor->PostAt(now + options_.heartbeat_interval, [this] { Tick(); });
   if (failed()) return;
   Turn();  // the core does not campaign until it has heard what was applied
-  confirmations_.OnTick(now);
+  // Answers that came meanwhile may still wait in their sockets, and must not count as new.
+  confirmations_.OnTick(was_held_up ? now - late : now);
   elections_.OnTick();
   core_->node().Tick();
   if (!failed()) log_.FlushHardState();

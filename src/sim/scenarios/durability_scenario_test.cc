@@ -50,6 +50,21 @@ TEST(DurabilityScenario, ALeaderAcknowledgesNothingThatAMajorityCanForget) {
   }
 }
 
+TEST(DurabilityScenario, AFollowerThatIsKilledAndForcedKeepsWhatItHasServed) {
+  for (Instant phase = 0; phase < 100 * kMillisecond; phase += 25 * kMillisecond) {
+    Scene scene;
+    scene.ForgetHistory();  // of two clusters
+    Node& follower = scene.Other(scene.Leader());
+    scene.Let(kSecond + phase);
+    scene.Put(follower, "k", "served");
+    scene.Let(10 * kMillisecond);
+    for (Node* node : scene.nodes()) node->Kill(false);
+    follower.SetForceNewCluster(true);
+    scene.Start(follower);
+    EXPECT_EQ(scene.Get(follower, "k"), "served") << phase;
+  }
+}
+
 uint32_t HashOf(Scene& scene, Node& node) {
   std::optional<uint32_t> hash;
   node.member()->database().HashKv(0,

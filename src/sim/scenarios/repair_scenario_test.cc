@@ -61,6 +61,35 @@ TEST(RepairScenario, AnOldImageElectsNobodyWhoLacksAWrite) {
   EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
+TEST(RepairScenario, AnOldImageThatHasLedAloneIsRepairedWheneverItMeetsTheOthers) {
+  for (Instant pause = 0; pause < 8 * kSecond; pause += 3 * kSecond) {
+    Scene scene(0);
+    scene.ForgetHistory();  // which forks
+    Node& first = scene.AddWithJoin({});
+    Supervise(scene, {&first}, 3 * kSecond);
+    ASSERT_TRUE(first.ready());
+    Node::Image image = first.TakeImage();
+    Node& second = scene.AddWithJoin({});
+    Node& third = scene.AddWithJoin({});
+    Supervise(scene, scene.nodes(), 20 * kSecond);
+    scene.Put(second, "k", "true");
+    first.Kill(false);
+    first.PutImage(std::move(image));
+    scene.CutOff(first);
+    Supervise(scene, {&first}, 20 * kSecond);
+    ASSERT_TRUE(first.ready());
+    for (int i = 0; i < 50; ++i) scene.Put(first, "k", "apart");
+    while (second.member()->status().term <= first.member()->status().term)
+      scene.Restart(second.member()->status().is_leader ? second : third);
+    first.Pause();  // so that their leader's messages wait for it
+    scene.network().HealAll();
+    scene.Let(pause);
+    first.Resume();
+    Supervise(scene, scene.nodes(), 20 * kSecond);
+    for (Node* node : scene.nodes()) EXPECT_EQ(scene.Get(*node, "k", /*serializable=*/true), "true") << pause;
+  }
+}
+
 TEST(RepairScenario, ANewMemberThatHasNotAppliedItsAdditionIsNotDamaged) {
   Scene scene;
   for (int i = 0; i < 4; ++i) scene.Put(scene.Leader(), "k", std::string(600'000, 'v'));
@@ -405,6 +434,29 @@ TEST(StallScenario, LeadershipStaysIfAllDisksAreSlow) {
   for (Node* node : scene.nodes()) node->disk().manner() = {.min_sync = kSecond, .max_sync = 3 * kSecond};
   for (int i = 0; i < 30; ++i) scene.Put(leader, "k", "v");
   EXPECT_EQ(scene.Leader().member()->status().term, term);
+}
+
+TEST(StallScenario, AnswersThatWaitedForAPausedLeaderMakeNobodyWell) {
+  for (size_t slow_thread = 0; slow_thread < Node::kThreads; ++slow_thread) {
+    Scene scene;
+    Node& leader = scene.Leader();
+    Node& dead = scene.Other(leader);
+    scene.Let(kSecond);
+    dead.Pause();
+    scene.Let(300 * kMillisecond);  // heartbeats wait for it
+    leader.Pause();
+    dead.Resume();
+    scene.Let(100 * kMillisecond);  // its answers wait for the leader
+    dead.Kill(false);
+    scene.Let(3 * kSecond);  // less than the timeout of a stream
+    leader.Slow(slow_thread, 10 * kMillisecond);
+    leader.Resume();
+    const auto is_well = [&] {
+      const health::ClusterHealth health = leader.member()->health().Current();
+      return health.IsWell(*health.Find(dead.id()));
+    };
+    EXPECT_FALSE(scene.Until(is_well, 3 * kSecond)) << slow_thread;
+  }
 }
 
 TEST(StallScenario, ARequestEndsInTimeWhileTheApplyThreadHangs) {
