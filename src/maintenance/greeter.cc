@@ -169,7 +169,7 @@ void Greeter::OnAnswer(const Greeting& other) {
     epoch_.store(other.epoch);
     options_.on_epoch(other.epoch);
   }
-  // It need not lead any more: the others' leader may have reached it before their greetings did.
+  // If the others have a leader, its messages may tell this first (replication::RaftLoop::Step).
   const bool has_led_alone = member_.status().ready && own.VotesAlone(own.id);
   if (has_led_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
       !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {

@@ -32,10 +32,6 @@ void Put(std::vector<Message>& box, Message&& message) {
   box.push_back(std::move(message));
 }
 
-bool IsFromLeader(MessageType type) {
-  return type == MessageType::kApp || type == MessageType::kHeartbeat || type == MessageType::kSnap;
-}
-
 }  // namespace
 
 Raft::Raft(const Config& config)

@@ -16,6 +16,10 @@
 
 namespace kvorum::raft {
 
+inline bool IsFromLeader(MessageType type) {
+  return type == MessageType::kApp || type == MessageType::kHeartbeat || type == MessageType::kSnap;
+}
+
 /// The context of a vote request that the leader asked for: it is answered also where the leader is heard of.
 inline constexpr std::string_view kCampaignTransfer = "CampaignTransfer";
 

@@ -254,6 +254,14 @@ void RaftLoop::Step(raft::Message&& message) {
     return Fail(ForgottenError(fmt::format("it ends at index {}, but member {:x} has seen it reach {}",
                                            raft.log().LastIndex(), message.from, had)));
   }
+  // An only voter follows nobody: as an old image that has led alone, it would acknowledge its own committed
+  // entries in place of the leader's. One that merely lags soon applies the other voters, or campaigns.
+  if (raft::IsFromLeader(message.type) && message.term >= raft.term() && core_->IsOnlyVoter() &&
+      !raft.IsRefilling()) {
+    if (core_->LedTerm() != raft::Term(0))
+      Fail(ForgottenError(fmt::format("it knows no other voter, but member {:x} leads too", message.from)));
+    return;
+  }
   if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
   if (message.type == raft::MessageType::kProp) {
     if (!log_.IsBehind()) proposals_.AddForwarded(std::move(message));

@@ -287,6 +287,37 @@ def an_empty_member_that_is_started_as_new_says_what_to_do():
         assert member.client().prefix("fixed/") == keys
 
 
+def an_old_image_of_the_only_voter_ends_and_says_what_to_do():
+    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+        (first,) = members.start().members
+        first.terminate()
+        shutil.copytree(first.directory, members.folder + "/image")
+        first.start()
+        members.wait_ready()
+        others = []
+        for _ in range(2):
+            others.append(members.add("kvorum"))
+            members.wait_ready()
+        first.client().put("k", "true")
+        first.terminate()
+        members.wait_ready(others)
+        for member in others:
+            member.signal(signal.SIGSTOP)
+        shutil.rmtree(first.directory)
+        shutil.copytree(members.folder + "/image", first.directory)
+        first.start()
+        members.wait_ready([first])
+        fill(first)
+        for member in others:
+            member.signal(signal.SIGCONT)
+        assert first.wait() == 1 and "--initial-cluster-state=existing" in cluster.tail(first.log_path, 1)
+        assert "leads too" in first.log()
+        shutil.rmtree(first.directory)
+        first.start(members.initial_cluster(), state="existing")
+        members.wait_ready()
+        assert first.client().get("k") == "true"
+
+
 def a_member_among_etcds_ends_and_says_what_to_do():
     with cluster.Cluster(["etcd", "etcd", "kvorum"]) as members:
         member = members.start().members[2]
@@ -724,6 +755,7 @@ if __name__ == "__main__":
         a_single_member_that_is_damaged_stops_and_names_the_restore,
         a_member_that_has_forgotten_waits_for_the_one_with_the_write,
         an_empty_member_that_is_started_as_new_says_what_to_do,
+        an_old_image_of_the_only_voter_ends_and_says_what_to_do,
         a_member_among_etcds_ends_and_says_what_to_do,
         a_member_with_a_damaged_log_serves_until_it_can_be_repaired,
         a_missing_snapshot_file_loses_no_v2_key,

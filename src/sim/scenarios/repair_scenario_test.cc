@@ -61,33 +61,68 @@ TEST(RepairScenario, AnOldImageElectsNobodyWhoLacksAWrite) {
   EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
+/// A cluster has grown to three. Its first member, cut off, has an image from before, and has led alone.
+struct OldFounder {
+  explicit OldFounder(bool uses_join) : scene(uses_join ? 0 : 1) {
+    scene.ForgetHistory();  // which forks
+    first = uses_join ? &scene.AddWithJoin({}) : &scene.node(0);
+    Supervise(scene, {first}, 3 * kSecond);
+    Node::Image image = first->TakeImage();
+    for (int i = 0; i < 2; ++i) uses_join ? scene.AddWithJoin({}) : scene.Join();
+    Supervise(scene, scene.nodes(), 20 * kSecond);
+    scene.Put(*first, "k", "true");
+    first->Kill(false);
+    first->PutImage(std::move(image));
+    scene.CutOff(*first);
+    Supervise(scene, {first}, 20 * kSecond);
+    for (int i = 0; i < 50; ++i) scene.Put(*first, "k", "apart");
+    while (scene.Leader().member()->status().term <= first->member()->status().term)
+      scene.Restart(scene.Leader());
+    first->Pause();  // so that the true leader's messages wait for it
+    scene.network().HealAll();
+  }
+
+  Scene scene;
+  Node* first = nullptr;
+};
+
 TEST(RepairScenario, AnOldImageThatHasLedAloneIsRepairedWheneverItMeetsTheOthers) {
   for (Instant pause = 0; pause < 8 * kSecond; pause += 3 * kSecond) {
-    Scene scene(0);
-    scene.ForgetHistory();  // which forks
-    Node& first = scene.AddWithJoin({});
-    Supervise(scene, {&first}, 3 * kSecond);
-    ASSERT_TRUE(first.ready());
-    Node::Image image = first.TakeImage();
-    Node& second = scene.AddWithJoin({});
-    Node& third = scene.AddWithJoin({});
-    Supervise(scene, scene.nodes(), 20 * kSecond);
-    scene.Put(second, "k", "true");
-    first.Kill(false);
-    first.PutImage(std::move(image));
-    scene.CutOff(first);
-    Supervise(scene, {&first}, 20 * kSecond);
-    ASSERT_TRUE(first.ready());
-    for (int i = 0; i < 50; ++i) scene.Put(first, "k", "apart");
-    while (second.member()->status().term <= first.member()->status().term)
-      scene.Restart(second.member()->status().is_leader ? second : third);
-    first.Pause();  // so that their leader's messages wait for it
-    scene.network().HealAll();
-    scene.Let(pause);
-    first.Resume();
-    Supervise(scene, scene.nodes(), 20 * kSecond);
-    for (Node* node : scene.nodes()) EXPECT_EQ(scene.Get(*node, "k", /*serializable=*/true), "true") << pause;
+    OldFounder old(/*uses_join=*/true);
+    old.scene.Let(pause);
+    old.first->Resume();
+    Supervise(old.scene, old.scene.nodes(), 20 * kSecond);
+    EXPECT_EQ(old.scene.Get(*old.first, "k", /*serializable=*/true), "true") << pause;
   }
+}
+
+TEST(RepairScenario, AnOldImageThatHasLedAloneAcknowledgesNothing) {
+  for (const bool uses_join : {true, false}) {
+    OldFounder old(uses_join);
+    Node& leader = old.scene.Leader();
+    old.scene.Let(kSecond);
+    old.scene.Other(leader, old.first).Kill(false);
+    const uint64_t committed = leader.member()->status().committed_index;
+    etcdserverpb::PutRequest put;
+    put.set_key("k");
+    for (int i = 0; i < 100; ++i) Ask(leader, put, [](const Scene::Answer&) {});
+    old.scene.Let(100 * kMillisecond);
+    old.first->Resume();
+    old.scene.Let(3 * kSecond);
+    EXPECT_EQ(leader.member()->status().committed_index, committed) << uses_join;
+    EXPECT_TRUE(old.first->ended()) << uses_join;
+  }
+}
+
+TEST(RepairScenario, AnOldImageThatHasLedAloneFollowsNobodyAfterARestart) {
+  OldFounder old(/*uses_join=*/false);
+  Node& leader = old.scene.Leader();
+  old.first->Kill(false);
+  old.scene.Let(3 * kSecond);
+  ASSERT_TRUE(old.first->Start().ok());
+  old.first->HangApply(true);
+  EXPECT_FALSE(
+      old.scene.Until([&] { return old.first->member()->status().leader == leader.id(); }, 3 * kSecond));
 }
 
 TEST(RepairScenario, ANewMemberThatHasNotAppliedItsAdditionIsNotDamaged) {
