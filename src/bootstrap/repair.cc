@@ -345,12 +345,6 @@ class Repairer {
       }
       if (repair_.evidence == Evidence::kUnreadable)
         advice = "start it again when the disk works, or " + advice;
-      if (repair_.evidence == Evidence::kForgotten) {
-        advice =
-            "if other members have joined since, move its data directory away and start it with "
-            "--initial-cluster-state=existing; else " +
-            advice;
-      }
       if (peers_ && !peers_->others.empty()) advice += "; or start a learner with --force-new-cluster";
       // The next start, or whoever restores into this directory, looks for itself.
       KVORUM_RETURN_IF_ERROR(Drop());

@@ -169,7 +169,7 @@ void Greeter::OnAnswer(const Greeting& other) {
     epoch_.store(other.epoch);
     options_.on_epoch(other.epoch);
   }
-  // If the others have a leader, its messages may tell this first (replication::RaftLoop::Step).
+  // It need not lead at this moment: a candidate may have deposed it.
   const bool has_led_alone = member_.status().ready && own.VotesAlone(own.id);
   if (has_led_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
       !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {

@@ -254,20 +254,25 @@ void RaftLoop::Step(raft::Message&& message) {
     return Fail(ForgottenError(fmt::format("it ends at index {}, but member {:x} has seen it reach {}",
                                            raft.log().LastIndex(), message.from, had)));
   }
-  // An only voter follows nobody: as an old image that has led alone, it would acknowledge its own committed
-  // entries in place of the leader's. One that merely lags soon applies the other voters, or campaigns.
-  if (raft::IsFromLeader(message.type) && message.term >= raft.term() && core_->IsOnlyVoter() &&
-      !raft.IsRefilling()) {
-    if (core_->LedTerm() != raft::Term(0))
-      Fail(ForgottenError(fmt::format("it knows no other voter, but member {:x} leads too", message.from)));
-    return;
-  }
+  if (raft::IsFromLeader(message.type) && core_->IsOnlyVoter() && !raft.IsRefilling())
+    return IgnoreLeader(message.from);
   if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
   if (message.type == raft::MessageType::kProp) {
     if (!log_.IsBehind()) proposals_.AddForwarded(std::move(message));
   } else if (!log_.IsClogged() || message.type == raft::MessageType::kHeartbeat || core_->is_leader()) {
     outbox_.Deliver(std::move(message));
   }
+}
+
+/// An only voter that merely lags soon applies the other voters, or campaigns. Otherwise the logs have
+/// forked, and it would acknowledge its own committed entries in place of the leader's. Only the epochs in
+/// greetings tell which side is right.
+void RaftLoop::IgnoreLeader(raft::NodeId other) {
+  if (!core_->is_leader() || std::exchange(ignored_leader_, other) == other) return;
+  KVORUM_LOG(*ports_.logger, kError,
+             "ignoring another leader: either this member has an old copy of its data, or that one was left "
+             "out of a restore or of --force-new-cluster",
+             LogField::Id("remote-member-id", other.value()));
 }
 
 void RaftLoop::HandleReady() {

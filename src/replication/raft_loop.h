@@ -121,6 +121,7 @@ class RaftLoop {
   void Turn();
   void Consume(Inbox::Batch& batch);
   void Step(raft::Message&& message);
+  void IgnoreLeader(raft::NodeId other);
   void HandleReady();
   void OnSoftStateChange(const raft::SoftState& before);
   void PublishState();
@@ -148,6 +149,7 @@ class RaftLoop {
   bool ticking_ = false;
   Executor::TimerId tick_timer_ = 0;
   MonotonicTime last_tick_;
+  raft::NodeId ignored_leader_ = raft::kNoNode;  // the last one that was logged
 };
 
 }  // namespace kvorum::replication

@@ -287,7 +287,7 @@ def an_empty_member_that_is_started_as_new_says_what_to_do():
         assert member.client().prefix("fixed/") == keys
 
 
-def an_old_image_of_the_only_voter_ends_and_says_what_to_do():
+def an_old_image_of_the_only_voter_names_the_other_leader():
     with cluster.Cluster(["kvorum"], flags=QUICK) as members:
         (first,) = members.start().members
         first.terminate()
@@ -310,8 +310,8 @@ def an_old_image_of_the_only_voter_ends_and_says_what_to_do():
         fill(first)
         for member in others:
             member.signal(signal.SIGCONT)
-        assert first.wait() == 1 and "--initial-cluster-state=existing" in cluster.tail(first.log_path, 1)
-        assert "leads too" in first.log()
+        wait_until(lambda: "ignoring another leader" in first.log(), "it is named")
+        first.terminate()
         shutil.rmtree(first.directory)
         first.start(members.initial_cluster(), state="existing")
         members.wait_ready()
@@ -755,7 +755,7 @@ if __name__ == "__main__":
         a_single_member_that_is_damaged_stops_and_names_the_restore,
         a_member_that_has_forgotten_waits_for_the_one_with_the_write,
         an_empty_member_that_is_started_as_new_says_what_to_do,
-        an_old_image_of_the_only_voter_ends_and_says_what_to_do,
+        an_old_image_of_the_only_voter_names_the_other_leader,
         a_member_among_etcds_ends_and_says_what_to_do,
         a_member_with_a_damaged_log_serves_until_it_can_be_repaired,
         a_missing_snapshot_file_loses_no_v2_key,

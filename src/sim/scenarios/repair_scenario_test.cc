@@ -110,7 +110,7 @@ TEST(RepairScenario, AnOldImageThatHasLedAloneAcknowledgesNothing) {
     old.first->Resume();
     old.scene.Let(3 * kSecond);
     EXPECT_EQ(leader.member()->status().committed_index, committed) << uses_join;
-    EXPECT_TRUE(old.first->ended()) << uses_join;
+    EXPECT_EQ(old.first->ended(), uses_join);
   }
 }
 
@@ -123,6 +123,26 @@ TEST(RepairScenario, AnOldImageThatHasLedAloneFollowsNobodyAfterARestart) {
   old.first->HangApply(true);
   EXPECT_FALSE(
       old.scene.Until([&] { return old.first->member()->status().leader == leader.id(); }, 3 * kSecond));
+}
+
+TEST(RepairScenario, AForcedMemberOutlastsAnOldLeaderThatItDoesNotKnow) {
+  for (const bool uses_join : {true, false}) {
+    OldFounder old(uses_join);
+    Node& forced = *old.first;
+    forced.Kill(false);
+    old.scene.CutOff(forced);
+    forced.SetForceNewCluster(true);
+    Supervise(old.scene, {&forced}, 20 * kSecond);
+    old.scene.Put(forced, "k", "forced");
+    for (int i = 0; i < 3; ++i) old.scene.Restart(old.scene.Leader());  // its term is the higher one
+    forced.Pause();
+    old.scene.network().HealAll();
+    old.scene.Let(kSecond);
+    forced.Resume();
+    old.scene.Let(10 * kSecond);
+    EXPECT_FALSE(forced.ended()) << uses_join;
+    EXPECT_EQ(old.scene.Get(forced, "k"), "forced") << uses_join;
+  }
 }
 
 TEST(RepairScenario, ANewMemberThatHasNotAppliedItsAdditionIsNotDamaged) {
