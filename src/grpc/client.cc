@@ -84,9 +84,9 @@ class Attempt final : public std::enable_shared_from_this<Attempt> {
   void OnDialled(std::unique_ptr<http::ByteStream> stream) {
     const std::string& authority = options_.authority.empty() ? target_ : options_.authority;
     if (options_.tls == nullptr) {
-      core_ = std::make_shared<ClientCore>(loop_, std::move(stream), authority, options_.limits);
-      core_->Start();
-      return Finish(absl::OkStatus());
+      auto core = std::make_shared<ClientCore>(loop_, std::move(stream), authority, options_.limits);
+      core->Start();
+      return Finish(std::make_unique<Connection>(std::move(core)));
     }
     http::TlsHandshake::Start(
         loop_, http::NewTlsClientStream(loop_, std::move(stream), options_.tls, host_, {"h2"}),
@@ -98,28 +98,32 @@ class Attempt final : public std::enable_shared_from_this<Attempt> {
           if ((*secured)->alpn() != "h2") {
             return self->FailHandshake("credentials: cannot check peer: missing selected ALPN property");
           }
-          self->core_ = std::make_shared<ClientCore>(self->loop_, *std::move(secured), authority,
-                                                     self->options_.limits, "https");
-          self->AwaitServer();
+          self->AwaitServer(std::make_shared<ClientCore>(self->loop_, *std::move(secured), authority,
+                                                         self->options_.limits, "https"));
         });
   }
 
   /// Under TLS 1.3 a server refuses a client's certificate when the client takes the handshake for done.
-  void AwaitServer() {
+  void AwaitServer(const std::shared_ptr<ClientCore>& core) {
+    core_ = core;
     if (options_.deadline != MonotonicTime::max()) {
       timer_ = loop_.PostAt(options_.deadline, [self = shared_from_this()] {
         self->timer_ = 0;
-        self->core_->Close(absl::UnavailableError("error reading server preface: context deadline exceeded"));
+        if (const auto awaited = self->core_.lock())
+          awaited->Close(absl::UnavailableError("error reading server preface: context deadline exceeded"));
       });
     }
-    core_->Start();
-    core_->OnReady([self = shared_from_this()] {
-      if (self->core_ == nullptr) return;
-      self->core_->OnUnusable(nullptr);
-      self->Finish(absl::OkStatus());
+    core->Start();
+    core->OnReady([self = shared_from_this()] {
+      auto ready = std::exchange(self->core_, {}).lock();
+      if (ready == nullptr) return;
+      ready->OnUnusable(nullptr);
+      self->Finish(std::make_unique<Connection>(std::move(ready)));
     });
-    core_->OnUnusable([self = shared_from_this()] {
-      const absl::Status& why = self->core_->close_reason();
+    core->OnUnusable([self = shared_from_this()] {
+      const auto unusable = std::exchange(self->core_, {}).lock();
+      if (unusable == nullptr) return;
+      const absl::Status& why = unusable->close_reason();
       self->Finish(why.ok() ? absl::UnavailableError("the server is going away") : why);
     });
   }
@@ -131,11 +135,9 @@ class Attempt final : public std::enable_shared_from_this<Attempt> {
 
   void Fail(std::string_view why) { Finish(absl::UnavailableError(std::string(why))); }
 
-  void Finish(const absl::Status& status) {
+  void Finish(absl::StatusOr<std::unique_ptr<ClientConnection>> result) {
     if (timer_ != 0) loop_.CancelTimer(std::exchange(timer_, 0));
-    std::shared_ptr<ClientCore> core = std::move(core_);
-    if (!status.ok()) return done_(status);
-    done_(std::make_unique<Connection>(std::move(core)));
+    done_(std::move(result));
   }
 
   http::Loop& loop_;
@@ -143,7 +145,8 @@ class Attempt final : public std::enable_shared_from_this<Attempt> {
   const ConnectOptions options_;
   ConnectDone done_;
   std::string host_;  // that must be in the server's certificate
-  std::shared_ptr<ClientCore> core_;
+  // While the server is awaited. Its read owns it, and it owns this: a loop that ends lets go of both.
+  std::weak_ptr<ClientCore> core_;
   Executor::TimerId timer_ = 0;
 };
 

@@ -116,5 +116,31 @@ TEST_F(GrpcTlsTest, GivesAServerThatDoesNotAnswerUpInTime) {
             "transport: authentication handshake failed: context deadline exceeded");
 }
 
+TEST_F(GrpcTlsTest, ALoopThatEndsLetsGoOfAnAttemptThatWaitsForTheServer) {
+  struct Silent final : http::ByteStream::User {
+    void OnRead(size_t, bool) override {}
+    void OnWritable() override {}
+    void OnReadable() override { preface_came.Notify(); }
+    absl::Notification preface_came;
+  };
+  const auto silent = std::make_shared<Silent>();
+  http::SystemLoop server_loop("server");
+  std::unique_ptr<http::ByteStream> stream;
+  const http::RawListener listener([&](int fd) {
+    server_loop.RunAndWait([&] {
+      stream = http::NewTlsServerStream(server_loop, http::NewSocketStream(server_loop, fd), Secure().tls);
+      stream->WaitReadable(silent);
+    });
+  });
+  const auto held = std::make_shared<int>();
+  {
+    http::SystemLoop loop("client");
+    ClientConnection::Connect(loop, listener.address(), Client(), [held](const auto&) { ADD_FAILURE(); });
+    silent->preface_came.WaitForNotification();
+  }
+  EXPECT_EQ(held.use_count(), 1);
+  server_loop.RunAndWait([&] { stream.reset(); });
+}
+
 }  // namespace
 }  // namespace kvorum::grpc
