@@ -72,6 +72,9 @@ def answers(kind: str, tool: str, script: str) -> str:
         member.start()
         try:
             cluster.wait_until(member.serves, f"{kind} serves")
+            # etcd notes it up to four seconds later, and prints an older one in a status and for a snapshot until then.
+            cluster.wait_until(lambda: (member.status() or {}).get("storageVersion") == "3.7.0",
+                               f"{kind} has the version of its storage")
             return said(tool, script, member)
         finally:
             member.kill()
