@@ -90,10 +90,13 @@ void HealthPoller::AddProgress(ClusterHealth& health) const {
     if (found == leader->report->followers.end()) continue;
     Progress& progress = member.progress.emplace(found->second);
     // A question that has failed tells sooner than Raft's silence does, unless Raft has heard from it since.
-    const std::chrono::nanoseconds since_asked = leader->asked_at - member.asked_at;
-    if (!member.answers && !member.is_outdated && since_asked >= grace() &&
-        progress.silent_for >= since_asked)
-      progress.is_heard = progress.confirms = false;
+    const auto note = notes_.find(member.id);
+    if (note == notes_.end() || note->second.error.ok()) continue;
+    for (const MonotonicTime asked_at : {note->second.failing_since, note->second.last.time}) {
+      const std::chrono::nanoseconds since_asked = leader->asked_at - asked_at;
+      if (since_asked >= grace() && progress.silent_for >= since_asked)
+        progress.is_heard = progress.confirms = false;
+    }
   }
 }
 
@@ -116,6 +119,7 @@ void HealthPoller::Record(const cluster::Member& member, const Question& questio
   Note& note = notes_[member.id];
   if (question.number < (answer.versions.ok() ? note.last_answered : note.last.number)) return;
   note.last = question;
+  if (note.error.ok()) note.failing_since = question.time;
   note.error = answer.versions.status();
   note.report = std::move(answer.report);
   if (note.report.ok()) note.profile = note.report->profile;

@@ -70,7 +70,8 @@ class HealthPoller {
   struct Note {
     Question last{};  ///< of those that have ended
     uint64_t last_answered = 0;
-    absl::Status error;  ///< of the question for versions
+    MonotonicTime failing_since{};  ///< of the first of the questions that have failed in a row
+    absl::Status error;             ///< of the question for versions
     std::optional<Versions> versions;
     bool was_kvorum = false;  ///< by the log, when `versions` came
     absl::StatusOr<Report> report;
@@ -82,7 +83,7 @@ class HealthPoller {
            absl::AnyInvocable<void()> done);
   void Record(const cluster::Member& member, const Question& question, Answer answer);
   void AddAnswers(ClusterHealth& health) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void AddProgress(ClusterHealth& health) const;
+  void AddProgress(ClusterHealth& health) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// By then Raft has heard from a member that runs.
   std::chrono::nanoseconds grace() const { return 3 * ports_.heartbeat_interval; }
   // On the executor.

@@ -93,6 +93,24 @@ TEST_F(HealthPollerTest, RaftIsBelievedOverAQuestionThatFailedBefore) {
   EXPECT_FALSE(well_if_silent_for(seconds(1)));
 }
 
+TEST_F(HealthPollerTest, AQuestionThatHasJustFailedDoesNotHideAnEarlierOne) {
+  observed_.members[0].report->followers[MemberId(2)] = {
+      .silent_for = seconds(1), .is_heard = true, .confirms = true};
+  const auto fail = [this] {
+    poller_.Poll(seconds(1), std::nullopt, [] {});
+    questions_.back()(HealthPoller::Answer{.versions = absl::UnavailableError("refused")});
+  };
+  fail();
+  Pass(seconds(1));
+  fail();
+  EXPECT_FALSE(Other().is_well());
+
+  poller_.Poll(seconds(1), std::nullopt, [] {});
+  Reply(2, "3.7.1");
+  fail();
+  EXPECT_TRUE(Other().is_well());
+}
+
 TEST_F(HealthPollerTest, AsksNobodyAfterTheStop) {
   poller_.Start();
   Pass();
