@@ -36,8 +36,9 @@ class Suite:
         """In the order by which -I counts them: without the fixtures that ctest adds."""
         done = subprocess.run(["ctest", "--test-dir", self.directory, "--show-only=json-v1", "-FA", ".", *self.arguments],
                               capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            raise ValueError(f"ctest cannot list the tests: {done.stderr}")
+        # Of a pattern that it cannot read, it complains before the list, and ends with 0.
+        if done.returncode != 0 or not done.stdout.startswith("{"):
+            raise ValueError(f"ctest cannot list the tests: {done.stderr or done.stdout.partition('{')[0]}")
         tests = []
         for test in json.loads(done.stdout)["tests"]:
             labels: list[str] = next((one["value"] for one in test.get("properties", []) if one["name"] == "LABELS"), [])
