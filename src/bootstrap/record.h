@@ -24,6 +24,7 @@ struct Peers {
   std::map<MemberId, Peer> others{};
   bool compresses = false;   ///< its database does, and so must the one that a repair puts in its place
   bool has_v2_keys = false;  ///< or has had: the log after a snapshot may depend on keys that are gone now
+  uint64_t only_voter_since = 0;  ///< see replication/only_voter.h; 0 while another one votes
 
   bool has_voter() const;
   bool operator==(const Peers&) const = default;

@@ -98,6 +98,8 @@ class Member {
   virtual PeerReceiver& peers() = 0;
   /// See replication::AckedIndexes.
   virtual void SetAckedIndexes(replication::AckedIndexes::Map /*acked*/) {}
+  /// See replication/only_voter.h.
+  virtual void SetOnlyVoterSince(raft::Index /*index*/) {}
   /// For its report. It sends no snapshot while it is disputed, and takes no write from a client while it is
   /// doomed.
   virtual void SetIntegrity(health::Integrity /*integrity*/) {}

@@ -50,6 +50,7 @@ class MemberImpl final : public Member {
   void SetAckedIndexes(replication::AckedIndexes::Map acked) override {
     loop_->SetAckedIndexes(std::move(acked));
   }
+  void SetOnlyVoterSince(raft::Index index) override { loop_->SetOnlyVoterSince(index); }
   void SetIntegrity(health::Integrity integrity) override { shared_->integrity.store(integrity); }
   void RequestSnapshot() override;
   void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) override;

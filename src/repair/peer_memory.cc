@@ -26,6 +26,7 @@ void PeerMemory::TellMember() {
   for (const auto& [id, peer] : known_.peers->others)
     acked[raft::NodeId(id.value())] = raft::Index(peer.acked_index);
   member_.SetAckedIndexes(std::move(acked));
+  member_.SetOnlyVoterSince(raft::Index(known_.peers->only_voter_since));
 }
 
 void PeerMemory::Update() {
@@ -44,6 +45,10 @@ void PeerMemory::Update() {
     if (one.report->repair.count > peer.repairs) peer.acked_index = 0;
     peer.repairs = std::max(peer.repairs, one.report->repair.count);
     peer.acked_index = std::max(peer.acked_index, one.report->log->acked_index);
+  }
+  if (!peers.has_voter()) {
+    peers.only_voter_since =
+        before.only_voter_since != 0 ? before.only_voter_since : member_.condition().log.last_index;
   }
   known_ = {.peers = std::move(peers), .requires_tls = bootstrap::AllEncrypt(member_.cluster().members())};
   TellMember();

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "raft/raft.h"
 #include "replication/lost_proposals.h"
+#include "replication/only_voter.h"
 #include "replication/read_witness.h"
 
 namespace kvorum::replication {
@@ -55,8 +56,10 @@ void Outbox::Flush() {
     if (messages.empty()) return;
   }
   const raft::Term term = core_.node().term();
+  const bool is_only_voter = core_.IsOnlyVoter();
   for (raft::Message& message : messages) {
     acked_.Stamp(message);
+    if (is_only_voter) StampOnlyVoter(message, only_voter_since_);
     if (message.type == raft::MessageType::kReadIndex) ReadWitness::Stamp(message, term);
     // Forwarded proposals keep their sender's term. Changes of the membership are never proposed again.
     const bool own = message.type == raft::MessageType::kProp && message.from == core_.id();

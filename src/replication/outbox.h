@@ -24,6 +24,7 @@ class Outbox {
   /// A client of `follower` waits, so commits are not held back from it. Thread-safe.
   void OnRequestFrom(raft::NodeId follower) { commit_notices_.OnRequest(follower); }
   void SetAckedIndexes(AckedIndexes::Map acked) { acked_.Set(std::move(acked)); }
+  void SetOnlyVoterSince(raft::Index index) { only_voter_since_ = index; }
   /// Drops what is held back, because this member no longer leads.
   void OnLeadershipLost() { commit_notices_.End(); }
 
@@ -34,6 +35,7 @@ class Outbox {
   Core& core_;
   Transport* const transport_;
   AckedIndexes acked_;
+  raft::Index only_voter_since_;  // 0: not known
   CommitNotices commit_notices_;
   std::vector<raft::Message> messages_;
 };

@@ -7,6 +7,7 @@
 #include "raft/codec.h"
 #include "raft/raft.h"
 #include "replication/errors.h"
+#include "replication/only_voter.h"
 
 namespace kvorum::replication {
 namespace {
@@ -133,6 +134,10 @@ void RaftLoop::SetAckedIndexes(AckedIndexes::Map acked) {
   inbox_.Call([this, acked = std::move(acked)]() mutable { outbox_.SetAckedIndexes(std::move(acked)); });
 }
 
+void RaftLoop::SetOnlyVoterSince(raft::Index index) {
+  inbox_.Call([this, index] { outbox_.SetOnlyVoterSince(index); });
+}
+
 void RaftLoop::GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done) {
   const bool posted = inbox_.Post([&](Inbox::Batch& batch) {
     batch.calls.emplace_back([this, done = std::exchange(done, nullptr)]() mutable {
@@ -256,6 +261,7 @@ void RaftLoop::Step(raft::Message&& message) {
   }
   if (raft::IsFromLeader(message.type) && core_->IsOnlyVoter() && !raft.IsRefilling())
     return IgnoreLeader(message.from);
+  if (IsFromOldOnlyVoter(message)) return IgnoreOldOnlyVoter(message.from);
   if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
   if (message.type == raft::MessageType::kProp) {
     if (!log_.IsBehind()) proposals_.AddForwarded(std::move(message));
@@ -272,6 +278,24 @@ void RaftLoop::IgnoreLeader(raft::NodeId other) {
   KVORUM_LOG(*ports_.logger, kError,
              "ignoring another leader: either this member has an old copy of its data, or that one was left "
              "out of a restore or of --force-new-cluster",
+             LogField::Id("remote-member-id", other.value()));
+}
+
+bool RaftLoop::IsFromOldOnlyVoter(const raft::Message& message) const {
+  const raft::Raft& raft = core_->node().raft();
+  if (!ContradictsVoters(message, core_->conf_state().voters, raft.log().applied())) return false;
+  // A learner may apply its promotion before the leader does.
+  const bool follows_it = core_->node().soft_state().lead == message.from &&
+                          core_->node().term() == message.term &&
+                          raft.ticks_since_leader() < options_.election_timeout / options_.heartbeat_interval;
+  return !follows_it;
+}
+
+/// Without an answer it sends no snapshot either.
+void RaftLoop::IgnoreOldOnlyVoter(raft::NodeId other) {
+  if (std::exchange(ignored_leader_, other) == other) return;
+  KVORUM_LOG(*ports_.logger, kError,
+             "ignoring a leader that has an old copy of its data, from when it was the only voter",
              LogField::Id("remote-member-id", other.value()));
 }
 

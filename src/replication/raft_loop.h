@@ -78,6 +78,8 @@ class RaftLoop {
   /// How much of the log each member has. Errors: NotLeaderError, StoppedError.
   void GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done);
   void SetAckedIndexes(AckedIndexes::Map acked);
+  /// See only_voter.h.
+  void SetOnlyVoterSince(raft::Index index);
   /// Fails the reads whose time is over, as each tick does. For when the Raft thread is held up.
   void ExpireReads(MonotonicTime now) { reads_.OnTick(now); }
   std::optional<MonotonicTime> OldestWrite() const { return log_.OldestWrite(); }
@@ -122,6 +124,8 @@ class RaftLoop {
   void Consume(Inbox::Batch& batch);
   void Step(raft::Message&& message);
   void IgnoreLeader(raft::NodeId other);
+  bool IsFromOldOnlyVoter(const raft::Message& message) const;
+  void IgnoreOldOnlyVoter(raft::NodeId other);
   void HandleReady();
   void OnSoftStateChange(const raft::SoftState& before);
   void PublishState();

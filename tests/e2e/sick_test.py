@@ -318,6 +318,35 @@ def an_old_image_of_the_only_voter_names_the_other_leader():
         assert first.client().get("k") == "true"
 
 
+def an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
+    with cluster.Cluster(["kvorum"], flags=[*QUICK, "--snapshot-count=10", "--snapshot-catchup-entries=5"]) as members:
+        (first,) = members.start().members
+        second = members.add("kvorum", learner=True)
+        promote = ("member", "promote", f"{second.id():x}")
+        first.terminate()
+        shutil.copytree(first.directory, members.folder + "/image")
+        first.start()
+        wait_until(lambda: members.etcdctl(*promote, members=[first], check=False).returncode == 0, "it is promoted")
+        members.wait_ready()
+        second.client().put("k", "true")
+        first.terminate()
+        second.signal(signal.SIGSTOP)
+        shutil.rmtree(first.directory)
+        shutil.copytree(members.folder + "/image", first.directory)
+        first.start()
+        members.wait_ready([first])
+        fill(first)
+        first.terminate()
+        first.start()
+        second.signal(signal.SIGCONT)
+        wait_until(lambda: "ignoring a leader that has an old copy" in second.log(), "it is named")
+        first.terminate()
+        shutil.rmtree(first.directory)
+        first.start(members.initial_cluster(), state="existing")
+        members.wait_ready()
+        assert first.client().get("k") == "true"
+
+
 def a_member_among_etcds_ends_and_says_what_to_do():
     with cluster.Cluster(["etcd", "etcd", "kvorum"]) as members:
         member = members.start().members[2]
@@ -756,6 +785,7 @@ if __name__ == "__main__":
         a_member_that_has_forgotten_waits_for_the_one_with_the_write,
         an_empty_member_that_is_started_as_new_says_what_to_do,
         an_old_image_of_the_only_voter_names_the_other_leader,
+        an_old_image_of_the_only_voter_is_not_followed_by_its_learner,
         a_member_among_etcds_ends_and_says_what_to_do,
         a_member_with_a_damaged_log_serves_until_it_can_be_repaired,
         a_missing_snapshot_file_loses_no_v2_key,

@@ -145,6 +145,82 @@ TEST(RepairScenario, AForcedMemberOutlastsAnOldLeaderThatItDoesNotKnow) {
   }
 }
 
+/// The leader makes `node` a voter or a learner.
+void SetVoting(Scene& scene, Node& node, bool votes) {
+  member::Member& leader = *scene.Leader().member();
+  leader.membership().ChangeAsLeader(
+      votes ? raft::ConfChangeType::kAddNode : raft::ConfChangeType::kAddLearnerNode, {.id = node.id()},
+      leader.status().applied_index, [](const auto&) {});
+  ASSERT_TRUE(scene.Until([&] { return leader.cluster().Find(node.id())->votes() == votes; }));
+}
+
+enum class Growth : uint8_t { kWithJoin, kLearnerVotes, kAnotherVotes, kBothVote };
+
+/// The only voter gets back an image from the time when it had a learner, and outgrows the cluster's log.
+/// Its term is below, at or above the learner's; what it would send first is entries or a snapshot.
+class OldLeaderScenario : public ::testing::TestWithParam<std::tuple<Growth, int, bool>> {};
+
+TEST_P(OldLeaderScenario, IsNotFollowedByTheLearnerThatItKnew) {
+  const auto [growth, restarts, sends_snapshot] = GetParam();
+  const bool uses_join = growth == Growth::kWithJoin;
+  member::MemberOptions options;
+  if (sends_snapshot) options.snapshot_count = options.snapshot_catchup_entries = 10;
+  Scene scene({.members = uses_join ? 0u : 1u, .member = options});
+  scene.ForgetHistory();  // which forks
+  Node& first = uses_join ? scene.AddWithJoin({.member = options}) : scene.node(0);
+  Supervise(scene, {&first}, 3 * kSecond);
+  Node& learner = uses_join ? scene.AddWithJoin({.member = options}) : scene.Join(/*learner=*/true);
+  Supervise(scene, scene.nodes(), 10 * kSecond);
+  Node::Image image = first.TakeImage();
+
+  scene.Restart(first);
+  scene.Restart(first);
+  if (growth == Growth::kLearnerVotes || growth == Growth::kBothVote) SetVoting(scene, learner, true);
+  if (growth != Growth::kLearnerVotes) uses_join ? scene.AddWithJoin({.member = options}) : scene.Join();
+  Supervise(scene, scene.nodes(), 20 * kSecond);
+  scene.Put(first, "k", "true");
+  scene.Let(kSecond);
+
+  first.Kill(false);
+  first.PutImage(std::move(image));
+  scene.CutOff(first);
+  Supervise(scene, {&first}, 20 * kSecond);
+  for (int i = 0; i < 80; ++i) scene.Put(first, "k", "apart");
+  for (int i = 0; i < restarts; ++i) scene.Restart(first);
+  scene.network().HealAll();
+  Supervise(scene, scene.nodes(), 20 * kSecond);
+
+  EXPECT_EQ(scene.Get(learner, "k", /*serializable=*/true), "true");
+  if (uses_join) {
+    EXPECT_EQ(scene.Get(first, "k"), "true");
+  } else if (growth != Growth::kAnotherVotes) {  // a learner keeps naming its last leader
+    EXPECT_NE(learner.member()->status().leader, first.id());
+  }
+  if (growth == Growth::kBothVote) EXPECT_EQ(scene.Get(learner, "k"), "true");
+}
+
+INSTANTIATE_TEST_SUITE_P(Repair, OldLeaderScenario,
+                         ::testing::Combine(::testing::Values(Growth::kWithJoin, Growth::kLearnerVotes,
+                                                              Growth::kAnotherVotes, Growth::kBothVote),
+                                            ::testing::Range(0, 4), ::testing::Bool()));
+
+TEST(RepairScenario, AVoterThatIsAloneAgainIsFollowedByThoseWhoHaveNotHeardOfIt) {
+  Scene scene(1);
+  Node& first = scene.node(0);
+  Node& second = scene.Join();
+  Node& third = scene.Join();
+  scene.Let(10 * kSecond);
+  third.Kill(false);
+  ASSERT_EQ(&scene.Leader(), &first);
+  SetVoting(scene, third, false);
+  SetVoting(scene, second, false);
+  scene.Put(first, "k", "alone");
+  scene.Let(10 * kSecond);
+  scene.Restart(first, /*power_cut=*/true);
+  scene.Start(third);
+  EXPECT_EQ(scene.Get(third, "k", /*serializable=*/true), "alone");
+}
+
 TEST(RepairScenario, ANewMemberThatHasNotAppliedItsAdditionIsNotDamaged) {
   Scene scene;
   for (int i = 0; i < 4; ++i) scene.Put(scene.Leader(), "k", std::string(600'000, 'v'));
