@@ -25,6 +25,9 @@ struct Peers {
   bool compresses = false;   ///< its database does, and so must the one that a repair puts in its place
   bool has_v2_keys = false;  ///< or has had: the log after a snapshot may depend on keys that are gone now
   uint64_t only_voter_since = 0;  ///< see replication/only_voter.h; 0 while another one votes
+  /// How many members had been removed then. A change voids that index: there may have been other voters
+  /// meanwhile.
+  uint64_t removed_members = 0;
 
   bool has_voter() const;
   bool operator==(const Peers&) const = default;

@@ -68,12 +68,14 @@ void Encode(const Peers& peers, kvorumpb::RecordedPeers& out) {
   out.set_compresses(peers.compresses);
   out.set_has_v2_keys(peers.has_v2_keys);
   out.set_only_voter_since(peers.only_voter_since);
+  out.set_removed_members(peers.removed_members);
 }
 
 Peers Decode(const kvorumpb::RecordedPeers& in) {
   Peers peers{.compresses = in.compresses(),
               .has_v2_keys = in.has_v2_keys(),
-              .only_voter_since = in.only_voter_since()};
+              .only_voter_since = in.only_voter_since(),
+              .removed_members = in.removed_members()};
   for (const kvorumpb::RecordedPeers::Peer& one : in.others()) {
     peers.others[MemberId(one.id())] = {.urls = {one.urls().begin(), one.urls().end()},
                                         .votes = one.votes(),

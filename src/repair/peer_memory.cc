@@ -20,13 +20,17 @@ PeerMemory::PeerMemory(const Parts& parts, bootstrap::RecordFile* record,
   TellMember();
 }
 
+uint64_t PeerMemory::OnlyVoterSince(const Peers& peers) const {
+  return peers.removed_members == member_.cluster().removed().size() ? peers.only_voter_since : 0;
+}
+
 void PeerMemory::TellMember() {
   if (!known_.peers) return;
   replication::AckedIndexes::Map acked;
   for (const auto& [id, peer] : known_.peers->others)
     acked[raft::NodeId(id.value())] = raft::Index(peer.acked_index);
   member_.SetAckedIndexes(std::move(acked));
-  member_.SetOnlyVoterSince(raft::Index(known_.peers->only_voter_since));
+  member_.SetOnlyVoterSince(raft::Index(OnlyVoterSince(*known_.peers)));
 }
 
 void PeerMemory::Update() {
@@ -47,8 +51,9 @@ void PeerMemory::Update() {
     peer.acked_index = std::max(peer.acked_index, one.report->log->acked_index);
   }
   if (!peers.has_voter()) {
-    peers.only_voter_since =
-        before.only_voter_since != 0 ? before.only_voter_since : member_.condition().log.last_index;
+    peers.removed_members = member_.cluster().removed().size();
+    peers.only_voter_since = OnlyVoterSince(before);
+    if (peers.only_voter_since == 0) peers.only_voter_since = member_.condition().log.last_index;
   }
   known_ = {.peers = std::move(peers), .requires_tls = bootstrap::AllEncrypt(member_.cluster().members())};
   TellMember();

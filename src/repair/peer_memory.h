@@ -32,6 +32,8 @@ class PeerMemory {
     bool requires_tls = false;
   };
 
+  /// 0 if it is void.
+  uint64_t OnlyVoterSince(const bootstrap::Peers& peers) const;
   void TellMember();
   /// In more than acked indexes that have risen.
   bool DiffersFromSaved() const;

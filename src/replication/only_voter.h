@@ -12,7 +12,7 @@ namespace kvorum::replication {
 // in a field that is free in its messages and that etcd ignores. Who has applied that index, and has other
 // voters, is on another history.
 
-/// `since`: at this index and at all later ones of its log, the sender is the only voter.
+/// `since`: at this index and at all later ones that it has applied, the sender is the only voter.
 inline void StampOnlyVoter(raft::Message& message, raft::Index since) {
   if (raft::IsFromLeader(message.type)) message.vote = raft::NodeId(since.value());
 }

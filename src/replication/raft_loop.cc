@@ -13,6 +13,8 @@ namespace kvorum::replication {
 namespace {
 
 constexpr uint64_t kMaxUnreportedBytes = kMaxCommittedBytes / 4;
+/// Some seconds of heartbeats.
+constexpr uint64_t kContradictionsPerError = 50;
 
 }  // namespace
 
@@ -261,7 +263,8 @@ void RaftLoop::Step(raft::Message&& message) {
   }
   if (raft::IsFromLeader(message.type) && core_->IsOnlyVoter() && !raft.IsRefilling())
     return IgnoreLeader(message.from);
-  if (IsFromOldOnlyVoter(message)) return IgnoreOldOnlyVoter(message.from);
+  if (ContradictsVoters(message, core_->conf_state().voters, raft.log().applied()))
+    return IgnoreOldOnlyVoter(message.from);
   if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
   if (message.type == raft::MessageType::kProp) {
     if (!log_.IsBehind()) proposals_.AddForwarded(std::move(message));
@@ -281,19 +284,10 @@ void RaftLoop::IgnoreLeader(raft::NodeId other) {
              LogField::Id("remote-member-id", other.value()));
 }
 
-bool RaftLoop::IsFromOldOnlyVoter(const raft::Message& message) const {
-  const raft::Raft& raft = core_->node().raft();
-  if (!ContradictsVoters(message, core_->conf_state().voters, raft.log().applied())) return false;
-  // A learner may apply its promotion before the leader does.
-  const bool follows_it = core_->node().soft_state().lead == message.from &&
-                          core_->node().term() == message.term &&
-                          raft.ticks_since_leader() < options_.election_timeout / options_.heartbeat_interval;
-  return !follows_it;
-}
-
-/// Without an answer it sends no snapshot either.
+/// Without an answer it sends no snapshot either. A few such messages mean nothing: a learner may apply its
+/// promotion before the leader does.
 void RaftLoop::IgnoreOldOnlyVoter(raft::NodeId other) {
-  if (std::exchange(ignored_leader_, other) == other) return;
+  if (++contradictions_ % kContradictionsPerError != 0) return;
   KVORUM_LOG(*ports_.logger, kError,
              "ignoring a leader that has an old copy of its data, from when it was the only voter",
              LogField::Id("remote-member-id", other.value()));

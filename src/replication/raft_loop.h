@@ -124,7 +124,6 @@ class RaftLoop {
   void Consume(Inbox::Batch& batch);
   void Step(raft::Message&& message);
   void IgnoreLeader(raft::NodeId other);
-  bool IsFromOldOnlyVoter(const raft::Message& message) const;
   void IgnoreOldOnlyVoter(raft::NodeId other);
   void HandleReady();
   void OnSoftStateChange(const raft::SoftState& before);
@@ -154,6 +153,7 @@ class RaftLoop {
   Executor::TimerId tick_timer_ = 0;
   MonotonicTime last_tick_;
   raft::NodeId ignored_leader_ = raft::kNoNode;  // the last one that was logged
+  uint64_t contradictions_ = 0;                  // see only_voter.h
 };
 
 }  // namespace kvorum::replication

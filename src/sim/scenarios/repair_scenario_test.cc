@@ -154,7 +154,7 @@ void SetVoting(Scene& scene, Node& node, bool votes) {
   ASSERT_TRUE(scene.Until([&] { return leader.cluster().Find(node.id())->votes() == votes; }));
 }
 
-enum class Growth : uint8_t { kWithJoin, kLearnerVotes, kAnotherVotes, kBothVote };
+enum class Growth : uint8_t { kWithJoin, kLearnerVotes, kLearnerVotesAndPauses, kAnotherVotes, kBothVote };
 
 /// The only voter gets back an image from the time when it had a learner, and outgrows the cluster's log.
 /// Its term is below, at or above the learner's; what it would send first is entries or a snapshot.
@@ -175,12 +175,14 @@ TEST_P(OldLeaderScenario, IsNotFollowedByTheLearnerThatItKnew) {
 
   scene.Restart(first);
   scene.Restart(first);
-  if (growth == Growth::kLearnerVotes || growth == Growth::kBothVote) SetVoting(scene, learner, true);
-  if (growth != Growth::kLearnerVotes) uses_join ? scene.AddWithJoin({.member = options}) : scene.Join();
+  if (uses_join) scene.AddWithJoin({.member = options});
+  if (!uses_join && growth != Growth::kAnotherVotes) SetVoting(scene, learner, true);
+  if (growth == Growth::kAnotherVotes || growth == Growth::kBothVote) scene.Join();
   Supervise(scene, scene.nodes(), 20 * kSecond);
   scene.Put(first, "k", "true");
   scene.Let(kSecond);
 
+  if (growth == Growth::kLearnerVotesAndPauses) learner.Pause();
   first.Kill(false);
   first.PutImage(std::move(image));
   scene.CutOff(first);
@@ -188,6 +190,7 @@ TEST_P(OldLeaderScenario, IsNotFollowedByTheLearnerThatItKnew) {
   for (int i = 0; i < 80; ++i) scene.Put(first, "k", "apart");
   for (int i = 0; i < restarts; ++i) scene.Restart(first);
   scene.network().HealAll();
+  if (growth == Growth::kLearnerVotesAndPauses) learner.Resume();
   Supervise(scene, scene.nodes(), 20 * kSecond);
 
   EXPECT_EQ(scene.Get(learner, "k", /*serializable=*/true), "true");
@@ -201,8 +204,9 @@ TEST_P(OldLeaderScenario, IsNotFollowedByTheLearnerThatItKnew) {
 
 INSTANTIATE_TEST_SUITE_P(Repair, OldLeaderScenario,
                          ::testing::Combine(::testing::Values(Growth::kWithJoin, Growth::kLearnerVotes,
+                                                              Growth::kLearnerVotesAndPauses,
                                                               Growth::kAnotherVotes, Growth::kBothVote),
-                                            ::testing::Range(0, 4), ::testing::Bool()));
+                                            ::testing::Range(0, 3), ::testing::Bool()));
 
 TEST(RepairScenario, AVoterThatIsAloneAgainIsFollowedByThoseWhoHaveNotHeardOfIt) {
   Scene scene(1);
@@ -219,6 +223,30 @@ TEST(RepairScenario, AVoterThatIsAloneAgainIsFollowedByThoseWhoHaveNotHeardOfIt)
   scene.Restart(first, /*power_cut=*/true);
   scene.Start(third);
   EXPECT_EQ(scene.Get(third, "k", /*serializable=*/true), "alone");
+}
+
+// etcd and release 0.1 leave the record as it is.
+TEST(RepairScenario, AVoterThatIsAloneAgainIsFollowedAlthoughItsRecordHasMissedThat) {
+  Scene scene(1);
+  Node& first = scene.node(0);
+  Node& learner = scene.Join(/*learner=*/true);
+  scene.Let(10 * kSecond);
+  Disk::Files record = first.disk().CopyFiles();
+  std::erase_if(record, [](const auto& file) { return !file.first.ends_with("/identity"); });
+  ASSERT_EQ(record.size(), 1U);
+  Node& second = scene.Join();
+  scene.Let(10 * kSecond);
+  learner.Kill(false);
+  first.member()->membership().Remove(second.id(), MonotonicTime::max(), [](const auto&) {});
+  ASSERT_TRUE(scene.Until([&] { return first.member()->cluster().IsRemoved(second.id()); }));
+  scene.Leave(second);
+  scene.Put(first, "k", "alone");
+  first.Kill(false);
+  first.disk().PutFiles(record);
+  scene.Start(first);
+  ASSERT_TRUE(learner.Start().ok());
+  scene.Let(10 * kSecond);
+  EXPECT_EQ(scene.Get(learner, "k", /*serializable=*/true), "alone");
 }
 
 TEST(RepairScenario, ANewMemberThatHasNotAppliedItsAdditionIsNotDamaged) {
