@@ -37,7 +37,7 @@ void MsgAppEncoder::Encode(const raft::Message& message, FrameOutput& out) {
   // What the short form cannot say is not lost: a message that says more goes as a whole.
   const bool follows =
       message.index == index_ && message.log_term == term_ && message.log_term == message.term;
-  if (follows && !message.reject && message.context.is_null() && !message.snapshot) {
+  if (follows && message.vote == vote_ && !message.reject && message.context.is_null() && !message.snapshot) {
     return EncodeEntries(message, out);
   }
   out.text().push_back(kWhole);
@@ -45,6 +45,7 @@ void MsgAppEncoder::Encode(const raft::Message& message, FrameOutput& out) {
   raft::AppendEncoded(encoded, message, raft::WireVersion::kV3_6);
   out.AppendUint64(encoded.size());
   out.text() += encoded;
+  vote_ = message.vote;
   term_ = message.term;
   index_ = message.entries.empty() ? message.index : message.entries.back().index;
 }
@@ -147,7 +148,8 @@ void MsgAppDecoder::Emit(uint64_t commit, OnMessage on_message) {
                         .log_term = term_,
                         .index = index_,
                         .entries = std::exchange(entries_, {}),
-                        .commit = raft::Index(commit)};
+                        .commit = raft::Index(commit),
+                        .vote = vote_};
   index_ = index_ + message.entries.size();
   message_bytes_ = 0;
   next_ = Next::kType;
@@ -156,6 +158,7 @@ void MsgAppDecoder::Emit(uint64_t commit, OnMessage on_message) {
 
 absl::Status MsgAppDecoder::EmitWhole(std::string_view bytes, OnMessage on_message) {
   KVORUM_ASSIGN_OR_RETURN(raft::Message message, raft::DecodeMessage(bytes));
+  vote_ = message.vote;
   term_ = message.term;
   index_ = message.entries.empty() ? message.index : message.entries.back().index;
   next_ = Next::kType;

@@ -22,6 +22,7 @@ class MsgAppEncoder final : public StreamEncoder {
   // The last entry that the other side has been told of.
   raft::Term term_;
   raft::Index index_;
+  raft::NodeId vote_;  // of the last whole message, and so of those that follow it
 };
 
 class MsgAppDecoder final : public StreamDecoder {
@@ -45,6 +46,7 @@ class MsgAppDecoder final : public StreamDecoder {
   const raft::NodeId remote_;
   raft::Term term_;
   raft::Index index_;
+  raft::NodeId vote_;
 
   Next next_ = Next::kType;
   ByteCollector bytes_;

@@ -147,6 +147,25 @@ TEST(MsgAppCodecTest, WritesAWholeMessageWhereItDoesNotFollow) {
   EXPECT_EQ(Text(out)[0], 1);
 }
 
+TEST(MsgAppCodecTest, WhatFollowsKeepsTheVoteField) {
+  FrameOutput out;
+  MsgAppEncoder encoder;
+  MsgAppDecoder decoder(kLocal, kRemote);
+  std::string types;
+  uint64_t index = 0;
+  for (const uint64_t vote : {7, 7, 0, 0}) {
+    Message message = App(1, 1, index++, {"a"});
+    message.vote = raft::NodeId(vote);
+    encoder.Encode(message, out);
+    const std::string text = Text(out);
+    types += Hex(text.substr(0, 1));
+    Message decoded;
+    ASSERT_TRUE(decoder.Feed(text, [&](Message one) { decoded = std::move(one); }).ok());
+    EXPECT_EQ(decoded, message);
+  }
+  EXPECT_EQ(types, "02010201");
+}
+
 TEST(MsgAppCodecTest, RefusesWhatIsNoType) {
   EXPECT_EQ(Fault(StreamType::kMsgApp, "\x07").message(), "failed to parse type 7 in msgappv2 stream");
 }

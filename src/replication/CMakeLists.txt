@@ -8,6 +8,7 @@ kvorum_library(replication
     log_pipeline.cc
     lost_proposals.cc
     memory_log.cc
+    only_voter.cc
     outbox.cc
     proposal_queue.cc
     raft_loop.cc

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "raft/raft.h"
 #include "replication/lost_proposals.h"
-#include "replication/only_voter.h"
 #include "replication/read_witness.h"
 
 namespace kvorum::replication {
@@ -52,14 +51,13 @@ void Outbox::Flush() {
   if (transport_ == nullptr) return;
   KeepLastAcknowledgement(messages);
   if (core_.is_leader()) {
+    only_voter_.Stamp(messages);
     commit_notices_.HoldBack(messages, core_.node().raft().membership());
     if (messages.empty()) return;
   }
   const raft::Term term = core_.node().term();
-  const bool is_only_voter = core_.IsOnlyVoter();
   for (raft::Message& message : messages) {
     acked_.Stamp(message);
-    if (is_only_voter) StampOnlyVoter(message, only_voter_since_);
     if (message.type == raft::MessageType::kReadIndex) ReadWitness::Stamp(message, term);
     // Forwarded proposals keep their sender's term. Changes of the membership are never proposed again.
     const bool own = message.type == raft::MessageType::kProp && message.from == core_.id();

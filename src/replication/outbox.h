@@ -6,6 +6,7 @@
 #include "replication/acked_indexes.h"
 #include "replication/commit_notices.h"
 #include "replication/core.h"
+#include "replication/only_voter.h"
 #include "replication/ports.h"
 
 namespace kvorum::replication {
@@ -24,7 +25,7 @@ class Outbox {
   /// A client of `follower` waits, so commits are not held back from it. Thread-safe.
   void OnRequestFrom(raft::NodeId follower) { commit_notices_.OnRequest(follower); }
   void SetAckedIndexes(AckedIndexes::Map acked) { acked_.Set(std::move(acked)); }
-  void SetOnlyVoterSince(raft::Index index) { only_voter_since_ = index; }
+  OnlyVoter& only_voter() { return only_voter_; }
   /// Drops what is held back, because this member no longer leads.
   void OnLeadershipLost() { commit_notices_.End(); }
 
@@ -35,7 +36,7 @@ class Outbox {
   Core& core_;
   Transport* const transport_;
   AckedIndexes acked_;
-  raft::Index only_voter_since_;  // 0: not known
+  OnlyVoter only_voter_{&core_};
   CommitNotices commit_notices_;
   std::vector<raft::Message> messages_;
 };

@@ -7,7 +7,6 @@
 #include "raft/codec.h"
 #include "raft/raft.h"
 #include "replication/errors.h"
-#include "replication/only_voter.h"
 
 namespace kvorum::replication {
 namespace {
@@ -137,7 +136,7 @@ void RaftLoop::SetAckedIndexes(AckedIndexes::Map acked) {
 }
 
 void RaftLoop::SetOnlyVoterSince(raft::Index index) {
-  inbox_.Call([this, index] { outbox_.SetOnlyVoterSince(index); });
+  inbox_.Call([this, index] { outbox_.only_voter().SetSince(index); });
 }
 
 void RaftLoop::GetMatchIndexes(absl::AnyInvocable<void(absl::StatusOr<MatchIndexes>)> done) {
@@ -263,8 +262,7 @@ void RaftLoop::Step(raft::Message&& message) {
   }
   if (raft::IsFromLeader(message.type) && core_->IsOnlyVoter() && !raft.IsRefilling())
     return IgnoreLeader(message.from);
-  if (ContradictsVoters(message, core_->conf_state().voters, raft.log().applied()))
-    return IgnoreOldOnlyVoter(message.from);
+  if (outbox_.only_voter().Contradicts(message)) return IgnoreOldOnlyVoter(message.from);
   if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
   if (message.type == raft::MessageType::kProp) {
     if (!log_.IsBehind()) proposals_.AddForwarded(std::move(message));
@@ -284,8 +282,7 @@ void RaftLoop::IgnoreLeader(raft::NodeId other) {
              LogField::Id("remote-member-id", other.value()));
 }
 
-/// Without an answer it sends no snapshot either. A few such messages mean nothing: a learner may apply its
-/// promotion before the leader does.
+/// Without an answer it sends no snapshot either. A few such messages mean nothing: they may be late.
 void RaftLoop::IgnoreOldOnlyVoter(raft::NodeId other) {
   if (++contradictions_ % kContradictionsPerError != 0) return;
   KVORUM_LOG(*ports_.logger, kError,
@@ -332,6 +329,7 @@ void RaftLoop::PublishState() {
 
 bool RaftLoop::HandOut(raft::Message& message) {
   if (message.to == raft::kAppendThread) {
+    outbox_.only_voter().OnAppend(message.entries);
     log_.Append(std::move(message));
   } else if (message.to == raft::kApplyThread) {
     for (const raft::Entry& entry : message.entries) unreported_bytes_ += raft::EncodedSize(entry);

@@ -225,6 +225,18 @@ TEST(RepairScenario, AVoterThatIsAloneAgainIsFollowedByThoseWhoHaveNotHeardOfIt)
   EXPECT_EQ(scene.Get(third, "k", /*serializable=*/true), "alone");
 }
 
+TEST(RepairScenario, AVoterThatAppliesAPromotionLateIsFollowedMeanwhile) {
+  Scene scene(1);
+  Node& first = scene.node(0);
+  Node& learner = scene.Join(/*learner=*/true);
+  scene.Let(10 * kSecond);
+  first.member()->membership().ChangeAsLeader(raft::ConfChangeType::kAddNode, {.id = learner.id()},
+                                              first.member()->status().applied_index, [](const auto&) {});
+  first.HangApply(true);
+  ASSERT_TRUE(scene.Until([&] { return learner.member()->cluster().local_role() == cluster::Role::kVoter; }));
+  EXPECT_FALSE(scene.Until([&] { return learner.member()->status().leader != first.id(); }, 5 * kSecond));
+}
+
 // etcd and release 0.1 leave the record as it is.
 TEST(RepairScenario, AVoterThatIsAloneAgainIsFollowedAlthoughItsRecordHasMissedThat) {
   Scene scene(1);
