@@ -114,7 +114,9 @@ def a_cluster_is_watched() -> None:
                 cluster.wait_until(all_have_data, "every panel shows something")
             except AssertionError as error:
                 raise AssertionError(f"no data: {missing}") from error
-            assert not prometheus.alerts(), prometheus.alerts()
+            # Prometheus spreads its first scrapes over a second, and may judge the cluster in between.
+            cluster.wait_until(lambda: len(prometheus.values("up == 1")) == 3 and not prometheus.alerts(),
+                               "all are scraped, and no alert fires")
 
             first, second, _ = members.members
             first.kill()
