@@ -57,10 +57,3 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   TEST_LIBS kvorum_base_testing)
 
 kvorum_program(kvorumctl SRCS main.cc LIBS kvorum_cmd_kvorumctl UNSANITIZED)
-if(NOT KVORUM_SANITIZE)
-  add_library(fmt_archive STATIC ${PROJECT_SOURCE_DIR}/cmake/fmt_archive.cc)
-  target_compile_options(fmt_archive PRIVATE -fexceptions)  # or it would ignore its errors
-  add_dependencies(kvorumctl fmt_archive)
-  set_target_properties(kvorumctl PROPERTIES
-                        CXX_LINKER_LAUNCHER "python3;-S;${PROJECT_SOURCE_DIR}/cmake/link_archives.py")
-endif()
