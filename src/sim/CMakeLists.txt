@@ -2,48 +2,48 @@ kvorum_library(sim UNSANITIZED
   SRCS
     admin.cc
     ask.cc
-    auto_compactions.cc
+    monitors/auto_compactions.cc
     client.cc
     disk.cc
     disk_faults.cc
-    endpoints.cc
+    net/endpoints.cc
     executor.cc
     faults.cc
-    fiber.cc
-    fleet.cc
-    fleet_check.cc
+    runtime/fiber.cc
+    autopilot/fleet.cc
+    autopilot/fleet_check.cc
     leaser.cc
     ledger.cc
-    locker.cc
+    clients/locker.cc
     network.cc
     node.cc
-    odd_entries.cc
-    outages.cc
+    storage/odd_entries.cc
+    autopilot/outages.cc
     plan.cc
     run.cc
-    progress_check.cc
+    monitors/progress_check.cc
     recorder.cc
     recording_backend.cc
     scheduler.cc
-    socket.cc
+    net/socket.cc
     stage.cc
-    status_check.cc
-    stranger.cc
-    tap.cc
+    autopilot/status_check.cc
+    net/stranger.cc
+    net/tap.cc
     truth.cc
     upgrades.cc
     upkeep.cc
-    user_watcher.cc
-    users.cc
+    clients/user_watcher.cc
+    clients/users.cc
     v2_client.cc
-    v2_http.cc
+    clients/v2_http.cc
     v2_truth.cc
     v2_watcher.cc
-    vault.cc
+    storage/vault.cc
     watcher.cc
-    wire.cc
+    clients/wire.cc
     workload.cc
   USES sim_check base base_testing lock raft wal snap backend mvcc v2store lease auth cluster apply member maintenance archive bootstrap
        config restore http grpc health peer api_admin api_v2 api_v3 server_assembly
   LIBS kvorum_proto Boost::json absl::time
-  TESTS admin_test.cc node_test.cc odd_entries_test.cc run_test.cc)
+  TESTS admin_test.cc node_test.cc storage/odd_entries_test.cc run_test.cc)

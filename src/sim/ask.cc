@@ -5,8 +5,8 @@
 #include "base/status.h"
 #include "base/wire.h"
 #include "sim/client.h"
-#include "sim/users.h"
-#include "sim/wire.h"
+#include "sim/clients/users.h"
+#include "sim/clients/wire.h"
 
 namespace kvorum::sim {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sim/socket.h"
+#include "sim/net/socket.h"
 
 namespace kvorum::sim {
 

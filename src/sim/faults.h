@@ -3,13 +3,13 @@
 #include <functional>
 
 #include "sim/admin.h"
+#include "sim/autopilot/fleet.h"
+#include "sim/autopilot/outages.h"
+#include "sim/autopilot/status_check.h"
 #include "sim/disk_faults.h"
-#include "sim/fleet.h"
-#include "sim/odd_entries.h"
-#include "sim/outages.h"
-#include "sim/progress_check.h"
+#include "sim/monitors/progress_check.h"
 #include "sim/stage.h"
-#include "sim/status_check.h"
+#include "sim/storage/odd_entries.h"
 #include "sim/upgrades.h"
 #include "sim/upkeep.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "fmt/format.h"
-#include "sim/users.h"
-#include "sim/wire.h"
+#include "sim/clients/users.h"
+#include "sim/clients/wire.h"
 
 namespace kvorum::sim {
 

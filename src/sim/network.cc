@@ -1,7 +1,7 @@
 #include "sim/network.h"
 
 #include "fmt/format.h"
-#include "sim/socket.h"
+#include "sim/net/socket.h"
 
 namespace kvorum::sim {
 namespace {

@@ -8,7 +8,7 @@
 #include "bootstrap/repair.h"
 #include "member/inspect.h"
 #include "restore/at_start.h"
-#include "sim/memory_databases.h"
+#include "sim/storage/memory_databases.h"
 
 namespace kvorum::sim {
 

@@ -11,14 +11,14 @@
 #include "bootstrap/greetings.h"
 #include "server/assembly/assembly.h"
 #include "sim/disk.h"
-#include "sim/endpoints.h"
 #include "sim/executor.h"
-#include "sim/fiber.h"
+#include "sim/net/endpoints.h"
 #include "sim/network.h"
 #include "sim/node_clock.h"
-#include "sim/node_logger.h"
 #include "sim/recording_backend.h"
-#include "sim/vault.h"
+#include "sim/runtime/fiber.h"
+#include "sim/runtime/node_logger.h"
+#include "sim/storage/vault.h"
 
 namespace kvorum::sim {
 

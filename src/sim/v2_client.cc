@@ -6,8 +6,8 @@
 #include "base/check.h"
 #include "fmt/format.h"
 #include "sim/check/v2_notes.h"
-#include "sim/v2_http.h"
-#include "sim/wire.h"
+#include "sim/clients/v2_http.h"
+#include "sim/clients/wire.h"
 
 namespace kvorum::sim {
 

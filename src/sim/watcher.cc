@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "member/inspect.h"
-#include "sim/wire.h"
+#include "sim/clients/wire.h"
 
 namespace kvorum::sim {
 

@@ -6,10 +6,10 @@ target_compile_definitions(e2e_test PRIVATE KVORUM_E2E_SCRIPTS="${CMAKE_CURRENT_
                                             KVORUM_E2E_CLIENTS="${CMAKE_CURRENT_SOURCE_DIR}/clients")
 
 # The C++ client library.
-kvorum_test(client_library_test WAITS SRCS client_library_test.cc LIBS kvorum_test_support kvorum_public_client)
+kvorum_test(client_library_test WAITS SRCS library/client_library_test.cc LIBS kvorum_test_support kvorum_public_client)
 
-kvorum_program(client_under_faults SRCS client_under_faults.cc LIBS kvorum_public_client)
-kvorum_cluster_tests(client_faults client_faults_test.py)
+kvorum_program(client_under_faults SRCS library/client_under_faults.cc LIBS kvorum_public_client)
+kvorum_cluster_tests(client_faults library/client_faults_test.py)
 
 # Watches and leases through `kvorum grpc-proxy`.
 kvorum_test(grpc_proxy_watch_test WAITS
@@ -23,24 +23,24 @@ kvorum_test(interop_test WAITS UNSANITIZED
 add_dependencies(interop_test kvorum kvorumutl)
 
 # What a process is given: streams, descriptors, directories, texts, CPUs, a sandbox.
-kvorum_cluster_tests(process process_test.py)
-kvorum_cluster_tests(service service_test.py)
+kvorum_cluster_tests(process_environment deployment/process_environment_test.py)
+kvorum_cluster_tests(systemd_service deployment/systemd_service_test.py)
 
-kvorum_cluster_tests(http http_test.py SANITIZED)
+kvorum_cluster_tests(http api/http_test.py SANITIZED)
 
-kvorum_cluster_tests(disk_reads disk_reads_test.py SANITIZED)
-kvorum_cluster_tests(requests requests_test.py BUSY returns_too_much)
+kvorum_cluster_tests(disk_reads storage/disk_reads_test.py SANITIZED)
+kvorum_cluster_tests(bad_requests api/bad_requests_test.py BUSY returns_too_much)
 kvorum_cluster_tests(discovery discovery_test.py)
 kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
-kvorum_cluster_tests(sick sick_test.py BUSY flipped_bits)
-kvorum_cluster_tests(autopilot autopilot_test.py BUSY fills_the_quota)
-kvorum_cluster_tests(join join_test.py)
+kvorum_cluster_tests(corruption storage/corruption_test.py BUSY flipped_bits)
+kvorum_cluster_tests(autopilot autopilot/autopilot_test.py BUSY fills_the_quota)
+kvorum_cluster_tests(join autopilot/join_test.py)
 if(KVORUM_HAS_UNSANITIZED_TESTS)
   kvorum_add_test(kvorum_release_0.2 COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kvorum_release.py 0.2
                   PROVIDES kvorum_release_0.2 PART etcd ALONE TIMEOUT 1800)
 endif()
-kvorum_cluster_tests(join_releases join_releases_test.py NEEDS kvorum_release_0.2 PART etcd)
-kvorum_cluster_tests(truth truth_test.py BUSY rollback)
+kvorum_cluster_tests(join_releases autopilot/join_releases_test.py NEEDS kvorum_release_0.2 PART etcd)
+kvorum_cluster_tests(status observability/status_test.py BUSY rollback)
 kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 
 # The v2 API: clusters, client libraries, bad input.
@@ -59,40 +59,40 @@ kvorum_cluster_tests(v2_backup v2_backup_test.py)
 kvorum_cluster_tests(gateway gateway_test.py SANITIZED BUSY while_members_die)
 kvorum_cluster_tests(dns dns_test.py)
 
-kvorum_cluster_tests(archive archive_test.py BUSY kills_leave_no_gap)
-kvorum_cluster_tests(restore restore_test.py BUSY memory_does_not_grow)
-kvorum_cluster_tests(timeline timeline_test.py)
-kvorum_cluster_tests(clock clock_test.py)
-kvorum_cluster_tests(s3 s3_test.py)
-kvorum_cluster_tests(s3_settings s3_settings_test.py BUSY .)
+kvorum_cluster_tests(archive backup/archive_test.py BUSY kills_leave_no_gap)
+kvorum_cluster_tests(restore backup/restore_test.py BUSY memory_does_not_grow)
+kvorum_cluster_tests(archive_timeline backup/archive_timeline_test.py)
+kvorum_cluster_tests(revision_time backup/revision_time_test.py)
+kvorum_cluster_tests(s3 backup/s3_test.py)
+kvorum_cluster_tests(s3_settings backup/s3_settings_test.py BUSY .)
 
-kvorum_cluster_tests(kvorumctl kvorumctl_test.py)
-kvorum_cluster_tests(transfer transfer_test.py)
-kvorum_cluster_tests(shells shells_test.py)
+kvorum_cluster_tests(kvorumctl tools/kvorumctl_test.py)
+kvorum_cluster_tests(export_import tools/export_import_test.py)
+kvorum_cluster_tests(shells tools/shells_test.py)
 
-# For endurance_test.py, which tests/interop runs.
-kvorum_program(client_that_waits UNSANITIZED SRCS client_that_waits.cc LIBS kvorum_public_client)
+# For library/long_running_calls_test.py, which tests/interop runs.
+kvorum_program(client_that_waits UNSANITIZED SRCS library/client_that_waits.cc LIBS kvorum_public_client)
 
 # The console, in a browser.
-kvorum_cluster_tests(console console_test.py)
+kvorum_cluster_tests(console tools/console_test.py)
 
-kvorum_cluster_tests(locks locks_test.py)
+kvorum_cluster_tests(locks api/locks_test.py)
 
 # Who gets in; what holds of reads, leases, peers and locks.
-kvorum_cluster_tests(doors doors_test.py SANITIZED UNSANITIZED "left_open|every_route")
-kvorum_cluster_tests(promises promises_test.py SANITIZED)
+kvorum_cluster_tests(access_control security/access_control_test.py SANITIZED UNSANITIZED "left_open|every_route")
+kvorum_cluster_tests(lock_queue api/lock_queue_test.py SANITIZED)
 
-kvorum_cluster_tests(compression compression_test.py BUSY ^memory NEEDS kvorum_release)
+kvorum_cluster_tests(compression storage/compression_test.py BUSY ^memory NEEDS kvorum_release)
 
 # Data directories of earlier releases.
-kvorum_cluster_tests(formats formats_test.py)
+kvorum_cluster_tests(data_formats storage/data_formats_test.py)
 
 # TLS of members.
 kvorum_cluster_tests(tls tls_test.py SANITIZED BUSY cluster_lives)
 kvorum_cluster_tests(tls_ways tls_ways_test.py)
 
 # What the documentation says works: every page with commands that are marked to be run. Where they
-# change the system itself (sudo, systemctl), install_test.py gives them one of their own.
+# change the system itself (sudo, systemctl), deployment/install_test.py gives them one of their own.
 file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
 foreach(page ${pages})
   file(STRINGS ${page} marks REGEX "^<!-- run")
@@ -105,34 +105,34 @@ foreach(page ${pages})
   endif()
 endforeach()
 
-kvorum_cluster_tests(tracing tracing_test.py BUSY its_stages)
-kvorum_cluster_tests(monitoring monitoring_test.py)
+kvorum_cluster_tests(tracing observability/tracing_test.py BUSY its_stages)
+kvorum_cluster_tests(monitoring observability/monitoring_test.py)
 
 if(KVORUM_SANITIZE)
   return()  # nobody installs those builds
 endif()
 
-kvorum_add_test(sick.many_flipped_bits PART sweeps ALONE TIMEOUT 1800 ENVIRONMENT KVORUM_TEST_FLIPS=200 KVORUM_TEST_SEED=2
-                COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sick_test.py flipped_bits_give_no_wrong_answer_and_lose_nothing)
+kvorum_add_test(corruption.many_flipped_bits PART sweeps ALONE TIMEOUT 1800 ENVIRONMENT KVORUM_TEST_FLIPS=200 KVORUM_TEST_SEED=2
+                COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/storage/corruption_test.py flipped_bits_give_no_wrong_answer_and_lose_nothing)
 
 # Programs of others on the installed library.
-kvorum_cluster_tests(package package_test.py BUSY .)
+kvorum_cluster_tests(library_package library/library_package_test.py BUSY .)
 
 # Machines that lose power, each in a network namespace.
-kvorum_cluster_tests(power power_test.py PART containers BUSY . TIMEOUT 600)
+kvorum_cluster_tests(power_loss autopilot/power_loss_test.py PART containers BUSY . TIMEOUT 600)
 
-kvorum_cluster_tests(addresses addresses_test.py PART containers)
+kvorum_cluster_tests(join_addresses autopilot/join_addresses_test.py PART containers)
 
 # The Debian packages on a system of their own.
 set(make_system packages_and_a_bare_system_are_made)
-kvorum_add_test(install.${make_system} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/install_test.py ${make_system}
+kvorum_add_test(install.${make_system} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/install_test.py ${make_system}
                 PROVIDES bare_system PART containers TIMEOUT 600)
-kvorum_cluster_tests(install install_test.py EXCEPT ${make_system} NEEDS bare_system PART containers)
+kvorum_cluster_tests(install deployment/install_test.py EXCEPT ${make_system} NEEDS bare_system PART containers)
 
 # Under Kubernetes and on it, with its own programs.
 kvorum_add_test(kubernetes.programs_are_installed COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/support/kubernetes.py
                 PROVIDES kubernetes PART containers TIMEOUT 1200)
 set(in_containers NEEDS bare_system kubernetes PART containers BUSY .)
-kvorum_cluster_tests(kubeadm kubeadm_test.py ${in_containers} TIMEOUT 900)
-kvorum_cluster_tests(helm helm_test.py EXCEPT chart ${in_containers} TIMEOUT 1500)
-kvorum_cluster_tests(bad_days bad_days_test.py ${in_containers} TIMEOUT 3000)
+kvorum_cluster_tests(kubeadm deployment/kubeadm_test.py ${in_containers} TIMEOUT 900)
+kvorum_cluster_tests(helm deployment/helm_test.py EXCEPT chart ${in_containers} TIMEOUT 1500)
+kvorum_cluster_tests(helm_operations deployment/helm_operations_test.py ${in_containers} TIMEOUT 3000)

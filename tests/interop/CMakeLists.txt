@@ -6,7 +6,7 @@ kvorum_cluster_tests(etcd_tls etcd_tls_test.py)
 
 # Which certificates are taken.
 if(NOT KVORUM_HAS_UNSANITIZED_TESTS)
-  kvorum_cluster_tests(tls_chains_sanitized ../e2e/tls_chains_test.py SANITIZED)
+  kvorum_cluster_tests(tls_chains_sanitized ../e2e/security/tls_chains_test.py SANITIZED)
   return()
 endif()
 
@@ -32,15 +32,15 @@ with_etcd(3.5 ${together} PART etcd EXCEPT the_v2_api_waits_for_etcd a_big_snaps
 with_etcd(3.6 ${together} etcd_discovery_test.py PART etcd EXCEPT the_v2_api_is_one)
 with_etcd(3.7 ${together} etcd_discovery_test.py etcd_entries_test.py etcd_answers_test.py etcd_users_test.py
           EXCEPT the_v2_api_is_one the_older_protocol_by_our_service)
-kvorum_cluster_tests(way_back way_back_test.py BUSY . TIMEOUT 300)
+kvorum_cluster_tests(return_to_etcd return_to_etcd_test.py BUSY . TIMEOUT 300)
 foreach(release 3.5 3.6 3.7)
-  kvorum_cluster_tests(way_back_${release} way_back_test.py ETCD ${release} PART etcd BUSY . TIMEOUT 300)
+  kvorum_cluster_tests(return_to_etcd_${release} return_to_etcd_test.py ETCD ${release} PART etcd BUSY . TIMEOUT 300)
 endforeach()
 with_etcd(3.8 next_etcd_test.py PART etcd)
 
 kvorum_cluster_tests(user_clients user_clients_test.py ETCD 3.7)
-kvorum_cluster_tests(tls_chains ../e2e/tls_chains_test.py ETCD 3.7)
-kvorum_cluster_tests(endurance ../e2e/endurance_test.py ETCD 3.7)
+kvorum_cluster_tests(tls_chains ../e2e/security/tls_chains_test.py ETCD 3.7)
+kvorum_cluster_tests(long_running_calls ../e2e/library/long_running_calls_test.py ETCD 3.7)
 
 # kvorumutl and kvorumctl beside etcd's tools, the latter with a test for each script.
 foreach(tool etcdutl etcdctl)

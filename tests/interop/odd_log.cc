@@ -12,7 +12,7 @@
 #include "base/env.h"
 #include "base/random.h"
 #include "base/wire.h"
-#include "sim/odd_entries.h"
+#include "sim/storage/odd_entries.h"
 #include "wal/wal.h"
 
 namespace kvorum {

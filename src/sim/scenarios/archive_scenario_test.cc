@@ -5,7 +5,7 @@
 #include "archive/format/timeline.h"
 #include "gtest/gtest.h"
 #include "sim/scenarios/scene.h"
-#include "sim/vault.h"
+#include "sim/storage/vault.h"
 
 namespace kvorum::sim {
 namespace {

@@ -13,8 +13,8 @@
 #include "gtest/gtest.h"
 #include "mvcc/record_format.h"
 #include "restore/restore.h"
-#include "sim/memory_databases.h"
 #include "sim/scenarios/scene.h"
+#include "sim/storage/memory_databases.h"
 
 namespace kvorum::sim {
 namespace {

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "sim/autopilot/fleet_check.h"
+#include "sim/stage.h"
+
+namespace kvorum::sim {
+
+/// The machines of a cluster that runs itself, and what happens to them. Nobody mends anything.
+class Fleet {
+ public:
+  explicit Fleet(Stage* stage) : stage_(*stage), scheduler_(stage->scheduler()), check_(stage) {}
+
+  /// Sets the machines up. They start at different times.
+  void Build();
+  /// One of the things below, by chance.
+  void Strike();
+  /// A person asks for the member's removal until it is done, and then empties its machine.
+  void Dismiss(Node& node, std::function<void()> done);
+  /// Ends what goes on, and empties the machines that are refused.
+  void End();
+  const FleetCheck& check() const { return check_; }
+  std::string Ailments() const {
+    return is_tidy_ ? check_.Ailments() : " refused machines are not emptied yet;";
+  }
+
+ private:
+  void InitUntilFounded();
+  /// Whether Raft survives it.
+  bool MayLoseData(const Node& node) const;
+  void Wipe(Node& node);
+  void Lose();
+  void Clone();
+  void Readdress(const std::vector<Node*>& nodes);
+  void RebootInTurn(std::vector<Node*> nodes);
+  void LoadSlowly();
+  void Ban();
+  Node* AnyLearner();
+  std::string NewUrl() { return fmt::format("http://host{}:2380", ++urls_); }
+
+  Stage& stage_;
+  Scheduler& scheduler_;
+  FleetCheck check_;
+  std::vector<Node*> clones_;
+  uint64_t urls_ = 0;
+  bool has_lost_ = false;
+  bool is_over_ = false;
+  bool is_tidy_ = false;
+};
+
+}  // namespace kvorum::sim

@@ -1,0 +1,204 @@
+#include "sim/autopilot/outages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "health/summary.h"
+
+namespace kvorum::sim {
+namespace {
+
+constexpr Instant kOutageSecond = 1'000'000'000;
+/// Until a fault that leaves the process running is plain to see.
+constexpr Instant kTimeToNotice = 6 * kOutageSecond;
+/// What docs/autopilot.md allows beyond --replace-after and --promote-after.
+constexpr Instant kTimeToReplace = 15 * kOutageSecond;
+/// Longer than the cluster may stand still.
+constexpr Instant kAWhile = 13 * kOutageSecond;
+constexpr Instant kForGood = 1'000 * kOutageSecond;
+
+}  // namespace
+
+void Outages::Later(Instant delay, std::function<void()> step) {
+  scheduler_.After(delay, [this, outage = outage_, step = std::move(step)] {
+    if (outage == outage_ && !is_over_) step();
+  });
+}
+
+void Outages::Begin() {
+  const auto is_ready = [](const Node* node) { return node->ready(); };
+  if (is_removing_ || !fleet_.Ailments().empty() || !std::ranges::all_of(stage_.present(), is_ready))
+    return Later(kOutageSecond, [this] { Begin(); });
+  if (outage_ == 0) progress_.Begin(kTimeToNotice);
+  Later(scheduler_.Between(2 * kOutageSecond, 4 * kOutageSecond),
+        [this] { scheduler_.chance().OneIn(1, 5) ? SeparateFollowers() : Strike(); });
+}
+
+void Outages::End() {
+  if (victim_ != nullptr) Mend();
+  is_over_ = true;
+}
+
+Node& Outages::AnyMember(bool voter) {
+  std::vector<Node*> nodes;
+  for (const cluster::Member& member : fleet_.members()) {
+    Node* const node = fleet_.MachineOf(member.id);
+    if (member.votes() == voter && !node->profile().is_replica) nodes.push_back(node);
+  }
+  return *nodes.at(scheduler_.chance().Below(nodes.size()));
+}
+
+void Outages::Strike() {
+  const Plan::Autopilot& plan = stage_.plan().autopilot;
+  victim_ = &AnyMember(true);
+  struck_at_ = scheduler_.now();
+  due_ = struck_at_ + plan.replace_after + plan.promote_after + kTimeToReplace;
+  const auto kind = static_cast<Kind>(scheduler_.chance().Below(static_cast<uint64_t>(Kind::kFullLink) + 1));
+  Break(kind);
+  // One that crashes again and again is well in between.
+  const bool is_down = kind == Kind::kPowerOff || kind == Kind::kKilled;
+  const uint64_t besides = kind == Kind::kCrashLoop ? 3 : scheduler_.chance().Below(3);
+  if (is_down && scheduler_.chance().OneIn(1, 2)) {
+    Later(scheduler_.Between(0, 4 * kOutageSecond), [this] { RemoveAnotherVoter(); });
+  } else if (besides == 0) {
+    Node& standby = AnyMember(false);  // compilers differ in which argument draws first
+    Later(plan.replace_after + scheduler_.Between(-kOutageSecond, 3 * kOutageSecond),
+          [this, &standby] { StopForAWhile(standby); });
+  } else if (besides == 1) {
+    const Instant first = is_down ? 0 : kTimeToNotice;
+    Later(first + scheduler_.Between(0, 4 * kOutageSecond), [this] { StopWhomStatusAllows(); });
+  } else if (besides == 2) {
+    Later(2 * kTimeToNotice, [this] { CheckStatus(); });
+  }
+  Later(2 * kTimeToNotice + 2 * kOutageSecond, [this] { AwaitStrength(); });
+}
+
+/// Both confirm the leader's entries, but without it neither could be elected.
+void Outages::SeparateFollowers() {
+  std::vector<Node*> followers;
+  for (const cluster::Member& member : fleet_.members()) {
+    Node* const node = fleet_.MachineOf(member.id);
+    if (member.votes() && !node->member()->status().is_leader) followers.push_back(node);
+  }
+  stage_.Say("the followers cannot reach each other");
+  for (Node* from : followers) {
+    for (Node* to : followers) {
+      if (from != to) stage_.network().Cut(from->host(), to->host());
+    }
+  }
+  Later(2 * kTimeToNotice,
+        [this] { scheduler_.chance().OneIn(1, 2) ? StopWhomStatusAllows() : RemoveAnotherVoter(); });
+  Later(3 * kTimeToNotice + kAWhile, [this] {
+    ++outage_;
+    stage_.network().HealAll();
+    Later(kTimeToNotice, [this] { Begin(); });
+  });
+}
+
+void Outages::Break(Kind kind) {
+  constexpr std::string_view kWhat[] = {
+      "is switched off", "has ended",  "crashes in a loop", "is frozen",          "has a disk that hangs",
+      "is cut off",      "is refused", "hears nobody",      "is heard by nobody", "has a full link"};
+  stage_.Say("{}{} {}, for good", victim_->name(),
+             victim_->member()->status().is_leader ? ", the leader," : "", kWhat[static_cast<size_t>(kind)]);
+  switch (kind) {
+    case Kind::kPowerOff:
+    case Kind::kKilled:
+      stage_.Kill(*victim_, kind == Kind::kPowerOff);
+      return stage_.KeepDown(*victim_, kForGood);
+    case Kind::kCrashLoop:
+      return Crash();
+    case Kind::kFrozen:
+      return victim_->Pause();
+    case Kind::kDiskHangs:
+      return victim_->disk().Hang(true);
+    case Kind::kRefusals:
+      return CutOff(true, true, Network::Trouble::kRefuses);
+    case Kind::kFullLink:
+      return CutOff(true, true, Network::Trouble::kIsFull);
+    default:
+      return CutOff(kind != Kind::kMute, kind != Kind::kDeaf, Network::Trouble::kDrops);
+  }
+}
+
+void Outages::CutOff(bool in, bool out, Network::Trouble trouble) {
+  for (Node* other : stage_.present()) {
+    if (in && other != victim_) stage_.network().Cut(other->host(), victim_->host(), trouble);
+    if (out && other != victim_) stage_.network().Cut(victim_->host(), other->host(), trouble);
+  }
+}
+
+/// It never runs for as long as a standby needs to prove itself.
+void Outages::Crash() {
+  stage_.Shut(*victim_, scheduler_.Between(0, kOutageSecond));
+  Later(kOutageSecond, [this] { Crash(); });
+}
+
+void Outages::StopForAWhile(Node& node) {
+  stage_.Kill(node, scheduler_.chance().OneIn(1, 2));
+  stage_.KeepDown(node, kAWhile);
+  due_ += kAWhile + stage_.plan().autopilot.replace_after;
+}
+
+void Outages::CheckStatus() {
+  status_.Ask([this, victim = victim_](const health::ClusterHealth& view) {
+    if (is_over_) return;
+    if (view.service() != health::ClusterHealth::Service::kWorks)
+      stage_.violations().push_back(health::Summary(view));
+    for (const health::MemberHealth& one : view.members) {
+      if (view.IsWell(one) == (one.id != victim->id())) continue;
+      stage_.violations().push_back(
+          fmt::format("the status calls {} {}", one.label(), health::StateOf(view, one)));
+    }
+  });
+}
+
+void Outages::StopWhomStatusAllows() {
+  status_.Ask([this, outage = outage_](const health::ClusterHealth& view) {
+    std::vector<Node*> allowed;
+    for (const health::MemberHealth& one : view.members) {
+      if (outage == outage_ && !is_over_ && fleet_.MachineOf(one.id) != victim_ && view.MayStop(one))
+        allowed.push_back(fleet_.MachineOf(one.id));
+    }
+    if (allowed.empty()) return;
+    // The leader is missed most.
+    const auto leader = std::ranges::find_if(
+        allowed, [](Node* node) { return node->member() != nullptr && node->member()->status().is_leader; });
+    StopForAWhile(leader != allowed.end() ? **leader : *allowed[scheduler_.chance().Below(allowed.size())]);
+  });
+}
+
+void Outages::RemoveAnotherVoter() {
+  Node* node = victim_;
+  while (node == victim_) node = &AnyMember(true);
+  is_removing_ = true;
+  due_ += kTimeToReplace + stage_.plan().autopilot.promote_after;
+  machines_.Dismiss(*node, [this] { is_removing_ = false; });
+}
+
+void Outages::AwaitStrength() {
+  const auto is_good_voter = [this](const cluster::Member& one) {
+    return one.votes() && one.id != victim_->id();
+  };
+  const auto good = static_cast<uint32_t>(std::ranges::count_if(fleet_.members(), is_good_voter));
+  if (good >= stage_.plan().autopilot.voters && !is_removing_) {
+    Mend();
+    return Begin();
+  }
+  if (scheduler_.now() < due_) return Later(kOutageSecond / 4, [this] { AwaitStrength(); });
+  stage_.violations().push_back(fmt::format("{} is not replaced within {} s", victim_->name(),
+                                            (scheduler_.now() - struck_at_) / kOutageSecond));
+  scheduler_.Stop();
+}
+
+void Outages::Mend() {
+  Node& victim = *std::exchange(victim_, nullptr);
+  ++outage_;
+  stage_.Say("{} is mended", victim.name());
+  stage_.network().HealAll();
+  stage_.KeepDown(victim, 0);
+  victim.Resume();
+  victim.disk().Hang(false);
+}
+
+}  // namespace kvorum::sim

@@ -1,0 +1,280 @@
+#include "sim/clients/locker.h"
+
+#include <utility>
+
+#include "base/alive.h"
+#include "fmt/format.h"
+#include "sim/clients/users.h"
+
+namespace kvorum::sim {
+namespace {
+
+constexpr Instant kMillisecond = 1'000'000;
+constexpr Instant kMinWay = 20'000;
+constexpr Instant kMaxWay = 500'000;
+/// A connection that says nothing for so long is taken for broken.
+constexpr Instant kPatience = 4'000 * kMillisecond;
+constexpr uint64_t kLocks = 2;
+
+}  // namespace
+
+/// The requests of one place in a queue, on their way to one process and back.
+class Locker::Calls final : public lock::KeyCalls {
+ public:
+  explicit Calls(Locker* locker)
+      : locker_(*locker),
+        locker_alive_(locker->alive_.handle()),
+        client_(locker->id_),
+        node_(*locker->node_),
+        start_(node_.starts()),
+        scheduler_(locker->scheduler_),
+        history_(locker->history_) {
+    locker_.calls_.emplace(number_, this);
+  }
+  ~Calls() override {
+    if (locker_alive_) locker_.calls_.erase(number_);
+  }
+
+  void Grant(const etcdserverpb::LeaseGrantRequest& request,
+             Done<etcdserverpb::LeaseGrantResponse> done) override {
+    const size_t at = history_.leases.size();
+    history_.leases.push_back({.id = request.id(),
+                               .ttl_seconds = request.ttl(),
+                               .granted_invoked = scheduler_.now(),
+                               .renewals = {}});
+    Send<etcdserverpb::LeaseGrantResponse>(
+        std::move(done), [at, request, history = &history_, scheduler = &scheduler_](member::Member& member,
+                                                                                     auto answer) mutable {
+          member.writes().Propose({apply::RequestKind::kLeaseGrant, request.SerializeAsString()},
+                                  IdentityAt(member, "root"), MonotonicTime::max(),
+                                  [=](const apply::Result& result) mutable {
+                                    if (!result.status.ok()) return answer(result.status);
+                                    etcdserverpb::LeaseGrantResponse response;
+                                    if (!response.ParseFromString(result.body)) std::abort();
+                                    history->leases[at].ttl_seconds = response.ttl();
+                                    history->leases[at].granted = scheduler->now();
+                                    answer(std::move(response));
+                                  });
+        });
+  }
+  void Range(const etcdserverpb::RangeRequest& request, Done<etcdserverpb::RangeResponse> done) override {
+    Operate<etcdserverpb::RangeResponse>(request, std::move(done));
+  }
+  void Txn(const etcdserverpb::TxnRequest& request, Done<etcdserverpb::TxnResponse> done) override {
+    // The checkers know a put by its value.
+    etcdserverpb::TxnRequest unique = request;
+    for (etcdserverpb::RequestOp& op : *unique.mutable_success()) {
+      if (!op.has_request_put()) continue;
+      op.mutable_request_put()->set_ignore_value(false);
+      op.mutable_request_put()->set_value(fmt::format("{}.{}", client_, ++locker_.values_));
+    }
+    Operate<etcdserverpb::TxnResponse>(unique, std::move(done));
+  }
+  void Watch(const etcdserverpb::WatchCreateRequest& request,
+             Done<etcdserverpb::WatchResponse> told) override {
+    const uint64_t call = Begin();
+    scheduler_.After(Way(), [this, alive = alive_.handle(), call, request, told = std::move(told)]() mutable {
+      if (!alive || call != call_) return;
+      if (!IsThere()) return told(absl::UnavailableError("connection refused"));
+      told_ = std::move(told);
+      member::Member& member = *node_.member();
+      stream_ = member.reads().NewWatchStream([&member] { return IdentityAt(member, "root"); },
+                                              [this, alive, call] {
+                                                scheduler_.After(Way(), [this, alive, call] {
+                                                  if (alive && call == call_) Take();
+                                                });
+                                              });
+      stream_
+          ->Watch(
+              1,
+              {.key = request.key(), .end = {}, .start_revision = request.start_revision(), .no_put = true})
+          .status()
+          .IgnoreError();
+    });
+  }
+  void Cancel() override { Begin(); }
+
+  void StopWatching() { stream_.reset(); }
+  /// The process there is gone.
+  void Break(const Node& node) {
+    if (&node != &node_) return;
+    stream_.reset();
+    if (told_) std::exchange(told_, nullptr)(absl::UnavailableError("the connection broke"));
+  }
+
+ private:
+  Instant Way() { return scheduler_.Between(kMinWay, kMaxWay); }
+  bool IsThere() const { return node_.ready() && node_.starts() == start_; }
+
+  uint64_t Begin() {
+    stream_.reset();
+    told_ = nullptr;
+    return ++call_;
+  }
+
+  /// `ask(member, answer)` runs when the request is there; what it answers travels back.
+  template <typename Response, typename Question>
+  void Send(Done<Response> done, Question ask) {
+    const uint64_t call = Begin();
+    auto waiting = std::make_shared<Done<Response>>(std::move(done));
+    const auto tell = [this, alive = alive_.handle(), call, waiting](absl::StatusOr<Response> response) {
+      if (!alive || call != call_ || !*waiting) return;
+      std::exchange(*waiting, nullptr)(std::move(response));
+    };
+    scheduler_.After(kPatience, [tell] { tell(absl::DeadlineExceededError("context deadline exceeded")); });
+    scheduler_.After(Way(), [this, alive = alive_.handle(), tell, ask = std::move(ask)]() mutable {
+      if (!alive || !IsThere()) return tell(absl::UnavailableError("connection refused"));
+      ask(*node_.member(), [scheduler = &scheduler_, tell](absl::StatusOr<Response> response) {
+        scheduler->After(scheduler->Between(kMinWay, kMaxWay),
+                         [tell, response = std::move(response)]() mutable { tell(std::move(response)); });
+      });
+    });
+  }
+
+  template <typename Response, typename Request>
+  void Operate(const Request& request, Done<Response> done) {
+    const size_t at = history_.operations.size();
+    Operation& operation = history_.operations.emplace_back();
+    operation.client = client_;
+    operation.member = node_.id();
+    operation.invoked = scheduler_.now();
+    operation.request = request;
+    auto noted = [history = &history_, scheduler = &scheduler_, at,
+                  done = std::move(done)](absl::StatusOr<Response> response) mutable {
+      Operation& op = history->operations[at];
+      if (response.ok()) {
+        op.outcome = Operation::Outcome::kAnswered;
+        op.response = *response;
+        op.returned = scheduler->now();
+      } else if (NeverHappened({response.status().message().data(), response.status().message().size()})) {
+        op.outcome = Operation::Outcome::kRefused;
+        op.error = std::string(response.status().message());
+        op.returned = scheduler->now();
+      }
+      done(std::move(response));
+    };
+    Send<Response>(std::move(noted), [node = &node_, request](member::Member&, auto answer) {
+      Ask(*node, request, [answer](absl::StatusOr<Operation::Response> response) {
+        if (!response.ok()) return answer(response.status());
+        answer(std::get<Response>(*std::move(response)));
+      });
+    });
+  }
+
+  void Take() {
+    if (stream_ == nullptr || node_.paused()) return;
+    for (const mvcc::WatchBatch& batch : stream_->Take(1 << 16).batches) {
+      etcdserverpb::WatchResponse response;
+      std::string encoded;
+      for (const Bytes& event : batch.events) encoded += event.view();
+      if (!response.ParseFromString(encoded)) std::abort();
+      response.set_canceled(batch.compact_revision != 0);
+      response.set_compact_revision(batch.compact_revision);
+      if (told_) told_(std::move(response));  // it may begin another call
+      if (stream_ == nullptr) return;
+    }
+  }
+
+  Locker& locker_;
+  const Alive::Handle locker_alive_;
+  const uint64_t number_ = ++locker_.last_calls_;
+  const uint64_t client_;
+  Node& node_;
+  const uint64_t start_;  // of the node's process
+  Scheduler& scheduler_;
+  History& history_;
+  uint64_t call_ = 0;
+  std::unique_ptr<reads::WatchStream> stream_;
+  Done<etcdserverpb::WatchResponse> told_;
+  Alive alive_;
+};
+
+Locker::Locker(uint64_t id, Scheduler* scheduler, Client::Nodes nodes, History* history)
+    : id_(id), scheduler_(*scheduler), nodes_(std::move(nodes)), history_(*history) {}
+
+Locker::~Locker() = default;
+
+void Locker::Start() { Again(); }
+
+void Locker::Again() {
+  waiting_ = false;
+  place_.reset();
+  if (!stopped_) scheduler_.After(scheduler_.Between(0, 1'000 * kMillisecond), [this] { Want(); });
+}
+
+void Locker::Want() {
+  const std::vector<Node*>& nodes = nodes_();
+  node_ = nodes[scheduler_.chance().Below(nodes.size())];
+  if (stopped_ || !node_->ready()) return Again();
+  auto granting = std::make_shared<Calls>(this);
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_id(static_cast<int64_t>(id_ << 32 | ++leases_));
+  grant.set_ttl(2 + static_cast<int64_t>(scheduler_.chance().Below(6)));
+  granting->Grant(grant, [this, granting, lease = grant.id()](
+                             const absl::StatusOr<etcdserverpb::LeaseGrantResponse>& granted) {
+    if (!granted.ok()) return Again();
+    name_ = fmt::format("lock{}", scheduler_.chance().Below(kLocks));
+    Enter(lease);
+  });
+}
+
+void Locker::Enter(int64_t lease) {
+  place_ = std::make_shared<lock::QueuePlace>(
+      std::make_unique<Calls>(this),
+      lock::QueuePlace::Wanted{.name = name_, .lease = lease, .value = "", .lost_error = "the lease ended"});
+  waiting_ = true;
+  const auto is_awaited = [this, weak = std::weak_ptr(place_)] { return waiting_ && weak.lock() == place_; };
+  place_->Enter([this, is_awaited](const absl::Status& status) {
+    if (is_awaited()) OnHeld(status);
+  });
+  // Some do not wait for ever.
+  const Instant patience = (scheduler_.chance().OneIn(1, 2) ? 20'000 : 1'500) * kMillisecond;
+  scheduler_.After(scheduler_.Between(0, patience), [this, is_awaited, lease] {
+    if (is_awaited()) Abandon(lease);
+  });
+}
+
+void Locker::Abandon(int64_t lease) {
+  // A server that stood still has not even heard of its turn.
+  if (scheduler_.chance().OneIn(1, 2)) calls_.rbegin()->second->StopWatching();
+  scheduler_.After(scheduler_.Between(0, 4'000 * kMillisecond), [place = place_] { place->Leave(); });
+  const std::vector<Node*>& nodes = nodes_();
+  node_ = nodes[scheduler_.chance().Below(nodes.size())];
+  if (stopped_ || !node_->ready() || scheduler_.chance().OneIn(1, 3)) return Again();
+  Enter(lease);
+}
+
+void Locker::OnHeld(const absl::Status& status) {
+  waiting_ = false;
+  // Not inside the call: the place goes on with what it does.
+  scheduler_.After(0, [this, status] {
+    if (!status.ok()) return Again();
+    history_.locks.push_back({.client = id_,
+                              .name = name_,
+                              .key = place_->key(),
+                              .key_revision = place_->revision(),
+                              .revision = place_->held().revision()});
+    // Perhaps for longer than the lease lives, as a process that stood still.
+    scheduler_.After(scheduler_.Between(0, 6'000 * kMillisecond),
+                     [this, held = history_.locks.size() - 1] { GiveBack(held); });
+  });
+}
+
+void Locker::GiveBack(size_t held) {
+  if (!scheduler_.chance().OneIn(1, 4)) {
+    history_.locks[held].given_back = scheduler_.now();
+    place_->Release();
+  }
+  Again();
+}
+
+void Locker::Leave(const Node& node) {
+  // Each may end others, or itself.
+  for (auto calls = calls_.begin(); calls != calls_.end();) {
+    const uint64_t number = calls->first;
+    calls->second->Break(node);
+    calls = calls_.upper_bound(number);
+  }
+}
+
+}  // namespace kvorum::sim

@@ -1,0 +1,62 @@
+#include "sim/monitors/progress_check.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace kvorum::sim {
+namespace {
+
+constexpr Instant kSecond = 1'000'000'000;
+/// Two elections, if the first is split.
+constexpr Instant kLongestPause = 5 * kSecond;
+
+}  // namespace
+
+void ProgressCheck::Begin(Instant time_to_notice) {
+  longest_pause_ = kLongestPause + time_to_notice;
+  last_read_ = last_write_ = stage_.scheduler().now();
+  Look();
+}
+
+void ProgressCheck::Complain(std::string what) {
+  stage_.violations().push_back(std::move(what));
+  over_ = true;
+}
+
+void ProgressCheck::Probe(Node& node) {
+  etcdserverpb::RangeRequest read;
+  read.set_key("k0");
+  Ask(node, read, [this](const absl::StatusOr<Operation::Response>& answer) {
+    if (answer.ok()) last_read_ = stage_.scheduler().now();
+  });
+  // Clears an alarm that is not there: an entry of the log that no other checker has to know of.
+  etcdserverpb::AlarmRequest write;
+  write.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+  write.set_alarm(etcdserverpb::NOSPACE);
+  node.member()->writes().ProposeOwn({apply::RequestKind::kAlarm, write.SerializeAsString()},
+                                     member::Leader::kAny, [this](const apply::Result& result) {
+                                       if (result.status.ok()) last_write_ = stage_.scheduler().now();
+                                     });
+}
+
+void ProgressCheck::Look() {
+  if (over_) return;
+  const Instant now = stage_.scheduler().now();
+  if (now - std::min(last_read_, last_write_) > longest_pause_) {
+    return Complain("the cluster stands still, although only a minority is sick");
+  }
+  for (Node* node : stage_.present()) {
+    if (!node->ready()) continue;
+    if (node != disks_.hanging()) {
+      Probe(*node);
+    } else if (now - disks_.hanging_since() > kLongestPause) {
+      if (node->member()->condition().stall.Why().empty())
+        return Complain(node->name() + " hangs, and does not say so");
+      if (node->member()->status().is_leader) return Complain(node->name() + " hangs, and goes on leading");
+    }
+  }
+  stage_.scheduler().After(kSecond / 2, [this] { Look(); });
+}
+
+}  // namespace kvorum::sim

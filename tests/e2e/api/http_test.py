@@ -1,0 +1,175 @@
+"""What members and proxies make of HEAD, pings and clients that hang up. usage: http_test.py TEST"""
+
+import collections
+import contextlib
+import json
+import os
+import re
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from gateway_test import Gateway
+from grpc_proxy import GrpcProxy
+from hostile import ACK, PING, SETTINGS, frame, message
+from secure import SecureCluster
+
+from cluster import PATIENCE, Cluster, Member, run_tests, text64, wait_until
+from proxy import Proxy
+
+PATHS = ("/metrics", "/health", "/readyz", "/version", "/debug/vars", "/console/", "/v2/keys/", "/v2/keys/none",
+         "/v2/members", "/v3/kv/range", "/proxy/metrics", "//health", "/nothing")
+NAME = text64("job")
+
+
+def connect(port: int, context: ssl.SSLContext | None = None) -> socket.socket:
+    connection = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE)
+    return context.wrap_socket(connection, server_hostname="127.0.0.1") if context else connection
+
+
+def head_has_no_body() -> None:
+    with Cluster(["kvorum"]) as cluster:
+        (member,) = cluster.start().members
+        with Proxy("kvorum", cluster) as proxy, GrpcProxy("kvorum", member.endpoint) as grpc_proxy:
+            for port in (member.client_port, member.listen_port, proxy.client_port, grpc_proxy.client_port):
+                for path in PATHS:
+                    with connect(port) as connection:
+                        connection.sendall(f"HEAD {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
+                        assert connection.makefile("rb").read().split(b"\r\n\r\n", 1)[1] == b"", (port, path)
+                    # curl fails if a body comes.
+                    subprocess.run(["curl", "-sSI", "--http2-prior-knowledge", f"http://127.0.0.1:{port}{path}"],
+                                   stdout=subprocess.DEVNULL, timeout=PATIENCE, check=True)
+
+
+def an_idle_tls_connection_may_ping() -> None:
+    with SecureCluster(["kvorum"], flags=["--grpc-keepalive-min-time=0"]) as cluster:
+        (member,) = cluster.start().members
+        with connect(member.client_port, cluster.context) as connection, connection.makefile("rb") as answers:
+            connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0))
+            for _ in range(10):
+                connection.sendall(frame(PING, 0, 0, b"still on"))
+                head = b""
+                while head[3:5] != bytes([PING, ACK]):
+                    head = answers.read(9)
+                    assert head, "the connection was closed"
+                    answers.read(int.from_bytes(head[:3], "big"))
+
+
+def hanging_up_in_a_handshake_is_worth_no_warning() -> None:
+    with SecureCluster(["kvorum"], flags=["--log-level=debug"]) as cluster:
+        (member,) = cluster.start().members
+        for port in (member.client_port, member.listen_port):
+            for sent in (b"", b"\x16\x03\x01\x02"):
+                for resets in (0, 1):
+                    with connect(port) as connection:
+                        connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", resets, 0))
+                        connection.sendall(sent)
+        with connect(member.client_port) as connection:
+            connection.sendall(b"GET / HTTP/1.1\r\n\r\n")
+
+            def levels() -> list[str]:
+                return sorted(re.findall(r'"level":"(\w+)".*rejected connection', member.log()))
+
+            wait_until(lambda: len(levels()) == 9, "each connection is logged")
+        assert levels() == ["debug"] * 8 + ["warn"], levels()
+
+
+def counts(member: Member) -> collections.Counter[str]:
+    """How many calls of each method were started and cancelled: "started Lock", "Canceled Lock"."""
+    with contextlib.closing(member.client().connect(PATIENCE)) as connection:
+        connection.request("GET", "/metrics")
+        text = connection.getresponse().read().decode()
+    found = re.findall(r'^grpc_server_(?:(started)_total{|handled_total{grpc_code="(Canceled)",)grpc_method="(\w+)".* (\d+)$',
+                       text, re.MULTILINE)
+    sums: collections.Counter[str] = collections.Counter()
+    for started, code, method, count in found:
+        sums[f"{started or code} {method}"] += int(count)
+    return sums
+
+
+def post(connection: socket.socket, path: str, body: str) -> None:
+    connection.sendall(f"POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+
+
+def stop_sending(connection: socket.socket) -> None:
+    """A server cannot tell this from a close."""
+    if isinstance(connection, ssl.SSLSocket):
+        connection.setblocking(False)
+        with contextlib.suppress(ssl.SSLWantReadError):
+            connection.unwrap()
+    else:
+        connection.shutdown(socket.SHUT_WR)
+
+
+def is_open(connection: socket.socket) -> bool:
+    connection.setblocking(False)
+    try:
+        return connection.recv(1) != b""
+    except (BlockingIOError, ssl.SSLWantReadError):
+        return True
+
+
+def check_that_leaving_cancels(member: Member, port: int, context: ssl.SSLContext | None = None) -> None:
+    """At once: earlier than a watch whose client left before, and which gets the usual time for an answer."""
+    def check(path: str, method: str) -> None:
+        lease = member.client().call("lease/grant", {"TTL": 600})["ID"]
+        before = counts(member)
+        with connect(port, context) as watch, connect(port, context) as waiter:
+            post(watch, "/v3/watch", "")
+            post(waiter, path, json.dumps({"name": NAME, "lease": lease}))
+            wait_until(lambda: (counts(member) - before)[f"started {method}"], f"{method} waits")
+            stop_sending(watch)
+            stop_sending(waiter)
+            wait_until(lambda: (counts(member) - before)[f"Canceled {method}"], f"{method} is cancelled")
+            assert is_open(watch)
+
+    check("/v3/lock/lock", "Lock")
+    check("/v3beta/election/campaign", "Campaign")
+
+
+def a_json_call_that_waits_is_cancelled_when_its_client_leaves() -> None:
+    with Cluster(["kvorum"]) as cluster:
+        (member,) = cluster.start().members
+        member.client().call("lock/lock", {"name": NAME})
+        with Proxy("kvorum", cluster) as proxy, Gateway(f"--endpoints={member.endpoint}") as gateway:
+            for server in (member, proxy, gateway):
+                check_that_leaving_cancels(member, server.client_port)
+    with SecureCluster(["kvorum"]) as cluster:
+        (member,) = cluster.start().members
+        member.client().call("lock/lock", {"name": NAME})
+        check_that_leaving_cancels(member, member.client_port, cluster.context)
+
+
+def a_grpc_call_is_cancelled_through_the_proxies() -> None:
+    with Cluster(["kvorum"]) as cluster:
+        (member,) = cluster.start().members
+        member.client().call("lock/lock", {"name": NAME})
+        with Proxy("kvorum", cluster) as proxy, GrpcProxy("kvorum", member.endpoint) as grpc_proxy:
+            for number, server in enumerate((proxy, grpc_proxy), 1):
+                with subprocess.Popen(["curl", "-s", "--http2-prior-knowledge", "-Hcontent-type: application/grpc",
+                                       "--data-binary", "@-", f"http://{server.endpoint}/v3lockpb.Lock/Lock"],
+                                      stdin=subprocess.PIPE) as curl:
+                    try:
+                        curl.stdin.write(message(b"\x0a\x03job"))
+                        curl.stdin.close()
+                        wait_until(lambda number=number: counts(member)["started Lock"] > number, "the call waits")
+                    finally:
+                        curl.kill()
+                wait_until(lambda number=number: counts(member)["Canceled Lock"] == number, "the call is cancelled")
+
+
+def a_client_that_only_stops_sending_gets_its_answer() -> None:
+    with Cluster(["kvorum"]) as cluster, connect(cluster.start().members[0].client_port) as connection:
+        post(connection, "/v3/kv/put", json.dumps({"key": NAME}))
+        stop_sending(connection)
+        assert connection.makefile("rb").read().startswith(b"HTTP/1.1 200 ")
+
+
+if __name__ == "__main__":
+    run_tests([head_has_no_body, an_idle_tls_connection_may_ping, hanging_up_in_a_handshake_is_worth_no_warning,
+               a_json_call_that_waits_is_cancelled_when_its_client_leaves, a_grpc_call_is_cancelled_through_the_proxies,
+               a_client_that_only_stops_sending_gets_its_answer])

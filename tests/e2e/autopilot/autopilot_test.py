@@ -1,0 +1,475 @@
+"""Clusters that are started with --join: founding, replacing, moving, replicas and space."""
+
+import contextlib
+import json
+import os
+import shutil
+import signal
+import sys
+import threading
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import dnsmasq
+from calls import metric, request
+from certificates import Authority
+from tool import Process, Tool, alone
+
+import cluster
+from cluster import wait_until
+
+QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--promote-after=500ms"]
+
+
+class Fleet(cluster.Cluster):
+    """Every machine has the same --join, which names those that there are at first."""
+
+    def __init__(self, size=3, flags=()):
+        super().__init__(["kvorum"] * size, [*QUICK, *flags])
+        self.join = ",".join(member.peer_url for member in self.members)
+
+    def boot(self, *members, wait=True):
+        for member in members or self.members:
+            member.start(found_by=["--join", self.join])
+        if wait:
+            self.wait_ready(members)
+        return self
+
+    def grow(self, *flags):
+        self.boot(self.new_member("kvorum", flags=flags))
+        return self.members[-1]
+
+    def tool(self, *members):
+        return Tool(list(members) or [member for member in self.members if member.alive()], self.folder)
+
+    def status(self):
+        said = self.tool().run("status", "-w", "json", status=None)
+        return json.loads(said.splitlines()[0]) if said.startswith("{") else {"members": [], "summary": said}
+
+    def roles(self):
+        return sorted((one["name"], one["role"].replace("leader", "voter")) for one in self.status()["members"])
+
+    def settles(self, **roles):
+        wanted = sorted(({member.name: "voter" for member in self.members} | roles).items())
+        wait_until(lambda: self.roles() == wanted, f"the members are {wanted}")
+
+    def says(self, text):
+        wait_until(lambda: text in self.status()["summary"], f"the status says {text!r}")
+
+
+def wipe(member):
+    member.kill()
+    shutil.rmtree(member.directory)
+    Path(member.log_path).unlink()
+
+
+def logs(member, text):
+    wait_until(lambda: text in member.log(), f"{member.name} logs {text!r}")
+
+
+def move(member):
+    member.listen_port = member.advertised_port = cluster.free_port()
+
+
+@contextlib.contextmanager
+def writing(member, written):
+    """Without a second try."""
+    stop, errors = threading.Event(), []
+
+    def write():
+        client = member.client()
+        try:
+            while not stop.is_set():
+                key = f"k/{member.name}/{len(written)}"
+                client.put(key, "v", timeout=30)
+                written.append(key)
+                assert client.get(key, timeout=30) == "v"
+        except (AssertionError, cluster.Refused, *cluster.LOST) as error:
+            errors.append(error)
+
+    thread = threading.Thread(target=write)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+    assert not errors, errors
+
+
+def every_machine_is_emptied_in_turn():
+    with Fleet() as fleet:
+        fleet.boot()
+        written = []
+        for victim in [fleet.leader(), *fleet.followers()]:
+            old = victim.id()
+            first, second = [member for member in fleet.members if member is not victim]
+            with writing(first, written), writing(second, written):
+                enough = len(written) + 50
+                wait_until(lambda enough=enough: len(written) > enough, "there is load")
+                wipe(victim)
+                fleet.boot(victim).settles()
+            assert victim.id() != old
+        assert all(set(written) <= set(member.client().prefix("k/")) for member in fleet.members)
+        fleet.says("can take 1 failure; it runs itself, and has nothing to do")
+
+
+def founding_needs_all_and_no_sign_of_a_cluster():
+    with Fleet() as fleet:
+        a, b, c = fleet.members
+        fleet.boot(a, b, wait=False)
+        logs(a, f"waiting for {c.peer_url}, to found a cluster")
+        assert c.peer_url in fleet.tool(a).run("status", status=1)
+        assert request(a.client_port, "GET", "/livez")[0] == 200
+        fleet.boot(c).wait_ready()
+        c.client().put("k", "v")
+
+        wipe(a)
+        wipe(b)
+        fleet.boot(a, b, wait=False)
+        logs(a, "has its data, so no new one is founded")
+        logs(b, "has its data, so no new one is founded")
+        assert "lost its majority" in fleet.tool(c).run("status", status=1)
+        c.kill()
+        c.start(found_by=["--join", fleet.join, "--force-new-cluster"])
+        fleet.settles()
+        assert a.client().get("k") == "v"
+
+        wipe(a)
+        wipe(b)
+        fleet.boot(a, wait=False)
+        logs(a, "has its data")
+        wipe(c)
+        fleet.boot(b, c, wait=False)
+        logs(a, "which this machine has met")
+        logs(c, f"which {a.peer_url} has met")
+
+
+def members_that_are_not_named_call_the_named_one():
+    with Fleet(1) as fleet:
+        (seed,) = fleet.boot().members
+        fleet.grow()
+        fleet.grow()
+        fleet.settles()
+        seed.client().put("k", "v")
+        wipe(seed)
+        fleet.boot(seed).settles()
+        assert seed.client().get("k") == "v"
+
+
+def what_would_split_or_stop_the_cluster_is_refused():
+    with Fleet() as fleet:
+        fleet.boot().says("it runs itself")
+        assert "runs itself" in fleet.tool().run("member", "add", "x", "--peer-urls=http://127.0.0.1:1", status=1)
+        follower = fleet.followers()[0]
+        follower.terminate()
+        follower.start(found_by=["--join", fleet.join, "--force-new-cluster"])
+        assert follower.wait() == 1 and "would make a second cluster" in follower.log()
+
+        lonely = fleet.new_member("kvorum")
+        lonely.start(found_by=["--join", lonely.peer_url, "--initial-cluster-state=existing"])
+        logs(lonely, "--initial-cluster-state is existing")
+        lonely.kill()
+        lonely.start(found_by=["--join", lonely.peer_url])
+        fleet.wait_ready([lonely])
+        follower.start(found_by=["--join", fleet.join, "--join", lonely.peer_url])
+        logs(follower, "names a member of another cluster")
+
+
+def an_archive_is_a_sign_of_a_cluster():
+    with Fleet(1) as fleet:
+        (member,) = fleet.members
+        member.flags += ["--archive", f"{fleet.folder}/archive"]
+        fleet.boot()
+        member.client().put("k", "v")
+        wait_until(lambda: any(Path(fleet.folder).glob("archive/cluster-*/base/*/info")), "there is a copy")
+        wipe(member)
+        fleet.boot(wait=False)
+        logs(member, "which is in the archive")
+
+
+def a_new_cluster_begins_with_a_backup_and_a_password():
+    with Fleet() as fleet, alone() as old:
+        old.run("put", "k", "v")
+        revision = old.members[0].client().put("k", "later")
+        old.run("snapshot", "save", "backup.db")
+        Path(fleet.folder, "password").write_bytes(b"\xef\xbb\xbfopen sesame\r\n")
+
+        def boot(to):
+            for member in fleet.members:
+                member.start(found_by=["--join", fleet.join, "--restore-from", f"{old.folder}/backup.db", "--restore-to", str(to),
+                                       "--root-password-file", f"{fleet.folder}/password", "--bcrypt-cost=4"])
+
+        def as_root(password, *words):
+            return fleet.tool().run("--user", f"root:{password}", *words, status=None)
+
+        boot(revision + 5)
+        founder = wait_until(lambda: next((one for one in fleet.members if not one.alive()), None), "the founder fails")
+        assert founder.wait() == 1 and "--restore-from" in founder.log()
+        for member in fleet.members:
+            member.kill()
+        founder.start(found_by=["--join", fleet.join])
+        assert founder.wait() == 1 and "is not restored yet" in founder.log()
+        boot(revision - 1)
+        wait_until(lambda: "can take 1 failure" in as_root("open sesame", "status"), "all have joined")
+        assert as_root("open sesame", "get", "k") == "k\nv\n" and "user name is empty" in fleet.tool().run("get", "k", status=1)
+        assert json.loads(as_root("open sesame", "put", "k", "new", "-w", "json"))["header"]["revision"] > 10**12
+
+        Path(fleet.folder, "password").write_text("another", encoding="ascii")
+        for member in fleet.members:
+            member.kill()
+        boot(revision)
+        wait_until(lambda: as_root("another", "get", "k") == "k\nnew\n", "the password is changed, and nothing is restored")
+
+
+def a_dns_name_needs_an_init():
+    with Fleet() as fleet:
+        records = [dnsmasq.srv("etcd-server", "kv.test", "m.test", member.listen_port) for member in fleet.members]
+        with dnsmasq.Dns([dnsmasq.host("m.test"), *records[:1]]) as dns:
+            fleet.join = "kv.test"
+            for member in fleet.members:
+                member.flags += ["--dns-server", dns.address]
+            first = fleet.members[0]
+            fleet.boot(first, wait=False)
+            logs(first, "kvorumctl init")
+            fleet.boot(*fleet.members[1:], wait=False)
+            assert fleet.tool(first).run("init") == "The cluster runs\n"
+            fleet.settles()
+            assert fleet.tool(fleet.members[2]).run("init") == "The cluster exists already\n"
+
+
+def a_dead_voter_is_swapped_when_a_standby_is_ready():
+    with Fleet(flags=["--replace-after=1s"]) as fleet:
+        fleet.boot()
+        dead = fleet.followers()[0]
+        dead.kill()
+        fleet.says(f"can take no failure; waiting for another machine: {dead.name} has been silent")
+        assert "must not be stopped" in fleet.tool().run("status", fleet.leader().name, status=1)
+        fleet.tool().run("pause")
+        spare = fleet.new_member("kvorum")
+        fleet.boot(spare, wait=False)
+        logs(spare, "it is paused")
+        fleet.says("paused")
+        fleet.tool().run("resume")
+        fleet.says("can take 1 failure")
+        said = "".join(member.log() for member in fleet.members)
+        assert f"demoting {dead.name}: it has been silent" in said and "promoting m4" in said
+        assert "may be stopped now" in fleet.tool().run("status", "m4")
+
+        wait_until(lambda: len(fleet.roles()) == 3, "the dead one is forgotten")
+        fleet.boot(dead)
+        assert "has replaced it while it was away" in dead.log()
+        fleet.settles(**{dead.name: "standby"})
+        dead.client().put("a standby", "serves")
+
+        fleet.tool(spare).run("member", "remove", dead.name)
+        assert dead.wait() == 0
+        fleet.boot(dead, wait=False)
+        assert dead.wait() == 0 and len(fleet.roles()) == 3
+
+
+def all_addresses_change_at_once():
+    with Fleet() as fleet:
+        fleet.boot()
+        fleet.members[0].client().put("k", "v")
+        ids = [member.id() for member in fleet.members]
+        for member in fleet.members:
+            member.terminate()
+            move(member)
+        fleet.join = ",".join(member.peer_url for member in fleet.members)
+        fleet.boot()
+        assert [member.id() for member in fleet.members] == ids and fleet.members[2].client().get("k") == "v"
+        urls = sorted(member.peer_url for member in fleet.members)
+        wait_until(lambda: sorted(one["peerURLs"][0] for one in fleet.members[0].client().members()) == urls, "all are told")
+
+
+def a_clone_is_refused():
+    with Fleet() as fleet:
+        fleet.boot()
+        original = fleet.followers()[0]
+        old = original.id()
+        original.terminate()
+        clone = fleet.new_member("kvorum")
+        shutil.copytree(original.directory, clone.directory)
+        fleet.boot(original).boot(clone, wait=False)
+        assert clone.wait() == 1 and f"is a clone: member {old:x} runs at {original.peer_url}" in clone.log()
+        original.kill()
+        fleet.boot(clone)
+        assert clone.id() != old
+        fleet.boot(original).settles(m4="standby")
+
+
+def only_those_with_the_secret_join():
+    with Fleet(1) as fleet:
+        secret = Path(fleet.folder, "secret")
+        secret.write_bytes(b"\xef\xbb\xbf0123456789abcdef\r\n")
+        Path(fleet.folder, "wrong").write_text("fedcba9876543210", encoding="ascii")
+        fleet.members[0].flags += ["--join-secret-file", str(secret)]
+        fleet.boot()
+        for flags in ([], ["--join-secret-file", f"{fleet.folder}/wrong"]):
+            stranger = fleet.new_member("kvorum", flags=flags)
+            fleet.boot(stranger, wait=False)
+            logs(stranger, "has another secret")
+            stranger.kill()
+        secret.write_text("0123456789abcdef", encoding="ascii")
+        fleet.grow("--join-secret-file", str(secret))
+        assert fleet.roles() == [("m1", "voter"), ("m4", "standby")]
+        fleet.says("waiting for another machine: 1 of 3 members vote")
+
+
+def only_those_with_a_certificate_join():
+    with Fleet(0) as fleet:
+        def machine(authority):
+            cert, key = authority.make(f"peer{fleet.made}", "IP:127.0.0.1")
+            member = fleet.new_member("kvorum", flags=["--peer-cert-file", cert, "--peer-key-file", key,
+                                                       "--peer-trusted-ca-file", ours.file])
+            member.peer_scheme = "https"
+            return member
+
+        ours = Authority(fleet.folder)
+        first, second, stranger = machine(ours), machine(ours), machine(Authority(fleet.folder, "other"))
+        fleet.join = first.peer_url
+        fleet.boot(first).boot(stranger, wait=False).boot(second)
+        logs(first, "rejected connection")
+        stranger.kill()
+        assert fleet.roles() == [("m1", "voter"), ("m2", "standby")]
+
+
+def the_same_command_finds_its_own_address():
+    with Fleet(0) as fleet:
+        port = cluster.free_port()
+        words = [cluster.KVORUM, "--join", f"127.0.0.1:{port}", "--listen-client-urls", f"http://127.0.0.1:{cluster.free_port()}"]
+        with Process(words, fleet.folder) as process:
+            process.wait_for("ready to serve")
+            assert f'"name":"127.0.0.1:{port}"' in process.said() and Path(fleet.folder, "default.etcd/member").exists()
+
+
+def a_cluster_of_etcd_is_switched():
+    with Fleet(0) as fleet:
+        for _ in range(3):
+            fleet.new_member("etcd").flags = []
+        fleet.start()
+        fleet.join = ",".join(member.peer_url for member in fleet.members)
+        fleet.members[0].client().put("k", "v")
+        for member in fleet.members:
+            member.terminate()
+            member.kind, member.program, member.flags = "kvorum", cluster.KVORUM, ["--promote-after=500ms"]
+            fleet.boot(member)
+            if member is fleet.members[0]:
+                fleet.move_leader(member)
+                wait_until(lambda member=member: "waiting for m2, m3 to run as Kvorum with --join" in fleet.tool(member).run(
+                    "status", status=None).replace("m3, m2", "m2, m3"), "it waits")
+        fleet.says("it runs itself")
+        wipe(fleet.members[0])
+        fleet.boot(fleet.members[0]).settles()
+        assert fleet.members[0].client().get("k") == "v"
+
+
+def voters_are_spread_and_led_by_priority():
+    with Fleet() as fleet:
+        for member, zone in zip(fleet.members, "aab", strict=True):
+            member.flags.append(f"--zone={zone}")
+        fleet.members[1].flags.append("--leader-priority=5")
+        fleet.boot().grow("--zone=c", "--leader-priority=0")
+        fleet.settles(m1="standby", m4="arbiter")
+        wait_until(lambda: fleet.leader().name == "m2", "the preferred member leads")
+        fleet.tool(fleet.members[1]).run("move-leader", "m4")
+        logs(fleet.members[3], "handing the leadership to")
+        wait_until(lambda: fleet.leader().name == "m2", "it leads again")
+
+
+def a_replica_serves_until_it_is_cut_off():
+    with Fleet(1) as fleet:
+        (voter,) = fleet.boot().members
+        replica = fleet.grow("--role=replica")
+        fleet.grow("--role=replica")
+        fleet.settles(m2="replica", m3="replica")
+        tool = fleet.tool(replica)
+        lease = tool.run("lease", "grant", "60").split()[1]
+        for command in (f"put k v --lease {lease}", f"lease keep-alive --once {lease}", "snapshot save db", "lock l true"):
+            tool.run(*command.split())
+        tool.run("member", "promote", "m2", status=1)
+        assert request(replica.client_port, "GET", "/readyz")[0] == 200
+        for i in range(100):
+            voter.client().put("k", str(i))
+            assert replica.client().get("k") == str(i)
+
+        # Writes do not wait for it.
+        replica.signal(signal.SIGSTOP)
+        voter.client().put("k", "alone")
+        replica.signal(signal.SIGCONT)
+
+        watch = cluster.Client(replica.client_port).connect(cluster.PATIENCE)
+        watch.request("POST", "/v3/watch", json.dumps({"create_request": {"key": cluster.text64("k")}}))
+        events = watch.getresponse()
+        assert b"created" in events.readline()
+        voter.signal(signal.SIGSTOP)
+        assert b"no leader" in events.read()
+        assert request(replica.client_port, "GET", "/health")[0] == 503
+        voter.signal(signal.SIGCONT)
+        fleet.wait_ready([replica])
+
+
+QUOTA = 8 << 20
+
+
+def history_never_fills_the_quota():
+    with Fleet(flags=[f"--quota-backend-bytes={QUOTA}", "--unsafe-no-fsync"]) as fleet:
+        fleet.boot()
+        client, tool = fleet.followers()[0].client(), fleet.tool()
+        for i in range(1500):
+            revision = client.put(f"k{i % 30}", cluster.noise(50_000))
+        wait_until(lambda: all(int(member.status()["dbSize"]) < QUOTA for member in fleet.members), "the files are small")
+        tool.run("get", "k0", f"--rev={revision - 5}")
+
+        def is_full():
+            try:
+                client.put(f"live/{len(live)}", cluster.noise(50_000))
+                live.append(1)
+            except cluster.Refused as error:
+                assert "space exceeded" in error.message
+                return True
+            return False
+
+        live = []
+        wait_until(is_full, "live data fills it")
+        assert (len(live) + 30) * (50 << 10) > QUOTA * 0.99  # rounded up to 2 KB
+        fleet.says("live data takes")
+        assert metric(fleet.leader(), "kvorum_live_data_bytes") >= QUOTA
+        fleet.says("writes are refused")
+        # An alarm whose member is dead is cleared, too.
+        dead = fleet.followers()[0]
+        dead.kill()
+        client = fleet.leader().client()
+        tool.run("del", "--prefix", "live/")
+        wait_until(lambda: not tool.run("alarm", "list") and not is_full(), "the alarm is cleared")
+        fleet.boot(dead)
+        wait_until(lambda: all(int(member.status()["dbSize"]) < QUOTA for member in fleet.members), "the files shrink")
+
+
+def others_decide_how_much_history_there_is():
+    for flags, key in ((["--auto-compaction-retention=1h"], "k"), ([], "compact_rev_key")):
+        with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", *flags) as tool:
+            client = tool.members[0].client()
+            first = client.put(key, "1")
+            wait_until(lambda tool=tool, client=client: "decides how much history" in tool.run("status") or
+                       not client.put("k", cluster.noise(100_000)), "it warns")
+            with contextlib.suppress(cluster.Refused):
+                while client.put("k", cluster.noise(100_000)) < 200:
+                    pass
+            wait_until(lambda: "NOSPACE" in tool.run("alarm", "list"), "there is an alarm")
+            tool.run("get", key, f"--rev={first}")
+            tool.run("compaction", str(client.revision()))
+            wait_until(lambda: not tool.run("alarm", "list"), "the alarm is cleared")
+            client.put("k", "v")
+
+
+if __name__ == "__main__":
+    cluster.run_tests([
+        every_machine_is_emptied_in_turn, founding_needs_all_and_no_sign_of_a_cluster, an_archive_is_a_sign_of_a_cluster,
+        members_that_are_not_named_call_the_named_one, what_would_split_or_stop_the_cluster_is_refused,
+        a_new_cluster_begins_with_a_backup_and_a_password,
+        a_dns_name_needs_an_init, a_dead_voter_is_swapped_when_a_standby_is_ready, all_addresses_change_at_once,
+        a_clone_is_refused, only_those_with_the_secret_join, only_those_with_a_certificate_join,
+        the_same_command_finds_its_own_address, a_cluster_of_etcd_is_switched, voters_are_spread_and_led_by_priority,
+        a_replica_serves_until_it_is_cut_off, history_never_fills_the_quota, others_decide_how_much_history_there_is])

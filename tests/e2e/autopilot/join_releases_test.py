@@ -1,0 +1,102 @@
+"""Clusters with --join of release 0.2 and of this one."""
+
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import kvorum_release
+from autopilot_test import Fleet, wipe, writing
+from join_test import plain_status, with_secret
+
+import cluster
+from cluster import wait_until
+
+
+def install(fleet, member, program, written):
+    with writing(next(other for other in fleet.members if other is not member), written):
+        member.terminate()
+        member.program = program
+        fleet.boot(member).says("can take 1 failure")
+
+
+def a_cluster_with_a_secret_is_upgraded_and_goes_back():
+    old, written = kvorum_release.program("0.2"), []
+    with Fleet() as fleet:
+        for member in fleet.members:
+            member.program = old
+        with_secret(fleet).boot().says("it runs itself")
+        ids = [member.id() for member in fleet.members]
+        for _ in range(2):
+            for member in fleet.members:
+                assert [plain_status(one) for one in fleet.members] == [200] * 3
+                install(fleet, member, cluster.KVORUM, written)
+                assert not Path(member.directory, "member/peers").exists()
+            wait_until(lambda: all(plain_status(member) == 401 for member in fleet.members), "all refuse plain peers")
+
+            first = fleet.members[0]
+            first.flags.append("--disable-abilities=peer-encryption")
+            install(fleet, first, cluster.KVORUM, written)
+            first.flags.pop()
+            wait_until(lambda: all(plain_status(member) == 200 for member in fleet.members), "all take plain peers")
+            for member in fleet.members:
+                install(fleet, member, old, written)
+        assert [member.id() for member in fleet.members] == ids
+        wipe(first)
+        fleet.boot(first).settles()
+        assert all(set(written) <= set(member.client().prefix("k/")) for member in fleet.members)
+
+
+def both_releases_found_and_join_one_cluster():
+    with Fleet() as fleet:
+        a, b, c = with_secret(fleet).members
+        a.program = b.program = kvorum_release.program("0.2")
+        fleet.boot().says("it runs itself")
+        c.client().put("k", "v")
+        for member in (a, c):
+            wipe(member)
+            fleet.boot(member).settles()
+            assert member.client().get("k") == "v"
+
+
+def a_token_on_the_named_machine_alone_founds_no_second_cluster():
+    with Fleet(1) as fleet:
+        (named,) = fleet.members
+        named.flags.append("--initial-cluster-token=production")
+        fleet.new_member("kvorum")
+        fleet.new_member("kvorum")
+        for member in fleet.members:
+            member.program = kvorum_release.program("0.2")
+        fleet.boot().settles()
+        named.client().put("k", "v")
+        for member in fleet.members:
+            install(fleet, member, cluster.KVORUM, [])
+        wipe(named)
+        assert fleet.boot(named).members[0].client().get("k") == "v"
+
+
+def release_0_2_joins_whatever_the_token():
+    with Fleet(1) as fleet:
+        fleet.members[0].flags.append("--initial-cluster-token=staging")
+        fleet.boot().members[0].client().put("k", "v")
+        old = fleet.new_member("kvorum", flags=["--initial-cluster-token=production"])
+        old.program = kvorum_release.program("0.2")
+        fleet.boot(old)
+        assert old.client().get("k") == "v"
+
+
+def a_member_without_join_goes_back_and_gets_it():
+    with Fleet(1) as fleet:
+        (member,) = fleet.start().members
+        member.client().put("k", "v")
+        own = member.id()
+        member.terminate()
+        member.program = kvorum_release.program("0.2")
+        fleet.boot()
+        assert member.id() == own and member.client().get("k") == "v"
+
+
+if __name__ == "__main__":
+    cluster.run_tests([a_cluster_with_a_secret_is_upgraded_and_goes_back, both_releases_found_and_join_one_cluster,
+                       a_token_on_the_named_machine_alone_founds_no_second_cluster, a_member_without_join_goes_back_and_gets_it,
+                       release_0_2_joins_whatever_the_token])

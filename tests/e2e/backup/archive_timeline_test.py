@@ -1,0 +1,424 @@
+"""An archive never mixes histories, mends itself, keeps its secrets, and says how it is."""
+
+import contextlib
+import json
+import os
+import re
+import secrets
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from archive_test import FOLDER, run
+from calls import metric
+
+import cluster
+from cluster import wait_until
+
+# The archive is then looked after every second.
+QUICK = "--archive-base-interval=100s"
+
+
+@contextlib.contextmanager
+def archiving(count, *flags):
+    with cluster.Cluster(["kvorum"] * count) as members:
+        place = f"{members.folder}/archive"
+        for member in members.members:
+            member.flags += [f"--archive={place}", *(flag.format(folder=members.folder) for flag in flags)]
+        yield members, place
+
+
+def fill(member, prefix, count):
+    """Returns when the archive has it."""
+    for i in range(count):
+        member.client().put(f"{prefix}{i}", prefix)
+    applied = int(member.status()["raftAppliedIndex"])
+    wait_until(lambda: metric(member, "kvorum_archive_position") >= applied and not failing(member), "it is archived")
+    return member.client().revision()
+
+
+def failing(member):
+    return metric(member, "kvorum_archive_failing") == 1
+
+
+def start(member, *flags):
+    member.start(extra=flags)
+    wait_until(member.serves, "it serves")
+
+
+def exported(place, *flags):
+    """How many keys there are with each value; None if that is refused."""
+    done = subprocess.run([f"{FOLDER}/kvorumutl", "export", place, *flags], capture_output=True, text=True, check=False)
+    values = [json.loads(line)["value"] for line in done.stdout.splitlines()]
+    return {value: values.count(value) for value in values} if done.returncode == 0 else None
+
+
+def a_forced_cluster_begins_a_timeline():
+    with archiving(3) as (members, place):
+        leader = members.start().leader()
+        behind = members.followers()[0]
+        common = fill(leader, "both", 5)
+        members.check_same()
+        behind.terminate()
+        fill(leader, "lost", 20)
+        for member in members.members:
+            member.kill()
+        start(behind, "--force-new-cluster")
+        fill(behind, "new", 10)  # a log that is shorter than the archive
+        behind.kill()
+        start(behind)
+        fill(behind, "more", 20)  # and longer
+        assert exported(place) == {"both": 5, "new": 10, "more": 20}
+        assert exported(place, "--timeline=1") == {"both": 5, "lost": 20}
+        assert exported(place, f"--to-revision={common - 1}") == {"both": 4}
+        assert '"timeline":"2-' in run("kvorumutl", "get", place, "new0")
+        for command in ("list", "verify"):
+            told = run("kvorumutl", command, place)
+            assert re.search(r"timeline 2-\w+ parts from timeline 1 behind log entry \d+", told), told
+            assert "timeline 3" not in told
+
+
+def a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline():
+    with archiving(1) as (members, place):
+        member = members.start().members[0]
+        fill(member, "both", 1)
+        run("kvorumutl", "snapshot", "save", f"{place}.db", "--endpoints", member.endpoint)
+        fill(member, "lost", 10)
+        member.terminate()
+        shutil.rmtree(member.directory)
+        run("kvorumutl", "snapshot", "restore", f"{place}.db", "--all-members", "--data-dir", members.folder,
+            "--initial-cluster", members.initial_cluster())
+        start(member)
+        fill(member, "new", 30)
+        assert exported(place) == {"both": 1, "new": 30}
+        assert exported(place, "--timeline=1") == {"both": 1, "lost": 10}
+        assert "the cluster was restored to revision 2" in run("kvorumutl", "list", place)
+
+
+def members_are_restored_to_one_point_or_refuse_each_other():
+    with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 3) as members:
+        fill(old.start().members[0], "key", 10)
+        restore = ("kvorumutl", "restore", place, "--initial-cluster", members.initial_cluster(),
+                   "--initial-cluster-token=again")
+        run(*restore, "--all-members", "--to-revision=8", "--data-dir", members.folder)
+        assert "not empty" in run(*restore, "--all-members", "--data-dir", members.folder, status=1)
+        *good, odd = members.members
+        shutil.rmtree(odd.directory)
+        run(*restore, "--to-revision=9", "--data-dir", odd.directory, "--name", odd.name,
+            "--initial-advertise-peer-urls", odd.peer_url)
+        for member in members.members:
+            member.start()
+        members.wait_ready(good)
+        assert [member.client().revision() for member in good] == [8, 8]
+        for member in (odd, good[0]):
+            wait_until(lambda member=member: re.search("restored to different points.*revision 9", member.log()), "it says why")
+        assert not odd.serves()
+
+
+def what_is_lost_or_damaged_is_mended():
+    def flip(path):
+        path.write_bytes(path.read_bytes()[:-1] + b"\x55")
+
+    with archiving(1, QUICK) as (members, place):
+        member = members.start().members[0]
+        harms = (lambda: shutil.rmtree(place, ignore_errors=True),
+                 lambda: [part.unlink() for part in Path(place).glob("*/base/*/part-*")],
+                 lambda: [flip(part) for part in Path(place).glob("*/base/*/part-*")],
+                 lambda: flip(max(Path(place).glob("*/log/*"))))
+        fill(member, "key", 1)
+        for count, harm in enumerate(harms, 2):
+            revision = fill(member, "key", count)
+            harm()
+            wait_until(lambda revision=revision, count=count: not failing(member) and exported(
+                place, f"--to-revision={revision}") == {"key": count}, "it can be restored")
+
+
+def a_copy_is_read_before_an_older_one_is_removed():
+    with archiving(1) as (members, place):
+        member = members.start(extra=["--archive-base-interval=1s"]).members[0]
+        wait_until(lambda: fill(member, "key", 1) and len(list(Path(place).glob("*/base/*/info"))) > 1, "there are two copies")
+        member.terminate()
+        for part in sorted(Path(place).glob("*/base/*/part-*"))[1:]:
+            part.write_bytes(part.read_bytes()[:-1] + b"\x55")
+        start(member, "--archive-keep-bytes=1")
+        wait_until(lambda: "cannot be read" in member.log(), "it reads the newer copy")
+        member.terminate()
+        assert exported(place) == {"key": 1}
+
+
+def a_member_that_has_got_a_snapshot_stays_on_the_timeline():
+    with archiving(3, QUICK, "--snapshot-count=10", "--snapshot-catchup-entries=1") as (members, place):
+        leader = members.start().leader()
+        behind = members.followers()[0]
+        behind.signal(signal.SIGSTOP)
+        for i in range(40):
+            leader.client().put(f"large{i}", "v" * 500_000)
+        fill(leader, "key", 1200)
+        behind.signal(signal.SIGCONT)
+        members.check_same()
+        members.move_leader(behind)
+        fill(behind, "key", 0)
+        assert "timeline" not in run("kvorumutl", "verify", place)
+
+
+def the_cluster_that_goes_on_has_the_newest_timeline():
+    with archiving(1) as (members, place):
+        member = members.start().members[0]
+        good, image = f"{member.directory}.good", f"{member.directory}.image"
+        fill(member, "both", 1)
+        member.terminate()
+        shutil.copytree(member.directory, image)
+        for name, leaves, comes in (("good", good, image), ("wrong", image, good)):
+            start(member)
+            fill(member, name, 2)
+            member.terminate()
+            os.rename(member.directory, leaves)
+            os.rename(comes, member.directory)
+        start(member)
+        fill(member, "again", 1)
+        assert exported(place) == {"both": 1, "good": 2, "again": 1}
+
+
+def everything_tells_the_range_or_the_error():
+    with archiving(1, QUICK) as (members, place):
+        member = members.start().members[0]
+        revision = fill(member, "key", 3)
+        doctor = ("kvorumctl", "--endpoints", member.endpoint, "doctor")
+        assert "the archive can restore every point from" in run(*doctor)
+        assert 0 < metric(member, "kvorum_archive_restorable_from_timestamp_seconds") <= metric(
+            member, "kvorum_archive_restorable_to_timestamp_seconds")
+        wait_until(lambda: member.client().call("console/session", {}).get("archive_to_revision") == str(revision), "it is told")
+        os.rename(place, f"{place}.away")
+        Path(place).touch()
+        wait_until(lambda: "cannot write to the archive" in member.log(), "an idle member notices")
+        assert failing(member) and metric(member, "kvorum_archive_restorable_to_timestamp_seconds") == 0
+        assert re.search(f"CRITICAL: the archive of .* cannot be relied on: .*{place}", run(*doctor, status=1))
+        os.remove(place)
+        wait_until(lambda: not failing(member), "it heals")
+
+
+def a_file_system_that_hangs_does_not_delay_a_stop():
+    with archiving(1, QUICK) as (members, place):
+        member = members.start().members[0]
+        fill(member, "key", 1)
+        head = wait_until(lambda: next(Path(place).glob("*/head"), None), "there is a head")
+        member.terminate()
+        head.rename(f"{place}.head")
+        os.mkfifo(head)  # to open it takes for ever
+        start(member)
+        revision = member.client().put("key1", "key")
+        member.terminate()
+        assert "does not answer" in member.log() and "the archive may lack the last changes" in member.log()
+        os.rename(f"{place}.head", head)
+        start(member)
+        fill(member, "key", 0)
+        assert exported(place, f"--to-revision={revision}") == {"key": 2}
+
+
+def an_encrypted_archive_keeps_its_secrets_while_keys_change():
+    with archiving(1) as (members, place):
+        member = members.start().members[0]
+        fill(member, "plain", 1)
+        member.terminate()
+        keys, first, second = Path(members.folder, "keys"), secrets.token_hex(32), secrets.token_hex(32)
+        keys.write_text(first)
+        key_flag = f"--archive-key-file={keys}"
+        start(member, key_flag)
+        fill(member, "secret", 2)
+        keys.with_suffix(".new").write_text(f"{second}\n{first}\n")
+        keys.with_suffix(".new").rename(keys)
+        fill(member, "later", 3)
+        member.terminate()
+        objects = [path.read_bytes() for path in Path(place).glob("*/timeline-*/**/*") if path.is_file()]
+        assert objects and all(content.startswith(b"kvorum encrypted 1\n") and b"secret" not in content for content in objects)
+        assert exported(place, key_flag) == {"plain": 1, "secret": 2, "later": 3}
+        assert exported(place, "--timeline=1") == {"plain": 1}
+        assert "is not encrypted" in run("kvorumutl", "export", place, key_flag, "--timeline=1", status=1)
+        assert "--archive-key-file" in run("kvorumutl", "export", place, status=1)
+        assert "timeline 1 is not encrypted" in run("kvorumutl", "verify", place, key_flag)
+        keys.write_text(second)
+        assert "a key that --archive-key-file lacks" in run("kvorumutl", "verify", place, key_flag, "--timeline=2", status=1)
+        start(member, key_flag)  # the old key was dropped too early
+        fill(member, "later", 3)
+        assert exported(place, key_flag) == {"plain": 1, "secret": 2, "later": 3}
+        member.terminate()
+        start(member)
+        wait_until(lambda: "the archive is encrypted" in member.log(), "a member without the key writes nothing")
+        assert failing(member)
+
+
+def what_the_first_releases_wrote_goes_on():
+    with cluster.Cluster([]) as members:
+        stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-1.tar.xz"
+        subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
+        place = f"{members.folder}/archive"
+        before = exported(place)
+        member = members.new_member("kvorum", "data", [f"--archive={place}"])
+        start(member)
+        fill(member, "new", 3)
+        assert exported(place) == before | {"new": 3}
+        assert "timeline" not in run("kvorumutl", "verify", place)
+
+
+def what_version_2_stored_is_restored():
+    with cluster.Cluster([]) as members:
+        stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-2.tar.xz"
+        subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
+        place, key_flag = f"{members.folder}/archive", f"--archive-key-file={members.folder}/keys"
+        assert "parts from timeline 1" in run("kvorumutl", "verify", place, key_flag)
+        assert exported(place, key_flag) == exported(f"{members.folder}/data") == {"both": 3, "new": 2}
+        assert exported(place, key_flag, "--timeline=1") == {"both": 3, "lost": 4}
+        for source in ((place, key_flag), (f"{members.folder}/data",)):
+            changes = run("kvorumutl", "changes", *source, "--from-revision=2", TZ="UTC")
+            time = re.search(r"^(2026-\S+ \S+)  revision 5  put new0", changes, re.MULTILINE)[1]
+            assert exported(*source, f"--to-time={time} UTC") == {"both": 3, "new": 1}
+
+
+def a_member_that_never_leads_keeps_the_archive_up():
+    with cluster.Cluster(["kvorum"] * 2) as members:
+        leader, writer = members.members
+        place = f"{members.folder}/archive"
+        writer.flags += ["--leader-priority=0", f"--archive={place}", "--archive-base-interval=1s", "--archive-keep-bytes=1"]
+        members.start()
+        first = wait_until(lambda: next(Path(place).glob("*/base/*/info"), None), "there is a copy")
+        wait_until(lambda: leader.client().put("key", "key") and not first.exists(), "a newer copy takes its place")
+        assert members.leader() is leader
+
+
+def the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():
+    with archiving(1) as (members, place):
+        old = members.start().members[0]
+        fill(old, "both", 1)
+        old.terminate()
+        drill = members.new_member("kvorum", flags=[*old.flags, "--force-new-cluster", "--archive-base-interval=1s", "--archive-keep-bytes=1"])
+        shutil.copytree(old.directory, drill.directory)
+        start(old)
+        fill(old, "old", 1)
+        wait_until(lambda: "unchanged" in run("kvorumutl", "list", place), "it is quiet")
+        old.signal(signal.SIGSTOP)  # as between two of its looks
+        start(drill)
+        wait_until(lambda: drill.client().put("k", "drill") and drill.log().count("removed the oldest part") > 10, "the copy prunes")
+        assert exported(place, "--timeline=1") == {"both": 1, "old": 1}
+
+
+def a_restore_warns_of_a_cluster_that_was_started_empty():
+    with archiving(1) as (members, place):
+        member = members.start().members[0]
+        fill(member, "key", 3)
+        member.kill()
+        shutil.rmtree(member.directory)
+        start(member)
+        fill(member, "key", 0)
+        assert "started empty by mistake, use --timeline 1" in run("kvorumutl", "export", place)
+
+
+def a_stop_says_what_the_archive_lacks():
+    for lost in ("nothing", "*/base/*/info", "*/log/*", "**/*"):
+        with archiving(1) as (members, place):
+            member = members.start().members[0]
+            for _ in range(2):
+                fill(member, "key", 1)
+            for path in Path(place).glob(lost):
+                if path.is_file():
+                    path.unlink(missing_ok=True)
+            member.client().put("key1", "key")
+            member.terminate()
+            has_all = exported(place) == {"key": 2}
+            assert has_all != ("the archive may lack" in member.log()) and (has_all or lost != "nothing"), lost
+
+
+def a_key_that_is_wrong_for_a_moment_spoils_nothing():
+    with archiving(1, "--archive-key-file={folder}/keys") as (members, place):
+        keys, right = Path(members.folder, "keys"), secrets.token_hex(32)
+        member = members.start().members[0]
+        wait_until(lambda: "--archive-key-file" in member.log() and failing(member), "it serves without its keys")
+        for count, key in enumerate((right, secrets.token_hex(32), right)):
+            keys.with_suffix(".new").write_text(key)
+            keys.with_suffix(".new").rename(keys)
+            member.client().put(f"key{count}", "key")
+            wait_until(lambda key=key: failing(member) == (key != right), "it says how the archive is")
+        member.terminate()
+        assert exported(place, f"--archive-key-file={keys}") == {"key": 3}
+        assert "timeline" not in run("kvorumutl", "verify", place, f"--archive-key-file={keys}")
+
+
+@contextlib.contextmanager
+def two_at_once():
+    """The member that has the first timeline, and a copy of it that has the second."""
+    with archiving(1, QUICK) as (members, place):
+        old = members.start().members[0]
+        fill(old, "both", 1)
+        old.terminate()
+        new = members.new_member("kvorum", flags=[*old.flags, "--force-new-cluster"])
+        shutil.copytree(old.directory, new.directory)
+        for member, name in ((old, "old"), (new, "new")):
+            start(member)
+            fill(member, name, 2)
+        wait_until(lambda: fill(old, "old", 2) and exported(place) is None, "a restore cannot tell which is meant")
+        yield old, new, place
+
+
+def a_restore_follows_the_cluster_that_is_left():
+    with two_at_once() as (old, _, place):
+        old.kill()
+        wait_until(lambda: exported(place) == {"both": 1, "new": 2}, "no choice is needed")
+
+
+def a_start_has_the_choices_of_a_restore():
+    with two_at_once() as (old, new, place), cluster.Cluster(["kvorum"]) as members:
+        for member in (new, old):
+            member.kill()
+        member = members.members[0]
+        flags = ["--join", member.peer_url, f"--restore-from={place}"]
+        member.start(found_by=flags)
+        assert member.wait() == 1 and "choose one with --restore-timeline" in member.log()
+        index = re.search(r"timeline 1\n.*?log up to .*? log entry (\d+)", run("kvorumutl", "list", place), re.DOTALL)[1]
+        member.start(found_by=[*flags, "--restore-timeline=1", f"--restore-to-index={index}"])
+        members.wait_ready()
+        assert [member.client().get(key) for key in ("old1", "new1")] == ["old", None]
+        assert "is ignored" not in member.log()
+        member.terminate()
+        member.start(found_by=flags)
+        wait_until(lambda: "--restore-from is ignored" in member.log(), "it says why it does not restore")
+
+
+def a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():
+    with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 2, [f"--archive={place}"]) as members:
+        member = old.start().members[0]
+        run("kvorumctl", "--endpoints", member.endpoint, "pause")
+        fill(member, "key", 1)
+        run("kvorumutl", "snapshot", "save", f"{place}.db", "--endpoints", member.endpoint)
+        member.terminate()
+        for one in members.members:
+            one.start(found_by=["--join", ",".join(each.peer_url for each in members.members), f"--restore-from={place}.db"])
+        members.wait_ready()
+        assert [one.client().get("key0") for one in members.members] == ["key"] * 2
+
+
+if __name__ == "__main__":
+    cluster.run_tests([
+        a_forced_cluster_begins_a_timeline,
+        a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline,
+        members_are_restored_to_one_point_or_refuse_each_other,
+        what_is_lost_or_damaged_is_mended,
+        a_copy_is_read_before_an_older_one_is_removed,
+        a_member_that_has_got_a_snapshot_stays_on_the_timeline,
+        the_cluster_that_goes_on_has_the_newest_timeline,
+        everything_tells_the_range_or_the_error,
+        a_file_system_that_hangs_does_not_delay_a_stop,
+        an_encrypted_archive_keeps_its_secrets_while_keys_change,
+        what_the_first_releases_wrote_goes_on,
+        what_version_2_stored_is_restored,
+        a_member_that_never_leads_keeps_the_archive_up,
+        the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy,
+        a_restore_warns_of_a_cluster_that_was_started_empty,
+        a_stop_says_what_the_archive_lacks,
+        a_key_that_is_wrong_for_a_moment_spoils_nothing,
+        two_at_once,
+        a_restore_follows_the_cluster_that_is_left,
+        a_start_has_the_choices_of_a_restore,
+        a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive,
+    ])

@@ -1,0 +1,159 @@
+"""Does to a release of the chart what people do, in an order that a seed chooses, and also while a pod is Pending.
+
+Nothing acknowledged may be lost, there may be no second cluster, and no step may cost the majority. KVORUM_SEED gives
+another order.
+"""
+
+import contextlib
+import itertools
+import json
+import os
+import random
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from chart import Client, Witness, helm, kubectl, wait_until
+from containers import run
+from helm_test import release_on
+from kubernetes import program, with_nodes
+
+import cluster
+
+# Long enough for Kubernetes to begin what it was told, in writes of the witness.
+A_WHILE = 40
+
+
+class Day:
+    """Each step begins something, and yields when the pod that is missing, if any, may come back."""
+
+    def __init__(self, release, witness, chance):
+        self.release, self.witness, self.chance = release, witness, chance
+        self.numbers = itertools.count(2)
+        self.missing = None
+
+    def values(self):
+        return json.loads(run(program("helm"), "get", "values", "kvorum", "--all", "-o", "json"))
+
+    def change(self, *values):
+        """Whether it was taken. It may only be refused for the majority's sake."""
+        # A rollback may have brought back a step of a change of the authorities that is past.
+        refusal = helm("upgrade", "kvorum", self.release.chart, "--reuse-values", "--set-json=tls.authorities=[]",
+                       *(f"--set={value}" for value in values))
+        assert not refusal or "lose the majority" in refusal, refusal
+        assert not refusal or self.missing, refusal
+        return not refusal
+
+    def upgrade(self):
+        self.change(f"podAnnotations.day=d{next(self.numbers)}")
+        yield
+
+    def restart(self):
+        kubectl("rollout", "restart", "statefulset/kvorum")
+        yield
+
+    def roll_back(self):
+        revisions = [one["revision"] for one in self.release.history()]
+        good = [one for one in revisions if "limits" not in run(program("helm"), "get", "values", "kvorum", "--revision", one)]
+        password = self.release.secret("kvorum-root")
+        refusal = self.release.roll_back(self.chance.choice(good))
+        assert not refusal or "would take the member" in refusal or (self.missing and "lose the majority" in refusal), refusal
+        assert self.release.secret("kvorum-root") == password
+        yield
+
+    def scale(self):
+        self.change(f"members={8 - self.release.group()['spec']['replicas']}")
+        yield
+
+    def drain(self):
+        node = self.chance.choice(sorted({pod["spec"]["nodeName"] for pod in self.release.pods().values() if "nodeName" in pod["spec"]}))
+        with subprocess.Popen([program("kubectl"), "drain", node], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as drain:
+            try:
+                yield
+                assert drain.wait(5 * cluster.PATIENCE) == 0
+            finally:
+                drain.kill()
+        kubectl("uncordon", node)
+
+    def delete_all_pods(self):
+        """As when a drain meets an upgrade."""
+        kubectl("delete", "--wait=false", "pods", *self.release.pods())
+        yield
+
+    def lose_a_volume(self):
+        self.release.lose_volumes(self.missing or self.chance.choice(sorted(self.release.pods())))
+        yield
+
+    def exceed_the_memory(self):
+        is_taken = self.change("resources.limits.memory=12Mi", "resources.requests.memory=12Mi")
+        yield
+        if is_taken:
+            wait_until(lambda: "OOM" in json.dumps([pod["status"] for pod in self.release.pods().values()]), "a pod is killed")
+            self.witness.goes_on(A_WHILE)
+            assert not self.release.roll_back()
+
+    def change_the_password(self):
+        password = f"password{next(self.numbers)}"
+        self.release.set_password(password)
+        yield from self.restart()
+        self.release.settles()
+        Client(self.release).log_in(password)
+
+    def change_the_authority(self):
+        old = kubectl("get", "secret", "kvorum-tls", "-o", "jsonpath={.metadata.annotations.kvorum/authorities}")
+        new = next(self.numbers)
+        for step in (f"{old},{new}", f"{new},{old}", f"{new}"):
+            self.release.settles()
+            assert self.change(f"tls.authorities={{{step}}}")
+        yield
+
+    def uninstall_and_restore(self):
+        self.witness.expects_majority = False
+        archive = self.values()["archive"]["url"]
+        self.release.uninstall()
+        kubectl("delete", "pvc", "--all")
+        self.witness.clusters.clear()
+        assert not self.release.upgrade(f"archive.url=/archive/{next(self.numbers)}", f"restore.from={archive}")
+        self.release.settles()
+        self.witness.expects_majority = True
+        yield
+
+    def do(self, step, is_pod_missing):
+        self.missing = self.chance.choice(sorted(self.release.pods())[:3]) if is_pod_missing else None
+        print(step.__name__, f"without {self.missing}" * is_pod_missing, flush=True)
+        work = step()
+        with self.release.pending(self.missing) if is_pod_missing else contextlib.nullcontext():
+            next(work)
+            self.witness.goes_on(A_WHILE if is_pod_missing else 1)
+        self.missing = None
+        next(work, None)
+        self.release.settles()
+        self.witness.check()
+
+
+def nothing_that_people_do_costs_data_or_the_majority():
+    def test(folder):
+        seed = int(os.environ.get("KVORUM_SEED", "1"))
+        print("seed", seed)
+        (folder / "archive").mkdir()
+        (folder / "archive").chmod(0o777)
+        release = release_on(folder, "oneMemberPerNode=false", "archive.url=/archive/1", f"archive.volume.hostPath.path={folder}/archive",
+                             "archive.keySecret=keys", "extraArgs={--replace-after=10s}")
+        kubectl("create", "secret", "generic", "keys", "--from-literal=keys=" + "ab" * 32)
+        assert not release.upgrade()
+        release.settles()
+        with Witness(release) as witness:
+            day = Day(release, witness, random.Random(seed))
+            alone = [day.delete_all_pods, day.change_the_authority, day.uninstall_and_restore]
+            either = [day.upgrade, day.restart, day.roll_back, day.scale, day.drain, day.lose_a_volume, day.exceed_the_memory,
+                      day.change_the_password]
+            steps = [(step, False) for step in alone + either] + [(step, True) for step in either]
+            day.chance.shuffle(steps)
+            for step, is_pod_missing in steps:
+                day.do(step, is_pod_missing)
+
+    with_nodes(test)
+
+
+if __name__ == "__main__":
+    cluster.run_tests([nothing_that_people_do_costs_data_or_the_majority])

@@ -1,0 +1,334 @@
+"""The Debian packages on a bare system that systemd runs: what the pages say, and what may go wrong on the way."""
+
+import concurrent.futures
+import fcntl
+import glob
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+ROOT = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", ".."))
+sys.path.insert(0, os.path.join(ROOT, "tests", "support"))
+import machine  # pylint: disable=wrong-import-position
+
+import cluster  # pylint: disable=wrong-import-position
+
+BUILD = os.path.dirname(os.path.dirname(os.path.abspath(cluster.KVORUM)))
+
+# The pages speak to somebody who is not root, and who is asked before something is installed.
+PRELUDE = """
+sudo() { "$@"; }
+apt() { apt-get --yes --quiet=2 "$@" 2>&1 | grep -v '^(Reading database'; }
+cp /files/*.deb .
+"""
+
+
+def run(*words: str, **variables: str) -> str:
+    done = subprocess.run(words, text=True, capture_output=True, env=dict(os.environ, **variables), check=False)
+    assert done.returncode == 0, f"{words}: {done.stdout[-3000:]}{done.stderr[-3000:]}"
+    return done.stdout
+
+
+def newer(package: str, folder: str) -> None:
+    """Writes the same package with a higher version."""
+    unpacked = os.path.join(folder, "unpacked")
+    run("dpkg-deb", "--raw-extract", package, unpacked)
+    control = os.path.join(unpacked, "DEBIAN", "control")
+    with open(control, encoding="utf-8") as file:
+        text = file.read()
+    with open(control, "w", encoding="utf-8") as file:
+        file.write(re.sub(r"(?m)^Version: .*$", r"\g<0>+newer", text))
+    run("dpkg-deb", "--root-owner-group", "-Znone", "--build", unpacked, folder)
+    shutil.rmtree(unpacked)
+
+
+def packages() -> str:
+    """A folder with the files of a release of this build, and in newer/ the server's with a higher version; made once."""
+    parts = [os.path.join(BUILD, "bin", name) for name in ("kvorum", "kvorumctl", "kvorumutl")]
+    parts += [os.path.join(ROOT, "scripts", name) for name in ("package", "tarball", "image", "release")]
+    parts += [os.path.join(folder, name) for folder, _, names in os.walk(os.path.join(ROOT, "packaging")) for name in names]
+    state = hashlib.sha256(repr([(part, os.stat(part).st_mtime_ns) for part in sorted(parts)]).encode()).hexdigest()
+    folder = os.path.join(BUILD, "tested-packages")
+    with open(folder + ".state", "a+", encoding="ascii") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.seek(0)
+        if file.read() == state:
+            return folder
+        shutil.rmtree(folder, ignore_errors=True)
+        run(os.path.join(ROOT, "scripts", "release"), "--as-built", "--arch", "amd64", "--output", folder, GZIP="-1",
+            DPKG_DEB_COMPRESSOR_TYPE="none")
+        os.makedirs(os.path.join(folder, "newer"))
+        newer(*glob.glob(os.path.join(folder, "kvorum_*.deb")), os.path.join(folder, "newer"))
+        file.truncate(0)
+        file.write(state)
+    return folder
+
+
+def run_script(script: str, *, systemd: bool = True) -> str:
+    if systemd and (reason := machine.refusal()):
+        machine.skip(f"services need a system of their own: {reason}")
+    how = machine.run_script if systemd else machine.run_in_chroot
+    return how(bare_system(), PRELUDE + script, packages())
+
+
+def bare_system() -> str:
+    files = packages()
+    return machine.base([os.path.join(files, name) for name in os.listdir(files) if re.fullmatch("kvorum_.*deb", name)])
+
+
+def run_page(name: str, *, before: dict[str, str] | None = None) -> None:
+    """Runs the commands of a page in their order, and looks for what it says that they print. `before` has commands
+    that run before those of a block with a name: `<!-- run upgrade -->`."""
+    with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as file:
+        page = file.read()
+    script = ""
+    for kind, block in re.findall(r"<!-- (run[a-z ]*|prints) -->\n```\n(.*?)```", page, re.DOTALL):
+        if kind == "prints":
+            continue
+        script += (before or {}).get(kind.removeprefix("run").strip(), "") + block
+    # The page's machines are addresses of this one.
+    script = script.replace("10.0.0.", "127.0.1.").replace("_VERSION_", "_*newer_")
+    wanted = "".join(re.findall(r"<!-- prints -->\n```\n(.*?)```", page, re.DOTALL)).splitlines()
+    output = run_script(script)
+    at = 0
+    for line in wanted:
+        found = output.find(line, at)
+        assert found >= 0, f"not printed: {line}\n{output}"
+        at = found + len(line)
+
+
+def commands_of_the_page() -> None:
+    if reason := machine.refusal():
+        run_script(f"ports='{cluster.free_port()} {cluster.free_port()}'\n" + WITHOUT_SYSTEMD, systemd=False)
+        machine.skip(f"{reason}: in place of the page, the packages alone were tried, in a chroot and without systemd")
+    run_page("install.md", before={
+        "upgrade": "cp /files/newer/*.deb .\n",
+        # The libraries that Debian's package needs are hidden: the tarball brings its own. The shell forgets where the
+        # programs were.
+        "tarball": "cp /files/*.tar.gz* . && rm /usr/lib/x86_64-linux-gnu/libabsl* && userdel kvorum && hash -r\n"})
+
+
+# The service's command and directory as its unit has them, by hand.
+WITHOUT_SYSTEMD = """
+serve() {
+  sed -i "s/:2379/:${ports% *}/; s/:2380/:${ports#* }/" /etc/kvorum/kvorum.yaml
+  install -d -m 700 -o kvorum -g kvorum /var/lib/kvorum
+  setpriv --reuid kvorum --regid kvorum --clear-groups \\
+    $(sed -n 's/^ExecStart=//p' /lib/systemd/system/kvorum.service) & server=$!
+  until kvorumctl endpoint health; do kill -0 $server; sleep 0.1; done
+}
+trap 'kill $server || true' EXIT
+export ETCDCTL_ENDPOINTS=127.0.0.1:${ports% *}
+apt install ./kvorum_*.deb
+serve
+kvorumctl put greeting hello
+apt install /files/newer/kvorum_*.deb
+kill $server; wait $server || true
+serve
+[ "$(kvorumctl get greeting --print-value-only)" = hello ]
+apt remove kvorum
+kill $server; wait $server || true
+[ -d /var/lib/kvorum/member ] && [ -e /etc/kvorum/kvorum.yaml ]
+apt purge kvorum
+[ ! -e /var/lib/kvorum ] && [ ! -e /etc/kvorum ]
+"""
+
+
+ETCD_AS_A_SERVICE = """
+apt install etcd-server etcd-client
+etcdctl put greeting hello
+"""
+THREE_OF_ETCD = """
+for i in 1 2 3; do
+  etcd --name "e$i" --data-dir "/var/lib/e$i" --initial-cluster-token old \\
+    --initial-cluster e1=http://10.0.0.1:2380,e2=http://10.0.0.2:2380,e3=http://10.0.0.3:2380 \\
+    --listen-peer-urls "http://10.0.0.$i:2380" --initial-advertise-peer-urls "http://10.0.0.$i:2380" \\
+    --listen-client-urls "http://10.0.0.$i:2379" --advertise-client-urls "http://10.0.0.$i:2379" 2> "/var/lib/e$i.log" &
+done
+first() { etcdctl --endpoints 10.0.0.1:2379 "$@"; }
+until first put greeting hello; do sleep 0.1; done
+first user add root:secret
+first user grant-role root root
+first auth enable
+"""
+
+
+def commands_of_the_way_from_etcd() -> None:
+    run_page("migration.md", before={"etcd": ETCD_AS_A_SERVICE, "cluster": THREE_OF_ETCD})
+
+
+def a_cluster_is_replaced_in_place_and_back() -> None:
+    """Three services of Debian's etcd, each with a member of one cluster, under writes."""
+    run_script("""
+systemctl mask --quiet etcd
+apt install ./kvorum_*.deb etcd-server etcd-client
+members=m1=http://127.0.1.1:2380,m2=http://127.0.1.2:2380,m3=http://127.0.1.3:2380
+for i in 1 2 3; do
+  cp /lib/systemd/system/etcd.service "/etc/systemd/system/etcd-$i.service"
+  sed -i /Alias/d "/etc/systemd/system/etcd-$i.service"
+  cat > "/etc/default/etcd-$i" <<TEXT
+ETCD_NAME=m$i
+ETCD_DATA_DIR="/var/lib/etcd/$i"
+ETCD_LISTEN_CLIENT_URLS=http://127.0.1.$i:2379
+DAEMON_ARGS="--advertise-client-urls http://127.0.1.$i:2379 --initial-cluster $members"
+ETCD_LISTEN_PEER_URLS=http://127.0.1.$i:2380
+ETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.1.$i:2380
+TEXT
+done
+# As in Red Hat's unit.
+sed -i 's|^ExecStart=.*|ExecStart=/bin/bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd $DAEMON_ARGS"|' \
+  /etc/systemd/system/etcd-3.service
+systemctl daemon-reload
+systemctl start etcd-1 etcd-2 etcd-3
+export ETCDCTL_ENDPOINTS=127.0.1.1:2379,127.0.1.2:2379,127.0.1.3:2379
+(for i in $(seq 100000); do ! kvorumctl put "key$i" "$i" > /dev/null 2>&1 || echo "key$i"; done > written) & writer=$!
+versions() { etcdctl endpoint status | cut -d, -f3 | sort -u; }
+for way in --yes --back; do
+  for i in 1 2 3; do
+    until etcdctl endpoint health > /dev/null 2>&1; do sleep 0.1; done
+    kvorum adopt --service "etcd-$i" $way
+  done
+  until etcdctl endpoint health > /dev/null 2>&1; do sleep 0.1; done
+  versions
+  [ $way = --yes ] || continue
+  if apt remove kvorum; then exit 1; fi  # the services need it
+  process=$(systemctl show etcd-1 --property MainPID --value)
+  apt install /files/newer/kvorum_*.deb
+  [ "$(systemctl show etcd-1 --property MainPID --value)" != "$process" ]
+done > said
+grep -q "kvorum adopt --service etcd-1 --back" said
+[ "$(versions)" = " 3.4.23" ]
+grep -q " 3.7" said
+kill $writer; wait $writer || true
+kvorumctl get key --prefix --keys-only | grep . | sort > kept
+sort written | comm -23 - kept > lost
+[ ! -s lost ] && [ "$(wc -l < written)" -gt 100 ]
+""")
+
+
+def nothing_is_lost_by_an_upgrade() -> None:
+    output = run_script("""
+apt install ./kvorum_*.deb
+echo "# mine" >> /etc/kvorum/kvorum.yaml
+(for i in $(seq 100000); do ! kvorumctl put "key$i" "$i" > /dev/null 2>&1 || echo "key$i"; done > written) & writer=$!
+until [ "$(wc -l < written)" -gt 20 ]; do sleep 0.05; done
+first=$(systemctl show kvorum --property MainPID --value)
+apt install /files/newer/kvorum_*.deb
+[ "$(systemctl show kvorum --property MainPID --value)" != "$first" ]
+before=$(wc -l < written)
+until [ "$(wc -l < written)" -gt $((before + 20)) ]; do sleep 0.05; done
+kill $writer; wait $writer || true
+kvorumctl get key --prefix --keys-only | grep . | sort > kept
+sort written | comm -23 - kept > lost
+[ ! -s lost ] && tail -n 1 /etc/kvorum/kvorum.yaml
+""")
+    assert output.endswith("# mine\n"), output
+
+
+def a_cluster_is_upgraded_without_an_error() -> None:
+    """One machine after another, while clients write."""
+    if reason := machine.refusal():
+        machine.skip(f"services need a system of their own: {reason}")
+    script = """
+members=m1=http://127.0.1.1:2380,m2=http://127.0.1.2:2380,m3=http://127.0.1.3:2380
+systemctl mask --quiet kvorum  # their network is one
+apt install ./kvorum_*.deb
+sed -i "s/^name: .*/name: m$i/; s|^initial-cluster: .*|initial-cluster: $members|; s/^\\([a-z-]*-urls: .*\\)0.1:/\\11.$i:/" \\
+  /etc/kvorum/kvorum.yaml
+systemctl unmask --quiet kvorum
+systemctl start kvorum
+
+export ETCDCTL_ENDPOINTS=127.0.1.1:2379,127.0.1.2:2379,127.0.1.3:2379
+turn() { ETCDCTL_ENDPOINTS=127.0.1.$1:2379 kvorumctl get turn --consistency s --print-value-only; }
+if [ $i = 1 ]; then
+  (for n in $(seq 100000); do kvorumctl put "key$n" "$n" > /dev/null 2>> failed || echo "key$n" >> failed; done) & writer=$!
+  kvorumctl put turn 1
+fi
+until [ "$(turn $i)" = $i ]; do sleep 0.1; done
+apt install /files/newer/kvorum_*.deb
+until kvorumctl endpoint health --cluster; do sleep 0.1; done
+kvorumctl put turn $((i + 1))
+if [ $i = 1 ]; then
+  until [ "$(turn 1)" = 4 ]; do sleep 0.1; done
+  kill $writer; wait $writer || true
+  written=$(kvorumctl get key --prefix --keys-only | grep -c .)
+  kvorumctl put turn over
+  until [ "$(turn 2)$(turn 3)" = overover ]; do sleep 0.1; done
+  echo "$written written"
+  [ ! -e failed ] || cat failed
+else
+  until [ "$(turn $i)" = over ]; do sleep 0.1; done
+fi
+"""
+    system, files = bare_system(), packages()
+    with machine.network() as network, concurrent.futures.ThreadPoolExecutor() as machines:
+        outputs = list(machines.map(lambda i: machine.run_script(system, f"{PRELUDE}i={i}\n{script}", files, network),
+                                    (1, 2, 3)))
+    assert re.search(r"\n[1-9]\d\d+ written\n$", outputs[0]), outputs[0]
+
+
+def systemd_ends_a_process_that_hangs() -> None:
+    run_script("""
+apt install ./kvorum_*.deb
+mkdir /etc/systemd/system/kvorum.service.d
+printf '[Service]\\nWatchdogSec=2s\\nRestartSec=100ms\\n' > /etc/systemd/system/kvorum.service.d/soon.conf
+systemctl daemon-reload && systemctl restart kvorum
+kvorumctl put greeting hello
+process=$(systemctl show kvorum --property MainPID --value)
+kill -STOP "$process"
+until [ "$(systemctl show kvorum --property NRestarts --value)" != 0 ]; do sleep 0.1; done
+until systemctl is-active --quiet kvorum; do sleep 0.1; done
+journalctl --unit kvorum | grep 'Watchdog timeout' > /dev/null
+[ "$(kvorumctl get greeting --print-value-only)" = hello ]
+""")
+
+
+def a_container_serves_and_is_healthy() -> None:
+    if reason := "buildah is missing" if shutil.which("buildah") is None else machine.refusal():
+        machine.skip(f"no container can be built: {reason}")
+    with tempfile.TemporaryDirectory(prefix="kvorum-container-") as folder:
+        output = run("unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "timeout", "60", "bash", "-euc", """
+cd "$0"
+mkdir kvorum && tar -xzf "$1"/kvorum-*.tar.gz -C kvorum --strip-components 1
+ip link set lo up
+tool() { buildah --storage-driver vfs --root "$PWD/storage" --runroot "$PWD/run" "$@"; }
+tool build --isolation chroot --format docker --tag kvorum --file kvorum/share/doc/kvorum/Containerfile kvorum > log 2>&1
+container=$(tool from --pull-never localhost/kvorum)
+run() { tool run --isolation chroot --network host "$container" -- "$@"; }
+words() { tool inspect --format "{{range .Docker.Config.$1}}{{.}} {{end}}" "$container"; }
+run $(words Entrypoint) --name m1 2> log &
+check=$(words Healthcheck.Test)
+until run ${check#CMD }; do sleep 0.1; done
+run kvorumctl put greeting hello
+""", folder, packages())
+    assert output.endswith("OK\n"), output
+
+
+def a_release_has_checksums_and_bills_of_materials() -> None:
+    folder = packages()
+    checked = run("env", "--chdir", folder, "sha256sum", "--check", "SHA256SUMS")
+    assert sorted(re.findall("(.*): OK", checked)) == sorted(set(os.listdir(folder)) - {"SHA256SUMS", "newer"})
+    bills = [run("sh", "-c", f"cd {folder}; {command} --wildcards '*/sbom.cdx.json'") for command in (
+        "dpkg-deb --fsys-tarfile kvorum_*.deb | tar -xO", "dpkg-deb --fsys-tarfile libkvorum-dev_*.deb | tar -xO",
+        "tar -xzOf kvorum-*.tar.gz")]
+    installed = run("dpkg-query", "--show", "--showformat=${Version}", "libssl3:amd64")
+    for bill in bills:
+        assert {one["name"]: one["version"] for one in json.loads(bill)["components"]}["libssl3"] == installed
+
+
+def packages_and_a_bare_system_are_made() -> None:
+    """The others wait for this one."""
+    bare_system()
+
+
+if __name__ == "__main__":
+    cluster.run_tests([packages_and_a_bare_system_are_made, commands_of_the_page, commands_of_the_way_from_etcd,
+                       a_cluster_is_replaced_in_place_and_back, nothing_is_lost_by_an_upgrade,
+                       a_cluster_is_upgraded_without_an_error,
+                       systemd_ends_a_process_that_hangs, a_container_serves_and_is_healthy,
+                       a_release_has_checksums_and_bills_of_materials])

@@ -1,0 +1,152 @@
+"""The files of the Debian package, held against what the server does. usage: systemd_service_test.py TEST"""
+
+import os
+import pathlib
+import re
+import socket
+import subprocess
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "storage"))
+from control_group import UNSHARE, limited, need_namespaces
+from disk_reads_test import NO_SCRUB, bytes_read, database, drop_from_memory
+from secure import SecureCluster
+
+from cluster import KVORUM, PATIENCE, Member, run_tests, skip_unless, text64, wait_until
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+UNIT = ROOT / "packaging/debian/kvorum.service"
+# `kvorum adopt` and the code of `kvorumutl defrag` make these calls. An administrator runs them, not the service.
+OF_ADOPT = {"setgid", "setgroups", "setuid", "lchown"}
+# Functions of the C library that only share their names with calls of other processors.
+NO_CALLS = {"gethostname", "syscall"}
+VALUES = {f"/large/{i:03}": f"{i:03}" * 20_000 for i in range(200)}
+
+
+def output(*command: str) -> str:
+    return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=True).stdout
+
+
+def settings(name: str) -> list[str]:
+    return re.findall(rf"^{name}=(.*)$", UNIT.read_text(), re.MULTILINE)
+
+
+def calls_of(names: list[str]) -> set[str]:
+    """The system calls behind names of calls and of systemd's groups."""
+    calls = {name for name in names if not name.startswith("@")}
+    for group in set(names) - calls:
+        calls |= calls_of(re.findall(r"^ +([@\w-]+)$", output("systemd-analyze", "syscall-filter", group), re.MULTILINE))
+    return calls
+
+
+def allowed_calls() -> set[str]:
+    allowed: set[str] = set()
+    for line in settings("SystemCallFilter"):
+        calls = calls_of(line.removeprefix("~").split())
+        allowed = allowed - calls if line.startswith("~") else allowed | calls
+    return allowed
+
+
+def the_unit_allows_every_call_that_the_program_names() -> None:
+    """Also on paths that no test takes."""
+    imported = set(re.findall(r" U (\w+)", output("nm", "--dynamic", KVORUM))) & calls_of(["@known"])
+    by_number = {name for file in (ROOT / "src").rglob("*.cc") if not file.name.endswith("_test.cc")
+                 for name in re.findall(r"\bSYS_(\w+)", file.read_text())}
+    assert "fdatasync" in imported and "futex" in by_number, (imported, by_number)
+    forbidden = (imported | by_number) - OF_ADOPT - NO_CALLS - allowed_calls()
+    assert not forbidden, forbidden
+
+
+def start_traced(cluster: SecureCluster, traces: pathlib.Path, notify: socket.socket) -> None:
+    """Three members with most features on, and less memory than data. Each thread writes its calls into `traces`."""
+    program = limited(cluster.folder, ["strace", "-D", "-ff", "-qq", "-s0", f"-o{traces}/calls", KVORUM], memory_bytes=8 << 20)
+    for member in cluster.members:
+        member.program = program
+        member.environment = {"NOTIFY_SOCKET": notify.getsockname(), "WATCHDOG_USEC": "30000000"}
+        member.flags += [f"--archive={cluster.folder}/archive", "--snapshot-count=50", "--snapshot-catchup-entries=10",
+                         f"--listen-metrics-urls=unix://{member.directory}.socket", "--enable-log-rotation",
+                         f"--log-outputs=stderr,{member.directory}.rotated", "--auto-compaction-retention=1h",
+                         "--heartbeat-interval=500", "--election-timeout=5000"]
+    cluster.members[2].flags.append("--memory-mlock")
+    cluster.start()
+
+
+def catch_up_by_snapshot(cluster: SecureCluster, member: Member) -> None:
+    member.terminate()
+    client = cluster.leader().client()
+    for key, value in VALUES.items():
+        client.put(key, value, timeout=PATIENCE)
+    member.start()
+    cluster.wait_ready()
+    wait_until(lambda: "applied snapshot" in member.log(), "a snapshot arrives")
+
+
+def read_from_the_disk(cluster: SecureCluster, member: Member) -> None:
+    member.terminate()
+    drop_from_memory(member)
+    before = bytes_read("self")
+    database(member).read_bytes()
+    skip_unless(bytes_read("self") > before, "the temporary directory is not on a disk")
+    member.flags.append(NO_SCRUB)
+    member.start()
+    cluster.wait_ready()
+    drop_from_memory(member)
+    for key in list(VALUES)[::20]:
+        assert member.client().get(key) == VALUES[key]
+    assert member.client().prefix("/large/") == VALUES
+
+
+def administer(cluster: SecureCluster) -> None:
+    member = cluster.members[0]
+    client = member.client()
+    client.put("leased", "v", lease=int(client.call("lease/grant", {"TTL": 600})["ID"]))
+    client.call("lock/lock", {"name": text64("lock")})
+    for path in ("metrics", "health", "debug/vars", "console/", "v2/keys", "v2/stats/self"):
+        assert not cluster.curl(f"https://{member.endpoint}/{path}").startswith("failed"), path
+    cluster.authority.make("server", "IP:127.0.0.1")
+    for command in (["compact", "--physical", str(client.revision())], ["defrag"], ["endpoint", "hashkv"],
+                    ["snapshot", "save", f"{cluster.folder}/saved"], ["user", "add", "root:secret"],
+                    ["user", "grant-role", "root", "root"], ["auth", "enable"], ["--user=root:secret", "get", "leased"]):
+        cluster.etcdctl(f"--command-timeout={PATIENCE}s", "--dial-timeout=30s", *command, members=[member])
+    wait_until(lambda: "log up to" in subprocess.run([KVORUM + "utl", "list", f"{cluster.folder}/archive"], text=True,
+                                                     capture_output=True, check=False).stdout, "the archive has a log")
+
+
+def the_unit_allows_every_call_that_members_make() -> None:
+    """Those of the libraries too."""
+    with SecureCluster(["kvorum"] * 3) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
+        traces = pathlib.Path(cluster.folder, "traces")
+        traces.mkdir()
+        notify.bind(f"{cluster.folder}/notify")
+        notify.shutdown(socket.SHUT_RD)  # so that no sender waits for room
+        start_traced(cluster, traces, notify)
+        catch_up_by_snapshot(cluster, cluster.members[1])
+        read_from_the_disk(cluster, cluster.members[0])
+        administer(cluster)
+        for member in cluster.members:
+            member.terminate()
+        trace = "".join(file.read_text() for file in traces.iterdir())
+    made = set(re.findall(r"^(\w+)\(", trace, re.MULTILINE))
+    assert made >= {"mincore", "io_submit", "io_getevents", "fdatasync", "mlock"}, sorted(made)
+    assert made <= allowed_calls(), made - allowed_calls()
+    families = set(re.findall(r"^socket\((\w+)", trace, re.MULTILINE))
+    assert families <= set(settings("RestrictAddressFamilies")[0].split()), families
+    assert "PROT_WRITE|PROT_EXEC" not in trace, "MemoryDenyWriteExecute forbids this"
+
+
+def a_purge_empties_mounted_disks() -> None:
+    need_namespaces()
+    for mounted in ("data", "data/member/wal"):
+        with tempfile.TemporaryDirectory() as folder:
+            script = (ROOT / "packaging/debian/kvorum.postrm").read_text().replace("/var/lib/kvorum", f"{folder}/data")
+            pathlib.Path(folder, "postrm").write_text(script)
+            steps = (f"cd {folder} && mkdir -p {mounted} && mount -t tmpfs none {mounted} && mkdir -p data/member/wal && "
+                     "touch data/.hidden data/member/wal/0.wal && sh postrm purge && find data -type f")
+            assert output(*UNSHARE, "sh", "-c", steps) == "", mounted
+
+
+if __name__ == "__main__":
+    run_tests([the_unit_allows_every_call_that_the_program_names, the_unit_allows_every_call_that_members_make,
+               a_purge_empties_mounted_disks])

@@ -1,0 +1,131 @@
+"""The dashboard and the alerts of monitoring/, with a real Prometheus that watches a real cluster."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import math
+import pathlib
+import re
+import subprocess
+import sys
+import urllib.error
+import urllib.parse
+import urllib.request
+from collections.abc import Iterator
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(ROOT / "tests" / "support"))
+import cluster  # pylint: disable=wrong-import-position
+
+MONITORING = ROOT / "monitoring"
+# These compare times with limits, and a busy test machine may well be slow.
+OF_SPEED = {"KvorumDiskSlow", "KvorumNetworkSlow"}
+
+
+def without_waiting(text: str) -> str:
+    """The same rules, but each fires as soon as its condition holds."""
+    return re.sub(r"(?m)^( +for:) \d+m$", r"\1 0s", text)
+
+
+class Prometheus:
+    """Watches a cluster by monitoring/prometheus.yml, once a second."""
+
+    def __init__(self, members: cluster.Cluster) -> None:
+        self.folder = pathlib.Path(members.folder)
+        self.port = cluster.free_port()
+        config = (MONITORING / "prometheus.yml").read_text()
+        targets = json.dumps([member.endpoint for member in members.members])
+        config = re.sub(r"- targets: .*", f"- targets: {targets}", config)
+        config = config.replace("scrape_interval: 15s", "scrape_interval: 1s\n  evaluation_interval: 1s")
+        assert targets in config and "1s" in config, config
+        (self.folder / "prometheus.yml").write_text(config)
+        (self.folder / "alerts.yml").write_text(without_waiting((MONITORING / "alerts.yml").read_text()))
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[Prometheus]:
+        with (self.folder / "prometheus.log").open("w") as log, \
+                subprocess.Popen(["prometheus", f"--config.file={self.folder}/prometheus.yml",
+                                  f"--storage.tsdb.path={self.folder}/prometheus",
+                                  f"--web.listen-address=127.0.0.1:{self.port}"], stdout=log, stderr=log) as process:
+            try:
+                yield self
+            finally:
+                process.kill()
+
+    def values(self, expression: str) -> list[tuple[dict[str, str], float]]:
+        """What an expression is now: labels and values, without those that are no numbers."""
+        query = urllib.parse.urlencode({"query": expression})
+        try:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/api/v1/query?{query}", timeout=10) as answer:
+                result = json.load(answer)["data"]["result"]
+        except urllib.error.HTTPError as error:
+            if error.code == 503:  # it is starting
+                return []
+            raise AssertionError(f"{expression}: {error.read().decode()}") from error
+        except urllib.error.URLError:
+            return []
+        found = [(sample["metric"], float(sample["value"][1])) for sample in result]
+        return [(labels, value) for labels, value in found if not math.isnan(value)]
+
+    def alerts(self) -> set[str]:
+        return {labels["alertname"] for labels, _ in self.values('ALERTS{alertstate="firing"}')} - OF_SPEED
+
+
+def expressions() -> list[str]:
+    """Those of the dashboard's panels, for every member of the first cluster."""
+    panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
+    found = [target["expr"] for panel in panels for target in panel.get("targets", [])]
+    assert len(found) > 30, found
+    return [text.replace("$job", "kvorum-etcd").replace("$instance", ".*").replace("$__rate_interval", "30s")
+            for text in found]
+
+
+def alerts_fire_when_they_should() -> None:
+    for command in (["check", "config", "prometheus.yml"], ["test", "rules", "alerts_test.yml"]):
+        done = subprocess.run(["promtool", *command], cwd=MONITORING, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+
+
+def alerts_lead_to_a_section() -> None:
+    page = (ROOT / "docs" / "troubleshooting.md").read_text()
+    headings = {re.sub(r"[^a-z0-9 -]", "", line.strip("# \n").lower()).replace(" ", "-")
+                for line in page.splitlines() if line.startswith("#")}
+    named = set(re.findall(r"^ +docs: (\S+)$", (MONITORING / "alerts.yml").read_text(), re.MULTILINE))
+    assert named and named <= headings, named - headings
+
+
+def a_cluster_is_watched() -> None:
+    with cluster.Cluster(["kvorum"] * 3) as members:
+        for member in members.members:
+            member.flags.append(f"--archive={members.folder}/archive")
+        members.start()
+        with Prometheus(members).running() as prometheus:
+            client = members.any_client()
+            missing = expressions()
+
+            def all_have_data() -> bool:
+                client.put("a", "b")
+                client.get("a")
+                missing[:] = [expression for expression in missing if not prometheus.values(expression)]
+                return not missing
+
+            try:
+                cluster.wait_until(all_have_data, "every panel shows something")
+            except AssertionError as error:
+                raise AssertionError(f"no data: {missing}") from error
+            # Prometheus spreads its first scrapes over a second, and may judge the cluster in between.
+            cluster.wait_until(lambda: len(prometheus.values("up == 1")) == 3 and not prometheus.alerts(),
+                               "all are scraped, and no alert fires")
+
+            first, second, _ = members.members
+            first.kill()
+            cluster.wait_until(lambda: prometheus.alerts() == {"KvorumMemberDown", "KvorumNoFailureTolerated"},
+                               "alerts for the member")
+            second.kill()
+            cluster.wait_until(lambda: prometheus.alerts() == {
+                "KvorumMemberDown", "KvorumMajorityLost", "KvorumNoLeader"}, "alerts for the cluster")
+
+
+if __name__ == "__main__":
+    cluster.run_tests([alerts_fire_when_they_should, alerts_lead_to_a_section, a_cluster_is_watched])

@@ -1,0 +1,399 @@
+"""Who gets in, on every route of every port; passwords, tokens and permissions that were changed."""
+
+import base64
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from calls import basic, call, fields, grpc, login, metric, refusal, request, secure
+
+import cluster
+from cluster import text64, wait_until
+
+ANYBODY, USERS, ROOT, NOBODY = {"stranger", "ann", "root"}, {"ann", "root"}, {"root"}, set()
+DENIED = re.compile("permission denied|user name is empty|Insufficient credentials|only root may")
+SECRET = text64("secret")
+ENDLESS = ("/Watch", "/Observe")
+
+# Who may call each method, about a key that ann may not touch and a lease that has such a key. Then the method's paths
+# in the gateway, and its request as JSON and as a protocol buffer.
+KEY = ({"key": SECRET}, fields("secret"))
+NAME = ({"name": SECRET}, fields("secret"))
+QUEUE = ({"name": SECRET, "lease": 7}, fields("secret", 7))
+LEADER = ({"leader": {"name": SECRET, "key": SECRET, "rev": 1}}, fields(fields("secret", "secret", 1)))
+EMPTY = ({}, b"")
+METHODS = {
+    "etcdserverpb.KV/Range": (ROOT, "kv/range", *KEY),
+    "etcdserverpb.KV/RangeStream": (ROOT, "", *KEY),
+    "etcdserverpb.KV/Put": (ROOT, "kv/put", *KEY),
+    "etcdserverpb.KV/DeleteRange": (ROOT, "kv/deleterange", *KEY),
+    "etcdserverpb.KV/Txn": (ROOT, "kv/txn", {"compare": [{"key": SECRET}]}, fields(fields(0, 0, "secret"))),
+    "etcdserverpb.KV/Compact": (ROOT, "kv/compaction", *EMPTY),
+    "etcdserverpb.Watch/Watch": (ROOT, "watch", {"create_request": {"key": SECRET}}, fields(fields("secret"))),
+    "etcdserverpb.Lease/LeaseGrant": (USERS, "lease/grant", {"TTL": 100}, fields(100)),
+    "etcdserverpb.Lease/LeaseRevoke": (ROOT, "lease/revoke kv/lease/revoke", {"ID": 7}, fields(7)),
+    "etcdserverpb.Lease/LeaseKeepAlive": (ROOT, "lease/keepalive", {"ID": 7}, fields(7)),
+    "etcdserverpb.Lease/LeaseTimeToLive": (ROOT, "lease/timetolive kv/lease/timetolive", {"ID": 7, "keys": True},
+                                           fields(7, 1)),
+    "etcdserverpb.Lease/LeaseLeases": (ROOT, "lease/leases kv/lease/leases", *EMPTY),
+    "etcdserverpb.Cluster/MemberAdd": (ROOT, "cluster/member/add", *EMPTY),
+    "etcdserverpb.Cluster/MemberRemove": (ROOT, "cluster/member/remove", {"ID": 7}, fields(7)),
+    "etcdserverpb.Cluster/MemberUpdate": (ROOT, "cluster/member/update", *EMPTY),
+    "etcdserverpb.Cluster/MemberPromote": (ROOT, "cluster/member/promote", *EMPTY),
+    "etcdserverpb.Cluster/MemberList": (USERS, "cluster/member/list", *EMPTY),
+    "etcdserverpb.Maintenance/Alarm": (ROOT, "maintenance/alarm", {"action": "DEACTIVATE"}, fields(2)),
+    "etcdserverpb.Maintenance/Status": (USERS, "maintenance/status", *EMPTY),
+    "etcdserverpb.Maintenance/Defragment": (ROOT, "maintenance/defragment", *EMPTY),
+    "etcdserverpb.Maintenance/Hash": (ROOT, "maintenance/hash", *EMPTY),
+    "etcdserverpb.Maintenance/HashKV": (ROOT, "maintenance/hashkv", *EMPTY),
+    "etcdserverpb.Maintenance/Snapshot": (ROOT, "maintenance/snapshot", *EMPTY),
+    "etcdserverpb.Maintenance/MoveLeader": (ROOT, "maintenance/transfer-leadership", *EMPTY),
+    "etcdserverpb.Maintenance/Downgrade": (ROOT, "maintenance/downgrade", *EMPTY),
+    "etcdserverpb.Auth/Authenticate": (ANYBODY, "auth/authenticate", *EMPTY),
+    "etcdserverpb.Auth/AuthStatus": (ANYBODY, "auth/status", *EMPTY),
+    "etcdserverpb.Auth/AuthEnable": (ROOT, "auth/enable", *EMPTY),
+    "etcdserverpb.Auth/AuthDisable": (ROOT, "auth/disable", *EMPTY),
+    "etcdserverpb.Auth/UserAdd": (ROOT, "auth/user/add", {"name": "ann"}, fields("ann")),
+    "etcdserverpb.Auth/UserGet": (ROOT, "auth/user/get", {"name": "root"}, fields("root")),
+    "etcdserverpb.Auth/UserList": (ROOT, "auth/user/list", *EMPTY),
+    "etcdserverpb.Auth/UserDelete": (ROOT, "auth/user/delete", *EMPTY),
+    "etcdserverpb.Auth/UserChangePassword": (ROOT, "auth/user/changepw", *EMPTY),
+    "etcdserverpb.Auth/UserGrantRole": (ROOT, "auth/user/grant", *EMPTY),
+    "etcdserverpb.Auth/UserRevokeRole": (ROOT, "auth/user/revoke", *EMPTY),
+    "etcdserverpb.Auth/RoleAdd": (ROOT, "auth/role/add", *EMPTY),
+    "etcdserverpb.Auth/RoleGet": (ROOT, "auth/role/get", {"role": "root"}, fields("root")),
+    "etcdserverpb.Auth/RoleList": (ROOT, "auth/role/list", *EMPTY),
+    "etcdserverpb.Auth/RoleDelete": (ROOT, "auth/role/delete", *EMPTY),
+    "etcdserverpb.Auth/RoleGrantPermission": (ROOT, "auth/role/grant", *EMPTY),
+    "etcdserverpb.Auth/RoleRevokePermission": (ROOT, "auth/role/revoke", *EMPTY),
+    "v3lockpb.Lock/Lock": (ROOT, "lock/lock", *QUEUE),
+    "v3lockpb.Lock/Unlock": (ROOT, "lock/unlock", *KEY),
+    "v3electionpb.Election/Campaign": (ROOT, "election/campaign", *QUEUE),
+    "v3electionpb.Election/Proclaim": (ROOT, "election/proclaim", *LEADER),
+    "v3electionpb.Election/Resign": (ROOT, "election/resign", *LEADER),
+    "v3electionpb.Election/Leader": (ROOT, "election/leader", *NAME),
+    "v3electionpb.Election/Observe": (ROOT, "election/observe", *NAME),
+    "kvorumpb.History/Changes": (ROOT, "history/changes", *KEY),
+    "kvorumpb.History/At": (USERS, "history/at", *EMPTY),
+    "kvorumpb.History/Hold": (ROOT, "history/hold", *KEY),
+    "kvorumpb.Console/Session": (ANYBODY, "console/session", *EMPTY),
+    "kvorumpb.Console/Level": (USERS, "console/level", *EMPTY),
+    "kvorumpb.Console/Search": (USERS, "console/search", {"text": SECRET}, fields("secret")),
+    "kvorumpb.Console/Usage": (USERS, "console/usage", *EMPTY),
+    "kvorumpb.Console/Recent": (USERS, "console/recent", *EMPTY),
+    "kvorumpb.Console/Watchers": (ROOT, "console/watchers", *EMPTY),
+    "kvorumpb.Console/Members": (USERS, "console/members", *EMPTY),
+    "kvorumpb.Console/Pause": (ROOT, "console/pause", *EMPTY),
+    "grpc.health.v1.Health/Check": (ANYBODY, "", *EMPTY),
+    "grpc.health.v1.Health/List": (ANYBODY, "", *EMPTY),
+    "grpc.health.v1.Health/Watch": (ANYBODY, "", *EMPTY),
+    "grpc.reflection.v1.ServerReflection/ServerReflectionInfo": (ANYBODY, "", *EMPTY),
+    "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo": (ANYBODY, "", *EMPTY),
+}
+
+# For each plain route: a path of it, and who may use which method. No other method may be served.
+VERBS = ("GET", "HEAD", "POST", "PUT", "DELETE", "PATCH")
+READ = {"GET": ANYBODY, "HEAD": ANYBODY}
+ANY_VERB = dict.fromkeys(VERBS, ANYBODY)  # shows something, whatever the method
+V2_USERS = READ | dict.fromkeys(("POST", "PUT", "DELETE"), ANYBODY)  # its own users decide, and there are none
+MEMBERS = READ | dict.fromkeys(("POST", "PUT", "DELETE"), ROOT)
+HEALTH = {route: (route, READ) for route in (
+    "/health", "/livez", "/livez/serializable_read", "/readyz", "/readyz/data_corruption", "/readyz/serializable_read",
+    "/readyz/linearizable_read", "/readyz/non_learner")} | {"/metrics": ("/metrics", ANY_VERB)}
+PAGES = {
+    "metrics": HEALTH,
+    "client": HEALTH | {
+        "/version": ("/version", READ),
+        "/debug/vars": ("/debug/vars", READ),
+        "/config/local/log": ("/config/local/log", {"PUT": ROOT}),
+        "/console": ("/console", READ),
+        "/console/*": ("/console/", READ),
+        "/v3": ("/v3", ANY_VERB),
+        "/v3/*": ("/v3/nothing", {}),
+        "/v3beta/*": ("/v3beta/auth/user/list", {"POST": ROOT}),
+        "/v2/keys": ("/v2/keys", V2_USERS),
+        "/v2/keys/*": ("/v2/keys/a", V2_USERS),
+        "/v2/auth": ("/v2/auth", {}),
+        "/v2/auth/*": ("/v2/auth/roles/a", V2_USERS),
+        "/v2/members": ("/v2/members", MEMBERS),
+        "/v2/members/*": ("/v2/%6dembers/7", MEMBERS),
+        "/v2/machines": ("/v2/machines", READ),
+        "/v2/stats": ("/v2/stats", {}),
+        "/v2/stats/*": ("/v2/stats/self", READ),
+        "/new": ("/new", V2_USERS),
+    },
+    # Who may speak as a member is a matter of the peer certificates. Users have no say there, but for promotions.
+    "peer": {
+        "/version": ("/version", READ),
+        "/members": ("/members", READ),
+        "/members/promote/*": ("/members/promote/{learner}", {"POST": ROOT}),
+        "/members/hashkv": ("/members/hashkv", READ),
+        "/leases": ("/leases", {"POST": ANYBODY}),
+        "/leases/internal": ("/leases/internal", {"POST": ANYBODY}),
+        "/downgrade/enabled": ("/downgrade/enabled", READ),
+        "/kvorum/report": ("/kvorum/report", ANY_VERB),
+        "/raft": ("/raft", {"POST": NOBODY}),
+        "/raft/snapshot": ("/raft/snapshot", {"POST": NOBODY}),
+        "/raft/stream/*": ("/raft/stream/message/7", {"GET": NOBODY}),
+        "/raft/probing": ("/raft/probing", ANY_VERB),
+    },
+}
+CHEAP = ["--bcrypt-cost=4"]
+NEW_HASH = text64("$2b$04$abcdefghijklmnopqrstuusf96eeUQLgQWR72RBesvIE8CjOJNM9O")  # of "new"
+
+
+class Callers:
+    """The three, with what each shows; root may have changed what they are tried on."""
+
+    def __init__(self, member):
+        self.member = member
+
+    def __iter__(self):
+        if not call(self.member, "auth/status").get("enabled"):
+            call(self.member, "auth/enable")
+        root = login(self.member, "root")
+        if call(self.member, "lease/timetolive", {"ID": 7}, root)["TTL"] == "-1":
+            call(self.member, "lease/grant", {"ID": 7, "TTL": 3600}, root)
+        call(self.member, "lock/lock", QUEUE[0], root)
+        return iter((("stranger", None), ("ann", login(self.member, "ann")), ("root", root)))
+
+
+def registered_routes(member):
+    lines = [json.loads(line) for line in member.log().splitlines() if '"serving routes"' in line]
+    return {line["listener"]: set(line["routes"]) for line in lines}
+
+
+def check_methods(member):
+    callers = Callers(member)
+    for method, (allowed, paths, body, message) in METHODS.items():
+        let_in = {name for name, token in callers if not DENIED.search(
+            grpc(member.client_port, "/" + method, message, token, endless=method.endswith(ENDLESS)))}
+        assert let_in == allowed, f"{method} lets in {let_in}"
+        for path in paths.split():
+            for verb in VERBS:
+                answers = {name: request(member.client_port, verb, "/v3/" + path, body, token) for name, token in callers}
+                let_in = {name for name, (status, text) in answers.items() if status != 501 and not DENIED.search(text)}
+                assert let_in == (allowed if verb == "POST" else NOBODY), f"{verb} /v3/{path}: {answers}"
+
+
+def check_pages(member, port, pages, learner):
+    for path, verbs in pages.values():
+        for verb in VERBS:
+            answers = {name: request(port, verb, path.format(learner=learner), "{}", token)
+                       for name, token in Callers(member)}
+            let_in = {name for name, (status, text) in answers.items()
+                      if status not in (401, 412) and not DENIED.search(text)}
+            if verb in verbs:
+                assert let_in == verbs[verb], f"{verb} {path}: {answers}"
+            else:
+                assert all(status in (404, 405, 501) for status, _ in answers.values()), f"{verb} {path}: {answers}"
+
+
+def start_learner(members):
+    """Gives its id, when it has caught up."""
+    learner = members.add("kvorum", learner=True)
+    applied = int(members.members[0].status()["raftAppliedIndex"])
+    wait_until(lambda: int((learner.status() or {}).get("raftAppliedIndex", 0)) > applied, "the learner has published")
+    return learner.id()
+
+
+def every_route_lets_in_whom_its_row_says():
+    metrics_port = cluster.free_port()
+    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
+        members.start(extra=["--log-level=debug", "--serve-discovery", "--unsafe-no-fsync",
+                             f"--listen-metrics-urls=http://127.0.0.1:{metrics_port}"])
+        member = members.members[0]
+        rows = {listener: set(pages) for listener, pages in PAGES.items()}
+        rows["grpc"] = {"/" + method for method in METHODS}
+        rows["client"] |= {"/v3/" + path for row in METHODS.values() for path in row[1].split()}
+        routes = registered_routes(member)
+        assert routes == rows, {listener: routes.get(listener, set()) ^ rows.get(listener, set())
+                                for listener in routes | rows}
+        learner = start_learner(members)
+        secure(member)
+        check_methods(member)
+        for listener, port in (("client", member.client_port), ("metrics", metrics_port), ("peer", member.listen_port)):
+            check_pages(member, port, PAGES[listener], learner)
+
+
+def only_the_root_of_v3_changes_members_through_v2():
+    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
+        member = members.start().members[0]
+        port = member.client_port
+        assert request(port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})[0] == 201
+        assert request(port, "PUT", "/v2/auth/enable")[0] == 200
+        path, body = f"/v2/members/{member.id():x}", {"peerURLs": [member.peer_url]}
+        assert request(port, "PUT", path, body, basic("root", "two"))[0] == 204
+        secure(member)
+        shown = (None, basic("root", "two"), basic("ann", "ann"), basic("root", "root"), login(member, "root"))
+        assert [request(port, "PUT", path, body, each)[0] for each in shown] == [401, 401, 401, 204, 204]
+
+
+def a_follower_promotes_for_root():
+    with cluster.Cluster(["kvorum"] * 3, flags=CHEAP) as members:
+        members.start()
+        follower = members.followers()[0]
+        learner = start_learner(members)
+        secure(follower)
+        answer = call(follower, "cluster/member/promote", {"ID": str(learner)}, login(follower, "root"))
+        assert [member.get("isLearner") for member in answer["members"]] == [None] * 4, answer
+
+
+def doctor(member, *arguments):
+    program = os.path.join(os.path.dirname(cluster.KVORUM), "kvorumctl")
+    return subprocess.run([program, "--endpoints", member.endpoint, *arguments, "doctor"], capture_output=True,
+                          text=True, check=False, timeout=cluster.PATIENCE)
+
+
+def what_is_left_open_is_named():
+    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
+        member = members.start().members[0]
+        call(member, "auth/user/add", {"name": "careless"})
+        call(member, "auth/user/add", {"name": "by-certificate", "options": {"no_password": True}})
+        assert metric(member, "kvorum_v2_open") == 0
+        secure(member)
+        wait_until(lambda: "but the v2 API is open" in member.log(), "the log warns")
+        assert call(member, "console/session", {}, login(member, "root"))["v2_open"]
+        said = doctor(member, "--user", "root:root")
+        assert said.returncode == 1 and "the v2 API of m1" in said.stdout, said
+        assert "anybody can log in with an empty password as: careless\n" in said.stdout, said
+        assert "accounts were not checked" in doctor(member, "--user", "ann:ann").stdout
+
+        request(member.client_port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})
+        request(member.client_port, "PUT", "/v2/auth/enable")
+        assert metric(member, "kvorum_v2_open") == 1
+        restricted = {"role": "guest", "revoke": {"kv": {"write": ["/*"]}}}
+        assert request(member.client_port, "PUT", "/v2/auth/roles/guest", restricted, basic("root", "two"))[0] == 200
+        call(member, "auth/user/changepw", {"name": "careless", "password": "better"}, login(member, "root"))
+        said = doctor(member, "--user", "root:root")
+        assert "v2 API" not in said.stdout and "empty password" not in said.stdout, said
+
+
+def no_way_of_setting_a_password_opens_the_account():
+    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
+        member = members.start().members[0]
+        call(member, "auth/user/add", {"name": "added", "hashedPassword": NEW_HASH})
+        for name, change in (("changed", {"hashedPassword": NEW_HASH}), ("emptied", {})):
+            call(member, "auth/user/add", {"name": name, "password": "old"})
+            call(member, "auth/user/changepw", {"name": name} | change)
+        assert "NUL" in refusal(member, "auth/user/add", {"name": "x", "password": "a\0b"})
+        assert "not a bcrypt hash" in refusal(member, "auth/user/add", {"name": "x", "hashedPassword": text64("new")})
+        slow = base64.b64decode(NEW_HASH).decode().replace("$04$", "$31$")
+        assert "cost" in refusal(member, "auth/user/changepw", {"name": "added", "hashedPassword": text64(slow)})
+        secure(member)
+        for name in ("added", "changed"):
+            assert login(member, name, "new")
+        for name in ("added", "changed", "emptied"):
+            for password in ("", "old", base64.b64decode(NEW_HASH).decode() + "new"):
+                assert "authentication failed" in refusal(member, "auth/authenticate", {"name": name, "password": password})
+
+
+def etcd_3_4_lets_nobody_in_without_the_password():
+    with cluster.Cluster(["etcd", "kvorum"], flags=CHEAP) as members:
+        old, member = members.start().members
+        cluster.wait_until(lambda: '"cluster-version":"3.4"' in old.log(), "the version is agreed on")
+        member.client().get("k")
+        call(member, "auth/user/add", {"name": "hashed", "hashedPassword": NEW_HASH})
+        secure(member)
+        cluster.wait_until(lambda: "enabled authentication" in old.log(), "etcd has it")
+        for name in ("root", "hashed"):
+            assert "authentication failed" in refusal(old, "auth/authenticate", {"name": name, "password": ""})
+        assert login(old, "root") and login(member, "root") and login(member, "hashed", "new")
+
+
+def check_that_tokens_end(members):
+    """One member sees the change in the log, the other gets it with a snapshot."""
+    members.start()
+    leader, (follower, late) = members.leader(), members.followers()
+    secure(leader)
+    old, ann = login(late, "root"), login(late, "ann")
+    watch = subprocess.Popen(["curl", "-sN", "--noproxy", "*", "-H", f"Authorization: {old}", "-d",
+                              json.dumps({"create_request": {"key": SECRET}}), f"http://{late.endpoint}/v3/watch"],
+                             stdout=subprocess.PIPE, text=True)
+    try:
+        assert '"created":true' in watch.stdout.readline()
+        members.proxies.cut_off(late)
+        call(leader, "auth/role/add", {"name": "other"}, old)
+        call(leader, "auth/user/changepw", {"name": "root", "password": "new"}, old)
+        new = login(leader, "root", "new")
+        # The log is kept for members that are connected.
+        wait_until(lambda: call(leader, "kv/put", {"key": SECRET}, new) and "became inactive" in leader.log(),
+                   "the leader misses it")
+        for _ in range(1100):
+            call(leader, "kv/put", {"key": SECRET}, new)
+        members.proxies.heal()
+        for member in (leader, follower, late):
+            wait_until(lambda member=member: request(member.client_port, "POST", "/v3/auth/status", {})[0] == 200,
+                       "it has caught up")
+            for path in ("auth/user/list", "lease/leases", "maintenance/status", "kv/compaction", "lease/grant"):
+                assert re.search("invalid auth token|auth store is old", refusal(member, path, {}, old))
+            assert call(member, "maintenance/status", {}, ann)
+        assert "sent database snapshot" in leader.log() + follower.log()
+        told = json.loads(watch.stdout.readline())["result"]
+        assert told.get("canceled") and "events" not in told, told
+    finally:
+        watch.kill()
+        watch.wait()
+
+
+SHORT_LOG = [*CHEAP, "--snapshot-count=5", "--snapshot-catchup-entries=1", "--unsafe-no-fsync"]
+
+
+def a_changed_password_ends_simple_tokens():
+    with cluster.Cluster(["kvorum"] * 3, flags=SHORT_LOG, proxied=True) as members:
+        check_that_tokens_end(members)
+
+
+def a_changed_password_ends_signed_tokens():
+    with cluster.Cluster([], proxied=True) as members:
+        key = os.path.join(members.folder, "key")
+        with open(key, "w", encoding="ascii") as file:
+            file.write("0123456789abcdef" * 2)
+        for _ in range(3):
+            members.new_member("kvorum", flags=[*SHORT_LOG, f"--auth-token=jwt,sign-method=HS256,priv-key={key},ttl=1h"])
+        check_that_tokens_end(members)
+
+
+def a_lowered_permission_is_lowered():
+    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
+        member = members.start().members[0]
+        secure(member)
+        root, key = login(member, "root"), {"key": text64("app/config")}
+        for kind, end in (("READ", ""), ("READWRITE", "apq"), ("READ", "apq")):
+            call(member, "auth/role/grant",
+                 {"name": "ann", "perm": {"permType": kind, "key": text64("app"), "range_end": text64(end)}}, root)
+        assert "permission denied" in refusal(member, "kv/put", key, login(member, "ann"))
+        assert call(member, "kv/range", key, login(member, "ann"))
+
+
+def a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out():
+    with cluster.Cluster(["kvorum"] * 3, flags=CHEAP) as members:
+        members.start()
+        leader, late = members.leader(), members.followers()[0]
+        call(leader, "lease/grant", {"ID": 7, "TTL": 600})
+        late.signal(signal.SIGSTOP)
+        secure(leader)
+        call(leader, "kv/put", {"key": SECRET, "lease": 7}, login(leader, "root"))
+        # They lie in its sockets when it goes on.
+        connections = []
+        for path, body in (("kv/compaction", {"revision": 2}), ("lease/timetolive", {"ID": 7, "keys": True}),
+                           ("lease/leases", {}), ("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"})):
+            connections.append(late.client().connect(cluster.PATIENCE))
+            connections[-1].request("POST", "/v3/" + path, json.dumps(body))
+        late.signal(signal.SIGCONT)
+        for connection in connections:
+            text = connection.getresponse().read().decode()
+            assert DENIED.search(text), text
+
+
+if __name__ == "__main__":
+    cluster.run_tests([every_route_lets_in_whom_its_row_says, only_the_root_of_v3_changes_members_through_v2,
+                       a_follower_promotes_for_root, what_is_left_open_is_named,
+                       no_way_of_setting_a_password_opens_the_account, etcd_3_4_lets_nobody_in_without_the_password,
+                       a_changed_password_ends_simple_tokens,
+                       a_changed_password_ends_signed_tokens, a_lowered_permission_is_lowered,
+                       a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out])

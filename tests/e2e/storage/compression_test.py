@@ -1,0 +1,255 @@
+"""Compressed values: clients and other members see plain bytes, and there is a way back."""
+
+import contextlib
+import itertools
+import json
+import os
+import random
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import kvorum_release
+from calls import call, metric
+from tool import Tool
+
+import cluster
+from cluster import plain, text64, wait_until
+
+KVORUMUTL = os.path.join(os.path.dirname(cluster.KVORUM), "kvorumutl")
+QUICK = ["--compression", "--unsafe-no-fsync", "--snapshot-count=100", "--snapshot-catchup-entries=10"]
+LINES = [f"field-{random.Random(i).getrandbits(64):x}: " for i in range(300)]
+KEYS, VERSIONS = 200, 3
+
+
+def value_of(key, version):
+    """About 8 KB, which a dictionary shrinks far more than the value alone could."""
+    chance = random.Random(f"{key}/{version}")
+    return "".join(f"{line}{chance.random() if i % 40 == 0 else i}\n" for i, line in enumerate(LINES))
+
+
+def fill(member):
+    """The number of bytes written."""
+    client = member.client()
+    values = [(f"pod/{key:03}", value_of(key, version)) for version in range(VERSIONS) for key in range(KEYS)]
+    for key, value in values:
+        client.put(key, value)
+    return sum(len(value) for _, value in values)
+
+
+def check_content(member):
+    assert member.client().prefix("pod/") == {f"pod/{key:03}": value_of(key, VERSIONS - 1) for key in range(KEYS)}
+
+
+def size(member):
+    return int(member.status()["dbSizeInUse"])
+
+
+def restart(members, member, program=cluster.KVORUM, extra=()):
+    member.program = program
+    member.start(members.initial_cluster(), extra=extra)
+    members.wait_ready([member])
+
+
+def every_way_of_reading_gives_plain_bytes():
+    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+        (member,) = members.start().members
+        written = fill(member)
+        member.kill()
+        restart(members, member)
+        wait_until(lambda: size(member) < written / 3, "the database is small")
+        check_content(member)
+        everything = {"key": text64("pod/"), "range_end": text64("pod0")}
+        by_value = call(member, "kv/range", everything | {"sort_target": "VALUE", "sort_order": "ASCEND", "revision": KEYS + 1})
+        assert [plain(one["value"]) for one in by_value["kvs"]] == sorted(value_of(key, 0) for key in range(KEYS))
+        for order in ({}, {"sort_target": "MOD", "sort_order": "DESCEND", "limit": 9}, {"sort_target": "VALUE", "sort_order": "DESCEND"}):
+            whole = call(member, "kv/range", everything | order)["kvs"]
+            assert call(member, "kv/range", everything | order | {"keys_only": True})["kvs"] == [
+                {field: content for field, content in one.items() if field != "value"} for one in whole]
+        assert call(member, "kv/txn", {"compare": [{"key": text64("pod/007"), "target": "VALUE", "value": text64(value_of(7, 2))}]})["succeeded"]
+
+        watch = member.client().connect(cluster.PATIENCE)
+        watch.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"start_revision": KEYS + 2, "prev_kv": True}}))
+        answers, events = watch.getresponse(), []
+        while len(events) < KEYS:
+            events += json.loads(answers.readline())["result"].get("events", [])
+        watch.close()
+        assert [(plain(one["prev_kv"]["value"]), plain(one["kv"]["value"])) for one in events[:KEYS]] == [
+            (value_of(key, 0), value_of(key, 1)) for key in range(KEYS)]
+
+        tool = Tool([member], members.folder)
+        assert tool.run("get", "--prefix", "--stream", "pod/") == "".join(f"pod/{key:03}\n{value_of(key, VERSIONS - 1)}\n" for key in range(KEYS))
+        tool.run("snapshot", "save", "backup.db")
+        assert value_of(7, 0).encode() in Path(members.folder, "backup.db").read_bytes()
+        member.terminate()
+        restored = Path(members.folder, "restored")
+        subprocess.run([KVORUMUTL, "snapshot", "restore", f"{members.folder}/backup.db", "--data-dir", restored, "--compression"], check=True)
+        assert (restored / "member/backend/data.mdb").stat().st_size < written / 3
+        for source in (f"{members.folder}/backup.db", member.directory, restored):
+            got = subprocess.run([KVORUMUTL, "get", source, "pod/007"], capture_output=True, text=True, check=True).stdout
+            assert value_of(7, 2) in got
+
+
+def members_with_and_without_it_agree():
+    with cluster.Cluster(["kvorum", "kvorum", "kvorum", "etcd"], flags=["--snapshot-count=100"]) as members:
+        leader, other, without, etcd = members.members
+        for member in (leader, other):
+            member.flags.append("--compression")
+        members.start().move_leader(leader)
+        written = fill(leader)
+        members.check_same()
+
+        def sent(member):
+            return metric(leader, f'etcd_network_peer_sent_bytes_total{{To="{member.id():x}"}}')
+
+        assert sent(other) < written / 5 < written < min(sent(without), sent(etcd))
+        wait_until(lambda: size(other) < written / 3 < written < size(without), "only one database is small")
+        advice = Tool([leader], members.folder).run("doctor", status=None)
+        assert re.search(rf"only some members compress their values; not .*{without.name}", advice), advice
+
+
+def a_member_that_is_behind_gets_it_compressed():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        leader, late = members.start().leader(), members.followers()[0]
+        late.kill()
+        written = fill(leader)
+        restart(members, late)
+        members.check_same()
+        check_content(late)
+        (received,) = (json.loads(line) for line in late.log().splitlines() if "incoming-snapshot-size-bytes" in line)
+        assert received["incoming-snapshot-size-bytes"] < written / 5 and size(late) < written / 3
+
+
+def compressing_what_fills_the_quota_clears_the_alarm():
+    with cluster.Cluster(["kvorum"], flags=["--auto-maintenance", "--quota-backend-bytes=4000000"]) as members:
+        (member,) = members.start().members
+        client = member.client()
+        with contextlib.suppress(cluster.Refused):
+            for key in itertools.count():
+                client.put(f"pod/{key}", value_of(key, 0))
+        member.terminate()
+        restart(members, member, extra=["--compression"])
+        tool = Tool([member], members.folder)
+        wait_until(lambda: "live data takes" in tool.run("status", status=None) or not tool.run("alarm", "list"), "it is measured")
+        wait_until(lambda: "Finished" in tool.run("defrag", status=None), "it is defragmented")
+        wait_until(lambda: not tool.run("alarm", "list"), "the alarm is cleared")
+        assert member.client().put("k", "v")
+
+
+def exported(*source):
+    lines = subprocess.run([KVORUMUTL, "export", *source], capture_output=True, text=True, check=True).stdout.splitlines()
+    return {record["key"]: record["value"] for record in map(json.loads, lines)}
+
+
+def an_archive_goes_on_with_it():
+    with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
+        (member,) = members.members
+        place, sizes = Path(members.folder, "archive"), []
+        member.flags.append(f"--archive={place}")
+        for flags in ([], ["--compression"]):
+            restart(members, member, extra=flags)
+            written = fill(member)
+            member.terminate()
+            sizes.append(sum(file.stat().st_size for file in place.rglob("*") if file.is_file()))
+        assert sizes[1] - sizes[0] < written / 5
+        assert {file.read_bytes()[:16] for file in place.glob("*/log/*")} == {b"kvorum archive 1", b"kvorum archive 3"}
+        subprocess.run([KVORUMUTL, "verify", place], check=True)
+        assert exported(place) == {f"pod/{key:03}": value_of(key, VERSIONS - 1) for key in range(KEYS)}
+
+
+def what_archive_version_3_stored_is_restored():
+    with cluster.Cluster([]) as members:
+        subprocess.run(["tar", "-xJf", Path(__file__).resolve().parents[1] / "testdata" / "archive-3.tar.xz", "-C", members.folder], check=True)
+        assert exported(f"{members.folder}/archive") == {f"pod/{key:03}": value_of(key, 0) for key in range(6)}
+
+
+def there_is_a_way_back_to_the_release_and_to_etcd():
+    released = kvorum_release.program()
+    with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4"]) as members:
+        (member,) = members.members
+        restart(members, member, released)
+        written = fill(member)
+        member.terminate()
+        restart(members, member, extra=["--compression"])
+        assert size(member) > written
+        Tool([member], members.folder).run("defrag")
+        assert size(member) < written / 3
+        member.terminate()
+
+        restart(members, member)
+        Tool([member], members.folder).run("defrag")
+        assert size(member) < written / 3 and metric(member, "kvorum_database_compresses") == 1
+        member.terminate()
+        assert subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression", "false"], check=False).returncode == 1
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory], check=True)
+        member.program = released
+        member.start(members.initial_cluster())
+        assert member.wait() == 1 and 'database format \\"kvorum-backend 2' in member.log()
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression=false"], check=True)
+        restart(members, member, released)
+        check_content(member)
+        member.terminate()
+
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression"], check=True)
+        subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--target-version=3.4"], check=True)
+        member.kind, member.flags = "etcd", []
+        restart(members, member, cluster.ETCD)
+        check_content(member)
+
+
+def it_outlasts_a_snapshot_and_a_repair_without_the_flag():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        member, other, _ = members.start().members
+        written = fill(member)
+        member.flags.remove("--compression")
+        for is_lost in (False, True):
+            member.terminate()
+            written += fill(other)
+            if is_lost:
+                Path(member.directory, "member/backend/data.mdb").write_bytes(b"")
+            restart(members, member)
+            assert metric(member, "etcd_snap_db_fsync_duration_seconds_count") > 0 and size(member) < written / 3
+            wait_until(lambda: not list(Path(member.directory).glob("member/snap/*.snap.db")), "the database has one name")
+
+
+def memory_is_bounded_by_plain_sizes():
+    with cluster.Cluster(["kvorum"], flags=[*QUICK, "--scrub-interval=0"]) as members:
+        (member,) = members.start().members
+        process, value = Path(f"/proc/{member.process.pid}"), "v" * 1_000_000
+        for key in range(300):
+            member.client().put(f"big/{key:03}", value)
+        call(member, "kv/compaction", {"revision": 2, "physical": True})
+        everything = {"key": text64("big/"), "range_end": text64("big0")}
+
+        @contextlib.contextmanager
+        def at_most(megabytes):
+            (process / "clear_refs").write_text("5")
+            before = member.memory()
+            yield
+            peak = int(re.search(r"VmHWM:\s+(\d+)", (process / "status").read_text())[1]) << 10
+            assert peak - before < megabytes << 20, f"{(peak - before) >> 20} MiB"
+
+        for target, order, keys in (("KEY", "DESCEND", (299, 298)), ("MOD", "ASCEND", (0, 1)), ("VERSION", "DESCEND", (0, 1))):
+            with at_most(100):
+                answer = call(member, "kv/range", everything | {"sort_target": target, "sort_order": order, "limit": 2})
+            assert [(plain(one["key"]), plain(one["value"])) for one in answer["kvs"]] == [(f"big/{key:03}", value) for key in keys]
+            assert answer["more"] and answer["count"] == "300"
+        with at_most(250):  # a client that is slow costs the rest of the answer once
+            assert member.client().prefix("big/0") == {f"big/{key:03}": value for key in range(100)}
+        watch = member.client().connect(cluster.PATIENCE)
+        watch.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"prev_kv": True}}))
+        answers = watch.getresponse()
+        assert json.loads(answers.readline())["result"]["created"]
+        with at_most(700):
+            call(member, "kv/deleterange", everything)
+            assert "without prev_kv" in json.loads(answers.readline())["result"]["cancel_reason"]
+
+
+if __name__ == "__main__":
+    cluster.run_tests([every_way_of_reading_gives_plain_bytes, members_with_and_without_it_agree,
+                       a_member_that_is_behind_gets_it_compressed, compressing_what_fills_the_quota_clears_the_alarm,
+                       an_archive_goes_on_with_it, what_archive_version_3_stored_is_restored,
+                       there_is_a_way_back_to_the_release_and_to_etcd, it_outlasts_a_snapshot_and_a_repair_without_the_flag,
+                       memory_is_bounded_by_plain_sizes])
