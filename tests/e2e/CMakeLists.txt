@@ -22,7 +22,7 @@ kvorum_test(interop_test WAITS UNSANITIZED
   LIBS kvorum_test_support kvorum_bbolt)
 add_dependencies(interop_test kvorum kvorumutl)
 
-# What a process is given: streams, descriptors, directories, texts, CPUs, a sandbox.
+# The environment of a process: streams, descriptors, directories, CPUs and systemd's sandbox.
 kvorum_cluster_tests(process_environment deployment/process_environment_test.py)
 kvorum_cluster_tests(systemd_service deployment/systemd_service_test.py)
 
@@ -33,6 +33,11 @@ kvorum_cluster_tests(bad_requests api/bad_requests_test.py BUSY returns_too_much
 kvorum_cluster_tests(discovery discovery_test.py)
 kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
 kvorum_cluster_tests(corruption storage/corruption_test.py BUSY flipped_bits)
+kvorum_cluster_tests(disk_stall storage/disk_stall_test.py)
+kvorum_cluster_tests(missing_files storage/missing_files_test.py)
+kvorum_cluster_tests(stale_data storage/stale_data_test.py)
+kvorum_cluster_tests(quota storage/quota_test.py)
+kvorum_cluster_tests(startup_advice storage/startup_advice_test.py)
 kvorum_cluster_tests(autopilot autopilot/autopilot_test.py BUSY fills_the_quota)
 kvorum_cluster_tests(join autopilot/join_test.py)
 if(KVORUM_HAS_UNSANITIZED_TESTS)
@@ -40,7 +45,9 @@ if(KVORUM_HAS_UNSANITIZED_TESTS)
                   PROVIDES kvorum_release_0.2 PART etcd ALONE TIMEOUT 1800)
 endif()
 kvorum_cluster_tests(join_releases autopilot/join_releases_test.py NEEDS kvorum_release_0.2 PART etcd)
-kvorum_cluster_tests(status observability/status_test.py BUSY rollback)
+kvorum_cluster_tests(voters autopilot/voters_test.py)
+kvorum_cluster_tests(auto_compaction autopilot/auto_compaction_test.py)
+kvorum_cluster_tests(status observability/status_test.py)
 kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 
 # The v2 API: clusters, client libraries, bad input.
@@ -63,6 +70,7 @@ kvorum_cluster_tests(archive backup/archive_test.py BUSY kills_leave_no_gap)
 kvorum_cluster_tests(restore backup/restore_test.py BUSY memory_does_not_grow)
 kvorum_cluster_tests(archive_timeline backup/archive_timeline_test.py)
 kvorum_cluster_tests(revision_time backup/revision_time_test.py)
+kvorum_cluster_tests(rollback backup/rollback_test.py BUSY rollback)
 kvorum_cluster_tests(s3 backup/s3_test.py)
 kvorum_cluster_tests(s3_settings backup/s3_settings_test.py BUSY .)
 
@@ -78,9 +86,11 @@ kvorum_cluster_tests(console tools/console_test.py)
 
 kvorum_cluster_tests(locks api/locks_test.py)
 
-# Who gets in; what holds of reads, leases, peers and locks.
+# Access control; locks, leases and requests during failures.
 kvorum_cluster_tests(access_control security/access_control_test.py SANITIZED UNSANITIZED "left_open|every_route")
 kvorum_cluster_tests(lock_queue api/lock_queue_test.py SANITIZED)
+kvorum_cluster_tests(leases api/leases_test.py SANITIZED)
+kvorum_cluster_tests(peer_failures api/peer_failures_test.py SANITIZED)
 
 kvorum_cluster_tests(compression storage/compression_test.py BUSY ^memory NEEDS kvorum_release)
 

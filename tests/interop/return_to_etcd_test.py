@@ -1,4 +1,7 @@
-"""From a server that is called etcd back to etcd: Debian's, unless KVORUM_TEST_ETCD_RELEASE names a release."""
+"""Switching back from a Kvorum server that is installed under the name etcd to real etcd.
+
+The tests use Debian's etcd, unless KVORUM_TEST_ETCD_RELEASE names a release.
+"""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""Requests that are odd, that ask for too much, or that meet a damaged record. usage: bad_requests_test.py TEST"""
+"""Requests that are unusual, exceed a limit, or read a corrupt record. usage: bad_requests_test.py TEST"""
 
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""How machines with --join find their own addresses, each in a network of its own."""
+"""How machines started with --join detect their own addresses. Each machine has its own network namespace."""
 
 import os
 import subprocess

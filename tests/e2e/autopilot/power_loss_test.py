@@ -1,5 +1,8 @@
-"""Machines with networks of their own lose power or their link, under load. Nothing answers for them, not even with a
-refusal. KVORUM_TEST_SEED chooses another run."""
+"""Machines lose power or their network link under load. The cluster must recover, and `status` must be accurate.
+
+Each machine has its own network namespace, so connections to a failed machine time out and are not refused.
+KVORUM_TEST_SEED chooses another run.
+"""
 
 import http.client
 import json

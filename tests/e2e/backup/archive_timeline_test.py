@@ -1,4 +1,4 @@
-"""An archive never mixes histories, mends itself, keeps its secrets, and says how it is."""
+"""The archive keeps diverging histories on separate timelines, repairs itself, encrypts its contents and reports its state."""
 
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""The time of a revision is the leader's: on every member, in every backup, and never guessed."""
+"""The timestamp of a revision comes from the leader's clock. It is the same on every member and in every backup, and never guessed."""
 
 import os
 import re

@@ -1,6 +1,6 @@
-"""Does to a release of the chart what people do, in an order that a seed chooses, and also while a pod is Pending.
+"""Runs operations such as upgrade, scale and drain on a Helm release in random order, also while a pod is Pending.
 
-Nothing acknowledged may be lost, there may be no second cluster, and no step may cost the majority. KVORUM_SEED gives
+No acknowledged write may be lost, no second cluster may form, and no step may lose quorum. KVORUM_SEED chooses
 another order.
 """
 

@@ -1,5 +1,7 @@
-"""How the programs live with what a process is given: streams, descriptors, directories, texts, CPUs.
-usage: process_environment_test.py TEST"""
+"""How the programs handle their environment: standard streams, file descriptors, directories, input text and CPU limits.
+
+usage: process_environment_test.py TEST
+"""
 
 import contextlib
 import json

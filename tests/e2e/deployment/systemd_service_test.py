@@ -1,4 +1,4 @@
-"""The files of the Debian package, held against what the server does. usage: systemd_service_test.py TEST"""
+"""The Debian package's systemd unit and scripts match what the server does. usage: systemd_service_test.py TEST"""
 
 import os
 import pathlib

@@ -1,4 +1,4 @@
-"""The installed client library: a new user's programs are built outside the checkout, and run."""
+"""The installed client library: a new user's programs are built against it outside the checkout, and run."""
 
 import os
 import re

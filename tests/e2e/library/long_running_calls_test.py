@@ -1,6 +1,7 @@
-"""Every command and library call that runs for long, through every event, on Kvorum and on etcd.
+"""Long-running commands and library calls survive restarts, compactions and other events, on Kvorum and on etcd.
 
-All of them run side by side through one event. Then each has to show that it has missed nothing."""
+All calls run side by side through one event. Afterwards each call must show that it missed nothing.
+"""
 
 import contextlib
 import os

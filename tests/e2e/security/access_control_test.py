@@ -1,4 +1,4 @@
-"""Who gets in, on every route of every port; passwords, tokens and permissions that were changed."""
+"""Who may call each route of each port, and the effect of changed passwords and permissions on logins and tokens."""
 
 import base64
 import json

@@ -1,4 +1,4 @@
-"""What earlier releases stored opens, whole."""
+"""Data directories that earlier releases wrote open with all their data."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Keys into files and out of them, with kvorumctl."""
+"""Exporting keys to files and importing them again, with kvorumctl."""
 
 import base64
 import json

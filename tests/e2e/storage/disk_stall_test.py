@@ -1,0 +1,110 @@
+"""Members whose disk stalls: leadership transfer, shutdown, lease renewal and the systemd watchdog."""
+
+import contextlib
+import json
+import os
+import signal
+import socket
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from calls import call, fields, grpc, metric
+from storage_helpers import QUICK, ctl, fill, page
+
+import cluster
+from cluster import LOST, Refused, wait_until
+
+
+def can_hang(members):
+    for member in members.members:
+        member.environment = {"LD_PRELOAD": cluster.SLOW_DISK, "KVORUM_HANG_FILE": member.directory + ".hang"}
+    return members
+
+
+@contextlib.contextmanager
+def hanging(member):
+    Path(member.directory + ".hang").touch()
+    yield
+    Path(member.directory + ".hang").unlink()
+
+
+def a_leader_whose_disk_hangs_hands_over_and_says_why():
+    with can_hang(cluster.Cluster(["kvorum"] * 3, flags=QUICK)) as members:
+        members.start()
+        sick, other = members.leader(), members.followers()[0]
+        call(other, "lease/grant", {"ID": 7, "TTL": 2})
+        why = "a disk write is stuck"
+
+        def renewed_until(condition, what):
+            wait_until(lambda: int(call(other, "lease/keepalive", {"ID": 7})["TTL"]) > 0 and condition(), what)
+
+        with hanging(sick):
+            other.client().put("k", "v")
+            renewed_until(lambda: members.leader() is not sick, "another member leads")
+            renewed_until(lambda: page(sick, "/livez")[0] == 503, "/livez fails")
+            for path in ("/health", "/readyz", "/livez"):
+                status, text = page(sick, path)
+                assert status == 503 and why in text, (path, text)
+            assert "\x08\x02" in grpc(sick.client_port, "/grpc.health.v1.Health/Check", fields()), "NOT_SERVING"
+            for command in (["endpoint", "health"], ["doctor"]):
+                result = ctl(sick, *command)
+                assert result.returncode != 0 and why in result.stdout, result.stdout
+            assert members.etcdctl("endpoint", "health", members=[sick], check=False).returncode != 0
+            console = call(other, "console/members")
+            assert why in json.dumps(console) and console.get("failure_tolerance", 0) == 0, console
+            assert metric(sick, "kvorum_server_stalled") == 1 and page(other, "/health")[0] == 200
+        wait_until(lambda: page(sick, "/health")[0] == 200, "it is well again")
+        members.check_same()
+
+
+def a_member_whose_disk_hangs_can_be_stopped():
+    with can_hang(cluster.Cluster(["kvorum"] * 3, flags=QUICK)) as members:
+        sick, other = members.start().followers()
+        with hanging(sick):
+            other.client().put("k", "v")
+            wait_until(lambda: metric(sick, "kvorum_server_stalled") == 1, "it knows")
+            assert sick.terminate() == -signal.SIGTERM
+        sick.start()
+        members.wait_ready()
+        members.check_same()
+
+
+def a_follower_whose_disk_hangs_renews_leases_and_answers():
+    with can_hang(cluster.Cluster(["kvorum"] * 3, flags=QUICK)) as members:
+        members.start()
+        sick = members.followers()[0]
+        fill(sick)
+        call(sick, "lease/grant", {"ID": 7, "TTL": 60})
+        term = sick.status()["raftTerm"]
+        with hanging(sick):
+            members.leader().client().put("k", "v")
+            wait_until(lambda: page(sick, "/health")[0] == 503, "/health fails")
+            assert call(sick, "lease/keepalive", {"ID": 7})["TTL"] == "60"
+            assert sick.client().get("k") == "v" and sick.status()["raftTerm"] == term
+
+
+def the_watchdog_hears_why_a_member_hangs():
+    with can_hang(cluster.Cluster(["kvorum"], flags=QUICK)) as members, \
+            socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        member = members.members[0]
+        manager.bind(members.folder + "/notify")
+        manager.settimeout(cluster.PATIENCE)
+        member.environment |= {"NOTIFY_SOCKET": members.folder + "/notify", "WATCHDOG_USEC": "300000"}
+        members.start()
+        # With a learner, the log has a thread of its own.
+        members.add("kvorum", learner=True, start=False)
+        with hanging(member):
+            with contextlib.suppress(Refused, *LOST):
+                member.client().put("k", "v", timeout=0.1)
+            wait_until(lambda: manager.recv(99) == b"STATUS=a disk write is stuck", "the manager is told")
+        assert [manager.recv(99), manager.recv(99)] == [b"STATUS=", b"WATCHDOG=1"]
+
+
+if __name__ == "__main__":
+    cluster.run_tests([
+        a_leader_whose_disk_hangs_hands_over_and_says_why,
+        a_member_whose_disk_hangs_can_be_stopped,
+        a_follower_whose_disk_hangs_renews_leases_and_answers,
+        the_watchdog_hears_why_a_member_hangs,
+    ])

@@ -1,0 +1,76 @@
+"""The storage quota and its alarm, across member removal, restart, restore and compaction."""
+
+import os
+import shutil
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from calls import call, refusal
+from storage_helpers import QUICK, ctl, restore
+
+import cluster
+from cluster import Refused, text64, wait_until
+
+
+def use_up_quota(member):
+    def is_refused():
+        try:
+            member.client().put("big", cluster.noise(500_000))
+        except Refused as error:
+            return "space exceeded" in error.message
+        return False
+
+    wait_until(is_refused, "the quota is used up")
+    wait_until(lambda: alarms(member), "the alarm is raised")
+
+
+def alarms(member):
+    return call(member, "maintenance/alarm").get("alarms", [])
+
+
+def an_alarm_goes_with_its_member():
+    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, "--strict-reconfig-check=false"]) as members:
+        small = members.members[2]
+        small.flags.append("--quota-backend-bytes=2000000")
+        members.start()
+        use_up_quota(small)
+        members.remove(small)
+        members.wait_ready()
+        wait_until(lambda: not alarms(members.leader()), "the alarm is gone")
+        members.leader().client().put("k", "v")
+
+
+def an_alarm_stays_over_a_restart_but_not_over_a_restore():
+    with cluster.Cluster(["kvorum"], flags=["--quota-backend-bytes=2000000"]) as members:
+        member = members.start().members[0]
+        use_up_quota(member)
+        assert ctl(member, "snapshot", "save", members.folder + "/db").returncode == 0
+        member.terminate()
+        members.start()
+        assert alarms(member)
+        member.terminate()
+        shutil.rmtree(member.directory)
+        restore(members, member, members.folder + "/db")
+        members.start(extra=["--quota-backend-bytes=9000000"])
+        assert not alarms(member)
+        member.client().put("k", "v")
+
+
+def room_that_a_compaction_freed_is_used_and_the_quota_still_holds():
+    with cluster.Cluster(["kvorum"], flags=["--quota-backend-bytes=8000000"]) as members:
+        member = members.start().members[0]
+        for _ in range(3):
+            use_up_quota(member)
+            assert "space exceeded" in refusal(member, "kv/put", {"key": text64("k")})
+            call(member, "kv/compaction", {"revision": member.client().revision(), "physical": True})
+            assert ctl(member, "alarm", "disarm").returncode == 0
+            member.client().put("big", cluster.noise(500_000))
+        assert int(member.status()["dbSize"]) < 10_600_000
+
+
+if __name__ == "__main__":
+    cluster.run_tests([
+        an_alarm_goes_with_its_member,
+        an_alarm_stays_over_a_restart_but_not_over_a_restore,
+        room_that_a_compaction_freed_is_used_and_the_quota_still_holds,
+    ])

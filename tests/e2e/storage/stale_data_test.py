@@ -1,0 +1,172 @@
+"""Members that start with a stale or empty data directory must not cost the cluster an acknowledged write."""
+
+import contextlib
+import os
+import shutil
+import signal
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from calls import call, request
+from storage_helpers import QUICK, await_repair, ctl, fill, page, restore
+
+import cluster
+from cluster import LOST, wait_until
+
+
+def a_member_that_has_forgotten_waits_for_the_one_with_the_write():
+    for how in ("empty", "old"):
+        with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members, tempfile.TemporaryDirectory() as image:
+            members.start()
+            leader, (forgetful, behind) = members.leader(), members.followers()
+            forgetful.terminate()
+            shutil.copytree(forgetful.directory, image, dirs_exist_ok=True)
+            fill(leader, 10)
+            forgetful.start()
+            members.wait_ready()
+            behind.terminate()
+            behind.start()  # a start asks the others how far they are
+            members.wait_ready()
+            call(behind, "console/members")
+            behind.terminate()
+            leader.client().put("k", "acknowledged")
+            for member in (leader, forgetful):
+                member.kill()
+            shutil.rmtree(forgetful.directory)
+            if how == "old":
+                shutil.copytree(image, forgetful.directory)
+            behind.start()
+
+            def answers(member=behind):
+                with contextlib.suppress(*LOST):
+                    return request(member.listen_port, "GET", "/members", timeout=1)[0] == 200
+
+            wait_until(answers, "the third member runs")
+            forgetful.start(members.initial_cluster(), state="existing")
+            wait_until(lambda member=forgetful: "waiting for other members before the repair" in member.log(), how)
+            wait_until(lambda member=forgetful: "no answer from" in page(member, "/health")[1], "/health says why")
+            assert page(forgetful, "/livez")[0] == 200
+            leader.start()
+            await_repair(forgetful)
+            assert [member.client().get("k") for member in members.members] == ["acknowledged"] * 3
+            leader.kill()
+            wait_until(forgetful.serves, "it votes again")
+
+
+def an_empty_member_that_is_started_as_new_says_what_to_do():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        members.start()
+        member = members.followers()[0]
+        keys = fill(member)
+        member.kill()
+        shutil.rmtree(member.directory)
+        member.start(members.initial_cluster())
+        assert member.wait() == 1 and "start it with --initial-cluster-state=existing" in member.log()
+        member.start(members.initial_cluster(), state="existing")
+        await_repair(member)
+        assert member.client().prefix("fixed/") == keys
+
+
+def an_old_image_of_the_only_voter_names_the_other_leader():
+    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+        (first,) = members.start().members
+        first.terminate()
+        shutil.copytree(first.directory, members.folder + "/image")
+        first.start()
+        members.wait_ready()
+        others = []
+        for _ in range(2):
+            others.append(members.add("kvorum"))
+            members.wait_ready()
+        first.client().put("k", "true")
+        first.terminate()
+        members.wait_ready(others)
+        for member in others:
+            member.signal(signal.SIGSTOP)
+        shutil.rmtree(first.directory)
+        shutil.copytree(members.folder + "/image", first.directory)
+        first.start()
+        members.wait_ready([first])
+        fill(first)
+        for member in others:
+            member.signal(signal.SIGCONT)
+        wait_until(lambda: "ignoring another leader" in first.log(), "it is named")
+        first.terminate()
+        shutil.rmtree(first.directory)
+        first.start(members.initial_cluster(), state="existing")
+        members.wait_ready()
+        assert first.client().get("k") == "true"
+
+
+def an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
+    with cluster.Cluster(["kvorum"], flags=[*QUICK, "--snapshot-count=10", "--snapshot-catchup-entries=5"]) as members:
+        (first,) = members.start().members
+        second = members.add("kvorum", learner=True)
+        promote = ("member", "promote", f"{second.id():x}")
+        first.terminate()
+        shutil.copytree(first.directory, members.folder + "/image")
+        first.start()
+        wait_until(lambda: members.etcdctl(*promote, members=[first], check=False).returncode == 0, "it is promoted")
+        members.wait_ready()
+        second.client().put("k", "true")
+        first.terminate()
+        second.signal(signal.SIGSTOP)
+        shutil.rmtree(first.directory)
+        shutil.copytree(members.folder + "/image", first.directory)
+        first.start()
+        members.wait_ready([first])
+        fill(first)
+        first.terminate()
+        first.start()
+        second.signal(signal.SIGCONT)
+        wait_until(lambda: "ignoring a leader that has an old copy" in second.log(), "it is named")
+        first.terminate()
+        shutil.rmtree(first.directory)
+        first.start(members.initial_cluster(), state="existing")
+        members.wait_ready()
+        assert first.client().get("k") == "true"
+
+
+def a_member_among_etcds_ends_and_says_what_to_do():
+    with cluster.Cluster(["etcd", "etcd", "kvorum"]) as members:
+        member = members.start().members[2]
+        member.kill()
+        shutil.rmtree(member.directory)
+        member.start(members.initial_cluster(), state="existing")
+        assert member.wait() == 1 and "kvorumctl member remove" in member.log().splitlines()[-1]
+
+
+def a_member_that_was_left_out_of_a_restore_is_ignored():
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        *restored, old = members.start().members
+        old.client().put("k", "saved")
+        assert ctl(old, "snapshot", "save", members.folder + "/db").returncode == 0
+        fill(old)
+        old.terminate()
+        old.start()  # a start asks the others how far they are
+        members.wait_ready()
+        for member in (old, *restored):
+            member.terminate()
+        for member in restored:
+            shutil.rmtree(member.directory)
+            restore(members, member, members.folder + "/db")
+            member.start()
+        members.wait_ready(restored)
+        restored[0].client().put("k", "after the restore")
+        old.start()
+        wait_until(lambda: any("before this cluster was restored" in member.log() for member in restored), "it is named")
+        members.wait_ready(restored)
+        assert restored[1].client().get("k") == "after the restore"
+        assert not any("damaged or lost" in member.log() for member in restored)
+
+
+if __name__ == "__main__":
+    cluster.run_tests([
+        a_member_that_has_forgotten_waits_for_the_one_with_the_write,
+        an_empty_member_that_is_started_as_new_says_what_to_do,
+        an_old_image_of_the_only_voter_names_the_other_leader,
+        an_old_image_of_the_only_voter_is_not_followed_by_its_learner,
+        a_member_among_etcds_ends_and_says_what_to_do,
+        a_member_that_was_left_out_of_a_restore_is_ignored,
+    ])

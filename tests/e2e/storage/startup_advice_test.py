@@ -1,0 +1,40 @@
+"""The advice that a member logs at startup when it lacks address space or its peer URL has changed."""
+
+import json
+import os
+import resource
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from storage_helpers import ctl
+
+import cluster
+from cluster import wait_until
+
+
+def a_start_without_enough_address_space_says_so():
+    with cluster.Cluster(["kvorum"]) as members:
+        member = members.members[0]
+        member.preexec = lambda: resource.setrlimit(resource.RLIMIT_AS, (32 << 30, 32 << 30))
+        member.start()
+        assert member.wait() == 1 and "64 GiB of address space" in member.log().splitlines()[-1]
+
+
+def a_member_that_has_moved_says_how_to_tell_the_cluster():
+    with cluster.Cluster(["kvorum"]) as members:
+        member = members.start().members[0]
+        member.terminate()
+        assert "member update" not in member.log()
+        member.listen_port = member.advertised_port = cluster.free_port()
+        members.start()
+        wait_until(lambda: "member update" in member.log(), "it warns")
+        command = json.loads(next(line for line in member.log().splitlines() if "member update" in line))
+        assert ctl(member, *command["if-it-has-moved"].split()[1:]).returncode == 0
+        assert member.client().members()[0]["peerURLs"] == [member.peer_url]
+
+
+if __name__ == "__main__":
+    cluster.run_tests([
+        a_start_without_enough_address_space_says_so,
+        a_member_that_has_moved_says_how_to_tell_the_cluster,
+    ])

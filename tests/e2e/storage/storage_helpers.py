@@ -1,0 +1,57 @@
+"""Helpers that the storage tests share: they fill a member, corrupt its files and wait for the repair."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from calls import metric, request
+
+import cluster
+from cluster import LOST, wait_until
+
+QUICK = ["--heartbeat-interval=50", "--election-timeout=500"]
+REPAIRS = "kvorum_server_repairs_total"
+BIN = Path(cluster.KVORUM).parent
+
+
+def ctl(member, *arguments):
+    return subprocess.run([BIN / "kvorumctl", "--endpoints", member.endpoint, *arguments], text=True, check=False,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+
+def page(member, path):
+    return request(member.client_port, "GET", path)
+
+
+def gauge(member, name):
+    """None while the member does not answer."""
+    assert member.alive(), f"{member.name} ended with {member.process.returncode}"
+    try:
+        return metric(member, name)
+    except LOST:
+        return None
+
+
+def await_repair(member, count=1):
+    wait_until(lambda: (gauge(member, REPAIRS) or 0) >= count and member.serves(), f"{member.name} is repaired")
+    wait_until(lambda: member.log().count("this member is repaired") >= count, f"{member.name} says so")
+
+
+def file_of(member, pattern):
+    return max(Path(member.directory, "member").glob(pattern))
+
+
+def fill(member, count=60):
+    keys = {f"fixed/{i:03}": f"value{i:03}" + "v" * (5000 if i % 10 == 0 else 40) for i in range(count)}
+    client = member.client()
+    for key, value in keys.items():
+        client.put(key, value)
+    return keys
+
+
+def restore(members, member, source):
+    subprocess.run([BIN / "kvorumutl", "snapshot", "restore", source, "--name", member.name, "--data-dir",
+                    member.directory, "--initial-cluster", members.initial_cluster(),
+                    "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
