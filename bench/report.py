@@ -1,4 +1,4 @@
-"""The file with every figure, and the tables of docs/benchmarks.md and the READMEs, with the few that decide a choice."""
+"""Stores all benchmark results in docs/benchmarks.csv, and generates the tables in docs/benchmarks.md and the READMEs from it."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ PAGE, README, CHINESE_README = "docs/benchmarks.md", "README.md", "README.zh-CN.
 BEGIN, END = "<!-- bench begin -->\n", "<!-- bench end -->"
 COLUMNS = ("measurement", "figure", "Kvorum", "etcd", "ratio", "no-op server", "release of etcd", "rounds")
 
-# Of the figures whose names have one of these, more is better.
+# Higher is better for a figure whose name contains one of these.
 HIGHER = ("per second", "share of")
 
 Rounds = list[dict[str, dict[str, float]]]  # of each round: {server: {figure: number}}
 
 
 class Headline(NamedTuple):
-    """A figure that the page shows. The READMEs show it too if it has a Chinese label."""
+    """A row of the table in docs/benchmarks.md. Rows with a Chinese label also appear in both READMEs."""
 
     measurement: str
     figure: str
@@ -34,33 +34,41 @@ AT_150, AT_1000 = "Kubernetes at 150 writes a second", "Kubernetes at 1,000 writ
 FULL_SPEED, HISTORY = "Kubernetes at full speed", "Kubernetes' history"
 COMPRESSED_AT_150, COMPRESSED_HISTORY = "compression: at 150 writes a second", "compression: history"
 HEADLINES = (
-    Headline(AT_150, CPU, 1, "Kubernetes, 150 writes/s: CPU of all members for each, µs",
-             "Kubernetes，每秒 150 次写入：每次写入所有成员的 CPU 时间（微秒）"),
-    Headline(AT_150, "p99 µs", 1000, "150 writes/s: p99, ms", "每秒 150 次写入：p99 延迟（毫秒）"),
-    Headline(AT_150, DISK, 1024, "150 writes/s: written to a disk for each, KiB", "每秒 150 次写入：每次写入磁盘的数据量（KiB）"),
-    Headline(AT_1000, CPU, 1, "1,000 writes/s: CPU, µs", "每秒 1,000 次写入：CPU 时间（微秒）"),
-    Headline(AT_1000, "p99 µs", 1000, "1,000 writes/s: p99, ms", "每秒 1,000 次写入：p99 延迟（毫秒）"),
-    Headline(AT_1000, DISK, 1024, "1,000 writes/s: disk, KiB", "每秒 1,000 次写入：写入磁盘的数据量（KiB）"),
-    Headline(f"{AT_1000}, encrypted", CPU, 1, "1,000 encrypted writes/s: CPU, µs"),
-    Headline(f"{AT_1000}, without prev_kv", CPU, 1, "1,000 writes/s without `prev_kv`: CPU, µs"),
-    Headline(FULL_SPEED, "per second", 1, "full speed: writes/s", "全速：每秒写入次数"),
-    Headline(FULL_SPEED, "MiB", 1, "full speed: memory of a member, MiB", "全速：单个成员的内存（MiB）"),
-    Headline(FULL_SPEED, "new member's seconds", 1, "full speed: a new member catches up, s", "全速：新成员追上进度（秒）"),
-    Headline(HISTORY, "paged list µs", 1000, "paged list of 3,000 pods, ms"),
-    Headline(HISTORY, "streamed list µs", 1000, "streamed list of 3,000 pods, ms", "流式列出 3,000 个 pod（毫秒）"),
-    Headline(HISTORY, "database MiB", 1, "database, MiB", "数据库大小（MiB）"),
-    Headline(HISTORY, "MiB in use after a compaction", 1, "in use after a compaction, MiB"),
-    Headline(COMPRESSED_AT_150, CPU, 1, "`--compression`, 150 writes/s: CPU, µs"),
-    Headline(COMPRESSED_AT_150, DISK, 1024, "`--compression`, 150 writes/s: disk, KiB"),
-    Headline(COMPRESSED_HISTORY, "streamed list µs", 1000, "`--compression`: streamed list, ms"),
-    Headline("compression: at full speed", "new member's seconds", 1, "`--compression`, full speed: new member, s"),
-    Headline(COMPRESSED_HISTORY, "database MiB", 1, "`--compression`: database, MiB"),
-    Headline(COMPRESSED_HISTORY, "peer bytes per write", 1024, "`--compression`: between members for a write, KiB"),
-    Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads a second",
+    Headline("three members: get, linearizable, on any, 16 × 8", "per second", 1, "256-byte values: linearizable reads per second",
              "256 字节的值：每秒线性一致读取次数"),
-    Headline("three members: put, 16 × 8", "per second", 1, "256-byte values: writes a second", "256 字节的值：每秒写入次数"),
-    Headline("three members: put, 1 × 1", "p50 µs", 1000, "256-byte values: a write by itself, ms", "256 字节的值：单次写入的延迟（毫秒）"),
-    Headline("1 M keys (32 + 256 bytes)", "MiB", 1, "256-byte values: memory for a million keys, one member, MiB"),
+    Headline("three members: put, 16 × 8", "per second", 1, "256-byte values: writes per second", "256 字节的值：每秒写入次数"),
+    Headline("three members: put, 1 × 1", "p50 µs", 1000, "256-byte values: median write latency with one client (ms)"),
+    Headline("1 M keys (32 + 256 bytes)", "MiB", 1, "256-byte values: memory of a single member with a million keys (MiB)"),
+    Headline(FULL_SPEED, "per second", 1, "Kubernetes, maximum load: writes per second", "Kubernetes，满负载：每秒写入次数"),
+    Headline(FULL_SPEED, "MiB", 1, "Kubernetes, maximum load: memory per member (MiB)",
+             "Kubernetes，满负载：每个成员的内存（MiB）"),
+    Headline(FULL_SPEED, "new member's seconds", 1, "Kubernetes, maximum load: time for a new member to catch up (s)",
+             "Kubernetes，满负载：新成员追上进度的时间（秒）"),
+    Headline(AT_1000, "p99 µs", 1000, "Kubernetes, 1,000 writes/s: p99 write latency (ms)",
+             "Kubernetes，每秒 1,000 次写入：p99 写入延迟（毫秒）"),
+    Headline(AT_1000, CPU, 1, "Kubernetes, 1,000 writes/s: CPU time per write, all members (µs)",
+             "Kubernetes，每秒 1,000 次写入：每次写入的 CPU 时间，所有成员合计（微秒）"),
+    Headline(AT_1000, DISK, 1024, "Kubernetes, 1,000 writes/s: data written to each member's disk per write (KiB)",
+             "Kubernetes，每秒 1,000 次写入：每次写入在每个成员上的磁盘写入量（KiB）"),
+    Headline(f"{AT_1000}, encrypted", CPU, 1,
+             "Kubernetes, 1,000 writes/s of encrypted values: CPU time per write, all members (µs)"),
+    Headline(f"{AT_1000}, without prev_kv", CPU, 1,
+             "Kubernetes, 1,000 writes/s without `prev_kv`: CPU time per write, all members (µs)"),
+    Headline(AT_150, "p99 µs", 1000, "Kubernetes, 150 writes/s: p99 write latency (ms)"),
+    Headline(AT_150, CPU, 1, "Kubernetes, 150 writes/s: CPU time per write, all members (µs)"),
+    Headline(AT_150, DISK, 1024, "Kubernetes, 150 writes/s: data written to each member's disk per write (KiB)",
+             "Kubernetes，每秒 150 次写入：每次写入在每个成员上的磁盘写入量（KiB）"),
+    Headline(HISTORY, "paged list µs", 1000, "Kubernetes: paginated list of 3,000 pods (ms)"),
+    Headline(HISTORY, "streamed list µs", 1000, "Kubernetes: streamed list of 3,000 pods (ms)"),
+    Headline(HISTORY, "database MiB", 1, "Kubernetes: database size with full history (MiB)"),
+    Headline(HISTORY, "MiB in use after a compaction", 1, "Kubernetes: database size in use after compaction (MiB)"),
+    Headline(COMPRESSED_AT_150, CPU, 1, "`--compression`, 150 writes/s: CPU time per write, all members (µs)"),
+    Headline(COMPRESSED_AT_150, DISK, 1024, "`--compression`, 150 writes/s: data written to each member's disk per write (KiB)"),
+    Headline(COMPRESSED_HISTORY, "streamed list µs", 1000, "`--compression`: streamed list of 3,000 pods (ms)"),
+    Headline("compression: at full speed", "new member's seconds", 1,
+             "`--compression`, maximum load: time for a new member to catch up (s)"),
+    Headline(COMPRESSED_HISTORY, "database MiB", 1, "`--compression`: database size with full history (MiB)"),
+    Headline(COMPRESSED_HISTORY, "peer bytes per write", 1024, "`--compression`: peer traffic per write (KiB)"),
 )
 
 
@@ -126,8 +134,8 @@ def headlines(rows: list[Row], page: str) -> str:
         shown = [number(float(cell) / headline.divisor) for cell in (row.ours, row.theirs)]
         times = ratio(row.figure, *(float(cell.replace(",", "")) for cell in shown))
         lines.append(f"| {headline.chinese_label if page == CHINESE_README else headline.label} | {' | '.join(shown)} | {times}× |\n")
-    better = "倍数" if page == CHINESE_README else "better by"
-    return f"| | Kvorum | etcd {', '.join(sorted(releases))} | {better} |\n| --- | ---: | ---: | ---: |\n" + "".join(lines)
+    first, last = ("指标", "倍数") if page == CHINESE_README else ("measurement", "ratio")
+    return f"| {first} | Kvorum | etcd {', '.join(sorted(releases))} | {last} |\n| --- | ---: | ---: | ---: |\n" + "".join(lines)
 
 
 def write(measured: list[Row], root: pathlib.Path = ROOT) -> None:

@@ -1,6 +1,7 @@
 """The file of figures and the tables of the pages, when only some measurements were repeated."""
 
 import pathlib
+import re
 import shutil
 import tempfile
 import unittest
@@ -27,6 +28,13 @@ class Write(unittest.TestCase):
         before = self.texts()
         report.write([], self.root)
         self.assertEqual(self.texts(), before)
+
+    def test_the_readme_shows_every_row_where_etcd_wins_with_default_settings(self) -> None:
+        rows = report.read_rows(self.root)
+        readme = report.headlines(rows, report.README).splitlines()
+        for line in report.headlines(rows, report.PAGE).splitlines():
+            if re.search(r"\| 0\.\d× \|$", line) and "--compression" not in line:
+                self.assertIn(line, readme)
 
     def test_replaces_one_measurement_and_keeps_the_others(self) -> None:
         others = [row for row in report.read_rows(self.root) if row.measurement != PUTS]
