@@ -1,6 +1,7 @@
 #include "config/config.h"
 
 #include <algorithm>
+#include <cstring>
 #include <set>
 
 #include "absl/strings/ascii.h"
@@ -280,16 +281,38 @@ absl::Status ReadFile(const std::string& path, const Sources& sources, Settings*
   return absl::OkStatus();
 }
 
+absl::Status SetFromVariable(const Flag* flag, const std::string& variable, Settings* settings) {
+  absl::StatusOr<Value> value = ParseValue(*flag, ValueOf(variable));
+  if (!value.ok())
+    return Invalid(fmt::format("invalid {}: {}", variable, std::string(value.status().message())));
+  settings->emplace(flag, *std::move(value));
+  return absl::OkStatus();
+}
+
 /// Counts beside a file, too: where Kvorum takes etcd's place, the file is etcd's, which does not know the
 /// setting.
 absl::Status ReadVersionLimit(const std::vector<std::string>& environment, Settings* settings) {
   const Flag* const limit = FindFlag("cluster-version-limit");
   for (const std::string& variable : environment) {
     if (NameOf(variable) != limit->EnvironmentName() || settings->contains(limit)) continue;
-    absl::StatusOr<Value> value = ParseValue(*limit, ValueOf(variable));
-    if (!value.ok())
-      return Invalid(fmt::format("invalid {}: {}", variable, std::string(value.status().message())));
-    settings->emplace(limit, *std::move(value));
+    KVORUM_RETURN_IF_ERROR(SetFromVariable(limit, variable, settings));
+  }
+  return absl::OkStatus();
+}
+
+/// KVORUM_DEFAULT_DATA_DIR and the like, for flags that are not set otherwise. The container image needs
+/// them, because a flag conflicts with its ETCD_ variable instead of overriding it.
+absl::Status ReadDefaults(const std::vector<std::string>& environment, Settings* settings) {
+  for (const std::string_view name : {"data-dir", "listen-client-urls", "advertise-client-urls"}) {
+    const Flag* const flag = FindFlag(name);
+    // --join finds an address that the other machines can reach.
+    if (settings->contains(flag) || (name == "advertise-client-urls" && settings->contains(FindFlag("join"))))
+      continue;
+    const std::string wanted = "KVORUM_DEFAULT_" + flag->EnvironmentName().substr(std::strlen("ETCD_"));
+    for (const std::string& variable : environment) {
+      if (NameOf(variable) != wanted || ValueOf(variable).empty()) continue;
+      KVORUM_RETURN_IF_ERROR(SetFromVariable(flag, variable, settings));
+    }
   }
   return absl::OkStatus();
 }
@@ -316,7 +339,8 @@ absl::Status Gather(const CommandLine& command_line, const Sources& sources, con
     }
     settings->insert_or_assign(flag, std::move(value));
   }
-  return ReadEnvironment(sources.environment, settings, notes);
+  KVORUM_RETURN_IF_ERROR(ReadEnvironment(sources.environment, settings, notes));
+  return ReadDefaults(sources.environment, settings);
 }
 
 absl::Status Build(const CommandLine& command_line, const Sources& sources, Loaded* out) {
@@ -432,7 +456,7 @@ absl::StatusOr<LogRotation> ParseLogRotation(const std::string& json, std::vecto
     return Invalid(
         fmt::format("improperly formatted log rotation config: {}", std::string(well_formed.message())));
   }
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value value = boost::json::parse(json, error);
   if (error.failed() || !value.is_object()) return Invalid("invalid log rotation config: not an object");
   constexpr uint64_t kMostMegabytes = uint64_t{1} << 40;

@@ -116,6 +116,25 @@ TEST_F(ConfigLoad, TakesFlagsAndEnvironment) {
                   "warn 'data-dir' was empty; using default data-dir=a.etcd"));
 }
 
+TEST_F(ConfigLoad, FlagsAndVariablesOverrideTheDefaultsOfTheImage) {
+  sources_.is_local = [](const std::string& host) { return host == "10.0.0.2"; };
+  sources_.environment = {"KVORUM_DEFAULT_DATA_DIR=/d", "KVORUM_DEFAULT_LISTEN_CLIENT_URLS=http://0.0.0.0:1",
+                          "KVORUM_DEFAULT_ADVERTISE_CLIENT_URLS=http://127.0.0.1:1"};
+  const auto settings = [this](const std::vector<std::string>& arguments) {
+    const Config config = Good(arguments);
+    return fmt::format("{} {} {}", config.data_dir, JoinUrls(config.listen_client_urls),
+                       JoinUrls(config.advertise_client_urls));
+  };
+  EXPECT_EQ(settings({}), "/d http://0.0.0.0:1 http://127.0.0.1:1");
+  EXPECT_EQ(settings({"--data-dir=/e", "--advertise-client-urls=http://a:2"}),
+            "/e http://0.0.0.0:1 http://a:2");
+  EXPECT_EQ(
+      settings({"--join=10.0.0.1,10.0.0.2", "--join-trust-network", "--listen-client-urls=http://0.0.0.0:2"}),
+      "/d http://0.0.0.0:2 http://10.0.0.2:2");
+  sources_.environment.emplace_back("ETCD_DATA_DIR=/f");
+  EXPECT_EQ(settings({}), "/f http://0.0.0.0:1 http://127.0.0.1:1");
+}
+
 TEST_F(ConfigLoad, ShowsNoPasswordOfTheEnvironment) {
   sources_.environment = {"ETCD_DISCOVERY_USER=u:secret", "ETCD_DISCOVERY_PASSWORD=secret"};
   for (const std::string& message : Messages(Load({}))) EXPECT_THAT(message, Not(HasSubstr("secret")));
