@@ -7,23 +7,21 @@
 set(KVORUM_TESTS OFF)
 set(KVORUM_FUZZERS OFF)
 
-foreach(library Threads absl fmt Protobuf OpenSSL ZLIB PkgConfig)
+foreach(library Threads absl fmt OpenSSL ZLIB PkgConfig)
   find_package(${library} REQUIRED)
 endforeach()
-find_package(Boost 1.81 REQUIRED)  # headers alone
+include(Protobuf)
+find_package(Boost 1.81 CONFIG REQUIRED)  # headers alone
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_library(KVORUM_LIB_isal isal REQUIRED)
 add_library(isal INTERFACE IMPORTED)
 target_link_libraries(isal INTERFACE ${KVORUM_LIB_isal})
 find_program(KVORUM_PYTHON python3)
-if(KVORUM_PYTHON)
-  set(KVORUM_UNITY ON)
+if(NOT KVORUM_PYTHON)
+  set(KVORUM_UNITY OFF)  # a Python script makes the groups
 endif()
 
 include(Kvorum)
-if(KVORUM_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  add_compile_options(-Wno-subobject-linkage)  # takes a file that another one includes for a header
-endif()
 add_subdirectory(proto EXCLUDE_FROM_ALL)
 foreach(folder base http client)
   add_subdirectory(src/${folder} EXCLUDE_FROM_ALL)

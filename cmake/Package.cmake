@@ -28,7 +28,7 @@ add_custom_command(OUTPUT ${archive}
                    COMMAND ${CMAKE_AR} -M < ${PROJECT_BINARY_DIR}/package/archive.mri
                    DEPENDS ${parts} ${PROJECT_BINARY_DIR}/package/archive.mri)
 add_custom_target(kvorum_client_archive ALL DEPENDS ${archive})
-add_custom_target(installed DEPENDS kvorum kvorumctl kvorumutl manual kvorum_client_archive)
+add_custom_target(installed ALL DEPENDS kvorum kvorumctl kvorumutl manual kvorum_client_archive)
 
 install(FILES ${archive} DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)
 install(DIRECTORY include/kvorum DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT library)
@@ -44,4 +44,5 @@ install(FILES ${PROJECT_BINARY_DIR}/package/kvorum-client.pc DESTINATION ${CMAKE
 
 # For packaging/contents.py.
 file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/package/facts.json CONTENT
-     "{\"version\": \"${PROJECT_VERSION}\", \"processor\": \"${CMAKE_SYSTEM_PROCESSOR}\", \"sysroot\": \"${CMAKE_SYSROOT}\"}\n")
+     "{\"version\": \"${KVORUM_FULL_VERSION}\", \"processor\": \"${CMAKE_SYSTEM_PROCESSOR}\", \"sysroot\": \"${CMAKE_SYSROOT}\",
+       \"boost\": \"${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}\"}\n")

@@ -1,12 +1,23 @@
 # Functions that make tests known to ctest. scripts/test chooses among them by their labels (tests/suite/README.md).
 
-# The usual run shares the tests between two builds: that with the address sanitizer has the unit tests and what is
-# SANITIZED, the release build, without KVORUM_UNIT_TESTS, has the rest. Any other build has them all.
+include(QuickTests)
+
+# CI shares the tests between two builds: that with the address sanitizer has the unit tests and what is
+# SANITIZED, the release build, without KVORUM_UNIT_TESTS, has the rest and the quick tier. Any other build has them all.
 set(KVORUM_HAS_SANITIZED_TESTS ${KVORUM_UNIT_TESTS})
 set(KVORUM_HAS_UNSANITIZED_TESTS ON)
 if(KVORUM_SANITIZE MATCHES "address")
   set(KVORUM_HAS_UNSANITIZED_TESTS OFF)
 endif()
+
+# Sets `result` to whether this build runs `name` as a part of the quick tier. Builds with sanitizers have no such tier.
+function(kvorum_runs_as_quick name result)
+  kvorum_is_quick(${name} is_quick)
+  if(KVORUM_SANITIZE)
+    set(is_quick OFF)
+  endif()
+  set(${result} ${is_quick} PARENT_SCOPE)
+endfunction()
 
 # A sanitizer's report about a server would be lost in its log, and the test may well pass. scripts/test looks here.
 function(kvorum_report_variables test result)
@@ -25,6 +36,10 @@ endfunction()
 # and if it runs ALONE all of them. With a PART it runs only in that part of `scripts/test --all`. The COSTly begin first.
 function(kvorum_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "WAITS;ALONE" "TIMEOUT;PART;PROVIDES;COST" "COMMAND;NEEDS;ENVIRONMENT")
+  kvorum_runs_as_quick(${name} is_quick)
+  if(NOT is_quick AND NOT KVORUM_ALL_TESTS)
+    return()
+  endif()
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 180)
   endif()
@@ -32,6 +47,9 @@ function(kvorum_add_test name)
     math(EXPR arg_TIMEOUT "4 * ${arg_TIMEOUT}")  # what computes takes five times as long as with the address sanitizer
   endif()
   set(labels)
+  if(is_quick)
+    list(APPEND labels quick)
+  endif()
   if(arg_WAITS)
     list(APPEND labels waits)
     kvorum_report_variables(${name} variables)
@@ -59,13 +77,16 @@ function(kvorum_test name)
   target_precompile_headers(${name} REUSE_FROM kvorum_test_pch)
   target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_test_pch GTest::gtest_main)
   kvorum_unite(${name})
-  if((ARG_UNIT AND NOT KVORUM_HAS_SANITIZED_TESTS) OR (ARG_UNSANITIZED AND NOT KVORUM_HAS_UNSANITIZED_TESTS))
-    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
-    return()
-  endif()
+  kvorum_runs_as_quick(${name} is_quick)
   set(label)
   set(waits)
-  if(ARG_WAITS)
+  if(is_quick)
+    set(label LABELS quick)
+  elseif(NOT KVORUM_ALL_TESTS OR (ARG_UNIT AND NOT KVORUM_HAS_SANITIZED_TESTS)
+         OR (ARG_UNSANITIZED AND NOT KVORUM_HAS_UNSANITIZED_TESTS))
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    return()
+  elseif(ARG_WAITS)
     set(label LABELS waits)
     set(waits WAITS)
   endif()
@@ -87,7 +108,8 @@ endfunction()
 # PREFIX.name. They run with Debian's etcd, or with a release that tests/support/etcd_release.py makes.
 #
 # Most look at what is said, not at how, and are the release build's. Those of a SANITIZED script are the other build's,
-# except the ones whose names match UNSANITIZED, or BOTH. They wait, except the BUSY ones, which keep a core at work.
+# except the ones whose names match UNSANITIZED, or BOTH, and both builds run the quick ones. They wait, except the BUSY
+# ones, which keep a core at work.
 function(kvorum_cluster_tests prefix script)
   cmake_parse_arguments(arg "SANITIZED" "ETCD;TIMEOUT;UNSANITIZED;BOTH;BUSY;PART" "EXCEPT;NEEDS" ${ARGN})
   cmake_path(ABSOLUTE_PATH script NORMALIZE)
@@ -100,9 +122,10 @@ function(kvorum_cluster_tests prefix script)
   list(REMOVE_ITEM names ${arg_EXCEPT} "")
   foreach(name ${names})
     set(test ${prefix}.${name})
+    kvorum_is_quick(${test} is_quick)
     if(NOT arg_SANITIZED OR (arg_UNSANITIZED AND name MATCHES "${arg_UNSANITIZED}"))
       set(is_here ${KVORUM_HAS_UNSANITIZED_TESTS})
-    elseif(arg_BOTH AND name MATCHES "${arg_BOTH}")
+    elseif(is_quick OR (arg_BOTH AND name MATCHES "${arg_BOTH}"))
       set(is_here ON)
       if(KVORUM_SANITIZE)
         string(APPEND test .sanitized)

@@ -2,16 +2,14 @@
 
 # NDEBUG turns off the assertions of libraries, which the builds with sanitizers keep. KVORUM_CHECK is always on.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
-# Designated initialisers leave out what is to be default.
 if(PROJECT_IS_TOP_LEVEL)
-  set(werror -Werror)
   # Nothing here catches an exception, and the code to clean up after one takes a sixth of the build's time. Tests and
   # the client library turn them on again.
   add_compile_options(-fno-exceptions)
-else()
-  set(werror "")  # other people's compilers may warn of more
 endif()
-add_compile_options(-Wall -Wextra ${werror} -Wno-missing-field-initializers -fno-omit-frame-pointer)
+# Warnings are errors only in CI (.ci/run), because other compilers warn of other things. Designated initialisers leave out
+# what is to be default. Newer Abseil and c-ares deprecate calls whose replacements Debian 12's versions lack.
+add_compile_options(-Wall -Wextra -Wno-missing-field-initializers -Wno-deprecated-declarations -fno-omit-frame-pointer)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
   # Characters and arithmetic as on x86-64, so that both compute the same.
   add_compile_options(-march=armv8-a+crc -fsigned-char -ffp-contract=off -Wno-psabi)
@@ -64,12 +62,17 @@ elseif(KVORUM_PGO)
   message(FATAL_ERROR "KVORUM_PGO is generate or use, not ${KVORUM_PGO}")
 endif()
 
-find_program(KVORUM_LLD NAMES ld.lld)
+# lld and ccache change the command lines. A build directory keeps the choice of its first configuration, so that installing
+# one of them later rebuilds nothing.
+if(NOT DEFINED KVORUM_LLD)
+  find_program(KVORUM_LLD NAMES ld.lld)
+  find_program(KVORUM_CCACHE ccache)
+endif()
+
 if(KVORUM_LLD AND NOT KVORUM_PGO AND NOT CMAKE_CROSSCOMPILING)  # it cannot run GCC's link-time optimizer
   add_link_options(-fuse-ld=lld)
 endif()
 
-find_program(KVORUM_CCACHE ccache)
 if(KVORUM_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER
       ${CMAKE_COMMAND} -E env

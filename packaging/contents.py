@@ -6,6 +6,7 @@ usage: contents.py libraries BUILD         the shared libraries that they need, 
 """
 
 import json
+import platform
 import re
 import subprocess
 import sys
@@ -14,7 +15,6 @@ from urllib.parse import quote
 
 PROGRAMS = ("kvorum", "kvorumctl", "kvorumutl")
 LOADED_LATER = "libcurl.so.4"  # when a bucket is used
-COMPILED_IN = "libboost1.81-dev"
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 
 
@@ -29,7 +29,9 @@ def query(root: Path, *words: str) -> str:
 def component(root: Path, package: str, *, is_shipped: bool) -> dict[str, object]:
     facts = query(root, "--show", "--showformat=${Version} ${Architecture} ${source:Package}\n", package)
     version, architecture, source = facts.split()[:3]
-    purl = f"pkg:deb/debian/{quote(package)}@{quote(version)}?arch={architecture}&distro=debian-12&upstream={quote(source)}"
+    system = platform.freedesktop_os_release()
+    distribution = f"{system['ID']}-{system.get('VERSION_ID') or system['VERSION_CODENAME']}"
+    purl = f"pkg:deb/{system['ID']}/{quote(package)}@{quote(version)}?arch={architecture}&distro={distribution}&upstream={quote(source)}"
     return {"type": "library", "name": package, "version": version, "purl": purl,
             "properties": [{"name": "kvorum:shipped", "value": json.dumps(is_shipped)}]}
 
@@ -43,6 +45,7 @@ class Build:
         self.version: str = facts["version"]
         self.architecture = "arm64" if facts["processor"] == "aarch64" else "amd64"
         self.root = Path(facts["sysroot"] or "/")
+        self.boost_package = f"libboost{facts['boost']}-dev"  # its headers are compiled in
 
     def find(self, library: str) -> Path:
         for folder in ("usr/lib", "lib"):
@@ -67,7 +70,7 @@ class Build:
 
     def bill(self, *, is_bundled: bool) -> dict[str, object]:
         components = [component(self.root, name, is_shipped=is_bundled) for name in self.packages()]
-        components.append(component(self.root, COMPILED_IN, is_shipped=True))
+        components.append(component(self.root, self.boost_package, is_shipped=True))
         if is_bundled:
             components.append(component(Path("/"), "ca-certificates", is_shipped=True))
         own = {"type": "application", "name": "kvorum", "version": self.version,

@@ -291,7 +291,7 @@ std::optional<JwtTokens::Claims> JwtTokens::Verify(std::string_view token) const
   const std::optional<std::string> signature = Decode(token.substr(last + 1));
   if (!head || !body || !signature) return std::nullopt;
 
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value parsed_head = boost::json::parse(*head, error);
   // "none" and other methods than ours are no way in.
   const auto* const fields = error ? nullptr : parsed_head.if_object();

@@ -94,8 +94,9 @@ absl::Status CreateInPlace(const std::string& directory) {
 void WarnOfRemoteDisk(const std::string& path, Logger& logger) {
   struct statfs disk {};
   if (::statfs(path.c_str(), &disk) != 0) return;
+  constexpr uint32_t kFuseMagic = 0x65735546;  // older kernel headers have no FUSE_SUPER_MAGIC
   constexpr uint32_t kRemote[] = {NFS_SUPER_MAGIC,  CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC,
-                                  CEPH_SUPER_MAGIC, V9FS_MAGIC,       FUSE_SUPER_MAGIC};
+                                  CEPH_SUPER_MAGIC, V9FS_MAGIC,       kFuseMagic};
   if (std::ranges::count(kRemote, static_cast<uint32_t>(disk.f_type)) == 0) return;
   KVORUM_LOG(logger, kWarn,
              "the database is on a remote or FUSE file system, where LMDB cannot rely on its map and its "

@@ -73,7 +73,7 @@ RC_GTEST_PROP(BaseLogFormatProperty, AnyBytesGiveOneLineOfValidJson, (const std:
   const std::string line =
       FormatLogLine(LogFormat::kJson, At(0, 0), LogLevel::kInfo, "f.cc", 1, text, {{"k", text}});
   RC_ASSERT(line.find('\n') == std::string::npos);
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value value = boost::json::parse(line, error);
   RC_ASSERT(!error.failed());
   RC_ASSERT(value.at("msg") == value.at("k"));

@@ -49,7 +49,7 @@ absl::StatusOr<KeysAnswer> ParseKeysAnswer(const http::ClientResponse& response)
     answer.empty = true;
     return answer;
   }
-  json::error_code failed;
+  boost::system::error_code failed;
   const json::value value = json::parse({response.body.data(), response.body.size()}, failed);
   if (failed || !value.is_object()) return BadEndpointError();
   const json::object& object = value.get_object();

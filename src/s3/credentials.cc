@@ -72,7 +72,7 @@ bool IsSafeAgent(const std::string& url) {
 }  // namespace
 
 absl::StatusOr<Keys> KeysFromJson(std::string_view text) {
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value answer = boost::json::parse(text, error);
   if (error || !answer.is_object()) return absl::FailedPreconditionError("the answer is no JSON object");
   return KeysOf([&answer](const char* name) {

@@ -53,7 +53,7 @@ kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 # The v2 API: clusters, client libraries, bad input.
 kvorum_cluster_tests(v2_cluster v2_cluster_test.py BUSY gets_a_snapshot)
 kvorum_cluster_tests(v2_clients v2_clients_test.py)
-if(KVORUM_HAS_UNSANITIZED_TESTS)
+if(TEST v2_clients.node_etcd)
   set_tests_properties(v2_clients.node_etcd v2_clients.node_etcd_against_etcd PROPERTIES
                        RESOURCE_LOCK npm)  # both install what is missing
 endif()

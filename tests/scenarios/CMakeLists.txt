@@ -8,7 +8,7 @@ target_include_directories(raft_scenario PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 kvorum_test(scenarios_test UNIT SRCS datadriven_test.cc datadriven.cc describe.cc LIBS kvorum_raft)
 target_include_directories(scenarios_test PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
-if(NOT KVORUM_HAS_SANITIZED_TESTS)
+if(NOT KVORUM_HAS_SANITIZED_TESTS OR NOT KVORUM_ALL_TESTS)
   set_target_properties(raft_scenario PROPERTIES EXCLUDE_FROM_ALL ON)
   return()
 endif()

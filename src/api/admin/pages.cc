@@ -49,7 +49,7 @@ std::optional<LogLevel> ParseLevel(std::string_view text) {
 
 /// The member "Level" (in any case, as Go's decoder has it) of a JSON object; null where the body is none.
 std::optional<std::string> LevelOf(std::string_view body) {
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value value = boost::json::parse({body.data(), body.size()}, error);
   if (error || !value.is_object()) return std::nullopt;
   for (const auto& member : value.get_object()) {

@@ -52,7 +52,7 @@ class PairSource {
 // NOLINTBEGIN(readability-identifier-naming, readability-convert-member-functions-to-static)
 class JsonTokens {
  public:
-  using Error = boost::json::error_code;
+  using Error = boost::system::error_code;
   using Part = boost::json::string_view;
   static constexpr size_t max_object_size = SIZE_MAX;
   static constexpr size_t max_array_size = SIZE_MAX;
@@ -119,7 +119,7 @@ absl::Status ReadJson(PairSource& source) {
         if (!piece.empty()) begun = source.text.line();
       }
       if (piece.empty()) break;
-      boost::json::error_code error;
+      boost::system::error_code error;
       piece.remove_prefix(parser.write_some(true, piece.data(), piece.size(), error));
       KVORUM_RETURN_IF_ERROR(parser.handler().status);
       if (error) return InvalidLine(source.text.line(), "invalid JSON: " + error.message());

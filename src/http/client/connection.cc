@@ -61,6 +61,8 @@ class ClientConnection::Parser final : public beast::http::basic_parser<false> {
   void on_field_impl(beast::http::field, beast::string_view name, beast::string_view value, Error&) override {
     if (!is_header_done()) head.headers.emplace_back(LowerCase(Text(name)), Text(value));
   }
+  // Newer versions of Beast require this function. Older ones lack it, so it is not marked `override`.
+  void on_trailer_field_impl(beast::http::field, beast::string_view, beast::string_view, Error&) {}
   void on_header_impl(Error&) override {}
   void on_body_init_impl(const boost::optional<std::uint64_t>&, Error&) override {}
   std::size_t on_body_impl(beast::string_view body, Error&) override { return Deliver(body); }

@@ -165,6 +165,8 @@ class Http1Session::Parser final : public beast::http::basic_parser<true> {
       wants_trailers = LowerCase(text).find("trailers") != std::string::npos;
     }
   }
+  // Newer versions of Beast require this function. Older ones lack it, so it is not marked `override`.
+  void on_trailer_field_impl(beast::http::field, beast::string_view, beast::string_view, Error&) {}
   void on_header_impl(Error&) override {}
   void on_body_init_impl(const boost::optional<std::uint64_t>&, Error&) override {}
 
