@@ -18,8 +18,9 @@ REPORT_LINES = 80
 class Test:
     name: str
     waits: bool
-    part: str  # empty for the usual run
+    part: str  # empty for the tests that CI runs
     is_google_test: bool = False
+    is_quick: bool = False
 
 
 class Suite:
@@ -43,7 +44,8 @@ class Suite:
         for test in json.loads(done.stdout)["tests"]:
             labels: list[str] = next((one["value"] for one in test.get("properties", []) if one["name"] == "LABELS"), [])
             part = next((label.removeprefix("part=") for label in labels if label.startswith("part=")), "")
-            tests.append(Test(test["name"], "waits" in labels, part, any("--gtest_" in word for word in test.get("command", []))))
+            is_google_test = any("--gtest_" in word for word in test.get("command", []))
+            tests.append(Test(test["name"], "waits" in labels, part, is_google_test, "quick" in labels))
         if twice := [name for name, count in collections.Counter(test.name for test in tests).items() if count > 1]:
             raise ValueError(f"two tests are called {twice[0]}")
         return tests

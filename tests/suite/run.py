@@ -1,11 +1,12 @@
 """Installs what is missing, builds, and runs tests. The time of each is kept in build/test/times.tsv.
 
-    scripts/test                  checks every promise at least once
-    scripts/test src/FOLDER...    the unit tests of these folders, built without optimisation; no fuzzers
-    scripts/test tests/FOLDER...  those of the usual tests that are there; it needs the usual builds
-    scripts/test --all            the same as without arguments, and then every part that is listed below
+    scripts/test                  the quick tier: unit tests of the core, the simulator, and real clusters under kill -9
+    scripts/test --ci             the rest of what CI runs; with the quick tier, it checks every promise at least once
+    scripts/test --all            both of these, and then every part that is listed below
     scripts/test --all PART...    these parts alone
-    scripts/test --release-only   all that the release build can run of the usual tests, with that build
+    scripts/test src/FOLDER...    the unit tests of these folders, built with clang and without optimisation
+    scripts/test tests/FOLDER...  the tests of these folders that CI runs; it needs what --ci needs
+    scripts/test --release-only   all that the release build can run of CI's tests, with that build
 """
 
 from __future__ import annotations
@@ -20,34 +21,15 @@ import time
 
 import ctest
 import lists
+import prerequisites
 from results import Result, Summary
+from tiers import CI, FOLDER_OF_TESTS, PARTS, QUICK, RELEASE_ONLY, UNIT_TESTS, Part
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/support"))
+import daemons
+
 CORES = len(os.sched_getaffinity(0))
-
-
-@dataclasses.dataclass(frozen=True)
-class Part:
-    """Tests that are built and run together."""
-
-    purpose: str
-    presets: tuple[str, ...]  # whose tests these are
-    label: str = ""  # their PART in cmake/Tests.cmake
-    foreign_preset: str = ""  # a build that they look at
-    left_out: str = ""  # a file beside this one with tests that cannot run here
-    waiting_per_core: int = 3  # how many tests that wait may run at once
-
-
-USUAL = Part("", ("asan", "release"))
-PARTS = {
-    "etcd": Part("clusters with etcd 3.5, 3.6 and 3.8, and with Kvorum 0.2", ("release",), "etcd"),
-    "containers": Part("packages under systemd, the images, kubeadm and the Helm chart; as root", ("release",), "containers"),
-    "seeds": Part("new seeds, for the simulator and for real processes under faults", ("release",), "seeds"),
-    "sweeps": Part("longer runs of the fuzzers, of fixed seeds and of flipped bits", ("asan", "release"), "sweeps"),
-    "files": Part("the whole sweep: every file operation fails in turn", ("release",), "files"),
-    "tsan": Part("the usual tests under ThreadSanitizer", ("tsan",), left_out="not_under_tsan.txt", waiting_per_core=2),
-    "arm64": Part("the build for arm64, in an emulator", ("release",), "arm64", foreign_preset="arm64"),
-}
 # Those of ctest's options that do not get in the way of this script's.
 CTEST_OPTIONS = {"-R": "only the tests whose names match", "-E": "not the tests whose names match", "-j": "so many at once",
                  "--repeat": "such as until-fail:50"}
@@ -69,14 +51,29 @@ class Run:
     def __init__(self, ctest_arguments: list[str], *, only_lists: bool, shares_tests: bool) -> None:
         self.ctest_arguments = ctest_arguments
         self.only_lists = only_lists
-        self.shares_tests = shares_tests  # between the two usual builds: see cmake/Tests.cmake
+        self.shares_tests = shares_tests  # between the two builds of CI: see cmake/Tests.cmake
         self.summary = Summary(lists.read(ROOT / "tests/suite/may_skip.txt"))
         self.built: set[tuple[str, ...]] = set()
+
+    def install(self, parts: list[Part]) -> None:
+        """Checks the prerequisites of all parts, and then installs their packages."""
+        if lacks := prerequisites.missing([need for part in parts for need in part.needs]):
+            raise Failure("nothing was installed or built, because these tests need:\n" + "".join(f"  - {lack}\n" for lack in lacks)
+                          + "The quick tier, scripts/test without arguments, needs none of this.")
+        begin = time.monotonic()
+        for mode in dict.fromkeys(mode for part in parts for mode in part.installs):
+            if subprocess.run([ROOT / "scripts/install", mode], check=False).returncode != 0:
+                raise Failure("the packages for these tests are not installed")
+        daemons.add_to_path()
+        self.summary.steps.append(("installing", time.monotonic() - begin))
 
     def step(self, name: str, *command: str | pathlib.Path) -> None:
         print(f"== {name}", flush=True)
         begin = time.monotonic()
-        quietly(*command)
+        if not sys.stdout.isatty():
+            quietly(*command)
+        elif subprocess.run(command, check=False).returncode != 0:  # a terminal shows the progress in one line
+            raise Failure(f"{name} has failed")
         self.summary.steps.append((name, time.monotonic() - begin))
 
     def build(self, preset: str, *targets: str) -> None:
@@ -95,7 +92,7 @@ class Run:
         left_out = lists.read(ROOT / "tests/suite" / part.left_out) if part.left_out else {}
         chosen = []
         for test in suite.tests:
-            if test.part != part.label:
+            if test.part != part.label or part.quick not in (None, test.is_quick):
                 continue
             if reason := lists.reason_for(test.name, left_out):
                 self.summary.add(name, [Result(test.name, "left out", note=reason)])
@@ -116,24 +113,42 @@ class Run:
                 self.summary.add(name, suite.run(tests, jobs))
                 self.summary.steps.append((f"{name}: tests that {kind}", time.monotonic() - begin))
 
-    def part(self, name: str, part: Part, folder: str = "", *targets: str) -> None:
+    def part(self, name: str, part: Part, folder: str = "") -> None:
         """One that cannot be built fails, and the others still run."""
         try:
             if part.foreign_preset:
-                self.step(f"installing for {part.foreign_preset}", ROOT / "scripts/install", f"--{part.foreign_preset}")
                 self.build(part.foreign_preset)
             for preset in part.presets:
-                self.build(preset, *targets)
+                self.build(preset, *part.targets)
             self.test(name, part, folder)
         except Failure as failure:
             print(failure)
             self.summary.add(name, [Result("(the whole part)", "failed", note="it could not be built or listed")])
 
-    def folder(self, folder: pathlib.Path) -> None:
-        if folder.parts[0] == "src":
-            self.part(str(folder), Part("", ("quick",)), str(folder), f"{folder}/all")
-        else:
-            self.part(str(folder), USUAL, str(folder))
+
+def part_of(folder: pathlib.Path) -> Part:
+    return dataclasses.replace(UNIT_TESTS, targets=(f"{folder}/all",)) if folder.parts[0] == "src" else FOLDER_OF_TESTS
+
+
+def choose(given: argparse.Namespace) -> list[tuple[str, Part, str]]:
+    """What to run: for each part its name, the part, and the folder that it is limited to."""
+    if given.release_only:
+        return [("release", RELEASE_ONLY, "")]
+    if given.ci:
+        return [("ci", CI, "")]
+    if given.all:
+        first = [] if given.names else [("quick", QUICK, ""), ("ci", CI, "")]
+        return first + [(name, PARTS[name], "") for name in given.names or PARTS]
+    return [(str(folder), part_of(folder), str(folder)) for folder in map(folder_named, given.names)] or [("quick", QUICK, "")]
+
+
+def not_run(names: list[str]) -> str:
+    """Names the tiers that were left out; empty if there are none."""
+    lines = [f"  {command:20}{tier.purpose}" for name, command, tier in (("quick", "scripts/test", QUICK), ("ci", "scripts/test --ci", CI))
+             if name not in names]
+    if parts := [name for name in PARTS if name not in names]:
+        lines.append(f"  {'scripts/test --all':20}the parts {', '.join(parts)}")
+    return "\n".join(["", "Not run:", *lines]) if lines else ""
 
 
 def folder_named(name: str) -> pathlib.Path:
@@ -150,18 +165,19 @@ def main() -> int:
     parser = argparse.ArgumentParser("scripts/test", description=__doc__, epilog=parts, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="FOLDER|PART", help=argparse.SUPPRESS)
-    for mode in ("--all", "--release-only"):
-        parser.add_argument(mode, action="store_true", help=argparse.SUPPRESS)
+    modes = parser.add_mutually_exclusive_group()
+    for mode in ("--ci", "--all", "--release-only"):
+        modes.add_argument(mode, action="store_true", help=argparse.SUPPRESS)
     for option, purpose in CTEST_OPTIONS.items():
         parser.add_argument(option, dest=option, metavar="VALUE", help=purpose)
     parser.add_argument("-V", action="store_true", help="print what the tests print")
     parser.add_argument("-N", action="store_true", help="name the tests, and run none")
     given = parser.parse_intermixed_args()
-    if given.release_only and (given.all or given.names):
-        parser.error("--release-only goes with no folder or part")
+    if (given.release_only or given.ci) and given.names:
+        parser.error("--ci and --release-only take no folder or part")
     if given.all and (unknown := [name for name in given.names if name not in PARTS]):
         parser.error(f"there is no part {unknown[0]}, only {', '.join(PARTS)}")
-    folders = [] if given.all else [folder_named(name) for name in given.names]
+    chosen = choose(given)
     options = [word for option in CTEST_OPTIONS if (value := getattr(given, option)) is not None for word in (option, value)]
 
     for name in [name for name in os.environ if name.startswith("GTEST_") or name == "KVORUM_PLANTED_BUG"]:
@@ -169,19 +185,14 @@ def main() -> int:
     os.environ.setdefault("ASAN_OPTIONS", "abort_on_error=1")
     os.environ.setdefault("UBSAN_OPTIONS", "print_stacktrace=1")
     run = Run(options + ["-V"] * given.V, only_lists=given.N, shares_tests=not given.release_only)
-    run.step("installing", ROOT / "scripts/install")
-    if given.release_only:
-        run.part("release", Part("", ("release",)))
-    elif not given.names:
-        run.part("usual", USUAL)
-    for name in (given.names or PARTS) if given.all else ():
-        run.part(name, PARTS[name])
-    for folder in folders:
-        run.folder(folder)
+    run.install([part for _, part, _ in chosen])
+    for name, part, folder in chosen:
+        run.part(name, part, folder)
     if given.N:
         return 1 if run.summary.counts()["failed"] else 0
     run.summary.write_times(ROOT / "build/test/times.tsv")
     print(run.summary.text())
+    print(not_run([name for name, _, _ in chosen]))
     return 0 if run.summary.is_good() else 1
 
 

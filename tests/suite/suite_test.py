@@ -121,6 +121,7 @@ class Folders(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
         shutil.copytree(pathlib.Path(__file__).parent, self.root / "tests/suite")
+        self.write("tests/support/daemons.py", (pathlib.Path(__file__).parents[1] / "support/daemons.py").read_text(encoding="utf-8"))
         self.write("scripts/install", "#!/bin/sh\n")
         self.write("scripts/build", '#!/bin/sh\ncd "${0%/*}/.." && cmake -GNinja -S . -B "build/$1" && ninja -C "build/$1" "$2"\n')
         self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(small NONE)\nenable_testing()\n"

@@ -1,6 +1,6 @@
 """The table of certificates that clients and members come with, and whether etcd takes them.
 
-What is said here of etcd was asked of etcd 3.7 (tests/e2e/tls_chains_test.py does it again).
+What is said here of etcd was asked of etcd 3.7 (tests/e2e/security/tls_chains_test.py does it again).
 """
 
 from __future__ import annotations

@@ -21,8 +21,11 @@ import threading
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import daemons  # pylint: disable=wrong-import-position
 import etcd_release  # pylint: disable=wrong-import-position
 from running import Running  # pylint: disable=wrong-import-position
+
+daemons.add_to_path()
 
 PATIENCE = 60
 KVORUM = os.environ.get("KVORUM_PROGRAM") or os.path.join(
@@ -36,7 +39,7 @@ _held_ports = []
 
 def free_port():
     """A port that no other test takes while this process lives; as FreePort of process.h."""
-    locks = os.path.join(tempfile.gettempdir(), "kvorum-test-ports")
+    locks = os.path.join(tempfile.gettempdir(), f"kvorum-test-ports-{os.geteuid()}")
     os.makedirs(locks, exist_ok=True)
     for _ in range(1000):
         port = 20000 + random.SystemRandom().randrange(12000)

@@ -123,7 +123,7 @@ class Container:
             mkdir -p root/proc root/dev root{image.config.get('WorkingDir', '')}
             mount -t proc proc root/proc; mount --rbind /dev root/dev\n"""
         Path(work, "hosts").write_text("127.0.0.1 localhost\n", encoding="ascii")
-        for inside, (outside, is_read_only) in (mounts | {"/etc/hosts": ("hosts", True)}).items():
+        for inside, (outside, is_read_only) in ({"/etc/hosts": ("hosts", True)} | mounts).items():
             script += f"mkdir -p root{inside}\n" if os.path.isdir(outside) else f"install -D /dev/null root{inside}\n"
             script += f"mount --bind {'-o ro' * bool(is_read_only)} {outside} root{inside}\n"
         script += "mount -o remount,bind,ro root\nexec " + shlex.join(self.command(words))

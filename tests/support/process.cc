@@ -58,7 +58,8 @@ int FreePort() {
   // process ends, keeps tests that run side by side from choosing the same port before either has bound it.
   constexpr int kFirst = 20'000;
   constexpr int kCount = 12'000;
-  const std::filesystem::path locks = std::filesystem::temp_directory_path() / "kvorum-test-ports";
+  const std::filesystem::path locks =
+      std::filesystem::temp_directory_path() / ("kvorum-test-ports-" + std::to_string(geteuid()));
   std::filesystem::create_directories(locks);
   for (int attempt = 0; attempt < 1'000; ++attempt) {
     const int port = kFirst + static_cast<int>(SystemEntropy() % kCount);

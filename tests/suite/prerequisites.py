@@ -1,0 +1,47 @@
+"""What some tests need of the machine, and scripts/install cannot provide. scripts/test checks these before anything else."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import platform
+import shutil
+import subprocess
+from collections.abc import Callable, Iterable
+from typing import NamedTuple
+
+CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
+
+
+class Prerequisite(NamedTuple):
+    text: str  # what is needed, and for what
+    is_met: Callable[[], object]
+
+
+def succeeds(*command: str) -> bool:
+    return shutil.which(command[0]) is not None and subprocess.run(command, cwd=CHECKOUT, capture_output=True, check=False).returncode == 0
+
+
+def is_debian_12() -> bool:
+    try:
+        system = platform.freedesktop_os_release()
+    except OSError:
+        return False
+    return (system["ID"], system.get("VERSION_ID")) == ("debian", "12")
+
+
+APT = Prerequisite("a system with apt", lambda: shutil.which("apt-get"))
+DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4 and LLVM 14; the container image debian:12 will do", is_debian_12)
+ROOT_USER = Prerequisite("root, to mount small disks and create networks", lambda: os.geteuid() == 0)
+NAMESPACES = Prerequisite("the right to create mount and network namespaces; start a container with --privileged",
+                          lambda: os.geteuid() != 0 or succeeds("unshare", "--mount", "--net", "true"))  # else ROOT_USER says it
+OLD_CONTROL_GROUPS = Prerequisite("control groups of version 1, for the Kubernetes nodes", pathlib.Path("/sys/fs/cgroup/memory").is_dir)
+GO = Prerequisite("a current Go (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))
+NPM = Prerequisite("Node.js with npm, for etcd's Node client", lambda: shutil.which("node") and shutil.which("npm"))
+MICROMAMBA = Prerequisite("micromamba, to install programs from conda-forge", lambda: shutil.which("micromamba"))
+HISTORY = Prerequisite("a git checkout of this user with the whole history (git fetch --unshallow), to build earlier releases",
+                       lambda: succeeds("git", "cat-file", "-e", "23b5a82^{commit}"))
+
+
+def missing(needs: Iterable[Prerequisite]) -> list[str]:
+    return [need.text for need in dict.fromkeys(needs) if not need.is_met()]
