@@ -1,0 +1,28 @@
+# Builds Kvorum from source, into an image that contains only its programs:
+#   docker build --tag kvorum .
+#   podman build --tag kvorum --format docker .
+ARG BASE=docker.io/library/debian:13
+
+FROM ${BASE} AS build
+WORKDIR /src
+# A step of its own, so that a change of the sources does not install the compiler again.
+COPY scripts/install scripts/
+RUN scripts/install --packages
+COPY . .
+RUN mkdir /files && tarball=$(scripts/tarball) && tar -xzf "$tarball" -C /files --strip-components 1
+
+# The same image as packaging/Containerfile makes of a tarball.
+FROM scratch
+COPY --from=build /files/lib/kvorum/ld-linux-* /lib64/
+COPY --from=build /files/lib/kvorum/*.so* /files/lib/kvorum/*.copyright /lib/
+COPY --from=build /files/lib/kvorum/kvorum /files/lib/kvorum/kvorumctl /files/lib/kvorum/kvorumutl /usr/bin/
+COPY --from=build /files/share/doc/kvorum/sbom.cdx.json /usr/share/doc/kvorum/
+
+# Flags and ETCD_ variables override these settings.
+ENV KVORUM_DEFAULT_DATA_DIR=/var/lib/kvorum \
+    KVORUM_DEFAULT_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
+    KVORUM_DEFAULT_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379
+VOLUME /var/lib/kvorum
+EXPOSE 2379 2380
+HEALTHCHECK --interval=10s --timeout=6s --start-period=1m CMD ["/usr/bin/kvorumctl", "endpoint", "health"]
+ENTRYPOINT ["/usr/bin/kvorum"]
