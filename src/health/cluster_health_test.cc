@@ -53,8 +53,8 @@ TEST(ClusterHealth, BelievesRaftOverAnswers) {
   ClusterHealth health = Picture("VVd");
   health.members[1].progress = {.is_heard = true};
   health.members[2].progress = {.is_heard = true, .confirms = true};
-  EXPECT_EQ(StateOf(health, health.members[1]), "behind");
-  EXPECT_EQ(StateOf(health, health.members[2]), "well");
+  EXPECT_EQ(StateOf(health, health.members[1]), MemberState::kLagging);
+  EXPECT_EQ(StateOf(health, health.members[2]), MemberState::kHealthy);
   EXPECT_FALSE(health.MayStop(health.members[1])) << "Raft's word on m3 may be two seconds old";
   EXPECT_FALSE(health.MayStop(health.members[2]));
 
@@ -64,6 +64,20 @@ TEST(ClusterHealth, BelievesRaftOverAnswers) {
   const ClusterHealth told = DecodeView(EncodeView(health), list);
   for (size_t i = 0; i < 3; ++i)
     EXPECT_EQ(StateOf(told, told.members[i]), StateOf(health, health.members[i]));
+}
+
+TEST(MemberState, KeepsTheNamesThatScriptsCompare) {
+  using enum MemberState;
+  const std::pair<MemberState, std::string_view> rows[] = {{kHealthy, "well"},
+                                                           {kCatchingUp, "catching up"},
+                                                           {kLagging, "behind"},
+                                                           {kPartitioned, "cut off"},
+                                                           {kStalled, "stalled"},
+                                                           {kCorrupt, "damaged"},
+                                                           {kResyncing, "being repaired"},
+                                                           {kWaiting, "waiting"},
+                                                           {kUnreachable, "silent"}};
+  for (const auto& [state, name] : rows) EXPECT_EQ(NameOf(state), name);
 }
 
 TEST(ClusterHealth, NamesTheZonesThatItCannotDoWithout) {

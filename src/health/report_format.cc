@@ -222,7 +222,7 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
     kvorumpb::MemberReport& report = *view.add_members() = EncodeReport(member);
     report.clear_followers();
     report.set_may_stop(health.MayStop(member));
-    report.set_state(std::string(StateOf(health, member)));
+    report.set_state(std::string(NameOf(StateOf(health, member))));
     if (member.progress) *report.mutable_progress() = Encode(member.id, *member.progress);
     report.set_is_waiting(member.is_waiting);
     if (member.versions) report.set_api_version(ToUtf8(member.versions->server));

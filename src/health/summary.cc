@@ -25,7 +25,7 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
   if (!doing.empty() || !health.runs_itself()) return doing;
   // A new leader has not looked at the members yet.
   const auto is_settled = [&health](const MemberHealth& one) {
-    return StateOf(health, one) == "well" && !(one.report && one.report->awaits_vote);
+    return StateOf(health, one) == MemberState::kHealthy && !(one.report && one.report->awaits_vote);
   };
   doing.emplace_back(std::ranges::all_of(health.members, is_settled) ? "it runs itself, and has nothing to do"
                                                                      : "it runs itself");
@@ -34,26 +34,76 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
 
 }  // namespace
 
-std::string_view StateOf(const ClusterHealth& health, const MemberHealth& member) {
+MemberState StateOf(const ClusterHealth& health, const MemberHealth& member) {
   const Report* const report = member.report ? &*member.report : nullptr;
   const bool is_heard = member.progress && member.progress->is_heard;
-  if (!member.answers && !is_heard) return member.is_waiting ? "waiting" : "silent";
-  if (report != nullptr && !report->stall.Why().empty()) return "stalled";
-  if (report != nullptr && report->integrity.is_doomed) return "damaged";
-  if (report != nullptr && report->is_sick()) return "being repaired";
-  if (report != nullptr && report->is_starting) return "catching up";
-  return health.IsWell(member) ? "well" : is_heard ? "behind" : "cut off";
+  if (!member.answers && !is_heard)
+    return member.is_waiting ? MemberState::kWaiting : MemberState::kUnreachable;
+  if (report != nullptr && !report->stall.Why().empty()) return MemberState::kStalled;
+  if (report != nullptr && report->integrity.is_doomed) return MemberState::kCorrupt;
+  if (report != nullptr && report->is_sick()) return MemberState::kResyncing;
+  if (report != nullptr && report->is_starting) return MemberState::kCatchingUp;
+  if (health.IsWell(member)) return MemberState::kHealthy;
+  return is_heard ? MemberState::kLagging : MemberState::kPartitioned;
+}
+
+std::string_view NameOf(MemberState state) {
+  switch (state) {
+    case MemberState::kHealthy:
+      return "well";
+    case MemberState::kCatchingUp:
+      return "catching up";
+    case MemberState::kLagging:
+      return "behind";
+    case MemberState::kPartitioned:
+      return "cut off";
+    case MemberState::kStalled:
+      return "stalled";
+    case MemberState::kCorrupt:
+      return "damaged";
+    case MemberState::kResyncing:
+      return "being repaired";
+    case MemberState::kWaiting:
+      return "waiting";
+    case MemberState::kUnreachable:
+      return "silent";
+  }
+  return "";
+}
+
+std::string_view Describe(MemberState state) {
+  switch (state) {
+    case MemberState::kHealthy:
+      return "well";
+    case MemberState::kCatchingUp:
+      return "catching up";
+    case MemberState::kLagging:
+      return "behind";
+    case MemberState::kPartitioned:
+      return "cut off";
+    case MemberState::kStalled:
+      return "stalled";
+    case MemberState::kCorrupt:
+      return "damaged";
+    case MemberState::kResyncing:
+      return "being repaired";
+    case MemberState::kWaiting:
+      return "waiting";
+    case MemberState::kUnreachable:
+      return "silent";
+  }
+  return "";
 }
 
 std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
-  const std::string_view state = StateOf(health, member);
-  if (!member.has_started() && state == "silent") return "it was added but never started";
-  if (state == "silent" || state == "waiting") return member.error;
-  if (state == "stalled") return std::string(member.report->stall.Why());
-  if (state == "damaged") return std::string(kDoomed);
-  if (state == "being repaired") return member.report->repair.reason;
-  if (state == "cut off") return "it answers, but Raft's messages do not get through";
-  if (state == "behind")
+  const MemberState state = StateOf(health, member);
+  if (!member.has_started() && state == MemberState::kUnreachable) return "it was added but never started";
+  if (state == MemberState::kUnreachable || state == MemberState::kWaiting) return member.error;
+  if (state == MemberState::kStalled) return std::string(member.report->stall.Why());
+  if (state == MemberState::kCorrupt) return std::string(kDoomed);
+  if (state == MemberState::kResyncing) return member.report->repair.reason;
+  if (state == MemberState::kPartitioned) return "it answers, but Raft's messages do not get through";
+  if (state == MemberState::kLagging)
     return fmt::format("it lacks entries that are {} s old",
                        member.progress->behind_for / std::chrono::seconds(1));
   for (const MemberHealth& other : health.members) {
@@ -89,7 +139,7 @@ std::string Trouble(const ClusterHealth& health) {
   std::vector<std::string> missing;
   for (const MemberHealth& one : health.members) {
     if (one.votes() && !health.IsWell(one))
-      missing.push_back(fmt::format("{} is {}", one.label(), StateOf(health, one)));
+      missing.push_back(fmt::format("{} is {}", one.label(), Describe(StateOf(health, one))));
   }
   const std::string list = fmt::format("{}", fmt::join(missing, ", "));
   if (service == Service::kDown) return "has lost its majority: " + list;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -9,8 +10,23 @@ namespace kvorum::health {
 
 // A view in the words of `kvorumctl status`, `doctor` and the console.
 
-/// "well", "catching up", "behind", "cut off", "stalled", "damaged", "being repaired", "waiting" or "silent".
-std::string_view StateOf(const ClusterHealth& health, const MemberHealth& member);
+enum class MemberState : uint8_t {
+  kHealthy,
+  kCatchingUp,   ///< has not caught up since it started
+  kLagging,      ///< the leader hears from the member, but the member does not acknowledge new entries
+  kPartitioned,  ///< answers the observer, but Raft messages do not get through
+  kStalled,      ///< see Stall
+  kCorrupt,      ///< see Integrity::is_doomed
+  kResyncing,    ///< has lost its Raft log and is receiving it again
+  kWaiting,      ///< a process answers at the member's address, but does not serve yet
+  kUnreachable,
+};
+MemberState StateOf(const ClusterHealth& health, const MemberHealth& member);
+/// The value in JSON and in the console's API, such as "well" or "silent". Scripts and other releases compare
+/// these names, so they must not change.
+std::string_view NameOf(MemberState state);
+/// The state for people; completes "m1 is ...". No logic may depend on this text.
+std::string_view Describe(MemberState state);
 /// Why it is in that state, or why it waits; may be empty.
 std::string DetailOf(const ClusterHealth& health, const MemberHealth& member);
 /// "leader", "voter", "arbiter", "standby", "replica" or "learner".

@@ -31,7 +31,7 @@ cli::JsonObject JsonOf(const ClusterHealth& health, const MemberHealth& member) 
       .Text("id", fmt::format("{:x}", member.id.value()))
       .Text("role", health::RoleOf(health, member));
   object.Text("zone", member.profile().zone)
-      .Text("state", health::StateOf(health, member))
+      .Text("state", health::NameOf(health::StateOf(health, member)))
       .Add("may_stop", health.MayStop(member));
   object.Text("release", health::ReleaseName(member)).Text("detail", health::DetailOf(health, member));
   if (member.report && member.report->free_disk_bytes)
@@ -71,8 +71,9 @@ absl::Status ShowCluster(Session& session, const ClusterHealth& health) {
     const std::optional<int64_t> free = member.report ? member.report->free_disk_bytes : std::nullopt;
     rows.push_back({member.name, fmt::format("{:x}", member.id.value()),
                     std::string(health::RoleOf(health, member)), member.profile().zone,
-                    std::string(health::StateOf(health, member)), health.MayStop(member) ? "yes" : "no",
-                    health::ReleaseName(member), free ? cli::HumanBytes(static_cast<uint64_t>(*free)) : ""});
+                    std::string(health::Describe(health::StateOf(health, member))),
+                    health.MayStop(member) ? "yes" : "no", health::ReleaseName(member),
+                    free ? cli::HumanBytes(static_cast<uint64_t>(*free)) : ""});
     members.push_back(JsonOf(health, member).text());
   }
   std::ranges::sort(rows);

@@ -119,7 +119,8 @@ absl::Status CompareWithView(Session& session, std::vector<Health>& all) {
       // etcd has no view of its own that could know better.
       const bool is_known = member.progress || found->answered_by != member.id;
       if (found->error.empty() && is_known && !view.health.IsWell(member))
-        found->error = fmt::format("{} is {}", member.label(), health::StateOf(view.health, member));
+        found->error =
+            fmt::format("{} is {}", member.label(), health::Describe(health::StateOf(view.health, member)));
     }
   }
   return absl::OkStatus();

@@ -15,6 +15,7 @@
 namespace kvorum::ctl {
 namespace {
 
+using health::MemberState;
 using std::chrono::hours;
 
 constexpr double kFullShare = 0.8;            // of the quota, or of the files
@@ -174,23 +175,24 @@ class Examination {
     const std::string name = member.client_urls.empty()
                                  ? member.label()
                                  : fmt::format("{} ({})", member.label(), member.client_urls[0]);
-    const std::string_view state = health::StateOf(health_, member);
+    const MemberState state = health::StateOf(health_, member);
     const std::string detail = health::DetailOf(health_, member);
-    const std::string what = fmt::format("{} is {}{}{}", name, state, detail.empty() ? "" : ": ", detail);
+    const std::string what =
+        fmt::format("{} is {}{}{}", name, health::Describe(state), detail.empty() ? "" : ": ", detail);
     const auto is_running = [&member](const Patient& patient) {
       return patient.member.id() == member.id.value() && patient.error.empty();
     };
-    if (state == "silent" && std::ranges::any_of(patients_, is_running)) {
+    if (state == MemberState::kUnreachable && std::ranges::any_of(patients_, is_running)) {
       Add(Severity::kCritical, fmt::format("{} answers clients, but not the other members: {}", name, detail),
           "Check the network between their peer URLs, and their peer certificates.");
-    } else if (state == "silent") {
+    } else if (state == MemberState::kUnreachable) {
       Add(Severity::kCritical, fmt::format("{} does not answer: {}", name, detail), AdviceOnSilent());
-    } else if (state == "stalled" || state == "damaged") {
+    } else if (state == MemberState::kStalled || state == MemberState::kCorrupt) {
       Add(Severity::kCritical, what, "Check its disk.");
-    } else if (state == "cut off" || state == "behind") {
+    } else if (state == MemberState::kPartitioned || state == MemberState::kLagging) {
       Add(Severity::kCritical, what,
           "Check the network between it and the leader, also with large packets, and its disk.");
-    } else if (state != "well") {
+    } else if (state != MemberState::kHealthy) {
       Add(Severity::kWarning, what, "If this persists, its log says why.");
     }
     for (const health::MemberHealth& other : health_.members) {

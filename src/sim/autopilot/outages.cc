@@ -148,7 +148,7 @@ void Outages::CheckStatus() {
     for (const health::MemberHealth& one : view.members) {
       if (view.IsWell(one) == (one.id != victim->id())) continue;
       stage_.violations().push_back(
-          fmt::format("the status calls {} {}", one.label(), health::StateOf(view, one)));
+          fmt::format("the status calls {} {}", one.label(), health::Describe(health::StateOf(view, one))));
     }
   });
 }
