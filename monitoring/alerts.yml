@@ -8,8 +8,8 @@ groups:
         for: 3m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "The cluster {{ $labels.job }} keeps working as long as more than half of its members are up."
+          summary: "{{ $labels.instance }} is unreachable"
+          description: "The cluster {{ $labels.job }} keeps working as long as a quorum of voters is up."
           docs: a-member-does-not-answer
 
       # A pod that does not exist is no target, so it is never down.
@@ -18,8 +18,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} has {{ $value }} voters, but Prometheus knows fewer members"
-          description: "A pod is missing or Pending, or Prometheus was not told of a member."
+          summary: "{{ $labels.job }} has {{ $value }} voters, but Prometheus has fewer targets"
+          description: "A pod is missing or Pending, or a member is missing from the scrape configuration."
           docs: a-member-does-not-answer
 
       - alert: KvorumClusterMissing
@@ -27,8 +27,8 @@ groups:
         for: 3m
         labels: { severity: critical }
         annotations:
-          summary: "Prometheus no longer knows any member of {{ $labels.job }}"
-          description: "All its pods are missing or Pending. If you have removed the cluster, this ends after six hours."
+          summary: "Prometheus has lost all targets of {{ $labels.job }}"
+          description: "All pods of the cluster are missing or Pending. If you removed the cluster, this alert resolves after six hours."
           docs: there-is-no-leader
 
       - alert: KvorumMajorityLost
@@ -37,8 +37,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Only {{ $value }} members of {{ $labels.job }} answer"
-          description: "At least half of the members are down, so writes fail. Start them again."
+          summary: "Only {{ $value }} members of {{ $labels.job }} are reachable"
+          description: "At least half of the members are down. Without quorum, writes fail. Restart the failed members."
           docs: there-is-no-leader
 
       - alert: KvorumNoLeader
@@ -47,7 +47,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has no leader"
-          description: "Its writes fail. Either it cannot reach the other members, or most of them are down."
+          description: "Writes through this member fail. Either the member is partitioned from the others, or the cluster has lost quorum."
           docs: there-is-no-leader
 
       - alert: KvorumNoFailureTolerated
@@ -55,8 +55,8 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} stops if one more voter fails"
-          description: "`kvorumctl status` says which voters are not well, and what the cluster waits for."
+          summary: "{{ $labels.job }} tolerates 0 failures: the next voter failure can stop writes"
+          description: "`kvorumctl status` shows which voters are unhealthy, and what autopilot is waiting for."
           docs: a-member-does-not-answer
 
       - alert: KvorumPausedForLong
@@ -64,8 +64,8 @@ groups:
         for: 2h
         labels: { severity: warning }
         annotations:
-          summary: "The automatic steps of {{ $labels.job }} have been paused for two hours"
-          description: "No dead voter is replaced, and no space is freed, until you run `kvorumctl resume`."
+          summary: "The autopilot of {{ $labels.job }} has been paused for two hours"
+          description: "Failed voters are not replaced, and no space is reclaimed, until you run `kvorumctl resume`."
           docs: the-cluster-is-paused
 
       - alert: KvorumDiskFills
@@ -95,7 +95,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync"
-          description: "Every write waits for it. A good disk needs less than 10 ms."
+          description: "Every write waits for a WAL sync. A good disk needs less than 10 ms."
           docs: writes-are-slow
 
       - alert: KvorumNetworkSlow
@@ -116,8 +116,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is {{ $value }} log entries behind"
-          description: "Serializable reads may return old data, and this member cannot help if another one fails."
+          summary: "{{ $labels.instance }} is {{ $value }} Raft log entries behind"
+          description: "Serializable reads may return stale data, and this member cannot help to keep quorum if another member fails."
           docs: a-member-falls-behind
 
       - alert: KvorumProposalsFail
@@ -126,7 +126,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanize }} writes per second fail on {{ $labels.instance }}"
-          description: "They time out, or the cluster loses its leader while they wait."
+          description: "The writes time out, or the cluster loses its leader before they are committed."
           docs: the-leader-changes-often
 
       - alert: KvorumDatabaseAlmostFull
@@ -152,15 +152,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is stalled"
-          description: "Its disk or one of its threads hangs. The other members go on without it."
+          description: "The disk or a thread of this member hangs. The other members continue without this member."
           docs: writes-are-slow
 
       - alert: KvorumDataDamaged
         expr: time() - kvorum_server_last_repair_timestamp_seconds < 3600 and kvorum_server_repairs_total > 0 or kvorum_server_hash_disputed > 0 or kvorum_server_awaits_repair > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has found damaged or different data"
-          description: "Its log says what it was, and whether it is repaired. If it happens again, replace the disk."
+          summary: "{{ $labels.instance }} has found corrupt data or a hash mismatch"
+          description: "The server log says what was found, and whether the repair has finished. If this happens again, replace the disk."
           docs: a-members-data-is-damaged-or-lost
 
       - alert: KvorumFileDescriptorsAlmostUsed
@@ -169,7 +169,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptors open"
-          description: "When none are left, it cannot accept connections. Raise LimitNOFILE, or find the client that leaks connections."
+          description: "At the limit, the member cannot accept connections. Raise LimitNOFILE, or find the client that leaks connections."
           docs: too-many-open-files
 
       - alert: KvorumCertificateExpires
@@ -187,7 +187,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
-          description: "If all members were lost now, the changes of this time could not be restored."
+          description: "If all members were lost now, the changes of this period could not be restored."
           docs: the-archive-is-behind
 
       - alert: KvorumArchiveFailing
@@ -195,6 +195,6 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot vouch for its archive"
-          description: "It cannot reach the archive, or the archive has no usable full copy. `kvorumctl doctor` says why."
+          summary: "The archive of {{ $labels.instance }} is failing"
+          description: "The member cannot reach the archive, or the archive has no usable base backup. `kvorumctl doctor` says why."
           docs: the-archive-is-behind

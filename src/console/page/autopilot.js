@@ -17,7 +17,7 @@ const pause = (isPaused) => call('console/pause', { pause: isPaused }).then(refr
 export function activityNotice(leads) {
   const activities = leads?.report?.activities ?? [];
   if (!leads || (!state.runsItself && !state.isPaused && activities.length === 0)) return null;
-  const title = state.isPaused ? t('Automatic steps are paused') : state.runsItself ? t('The cluster runs itself') : t('Automatic steps');
+  const title = state.isPaused ? t('Autopilot is paused') : state.runsItself ? t('Autopilot is on') : t('Automatic maintenance');
   return h('div', { class: ['notice', 'autopilot', state.isPaused && 'warning'], role: 'status' }, icon('cluster'), h('div', {},
     h('p', {}, h('strong', {}, title)),
     activities.map((activity) => h('p', { lang: 'en' }, visibleText(activity))),

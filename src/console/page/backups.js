@@ -44,7 +44,7 @@ export class Backups {
     const seconds = Number(lag ?? 0);
     const isLate = seconds > LATE_SECONDS;
     let title = isLate ? t('The archive is {time} behind.', { time: duration(seconds) }) : t('Every committed change is in the archive.');
-    if (error) title = t('The archive cannot be relied on.');
+    if (error) title = t('The archive is failing.');
     fill(this.archive, h('h2', {}, t('Archive')),
       h('div', { class: ['notice', (error || isLate) && 'warning'] }, icon(error || isLate ? 'warning' : 'check'), h('div', {},
         h('p', {}, h('strong', {}, title)),

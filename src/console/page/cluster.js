@@ -26,13 +26,13 @@ const PLOTS = [
 
 const TROUBLES = {
   'catching up': t('catching up'),
-  behind: t('behind'),
-  'cut off': t('cut off'),
+  behind: t('lagging'),
+  'cut off': t('partitioned'),
   stalled: t('stalled'),
-  damaged: t('damaged'),
-  'being repaired': t('being repaired'),
+  damaged: t('corrupt'),
+  'being repaired': t('resyncing'),
   waiting: t('waiting'),
-  silent: t('no answer'),
+  silent: t('unreachable'),
 };
 
 /** Entries of the log that some member knows to be committed and this one has not applied. */
@@ -79,13 +79,13 @@ export class ClusterView {
     const voters = members.filter((member) => !member.isLearner);
     const { quorum: needed, failureTolerance: spare } = state;
     this.sentence.textContent = [
-      leads ? t('{name} leads, in term {term}.', { name: leads.name, term: number(Math.max(...members.map(({ report }) => Number(report?.term ?? 0)))) })
-        : t('There is no leader. Writes fail until {n} members answer.', { n: needed }),
-      down.length === 0 ? (members.length > 1 ? t('All members answer.') : '')
-        : t('No answer from {names}.', { names: down.map(({ name, ID }) => name || hexId(ID)).join(', ') }),
+      leads ? t('{name} is the leader in term {term}.', { name: leads.name, term: number(Math.max(...members.map(({ report }) => Number(report?.term ?? 0)))) })
+        : t('There is no leader. Writes fail until a quorum of {n} members is reachable.', { n: needed }),
+      down.length === 0 ? (members.length > 1 ? t('All members are reachable.') : '')
+        : t('Unreachable: {names}.', { names: down.map(({ name, ID }) => name || hexId(ID)).join(', ') }),
       !leads || voters.length === 1 ? '' : spare > 0
-        ? counted(spare, 'The cluster can lose {n} more member.', 'The cluster can lose {n} more members.')
-        : t('If one more member fails, writes fail.'),
+        ? counted(spare, 'The cluster tolerates {n} failure.', 'The cluster tolerates {n} failures.')
+        : t('The cluster tolerates 0 failures: the next voter failure can stop writes.'),
     ].filter(Boolean).join(language === 'zh' ? '' : ' ');
     this.renderMajority();
     const notices = [...state.alarms.map(alarmNotice), ...members.flatMap(sicknessNotices), activityNotice(leads)].filter(Boolean);
@@ -109,7 +109,7 @@ function memberTable(members, leads) {
     const lag = report ? behind(member) : 0;
     const role = member === leads ? tag(t('leader'), 'accent') : roleTag(member);
     const condition = member.state !== 'well' ? h('span', { class: ['verb', 'bad'], title: member.error }, TROUBLES[member.state])
-      : !report ? h('span', { class: 'verb', title: member.error }, t('answers'))
+      : !report ? h('span', { class: 'verb', title: member.error }, t('reachable'))
         : lag < 10 ? t('up to date') : counted(lag, '{n} entry behind', '{n} entries behind');
     return h('tr', { class: !member.answers && 'down' },
       h('td', { class: 'member-name' }, member.answers ? h('span', { class: `swatch line-${(i % COLORS) + 1}` }) : icon('warning'),
@@ -118,22 +118,22 @@ function memberTable(members, leads) {
       h('td', { 'data-label': t('May stop') }, !report ? '–' : report.may_stop ? t('yes') : h('span', { class: ['verb', 'bad'] }, t('no'))),
       h('td', { 'data-label': t('Database') }, report ? t('{size} of {quota}', { size: size(report.database_bytes), quota: report.quota_bytes > 0 ? size(report.quota_bytes) : '∞' }) : '–'),
       h('td', { 'data-label': t('Version') }, report ? report.version : '–'),
-      h('td', { 'data-label': t('Running for'), class: 'only-wide' }, report?.started_unix_seconds ? duration(now() - report.started_unix_seconds) : '–'),
+      h('td', { 'data-label': t('Uptime'), class: 'only-wide' }, report?.started_unix_seconds ? duration(now() - report.started_unix_seconds) : '–'),
       h('td', { 'data-label': t('Address'), class: 'soft address' }, (member.clientURLs ?? member.peerURLs ?? []).map((url) => url.replace(/^https?:\/\//, '')).join(' ')),
       h('td', { class: 'end' }, state.session.administrator && iconButton('more', t('Actions for {name}', { name: member.name || hexId(member.ID) }),
         ({ currentTarget }) => openMenu(currentTarget, actions(member, leads)), { 'aria-haspopup': 'menu' })));
   };
-  const runningFor = h('th', { scope: 'col', class: 'only-wide' }, t('Running for'));
+  const runningFor = h('th', { scope: 'col', class: 'only-wide' }, t('Uptime'));
   return table([t('Name'), t('State'), t('May stop'), t('Database'), t('Version'), runningFor, t('Address'), ''], members.map(row));
 }
 
 function actions(member, leads) {
   return [
-    member.isLearner && !state.runsItself && !member.report?.profile?.is_replica && ['check', t('Continue adding it'), () => addMember({ learner: member })],
-    !member.isLearner && member !== leads && member.answers && ['cluster', t('Make it the leader'), () => giveLeadership(member, leads)],
-    ['leases', t('Defragment its database'), () => defragment(member)],
-    !member.isLearner && !state.runsItself && ['undo', t('Replace it'), () => addMember({ replaced: member })],
-    ['trash', t('Remove it'), () => removeMember(member), true],
+    member.isLearner && !state.runsItself && !member.report?.profile?.is_replica && ['check', t('Continue adding this member'), () => addMember({ learner: member })],
+    !member.isLearner && member !== leads && member.answers && ['cluster', t('Transfer leadership here'), () => giveLeadership(member, leads)],
+    ['leases', t('Defragment the database'), () => defragment(member)],
+    !member.isLearner && !state.runsItself && ['undo', t('Replace this member'), () => addMember({ replaced: member })],
+    ['trash', t('Remove this member'), () => removeMember(member), true],
   ].filter(Boolean);
 }
 
@@ -158,7 +158,7 @@ function defragment(member) {
 
 const ALARMS = {
   NOSPACE: [t('The database is full'), t('Writes fail until there is space again. Compact the history, defragment each member, and then clear the alarm.')],
-  CORRUPT: [t('The data of a member differs from that of the others'), t('Remove this member, delete its data directory, and add it again. Then clear the alarm.')],
+  CORRUPT: [t('A member has corrupt data'), t('Remove this member, delete its data directory, and add it again. Then clear the alarm.')],
 };
 
 function alarmNotice(alarm) {
@@ -178,8 +178,8 @@ function sicknessNotices({ name, report }) {
   const ago = now() - Number(report?.repair?.unix_seconds ?? 0);
   return [
     report?.stall?.why && notice(t('{name} is stalled', { name }), report.stall.why),
-    report?.repair && ago < 24 * 3600 && notice(report.log?.is_refilling ? t('{name} is repairing itself', { name })
-      : t('{name} has repaired itself with the data of the others', { name }), report.repair.reason),
+    report?.repair && ago < 24 * 3600 && notice(report.log?.is_refilling ? t('{name} is resyncing', { name })
+      : t('{name} has resynced its data from the other members', { name }), report.repair.reason),
   ].filter(Boolean);
 }
 
@@ -200,7 +200,7 @@ function compact() {
 
 function clearAlarm(alarm) {
   openDialog(t('Clear the alarm?'), [
-    h('p', {}, t('It comes back if the cause is still there.')), commandLine('kvorumctl alarm disarm'),
+    h('p', {}, t('The alarm is raised again if the cause has not been fixed.')), commandLine('kvorumctl alarm disarm'),
   ], {
     actions: [submitButton(t('Clear'))],
     submit: async () => {

@@ -141,7 +141,7 @@ const EXPLAINED = [
   [/permission denied/, 'Your roles do not allow this.'],
   [/invalid auth token/, 'Your session has expired.'],
   [/no space|mvcc: database space exceeded/, 'The database is full: see the alarm under Cluster.'],
-  [/the member does not answer/, 'The member does not answer.'],
+  [/the member does not answer/, 'The member is unreachable.'],
   [/no leader|leader changed|timed out/, 'The cluster has no leader at the moment. Try again in a second.'],
 ];
 

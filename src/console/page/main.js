@@ -77,9 +77,9 @@ function renderSummary() {
   const leads = leader();
   const down = members.filter((member) => member.state === 'silent').length;
   const health = !leads || hasLostMajority() || state.alarms.length > 0 ? 'bad' : members.some((member) => member.state !== 'well') ? 'warning' : 'good';
-  const text = members.length === 0 ? '…' : leads ? t('{name} leads', { name: leads.name }) : t('No leader');
+  const text = members.length === 0 ? '…' : leads ? t('{name} is the leader', { name: leads.name }) : t('No leader');
   const detail = state.alarms.length > 0 ? t('Alarm') : down > 0
-    ? t('{up} of {all} members answer', { up: members.length - down, all: members.length })
+    ? t('{up} of {all} members reachable', { up: members.length - down, all: members.length })
     : members.length === 1 ? t('1 member') : t('{n} members', { n: members.length });
   fill(summary, h('span', { class: ['light', members.length > 0 && health] }),
     h('span', {}, h('strong', {}, text), h('small', {}, members.length > 0 ? detail : '')));
@@ -100,7 +100,7 @@ function renderBanner() {
   const others = (state.members ?? []).filter((member) => member.report && member.name !== state.session.member_name)
     .flatMap((member) => (member.clientURLs ?? []).slice(0, 1).map((url) => h('a', { href: `${url}/console/${location.hash}` }, member.name)));
   fill(banner, icon('warning'),
-    h('span', {}, t('{name} does not answer. Trying again…', { name: state.session.member_name || location.host })),
+    h('span', {}, t('{name} is unreachable. Trying again…', { name: state.session.member_name || location.host })),
     others.length > 0 && h('span', { class: 'others' }, t('Switch to'), others.map((link) => [' ', link])));
   return undefined;
 }

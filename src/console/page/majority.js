@@ -14,7 +14,7 @@ function newest(voters) {
   return whole.sort((a, b) => reach(b)[0] - reach(a)[0] || reach(b)[1] - reach(a)[1])[0];
 }
 
-export const majorityTitle = () => (state.service === 'down' ? t('The cluster has lost its majority') : t('The cluster may have lost its majority'));
+export const majorityTitle = () => (state.service === 'down' ? t('The cluster has lost quorum') : t('The cluster may have lost quorum'));
 
 export function lostMajority() {
   const voters = state.members.filter((member) => !member.isLearner);
@@ -25,20 +25,20 @@ export function lostMajority() {
   const endpoints = voters.flatMap((member) => (member.clientURLs ?? []).slice(0, 1));
   return h('section', { class: 'lost-majority', role: 'alert' },
     h('h2', {}, icon('warning'), majorityTitle()),
-    h('p', {}, t('{up} of {all} voting members answer, and it needs {n}. Writes fail, and so do reads unless they are serializable.',
+    h('p', {}, t('{up} of {all} voters are available, and quorum needs {n}. Writes and linearizable reads fail.',
       { up: number(up), all: number(voters.length), n: number(state.quorum) })),
     h('ol', { class: 'steps' },
       step(t('Start {n} of these members again', { n: state.quorum - up }),
         h('ul', { class: 'examples' }, missing.map((member) =>
           h('li', {}, h('strong', {}, nameOf(member)), ' ', visibleText((member.peerURLs ?? []).join(' '))))),
-        h('p', {}, t('Keep their data directories. The cluster then goes on by itself, and you are done.'))),
+        h('p', {}, t('Keep their data directories. The cluster then recovers automatically.'))),
       step(t('If they are running, check the network'),
-        h('p', {}, t('This page shows what {name} can reach. The others may have a majority without it.', { name: visibleText(state.session.member_name ?? '') })),
+        h('p', {}, t('This page shows only what {name} can reach. The other members may still have quorum among themselves.', { name: visibleText(state.session.member_name ?? '') })),
         commandLine(`kvorumctl endpoint status -w table --endpoints ${shellWord(endpoints.join(','))}`, t('Ask each member'))),
-      step(t('Only if they are lost for good: go on without them'),
+      step(t('Only if they are permanently lost: force a new cluster'),
         h('p', {}, t('The last writes may be lost. Stop all members, and make sure that the lost ones never start again.')),
         h('p', {}, best ? t('{name} has the newest data. Start it once with this flag added, and after that as usual:', { name: nameOf(best) })
-          : t('No member that answers has all of its data. Restore a backup.')),
-        best && commandLine('--force-new-cluster', t('Never leave it in a configuration file')),
+          : t('No reachable member has complete data. Restore a backup.')),
+        best && commandLine('--force-new-cluster', t('Never leave this flag in a configuration file')),
         h('p', {}, t('Then add new members here, each with an empty data directory.')))));
 }

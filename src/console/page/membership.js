@@ -57,7 +57,7 @@ export function addMember({ learner = null, replaced = null } = {}) {
       render();
     } catch (error) {
       const isEarly = /in sync/.test(error.message);
-      dialog.showProblem(isEarly ? t('It has not caught up yet. Trying again…') : explain(error));
+      dialog.showProblem(isEarly ? t('The new member has not caught up yet. Trying again…') : explain(error));
       if (isEarly) setTimeout(() => dialog.open && promote(), RETRY_MS);
     }
   };
@@ -67,18 +67,18 @@ export function addMember({ learner = null, replaced = null } = {}) {
     const isStarted = Boolean(member?.name);
     const isVoter = Boolean(member && !member.isLearner);
     fill(steps,
-      step(t('Add it to the cluster'), added, !added,
+      step(t('Add the member to the cluster'), added, !added,
         h('p', { class: 'soft' }, t('The new member does not vote until it has caught up, so the cluster is not at risk in the meantime.')),
-        field(t('Name'), name), field(t('Peer URL'), url, t('The other members use this URL to reach it.')),
+        field(t('Name'), name), field(t('Peer URL'), url, t('The other members use this URL to reach the new member.')),
         commandLine(() => nameCommand(`member add --peer-urls=${shellWord(url.value || 'URL')} --learner`, name.value || 'NAME'), undefined, [name, url]),
         submitButton(t('Add'))),
-      step(t('Start it'), isStarted, added && !isStarted,
-        commandLine(added ? startCommand() : '', t('On its machine, with an empty data directory')),
-        location.protocol === 'https:' && h('p', { class: 'soft' }, t('It also needs certificates, like the other members.')),
-        h('p', { class: 'soft waiting' }, t('Waiting for it…'))),
-      step(t('Let it vote'), isVoter, isStarted && !isVoter,
+      step(t('Start the member'), isStarted, added && !isStarted,
+        commandLine(added ? startCommand() : '', t('On the new machine, with an empty data directory')),
+        location.protocol === 'https:' && h('p', { class: 'soft' }, t('The new member also needs certificates, like the other members.')),
+        h('p', { class: 'soft waiting' }, t('Waiting for the member to start…'))),
+      step(t('Promote to voter'), isVoter, isStarted && !isVoter,
         commandLine(added ? `kvorumctl member promote ${hexId(added.ID)}` : ''),
-        button(t('Let it vote'), promote, { kind: 'primary' })),
+        button(t('Promote to voter'), promote, { kind: 'primary' })),
       replaced && step(t('Remove {name}', { name: replaced.name }), false, isVoter,
         commandLine(`kvorumctl member remove ${hexId(replaced.ID)}`),
         button(t('Remove {name}', { name: replaced.name }), () => remove(replaced).then(() => dialog.close(), (error) => dialog.showProblem(explain(error))), { kind: 'danger' })));
@@ -109,8 +109,8 @@ export function removeMember(member) {
   const voters = state.members.filter((each) => !each.isLearner && each.ID !== member.ID).length;
   const spare = Math.ceil(voters / 2) - 1;
   openDialog(t('Remove {name}?', { name: member.name || hexId(member.ID) }), [
-    h('p', {}, t('Its process stops, and it cannot join again with the same data directory.')),
-    !member.isLearner && h('p', {}, spare > 0 ? counted(spare, 'After that, the cluster keeps working if {n} member fails.', 'After that, the cluster keeps working if {n} members fail.')
+    h('p', {}, t('The member stops, and cannot join again with the same data directory.')),
+    !member.isLearner && h('p', {}, spare > 0 ? counted(spare, 'After that, the cluster tolerates {n} failure.', 'After that, the cluster tolerates {n} failures.')
       : t('After that, the cluster stops working if any member fails.')),
     commandLine(`kvorumctl member remove ${hexId(member.ID)}`),
   ], { actions: [submitButton(t('Remove'), { danger: true })], submit: () => remove(member) });
@@ -125,7 +125,7 @@ export function giveLeadership(member, leads) {
     commandLine(`kvorumctl move-leader ${hexId(member.ID)}${url ? ` --endpoints ${shellWord(url)}` : ''}`),
     !isHere && url && leads.report && h('p', {}, t('Only the leader can do this:'), ' ', h('a', { href: `${url}/console/#/cluster` }, t('open the console of {name}', { name: leads.name }))),
   ], isHere ? {
-    actions: [submitButton(t('Make it the leader'))],
+    actions: [submitButton(t('Transfer leadership here'))],
     submit: async () => {
       await call('maintenance/transfer-leadership', { targetID: member.ID });
       await refreshMembers();

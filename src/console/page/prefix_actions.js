@@ -76,7 +76,7 @@ export function exportPrefix(prefix) {
   };
   openDialog(t('Export the keys'), [
     h('p', {}, keyName(prefix, { class: 'key-name block' })),
-    h('p', { class: 'soft' }, t('A file with a line for each key, which kvorumctl import takes.')),
+    h('p', { class: 'soft' }, t('A file with one line for each key, for kvorumctl import.')),
     commandLine(`${keyCommand('export', prefix)} > keys.jsonl`),
   ], {
     actions: [submitButton(t('Download'))],
