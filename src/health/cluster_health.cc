@@ -13,9 +13,9 @@ std::string_view Stall::Describe(Part part) {
     case Part::kLog:
       return "a disk write is stuck";
     case Part::kDatabase:
-      return "a commit of the database is stuck";
+      return "a database commit is stuck";
     case Part::kApply:
-      return "applying the log is stuck";
+      return "applying the Raft log is stuck";
     case Part::kRaft:
       return "the Raft thread is stuck";
     case Part::kNone:

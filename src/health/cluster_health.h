@@ -65,7 +65,8 @@ struct alignas(4) Integrity {
 };
 
 inline constexpr std::string_view kDoomed =
-    "files are damaged or gone: do not stop this member, but save a snapshot now, and restore it";
+    "files are corrupt or missing: do not stop this member; save a snapshot now and restore from that "
+    "snapshot";
 
 /// How far a member's log reaches.
 struct LogReach {

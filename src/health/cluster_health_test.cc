@@ -46,7 +46,7 @@ TEST(ClusterHealth, CallsAMajorityLostOnlyIfTheSilentCannotBeOne) {
   EXPECT_EQ(alone.service(), Service::kUnknown);
   EXPECT_TRUE(IsBetterView(Picture("VVd"), alone));
   alone.members[1].is_waiting = true;
-  EXPECT_EQ(Trouble(alone), "has lost its majority: m2 is waiting, m3 is silent");
+  EXPECT_EQ(Trouble(alone), "has lost quorum: m2 is waiting, m3 is unreachable");
 }
 
 TEST(ClusterHealth, BelievesRaftOverAnswers) {
@@ -64,6 +64,13 @@ TEST(ClusterHealth, BelievesRaftOverAnswers) {
   const ClusterHealth told = DecodeView(EncodeView(health), list);
   for (size_t i = 0; i < 3; ++i)
     EXPECT_EQ(StateOf(told, told.members[i]), StateOf(health, health.members[i]));
+}
+
+TEST(ClusterHealth, SummarizesTheFailureTolerance) {
+  EXPECT_EQ(Summary(Picture("VVV")), "The cluster tolerates 1 failure.");
+  EXPECT_EQ(Summary(Picture("VVVVV")), "The cluster tolerates 2 failures.");
+  EXPECT_EQ(Summary(Picture("VVd")),
+            "The cluster tolerates 0 failures (the next voter failure can stop writes).");
 }
 
 TEST(MemberState, KeepsTheNamesThatScriptsCompare) {
@@ -156,7 +163,7 @@ TEST(Verdicts, OfEachProtocol) {
        },
        "STALLED: a disk write is stuck", "a disk write is stuck", "a disk write is stuck"},
       {[](ClusterHealth& h) { h.local.report.integrity.is_disputed = true; },
-       "DISPUTED: another voter has other data", "", ""},
+       "DISPUTED: hash mismatch with another voter", "", ""},
       {[](ClusterHealth& h) { h.local.serves = false; }, "", "not supported for learner", ""},
       {[](ClusterHealth& h) { h.alarms = {{.name = "NOSPACE"}}; }, "ALARM NOSPACE", "", ""},
       {[](ClusterHealth& h) { h.alarms = {{.name = "CORRUPT"}}; }, "ALARM CORRUPT",
@@ -186,7 +193,7 @@ TEST(ClusterHealth, FollowersThatCannotReachEachOtherNeedTheirLeader) {
   EXPECT_FALSE(health.MayRemove(health.members[0]));
   EXPECT_TRUE(health.MayRemove(health.members[1]));
   EXPECT_EQ(health.FailureTolerance(), 0);
-  EXPECT_EQ(DetailOf(health, health.members[1]), "it cannot reach m3");
+  EXPECT_EQ(DetailOf(health, health.members[1]), "cannot reach m3");
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ void HealthPoller::AddAnswers(ClusterHealth& health) const {
     }
     const auto found = notes_.find(member.id);
     if (found == notes_.end()) {
-      member.error = "not asked yet";
+      member.error = "not polled yet";
       member.is_outdated = true;
       continue;
     }

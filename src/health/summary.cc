@@ -17,9 +17,9 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
   std::vector<std::string> doing;
   std::set<std::string> alarms;
   for (const Alarm& alarm : health.alarms) {
-    if (alarms.insert(alarm.name).second) doing.push_back(fmt::format("the alarm {} is raised", alarm.name));
+    if (alarms.insert(alarm.name).second) doing.push_back(fmt::format("the {} alarm is active", alarm.name));
   }
-  if (health.is_paused) doing.emplace_back("automatic steps are paused");
+  if (health.is_paused) doing.emplace_back("autopilot is paused");
   if (const MemberHealth* const leader = health.leader(); leader->report)
     doing.insert(doing.end(), leader->report->activities.begin(), leader->report->activities.end());
   if (!doing.empty() || !health.runs_itself()) return doing;
@@ -27,8 +27,8 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
   const auto is_settled = [&health](const MemberHealth& one) {
     return StateOf(health, one) == MemberState::kHealthy && !(one.report && one.report->awaits_vote);
   };
-  doing.emplace_back(std::ranges::all_of(health.members, is_settled) ? "it runs itself, and has nothing to do"
-                                                                     : "it runs itself");
+  doing.emplace_back(std::ranges::all_of(health.members, is_settled) ? "autopilot is on and has nothing to do"
+                                                                     : "autopilot is on");
   return doing;
 }
 
@@ -74,46 +74,48 @@ std::string_view NameOf(MemberState state) {
 std::string_view Describe(MemberState state) {
   switch (state) {
     case MemberState::kHealthy:
-      return "well";
+      return "healthy";
     case MemberState::kCatchingUp:
       return "catching up";
     case MemberState::kLagging:
-      return "behind";
+      return "lagging";
     case MemberState::kPartitioned:
-      return "cut off";
+      return "partitioned";
     case MemberState::kStalled:
       return "stalled";
     case MemberState::kCorrupt:
-      return "damaged";
+      return "corrupt";
     case MemberState::kResyncing:
-      return "being repaired";
+      return "resyncing";
     case MemberState::kWaiting:
       return "waiting";
     case MemberState::kUnreachable:
-      return "silent";
+      return "unreachable";
   }
   return "";
 }
 
 std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
   const MemberState state = StateOf(health, member);
-  if (!member.has_started() && state == MemberState::kUnreachable) return "it was added but never started";
+  if (!member.has_started() && state == MemberState::kUnreachable)
+    return "the member was added but never started";
   if (state == MemberState::kUnreachable || state == MemberState::kWaiting) return member.error;
   if (state == MemberState::kStalled) return std::string(member.report->stall.Why());
   if (state == MemberState::kCorrupt) return std::string(kDoomed);
   if (state == MemberState::kResyncing) return member.report->repair.reason;
-  if (state == MemberState::kPartitioned) return "it answers, but Raft's messages do not get through";
+  if (state == MemberState::kPartitioned) return "the member responds, but Raft messages do not get through";
   if (state == MemberState::kLagging)
-    return fmt::format("it lacks entries that are {} s old",
+    return fmt::format("the member lacks Raft log entries that are {} s old",
                        member.progress->behind_for / std::chrono::seconds(1));
   for (const MemberHealth& other : health.members) {
-    if (member.IsApartFrom(other)) return "it cannot reach " + other.label();
+    if (member.IsApartFrom(other)) return "cannot reach " + other.label();
   }
   if (member.report && member.report->integrity.is_disputed) {
-    return member.report->integrity.is_copy ? "another voter has other data; its own is only a copy"
-                                            : "another voter has other data";
+    return member.report->integrity.is_copy
+               ? "hash mismatch with another voter; this member's data is an unconfirmed copy"
+               : "hash mismatch with another voter";
   }
-  return member.report && member.report->awaits_vote ? "it is not ready before it votes" : "";
+  return member.report && member.report->awaits_vote ? "not ready until promoted to voter" : "";
 }
 
 std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member) {
@@ -142,12 +144,17 @@ std::string Trouble(const ClusterHealth& health) {
       missing.push_back(fmt::format("{} is {}", one.label(), Describe(StateOf(health, one))));
   }
   const std::string list = fmt::format("{}", fmt::join(missing, ", "));
-  if (service == Service::kDown) return "has lost its majority: " + list;
+  if (service == Service::kDown) return "has lost quorum: " + list;
   const MemberHealth* const observer = health.Find(health.local.id);
   return fmt::format(
-      "is in an unknown state: as {} sees it, {}. Unless they work without it, the cluster has lost its "
-      "majority",
-      observer == nullptr ? "the member that was asked" : observer->label(), list);
+      "may have lost quorum: as seen from {}, {}. The unreachable members may still have quorum among "
+      "themselves",
+      observer == nullptr ? "the queried member" : observer->label(), list);
+}
+
+std::string DescribeTolerance(int failures) {
+  if (failures == 0) return "tolerates 0 failures (the next voter failure can stop writes)";
+  return fmt::format("tolerates {} failure{}", failures, failures == 1 ? "" : "s");
 }
 
 std::string Summary(const ClusterHealth& health) {
@@ -155,10 +162,8 @@ std::string Summary(const ClusterHealth& health) {
   if (service == Service::kNoLeader) return "The cluster has no leader.";
   if (service != Service::kWorks)
     return fmt::format("The cluster {}. {}", Trouble(health), kAdviceOnMajority);
-  const int tolerance = health.FailureTolerance();
   const std::vector<std::string> doing = Activities(health);
-  return fmt::format("The cluster can take {} failure{}{}{}.",
-                     tolerance == 0 ? "no" : fmt::to_string(tolerance), tolerance > 1 ? "s" : "",
+  return fmt::format("The cluster {}{}{}.", DescribeTolerance(health.FailureTolerance()),
                      doing.empty() ? "" : "; ", fmt::join(doing, "; "));
 }
 

@@ -38,10 +38,12 @@ std::string_view NameOf(ClusterHealth::Service service);
 /// What keeps the cluster from working, as far as that is known. REQUIRES: it does not work
 std::string Trouble(const ClusterHealth& health);
 inline constexpr std::string_view kAdviceOnMajority =
-    "Start the members again with their data, and check the network between them. Only if most voters are "
-    "gone "
-    "for good, follow \"Recover from a lost majority\" in docs/members.md (--force-new-cluster).";
-/// What the cluster can take and what it is doing, or what is wrong and what to do.
+    "Restart the failed members with their existing data directories, and check the network between the "
+    "members. Only if a quorum of voters cannot be brought back, see \"Disaster recovery\" in the manual "
+    "(--force-new-cluster).";
+/// Completes "The cluster ...": "tolerates 1 failure". REQUIRES: failures >= 0
+std::string DescribeTolerance(int failures);
+/// The failure tolerance and autopilot's activity, or else what is wrong and what to do.
 std::string Summary(const ClusterHealth& health);
 
 /// Whether `a` is more to be believed than `b`, which another member of the cluster has.

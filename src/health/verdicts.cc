@@ -19,7 +19,7 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   // Probes that restart a member ask for a serializable read, and a restart would be its end.
   if (!serializable && health.local.report.integrity.is_doomed) return "DAMAGED: " + std::string(kDoomed);
   if (!serializable && health.local.report.integrity.is_disputed)
-    return "DISPUTED: another voter has other data";
+    return "DISPUTED: hash mismatch with another voter";
   return serializable || KnowsLeader(health) ? "" : "RAFT NO LEADER";
 }
 
@@ -35,7 +35,8 @@ std::string_view WhyCorrupt(const ClusterHealth& health) {
 }
 
 std::string_view WhyNoVoter(const ClusterHealth& health) {
-  if (health.local.report.awaits_vote) return "the cluster lacks a voter, and this member does not vote yet";
+  if (health.local.report.awaits_vote)
+    return "the cluster needs another voter, and this member has not been promoted yet";
   return health.local.serves ? "" : "not supported for learner";
 }
 
@@ -75,8 +76,8 @@ std::string WhyNoPause(const ClusterHealth& health) {
                               : !one.abilities.empty();
     if (!knows_it)
       return one.label() +
-             " would not keep to a pause: it is etcd or Kvorum 0.1, or has not started. Pause when all "
-             "members are newer, and give them --join after that";
+             " would ignore a pause: the member runs etcd or Kvorum 0.1, or has not started. Upgrade all "
+             "members first, then pause autopilot, and only then add --join";
   }
   return "";
 }

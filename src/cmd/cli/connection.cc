@@ -21,8 +21,8 @@ client::ClusterOptions WithNotices(client::ClusterOptions options) {
   options.on_interruption = [endpoints = absl::StrJoin(options.endpoints, ", ")](const absl::Status& why) {
     // A pipe that nobody reads must not hold up renewals. Nor the end of the process, so it is never joined.
     static auto* const printer = new ThreadExecutor("notices");
-    printer->Post([text = why.ok() ? fmt::format("{} answers again\n", endpoints)
-                                   : fmt::format("Warning: {} does not serve; still trying ({})\n", endpoints,
+    printer->Post([text = why.ok() ? fmt::format("{} is available again\n", endpoints)
+                                   : fmt::format("Warning: {} is unavailable; still trying ({})\n", endpoints,
                                                  std::string(why.message()))] { PrintNotice(text); });
   };
   return options;
@@ -77,8 +77,8 @@ absl::Status Connection::Explain(const absl::Status& status) const {
   }
   if (text == "etcdserver: unhealthy cluster") {
     advice =
-        "Nothing was changed: too few of the other voters answer, or have only just begun to. `kvorumctl "
-        "status` names them.";
+        "Nothing was changed: too few of the other voters are connected, or they connected only seconds ago. "
+        "Run `kvorumctl status` to see which voters are unhealthy.";
   } else if (client::MayHaveHappened(status)) {
     advice += std::string(advice.empty() ? "" : "\n") +
               "The change may have been made anyway. Check before you try again.";

@@ -47,7 +47,7 @@ absl::StatusOr<std::string> Contexts::PathOf(const std::string& name) const {
   if (name.empty() || name[0] == '.' || !std::ranges::all_of(name, is_allowed)) {
     return ExitWith(
         kExitBadArguments,
-        fmt::format("{} is no name for a context: use letters, digits and - _ .", config::Quoted(name)));
+        fmt::format("{} is not a valid context name: use letters, digits and - _ .", config::Quoted(name)));
   }
   return fmt::format("{}/{}{}", folder_, name, kEnding);
 }
@@ -65,7 +65,7 @@ absl::StatusOr<Contexts::Flags> Contexts::Read(const std::string& name) const {
   KVORUM_ASSIGN_OR_RETURN(const bool exists, PosixEnv().Exists(path));
   if (!exists)
     return ExitWith(kExitBadArguments, fmt::format("there is no context {}", name),
-                    "`context list` shows those that there are.");
+                    "Run `kvorumctl context list` to see the saved contexts.");
   KVORUM_ASSIGN_OR_RETURN(const std::string content, PosixEnv().ReadFile(path));
   const auto invalid = [&path](std::string_view what) {
     return ExitWith(kExitError, fmt::format("{}: {}", path, what));
@@ -73,7 +73,7 @@ absl::StatusOr<Contexts::Flags> Contexts::Read(const std::string& name) const {
   const absl::StatusOr<config::YamlFile> file = config::ReadYaml(content);
   if (!file.ok()) return invalid(std::string(file.status().message()));
   const auto* const entries = std::get_if<config::YamlValue::Map>(&file->root.data);
-  if (entries == nullptr || file->rest_line != 0) return invalid("not one map of flags");
+  if (entries == nullptr || file->rest_line != 0) return invalid("expected a single YAML map of flags");
   Flags flags;
   for (const config::YamlEntry& entry : *entries) {
     if (!Saves(entry.key))

@@ -30,8 +30,8 @@ std::string TemporaryFolder() {
 
 absl::Status CannotKeep() {
   return ExitWith(kExitError,
-                  fmt::format("cannot keep the input in {}: {}", TemporaryFolder(), strerror(errno)),
-                  "Give it as a file, or set TMPDIR.");
+                  fmt::format("cannot buffer the input in {}: {}", TemporaryFolder(), strerror(errno)),
+                  "Pass the input as a file, or set TMPDIR.");
 }
 
 }  // namespace
@@ -60,7 +60,7 @@ absl::StatusOr<std::string_view> InputFile::Read() {
   const std::string_view bytes(buffer_.data(), fread(buffer_.data(), 1, buffer_.size(), file_.get()));
   if (ferror(file_.get()) != 0) return CannotRead(name_);
   if (!stamp_.empty() && Stamp() != stamp_)
-    return ExitWith(kExitError, fmt::format("{} has changed while it was read", name_));
+    return ExitWith(kExitError, fmt::format("{} changed while it was being read", name_));
   if (stamp_.empty() && !is_rewound_) KVORUM_RETURN_IF_ERROR(Keep(bytes));
   return bytes;
 }
@@ -68,9 +68,8 @@ absl::StatusOr<std::string_view> InputFile::Read() {
 absl::Status InputFile::Keep(std::string_view bytes) {
   piped_bytes_ += bytes.size();
   if (piped_bytes_ > kMaxPipedBytes) {
-    return ExitWith(kExitInvalidInput,
-                    fmt::format("{} does not end within {} GiB", name_, kMaxPipedBytes >> 30),
-                    "Give larger input as a file.");
+    return ExitWith(kExitInvalidInput, fmt::format("{} is larger than {} GiB", name_, kMaxPipedBytes >> 30),
+                    "Pass larger input as a file.");
   }
   kept_ += bytes;
   if (piped_bytes_ <= kKeptInMemory) return absl::OkStatus();

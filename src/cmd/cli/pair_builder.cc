@@ -120,10 +120,12 @@ absl::Status PairBuilder::Close() {
   if (const auto odd = std::ranges::find_if(frame.fields, of_response); odd != frame.fields.end()) {
     const bool is_response = std::ranges::all_of(frame.fields, of_response) &&
                              (frame.fields.contains("kvs") || !frame.fields.contains("count"));
-    if (!is_response) return Invalid(odd->second.value, odd->first, R"(stands without "kvs", or in a pair)");
+    if (!is_response)
+      return Invalid(odd->second.value, odd->first, "is only valid next to \"kvs\", outside a pair");
     if (const auto more = frame.fields.find("more");
         more != frame.fields.end() && more->second.value.text == "true")
-      return Invalid(more->second.value, "more", "says that keys are missing: get them without --limit");
+      return Invalid(more->second.value, "more",
+                     "shows that the response is truncated: get the keys again without --limit");
     return Finish();
   }
   KVORUM_ASSIGN_OR_RETURN(Pair pair, PairOf(frame));
@@ -152,14 +154,15 @@ absl::StatusOr<bool> PairBuilder::IsOfEtcdctl(const Frame& frame) const {
   };
   if (is_at("key", 0) && is_at("value", 1) && is_at("create_revision", 2)) return false;
   if (is_at("key", 0) && is_at("create_revision", 1) && is_at("value", 4)) return true;
-  return InvalidLine(frame.line, "this pair may be text or base64: say which with --encoding");
+  return InvalidLine(frame.line, "cannot tell whether this pair is text or base64: set --encoding");
 }
 
 absl::StatusOr<Pair> PairBuilder::PairOf(Frame& frame) {
   Fields& fields = frame.fields;
   const bool is_of_consul = fields.contains("flags");
   if (is_of_consul && fields["flags"].value.text != "0" && !options_.ignore_flags)
-    return Invalid(fields["flags"].value, "flags", "of Consul cannot be stored: --ignore-flags drops them");
+    return Invalid(fields["flags"].value, "flags",
+                   "from Consul cannot be stored: use --ignore-flags to drop them");
   KVORUM_ASSIGN_OR_RETURN(const bool is_of_etcd, is_of_consul ? false : IsOfEtcdctl(frame));
   const auto take = [&](const std::string& name, bool is_base64) -> absl::StatusOr<std::string> {
     const auto plain = fields.find(name);
@@ -191,7 +194,7 @@ absl::Status PairBuilder::SetLease(const Fields& fields, bool is_of_etcd, Pair* 
     const Token& token = lease->second.value;
     const bool is_number = is_of_etcd || (token.kind != Kind::kString && NumberOf(token, 10));
     const std::optional<int64_t> id = NumberOf(token, is_number ? 10 : 16);
-    if (!id) return Invalid(token, "lease", "is not the ID of a lease");
+    if (!id) return Invalid(token, "lease", "is not a lease ID");
     pair->lease = *id;
   }
   const auto ttl = fields.find("ttl");
@@ -199,15 +202,16 @@ absl::Status PairBuilder::SetLease(const Fields& fields, bool is_of_etcd, Pair* 
   pair->ttl = NumberOf(ttl->second.value, 10);
   const bool is_valid = pair->ttl >= (pair->lease == 0 ? 1 : 0) && pair->ttl <= kMaxTtl;
   return is_valid ? absl::OkStatus()
-                  : Invalid(ttl->second.value, "ttl", "is not a number of seconds above 0");
+                  : Invalid(ttl->second.value, "ttl", "is not a positive number of seconds");
 }
 
 absl::Status PairBuilder::Finish() {
   const uint64_t pairs = std::exchange(recent_pairs_, 0);
   if (std::exchange(without_value_, 0) < pairs || pairs == 0) return absl::OkStatus();
-  return ExitWith(kExitInvalidInput,
-                  "no key of a response has a value: it may have been written with --keys-only",
-                  R"(If they are all to be empty, give one of them "value":"".)");
+  return ExitWith(
+      kExitInvalidInput,
+      "none of the keys in a response has a value: the file may have been written with --keys-only",
+      "If all values are meant to be empty, add \"value\":\"\" to one of the keys.");
 }
 
 }  // namespace kvorum::cli

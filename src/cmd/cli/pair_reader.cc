@@ -35,7 +35,8 @@ class PairSource {
     }
     bytes_ += piece.size();
     if (bytes_ <= max_bytes_) return piece;
-    return InvalidLine(since_line_, fmt::format("no pair ends within {} from here", HumanBytes(max_bytes_)));
+    return InvalidLine(since_line_,
+                       fmt::format("the pair that starts here is larger than {}", HumanBytes(max_bytes_)));
   }
 
   TextReader text;
@@ -128,7 +129,8 @@ absl::Status ReadJson(PairSource& source) {
       begun = 0;
     }
   }
-  return begun == 0 ? absl::OkStatus() : InvalidLine(begun, "the file ends inside of what begins here");
+  return begun == 0 ? absl::OkStatus()
+                    : InvalidLine(begun, "unexpected end of file in the value that starts here");
 }
 
 /// Any number of YAML documents.
@@ -178,8 +180,7 @@ class YamlTokens {
   absl::Status Refill() {
     KVORUM_ASSIGN_OR_RETURN(piece_, source_.Next());
     if (piece_.find("\xc2\x85") == std::string_view::npos) return absl::OkStatus();
-    return InvalidLine(source_.text.line(),
-                       R"(YAML takes U+0085 for the end of a line: write it as "\u0085")");
+    return InvalidLine(source_.text.line(), "YAML treats U+0085 as a line break: write it as \"\\u0085\"");
   }
 
   absl::Status ParseError() const {
@@ -220,7 +221,7 @@ class YamlTokens {
       if (!absl::Base64Unescape(std::string(token.text), &token.text))
         return InvalidLine(line, "!!binary is not valid base64");
     } else if (!tag.empty() && tag != YAML_STR_TAG && tag != "!") {
-      return InvalidLine(line, "a tag other than !!str and !!binary");
+      return InvalidLine(line, "unsupported YAML tag: only !!str and !!binary are allowed");
     }
     for (const std::string_view null : {"", "~", "null", "Null", "NULL"}) {
       if (token.kind == Token::Kind::kPlain && token.text == null) token.kind = Token::Kind::kNull;
@@ -244,7 +245,8 @@ class YamlTokens {
     if (token.kind == Token::Kind::kEnd) --depth_;
     for (Recording& recording : recordings_) {
       anchored_bytes_ += sizeof(Token) + token.text.size() + recording.anchor.size();
-      if (anchored_bytes_ > kMaxAnchoredBytes) return InvalidLine(token.line, "anchors stand for too much");
+      if (anchored_bytes_ > kMaxAnchoredBytes)
+        return InvalidLine(token.line, "the YAML anchors hold too much data");
       recording.tokens.push_back(token);
     }
     if (!recordings_.empty() && recordings_.back().depth == depth_) {

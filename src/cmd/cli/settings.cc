@@ -133,7 +133,7 @@ class Values {
     const std::string text = Text(flag);
     if (const std::optional<T> value = parse(text)) return value;
     if (arguments_.IsGiven(flag)) return std::nullopt;
-    KVORUM_LOG(logger_, kWarn, "the environment variable has no value that can be used",
+    KVORUM_LOG(logger_, kWarn, "ignoring an environment variable with an invalid value",
                {"environment-variable", fmt::format("{}={}", VariableOf(flag), text)});
     return parse(arguments_.Text(flag));
   }

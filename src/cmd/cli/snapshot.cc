@@ -58,7 +58,7 @@ class Receiver {
     EVP_DigestFinal_ex(digest_.get(), sum, nullptr);
     if (std::string_view(reinterpret_cast<const char*>(sum), kSumBytes) != tail_) {
       return absl::DataLossError(
-          "the snapshot was damaged during the download: its SHA-256 checksum does not match");
+          "the snapshot was corrupted during the download: its SHA-256 checksum does not match");
     }
     KVORUM_RETURN_IF_ERROR(file_->Sync());
     return file_->Close();

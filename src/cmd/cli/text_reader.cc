@@ -102,13 +102,12 @@ absl::StatusOr<std::string_view> TextReader::Next() {
   if (last_ == '\n' || (last_ == '\r' && piece != "\n")) ++line_;
   last_ = piece.back();
   if (piece.find('\0') != std::string_view::npos)
-    return InvalidLine(line_, "a zero byte: this is no text file");
+    return InvalidLine(line_, "found a NUL byte: this is not a text file");
   if (IsUtf8(piece)) return piece;
-  return InvalidLine(line_,
-                     encoding_ == Encoding::kUtf8
-                         ? "bytes that are not UTF-8: the file is in another encoding (such as Latin-1 or "
-                           "Windows-1252); save it as UTF-8"
-                         : "bytes that are not UTF-16, unlike the beginning of the file");
+  return InvalidLine(line_, encoding_ == Encoding::kUtf8
+                                ? "invalid UTF-8: the file is in another encoding (such as Latin-1 or "
+                                  "Windows-1252); save it as UTF-8"
+                                : "invalid UTF-16 in a file that begins as UTF-16");
 }
 
 }  // namespace kvorum::cli

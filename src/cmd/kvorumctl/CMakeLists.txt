@@ -30,6 +30,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     lock_commands.cc
     maintenance_commands.cc
     member_commands.cc
+    member_table.cc
     members.cc
     metrics.cc
     mirror_command.cc
@@ -52,7 +53,9 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
   TESTS
     differences_test.cc
     findings_test.cc
+    help_test.cc
     key_tree_test.cc
+    member_table_test.cc
     txn_text_test.cc
   TEST_LIBS kvorum_base_testing)
 

@@ -9,6 +9,7 @@
 #include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
 #include "cmd/kvorumctl/http_call.h"
+#include "cmd/kvorumctl/member_table.h"
 #include "config/time_text.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -52,33 +53,23 @@ std::string Remarks(const ClusterHealth& health) {
   std::string text;
   const auto add = [&text](const std::string& line) { text += "\n" + cli::Shown(line); };
   for (const MemberHealth& member : health.members) {
-    if (const std::string detail = health::DetailOf(health, member); !detail.empty())
-      add(member.label() + ": " + detail);
+    if (const std::string remark = MemberRemark(health, member); !remark.empty()) add(remark);
   }
   if (const std::vector<std::string> zones = health.ZonesAtRisk(); Works(health) && !zones.empty())
-    add(fmt::format("Writes fail if the zone {} fails.", fmt::join(zones, " or ")));
+    add(fmt::format("Losing zone {} would cause quorum loss.", fmt::join(zones, " or ")));
   if (const health::Report* const report = HistoryIn(health)) {
-    add(fmt::format("History reaches back to revision {}{}.", std::max<int64_t>(report->compact_revision, 1),
+    add(fmt::format("Key history is available from revision {}{}.",
+                    std::max<int64_t>(report->compact_revision, 1),
                     report->history_from ? ", " + config::TimeText(*report->history_from) : ""));
   }
   return text;
 }
 
 absl::Status ShowCluster(Session& session, const ClusterHealth& health) {
-  Rows rows;
   std::vector<std::string> members;
-  for (const MemberHealth& member : health.members) {
-    const std::optional<int64_t> free = member.report ? member.report->free_disk_bytes : std::nullopt;
-    rows.push_back({member.name, fmt::format("{:x}", member.id.value()),
-                    std::string(health::RoleOf(health, member)), member.profile().zone,
-                    std::string(health::Describe(health::StateOf(health, member))),
-                    health.MayStop(member) ? "yes" : "no", health::ReleaseName(member),
-                    free ? cli::HumanBytes(static_cast<uint64_t>(*free)) : ""});
-    members.push_back(JsonOf(health, member).text());
-  }
-  std::ranges::sort(rows);
-  std::string table =
-      Table({"name", "id", "role", "zone", "state", "may stop", "release", "free disk"}, std::move(rows));
+  members.reserve(health.members.size());
+  for (const MemberHealth& member : health.members) members.push_back(JsonOf(health, member).text());
+  std::string table = MemberTable(health);
   if (table.ends_with('\n')) table.pop_back();
   std::vector<std::string> zones;
   for (const std::string& zone : health.ZonesAtRisk()) AppendJsonString(zones.emplace_back(), zone);
@@ -112,7 +103,7 @@ absl::Status ShowMember(Session& session, const ClusterHealth& health, const std
 }
 
 absl::Status ShowStatus(Session& session) {
-  if (session.words().size() > 1) return BadArguments("status takes one member, or none");
+  if (session.words().size() > 1) return BadArguments("status takes at most one member");
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
   const absl::StatusOr<ClusterView> view = ReadView(session);
   if (view.ok())
@@ -141,16 +132,16 @@ absl::Status InitCluster(Session& session) {
     const absl::StatusOr<http::ClientResponse> health =
         asked.ok() && !waits ? CallHttp(*settings, "GET", "/readyz") : asked;
     if (health.ok() && health->status == 200) {
-      session.Say(was_asked ? "The cluster runs" : "The cluster exists already",
+      session.Say(was_asked ? "The cluster is running" : "The cluster already exists",
                   cli::JsonObject().Add("existed", !was_asked));
       return absl::OkStatus();
     }
     if (SystemClock().Now() < end) continue;
     const std::string why = !health.ok() ? std::string(health.status().message())
                             : waits      ? Excuse(*settings)
-                                         : "it is in a cluster, but not ready";
+                                         : "the member has joined a cluster, but is not ready";
     return cli::ExitWith(cli::kExitError,
-                         fmt::format("{} does not serve: {}", settings->cluster.endpoints[0], why));
+                         fmt::format("{} is not serving clients: {}", settings->cluster.endpoints[0], why));
   }
 }
 
@@ -160,7 +151,7 @@ absl::Status SetPaused(Session& session, bool is_paused) {
   request.set_pause(is_paused);
   // It can be repeated like a read.
   KVORUM_RETURN_IF_ERROR(session.Read<kvorumpb::PauseResponse>("/kvorumpb.Console/Pause", request).status());
-  session.Say(is_paused ? "Automatic steps are paused" : "Automatic steps go on",
+  session.Say(is_paused ? "Autopilot is paused" : "Autopilot is resumed",
               cli::JsonObject().Add("paused", is_paused));
   return absl::OkStatus();
 }
@@ -170,8 +161,8 @@ absl::Status SetPaused(Session& session, bool is_paused) {
 std::vector<Command> AutopilotCommands() {
   return {{.name = "status",
            .usage = "[MEMBER]",
-           .summary = "Says how many failures the cluster can take and what it is doing; fails if MEMBER "
-                      "must not be stopped",
+           .summary = "Shows the members, failure tolerance and autopilot activity; with MEMBER, fails if "
+                      "that member must not be stopped",
            .example = "status m2 && systemctl stop kvorum",
            .group = Group::kCluster,
            .flags = {},
@@ -179,7 +170,7 @@ std::vector<Command> AutopilotCommands() {
            .run = &ShowStatus},
           {.name = "init",
            .usage = "",
-           .summary = "Founds a cluster of the machines that a DNS name in --join gives",
+           .summary = "Bootstraps a cluster from the machines that the DNS name in --join resolves to",
            .example = "init",
            .group = Group::kCluster,
            .flags = {},
@@ -187,7 +178,7 @@ std::vector<Command> AutopilotCommands() {
            .run = &InitCluster},
           {.name = "pause",
            .usage = "",
-           .summary = "Stops the steps that the cluster takes by itself",
+           .summary = "Pauses autopilot",
            .example = "pause",
            .group = Group::kCluster,
            .flags = {},
@@ -195,7 +186,7 @@ std::vector<Command> AutopilotCommands() {
            .run = [](Session& session) { return SetPaused(session, true); }},
           {.name = "resume",
            .usage = "",
-           .summary = "Lets the cluster take its steps again",
+           .summary = "Resumes autopilot",
            .example = "resume",
            .group = Group::kCluster,
            .flags = {},

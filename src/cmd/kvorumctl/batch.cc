@@ -127,8 +127,9 @@ absl::Status Batch::Flush() {
     if (!response.ok()) return to_.Explain(response.status());
     KVORUM_ASSIGN_OR_RETURN(const bool is_same, HasSameHistory(response->header()));
     if (!is_same) {
-      return cli::ExitWith(cli::kExitError, "the destination was restored or replaced, and lacks changes",
-                           "Delete the copy, and begin again.");
+      return cli::ExitWith(cli::kExitError,
+                           "the destination cluster was restored or replaced, and is missing changes",
+                           "Delete the copied keys and start again.");
     }
     cluster_ = response->header().cluster_id();
     revision_ = response->header().revision();

@@ -87,7 +87,7 @@ std::vector<MaybeView> ViewsAt(Session& session, const cli::Settings& settings,
         CallHttp(OnlyAt(settings, endpoint), "GET", "/version");
     if (!probe.ok()) return absl::CancelledError("");
     if (probe->status == 503)
-      return cli::ExitWith(cli::kExitError, fmt::format("{} does not serve yet", endpoint));
+      return cli::ExitWith(cli::kExitError, fmt::format("{} is not serving clients yet", endpoint));
     KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(endpoint));
     return ViewThrough(session, *connection);
   });
@@ -123,7 +123,7 @@ std::string MissingPeers(const Metrics& metrics) {
   std::erase_if(missing, [&](const std::string& id) {
     return std::ranges::count(own, id) + std::ranges::count(active, id) > 0;
   });
-  return missing.empty() ? "" : fmt::format("; it does not hear from {}", fmt::join(missing, " and "));
+  return missing.empty() ? "" : fmt::format("; no connection to member {}", fmt::join(missing, " and "));
 }
 
 }  // namespace
@@ -159,39 +159,39 @@ std::string Excuse(const cli::Settings& settings) {
 }
 
 std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
-  const auto glimpses = AskEach<std::optional<
-      Glimpse>>(settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<Glimpse> {
-    const cli::Settings there = OnlyAt(settings, endpoint);
-    if (const std::string excuse = Excuse(there); !excuse.empty())
-      return Glimpse{.what = fmt::format("{} does not serve yet: {}", endpoint, excuse),
-                     .advice = "It goes on by itself when that has come about."};
-    const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
-    if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
-    if (metrics->Sum("etcd_server_has_leader") == 0) {
-      return Glimpse{
-          .what = fmt::format("{} has no leader: the cluster may have lost its majority{}", endpoint,
-                              MissingPeers(*metrics)),
-          .advice = fmt::format(
-              "The others may work without it: give the addresses of all members. If none has a leader: {}",
-              health::kAdviceOnMajority)};
-    }
-    const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
-                               ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
-                               : -1;
-    Glimpse glimpse{.works = true,
-                    .what = fmt::format("{} has a leader", endpoint),
-                    .advice = "Log in with --user to see more."};
-    if (tolerance < 0) return glimpse;
-    glimpse.failure_tolerance = tolerance;
-    glimpse.what += fmt::format(", and says that {} more voters may fail", tolerance);
-    return glimpse;
-  });
+  const auto glimpses = AskEach<std::optional<Glimpse>>(
+      settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<Glimpse> {
+        const cli::Settings there = OnlyAt(settings, endpoint);
+        if (const std::string excuse = Excuse(there); !excuse.empty())
+          return Glimpse{.what = fmt::format("{} is not serving clients yet: {}", endpoint, excuse),
+                         .advice = "Startup continues automatically once the problem above is fixed."};
+        const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
+        if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
+        if (metrics->Sum("etcd_server_has_leader") == 0) {
+          return Glimpse{.what = fmt::format("{} has no leader: the cluster may have lost quorum{}", endpoint,
+                                             MissingPeers(*metrics)),
+                         .advice = fmt::format("The other members may still have quorum: pass all members in "
+                                               "--endpoints. If no member has a leader: {}",
+                                               health::kAdviceOnMajority)};
+        }
+        const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
+                                   ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))
+                                   : -1;
+        Glimpse glimpse{.works = true,
+                        .what = fmt::format("{} has a leader", endpoint),
+                        .advice = "Log in with --user to see more."};
+        if (tolerance < 0) return glimpse;
+        glimpse.failure_tolerance = tolerance;
+        glimpse.what +=
+            fmt::format(", and reports that the cluster {}", health::DescribeTolerance(tolerance));
+        return glimpse;
+      });
   std::optional<Glimpse> best;
   for (const std::optional<Glimpse>& one : glimpses) {
     if (one && (!best || (one->works && !best->works))) best = one;
   }
   for (size_t i = 0; best && i < glimpses.size(); ++i) {
-    if (!glimpses[i]) best->what += fmt::format("; {} tells nothing", settings.cluster.endpoints[i]);
+    if (!glimpses[i]) best->what += fmt::format(". {} is unreachable", settings.cluster.endpoints[i]);
   }
   return best && best->works && !settings.cluster.user.empty() ? std::nullopt : best;
 }

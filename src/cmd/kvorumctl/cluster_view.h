@@ -28,7 +28,7 @@ struct Glimpse {
 /// For when ReadView has failed. Nothing if that was for another reason, such as a wrong password.
 std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings);
 
-/// What the first endpoint waits for before it serves; empty if that is not the trouble.
+/// What the first endpoint is waiting for before it serves clients; empty if it is not waiting.
 std::string Excuse(const cli::Settings& settings);
 
 }  // namespace kvorum::ctl

@@ -10,7 +10,8 @@
 
 namespace kvorum::ctl {
 
-enum class Group : uint8_t { kKeys, kCluster, kConcurrency, kUsers, kUtility };
+/// The section of --help that lists a command. Commands in kHidden work, but are not listed.
+enum class Group : uint8_t { kKeys, kCluster, kConcurrency, kUsers, kUtility, kHidden };
 
 /// What a command does with --write-out.
 enum class Output : uint8_t {

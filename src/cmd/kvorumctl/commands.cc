@@ -168,7 +168,7 @@ absl::StatusOr<Found> FindCommand(std::string_view program, std::vector<std::str
   if (!match.empty()) return Found{&*std::ranges::find(Commands(), name + " " + match, &Command::name), ""};
   const absl::Status unknown = Unknown(fmt::format("{} {}", program, name), second, seconds);
   const bool has_moved = name == "snapshot" && (second == "restore" || second == "status");
-  return has_moved ? cli::WithAdvice(unknown, fmt::format("That is done by `kvorumutl snapshot {}`.", second))
+  return has_moved ? cli::WithAdvice(unknown, fmt::format("Use `kvorumutl snapshot {}` instead.", second))
                    : unknown;
 }
 

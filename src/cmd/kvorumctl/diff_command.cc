@@ -87,8 +87,8 @@ absl::Status Diff(Session& session) {
 std::vector<Command> DiffCommands() {
   return {{.name = "diff",
            .usage = "[PREFIX]",
-           .summary = "Compares keys with an earlier state or another cluster; exits with 1 if they differ, "
-                      "and more on errors",
+           .summary = "Compares keys with an earlier revision or another cluster; exits with 1 if they "
+                      "differ, and above 1 on errors",
            .example = "diff config/ --from 1200",
            .group = Group::kKeys,
            .flags = {{"from", "0", "Earlier revision, or a time: 10:30, 15m ago"},

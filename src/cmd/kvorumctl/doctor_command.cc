@@ -8,6 +8,7 @@
 #include "cmd/kvorumctl/certificate_end.h"
 #include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/member_table.h"
 #include "cmd/kvorumctl/open_accounts.h"
 #include "cmd/kvorumctl/patients.h"
 #include "fmt/format.h"
@@ -19,11 +20,10 @@ namespace {
 
 /// From the member's metrics. Members of etcd and of earlier releases show theirs only to who connects.
 void AddCertificates(Patient* patient) {
-  static constexpr std::pair<const char*, const char*> kKinds[] = {
-      {"server", "the certificate"},
-      {"server-ca", "an authority for the clients"},
-      {"peer", "the peer certificate"},
-      {"peer-ca", "an authority for the peers"}};
+  static constexpr std::pair<const char*, const char*> kKinds[] = {{"server", "the certificate"},
+                                                                   {"server-ca", "a client CA certificate"},
+                                                                   {"peer", "the peer certificate"},
+                                                                   {"peer-ca", "a peer CA certificate"}};
   for (const auto& [label, what] : kKinds) {
     const std::string series =
         fmt::format(R"(kvorum_certificate_expiry_timestamp_seconds{{certificate="{}"}})", label);
@@ -45,7 +45,7 @@ std::vector<Finding> ExamineOwnCertificates(const cli::Settings& settings) {
       settings.cluster.tls == nullptr ? http::Expiry() : http::ExpiryOf(*settings.cluster.tls);
   std::vector<Finding> findings;
   for (const auto& [end, what, whose] : {std::tuple(own.certificate, "the certificate", "--cert"),
-                                         std::tuple(own.authority, "an authority", "--cacert")}) {
+                                         std::tuple(own.authority, "a CA certificate", "--cacert")}) {
     if (!end) continue;
     if (std::optional<Finding> finding = Examine({what, TimeUntil(*end)}, whose))
       findings.push_back(*std::move(finding));
@@ -103,20 +103,12 @@ void PrintFindings(Session& session, const std::vector<Finding>& findings) {
   }
 }
 
-void PrintReport(Session& session, const health::ClusterHealth& health, const std::vector<Patient>& patients,
+void PrintReport(Session& session, const health::ClusterHealth& health,
                  const absl::StatusOr<KeyCount>& count) {
-  Rows rows;
-  for (const Patient& patient : patients) {
-    const etcdserverpb::StatusResponse& status = patient.status;
-    const health::MemberHealth* const seen = health.Find(MemberId(patient.member.id()));
-    const bool up = patient.error.empty();
-    const char* const why_not = seen != nullptr && health.IsWell(*seen) ? "not asked" : "does not answer";
-    rows.push_back({patient.member.name(), patient.endpoint, up ? status.version() : why_not,
-                    seen != nullptr && health::RoleOf(health, *seen) == "leader" ? "leader" : "",
-                    up ? cli::HumanBytes(static_cast<uint64_t>(status.dbsize())) : "",
-                    seen == nullptr ? "" : health::ReleaseName(*seen)});
-  }
-  session.out << Table({"name", "endpoint", "version", "role", "database", "release"}, std::move(rows));
+  // Otherwise the first finding says what is wrong.
+  if (health.service() == health::ClusterHealth::Service::kWorks)
+    fmt::print(session.out, "The cluster {}.\n", health::DescribeTolerance(health.FailureTolerance()));
+  session.out << MemberTable(health);
   if (count.ok()) {
     std::vector<std::string> most;
     for (const auto& [prefix, keys] : count->most)
@@ -162,9 +154,9 @@ cli::JsonObject JsonReport(const std::vector<Patient>& patients, const absl::Sta
 
 /// Where there is no view.
 absl::Status ShowGlimpse(Session& session, const Glimpse& glimpse) {
-  const std::vector<Finding> findings = {{glimpse.works ? Severity::kWarning : Severity::kCritical,
-                                          glimpse.what + (glimpse.works ? "; nothing else is checked" : ""),
-                                          glimpse.advice}};
+  const std::vector<Finding> findings = {
+      {glimpse.works ? Severity::kWarning : Severity::kCritical,
+       glimpse.what + (glimpse.works ? "; nothing else could be checked" : ""), glimpse.advice}};
   session.json()
       ? session.PrintJson(JsonReport({}, absl::UnavailableError(""), findings).Add("healthy", false).text())
       : PrintFindings(session, findings);
@@ -196,7 +188,7 @@ absl::Status Doctor(Session& session) {
     findings.push_back(
         {Severity::kCritical,
          fmt::format("{} cannot list the alarms: {}", view->endpoint, std::string(raised.status().message())),
-         "Run the command again. If this persists, its log says why."});
+         "Run the command again. If this persists, check that member's server log."});
   }
   std::ranges::move(ExamineOwnCertificates(connection->settings()), std::back_inserter(findings));
   if (works) std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));
@@ -205,7 +197,7 @@ absl::Status Doctor(Session& session) {
   if (session.json()) {
     session.PrintJson(JsonReport(patients, count, findings).Add("healthy", !ill).text());
   } else {
-    PrintReport(session, view->health, patients, count);
+    PrintReport(session, view->health, count);
     PrintFindings(session, findings);
     const bool has_asked_all = std::ranges::all_of(patients, &std::string::empty, &Patient::error);
     if (!ill)

@@ -103,7 +103,8 @@ absl::Status SayCount(Session& session, const Names& names, const absl::Status& 
                       const char* done) {
   if (!status.ok()) {
     return cli::WithAdvice(
-        status, fmt::format("{} keys were {} before that. Run the command again for the rest.", count, done));
+        status,
+        fmt::format("{} keys were {} before the error. Run the command again for the rest.", count, done));
   }
   if (count == 0) return cli::ExitWith(cli::kExitError, fmt::format("{} does not exist", Quoted(names.from)));
   session.Say(fmt::format("{} {} {}", done, count, count == 1 ? "key" : "keys"),
@@ -134,8 +135,7 @@ absl::Status Copy(Session& session) {
 absl::Status Move(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const Names names, NamesOf(session));
   if (session.IsOn("prefix") && (names.to.starts_with(names.from) || names.from.starts_with(names.to))) {
-    return BadArguments(
-        "one prefix begins with the other, so keys would move into the range that is being moved");
+    return BadArguments("the source and destination prefixes overlap: one begins with the other");
   }
   if (names.from == names.to) return BadArguments("both names are the same");
   uint64_t moved = 0;

@@ -310,7 +310,7 @@ std::vector<Command> EndpointCommands() {
        .run = &ShowHealth},
       {.name = "endpoint status",
        .usage = "",
-       .summary = "Shows the version, database size, leader and log position of each member",
+       .summary = "Shows the version, database size, leader and Raft index of each member",
        .example = "endpoint status --cluster -w table",
        .group = Group::kCluster,
        .flags = {kAllOfCluster},

@@ -52,23 +52,25 @@ class Examination {
       Add(Severity::kCritical, "the cluster " + health::Trouble(health_),
           std::string(health::kAdviceOnMajority));
     } else if (const std::vector<std::string> zones = health_.ZonesAtRisk(); !zones.empty()) {
-      Add(Severity::kNote, fmt::format("writes fail if the zone {} fails", absl::StrJoin(zones, " or ")),
-          "Run voters in three zones, with fewer than half of them in each.");
+      Add(Severity::kNote,
+          fmt::format("losing zone {} would cause quorum loss", absl::StrJoin(zones, " or ")),
+          "Spread the voters over three zones, with fewer than half of the voters in each zone.");
     }
     for (const health::MemberHealth& member : health_.members) State(member);
     if (health_.is_paused) {
       Add(Severity::kWarning,
-          "automatic steps are paused: no dead member is replaced, and nothing is compacted for space",
+          "autopilot is paused: failed members are not replaced, and no space is reclaimed",
           "Run `kvorumctl resume`.");
     }
     Releases();
     if (voters == 1) {
-      Add(Severity::kNote, "there is only one voting member: if it fails, the cluster is down",
+      Add(Severity::kNote, "there is only one voting member: the cluster tolerates 0 failures",
           "Run three members.");
     } else if (health_.HasUselessVoter()) {
       Add(Severity::kNote,
           fmt::format("{} voting members tolerate no more failures than {}", voters, voters - 1),
-          runs_itself_ ? "If this persists, `status` says why." : "Add a member, or remove one.");
+          runs_itself_ ? "If this persists, `kvorumctl status` shows what autopilot is waiting for."
+                       : "Add a member, or remove one.");
     }
   }
 
@@ -76,18 +78,18 @@ class Examination {
     for (const etcdserverpb::AlarmMember& alarm : alarms) {
       if (alarm.alarm() == etcdserverpb::NOSPACE) {
         Add(Severity::kCritical,
-            fmt::format("member {:x} has used up its quota, so writes are refused", alarm.memberid()),
-            runs_itself_
-                ? "Delete keys, or raise --quota-backend-bytes. `status` says what fills it."
-                : "Delete keys, then run: compaction REVISION, defrag --cluster, alarm disarm. Or raise "
-                  "--quota-backend-bytes.");
+            fmt::format("member {:x} has exceeded its database quota, so writes are refused",
+                        alarm.memberid()),
+            runs_itself_ ? "Delete keys, or raise --quota-backend-bytes. `kvorumctl status` shows what is "
+                           "using the space."
+                         : "Delete keys, then run these kvorumctl commands: compaction REVISION, defrag "
+                           "--cluster, alarm disarm. Or raise --quota-backend-bytes.");
       } else {
         Add(Severity::kCritical,
-            fmt::format("the data of member {:x} differs from that of the others ({})", alarm.memberid(),
+            fmt::format("the data of member {:x} differs from the other members' data ({})", alarm.memberid(),
                         etcdserverpb::AlarmType_Name(alarm.alarm())),
-            "It repairs itself if a majority agrees against it. If the alarm stays, take a snapshot of a "
-            "good "
-            "member, and replace the bad one.");
+            "The member resyncs automatically if a quorum agrees on a different hash. If the alarm stays, "
+            "save a snapshot of a healthy member and replace the corrupt member.");
       }
     }
   }
@@ -101,16 +103,16 @@ class Examination {
     }
     if (with.empty() || without.empty()) return;
     Add(Severity::kWarning,
-        fmt::format("only some members compress their values; not {}", absl::StrJoin(without, ", ")),
-        "These fill their quota sooner. Give --compression to all members.");
+        fmt::format("compression is on for some members, but off for {}", absl::StrJoin(without, ", ")),
+        "Members without compression reach their quota sooner. Set --compression on all members.");
   }
 
   void OldVersions(const History& history) {
     Add(Severity::kWarning,
         fmt::format("history fills the quota: about {} are old versions of keys",
                     cli::HumanBytes(static_cast<uint64_t>(history.bytes))),
-        fmt::format("Deleting keys will not help. Run `compaction {}`, and set --auto-compaction-retention "
-                    "so that it does not happen again.",
+        fmt::format("Deleting keys will not help. Run `kvorumctl compaction {}`, and set "
+                    "--auto-compaction-retention to compact regularly.",
                     history.revision));
   }
 
@@ -121,7 +123,7 @@ class Examination {
       Add(Severity::kWarning,
           fmt::format("{} uses {} of its quota of {}", NameOf(patient), size(status.dbsizeinuse()),
                       size(QuotaOf(patient))),
-          "Delete keys and compact, or raise --quota-backend-bytes. When the quota is used up, writes are "
+          "Delete keys and compact, or raise --quota-backend-bytes. When the quota is exceeded, writes are "
           "refused.");
     }
     if (status.dbsize() > kLooseBytes &&
@@ -129,21 +131,24 @@ class Examination {
       Add(Severity::kWarning,
           fmt::format("the database of {} takes {}, but only {} are in use", NameOf(patient),
                       size(status.dbsize()), size(status.dbsizeinuse())),
-          fmt::format("defrag --endpoints {}", ShellWord(patient.endpoint)));
+          fmt::format("Run `kvorumctl defrag --endpoints {}`.", ShellWord(patient.endpoint)));
     }
     if (entries_behind > kFarBehind) {
       Add(Severity::kWarning, fmt::format("{} is {} entries behind", NameOf(patient), entries_behind),
-          "Check its disk and its network.");
+          "Check the member's disk and network.");
     }
     if (status.islearner() && !runs_itself_) {
       Add(Severity::kNote, fmt::format("{} is a learner and does not vote", NameOf(patient)),
-          fmt::format("member promote {:x}", status.header().member_id()));
+          fmt::format("Once the learner has caught up, run `kvorumctl member promote {:x}`.",
+                      status.header().member_id()));
     }
+    // Other findings cover these errors. Members of every release send these words, so they must not change.
     for (const std::string& error : status.errors()) {
       const auto is_about = [&error](std::string_view told) { return error.find(told) != std::string::npos; };
       if (std::ranges::none_of(std::array{"is stalled", "is damaged", "is disputed", "NOSPACE", "CORRUPT"},
                                is_about))
-        Add(Severity::kWarning, fmt::format("{} reports: {}", NameOf(patient), error), "Check its log.");
+        Add(Severity::kWarning, fmt::format("{} reports: {}", NameOf(patient), error),
+            "Check the member's server log.");
     }
     for (const Certificate& certificate : patient.certificates) {
       if (std::optional<Finding> finding = Examine(certificate, NameOf(patient)))
@@ -159,10 +164,10 @@ class Examination {
       return one.error.empty() && one.member.id() != health_.local.id.value();
     });
     Add(others > 0 && !patient.is_elsewhere ? Severity::kWarning : Severity::kNote,
-        fmt::format("{} takes part in the cluster, but cannot be asked from here: {}", NameOf(patient),
+        fmt::format("{} is healthy, but its client URL is unreachable from here: {}", NameOf(patient),
                     patient.error),
-        "Its certificates, clock and speed are not checked. Run doctor on its machine, or check "
-        "--advertise-client-urls.");
+        "The member's certificates, clock and disk latency were not checked. Run `kvorumctl doctor` on that "
+        "machine, or check --advertise-client-urls.");
   }
 
   std::vector<Finding> Take() {
@@ -183,17 +188,19 @@ class Examination {
       return patient.member.id() == member.id.value() && patient.error.empty();
     };
     if (state == MemberState::kUnreachable && std::ranges::any_of(patients_, is_running)) {
-      Add(Severity::kCritical, fmt::format("{} answers clients, but not the other members: {}", name, detail),
-          "Check the network between their peer URLs, and their peer certificates.");
+      Add(Severity::kCritical,
+          fmt::format("{} responds to clients, but is unreachable for the other members: {}", name, detail),
+          "Check the network between the members' peer URLs, and the peer certificates.");
     } else if (state == MemberState::kUnreachable) {
-      Add(Severity::kCritical, fmt::format("{} does not answer: {}", name, detail), AdviceOnSilent());
+      Add(Severity::kCritical, fmt::format("{} is unreachable: {}", name, detail), AdviceOnSilent());
     } else if (state == MemberState::kStalled || state == MemberState::kCorrupt) {
-      Add(Severity::kCritical, what, "Check its disk.");
+      Add(Severity::kCritical, what, "Check the member's disk.");
     } else if (state == MemberState::kPartitioned || state == MemberState::kLagging) {
       Add(Severity::kCritical, what,
-          "Check the network between it and the leader, also with large packets, and its disk.");
+          "Check the network between the member and the leader, including large packets (MTU), and the "
+          "member's disk.");
     } else if (state != MemberState::kHealthy) {
-      Add(Severity::kWarning, what, "If this persists, its log says why.");
+      Add(Severity::kWarning, what, "If this persists, check the member's server log.");
     }
     for (const health::MemberHealth& other : health_.members) {
       if (member.id < other.id && member.IsApartFrom(other)) {
@@ -206,17 +213,19 @@ class Examination {
         member.report->free_disk_bytes.value_or(INT64_MAX) >= member.report->needed_disk_bytes())
       return;
     Add(Severity::kWarning,
-        fmt::format("the disk of {} has {} free, and should have {}", name,
+        fmt::format("the disk of {} has {} free, but needs {}", name,
                     cli::HumanBytes(static_cast<uint64_t>(*member.report->free_disk_bytes)),
                     cli::HumanBytes(static_cast<uint64_t>(member.report->needed_disk_bytes()))),
-        "Enlarge it, or make room outside of the data directory. A member ends when it cannot write.");
+        "Enlarge the disk, or free space outside the data directory. A member exits when a disk write "
+        "fails.");
   }
 
   std::string AdviceOnSilent() const {
-    std::string restart = "Check its machine and its log, and restart it with its data.";
+    std::string restart =
+        "Check the machine and the server log, and restart the member with its existing data directory.";
     if (health_.service() != health::ClusterHealth::Service::kWorks) return restart;
-    return restart + (runs_itself_ ? " If it is lost for good, start a new machine with --join."
-                                   : " If it is lost for good, remove it and add a new one.");
+    return restart + (runs_itself_ ? " If the member is permanently lost, start a new machine with --join."
+                                   : " If the member is permanently lost, remove it and add a new member.");
   }
 
   void Releases() {
@@ -240,52 +249,55 @@ class Examination {
     const auto log = slowest("etcd_disk_wal_fsync_duration_seconds");
     if (log && *log > kSlowLog) {
       Add(Severity::kWarning,
-          fmt::format("the disk of {} is slow: one in a hundred log writes takes more than {:.0f} ms",
-                      NameOf(patient), *log / 2 * 1000),
+          fmt::format("the disk of {} is slow: 1% of WAL syncs take more than {:.0f} ms", NameOf(patient),
+                      *log / 2 * 1000),
           "Use an SSD that no other program writes to.");
     }
     const auto commit = slowest("etcd_disk_backend_commit_duration_seconds");
     if (commit && *commit > kSlowCommit && (!log || *log <= kSlowLog)) {
       Add(Severity::kWarning, fmt::format("the database commits of {} are slow", NameOf(patient)),
-          "Check whether other programs write to its disk.");
+          "Check whether other programs write to the same disk.");
     }
     if (metrics.clock_ahead && std::chrono::abs(*metrics.clock_ahead) > kClockOff) {
       Add(Severity::kWarning,
-          fmt::format("the clock of {} is {} s {} the clock here", NameOf(patient),
+          fmt::format("the clock of {} is {} s {} this machine's clock", NameOf(patient),
                       std::abs(metrics.clock_ahead->count()),
                       metrics.clock_ahead->count() > 0 ? "ahead of" : "behind"),
-          "Synchronize both machines with the same time servers. Certificates and logs depend on it.");
+          "Synchronize both machines with the same time servers. Certificate checks and log timestamps "
+          "depend on the clock.");
     }
     if (metrics.Sum("kvorum_server_hash_disputed") > 0) {
-      Add(Severity::kCritical, fmt::format("{} and another member have different data", NameOf(patient)),
-          "If this persists, no majority agrees: find out whose data is right; one that `status` calls a "
-          "copy is no second opinion. Move the leader there, and refill the others one by one, without "
-          "removing them: see \"When it needs you\" in docs/repair.md.");
+      Add(Severity::kCritical, fmt::format("{} has a hash mismatch with another member", NameOf(patient)),
+          "If this persists, no quorum agrees on one hash. Find out which member has the correct data; a "
+          "member that `kvorumctl status` calls an unconfirmed copy is not independent evidence. Transfer "
+          "leadership to the correct member, then resync the others one at a time, without removing them: "
+          "see \"Repair\" in the manual.");
     }
     if (metrics.Sum("kvorum_server_awaits_repair") > 0) {
       Add(Severity::kCritical,
-          fmt::format("{} has a damaged file, and cannot repair itself yet", NameOf(patient)),
-          "Do not restart it. Its log says what the repair waits for.");
+          fmt::format("{} has a corrupt file, and cannot repair itself yet", NameOf(patient)),
+          "Do not restart the member. The server log says what the repair is waiting for.");
     }
     if (const double repairs = metrics.Sum("kvorum_server_repairs_total"); repairs > 0) {
       Add(Severity::kNote,
-          fmt::format("{} has repaired damaged or lost data (times: {:.0f})", NameOf(patient), repairs),
-          "Its log says why. If it happens again, replace its disk.");
+          fmt::format("{} has repaired corrupt or lost data (repairs: {:.0f})", NameOf(patient), repairs),
+          "The server log gives the cause. If this happens again, replace the member's disk.");
     }
     if (metrics.Sum("kvorum_v2_open") > 0) {
       Add(Severity::kWarning,
           fmt::format(
               "authentication is on, but the v2 API of {} is open: anybody can read and write its keys",
               NameOf(patient)),
-          "Start it with --enable-v2=false, or enable the v2 API's own authentication and restrict its role "
-          "guest.");
+          "Start the member with --enable-v2=false, or enable the v2 API's own authentication and restrict "
+          "the guest role.");
     }
     const double files = metrics.Sum("process_open_fds");
     if (files > kFullShare * metrics.Sum("process_max_fds") && files > 0) {
       Add(Severity::kWarning,
           fmt::format("{} has {:.0f} of at most {:.0f} files open", NameOf(patient), files,
                       metrics.Sum("process_max_fds")),
-          "Raise its limit (LimitNOFILE, ulimit -n). At the limit, it cannot accept connections.");
+          "Raise the file descriptor limit (LimitNOFILE, ulimit -n). At the limit, the member cannot accept "
+          "connections.");
     }
   }
 
@@ -298,17 +310,18 @@ class Examination {
     const double lag = metrics.Sum("kvorum_archive_lag_seconds");
     if (metrics.Sum("kvorum_archive_failing") > 0) {
       Add(leads ? Severity::kCritical : Severity::kWarning,
-          fmt::format("the archive of {} cannot be relied on{}{}", NameOf(patient),
+          fmt::format("the archive of {} is failing{}{}", NameOf(patient),
                       patient.archive_error.empty() ? "" : ": ", cli::ReadableKey(patient.archive_error)),
-          "Check its log, and that it can write to the place of --archive. Take a snapshot meanwhile.");
+          "Check the server log, and that the member can write to the --archive location. Save a snapshot in "
+          "the meantime.");
     } else if (lag > kLateArchive) {
       Add(Severity::kWarning, fmt::format("the archive of {} is {:.0f} s behind", NameOf(patient), lag),
-          "Check whether the place of --archive is slow.");
+          "Check whether the --archive location is slow.");
     } else if (leads && time("to") != WallTime()) {
       Add(Severity::kNote,
-          fmt::format("the archive can restore every point from {} to {}", config::TimeText(time("from")),
-                      config::TimeText(time("to"))),
-          "`kvorumutl verify` reads all of it.");
+          fmt::format("the archive allows a point-in-time restore from {} to {}",
+                      config::TimeText(time("from")), config::TimeText(time("to"))),
+          "Run `kvorumutl verify` to check the whole archive.");
     }
   }
 
@@ -337,7 +350,7 @@ std::optional<Finding> Examine(const Certificate& certificate, std::string_view 
                                                         : fmt::format("expires in {} days", days);
   return Finding{certificate.left < kVerySoon ? Severity::kCritical : Severity::kWarning,
                  fmt::format("{} of {} {}", certificate.what, whose, when),
-                 "Replace it in its file. Members of Kvorum reload it without a restart."};
+                 "Replace the certificate file. Kvorum members reload certificates without a restart."};
 }
 
 health::ClusterHealth HealthOf(const std::vector<Patient>& patients) {
@@ -355,7 +368,8 @@ health::ClusterHealth HealthOf(const std::vector<Patient>& patients) {
     member.report = {.leader = MemberId(patient.status.leader()),
                      .term = patient.status.raftterm(),
                      .committed_index = patient.status.raftindex(),
-                     .applied_index = patient.status.raftappliedindex()};
+                     .applied_index = patient.status.raftappliedindex(),
+                     .database_bytes = patient.status.dbsize()};
   }
   return health;
 }

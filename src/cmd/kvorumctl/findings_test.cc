@@ -43,11 +43,12 @@ TEST(KvorumctlFindings, ComeWorstFirst) {
   patients[0].status.set_version("3.6.0");
   patients[1].status.set_raftappliedindex(1);
   patients[2].error = "connection refused";
-  EXPECT_THAT(Texts(patients), ElementsAre(HasSubstr("c (http://c) does not answer: connection refused"),
+  EXPECT_THAT(Texts(patients), ElementsAre(HasSubstr("c (http://c) is unreachable: connection refused"),
                                            HasSubstr("b (http://b) is 9999 entries behind"),
                                            HasSubstr("different versions: etcd 3.6.0 (a), etcd 3.7.1 (b)")));
   patients[1].error = "connection refused";
-  EXPECT_THAT(Texts(patients)[0], HasSubstr("b is silent, c is silent. Unless they work without it"));
+  EXPECT_THAT(Texts(patients)[0],
+              HasSubstr("b is unreachable, c is unreachable. The unreachable members may"));
 }
 
 TEST(KvorumctlFindings, KnowWhatWearsOut) {

@@ -100,7 +100,7 @@ class Writer {
       case FieldDescriptor::CPPTYPE_FLOAT:
         break;
     }
-    KVORUM_CHECK(false, "no message of etcd's has a {}", field->cpp_type_name());
+    KVORUM_CHECK(false, "etcd's messages have no field of type {}", field->cpp_type_name());
   }
 
   const Ids ids_;

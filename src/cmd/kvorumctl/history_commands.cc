@@ -93,8 +93,9 @@ absl::Status PrintRolledBack(Session& session, const RollbackResult& result, int
           .Add("dry_run", dry_run));
   if (dry_run && result.changed > 0) {
     session.out.flush();
-    cli::PrintNotice(fmt::format("to leave alone what changes from now on: --to {} --as-of {} --yes\n",
-                                 revision, result.as_of));
+    cli::PrintNotice(
+        fmt::format("to skip keys that change after this preview, use: --to {} --as-of {} --yes\n", revision,
+                    result.as_of));
   }
   if (result.conflicts.empty()) return absl::OkStatus();
   for (const std::string& key : result.conflicts)
@@ -133,10 +134,10 @@ absl::Status Roll(Session& session) {
   absl::Status error = connection->Explain(result.status());
   if (options.dry_run || seen == 0) return error;
   return cli::WithAdvice(
-      error,
-      fmt::format("Some keys may have been rolled back. Run the command again for the rest, through any "
-                  "member, or save them with `export --rev {}`. The history is spared for an hour at most.",
-                  revision));
+      error, fmt::format("Some keys may have been rolled back. Run the command again for the rest, through "
+                         "any member, or save the keys with `export --rev {}`. That revision is protected "
+                         "from automatic compaction for at most an hour.",
+                         revision));
 }
 
 }  // namespace
@@ -162,7 +163,7 @@ absl::StatusOr<int64_t> RevisionFrom(const cli::Connection& connection, const st
   }
   if (absl::IsUnimplemented(revision.status())) {
     return cli::ExitWith(cli::kExitError,
-                         "this server does not know when revisions were made: use a revision instead of a "
+                         "this server does not record the time of revisions: use a revision instead of a "
                          "time (`get -w json` shows the current one)");
   }
   return connection.Explain(revision.status());
@@ -187,8 +188,7 @@ std::vector<Command> HistoryCommands() {
        .group = Group::kKeys,
        .flags = {{"to", "", "A revision, or a time: 10:30, '2026-05-01 10:30', 15m ago"},
                  {"yes", "false", "Make the changes; without this flag, they are only shown", true},
-                 {"as-of", "0",
-                  "The revision that a preview has named: keys that have changed since are left alone"},
+                 {"as-of", "0", "Revision printed by the preview: keys that changed after it are skipped"},
                  {"exact", "false", "Only this key, not all keys that begin with it", true},
                  {"max-txn-ops", "64", "Maximum number of keys per transaction"}},
        .output = Output::kText,

@@ -74,13 +74,12 @@ absl::Status WriteFile(cli::InputFile& file, const cli::PairOptions& options, Im
 
 void TellOfLeases(const Importer& importer, bool dry_run) {
   if (importer.granted_leases() > 0) {
-    cli::PrintNotice(fmt::format("{} leases {} granted: their keys end unless they are renewed\n",
+    cli::PrintNotice(fmt::format("{} leases {} granted: their keys expire unless the leases are renewed\n",
                                  importer.granted_leases(), dry_run ? "would be" : "were"));
   }
   if (importer.counts().kept_leases > 0) {
-    cli::PrintNotice(
-        fmt::format("{} keys keep the lease that they have; --ignore-leases makes them permanent\n",
-                    importer.counts().kept_leases));
+    cli::PrintNotice(fmt::format("{} keys keep their existing lease; --ignore-leases makes them permanent\n",
+                                 importer.counts().kept_leases));
   }
 }
 
@@ -100,7 +99,7 @@ absl::Status Import(Session& session) {
     return cli::WithAdvice(
         status,
         fmt::format(
-            "{} keys were written before that{}.", dry_run ? 0 : counts.written,
+            "{} keys were written before the error{}.", dry_run ? 0 : counts.written,
             counts.uncertain == 0 ? "" : fmt::format(", and {} more may have been", counts.uncertain)));
   }
   session.Say(
@@ -117,20 +116,20 @@ absl::Status Import(Session& session) {
 }  // namespace
 
 std::vector<Command> ImportCommands() {
-  return {{.name = "import",
-           .usage = "FILE",
-           .summary =
-               "Checks a file of `export`, `etcdctl get -w json` or `consul kv export`, and writes its keys",
-           .example = "import --dry-run config.jsonl",
-           .group = Group::kKeys,
-           .flags = {{"dry-run", "false", "Only show what would be written", true},
-                     {"max-txn-ops", "128", "Maximum number of keys per transaction"},
-                     {"encoding", "",
-                      "text or base64: how keys and values are written, if the file does not show it"},
-                     {"ignore-leases", "false", "Make all keys of the file permanent", true},
-                     {"ignore-flags", "false", "Drop the flags that keys have in Consul", true}},
-           .output = Output::kText,
-           .run = &Import}};
+  return {
+      {.name = "import",
+       .usage = "FILE",
+       .summary =
+           "Validates and imports a file written by `export`, `etcdctl get -w json` or `consul kv export`",
+       .example = "import --dry-run config.jsonl",
+       .group = Group::kKeys,
+       .flags = {{"dry-run", "false", "Only show what would be written", true},
+                 {"max-txn-ops", "128", "Maximum number of keys per transaction"},
+                 {"encoding", "", "Encoding of keys and values, if it cannot be detected: text or base64"},
+                 {"ignore-leases", "false", "Make all keys of the file permanent", true},
+                 {"ignore-flags", "false", "Drop the flags of keys that were exported from Consul", true}},
+       .output = Output::kText,
+       .run = &Import}};
 }
 
 }  // namespace kvorum::ctl

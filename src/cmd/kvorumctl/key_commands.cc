@@ -190,7 +190,7 @@ absl::Status Compact(Session& session) {
 
 std::vector<Command> KeyCommands() {
   std::vector<CommandFlag> put_flags = PutFlags();
-  put_flags.push_back({"ttl", "", "Delete the key after so many seconds, or a duration such as 5m"});
+  put_flags.push_back({"ttl", "", "Delete the key after this many seconds, or after a duration such as 5m"});
   return {
       {.name = "get",
        .usage = "KEY [END]",
@@ -219,7 +219,8 @@ std::vector<Command> KeyCommands() {
        .summary = "Deletes the history before a revision",
        .example = "compaction 1000",
        .group = Group::kKeys,
-       .flags = {{"physical", "false", "Wait until it is deleted from the disk", true}},
+       .flags = {{"physical", "false", "Wait until the history is physically removed from the database",
+                  true}},
        .run = &Compact},
   };
 }

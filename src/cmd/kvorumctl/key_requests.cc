@@ -118,7 +118,7 @@ absl::StatusOr<bool> IsSerializable(const std::string& consistency) {
 
 const std::vector<CommandFlag>& GetFlags() {
   static const auto& flags = *new std::vector<CommandFlag>{
-      {"consistency", "l", "l: linearizable; s: serializable, from the data of any one member"},
+      {"consistency", "l", "l: linearizable; s: serializable (served by one member, may be stale)"},
       {"order", "", "ASCEND or DESCEND"},
       {"sort-by", "", "CREATE, KEY, MODIFY, VALUE or VERSION"},
       {"limit", "0", "Maximum number of keys"},

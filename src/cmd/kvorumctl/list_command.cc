@@ -45,10 +45,10 @@ absl::Status ForEachName(cli::Connection& connection, const std::string& prefix,
 std::vector<Command> ListCommands() {
   return {{.name = "ls",
            .usage = "[PREFIX]",
-           .summary = "Lists the names under a prefix, with all keys behind a slash as one line",
+           .summary = "Lists the keys under a prefix like a directory, with one line for each sub-prefix",
            .example = "ls /registry/ --depth 2",
            .group = Group::kKeys,
-           .flags = {{"depth", "1", "How many slashes to go down (0: list every key)"}},
+           .flags = {{"depth", "1", "Number of levels to list, separated by slashes (0: list every key)"}},
            .is_long = true,
            .output = Output::kText,
            .run = &ListNames}};

@@ -96,9 +96,9 @@ class Holding : public std::enable_shared_from_this<Holding> {
     if (!over_.Wait().ok()) {
       // Standard error may be a pipe that nobody reads.
       const std::jthread notice(
-          &cli::PrintNotice,
-          fmt::format("Warning: the lock is lost, and another may hold it; {}\n",
-                      patience ? "stopping the program" : "the program runs on (see --stop-when-lost)"));
+          &cli::PrintNotice, fmt::format("Warning: the lock was lost, and another client may hold it; {}\n",
+                                         patience ? "stopping the program"
+                                                  : "the program keeps running (see --stop-when-lost)"));
       if (patience) StopAll(*patience);
     }
     absl::Status status = exit_.Wait();
@@ -136,8 +136,10 @@ class Holding : public std::enable_shared_from_this<Holding> {
     const absl::Status status =
         session_.Read<etcdserverpb::LeaseRevokeResponse>("/etcdserverpb.Lease/LeaseRevoke", request).status();
     if (status.ok() || absl::StrContains(status.message(), "lease not found")) return absl::OkStatus();
-    return cli::ExitWith(cli::kExitError, fmt::format("others have to wait until the lease ends: {}",
-                                                      std::string(status.message())));
+    return cli::ExitWith(
+        cli::kExitError,
+        fmt::format("failed to revoke the lease, so other clients must wait until it expires: {}",
+                    std::string(status.message())));
   }
 
   Session& session_;
@@ -241,8 +243,8 @@ std::vector<Command> LockCommands() {
        .group = Group::kConcurrency,
        .flags = {{"ttl", "10", "Seconds until the lock is released if this process dies"},
                  {"stop-when-lost", "false",
-                  "If the lock is lost, send SIGTERM to the program and to all it has started", true},
-                 {"kill-after", "5s", "How long after that SIGKILL follows"}},
+                  "If the lock is lost, send SIGTERM to the program and its child processes", true},
+                 {"kill-after", "5s", "Time between that SIGTERM and SIGKILL"}},
        .run = &LockCommand},
       {.name = "elect",
        .usage = "NAME [PROPOSAL]",

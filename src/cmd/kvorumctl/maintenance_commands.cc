@@ -156,7 +156,7 @@ std::vector<Command> MaintenanceCommands() {
        .run = &Defragment},
       {.name = "move-leader",
        .usage = "MEMBER",
-       .summary = "Makes another member the leader; --endpoints must include the current one",
+       .summary = "Transfers leadership to another member; --endpoints must include the current leader",
        .example = "move-leader 8211f1d0f64f3269",
        .group = Group::kCluster,
        .flags = {},

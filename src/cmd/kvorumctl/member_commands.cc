@@ -148,15 +148,15 @@ absl::Status List(Session& session) {
 }  // namespace
 
 std::vector<Command> MemberCommands() {
-  const CommandFlag peer_urls = {"peer-urls", "",
-                                 "URLs that other members use to reach it, separated by commas"};
+  const CommandFlag peer_urls = {"peer-urls", "", "Peer URLs of the member, separated by commas"};
   return {
       {.name = "member list",
        .usage = "",
        .summary = "Lists the members",
        .example = "member list -w table",
        .group = Group::kCluster,
-       .flags = {{"consistency", "l", "l: linearizable; s: serializable, from the data of any one member"}},
+       .flags = {{"consistency", "l",
+                  "l: linearizable; s: serializable (served by one member, may be stale)"}},
        .run = &List},
       {.name = "member add",
        .usage = "NAME",
@@ -164,7 +164,8 @@ std::vector<Command> MemberCommands() {
        .example = "member add c --peer-urls=http://10.0.0.3:2380 --learner",
        .group = Group::kCluster,
        .flags = {peer_urls,
-                 {"learner", "false", "Add it as a learner, which does not vote until it is promoted", true}},
+                 {"learner", "false", "Add the member as a learner, which does not vote until it is promoted",
+                  true}},
        .run = &Add},
       {.name = "member remove",
        .usage = "MEMBER",

@@ -105,14 +105,15 @@ class Mirror {
   absl::StatusOr<std::string> Renamed(const std::string& key) const {
     if (!new_prefix_.empty() || key != prefix_) return new_prefix_ + key.substr(prefix_.size());
     return cli::ExitWith(cli::kExitError,
-                         fmt::format("the key {} has no name without its prefix", Quoted(key)));
+                         fmt::format("the key {} would be empty after its prefix is removed", Quoted(key)));
   }
 
   absl::Status OnResponse(etcdserverpb::WatchResponse& response) {
     if (ended_.IsSet()) return absl::OkStatus();
     if (response.compact_revision() != 0) {
-      return cli::ExitWith(cli::kExitError, "etcdserver: mvcc: required revision has been compacted",
-                           "The copy lacks changes. Delete it, and start the mirror again.");
+      return cli::ExitWith(
+          cli::kExitError, "etcdserver: mvcc: required revision has been compacted",
+          "The destination is missing changes. Delete the mirrored keys and start the mirror again.");
     }
     if (response.canceled()) return from_.Explain(client::RefusalOf(response));
     // What happened at once happens at once there, too. A transaction may delete a key and put it again, but
@@ -209,7 +210,7 @@ absl::Status MakeMirror(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const bool loops,
                           new_prefix.starts_with(prefix) ? AreOne(*from, *to, new_prefix) : false);
   if (loops)
-    return BadArguments("the mirror would copy its own copies: choose another cluster or --dest-prefix");
+    return BadArguments("the mirror would copy its own output: choose another cluster or --dest-prefix");
   return Mirror(*from, *to, prefix, new_prefix, max_ops).Run(std::max<int64_t>(revision, 0));
 }
 

@@ -37,7 +37,7 @@ absl::Status RunIfMoved(const std::string& program, std::vector<std::string> wor
   }
   arguments.push_back(nullptr);
   execvp(arguments[0], arguments.data());
-  return absl::ErrnoToStatus(errno, "this is done by " + etcdutl + ", which cannot be run");
+  return absl::ErrnoToStatus(errno, "this command needs " + etcdutl + ", which cannot be run");
 }
 
 }  // namespace kvorum::ctl

@@ -49,7 +49,7 @@ std::vector<Finding> FindOpenAccounts(cli::Connection& connection) {
   findings.push_back(
       {.severity = Severity::kCritical,
        .what = fmt::format("anybody can log in with an empty password as: {}", absl::StrJoin(open, ", ")),
-       .advice = "Give each of them a password: user passwd NAME"});
+       .advice = "Set a password for each of these users: kvorumctl user passwd NAME"});
   return findings;
 }
 

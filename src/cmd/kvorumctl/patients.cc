@@ -26,7 +26,8 @@ Patient LookAt(Session& session, const etcdserverpb::Member& member, const std::
     return patient;
   }
   if (status->header().member_id() != member.id()) {
-    patient.error = fmt::format("member {:x} answers there", status->header().member_id());
+    patient.error =
+        fmt::format("a different member ({:x}) responds at this URL", status->header().member_id());
     patient.is_elsewhere = true;
     return patient;
   }
@@ -52,7 +53,7 @@ std::vector<Patient> LookAtAll(Session& session, const etcdserverpb::MemberListR
     if (member.clienturls().empty())
       return Patient{.member = member,
                      .endpoint = fmt::format("member {:x}", member.id()),
-                     .error = "it was added but never started"};
+                     .error = "the member was added but never started"};
     Patient patient = LookAt(session, member, member.clienturls(0));
     const bool has_other_way = member.id() == list.header().member_id() && endpoint != patient.endpoint;
     return !patient.error.empty() && has_other_way ? LookAt(session, member, endpoint) : patient;

@@ -96,7 +96,7 @@ absl::StatusOr<bool> TakeTurn(const std::vector<std::string>& pods, const View& 
 absl::Status AwaitStop(Session& session) {
   const auto limit = config::ParseDuration(session.Text("within"));
   if (session.words().size() != 1 || !limit)
-    return BadArguments("it takes one name, and --within a duration");
+    return BadArguments("pod await-stop takes one service name, and --within takes a duration");
   const MonotonicTime begin = SystemClock().Now();
   MonotonicTime worked = begin;
   Random chance(SystemEntropy());  // two that have given way to each other do not meet again
@@ -113,36 +113,36 @@ absl::Status AwaitStop(Session& session) {
       if (may_stop) cli::Pause(kLinger);
     }
     if (!may_stop) continue;
-    session.Say("There is nothing to wait for", cli::JsonObject().Add("may_stop", true));
+    session.Say("This pod can be stopped now", cli::JsonObject().Add("may_stop", true));
     return absl::OkStatus();
   }
-  return cli::ExitWith(cli::kExitError, "the majority still depends on this member");
+  return cli::ExitWith(cli::kExitError, "stopping this member would still cause quorum loss");
 }
 
 absl::Status CheckRollback(Session& session) {
   const std::vector<std::string>& pods = session.words();
   if (pods.empty())
-    return BadArguments("it takes the name of the last pod that stays, and those of the rest");
+    return BadArguments(
+        "pod check-rollback takes the last pod that stays, followed by the pods that the rollback removes");
   const auto refuse = [](const std::string& why, std::string_view advice) {
-    return cli::ExitWith(cli::kExitError, why,
-                         fmt::format("Nothing was changed, but Helm takes the release for pending now. To "
-                                     "end that, run `helm rollback "
-                                     "--no-hooks` to the revision that `helm history` calls deployed. {}",
-                                     advice));
+    return cli::ExitWith(
+        cli::kExitError, why,
+        fmt::format("Nothing was changed, but Helm now marks the release as pending. To clear that, run "
+                    "`helm rollback --no-hooks` to the revision that `helm history` shows as deployed. {}",
+                    advice));
   };
   for (size_t i = 1; i < pods.size(); ++i) {
     // One that has no vote may get it before it is stopped.
     const absl::Status answer = CallHttp(MetricsAt(pods[i]), "GET", "/livez").status();
     if (!answer.ok() && !absl::IsDeadlineExceeded(answer)) continue;
-    return refuse(fmt::format("the rollback would take the member {} away", pods[i]),
+    return refuse(fmt::format("the rollback would remove the running member {}", pods[i]),
                   "Then scale down with `helm upgrade`.");
   }
   if (ViewOf(pods[0]).part == Part::kNeeded) {
-    return refuse(fmt::format("the rollback would stop {} first, and lose the majority", pods[0]),
-                  "Then bring the pod back that is not ready.");
+    return refuse(fmt::format("the rollback would stop {} first, and cause quorum loss", pods[0]),
+                  "Then fix the pod that is not ready.");
   }
-  session.Say("No pod that answers stands in the way of the rollback",
-              cli::JsonObject().Add("may_roll_back", true));
+  session.Say("No reachable pod blocks the rollback", cli::JsonObject().Add("may_roll_back", true));
   return absl::OkStatus();
 }
 
@@ -152,7 +152,7 @@ absl::StatusOr<std::string> CallKubernetes(std::string_view group, std::string_v
   const char* const host = std::getenv("KUBERNETES_SERVICE_HOST");  // NOLINT(concurrency-mt-unsafe)
   const char* const port = std::getenv("KUBERNETES_SERVICE_PORT");  // NOLINT(concurrency-mt-unsafe)
   if (host == nullptr || port == nullptr)
-    return absl::FailedPreconditionError("this is no pod of Kubernetes");
+    return absl::FailedPreconditionError("not running in a Kubernetes pod");
   const auto file = [](std::string_view name) { return fmt::format("{}/{}", kAccountFolder, name); };
   KVORUM_ASSIGN_OR_RETURN(const std::string token, PosixEnv().ReadFile(file("token")));
   KVORUM_ASSIGN_OR_RETURN(const std::string space, PosixEnv().ReadFile(file("namespace")));
@@ -167,11 +167,13 @@ absl::StatusOr<std::string> CallKubernetes(std::string_view group, std::string_v
                {{"authorization", "Bearer " + token}, {"content-type", "application/merge-patch+json"}},
                patch));
   if (response.status == 200) return response.body;
-  return absl::UnavailableError(fmt::format("Kubernetes answers {}: {}", response.status, response.body));
+  return absl::UnavailableError(
+      fmt::format("the Kubernetes API returned status {}: {}", response.status, response.body));
 }
 
 absl::Status NoteFounding(Session& session) {
-  if (session.words().size() != 2) return BadArguments("it takes the names of a StatefulSet and a ConfigMap");
+  if (session.words().size() != 2)
+    return BadArguments("pod note-founding takes the names of a StatefulSet and a ConfigMap");
   // The members are not asked, for they may be those of an earlier release that have not stopped yet.
   for (;; cli::Pause(kAskEvery)) {
     KVORUM_ASSIGN_OR_RETURN(const std::string group,
@@ -182,7 +184,7 @@ absl::Status NoteFounding(Session& session) {
   KVORUM_RETURN_IF_ERROR(CallKubernetes("api/v1", "configmaps/" + session.words()[1],
                                         R"({"data":{"ETCD_INITIAL_CLUSTER_STATE":"existing"}})")
                              .status());
-  session.Say("The cluster exists: from now on, empty pods only join it",
+  session.Say("The cluster is bootstrapped: from now on, empty pods only join it",
               cli::JsonObject().Add("noted", true));
   return absl::OkStatus();
 }
@@ -192,25 +194,27 @@ absl::Status NoteFounding(Session& session) {
 std::vector<Command> PodCommands() {
   return {{.name = "pod await-stop",
            .usage = "SERVICE",
-           .summary = "For the Helm chart: waits while the majority depends on this pod",
+           .summary = "For the Helm chart: waits until this pod can stop without quorum loss",
            .example = "pod await-stop kvorum-members",
-           .group = Group::kUtility,
-           .flags = {{"within", "5m", "Fail after so long"}},
+           .group = Group::kHidden,
+           .flags = {{"within", "5m", "Fail after this duration"}},
            .output = Output::kText,
            .run = &AwaitStop},
           {.name = "pod check-rollback",
            .usage = "HOST [HOST...]",
-           .summary = "For the Helm chart: fails if the first member is needed, or another one runs",
+           .summary =
+               "For the Helm chart: fails if quorum depends on the first HOST, or if another HOST is running",
            .example = "pod check-rollback kvorum-2.kvorum-members kvorum-3.kvorum-members",
-           .group = Group::kUtility,
+           .group = Group::kHidden,
            .flags = {},
            .output = Output::kText,
            .run = &CheckRollback},
           {.name = "pod note-founding",
            .usage = "STATEFULSET CONFIGMAP",
-           .summary = "For the Helm chart: waits until a pod is ready, and notes that in Kubernetes",
+           .summary =
+               "For the Helm chart: waits until a pod is ready, then records the bootstrap in the ConfigMap",
            .example = "pod note-founding kvorum kvorum-founded",
-           .group = Group::kUtility,
+           .group = Group::kHidden,
            .flags = {},
            .output = Output::kText,
            .run = &NoteFounding}};

@@ -92,9 +92,8 @@ void PrintMembers(Session& session, const std::vector<Patient>& all, const std::
   }
   if (session.json()) return;
   if (cli::IsTerminal(1)) session.out << "\x1b[H\x1b[J";
-  session.out << Table(
-      {"member", "role", "puts/s", "deletes/s", "reads/s", "txns/s", "log flush", "database"},
-      std::move(rows));
+  session.out << Table({"member", "role", "puts/s", "deletes/s", "reads/s", "txns/s", "wal sync", "database"},
+                       std::move(rows));
 }
 
 absl::Status Top(Session& session) {

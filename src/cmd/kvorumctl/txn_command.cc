@@ -20,7 +20,8 @@ absl::Status ReadPart(absl::StatusOr<Message> (*parse)(std::string_view line),
     if (!line || !has_end) break;
     bytes += line->size();
     if (bytes > max_bytes)
-      return cli::ExitWith(cli::kExitInvalidInput, "the transaction is longer than any request");
+      return cli::ExitWith(cli::kExitInvalidInput,
+                           "the transaction exceeds the maximum request size (--max-request-bytes)");
     const absl::string_view text = absl::StripAsciiWhitespace(*line);
     if (text.empty()) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(*part->Add(), parse(std::string_view(text.data(), text.size())));
@@ -75,8 +76,7 @@ std::vector<Command> TxnCommands() {
   return {
       {.name = "txn",
        .usage = "",
-       .summary =
-           "Runs a transaction from standard input: conditions, requests if they all hold, requests if not",
+       .summary = "Runs a transaction from standard input: comparisons, success requests, failure requests",
        .example = "txn <<'END'\nvalue(\"a\") = \"1\"\n\nput a 2\n\nget a\n\nEND",
        .group = Group::kKeys,
        .flags = {{"interactive", "false", "Ask for each part", true, 'i'}},

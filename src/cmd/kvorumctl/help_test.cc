@@ -1,0 +1,30 @@
+#include "cmd/kvorumctl/help.h"
+
+#include "cmd/kvorumctl/commands.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace kvorum::ctl {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+TEST(KvorumctlHelp, ListsEveryCommandExceptTheHooksOfTheChart) {
+  const std::string overview = Overview("kvorumctl");
+  for (const Command& command : Commands()) {
+    const bool is_listed = overview.find("\n  " + std::string(command.name) + " ") != std::string::npos;
+    EXPECT_EQ(is_listed, !command.name.starts_with("pod ")) << command.name;
+  }
+  EXPECT_THAT(overview, Not(HasSubstr("Helm")));
+}
+
+TEST(KvorumctlHelp, HiddenCommandsAreStillFound) {
+  for (const char* hook : {"await-stop", "check-rollback", "note-founding"}) {
+    std::vector<std::string> words = {"pod", hook};
+    EXPECT_NE(FindCommand("kvorumctl", &words).value().command, nullptr) << hook;
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::ctl
