@@ -1,11 +1,41 @@
 #include "config/command_line.h"
 
+#include <algorithm>
+
 #include "base/status.h"
 #include "config/flag_table.h"
 #include "config/go_text.h"
 
 namespace kvorum::config {
 namespace {
+
+constexpr size_t kHelpColumns = 100;
+constexpr std::string_view kHelpIndent = "    ";
+
+constexpr std::string_view kExamples = R"(Examples:
+
+  # Start a single member for clients on this machine, at http://localhost:2379.
+  kvorum --data-dir data
+
+  # Start a cluster of three: run this on each machine, with the same secret in the file.
+  kvorum --join 10.0.0.1,10.0.0.2,10.0.0.3 --join-secret-file secret \
+    --listen-client-urls http://0.0.0.0:2379
+
+  # Check the cluster.
+  kvorumctl status
+)";
+
+/// Breaks `text` at spaces into lines of at most kHelpColumns. Lines after the first get kHelpIndent.
+std::string Wrapped(std::string_view first_indent, std::string_view text) {
+  std::string lines;
+  for (std::string_view indent = first_indent; !text.empty(); indent = kHelpIndent) {
+    const size_t room = kHelpColumns - indent.size();
+    const size_t end = text.size() <= room ? text.size() : std::min(text.rfind(' ', room), text.size());
+    lines += fmt::format("{}{}\n", indent, text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return lines;
+}
 
 /// One argument taken apart: `-name=value`.
 struct Argument {
@@ -133,25 +163,28 @@ std::string UsageText() {
   kvorum [flags]
     Start a member.
 
+  kvorum --config-file FILE
+    Read all settings from a YAML file. Other flags and environment variables are then ignored.
+
+  kvorum adopt [--yes | --back]
+    Replace an installed etcd with Kvorum, or go back to etcd.
+
+  kvorum gateway start [flags]
+    Forward TCP connections to the members.
+
+  kvorum grpc-proxy start [flags]
+    Proxy gRPC clients over a few shared connections.
+
   kvorum --version
     Show the version.
 
   kvorum -h | --help
-    Show this help and all flags.
-
-  kvorum --config-file
-    Read all settings from a YAML file. Other flags and environment variables are then ignored.
-
-  kvorum adopt
-    Replace an installed etcd with Kvorum, or go back.
-
-  kvorum gateway
-    Forward TCP connections to the members.
+    Show examples and all flags. Each subcommand has its own --help.
 )";
 }
 
 std::string HelpText() {
-  std::string text;
+  std::string text = fmt::format("{}\n{}\n", kExamples, UsageText());
   for (const FlagSection& section : FlagSections()) {
     if (section.title.empty()) continue;  // names of older releases
     text += fmt::format("{}:\n", section.title);
@@ -160,13 +193,14 @@ std::string HelpText() {
       const bool quoted = flag.kind != Kind::kUint && flag.kind != Kind::kUint32 && flag.kind != Kind::kInt &&
                           flag.kind != Kind::kBool;
       const std::string_view quote = quoted ? "'" : "";
-      text += fmt::format("  --{} {}{}{}\n    {}\n", flag.name, quote, flag.default_text, quote, flag.help);
+      text += Wrapped("  ", fmt::format("--{} {}{}{}", flag.name, quote, flag.default_text, quote));
+      text += Wrapped(kHelpIndent, flag.help);
     }
     text += '\n';
   }
   return text +
-         "Every flag can also be set as an environment variable: ETCD_LISTEN_CLIENT_URLS sets "
-         "--listen-client-urls.\n";
+         "Every flag can also be set as an environment variable:\n"
+         "ETCD_LISTEN_CLIENT_URLS sets --listen-client-urls.\n";
 }
 
 }  // namespace kvorum::config

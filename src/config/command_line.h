@@ -32,9 +32,9 @@ std::string ShownValue(std::string_view flag, std::string_view value);
 /// The same of a command line, which may be none.
 std::vector<std::string> ShownArguments(std::vector<std::string> arguments);
 
-/// The text for standard error on a mistake and for --help.
+/// The ways to call the program, for standard error after a mistake.
 std::string UsageText();
-/// Every flag with default and meaning, by section.
+/// The output of --help: examples, the usage, and every flag with its default and meaning, by section.
 std::string HelpText();
 
 }  // namespace kvorum::config

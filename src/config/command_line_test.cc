@@ -1,5 +1,7 @@
 #include "config/command_line.h"
 
+#include <sstream>
+
 #include "config/flag_table.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -112,6 +114,25 @@ TEST(ConfigHelp, ShowsWhatIsBuiltAndNothingElse) {
       EXPECT_EQ(help.find("\n  " + line) != std::string::npos, shown) << flag.name;
     }
   }
+}
+
+TEST(ConfigHelp, StartsWithExamplesAndListsEverySubcommand) {
+  const std::string help = HelpText();
+  EXPECT_TRUE(help.starts_with("Examples:\n"));
+  for (const char* subcommand : {"adopt", "gateway start", "grpc-proxy start"})
+    EXPECT_THAT(help, HasSubstr(fmt::format("\n  kvorum {} ", subcommand)));
+  EXPECT_THAT(help, HasSubstr("bare IP addresses"));
+  EXPECT_THAT(help, HasSubstr("'member' or 'replica'"));
+}
+
+TEST(ConfigHelp, WrapsAt100ColumnsWithoutLosingWords) {
+  std::istringstream help(HelpText());
+  std::string unwrapped;
+  for (std::string line; std::getline(help, line);) {
+    EXPECT_LE(line.size(), 100u) << line;
+    unwrapped += line.starts_with("    ") ? line.substr(3) : line;
+  }
+  EXPECT_THAT(unwrapped, HasSubstr(std::string(FindFlag("leave-for-etcd")->help)));
 }
 
 TEST(ConfigFlagTable, EverySettingIsFoundByItsEnvironmentName) {

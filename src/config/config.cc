@@ -490,7 +490,7 @@ absl::StatusOr<LogRotation> ParseLogRotation(const std::string& json, std::vecto
       if (!field.is_bool()) return invalid("true or false");
       *truth->second = field.as_bool();
     } else if (key == "filename") {  // --log-outputs names the file
-      if (!field.is_string() && !field.is_null()) return invalid("a text");
+      if (!field.is_string() && !field.is_null()) return invalid("a string");
     } else if (unknown != nullptr) {
       unknown->emplace_back(name.data(), name.size());
     }

@@ -53,7 +53,7 @@ struct Config {
   bool socket_reuse_address;
   uint64_t io_threads;  ///< 0: as many as CpuLimit says
 
-  // A cluster that runs itself.
+  // Autopilot.
   std::vector<std::string> join;
   std::string restore_from;
   std::string restore_cluster;

@@ -227,8 +227,8 @@ class Reader {
     }
     if (IsMistakenUnit(flag, yaml, *value)) {
       file_.notes.push_back({LogLevel::kWarn,
-                             "a number without a unit means nanoseconds, which is too short here and has no "
-                             "effect; write it like 30d or 12h",
+                             "ignoring a duration that is too short, because a number without a unit means "
+                             "nanoseconds; write it like 30d or 12h",
                              {{"key", std::string(flag.file_key)}, {"line", fmt::format("{}", yaml.line)}}});
       return absl::OkStatus();
     }

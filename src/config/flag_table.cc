@@ -92,8 +92,8 @@ FlagSection MemberSection() {
           {"memory-mlock", Kind::kBool, "false", "memory-mlock", &Config::memory_mlock,
            "Lock the database in memory, so that it is never swapped out."},
           {"compression", Kind::kBool, "false", "compression", &Config::compression,
-           "Compress values in the database, between members and in the archive. Give it to all members or "
-           "to none."},
+           "Compress values in the database, between members and in the archive. Set this flag on all "
+           "members or on none."},
           {"quota-backend-bytes", Kind::kInt, "0", "quota-backend-bytes", &Config::quota_backend_bytes,
            "Maximum size of the database in bytes. Beyond it, an alarm is raised and writes are refused (0: "
            "2 GiB; negative: no limit)."},
@@ -102,7 +102,8 @@ FlagSection MemberSection() {
            "'array' or 'map'. Accepted for compatibility with etcd, but has no effect.", true, "|array|map"},
           {"backend-batch-interval", Kind::kDuration, "0s", "backend-batch-interval",
            &Config::backend_batch_interval,
-           "Maximum time before the database commits its writes (0: 100ms, or 500ms for a few)."},
+           "Maximum time before the database commits its writes (0: 100ms, or 500ms if there are only a few "
+           "writes)."},
           {"backend-batch-limit", Kind::kInt, "0", "backend-batch-limit", &Config::backend_batch_limit,
            "Maximum number of writes before the database commits them (0: 10000)."},
           {"max-txn-ops", Kind::kUint, "128", "max-txn-ops", &Config::max_txn_ops,
@@ -132,43 +133,46 @@ FlagSection MemberSection() {
 }
 
 FlagSection AutopilotSection() {
-  return {"A cluster that runs itself",
-          {
-              {"join", Kind::kList, "", "join", &Config::join,
-               "Peer URLs of the machines, or a DNS name that gives them. The same on each machine, at every "
-               "start."},
-              {"join-secret-file", Kind::kPath, "", "join-secret-file", &Config::join_secret_file,
-               "File with the secret by which members join and encrypt. Further lines are accepted, too."},
-              {"join-trust-network", Kind::kBool, "false", "join-trust-network", &Config::join_trust_network,
-               "Let every machine join that can reach the peer port."},
-              {"voters", Kind::kUint, "3", "voters", &Config::voters,
-               "Number of members that vote, with --join (0: 3, 5 or 7, as many as there are). The others "
-               "stand by. Unless it is given, a cluster keeps a higher number."},
-              {"replace-after", Kind::kDuration, "5m0s", "replace-after", &Config::replace_after,
-               "How long a voter has to be dead until a standby takes its place, with --join."},
-              {"promote-after", Kind::kDuration, "10s", "promote-after", &Config::promote_after,
-               "How long a standby has to keep up until it may vote. Leadership moves by priority after "
-               "three times as long."},
-              {"restore-from", Kind::kString, "", "restore-from", &Config::restore_from,
-               "With --join: a new cluster begins with the keys of this archive, snapshot file or data "
-               "directory."},
-              {"restore-cluster", Kind::kString, "", "restore-cluster", &Config::restore_cluster,
-               "ID of the cluster to restore, if the archive has several."},
-              {"restore-timeline", Kind::kString, "", "restore-timeline", &Config::restore_timeline,
-               "The timeline to restore, as `kvorumutl list` names it (empty: the newest)."},
-              {"restore-to-index", Kind::kUint, "0", "restore-to-index", &Config::restore_to_index,
-               "The last log entry to restore, in place of --restore-to."},
-              {"restore-to", Kind::kString, "", "restore-to", &Config::restore_to,
-               "The revision or time to restore (empty: the newest)."},
-              {"zone", Kind::kString, "", "zone", &Config::zone,
-               "Where this member runs. With --join, the voters are spread over the zones."},
-              {"leader-priority", Kind::kUint32, "1", "leader-priority", &Config::leader_priority,
-               "The voter with the highest priority leads (0: an arbiter, which hands over within seconds)."},
-              Choice("role", "member", &Config::role, "member|replica",
-                     "A replica never votes, and serves all requests."),
-              {"auto-maintenance", Kind::kBool, "false", "auto-maintenance", &Config::auto_maintenance,
-               "Compact, defragment and clear the alarm as the quota requires. On by default with --join."},
-          }};
+  return {
+      "Autopilot",
+      {
+          {"join", Kind::kList, "", "join", &Config::join,
+           "The machines of the cluster, separated by commas: bare IP addresses, peer URLs, or a DNS name "
+           "that resolves to them. Turns autopilot on. Use the same value on every machine, at every start."},
+          {"join-secret-file", Kind::kPath, "", "join-secret-file", &Config::join_secret_file,
+           "File with the join secret, which admits new members and, without peer certificates, encrypts "
+           "peer traffic. Secrets on further lines are also accepted, for rotation."},
+          {"join-trust-network", Kind::kBool, "false", "join-trust-network", &Config::join_trust_network,
+           "Allow any machine that can reach the peer port to join."},
+          {"voters", Kind::kUint, "3", "voters", &Config::voters,
+           "Number of voters, with --join (0: 3, 5 or 7, depending on the number of members). The other "
+           "members are standbys. Without this flag, a cluster that has more voters keeps them."},
+          {"replace-after", Kind::kDuration, "5m0s", "replace-after", &Config::replace_after,
+           "How long a voter must be unhealthy before a standby replaces it, with --join."},
+          {"promote-after", Kind::kDuration, "10s", "promote-after", &Config::promote_after,
+           "How long a standby must be healthy before it can be promoted to voter. A leadership transfer by "
+           "--leader-priority waits three times as long."},
+          {"restore-from", Kind::kString, "", "restore-from", &Config::restore_from,
+           "With --join: bootstrap a new cluster from this archive, snapshot file or data directory."},
+          {"restore-cluster", Kind::kString, "", "restore-cluster", &Config::restore_cluster,
+           "ID of the cluster to restore, if the archive has several."},
+          {"restore-timeline", Kind::kString, "", "restore-timeline", &Config::restore_timeline,
+           "Timeline to restore, as shown by `kvorumutl list` (empty: the newest)."},
+          {"restore-to-index", Kind::kUint, "0", "restore-to-index", &Config::restore_to_index,
+           "Index of the last Raft log entry to restore, instead of --restore-to."},
+          {"restore-to", Kind::kString, "", "restore-to", &Config::restore_to,
+           "Revision or time for a point-in-time restore (empty: the newest)."},
+          {"zone", Kind::kString, "", "zone", &Config::zone,
+           "Failure zone of this member. With --join, autopilot spreads the voters over the zones."},
+          {"leader-priority", Kind::kUint32, "1", "leader-priority", &Config::leader_priority,
+           "The voter with the highest priority becomes leader (0: an arbiter, which transfers leadership "
+           "within seconds if elected)."},
+          Choice("role", "member", &Config::role, "member|replica",
+                 "'member' or 'replica'. A replica serves all requests, but never votes."),
+          {"auto-maintenance", Kind::kBool, "false", "auto-maintenance", &Config::auto_maintenance,
+           "Compact, defragment and clear the NOSPACE alarm as needed to stay within the quota. On by "
+           "default with --join."},
+      }};
 }
 
 FlagSection ClusteringSection() {
@@ -200,11 +204,11 @@ FlagSection ClusteringSection() {
                  "Keep the cluster version at or below this release, so that etcd members of that release "
                  "can join or come back."),
           {"leave-for-etcd", Kind::kBool, "false", "leave-for-etcd", &Config::leave_for_etcd,
-           "At each stop, leave a data directory that etcd starts from, and never raise the cluster version. "
-           "If the program is called etcd, this is the default, but only a database of up to 256 MiB is "
-           "converted."},
+           "At each stop, convert the data directory so that etcd can start from it, and never raise the "
+           "cluster version. This is the default if the program is named etcd, but then only a database of "
+           "up to 256 MiB is converted."},
           {"disable-abilities", Kind::kList, "", "disable-abilities", &Config::disable_abilities,
-           "Abilities that this member does not announce, so that the cluster stops using them."},
+           "Capabilities that this member does not announce, so that the cluster stops using them."},
           {"enable-v2", Kind::kBool, "true", "enable-v2", &Config::enable_v2,
            "Serve the v2 API. Its keys are replicated either way."},
           Choice("v2-deprecation", kV2NotYet, &Config::v2_deprecation,
@@ -370,14 +374,14 @@ FlagSection ArchiveSection() {
   return {"Archive",
           {
               {"scrub-interval", Kind::kDuration, "30s", "scrub-interval", &Config::scrub_interval,
-               "Least time between two checks of all stored data, and of its hash with the other members (0: "
-               "never)."},
+               "Minimum time between scrubs, which verify all stored data and compare its hash with the "
+               "other members (0: never)."},
               {"archive", Kind::kString, "", "archive", &Config::archive,
                "Directory or S3 bucket (s3://BUCKET/PREFIX) in which every committed change is kept."},
               {"archive-key-file", Kind::kString, "", "archive-key-file", &Config::archive_key_file,
                "File with the keys that encrypt the archive, one per line. The first is used for writing."},
               {"archive-base-interval", Kind::kDuration, "24h0m0s", "archive-base-interval",
-               &Config::archive_base_interval, "Time between full copies of the state in the archive."},
+               &Config::archive_base_interval, "Time between base backups in the archive."},
               {"archive-keep", Kind::kDuration, "0s", "archive-keep", &Config::archive_keep,
                "How far back the archive must reach. Older changes are deleted (0: keep everything)."},
               {"archive-keep-bytes", Kind::kUint, "0", "archive-keep-bytes", &Config::archive_keep_bytes,
@@ -464,8 +468,8 @@ FlagSection FeatureSection() {
            &Config::tracing_instance_id, "Name of this member in spans."},
           {"distributed-tracing-sampling-rate", Kind::kInt, "0", "distributed-tracing-sampling-rate",
            &Config::tracing_sampling_rate,
-           "How many of a million calls are traced if the caller has no trace. Otherwise the caller "
-           "decides."},
+           "Number of calls per million to trace if the caller sends no trace context. Otherwise the "
+           "caller's sampling decision applies."},
       }};
 }
 
@@ -473,7 +477,8 @@ FlagSection UnsafeSection() {
   return {"Unsafe",
           {
               {"force-new-cluster", Kind::kBool, "false", "force-new-cluster", &Config::force_new_cluster,
-               "Start from the data directory as a cluster of this member alone. Use it for one start only."},
+               "Start a new single-member cluster from the data directory, to recover from quorum loss. Use "
+               "this flag for one start only."},
               {"unsafe-no-fsync", Kind::kBool, "false", "unsafe-no-fsync", &Config::unsafe_no_fsync,
                "Do not wait for writes to reach the disk. Acknowledged data may be lost in a crash."},
           }};

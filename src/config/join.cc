@@ -34,7 +34,8 @@ absl::StatusOr<std::vector<Url>> OwnPeerUrls(const Sources& sources, const Confi
   });
   if (own.size() > 1) {
     return Invalid(fmt::format(
-        "--join names this machine several times ({}): choose one with --listen-peer-urls", JoinUrls(own)));
+        "--join lists this machine several times ({}): choose one address with --listen-peer-urls",
+        JoinUrls(own)));
   }
   if (!own.empty() || !sources.sources_towards) return own;
   for (const std::vector<Url>* urls : {&list.fixed, &list.names}) {
@@ -63,7 +64,7 @@ absl::StatusOr<Url> OwnPeerUrl(const Sources& sources, const Config& config, con
   if (!own.empty() && std::ranges::count(own, At(like, host)) == 0)
     return *std::ranges::min_element(own, {}, [](const Url& url) { return url.host.starts_with('['); });
   if (host.empty())
-    return Invalid("--join does not name this machine: give its address with --initial-advertise-peer-urls");
+    return Invalid("cannot find this machine's address in --join: set --initial-advertise-peer-urls");
   return At(like, host);
 }
 
@@ -118,8 +119,9 @@ absl::Status CheckWhoMayJoin(const Config& config) {
       std::ranges::all_of(config.listen_peer_urls, is_guarded))
     return absl::OkStatus();
   return Invalid(
-      "with --join, whoever reaches the peer port could become a member and read all data: use https with "
-      "--peer-trusted-ca-file, or --join-secret-file, or say --join-trust-network");
+      "with --join, anyone who can reach the peer port could become a member and read all data: set "
+      "--join-secret-file, use https with --peer-trusted-ca-file, or accept the risk with "
+      "--join-trust-network");
 }
 
 }  // namespace
@@ -160,10 +162,11 @@ absl::StatusOr<JoinList> ParseJoin(const Config& config) {
       url = ParseUrl(fmt::format("{}:{}", entry, own.IsSocket() ? std::string(kUsualPeerPort) : own.Port()));
     if (!url.ok() || entry.find('=') != std::string::npos || (!url->IsSocket() && IsWildcard(*url)))
       return Invalid(fmt::format(
-          "--join: {} is neither a peer URL such as http://10.0.0.1:2380 nor a DNS name", Quoted(given)));
+          "--join: {} is not an IP address, a peer URL such as http://10.0.0.1:2380, or a DNS name",
+          Quoted(given)));
     (scheme_end != std::string::npos || IsAddress(*url) ? list.fixed : list.names).push_back(*std::move(url));
   }
-  if (list.fixed.empty() && list.names.empty()) return Invalid("--join names no machine");
+  if (list.fixed.empty() && list.names.empty()) return Invalid("--join must list at least one machine");
   std::ranges::sort(list.fixed);
   list.fixed.erase(std::unique(list.fixed.begin(), list.fixed.end()), list.fixed.end());
   return list;
@@ -179,7 +182,7 @@ absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::stri
   if (!config.restore_to.empty() && config.restore_to_index != 0)
     return Invalid("use only one of --restore-to and --restore-to-index");
   if (config.promote_after < kLeastPromoteAfter) return Invalid("--promote-after must be at least 100ms");
-  if (given("join") && config.join.empty()) return Invalid("--join names no machine");
+  if (given("join") && config.join.empty()) return Invalid("--join must list at least one machine");
   if (config.join.empty()) {
     const Config usual = Defaults();
     const bool needs_join = !config.join_secret_file.empty() || config.join_trust_network ||
@@ -199,7 +202,8 @@ absl::Status SettleJoin(const Sources& sources, absl::FunctionRef<bool(std::stri
   KVORUM_RETURN_IF_ERROR(SettleUrls(sources, given, config));
   if (std::ranges::any_of(config.initial_advertise_peer_urls,
                           [](const Url& url) { return !url.IsSocket() && IsWildcard(url); }))
-    return Invalid("--initial-advertise-peer-urls must be an address at which the others reach this machine");
+    return Invalid(
+        "--initial-advertise-peer-urls must be an address at which the other members can reach this machine");
   return CheckWhoMayJoin(config);
 }
 

@@ -106,7 +106,7 @@ absl::StatusOr<absl::Time> ParseMoment(const std::string& text, absl::Time now) 
       absl::CivilSecond(day.year(), day.month(), day.day(), number(kHour), number(kMinute), number(kSecond)));
   if (moment.kind == absl::TimeZone::TimeInfo::UNIQUE) return moment.pre;
   return absl::InvalidArgumentError(
-      "is in the hour in which the clocks were changed: add its offset, such as +02:00");
+      "falls in a daylight saving time change: add the UTC offset, such as +02:00");
 }
 
 /// As `date`, `date -R` and `date +@%s` print it.

@@ -30,6 +30,7 @@ kvorum_library(cmd_kvorum COLD
     adopt_service_test.cc
     process_test.cc
     proxy_mode_test.cc
+    startup_log_test.cc
     watchdog_test.cc)
 add_dependencies(kvorum_cmd_kvorum git_revision)
 

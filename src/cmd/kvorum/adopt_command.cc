@@ -125,9 +125,9 @@ class Adoption {
     etcd_.drop_in_path = fmt::format("/etc/systemd/system/{}.service.d/{}", service_, kDropInName);
     const std::string& program = etcd_.files.arguments.front();
     if (std::filesystem::path(program).filename() != "etcd") {
-      return absl::FailedPreconditionError(
-          fmt::format("{} does not start etcd itself, but {}: replace etcd with kvorum there",
-                      etcd_.files.unit_path, absl::StrJoin(etcd_.files.arguments, " ")));
+      return absl::FailedPreconditionError(fmt::format(
+          "{} does not start etcd directly, but runs {}: replace etcd with kvorum in that command",
+          etcd_.files.unit_path, absl::StrJoin(etcd_.files.arguments, " ")));
     }
     KVORUM_RETURN_IF_ERROR(ReadVersion(program));
     return ReadSettings();
@@ -162,9 +162,9 @@ class Adoption {
 
   void ShowPlan() const {
     std::cout << fmt::format(
-        "\nKvorum can take over all of this as it is. To do so, it writes {}:\n\n{}\nand restarts the "
-        "service. Nothing has been changed yet.\n  kvorum adopt --yes    makes the change\n  kvorum adopt "
-        "--back   goes back to etcd at any time\n",
+        "\nKvorum can take over all of this unchanged. Adoption writes {}:\n\n{}\nand restarts the service. "
+        "Nothing has been changed yet.\n  kvorum adopt --yes    makes the change\n  kvorum adopt --back   "
+        "goes back to etcd at any time\n",
         etcd_.drop_in_path, DropIn());
   }
 
@@ -245,9 +245,10 @@ class Adoption {
     config.data_dir = Absolute(config.data_dir);
     if (!config.wal_dir.empty()) config.wal_dir = Absolute(config.wal_dir);
     if (!config.data_dir.starts_with('/')) {
-      return absl::FailedPreconditionError(fmt::format(
-          "the data directory {} depends on who starts etcd: set --data-dir to its full path first",
-          config.data_dir));
+      return absl::FailedPreconditionError(
+          fmt::format("the data directory {} is relative to etcd's working directory: set --data-dir to an "
+                      "absolute path first",
+                      config.data_dir));
     }
     for (const std::string& path : CertificateFiles()) {
       KVORUM_ASSIGN_OR_RETURN(const bool exists, PosixEnv().Exists(root_ + path));
@@ -354,7 +355,7 @@ int Run(const std::string& own_path, const Arguments& flags, JsonLogger& logger)
   }
   adoption.Show();
   if (*is_adopted) {
-    std::cout << "\nKvorum runs in its place. To go back to etcd, run `kvorum adopt --back`.\n";
+    std::cout << "\nKvorum has already replaced this etcd. To go back to etcd, run `kvorum adopt --back`.\n";
     return 0;
   }
   if (!flags.IsOn("yes")) {

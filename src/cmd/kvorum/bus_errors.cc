@@ -78,12 +78,11 @@ void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on
     while (read(fd, &fault, sizeof(fault)) != static_cast<ssize_t>(sizeof(fault))) {
     }
     const std::string file = FileAt(fault.address);
-    const std::string error =
-        file.empty() ? "a page of the database is damaged"
-                     : fmt::format(
-                           "a page of {} cannot be read or written: the disk fails, is full, or the "
-                           "file was cut off",
-                           file);
+    const std::string error = file.empty() ? "a page of the database is corrupt"
+                                           : fmt::format(
+                                                 "a page of {} cannot be read or written: the disk is "
+                                                 "failing or full, or the file was truncated",
+                                                 file);
     if (on_damage && (fault.inside_lmdb || file.ends_with(backend::kDataFile)))
       on_damage(fault.is_of_the_disk ? Tagged(StatusTag::kUnreadable, absl::DataLossError(error))
                                      : absl::DataLossError(error));

@@ -37,7 +37,8 @@ void LeaveForEtcd(const config::Config& config, const WayBack& way, Logger& logg
   const uint64_t bytes = PosixEnv().FileSize(layout.backend_dir + "/data.mdb").value_or(0);
   if (!way.is_asked && bytes > kMaxUnaskedBytes && !EtcdWasTried(layout)) {
     KVORUM_LOG(logger, kInfo,
-               "the database is too large to convert at each stop; before etcd, run `etcdutl migrate`",
+               "the database is too large to convert at each stop; run `etcdutl migrate` before starting "
+               "etcd on this data directory",
                {"data-dir", config.data_dir},
                {"target-version", target_version.substr(0, target_version.rfind('.'))});
     return;

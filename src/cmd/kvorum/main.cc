@@ -81,7 +81,6 @@ int Run(const std::vector<std::string>& arguments) {
     return kExitUsage;
   }
   if (command_line->help) {
-    std::cerr << config::UsageText();
     std::cout << config::HelpText();
     return 0;
   }

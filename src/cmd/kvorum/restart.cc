@@ -61,7 +61,7 @@ Restart::Restart(std::vector<std::string> arguments)
 }
 
 void Restart::Now(JsonLogger& logger) const {
-  KVORUM_LOG(logger, kInfo, "starting again in the same process");
+  KVORUM_LOG(logger, kInfo, "restarting in the same process");
   logger.Flush();
   std::string name = PosixEnv().ReadFile("/proc/self/comm").value_or("kvorum");
   std::erase(name, '\n');
@@ -69,7 +69,7 @@ void Restart::Now(JsonLogger& logger) const {
   std::vector<std::string> environment = Environment();
   environment.push_back(fmt::format("{}={}/{}", kVariable, fmt::join(inherited_, ","), name));
   ::execve("/proc/self/exe", Pointers(arguments).data(), Pointers(environment).data());
-  KVORUM_LOG(logger, kFatal, "failed to start again; the next start repairs the member",
+  KVORUM_LOG(logger, kFatal, "failed to restart; start the member again to repair it",
              {"error", std::strerror(errno)});
   _exit(kExitFailure);
 }

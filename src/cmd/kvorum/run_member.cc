@@ -62,7 +62,7 @@ class MemberProcess {
   absl::StatusOr<std::unique_ptr<server::Server>> Open(std::vector<std::string> arguments) {
     const std::string wal_dir = bootstrap::LayoutOf(config_.data_dir, config_.wal_dir).wal_dir;
     if (!config_.restore_from.empty() && wal::Exists(PosixEnv(), wal_dir).value_or(false))
-      KVORUM_LOG(logger_, kWarn, "--restore-from is ignored, because this machine has a log",
+      KVORUM_LOG(logger_, kWarn, "ignoring --restore-from, because this member already has a WAL",
                  {"wal-dir", wal_dir});
     // Other members may let it wait for long, or without end.
     std::optional<StopAtOnce> stop_at_once(std::in_place, [this](int signal) {
@@ -85,6 +85,7 @@ class MemberProcess {
                   .on_prepared =
                       [&](bool is_restart) {
                         stop_at_once.reset();
+                        is_first_start_ = !is_restart;
                         if (has_status_) NotifyServiceManager("STATUS=");
                         WarnOfOpenDirectories(config_, logger_);
                         LogStarting(config_, is_restart, logger_);
@@ -109,7 +110,7 @@ class MemberProcess {
       // A start in the same process does not force again.
       if (seen.empty() || seen != seen_before || (config_.force_new_cluster && !serves))
         return WatchAddress(thread, seen);
-      KVORUM_LOG(logger_, kWarn, "the way to the other machines has changed; taking another address",
+      KVORUM_LOG(logger_, kWarn, "the route to the other machines has changed; switching to a new peer URL",
                  {"from", config_.initial_advertise_peer_urls.front().Text()}, {"to", seen});
       Reopen(/*can_stop=*/serves);
     });
@@ -136,7 +137,8 @@ class MemberProcess {
       return std::string(health::WhyNotAlive(member.health().Current()));
     });
     serving_.store(server.get());
-    server->Start([this, &watchdog] {
+    server->Start([this, &watchdog, &member = server->member()] {
+      if (is_first_start_) LogConsoleUrl(member);
       NotifyReady();
       watchdog.Start();
       if (repair_thread_) repair_thread_->Stop();
@@ -182,6 +184,11 @@ class MemberProcess {
     _exit(kExitFailure);
   }
 
+  void LogConsoleUrl(const member::Member& member) {
+    const std::string url = ConsoleUrl(config_, member.auth().enabled());
+    if (!url.empty()) KVORUM_LOG(logger_, kInfo, "serving the web console", {"url", url});
+  }
+
   void LogSignal(int signal) {
     KVORUM_LOG(logger_, kInfo, "received signal; shutting down", {"signal", SignalName(signal)});
   }
@@ -191,6 +198,7 @@ class MemberProcess {
   const Restart& restart_;
   std::atomic<int> stop_signal_{0};
   std::atomic<server::Server*> serving_{nullptr};
+  bool is_first_start_ = false;
   bool has_status_ = false;  // with the service manager
   // The service manager takes the member for running, so it has to hear of it until the repair is done.
   std::optional<Watchdog> repair_watchdog_;

@@ -2,10 +2,14 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
+
 #include "absl/strings/str_join.h"
 #include "base/cpu_limit.h"
 #include "base/version.h"
+#include "config/join.h"
 #include "git_revision.h"
+#include "server/listeners.h"
 
 namespace kvorum::cmd {
 namespace {
@@ -83,6 +87,20 @@ void LogStarting(const config::Config& config, bool initialized, Logger& logger)
       {"discovery-srv", config.discovery_srv}, {"serve-discovery", config.serve_discovery},
       {"downgrade-check-interval", config.downgrade_check_time}, {"max-learners", config.max_learners},
       {"v2-deprecation", config.v2_deprecation});
+}
+
+std::string ConsoleUrl(const config::Config& config, bool is_auth_enabled) {
+  if (!config.console || !config.enable_grpc_gateway) return "";
+  if (!config.console_given && !is_auth_enabled && server::ServesOthersPlainly(config)) return "";
+  const std::vector<config::Url>& advertised = config.advertise_client_urls;
+  // With --listen-client-http-urls, the client URLs serve only gRPC.
+  const auto& urls = config.listen_client_http_urls.empty() ? advertised : config.listen_client_http_urls;
+  const auto url = std::ranges::find(urls, false, &config::Url::IsSocket);
+  if (url == urls.end()) return "";
+  if (!config::IsWildcard(*url)) return url->Text() + "/console";
+  const auto named = std::ranges::find_if(
+      advertised, [](const config::Url& one) { return !one.IsSocket() && !config::IsWildcard(one); });
+  return config::At(*url, named == advertised.end() ? "localhost" : named->Hostname()).Text() + "/console";
 }
 
 void WarnOfOpenDirectories(const config::Config& config, Logger& logger) {

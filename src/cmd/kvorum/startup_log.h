@@ -17,6 +17,9 @@ void WriteNote(const config::Note& note, Logger& logger);
 /// The line "starting an etcd server": every setting that matters, by etcd's names.
 void LogStarting(const config::Config& config, bool initialized, Logger& logger);
 
+/// The URL of the console. Empty if the member does not serve the console, or only on Unix sockets.
+std::string ConsoleUrl(const config::Config& config, bool is_auth_enabled);
+
 /// Warns of directories of the member that others than their owner may read.
 void WarnOfOpenDirectories(const config::Config& config, Logger& logger);
 

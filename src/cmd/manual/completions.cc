@@ -71,7 +71,9 @@ std::vector<CompletedCommand> KvorumCommands() {
            .flags = {{.name = "yes", .help = "Make the change.", .is_switch = true, .choices = {}},
                      {.name = "back", .help = "Go back to etcd.", .is_switch = true, .choices = {}}}},
           {.name = "gateway start", .summary = "Forward TCP connections to the members", .flags = {}},
-          {.name = "grpc-proxy start", .summary = "Serve many clients with few connections", .flags = {}}};
+          {.name = "grpc-proxy start",
+           .summary = "Proxy gRPC clients over a few shared connections",
+           .flags = {}}};
 }
 
 std::vector<CompletedCommand> KvorumutlCommands() {

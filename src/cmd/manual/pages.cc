@@ -125,8 +125,8 @@ std::string KvorumPage() {
   page.Section("Exit status")
       .Paragraph(
           "The status is 1 if kvorum cannot start or the disk fails, 2 if a flag is invalid, and 0 if the "
-          "member was removed from its cluster. After SIGTERM or SIGINT, kvorum shuts down properly and then "
-          "ends by the same signal.");
+          "member was removed from its cluster. After SIGTERM or SIGINT, kvorum shuts down gracefully and "
+          "then terminates with the same signal.");
   page.Section("Examples")
       .Paragraph("To try it with a single member:")
       .Example("kvorum --data-dir /tmp/kvorum\nkvorumctl put greeting hello");
@@ -173,7 +173,7 @@ std::string ConfigFilePage() {
 }
 
 std::string KvorumctlPage() {
-  ManPage page("kvorumctl", 1, "command line of Kvorum and etcd");
+  ManPage page("kvorumctl", 1, "command-line client for Kvorum and etcd");
   page.Section("Synopsis").Example("kvorumctl COMMAND [flags]");
   page.Section("Description")
       .Paragraph(
