@@ -12,7 +12,7 @@ groups:
           description: "The cluster {{ $labels.job }} keeps working as long as a quorum of voters is up."
           docs: a-member-does-not-answer
 
-      # A pod that does not exist is no target, so it is never down.
+      # A pod that does not exist is not a scrape target, so KvorumMemberDown never fires for it.
       - alert: KvorumMemberMissing
         expr: max by (job) (kvorum_cluster_voters) > count by (job) (up)
         for: 5m

@@ -1,4 +1,4 @@
-# Of cluster/ it needs only types, so kvorumctl can link it without the database.
+# This library needs only types from cluster/, so kvorumctl can link it without the database.
 kvorum_library(health COLD
   SRCS
     cluster_health.cc

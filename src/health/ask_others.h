@@ -12,7 +12,7 @@
 
 namespace kvorum::health {
 
-/// What each of the other members answered, or why it did not.
+/// The response of each other member, or the error of the request.
 template <typename T>
 using Answers = std::map<MemberId, absl::StatusOr<T>>;
 
@@ -26,7 +26,7 @@ void AskOthers(const std::vector<cluster::Member>& others, Executor* executor, A
     size_t missing = 0;
     absl::AnyInvocable<void(Answers<T>)> done;
   };
-  auto round = std::make_shared<Round>();  // shared by the questions
+  auto round = std::make_shared<Round>();  // shared by the requests
   round->missing = others.size();
   round->done = std::move(done);
   if (others.empty()) return executor->Post([round] { round->done({}); });

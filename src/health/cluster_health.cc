@@ -65,7 +65,7 @@ const MemberHealth* ClusterHealth::leader() const {
       newest = &*one.report;
   }
   const MemberHealth* const named = newest == nullptr ? nullptr : Find(newest->leader);
-  // It is the first to know that it has stepped down.
+  // A leader that has stepped down knows this before the other members do.
   const bool denies = named != nullptr && named->report && named->report->term >= newest->term &&
                       named->report->leader != named->id;
   return denies ? nullptr : named;
@@ -99,7 +99,7 @@ int ClusterHealth::FailureTolerance() const {
     return static_cast<int>(CountVoters(counts)) - static_cast<int>(quorum());
   };
   int spare = spare_of(nullptr, nullptr);
-  // The leader may be the first to fail, and its successor has only those whom it reaches.
+  // The leader may fail first, and its successor can count only on the voters that it can reach.
   if (const MemberHealth* const leads = leader(); leads != nullptr && spare > 0) {
     int after = -1;
     for (const MemberHealth& heir : members) {
@@ -107,7 +107,7 @@ int ClusterHealth::FailureTolerance() const {
     }
     spare = std::min(spare, after + 1);
   }
-  // One whose apply thread is stuck still takes entries.
+  // A member whose apply thread is stuck is unhealthy, but still acknowledges entries.
   return spare < 0 && service() == Service::kWorks ? 0 : spare;
 }
 

@@ -15,12 +15,12 @@
 
 namespace kvorum::health {
 
-/// What a member says about its release. Members of etcd answer this, too.
+/// The versions that a member reports. etcd members report them too.
 struct Versions {
   std::string server;   ///< "3.7.1"
   std::string cluster;  ///< "3.7.0", or "not_decided"
   std::string kvorum;   ///< Kvorum's own version; empty for a member of etcd
-  MemberId member;      ///< who answered; 0 if it did not say
+  MemberId member;      ///< the member that responded; 0 if the response has no ID
   cluster::Abilities abilities;
 };
 
@@ -28,21 +28,21 @@ struct Versions {
 struct Stall {
   enum class Part : uint8_t { kNone, kLog, kDatabase, kApply, kRaft };
   enum class Degree : uint8_t {
-    kSlow,     ///< at most; it serves
-    kStalled,  ///< clients should go elsewhere
-    kHung,     ///< for longer than any request waits
+    kSlow,     ///< slow at worst; the member still serves clients
+    kStalled,  ///< clients should use another member
+    kHung,     ///< stalled for longer than any request waits
   };
   Part part = Part::kNone;
   Degree degree = Degree::kSlow;
   std::chrono::nanoseconds time{0};
-  std::chrono::nanoseconds longest_of_late{0};  ///< this one included
+  std::chrono::nanoseconds longest_of_late{0};  ///< the longest recent stall, including this one
 
-  /// For the operator; empty below kStalled.
+  /// The reason in words for the operator; empty below kStalled.
   std::string_view Why() const { return degree == Degree::kSlow ? "" : Describe(part); }
   static std::string_view Describe(Part part);
 };
 
-/// The last time that a member replaced its data with that of the others.
+/// The last time that a member resynced its data from the other members.
 struct Repair {
   uint64_t count = 0;  ///< 0: never
   WallTime time{};
@@ -58,58 +58,60 @@ struct Digest {
 
 /// How far a member's data can be trusted.
 struct alignas(4) Integrity {
-  bool is_copy = false;        ///< it has come from one other member, and the rest have not confirmed it
-  bool is_disputed = false;    ///< a voter has other data, and no majority says whose is right
+  bool is_copy = false;        ///< the data came from one other member; the rest have not confirmed it
+  bool is_disputed = false;    ///< hash mismatch with a voter, and no quorum agrees on one hash
   bool claims_repair = false;  ///< the member is about to stop for a repair
-  bool is_doomed = false;      ///< the member could not start again, and nobody could repair it
+  bool is_doomed = false;      ///< a restart would fail, and no other member could repair this one
 };
 
 inline constexpr std::string_view kDoomed =
     "files are corrupt or missing: do not stop this member; save a snapshot now and restore from that "
     "snapshot";
 
-/// How far a member's log reaches.
+/// How far a member's Raft log reaches.
 struct LogReach {
-  // Its end, or that of the log that it has lost.
+  // The last entry of the Raft log, or of the log that the member has lost.
   uint64_t last_term = 0;
   uint64_t last_index = 0;
   uint64_t acked_index = 0;  ///< see replication::AckedIndexes
-  /// It does not run, but waits for its repair. Its end is that of its old log; 0 if that cannot be read.
+  /// The member is not running, but waits for its repair. The last entry is then that of the old log, or 0 if
+  /// the old log cannot be read.
   bool is_waiting = false;
-  bool is_refilling = false;  ///< it has lost its log, and does not have as much again yet
+  bool is_refilling = false;  ///< the member lost its log and has not yet received as much again
 };
 
-/// Where a member runs, and what it is for: its flags.
+/// The flags that say where a member runs and which role it should have.
 struct Profile {
-  std::vector<std::string> peer_urls;  ///< sorted; where it is now, whatever the membership says
+  std::vector<std::string> peer_urls;  ///< sorted; the current URLs, even if the membership has others
   std::string zone;
   uint32_t leader_priority = 1;  ///< 0: an arbiter
   bool is_replica = false;
-  uint32_t voters = 0;  ///< how many it wants; 0 without --join
+  uint32_t voters = 0;  ///< the number of voters that the member asks for; 0 without --join
   static constexpr uint32_t kAsManyAsFit = UINT32_MAX;
   static constexpr uint32_t kDefaultVoters = 3;
   bool maintains_space = false;
   bool are_voters_given = false;
-  bool has_retention = false;  ///< it compacts by age or number
-  /// Earlier releases tell neither `has_retention` nor Report::unreached, and spare no history that is held.
+  bool has_retention = false;  ///< --auto-compaction-retention is set
+  /// Releases up to 0.2 report neither `has_retention` nor Report::unreached, and their compaction ignores
+  /// history holds.
   bool is_after_0_2 = false;
 
-  /// Release 0.2 does not tell whether the flag was given.
+  /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
   bool insists_on_voters() const { return are_voters_given || voters != kDefaultVoters; }
 };
 
 /// What the leader's Raft knows of a member.
 struct Progress {
   std::chrono::nanoseconds silent_for{0};
-  std::chrono::nanoseconds behind_for{0};  ///< since it last had the whole log
-  // Whether these are short.
+  std::chrono::nanoseconds behind_for{0};  ///< since the member last had the leader's whole log
+  // Whether `silent_for` and `behind_for`, respectively, are below the leader's limit.
   bool is_heard = false;
   bool confirms = false;
 };
 
-/// What a member says about its state.
+/// What a member reports about its own state.
 struct Report {
-  MemberId leader;  ///< 0 if it knows none
+  MemberId leader;  ///< 0 if the member knows no leader
   uint64_t term = 0;
   uint64_t committed_index = 0;
   uint64_t applied_index = 0;
@@ -117,65 +119,68 @@ struct Report {
   int64_t database_bytes_in_use = 0;
   int64_t quota_bytes = 0;
   WallTime started{};
-  /// Earlier releases tell neither this nor what follows.
+  /// Earlier releases report neither this field nor the following ones.
   std::optional<LogReach> log;
   Stall stall;
   Repair repair;
   ClusterId cluster;
   MemberId id;
   Profile profile{};
-  bool is_starting = false;  ///< it has not caught up since its start
+  bool is_starting = false;  ///< the member has not caught up since it started
   bool is_defragmenting = false;
-  /// Of the leader: what it does for the cluster or waits for, and why.
+  /// Only from the leader: what autopilot is doing or waiting for, and why.
   std::vector<std::string> activities{};
-  /// Of the leader, itself included. A member is missing while it is too early to tell.
+  /// Only from the leader, which includes itself. A member is missing while it is too early to judge.
   std::map<MemberId, Progress> followers{};
   std::optional<int64_t> free_disk_bytes{};
   int64_t compact_revision = 0;
   std::optional<WallTime> history_from{};
-  bool awaits_vote = false;  ///< it is to become a voter, and not ready before
-  /// Members that do not answer it, and to which it has no connection.
+  bool awaits_vote = false;  ///< the member may be needed as a voter, and is not ready until promoted
+  /// Members that do not respond to this member, and to which this member has no connection.
   std::vector<MemberId> unreached{};
   std::vector<Digest> digests{};  ///< the last few, oldest first
   bool is_hashing = false;
   Integrity integrity{};
 
   static constexpr int64_t kNeededLogBytes = int64_t{128} << 20;  ///< two segments
-  /// That, and a second database, whose file can be twice as long as what is counted.
+  /// Room for the WAL, and for a second database, whose file can be twice the size of the bytes in use.
   int64_t needed_disk_bytes() const { return 2 * database_bytes_in_use + kNeededLogBytes; }
   bool is_sick() const { return !stall.Why().empty() || (log && log->is_refilling); }
 };
 
-/// One member: its entry in the membership, and what the observer knows about it.
+/// One member: its entry in the membership, and what the observer knows about the member.
 struct MemberHealth : cluster::Member {
-  /// How long the observer has been connected to it without a break, if it is. For the observer itself, for
-  /// ever.
+  /// How long the observer has been connected to the member without a break; empty if not connected. The
+  /// observer counts as always connected to itself.
   std::optional<std::chrono::nanoseconds> connected_for;
-  /// Whether it answered the last time it was asked.
+  /// Whether the member responded to the last poll.
   bool answers = false;
-  /// Its last answer, however old, unless the log says that it has changed between etcd and Kvorum since.
+  /// From the last response, however old. Empty if the Raft log shows that the member has since switched
+  /// between etcd and Kvorum.
   std::optional<Versions> versions;
-  /// The observer had applied the log up to here when it last asked.
+  /// The observer's applied index at the time of the last poll.
   uint64_t asked_at_index = 0;
   MonotonicTime asked_at{};
-  /// It was last asked before the cluster changed, and may be another release or elsewhere by now.
+  /// The last poll predates a change of the cluster, so the member's release or address may have changed.
   bool is_outdated = false;
   std::optional<Report> report;
   std::string error;        ///< why there is no report
-  bool is_waiting = false;  ///< what answers at its address does not serve yet
+  bool is_waiting = false;  ///< a process responds at the member's address, but does not serve yet
   std::optional<Profile> last_profile;
-  /// The leader's word. Leaders of etcd and of earlier releases give none.
+  /// Replication progress as the leader reports it. Leaders that run etcd or an earlier release report none.
   std::optional<Progress> progress;
 
-  /// It confirms entries, or else answers, and has not said that it is stalled or being repaired.
+  /// Whether the member acknowledges the leader's entries (without `progress`: responds to polls), and has
+  /// not reported a stall or a resync. See also ClusterHealth::IsWell.
   bool is_well() const { return (progress ? progress->confirms : answers) && !(report && report->is_sick()); }
-  /// The default one if it has never told.
+  /// The last reported profile, or the default profile if the member has never reported one.
   const Profile& profile() const;
-  /// Each of the two says that it cannot reach the other.
+  /// Whether both members report that they cannot reach each other. One report is enough if the other member
+  /// is healthy but cannot report this.
   bool IsApartFrom(const MemberHealth& other) const;
-  /// For people: its name, or else its ID.
+  /// For messages: the member's name, or else its ID.
   std::string label() const;
-  /// It has published itself at least once.
+  /// Whether the member has published its name and client URLs at least once.
   bool has_started() const { return !name.empty(); }
 };
 
@@ -186,7 +191,7 @@ struct Alarm {
   bool is_of_removed = false;
 };
 
-/// How a cluster is, as one observer sees it at one moment. The observer is a member, or `kvorumctl`.
+/// The state of a cluster, as one observer sees it at one moment. The observer is a member, or `kvorumctl`.
 /// All arithmetic on quorums outside of raft/ is here.
 struct ClusterHealth {
   using Predicate = absl::FunctionRef<bool(const MemberHealth&)>;
@@ -197,15 +202,15 @@ struct ClusterHealth {
   cluster::Downgrade downgrade;
   cluster::Abilities abilities_in_use;
   bool is_paused = false;
-  uint32_t wanted_voters = 0;  ///< as the log has it; 0: not yet
+  uint32_t wanted_voters = 0;  ///< as recorded in the Raft log; 0 if not recorded yet
 
-  /// The observer, if it is a member. One that has just joined is not among `members` yet.
+  /// The observer, if it is a member. A member that has just joined is not in `members` yet.
   struct Local {
     MemberId id;
-    bool serves = true;  ///< it is no mere learner
-    /// Its applied index was read before everything else here.
+    bool serves = true;  ///< false for a learner that refuses client requests
+    /// The applied index in this report was read before all other fields of the ClusterHealth.
     Report report;
-    /// It knows no leader, but did an election timeout ago.
+    /// The observer knows no leader, but knew one within the last election timeout.
     bool is_electing = false;
     std::optional<std::chrono::nanoseconds> leading_for;
   };
@@ -213,51 +218,53 @@ struct ClusterHealth {
 
   const MemberHealth* Find(MemberId id) const;
 
-  /// The fewest of `count` that are more than half.
+  /// The smallest number that is more than half of `count`.
   static constexpr size_t Majority(size_t count) { return count / 2 + 1; }
   size_t CountVoters(Predicate which) const;
   size_t voters() const;
   size_t quorum() const { return Majority(voters()); }
   bool IsQuorum(Predicate which) const { return CountVoters(which) >= quorum(); }
   bool runs_itself() const { return abilities_in_use.contains(cluster::kAutopilot); }
-  /// Whom the newest report names; null if none does.
+  /// The leader named by the report with the highest term. Null if there is none, or if it has stepped down.
   const MemberHealth* leader() const;
-  /// As MemberHealth::is_well, but without the leader's word it also has to know the leader.
+  /// Like MemberHealth::is_well, with one more condition if the leader reports no progress for the member:
+  /// while the cluster has a leader, the member's report must name a leader too.
   bool IsWell(const MemberHealth& member) const;
 
   enum class Service : uint8_t {
     kWorks,
-    kNoLeader,  ///< although a majority is there
+    kNoLeader,  ///< although a quorum is healthy
     kDown,
-    kUnknown,  ///< those whom the observer does not reach could be a majority
+    kUnknown,  ///< the members that the observer cannot reach could form a quorum
   };
   Service service() const;
-  /// How many more voters may fail before writes fail. Negative if too few are well.
+  /// How many more voters may fail before writes fail. Negative if fewer than a quorum are healthy.
   int FailureTolerance() const;
-  /// Whether the cluster would go on without this member.
+  /// Whether the cluster would keep quorum if this member stopped.
   bool MayStop(const MemberHealth& member) const {
     return !member.votes() || CouldElectWithout(member, quorum());
   }
-  /// The same for its removal, after which the quorum may be smaller.
+  /// Whether the cluster would keep quorum if this member were removed, which may make the quorum smaller.
   bool MayRemove(const MemberHealth& member) const {
     return !member.votes() || CouldElectWithout(member, Majority(voters() - 1));
   }
-  /// What `wanted` comes to if so many members are there.
+  /// The target number of voters: `wanted`, or for kAsManyAsFit 3, 5 or 7 depending on `members`.
   static size_t VotersFor(uint32_t wanted, size_t members);
-  /// Whether a standby is promoted to get from the present number of voters to `wanted`. An even number
-  /// survives no more failures than one less, and has more that can fail.
+  /// Whether a standby should be promoted on the way to `wanted` voters. An even number of voters tolerates
+  /// no more failures than one voter fewer, and has more members that can fail.
   bool MayGrow(size_t wanted, size_t standbys) const {
     return voters() < wanted && (voters() % 2 == 0 || voters() + 1 == wanted || standbys > 1);
   }
-  /// Zones without which too few voters would be well. None unless the voters are in several.
+  /// The zones whose loss would leave fewer than a quorum healthy. Empty unless the voters span several
+  /// zones.
   std::vector<std::string> ZonesAtRisk() const;
-  /// Whether one voter less would survive as many failures.
+  /// Whether the cluster would tolerate as many failures with one voter fewer.
   bool HasUselessVoter() const { return voters() > 0 && voters() % 2 == 0; }
 
-  /// The entries that some member knows to be committed, and that this one has not applied. REQUIRES: a
-  /// report
+  /// The number of entries that some member knows to be committed and `member` has not applied.
+  /// REQUIRES: `member` has a report
   uint64_t EntriesBehind(const MemberHealth& member) const;
-  /// Whether one of the other voters serves, and reaches so many that do, itself included.
+  /// Whether a voter other than `member` is serving and can reach `votes` serving voters, including itself.
   bool CouldElectWithout(const MemberHealth& member, size_t votes) const;
 };
 

@@ -10,19 +10,19 @@ namespace kvorum::health {
 namespace {
 
 constexpr std::chrono::seconds kUsualInterval(4);
-constexpr std::chrono::seconds kRegularPatience(3);
-constexpr std::chrono::milliseconds kPatienceOfPeople(1500);
-/// Answers that come together are told together.
+constexpr std::chrono::seconds kPeriodicTimeout(3);
+constexpr std::chrono::milliseconds kInteractiveTimeout(1500);
+/// Responses that arrive within this delay cause a single call of the listener.
 constexpr std::chrono::milliseconds kListenerDelay(20);
 
 std::chrono::nanoseconds IntervalOf(const ClusterHealth& health) {
-  // Members of etcd serve nobody until the version is decided.
+  // etcd members serve no clients until the cluster version is decided.
   if (health.version.empty()) return std::chrono::milliseconds(250);
   // Writes of the v2 API may wait until every member's release is known.
   const auto is_known = [](const MemberHealth& member) { return member.is_kvorum || member.versions; };
   if (!std::ranges::all_of(health.members, is_known) || health.local.report.awaits_vote)
     return std::chrono::milliseconds(500);
-  // The leader counts restarts, which only a report tells.
+  // The leader counts the restarts of members, and learns of a restart only from a report.
   const auto is_settled = [](const MemberHealth& member) { return member.connected_for >= kUsualInterval; };
   if (health.local.leading_for && !std::ranges::all_of(health.members, is_settled))
     return std::chrono::seconds(1);
@@ -89,7 +89,8 @@ void HealthPoller::AddProgress(ClusterHealth& health) const {
     const auto found = leader->report->followers.find(member.id);
     if (found == leader->report->followers.end()) continue;
     Progress& progress = member.progress.emplace(found->second);
-    // A question that has failed tells sooner than Raft's silence does, unless Raft has heard from it since.
+    // A failed poll reveals a failure sooner than Raft's timeout, unless Raft has heard from the member
+    // since.
     const auto note = notes_.find(member.id);
     if (note == notes_.end() || note->second.error.ok()) continue;
     for (const MonotonicTime asked_at : {note->second.failing_since, note->second.last.time}) {
@@ -149,13 +150,13 @@ void HealthPoller::Poll(std::chrono::nanoseconds patience, std::optional<MemberI
 }
 
 void HealthPoller::Look(absl::AnyInvocable<void(ClusterHealth)> done) {
-  Poll(kPatienceOfPeople, std::nullopt, [this, done = std::move(done)]() mutable {
+  Poll(kInteractiveTimeout, std::nullopt, [this, done = std::move(done)]() mutable {
     ClusterHealth health = Current();
     const auto is_in_doubt = [](const MemberHealth& one) { return !one.answers && one.is_well(); };
     if (std::ranges::none_of(health.members, is_in_doubt)) return done(std::move(health));
     ports_.executor->PostAfter(
         grace(), [this, leader = health.leader()->id, done = std::move(done)]() mutable {
-          Poll(kPatienceOfPeople, leader, [this, done = std::move(done)]() mutable { done(Current()); });
+          Poll(kInteractiveTimeout, leader, [this, done = std::move(done)]() mutable { done(Current()); });
         });
   });
 }
@@ -205,7 +206,7 @@ void HealthPoller::PollRegularly() {
 
 void HealthPoller::AskRegularly(const cluster::Member& member, uint64_t applied_index) {
   if (!asked_.insert(member.id).second) return;
-  Ask(member, applied_index, kRegularPatience, [this, id = member.id] {
+  Ask(member, applied_index, kPeriodicTimeout, [this, id = member.id] {
     ports_.executor->Post([this, id] {
       asked_.erase(id);
       if (!running_.load()) return;

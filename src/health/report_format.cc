@@ -16,7 +16,7 @@ int64_t UnixSeconds(WallTime time) {
 }
 
 WallTime TimeOf(int64_t unix_seconds) {
-  constexpr int64_t kLastSecond = INT64_MAX / 1'000'000'000;  // that nanoseconds can count
+  constexpr int64_t kLastSecond = INT64_MAX / 1'000'000'000;  // the last that fits in 64-bit nanoseconds
   return WallTime(std::chrono::seconds(std::clamp<int64_t>(unix_seconds, 0, kLastSecond)));
 }
 
@@ -73,7 +73,7 @@ Progress Decode(const kvorumpb::Progress& encoded) {
 }
 
 void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
-  // Release 0.1 does not say who answers.
+  // Release 0.1 does not set `answers`.
   member.answers = encoded.answers() || encoded.error().empty();
   member.error = encoded.error();
   member.is_waiting = encoded.is_waiting();

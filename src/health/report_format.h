@@ -7,21 +7,21 @@
 
 namespace kvorum::health {
 
-/// Where members ask each other for a kvorumpb.MemberReport, on their peer URLs. The query `since=N` asks for
+/// The path on the peer URLs that serves a member's kvorumpb.MemberReport. The query `since=N` asks for
 /// the measurements after that Unix second.
 inline constexpr std::string_view kReportPath = "/kvorum/report";
-/// In Unix seconds. Whoever asks for the measurements since then wants none.
+/// In Unix seconds. Pass this value as `since` to get a report without measurements.
 inline constexpr int64_t kEndOfTime = int64_t{1} << 60;
 
-/// Without measurements.
+/// The result has no measurements.
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member);
 Report DecodeReport(const kvorumpb::MemberReport& encoded);
 kvorumpb::Profile EncodeProfile(const Profile& profile);
 Profile DecodeProfile(const kvorumpb::Profile& encoded);
 
-/// For Console/Members; without measurements and a header.
+/// The response of Console/Members, without measurements and without a header.
 kvorumpb::MembersResponse EncodeView(const ClusterHealth& health);
-/// Of any release. `list` is from the same member.
+/// Decodes the view of any release. `list` must come from the same member as `view`.
 ClusterHealth DecodeView(const kvorumpb::MembersResponse& view, const etcdserverpb::MemberListResponse& list);
 
 }  // namespace kvorum::health

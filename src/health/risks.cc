@@ -6,7 +6,7 @@ namespace {
 /// A connection counts once it has lasted this long.
 constexpr std::chrono::seconds kStableConnection(5);
 
-/// Whether the voters other than `id` that have started, and `more` besides, are a quorum among themselves.
+/// Whether the voters other than `id` that have started, plus `more` new voters, are a quorum without `id`.
 bool OthersHaveStarted(const ClusterHealth& health, MemberId id, size_t more) {
   const size_t others = health.CountVoters([id](const MemberHealth& voter) { return voter.id != id; });
   const size_t started =
@@ -44,7 +44,7 @@ Risk RiskOfRemoving(const ClusterHealth& health, MemberId id) {
   const MemberHealth* const member = health.Find(id);
   if (member != nullptr && !member->votes()) return Risk::kNone;
   if (!OthersHaveStarted(health, id, 0)) return Risk::kTooFewStarted;
-  // One that cannot be reached is no part of the quorum that runs.
+  // An unreachable member is not part of the active quorum, so its removal is safe.
   if (member == nullptr || !member->connected_for) return Risk::kNone;
   const bool enough = ConnectedVoters(health) > ClusterHealth::Majority(health.voters() - 1);
   return enough ? Risk::kNone : Risk::kTooFewConnected;
@@ -69,7 +69,7 @@ std::optional<MemberId> StandInFor(const ClusterHealth& health, MemberId voter) 
   const MemberHealth* const leaver = health.Find(voter);
   const uint32_t wanted =
       health.wanted_voters == 0 ? health.local.report.profile.voters : health.wanted_voters;
-  // One that is dead counts against the quorum, so it goes first.
+  // An unhealthy voter only raises the quorum, so it is removed before a standby is promoted.
   if (!health.runs_itself() || leaver == nullptr || !leaver->votes() || !leaver->is_well() ||
       health.voters() > ClusterHealth::VotersFor(wanted, health.members.size() - 1) ||
       !KeepsQuorumWithOneMore(health, kOfLate))

@@ -14,17 +14,20 @@ Risk RiskOfAdding(const ClusterHealth& health, cluster::Role role);
 Risk RiskOfRemoving(const ClusterHealth& health, MemberId id);
 Risk RiskOfPromoting(const ClusterHealth& health, MemberId id);
 
-// The voters that these count.
+// The numbers of voters on which the three checks above are based.
 size_t StartedVoters(const ClusterHealth& health);
 size_t ConnectedVoters(const ClusterHealth& health);
 
-/// Whether the voters that have confirmed the log within `time` would be a quorum without this one.
+/// Whether the voters that had the leader's whole log within `time` would be a quorum after `voter` is
+/// removed or demoted.
 bool KeepsQuorumWithout(const ClusterHealth& health, MemberId voter, std::chrono::nanoseconds time);
-/// The same with one voter more, who is not counted on. A single voter has no other way to grow.
+/// Whether those voters would be a quorum after one voter is added, without counting the new voter. Always
+/// true for a single voter, which has no other way to grow.
 bool KeepsQuorumWithOneMore(const ClusterHealth& health, std::chrono::nanoseconds time);
+/// As `time`: no limit other than the one behind Progress::confirms.
 inline constexpr std::chrono::nanoseconds kOfLate = std::chrono::nanoseconds::max();
 
-/// The standby to be promoted before a voter is removed, so that the cluster never has one too few.
+/// The standby to promote before `voter` is removed, so that the cluster is never a voter short.
 std::optional<MemberId> StandInFor(const ClusterHealth& health, MemberId voter);
 
 }  // namespace kvorum::health

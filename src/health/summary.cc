@@ -23,7 +23,7 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
   if (const MemberHealth* const leader = health.leader(); leader->report)
     doing.insert(doing.end(), leader->report->activities.begin(), leader->report->activities.end());
   if (!doing.empty() || !health.runs_itself()) return doing;
-  // A new leader has not looked at the members yet.
+  // A new leader may not have examined the members yet, so no activity does not prove that it is idle.
   const auto is_settled = [&health](const MemberHealth& one) {
     return StateOf(health, one) == MemberState::kHealthy && !(one.report && one.report->awaits_vote);
   };

@@ -8,7 +8,7 @@
 
 namespace kvorum::health {
 
-// A view in the words of `kvorumctl status`, `doctor` and the console.
+// Describes a ClusterHealth for `kvorumctl status`, `doctor` and the console.
 
 enum class MemberState : uint8_t {
   kHealthy,
@@ -27,15 +27,16 @@ MemberState StateOf(const ClusterHealth& health, const MemberHealth& member);
 std::string_view NameOf(MemberState state);
 /// The state for people; completes "m1 is ...". No logic may depend on this text.
 std::string_view Describe(MemberState state);
-/// Why it is in that state, or why it waits; may be empty.
+/// Explains the member's state, or names another problem of the member. May be empty.
 std::string DetailOf(const ClusterHealth& health, const MemberHealth& member);
 /// "leader", "voter", "arbiter", "standby", "replica" or "learner".
 std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member);
-/// "Kvorum 0.2.0" or "etcd 3.7.1"; empty if it is not known.
+/// "Kvorum 0.2.0" or "etcd 3.7.1"; empty if the release is unknown.
 std::string ReleaseName(const MemberHealth& member);
 
 std::string_view NameOf(ClusterHealth::Service service);
-/// What keeps the cluster from working, as far as that is known. REQUIRES: it does not work
+/// Why the cluster is unavailable, as far as that is known; completes "The cluster ...".
+/// REQUIRES: health.service() != kWorks
 std::string Trouble(const ClusterHealth& health);
 inline constexpr std::string_view kAdviceOnMajority =
     "Restart the failed members with their existing data directories, and check the network between the "
@@ -46,7 +47,7 @@ std::string DescribeTolerance(int failures);
 /// The failure tolerance and autopilot's activity, or else what is wrong and what to do.
 std::string Summary(const ClusterHealth& health);
 
-/// Whether `a` is more to be believed than `b`, which another member of the cluster has.
+/// Whether view `a` is more reliable than view `b`, which comes from another member of the same cluster.
 bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b);
 
 }  // namespace kvorum::health

@@ -16,7 +16,7 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   }
   const std::string_view stuck = serializable ? WhyNotAlive(health) : health.local.report.stall.Why();
   if (!stuck.empty()) return "STALLED: " + std::string(stuck);
-  // Probes that restart a member ask for a serializable read, and a restart would be its end.
+  // Liveness probes use a serializable read. They must pass, because this member could not start again.
   if (!serializable && health.local.report.integrity.is_doomed) return "DAMAGED: " + std::string(kDoomed);
   if (!serializable && health.local.report.integrity.is_disputed)
     return "DISPUTED: hash mismatch with another voter";
@@ -50,7 +50,7 @@ bool MayBeNeededAsVoter(const ClusterHealth& health) {
   const Profile& own = health.local.report.profile;
   if (own.voters == 0 || own.is_replica || !health.runs_itself() || (self != nullptr && self->votes()))
     return false;
-  // The leader may not have missed the member that this machine was a moment ago.
+  // The leader may not yet have noticed the loss of the voter that ran at this machine's peer URLs.
   const auto is_missing = [&](const MemberHealth& one) {
     const bool is_in_doubt = one.is_outdated || (!one.answers && one.peer_urls == own.peer_urls);
     return one.votes() && (is_in_doubt || !health.IsWell(one));
@@ -70,7 +70,7 @@ bool MayBeNeededAsVoter(const ClusterHealth& health) {
 
 std::string WhyNoPause(const ClusterHealth& health) {
   for (const MemberHealth& one : health.members) {
-    // Abilities came with the same release as the pause.
+    // Capabilities were introduced in the same release as the pause.
     const bool knows_it = one.answers && one.versions
                               ? !one.versions->kvorum.empty() && !one.versions->kvorum.starts_with("0.1.")
                               : !one.abilities.empty();

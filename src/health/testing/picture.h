@@ -7,11 +7,11 @@
 
 namespace kvorum::health::testing {
 
-/// A cluster with one letter for each member. Their ids are 1, 2, 3 and so on; the first is the observer,
-/// and leads.
+/// Builds a cluster from one letter for each member. The IDs are 1, 2, 3 and so on. The first member is the
+/// observer and the leader.
 ///
-///     V  a voter that is well        d  a voter that is down      u  a voter that has never started
-///     L  a learner that is well      n  a voter whose connection is new
+///     V  a healthy voter             d  a voter that is down      u  a voter that has never started
+///     L  a healthy learner           n  a voter whose connection is new
 inline ClusterHealth Picture(std::string_view letters) {
   ClusterHealth health{.version = "3.7.0"};
   health.local = {.id = MemberId(1), .report = {.leader = MemberId(1)}, .leading_for = std::chrono::hours(1)};
