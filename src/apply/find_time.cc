@@ -64,20 +64,19 @@ absl::StatusOr<int64_t> RevisionAt(std::span<const Stamp> revisions, int64_t uni
     const int64_t first = revisions[found.last ? *found.last + 1 : 0].from;
     if (!is_last && revisions[found.next].from == first) {
       return absl::OutOfRangeError(
-          fmt::format("there is no record of that time: the cluster was restored to revision {}, and lacks "
-                      "what came after it. "
-                      "Use that revision, or read the archive with kvorumutl",
+          fmt::format("there is no record of that time: the cluster was restored to revision {} and lacks "
+                      "the later changes. Use that revision, or read the archive with kvorumutl",
                       first - 1));
     }
-    return absl::OutOfRangeError(fmt::format(
-        "there is no record of that time: it is not known when revisions {} to {} were made (etcd or an "
-        "earlier release led, or a clock jumped). Use a revision",
-        first, is_last ? "the last" : fmt::to_string(revisions[found.next].from - 1)));
+    return absl::OutOfRangeError(
+        fmt::format("there is no record of that time: the times of revisions {} to {} are unknown (the "
+                    "leader ran etcd or an earlier release, or a clock jumped). Use a revision",
+                    first, is_last ? "the last" : fmt::to_string(revisions[found.next].from - 1)));
   }
   if (!found.last) {
     return absl::NotFoundError(
-        "there is no record of that time: it lies before the last compaction, or before Kvorum first led. "
-        "Use a revision");
+        "there is no record of that time: it is before the last compaction, or before a Kvorum member first "
+        "became leader. Use a revision");
   }
   return is_last ? INT64_MAX : revisions[found.next].from - 1;
 }

@@ -29,7 +29,7 @@ absl::Status Malformed(const EntryView& entry) { return MalformedError(KindName(
 
 absl::Status LaterReleaseError(std::string_view what) {
   return absl::InternalError(
-      fmt::format("{}: start a newer release of Kvorum (the data is not damaged)", what));
+      fmt::format("{}: start a newer release of Kvorum (the data is not corrupt)", what));
 }
 
 template <typename Message>
@@ -205,8 +205,7 @@ absl::StatusOr<KvReply> RequestApplier::CheckpointLeases(const EntryView& entry)
   if (!checkpoints) return Malformed(entry);
   for (const lease::Checkpoint& checkpoint : *checkpoints) state_.lessor().Apply(checkpoint);
   if (const std::optional<bool> is_paused = ParsePause(entry.body)) {
-    KVORUM_LOG(state_.logger(), kInfo,
-               *is_paused ? "automatic steps are paused" : "automatic steps are resumed");
+    KVORUM_LOG(state_.logger(), kInfo, *is_paused ? "autopilot is paused" : "autopilot is resumed");
     state_.cluster().SetPaused(*is_paused);
     state_.observer().OnCluster();
   }

@@ -93,8 +93,8 @@ absl::Status State::CheckLog(const raft::Storage& log) const {
   const uint64_t last = log.LastIndex().value();
   const uint64_t snapshot = log.FirstIndex().value() - 1;
   if (applied > last) {
-    return absl::DataLossError(
-        fmt::format("the database has the log up to index {}, but the log ends at {}", applied, last));
+    return absl::DataLossError(fmt::format(
+        "the database has applied entries up to index {}, but the WAL ends at index {}", applied, last));
   }
   if (applied < snapshot) {
     return absl::DataLossError(fmt::format(
@@ -108,7 +108,7 @@ absl::Status State::CheckLog(const raft::Storage& log) const {
                             WasAdded(raft::NodeId(local.value()), log, raft::Index(applied)));
     if (was_added) {
       return absl::DataLossError(
-          fmt::format("the database has no member {:x}, but the log belongs to it", local.value()));
+          fmt::format("the database has no member {:x}, but the WAL belongs to that member", local.value()));
     }
   }
   if (applied == last) return absl::OkStatus();
@@ -144,7 +144,7 @@ void State::UseAbilities(const cluster::Abilities& abilities, uint64_t found_at)
 void State::FollowAbilities(const cluster::Abilities& before) {
   const cluster::Abilities now = cluster_.abilities_in_use();
   if (now != before) {
-    KVORUM_LOG(logger(), kInfo, "the cluster uses other abilities",
+    KVORUM_LOG(logger(), kInfo, "the cluster's enabled capabilities changed",
                {"abilities", std::vector<std::string>(now.begin(), now.end())});
   }
   lessor_->UseCountdowns(now.contains(cluster::kLeaseCountdown));

@@ -69,7 +69,7 @@ TEST_P(EachCodec, TakesNoMemoryForASizeThatCannotBe) {
   const size_t size_at = std::string_view("kvorum archive 1\n").size() + 8;
   object[size_at + 3] = 0x3f;  // about a gigabyte
   EXPECT_EQ(Unpack(object).status().message(),
-            "an object of the archive is damaged: it says that it is too large");
+            "an archive object is corrupt: the declared size is too large");
   const std::string zeros(100 << 20, '\0');  // nothing can be compressed further
   EXPECT_EQ(Unpack(Pack("", zeros, GetParam()))->body, zeros);
 }
@@ -159,7 +159,7 @@ TEST_F(CatalogTest, APieceOfAnotherHistoryIsNeverRead) {
   WriteLog(1, 10);
   Write(PieceOf(11, 20, "other"));
   Write(PieceOf(5, 30, "other"));
-  EXPECT_THAT(ReadTo(15), ::testing::HasSubstr("another history begins behind log entry 10"));
+  EXPECT_THAT(ReadTo(15), ::testing::HasSubstr("a different history after log entry 10"));
   WriteLog(11, 15);
   EXPECT_EQ(ReadTo(15), "15");
 }
@@ -175,7 +175,7 @@ TEST_F(CatalogTest, ASpliceWithoutLinksIsFoundByItsTerms) {
   EXPECT_EQ(ReadTo(20), "20");
   for (const uint64_t term : {2U, 4U}) {
     write(11, 20, term);
-    EXPECT_THAT(ReadTo(20), ::testing::HasSubstr("another history")) << term;
+    EXPECT_THAT(ReadTo(20), ::testing::HasSubstr("a different history")) << term;
   }
 }
 

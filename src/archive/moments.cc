@@ -125,7 +125,7 @@ void Moments::Save() {
   };
   const absl::Status written = write();
   if (written.ok()) return;
-  KVORUM_LOG(logger_, kWarn, "cannot note when revisions are made", {"path", path_},
+  KVORUM_LOG(logger_, kWarn, "failed to save the times and users of revisions", {"path", path_},
              {"error", std::string(written.message())});
   file_.reset();
   const absl::MutexLock lock(&mutex_);

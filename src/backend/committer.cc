@@ -175,7 +175,7 @@ absl::Status Committer::FindFile() const {
   const auto look = [&] {
     KVORUM_RETURN_IF_ERROR(PosixEnv().FileSize(path).status());
     if (!backlog_.env()->IsSupplantedAt(path)) return absl::OkStatus();
-    return absl::DataLossError(fmt::format("{} is not the file that this member writes to", path));
+    return absl::DataLossError(fmt::format("{} was replaced while this member was writing to it", path));
   };
   const absl::Status found = look();
   // It looks so, too, in the middle of a swap.

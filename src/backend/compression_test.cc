@@ -173,7 +173,7 @@ TEST_F(CompressedDatabase, ADamagedDictionaryIsFoundByTheScrubAndAtTheStart) {
   Reopen(true);
   FlipBit(File().find("\x37\xa4\x30\xec") + 5000);  // within a dictionary
   EXPECT_THAT(Scrub(backend_.get()).Step(1 << 20).status().ToString(),
-              ::testing::HasSubstr("dictionary 1 is damaged"));
+              ::testing::HasSubstr("dictionary 1 is corrupt"));
   backend_.reset();
   EXPECT_TRUE(absl::IsDataLoss(OpenLmdbBackend({.directory = directory_.path()}).status()));
 }

@@ -55,7 +55,7 @@ class FileCheck {
     return absl::DataLossError(fmt::format("{}: {}", path_, what));
   }
   absl::Status CutOff() const {
-    return Damaged(fmt::format("cut off at {} bytes of {}", size_, needed_bytes()));
+    return Damaged(fmt::format("truncated to {} bytes of {}", size_, needed_bytes()));
   }
 
   absl::StatusOr<std::string_view> Read(uint64_t offset, size_t bytes, std::string& buffer) const {
@@ -81,7 +81,8 @@ class FileCheck {
       return Load<lmdb::MetaPage>(head.substr(std::min(offset, head.size()))).value_or(lmdb::MetaPage{});
     };
     const lmdb::MetaPage first = meta_at(0);
-    if (first.magic != lmdb::kMagic) return Damaged("its head is damaged, or it is not an LMDB file");
+    if (first.magic != lmdb::kMagic)
+      return Damaged("the file header is corrupt, or this is not an LMDB file");
 
     page_bytes_ = first.free_pages.page_bytes;
     const lmdb::MetaPage second = meta_at(page_bytes_);
@@ -96,7 +97,7 @@ class FileCheck {
                        page_bytes_ <= kLargestPage && meta_.transaction - older <= 1 &&
                        (meta_.free_pages.flags & ~MDB_NOSUBDIR) == lmdb::kIntegerKeys &&
                        meta_.main.flags == 0;
-    if (!sound) return Damaged("a meta page is damaged");
+    if (!sound) return Damaged("a meta page is corrupt");
     // Each page that is not in the file takes eight bytes of it, in a list of free pages.
     if (meta_.last_page > size_) return CutOff();
     taken_.resize(meta_.last_page + 1);
@@ -105,9 +106,9 @@ class FileCheck {
 
   absl::Status Take(uint64_t first, uint64_t count) {
     if (first >= taken_.size() || count > taken_.size() - first)
-      return trees_.Damaged(first, "is beyond the last");
+      return trees_.Damaged(first, "is beyond the last page");
     for (uint64_t page = first; page < first + count; ++page) {
-      if (taken_[page]) return trees_.Damaged(page, "has two uses");
+      if (taken_[page]) return trees_.Damaged(page, "is referenced twice");
       taken_[page] = true;
     }
     return absl::OkStatus();
@@ -146,7 +147,7 @@ class FileCheck {
           list, Read(FirstPageOf(record) * page_bytes_ + sizeof(lmdb::PageHead), record.head.low, buffer));
     }
     const uint64_t count = Load<uint64_t>(list).value_or(UINT64_MAX);
-    if (count >= list.size() / sizeof(uint64_t)) return Damaged("a list of free pages is damaged");
+    if (count >= list.size() / sizeof(uint64_t)) return Damaged("a list of free pages is corrupt");
     for (uint64_t i = 1; i <= count; ++i) {
       KVORUM_RETURN_IF_ERROR(Take(Load<uint64_t>(list, i * sizeof(uint64_t)).value_or(lmdb::kNoPage), 1));
     }
@@ -162,8 +163,7 @@ class FileCheck {
       return absl::FailedPreconditionError(fmt::format("{}: database format \"{}\", expected \"{}\" or older",
                                                        path_, format_, kCompressedFormatValue));
     }
-    if (tables_.contains(BucketName(Bucket::kMembersRemoved)))
-      return Damaged("the record of its format is damaged");
+    if (tables_.contains(BucketName(Bucket::kMembersRemoved))) return Damaged("the format record is corrupt");
     return absl::FailedPreconditionError(fmt::format("{}: an LMDB file of another program", path_));
   }
 

@@ -17,13 +17,13 @@ absl::StatusOr<bool> ReadDictionaries(const Table& keys, absl::FunctionRef<bool(
   const std::string_view counted = MainRecord(keys.txn, kDictionaryCountKey);
   const size_t count = counted.empty() ? 0 : static_cast<uint8_t>(counted.front());
   if (counted.size() != (is_used ? 1 : 0) || count > Dictionaries::kMost)
-    return absl::DataLossError(fmt::format("{}: the record of its format is damaged", keys.path));
+    return absl::DataLossError(fmt::format("{}: the format record is corrupt", keys.path));
   // The count has no checksum, so the one behind the last has to be missing.
   for (size_t number = 1; number <= count + 1; ++number) {
     const auto content = GetRecord(MainTableOf(keys), DictionaryKey(number));
     if (!content.ok() && !absl::IsDataLoss(content.status())) return content.status();
     if (!content.ok() || content->has_value() != (number <= count) || (*content && !take(**content)))
-      return absl::DataLossError(fmt::format("{}: dictionary {} is damaged", keys.path, number));
+      return absl::DataLossError(fmt::format("{}: dictionary {} is corrupt", keys.path, number));
   }
   return is_used;
 }

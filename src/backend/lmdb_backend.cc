@@ -99,8 +99,8 @@ void WarnOfRemoteDisk(const std::string& path, Logger& logger) {
                                   CEPH_SUPER_MAGIC, V9FS_MAGIC,       kFuseMagic};
   if (std::ranges::count(kRemote, static_cast<uint32_t>(disk.f_type)) == 0) return;
   KVORUM_LOG(logger, kWarn,
-             "the database is on a remote or FUSE file system, where LMDB cannot rely on its map and its "
-             "locks; use a local disk or a block device",
+             "the database is on a remote or FUSE file system, where LMDB's memory map and locks are "
+             "unreliable; use a local disk or a block device",
              {"path", path});
 }
 
@@ -132,8 +132,8 @@ absl::StatusOr<std::unique_ptr<Backend>> OpenLmdbBackend(LmdbOptions options) {
   if (file_bytes > options.map_size_bytes) {
     // LMDB would map just the file, and fail at the first commit: not even a compaction could shrink it.
     KVORUM_LOG(*options.logger, kWarn,
-               "the database is larger than the map that its quota calls for; using a larger map",
-               {"path", path}, {"file-bytes", file_bytes}, {"map-bytes", options.map_size_bytes});
+               "the database is larger than the memory map for its quota; using a larger map", {"path", path},
+               {"file-bytes", file_bytes}, {"map-bytes", options.map_size_bytes});
     options.map_size_bytes = 2 * file_bytes;
   }
 

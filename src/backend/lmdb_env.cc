@@ -71,8 +71,8 @@ absl::StatusOr<MDB_env*> OpenEnv(const std::string& directory, uint64_t map_size
     mdb_env_close(env);
     if (rc == ENOMEM) {
       return absl::ResourceExhaustedError(
-          fmt::format("open {}: its map needs {} GiB of address space, which is not memory, and twice that "
-                      "while it is defragmented or replaced: raise `ulimit -v` or LimitAS=",
+          fmt::format("open {}: the memory map needs {} GiB of address space (not RAM), and twice that while "
+                      "the database is defragmented or replaced: raise `ulimit -v` or LimitAS=",
                       DataPath(directory), map_size_bytes >> 30));
     }
     return LmdbError(rc, "open", DataPath(directory));

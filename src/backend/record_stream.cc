@@ -89,7 +89,7 @@ absl::Status RecordDecoder::Append(std::string_view data, Take take) {
   if (!alone) waiting_.append(data);
   std::string_view rest = alone ? data : waiting_;
   while (rest.size() >= kHeadBytes) {
-    if (ended_) return Malformed("something behind the end");
+    if (ended_) return Malformed("data after the end marker");
     const uint64_t size = NumberAt(rest, 0, kNumberBytes);
     if (size > kMaxBlockBytes) return Malformed(fmt::format("a block of {} bytes", size));
     if (rest.size() - kHeadBytes < size) break;
@@ -98,7 +98,7 @@ absl::Status RecordDecoder::Append(std::string_view data, Take take) {
     KVORUM_RETURN_IF_ERROR(TakeBlock(content, take));
     rest.remove_prefix(kHeadBytes + size);
   }
-  if (ended_ && !rest.empty()) return Malformed("something behind the end");
+  if (ended_ && !rest.empty()) return Malformed("data after the end marker");
   if (alone) {
     waiting_ = rest;
   } else {
@@ -110,7 +110,7 @@ absl::Status RecordDecoder::Append(std::string_view data, Take take) {
 absl::Status RecordDecoder::TakeBlock(std::string_view content, Take take) {
   if (content.empty()) return Malformed("an empty block");
   if (content[0] == kEnd) {
-    if (content.size() != kEndBytes) return Malformed("a wrong end");
+    if (content.size() != kEndBytes) return Malformed("an invalid end marker");
     if (NumberAt(content, 1, sizeof(records_)) != records_) return Malformed("records are missing");
     ended_ = true;
     return absl::OkStatus();
@@ -121,11 +121,11 @@ absl::Status RecordDecoder::TakeBlock(std::string_view content, Take take) {
   bucket_ = bucket;
   content.remove_prefix(1);
   while (!content.empty()) {
-    if (content.size() < kHeadBytes) return Malformed("a record that is cut off");
+    if (content.size() < kHeadBytes) return Malformed("a truncated record");
     const uint64_t key_size = NumberAt(content, 0, kNumberBytes);
     const uint64_t value_size = NumberAt(content, kNumberBytes, kNumberBytes);
     content.remove_prefix(kHeadBytes);
-    if (key_size + value_size > content.size()) return Malformed("a record that is cut off");
+    if (key_size + value_size > content.size()) return Malformed("a truncated record");
     const std::string_view key = content.substr(0, key_size);
     if (key <= last_key_) return Malformed("keys out of order");
     KVORUM_RETURN_IF_ERROR(take(static_cast<Bucket>(bucket), key, content.substr(key_size, value_size)));

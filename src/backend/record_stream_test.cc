@@ -127,7 +127,7 @@ TEST(RecordStream, RefusesWhatIsDamagedMissingOrOutOfOrder) {
   EXPECT_THAT(error(changed), HasSubstr("out of order"));
   changed = blocks;
   changed.push_back(blocks[0]);
-  EXPECT_THAT(error(changed), HasSubstr("behind the end"));
+  EXPECT_THAT(error(changed), HasSubstr("after the end marker"));
   changed = blocks;
   changed.pop_back();
   EXPECT_THAT(error(changed), HasSubstr("no end"));
@@ -224,7 +224,7 @@ TEST_F(DatabaseFileTest, OpensWhateverItsSize) {
 TEST_F(DatabaseFileTest, IsRefusedWhereItIsCutOffOrNone) {
   const std::string path = Build();
   ASSERT_EQ(truncate(path.c_str(), 40960), 0);
-  EXPECT_THAT(OpenDatabaseFile(path).status().message(), HasSubstr("cut off"));
+  EXPECT_THAT(OpenDatabaseFile(path).status().message(), HasSubstr("truncated"));
   ASSERT_EQ(truncate(path.c_str(), 10), 0);
   EXPECT_FALSE(IsDatabaseFile(path).value());
   EXPECT_TRUE(absl::IsNotFound(IsDatabaseFile(path + ".none").status()));

@@ -53,10 +53,10 @@ class TreeCheck::Page {
 
   /// What is wrong with it; empty if nothing is.
   std::string_view Flaw() const {
-    if (head_.number != place_.number) return "has the number of another";
+    if (head_.number != place_.number) return "has the wrong page number";
     if (head_.flags != (is_leaf() ? lmdb::kLeafPage : lmdb::kBranchPage)) return "is of the wrong kind";
     if (count() == 0 || head_.offsets_end % 2 != 0 || head_.offsets_end > head_.nodes_begin)
-      return "has a bad head";
+      return "has a bad header";
     size_t filled = head_.nodes_begin;
     for (size_t i = 0; i < count(); ++i) {
       const size_t offset = OffsetOf(i);
@@ -66,7 +66,7 @@ class TreeCheck::Page {
       if (!inside || (is_leaf() && head.flags > lmdb::kTableNode)) return "has a bad node";
       filled += size + size % 2;
     }
-    if (filled != bytes_.size()) return "has more or fewer records than it says";
+    if (filled != bytes_.size()) return "has a record count that does not match its content";
     return !place_.has_order || IsInOrder() ? "" : "has keys out of order";
   }
 
@@ -103,7 +103,7 @@ absl::Status TreeCheck::Damaged(uint64_t page, std::string_view what) const {
 absl::StatusOr<TreeCheck::Place> TreeCheck::RootOf(const lmdb::Tree& tree) const {
   const bool is_empty = tree.root == lmdb::kNoPage;
   if (is_empty != (tree.depth == 0) || is_empty != (tree.entries == 0) || tree.depth > kMostLevels) {
-    return absl::DataLossError(fmt::format("{}: the record of a table contradicts itself", path_));
+    return absl::DataLossError(fmt::format("{}: the record of a table is inconsistent", path_));
   }
   return Place{.number = tree.root,
                .levels = tree.depth,

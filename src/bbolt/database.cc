@@ -234,7 +234,7 @@ absl::Status Database::Load(std::string_view content, const std::string& name) {
   page_bytes_ = meta.page_bytes;
   if (meta.end > content.size() / page_bytes_) {
     return absl::DataLossError(
-        fmt::format("{}: cut off at {} bytes of {} pages", name, content.size(), meta.end));
+        fmt::format("{}: truncated to {} bytes of {} pages", name, content.size(), meta.end));
   }
   end_ = meta.end;
 

@@ -24,8 +24,7 @@ class FileView final : public backend::ReadView {
     if (known == database_->buckets().size()) return;
     for (const Database::Bucket& bucket : database_->buckets()) {
       if (std::find(buckets_.begin(), buckets_.end(), &bucket) != buckets_.end()) continue;
-      KVORUM_LOG(*logger, kWarn, "left out a bucket that is not known", {"path", path},
-                 {"bucket", bucket.name});
+      KVORUM_LOG(*logger, kWarn, "skipped an unknown bucket", {"path", path}, {"bucket", bucket.name});
     }
   }
 

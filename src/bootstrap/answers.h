@@ -48,7 +48,7 @@ class Answers {
   std::vector<absl::StatusOr<T>> Taken() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
     std::vector<absl::StatusOr<T>> out;
     for (const auto& answer : answers_)
-      out.push_back(answer.value_or(absl::UnavailableError("no answer yet")));
+      out.push_back(answer.value_or(absl::UnavailableError("no response yet")));
     return out;
   }
 

@@ -84,7 +84,7 @@ TEST_F(BootstrapTest, AStartThatEndedBeforeItsFirstWriteBeginsAnew) {
     EXPECT_EQ(again->start.bootstrap_members.size(), 1u);
   }
   options_.initial_cluster_token = "another";
-  EXPECT_NE(Refusal().find("the empty log in data/member/wal is of member 667880157b8812c8"),
+  EXPECT_NE(Refusal().find("the empty WAL in data/member/wal belongs to member 667880157b8812c8"),
             std::string::npos);
 }
 
@@ -167,7 +167,7 @@ TEST_F(BootstrapTest, RefusesADatabaseWhoseLogIsGone) {
   backend_->EndEntry({.index = 7, .term = 1});
   const absl::StatusOr<Prepared> prepared = Start();
   EXPECT_EQ(std::string(prepared.status().message()),
-            "the database in data/member/backend has log entries up to index 7, but there is no log in "
+            "the database in data/member/backend has applied entries up to index 7, but there is no WAL in "
             "data/member/wal");
 }
 

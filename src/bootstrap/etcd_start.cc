@@ -41,7 +41,8 @@ std::shared_ptr<Answers<member::PeerMembers>> AskMembers(const Options& options,
         {urls[i]}, deadline,
         [take = answers->Taker(i, answers)](absl::StatusOr<member::PeerMembers> answer) mutable {
           // One that is being refilled knows nobody yet.
-          if (answer.ok() && answer->members.empty()) answer = absl::NotFoundError("it knows no members");
+          if (answer.ok() && answer->members.empty())
+            answer = absl::NotFoundError("the peer returned an empty member list");
           take(std::move(answer));
         });
   }
@@ -55,7 +56,7 @@ absl::StatusOr<member::PeerMembers> FetchCluster(const Options& options) {
       AskMembers(options, urls, options.fetch_timeout)->OneGood();
   for (size_t i = 0; i < urls.size(); ++i) {
     if (answers[i].ok()) return std::move(answers[i]);
-    if (absl::IsUnavailable(answers[i].status()) && answers[i].status().message() == "no answer yet")
+    if (absl::IsUnavailable(answers[i].status()) && answers[i].status().message() == "no response yet")
       continue;
     KVORUM_LOG(*options.wal.logger, kWarn, "failed to get cluster response", {"address", urls[i]},
                {"error", std::string(answers[i].status().message())});
@@ -161,7 +162,7 @@ absl::Status CheckVersions(const Options& options, const std::vector<cluster::Me
 }
 
 absl::StatusOr<Place> AskRunningCluster(const Options& options) {
-  if (options.calls == nullptr) return Refused("there is no way to ask the other members");
+  if (options.calls == nullptr) return Refused("this process cannot contact the other members");
   KVORUM_ASSIGN_OR_RETURN(member::PeerMembers cluster, FetchCluster(options));
   Place joined;
   KVORUM_ASSIGN_OR_RETURN(joined.id, Match(options, cluster));
@@ -191,11 +192,10 @@ absl::Status CheckNotBootstrapped(const Options& options, MemberId id) {
     if (!answer.ok()) continue;
     for (const cluster::Member& member : answer->members) {
       if (member.id == id && !member.client_urls.empty()) {
-        KVORUM_LOG(
-            *options.wal.logger, kWarn,
-            "this member has run before, but its data directory is empty; if its data is lost, start it "
-            "with --initial-cluster-state=existing, and it gets the data from the others",
-            {"data-dir", options.data_dir});
+        KVORUM_LOG(*options.wal.logger, kWarn,
+                   "this member has run before, but its data directory is empty; if the data is lost, start "
+                   "the member with --initial-cluster-state=existing to resync from the other members",
+                   {"data-dir", options.data_dir});
         return Refused(fmt::format("member {:x} has already been bootstrapped", id.value()));
       }
     }
@@ -238,7 +238,7 @@ absl::StatusOr<Place> PlaceByFlags(const Options& options) {
   if (options.initial_cluster_state == ClusterState::kNew) return PlaceInNewCluster(options, Attempt::kFirst);
   KVORUM_ASSIGN_OR_RETURN(Place place, AskRunningCluster(options));
   if (std::ranges::find(place.members, place.id, &cluster::Member::id)->client_urls.empty()) return place;
-  return replication::ForgottenError("it has run before, but its data directory is empty");
+  return replication::ForgottenError("the member has run before, but its data directory is empty");
 }
 
 absl::StatusOr<Place> PlaceAgainByFlags(const Options& options, MemberId id, ClusterId cluster) {
@@ -256,8 +256,8 @@ absl::StatusOr<Place> PlaceAgainByFlags(const Options& options, MemberId id, Clu
   KVORUM_ASSIGN_OR_RETURN(Place place, PlaceInNewCluster(options, Attempt::kAgain));
   if (place.id == id && place.cluster == cluster) return place;
   return Refused(
-      fmt::format("the empty log in {} is of member {:x} of cluster {:x}, but the configuration makes member "
-                  "{:x} of cluster {:x}",
+      fmt::format("the empty WAL in {} belongs to member {:x} of cluster {:x}, but the configuration "
+                  "describes member {:x} of cluster {:x}",
                   LayoutOf(options.data_dir, options.wal_dir).wal_dir, id.value(), cluster.value(),
                   place.id.value(), place.cluster.value()));
 }

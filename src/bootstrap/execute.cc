@@ -31,12 +31,13 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout, cons
   const std::string name = snap::FileName(snapshot.term, snapshot.index);
   if (peers && is_alone && (!needs_it || options.force_new_cluster)) return absl::OkStatus();
   const std::string_view advice =
-      is_alone ? " (--force-new-cluster starts without the v2 keys that were in it)" : "";
+      is_alone ? " (--force-new-cluster starts the member without the v2 keys that were in this file)" : "";
   if (Classify(read) == FileState::kDamaged)
     return absl::DataLossError(fmt::format("{}{}", std::string(read.message()), peers ? advice : ""));
   if (has(name + ".broken")) {
-    return absl::DataLossError(fmt::format(
-        "the snapshot file {}/{}.broken is damaged, and there is no older one", layout.snap_dir, name));
+    return absl::DataLossError(
+        fmt::format("the snapshot file {}/{}.broken is corrupt, and there is no older snapshot file",
+                    layout.snap_dir, name));
   }
   if (!needs_it || options.force_new_cluster || has(snap::kEtcdDatabaseName) ||
       has(snap::kImportedDatabaseName))
@@ -74,7 +75,7 @@ absl::StatusOr<From> FindSnapshot(const Options& options, const Layout& layout,
   }
   // Without a file, the log's own note says all that is needed, but for the keys of the v2 API.
   KVORUM_RETURN_IF_ERROR(CheckMayLackFile(options, layout, peers, *newest, snapshot.status()));
-  KVORUM_LOG(*options.wal.logger, kWarn, "found no file of the snapshot that the WAL notes",
+  KVORUM_LOG(*options.wal.logger, kWarn, "the snapshot file that the WAL refers to is missing",
              {"snapshot-index", newest->index.value()}, {"snap-dir", layout.snap_dir});
   from.record = *newest;
   from.snapshot.metadata = {.conf_state = *newest->conf_state, .index = newest->index, .term = newest->term};
@@ -93,7 +94,7 @@ absl::Status FillOnEmptyLog(const Options& options, const Record& record, const 
                             Prepared& prepared) {
   if (record.peers && (options.join || record.id.value() == owner.node_id))
     return replication::ForgottenError(
-        fmt::format("it has run before, but its log is empty in {}", prepared.layout.wal_dir));
+        fmt::format("the member has run before, but the WAL in {} is empty", prepared.layout.wal_dir));
   Place place = PlaceIn(record);
   place.id = MemberId(owner.node_id);
   place.cluster = ClusterId(owner.cluster_id);
@@ -152,7 +153,7 @@ absl::Status ReadLog(const Options& options, const Record& record, Prepared& pre
   start.log->Append(std::move(recovered.entries));
   if (recovered.hard_state.commit > start.log->LastIndex()) {
     return absl::DataLossError(
-        fmt::format("the log in {} ends at index {}, but entries up to {} were committed",
+        fmt::format("the WAL in {} ends at index {}, but entries up to {} were committed",
                     prepared.layout.wal_dir, start.log->LastIndex(), recovered.hard_state.commit));
   }
   return absl::OkStatus();
@@ -231,8 +232,9 @@ absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepare
     const Index last = start.log->LastIndex();
     if (plan.action == Plan::Action::kRestart &&
         HasLostCommits(record, {.term = start.log->GetTerm(last).value_or(raft::Term()), .index = last}))
-      return replication::ForgottenError(fmt::format("it ends at index {}, but another member has applied {}",
-                                                     last, record.known_commit.index));
+      return replication::ForgottenError(
+          fmt::format("the WAL ends at index {}, but another member has applied index {}", last,
+                      record.known_commit.index));
   }
   KVORUM_LOG(*options.wal.logger, kInfo,
              prepared.initialized ? "restarting local member" : "starting local member",
@@ -252,7 +254,8 @@ absl::Status VerifyLog(const Options& options, const Record& record, uint64_t ap
   const uint64_t first = from.record.index.value();
   if ((applied >= first || has_other_database) && applied <= first + log.entries.size())
     return absl::OkStatus();
-  return absl::DataLossError(fmt::format("the log in {} does not meet the database", layout.wal_dir));
+  return absl::DataLossError(
+      fmt::format("the WAL in {} does not cover the database's applied index", layout.wal_dir));
 }
 
 absl::Status Finish(const Options& options, backend::Backend& backend, Prepared& prepared) {
@@ -260,12 +263,12 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
   const bool empty = prepared.start.log->LastIndex() == Index(0);
   if (empty && backend.applied().index != 0) {
     return absl::FailedPreconditionError(
-        fmt::format("the database in {} has log entries up to index {}, but there is no log in {}",
+        fmt::format("the database in {} has applied entries up to index {}, but there is no WAL in {}",
                     prepared.layout.backend_dir, backend.applied().index, prepared.layout.wal_dir));
   }
   if (const Index last = prepared.start.log->LastIndex(); backend.applied().index > last.value()) {
     return absl::DataLossError(
-        fmt::format("{}: the database has the log up to index {}, but the log ends at {}",
+        fmt::format("{}: the database has applied entries up to index {}, but the WAL ends at index {}",
                     prepared.layout.wal_dir, backend.applied().index, last));
   }
   if (const Record old = prepared.record->Get(); old.id != MemberId(0) && !IsOwn(options, old, prepared))

@@ -89,7 +89,7 @@ absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, 
   const Index applied(backend.applied().index);
   if (applied > log.LastIndex() || applied + 1 < log.FirstIndex()) {
     return absl::DataLossError(
-        fmt::format("the database is at log index {}, but the log has entries {} to {}", applied,
+        fmt::format("the database is at log index {}, but the WAL has entries {} to {}", applied,
                     log.FirstIndex(), log.LastIndex()));
   }
   KVORUM_ASSIGN_OR_RETURN(raft::Storage::InitialState initial, log.GetInitialState());

@@ -29,8 +29,8 @@ using Machines = std::map<MemberId, const Greeting*>;
 using Standing = Greeting::Standing;
 
 constexpr const char* kEmptyAll =
-    "To found a new one, move the data directories of all machines away while they are stopped";
-constexpr const char* kInit = "A new one is founded by `kvorumctl init`";
+    "To bootstrap a new cluster instead, stop all machines and move their data directories away";
+constexpr const char* kInit = "To bootstrap a new cluster, run `kvorumctl init`";
 
 /// A machine that was given a token joins no cluster with another. A cluster without one has to know its
 /// address.
@@ -45,7 +45,8 @@ std::optional<Plan> Join(Decision& it, const Greeting& holder) {
   Record& record = it.record;
   const Standing standing = it.Learn();
   if (standing == Standing::kRemoved) return it.Do(Plan::Action::kStayOut);
-  if (standing == Standing::kReplaced || it.HasRun()) return it.Leave("its ID is used up");
+  if (standing == Standing::kReplaced || it.HasRun())
+    return it.Leave("this machine's member ID has already been used");
   // All founders begin with the same log, also one that the others have not waited for.
   const bool is_founder = record.proposal == record.cluster &&
                           std::ranges::count(record.first_members, record.id, &cluster::Member::id) != 0;
@@ -63,14 +64,15 @@ std::optional<Plan> Join(Decision& it, const Greeting& holder) {
   }
   const Greeting* const leader = it.Leader();
   if (leader == nullptr && holder.leader != MemberId(0)) {
-    return it.Wait(fmt::format("for the leader of {} to answer", holder.url()),
-                   "It has to be Kvorum with --join, and within reach");
+    return it.Wait(fmt::format("for the leader that {} follows to respond", holder.url()),
+                   "The leader must be reachable from this machine, and must run Kvorum with --join");
   }
   if (leader == nullptr) {
-    return it.Wait(
-        fmt::format("for a leader of cluster {:x}: {} has its data, so no new one is founded",
-                    record.cluster.value(), holder.url()),
-        "If its majority is lost for good, start a member that has the data with --force-new-cluster");
+    return it.Wait(fmt::format("for cluster {:x} to elect a leader: {} has data of that cluster, so no new "
+                               "cluster is bootstrapped",
+                               record.cluster.value(), holder.url()),
+                   "If quorum is permanently lost, start one member that has the data with "
+                   "--force-new-cluster; see \"Disaster recovery\" in the manual");
   }
   return it.Wait(fmt::format("to be admitted to cluster {:x} by {}{}{}", record.cluster.value(),
                              leader->url(), leader->objection.empty() ? "" : ": ", leader->objection));
@@ -80,35 +82,40 @@ std::optional<Plan> Join(Decision& it, const Greeting& holder) {
 std::optional<Plan> Gather(const Decision& it, const std::vector<std::string>& list, Machines& machines) {
   for (const std::string& url : list) {
     const auto reply = std::ranges::find(it.heard.replies, url, &Heard::Reply::url);
-    if (reply == it.heard.replies.end()) return it.Wait(fmt::format("for {}, to found a cluster", url));
+    if (reply == it.heard.replies.end())
+      return it.Wait(fmt::format("for {} before bootstrapping the cluster", url));
     if (!reply->greeting.ok()) {
-      return it.Wait(
-          fmt::format("for {}, to found a cluster: {}", url, std::string(reply->greeting.status().message())),
-          "Start it with the same --join");
+      return it.Wait(fmt::format("for {} before bootstrapping the cluster: {}", url,
+                                 std::string(reply->greeting.status().message())),
+                     "Start that machine with the same --join");
     }
     const Greeting& one = *reply->greeting;
     if (IsPlanted(PlantedBug::kFirstFoundsAgain) && one.stage != Greeting::Stage::kEmpty) continue;
     if (one.terms && it.own.terms && one.terms->token != it.own.terms->token) {
-      return it.Wait(fmt::format("because {} has another --initial-cluster-token", url),
-                     "Give all machines of a cluster the same, and name no others in --join");
+      return it.Wait(
+          fmt::format("because {} has a different --initial-cluster-token", url),
+          "Use the same token on all machines of a cluster, and list only those machines in --join");
     }
     if (one.cluster != ClusterId(0))
-      return it.Wait(fmt::format("for cluster {:x}, which {} has met", one.cluster.value(), url), kEmptyAll);
+      return it.Wait(fmt::format("for existing cluster {:x}, which {} has been in contact with",
+                                 one.cluster.value(), url),
+                     kEmptyAll);
     // Each of them may reach itself by that name.
     if (one.incarnation == it.own.incarnation && it.flags.list.shared.contains(url) &&
         !IsPlanted(PlantedBug::kSharedNameFounds))
-      return it.Wait(fmt::format("for a cluster to join: {} may stand for several machines", url), kInit);
+      return it.Wait(fmt::format("for a cluster to join: {} may resolve to several machines", url), kInit);
     const auto [known, is_new] = machines.emplace(one.id, &one);
     if (!is_new && known->second->incarnation != one.incarnation)
-      return it.Wait(fmt::format("for {} to take an ID of its own", url));
+      return it.Wait(
+          fmt::format("for {} to generate a new member ID, because another machine has the same ID", url));
   }
   const auto self = machines.find(it.own.id);
   if (self != machines.end() && self->second->incarnation == it.own.incarnation) return std::nullopt;
   return it.Wait(
-      fmt::format("for {} to found a cluster; this machine is not among them", fmt::join(list, ", ")),
-      it.flags.list.shared.empty()
-          ? "If they wait too, name the same machines in each --join, and each machine itself"
-          : kInit);
+      fmt::format("for {} to bootstrap the cluster; this machine is not in that list", fmt::join(list, ", ")),
+      it.flags.list.shared.empty() ? "If those machines are waiting too, use the same --join on every "
+                                     "machine, and include each machine's own address"
+                                   : kInit);
 }
 
 /// An odd number, unless more is asked for and there; spread over the zones. By ID.
@@ -152,16 +159,17 @@ std::optional<Plan> CheckFounders(const Decision& it, const Machines& machines,
     });
     const bool votes = std::ranges::count(voters, id, &cluster::Member::id) != 0;
     if (!is_distinct || (votes && id != it.own.id && !is_there)) {
-      return it.Wait(fmt::format("because {} says that it is at {}, {}", machine.name, machine.url(),
-                                 is_distinct ? "and does not answer there" : "as another machine does"),
-                     "Give it the right address with --initial-advertise-peer-urls");
+      return it.Wait(
+          fmt::format("because {} advertises the peer URL {}, {}", machine.name, machine.url(),
+                      is_distinct ? "but is not reachable there" : "which another machine also advertises"),
+          "Set the correct address on that machine with --initial-advertise-peer-urls");
     }
     if (!first.terms || !machine.terms || machine.terms->RestoresSameAs(*first.terms)) continue;
     if (voters.size() == 1 && machine.terms->restore_place.empty()) continue;
     return it.Wait(
-        fmt::format("because {} and {} differ in --restore-from, or in another flag of the restore",
-                    first.url(), machine.url()),
-        "Give all machines the same, and see that each has the file that it names");
+        fmt::format("because {} and {} differ in --restore-from or in another restore flag", first.url(),
+                    machine.url()),
+        "Use the same restore flags on all machines, and check that each machine has the backup file");
   }
   return std::nullopt;
 }
@@ -172,21 +180,24 @@ std::optional<Plan> CheckNoEarlierCluster(const Decision& it, const Machines& ma
   const auto left = static_cast<size_t>(std::ranges::count_if(record.first_members, is_there));
   if (record.proposal != ClusterId(0) &&
       left < health::ClusterHealth::Majority(record.first_members.size())) {
-    return it.Wait(fmt::format("for cluster {:x}, which may have run: most of its founders are gone",
+    return it.Wait(fmt::format("for cluster {:x}, which may already have been bootstrapped: a quorum of its "
+                               "initial members is missing",
                                record.proposal.value()),
                    kEmptyAll);
   }
   const absl::StatusOr<std::optional<ClusterId>> archived =
       it.heard.find_archived ? it.heard.find_archived() : std::nullopt;
   if (!archived.ok())
-    return it.Wait(fmt::format("for the archive, which may have an earlier cluster: {}",
-                               std::string(archived.status().message())));
+    return it.Wait(
+        fmt::format("for the archive to become readable, because it may hold an earlier cluster: {}",
+                    std::string(archived.status().message())));
   if (const std::optional<ClusterId> cluster = *archived) {
-    return it.Wait(fmt::format("for cluster {:x}, which is in the archive", cluster->value()),
-                   "To bring it back, start all machines with --restore-from and the same place. To found a "
-                   "new one, name another --archive");
+    return it.Wait(fmt::format("for existing cluster {:x}, whose data is in the archive", cluster->value()),
+                   "To restore that cluster, start all machines with --restore-from set to the archive's "
+                   "location. To bootstrap a new cluster, use a different --archive");
   }
-  if (!it.heard.has_listened) return it.Wait("a moment for members of an earlier cluster to call");
+  if (!it.heard.has_listened)
+    return it.Wait("briefly in case members of an existing cluster contact this machine");
   return std::nullopt;
 }
 
@@ -206,15 +217,17 @@ std::optional<Plan> Found(Decision& it) {
       return it.Wait(fmt::format("for {}: {}", reply.url, std::string(reply.greeting.status().message())));
   }
   if (record.cluster != ClusterId(0))
-    return it.Wait(fmt::format("for cluster {:x}, which this machine has met", record.cluster.value()),
+    return it.Wait(fmt::format("for existing cluster {:x}, which this machine has been in contact with",
+                               record.cluster.value()),
                    kEmptyAll);
-  if (!it.flags.may_found) return it.Wait("for a cluster to join: --initial-cluster-state is existing");
+  if (!it.flags.may_found)
+    return it.Wait("for a cluster to join, because --initial-cluster-state is \"existing\"");
   const std::vector<std::string> list = FoundingList(it);
-  if (list.empty()) return it.Wait("for a cluster to join: --join has a DNS name", kInit);
+  if (list.empty()) return it.Wait("for a cluster to join, because --join contains a DNS name", kInit);
   Machines machines;
   if (std::optional<Plan> obstacle = Gather(it, list, machines)) return obstacle;
   std::vector<cluster::Member> voters = FirstVoters(machines);
-  if (voters.empty()) return it.Wait("for a machine that is no replica");
+  if (voters.empty()) return it.Wait("for a machine that can vote: all machines in --join are replicas");
   if (std::optional<Plan> obstacle = CheckFounders(it, machines, voters)) return obstacle;
   // The others get the data from the one that restores it.
   const bool restores = it.own.terms && !it.own.terms->restore_place.empty();
@@ -232,13 +245,13 @@ std::optional<Plan> Found(Decision& it) {
   for (const auto& [id, one] : machines) {
     if (id == record.id || one->proposal == cluster) continue;
     if (!one->terms || one->terms->list == it.flags.list.fixed)
-      return it.Wait(fmt::format("for {} to agree on the founders", one->url()),
-                     "If this lasts, its log says why");
-    return it.Wait(fmt::format("for {} to agree on the founders: its --join is {}", one->url(),
-                               fmt::join(one->terms->list, ",")),
-                   "If this lasts, name the same machines on both");
+      return it.Wait(fmt::format("for {} to agree on the initial members", one->url()),
+                     "If this persists, check the server log of that machine");
+    return it.Wait(fmt::format("for {} to agree on the initial members: that machine has --join {}",
+                               one->url(), fmt::join(one->terms->list, ",")),
+                   "If this persists, use the same --join on both machines");
   }
-  if (!is_founder) return it.Wait("for the founders to start");
+  if (!is_founder) return it.Wait("for the initial members to start");
   record.cluster = cluster;
   return std::nullopt;
 }
@@ -274,9 +287,12 @@ std::optional<Plan> JoinOrFound(Decision& it) {
       it.Learn();
       if (it.heard.Find([&call](const Greeting& one) { return one.url() == call.url(); }) != nullptr)
         continue;
-      return it.Wait(fmt::format("for cluster {:x}: its member at {} has called, and does not answer",
-                                 call.cluster.value(), call.url()),
-                     fmt::format("Let this machine reach it, if that cluster still runs. {}", kEmptyAll));
+      return it.Wait(
+          fmt::format("for existing cluster {:x}: its member at {} contacted this machine, but is "
+                      "unreachable from here",
+                      call.cluster.value(), call.url()),
+          fmt::format("If that cluster is still running, make the member reachable from this machine. {}",
+                      kEmptyAll));
     }
     return Found(it);
   }
@@ -286,13 +302,14 @@ std::optional<Plan> JoinOrFound(Decision& it) {
     if (rank(reply) != rank(*best) || reply.greeting->cluster == holder.cluster ||
         holder.stage != Greeting::Stage::kRunning)
       continue;
-    return it.Wait(fmt::format("because --join leads to two clusters, at {} and at {}", holder.url(),
-                               reply.greeting->url()),
-                   "Stop the wrong one, or take it out of --join");
+    return it.Wait(fmt::format("because --join lists members of two different clusters, at {} and at {}",
+                               holder.url(), reply.greeting->url()),
+                   "Stop the wrong cluster, or remove its address from --join");
   }
   Meet(it.record, holder.cluster);
   if (it.record.cluster == ClusterId(0))
-    return it.Wait(fmt::format("for {} to find out whose member it is", holder.url()), "Its log says more");
+    return it.Wait(fmt::format("for {} to determine which cluster it belongs to", holder.url()),
+                   "Check the server log of that machine");
   return Join(it, holder);
 }
 
@@ -300,7 +317,7 @@ std::optional<Plan> JoinOrFound(Decision& it) {
 
 std::optional<Plan> FindPlace(Decision& it) {
   if (it.heard.Find([&it](const Greeting& one) { return it.own.IsDisplacedBy(one); }) != nullptr)
-    return it.Leave("another machine has the same ID");
+    return it.Leave("another machine has the same member ID");
   if (std::optional<Plan> obstacle = JoinOrFound(it)) return obstacle;
   it.record.stage = Record::Stage::kAdmitted;
   it.record.requires_tls = AllEncrypt(it.record.first_members);

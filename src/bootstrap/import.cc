@@ -132,7 +132,7 @@ class Importer {
       KVORUM_RETURN_IF_ERROR(WriteMembers(*members));
       KVORUM_RETURN_IF_ERROR(DropLogClock());
     }
-    return SetAside("etcd's database has nothing new; the file is no longer needed");
+    return SetAside("etcd's database has no newer data; the file is no longer needed");
   }
 
   /// The log must be of the same past as the database.
@@ -140,13 +140,13 @@ class Importer {
     const uint64_t last = log_.LastIndex().value();
     if (last == 0 && position.index > 0) {
       return absl::FailedPreconditionError(
-          fmt::format("the database in {} has log entries up to index {}, but there is no log in {}",
+          fmt::format("the database in {} has applied entries up to index {}, but there is no WAL in {}",
                       etcd_path_, position.index, prepared_.layout.wal_dir));
     }
     if (position.index > last) {
       return absl::DataLossError(
-          fmt::format("the database {} has the log up to index {}, but the log ends at {}", etcd_path_,
-                      position.index, last));
+          fmt::format("the database {} has applied entries up to index {}, but the WAL ends at index {}",
+                      etcd_path_, position.index, last));
     }
     return absl::OkStatus();
   }
@@ -170,7 +170,7 @@ class Importer {
           "{}: the database (index {}) does not match with the snapshot (index {}), and there is no {}",
           prepared_.layout.backend_dir, source->position.index, snapshot_index_, path));
     }
-    KVORUM_LOG(logger_, kWarn, "the database has no log index; using that of the snapshot",
+    KVORUM_LOG(logger_, kWarn, "the database has no applied index; using the snapshot's index",
                {"path", source->path}, {"snapshot-index", snapshot_index_.value()});
     source->position = position;
     return absl::OkStatus();

@@ -222,7 +222,7 @@ TEST_F(ImportTest, RefusesWhatItCannotBeAndLeavesItThere) {
     EXPECT_EQ(backend_->applied().index, 0u);
   };
   ASSERT_NO_FATAL_FAILURE(WriteFile("db", {.index = kLast + 1}));
-  refused(absl::StatusCode::kDataLoss, "the log ends at 9");
+  refused(absl::StatusCode::kDataLoss, "the WAL ends at index 9");
   theirs_->Put(Bucket::kMeta, "storageVersion", Bytes::Copy("3.8.0"));
   ASSERT_NO_FATAL_FAILURE(WriteFile("db", {.index = 3}));
   refused(absl::StatusCode::kFailedPrecondition, "3.8.0 is newer");
@@ -234,7 +234,7 @@ TEST_F(ImportTest, RefusesWhatItCannotBeAndLeavesItThere) {
   std::filesystem::remove_all(options_.data_dir + "/member/wal");
   theirs_ = backend::MemoryBackend::Create();
   ASSERT_NO_FATAL_FAILURE(WriteFile("db", {.index = 3}));
-  refused(absl::StatusCode::kFailedPrecondition, "there is no log");
+  refused(absl::StatusCode::kFailedPrecondition, "there is no WAL");
 }
 
 TEST_F(ImportTest, AnEmptyFileHidesNoDatabaseOfOurOwn) {

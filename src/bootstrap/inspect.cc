@@ -28,8 +28,8 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
   for (const std::string& name : *names) {
     if (name == kRestoringName) {
       return absl::FailedPreconditionError(
-          fmt::format("the restore into {} has not come to its end: give its command again. If you have put "
-                      "other data back there, remove the file {}",
+          fmt::format("the restore into {} did not complete: run the restore command again. If you have "
+                      "since put other data into that directory, remove the file {}",
                       layout.data_dir, layout.restoring));
     }
     member = member || name == kMemberName;
@@ -43,7 +43,7 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
   }
   if (proxy) {
     return absl::FailedPreconditionError(
-        fmt::format("the data directory {} is that of a proxy", layout.data_dir));
+        fmt::format("the data directory {} belongs to a proxy", layout.data_dir));
   }
   return absl::OkStatus();
 }

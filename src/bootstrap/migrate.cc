@@ -112,10 +112,11 @@ class Migration {
     KVORUM_ASSIGN_OR_RETURN(const bool has_database, env_.Exists(layout_.backend_dir + "/data.mdb"));
     KVORUM_ASSIGN_OR_RETURN(const bool has_log, wal::Exists(env_, layout_.wal_dir));
     KVORUM_ASSIGN_OR_RETURN(const bool exists, env_.Exists(options_.data_dir));
-    if (options_.if_needed && exists && !has_database) return Leave("Kvorum has not run here");
+    if (options_.if_needed && exists && !has_database)
+      return Leave("Kvorum has not run in this data directory");
     if (!has_database || !has_log) {
       return absl::FailedPreconditionError(
-          fmt::format("{} is not a data directory of Kvorum", options_.data_dir));
+          fmt::format("{} is not a Kvorum data directory", options_.data_dir));
     }
     Options restart;
     restart.data_dir = options_.data_dir;
@@ -127,8 +128,8 @@ class Migration {
     const backend::AppliedPosition position = backend->applied();
     KVORUM_ASSIGN_OR_RETURN(const bool is_overtaken, EtcdIsBeyond(position));
     if (is_overtaken) {
-      const std::string why =
-          fmt::format("{} is newer than Kvorum's database: etcd was the last to run here", database_path_);
+      const std::string why = fmt::format(
+          "{} is newer than Kvorum's database: etcd was the last to use this data directory", database_path_);
       return options_.if_needed ? Leave(why) : absl::AlreadyExistsError(why);
     }
     KVORUM_RETURN_IF_ERROR(CheckPosition(*prepared.start.log, position));
@@ -143,8 +144,10 @@ class Migration {
     KVORUM_RETURN_IF_ERROR(WriteDatabase(members, *backend, position));
     KVORUM_RETURN_IF_ERROR(NoteSnapshot(prepared, members, position));
     if (const size_t learners = members.conf_state().learners.size(); learners > 1) {
-      KVORUM_LOG(logger_, kWarn, "etcd only starts with so many learners if --max-learners allows them",
-                 {"learners", learners});
+      KVORUM_LOG(
+          logger_, kWarn,
+          "the cluster has more than one learner; etcd starts only if its --max-learners allows that many",
+          {"learners", learners});
     }
     KVORUM_LOG(logger_, kInfo, "updated storage version", {"new-storage-version", Text(options_.target)},
                {"path", database_path_}, {"applied-index", position.index});
@@ -169,9 +172,10 @@ class Migration {
   absl::Status CheckPosition(const raft::MemoryStorage& log, backend::AppliedPosition position) const {
     const Index applied(position.index);
     if (applied == Index(0) || applied + 1 < log.FirstIndex() || applied > log.LastIndex()) {
-      return absl::FailedPreconditionError(fmt::format(
-          "the database is at log index {}, but the log has entries {} to {}: start the member once", applied,
-          log.FirstIndex(), log.LastIndex()));
+      return absl::FailedPreconditionError(
+          fmt::format("the database is at log index {}, but the WAL has entries {} to {}: start the member "
+                      "once, then migrate again",
+                      applied, log.FirstIndex(), log.LastIndex()));
     }
     if (applied == log.LastIndex()) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
@@ -206,7 +210,7 @@ class Migration {
     KVORUM_RETURN_IF_ERROR(tree.Replay(log, applied));
     if (options_.target < kWithoutV2 || !store->HasUserKeys()) return absl::OkStatus();
     return absl::FailedPreconditionError(
-        fmt::format("{} has keys of the v2 API, and etcd {} does not start with them: delete them first",
+        fmt::format("{} contains v2 keys, and etcd {} does not start with v2 keys: delete them first",
                     options_.data_dir, Text(options_.target)));
   }
 

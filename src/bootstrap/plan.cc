@@ -39,7 +39,7 @@ Plan Renew(Decision& it) {
 /// The old files are given up only while the cluster works without them.
 Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
   if (it.Leader() != nullptr) return it.Leave(why);
-  return it.Wait(fmt::format("for a leader of cluster {:x}, to join as a new member: {}",
+  return it.Wait(fmt::format("for a leader of cluster {:x} before joining as a new member: {}",
                              it.record.cluster.value(), why),
                  std::move(advice));
 }
@@ -47,16 +47,16 @@ Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
 Plan RefuseTwin(const Decision& it, const Greeting& twin) {
   if (it.own.claim == Greeting::Claim::kCopy) {
     return it.Do(Action::kRefuse,
-                 fmt::format("the data directory is a clone: member {:x} runs at {} already", twin.id.value(),
-                             twin.url()),
-                 "Move the directory away, and this machine joins as a new member");
+                 fmt::format("the data directory is a clone: member {:x} is already running at {}",
+                             twin.id.value(), twin.url()),
+                 "Move the data directory away and restart; this machine then joins as a new member");
   }
-  return it.Do(
-      Action::kRefuse,
-      fmt::format(
-          "member {:x} runs at {} already: one of the two is a clone, or both began with the same flags",
-          twin.id.value(), twin.url()),
-      "Either may have more data. Keep the one that you need, and move the other's data directory away");
+  return it.Do(Action::kRefuse,
+               fmt::format("member {:x} is already running at {}: either one data directory is a clone of "
+                           "the other, or both machines were first started with the same flags",
+                           twin.id.value(), twin.url()),
+               "Either machine may have the newer data. Keep the one that you need, and move the other's "
+               "data directory away");
 }
 
 const Greeting* WhoHasRemovedIt(const Decision& it) {
@@ -75,36 +75,36 @@ std::optional<Plan> Return(Decision& it) {
   if (standing == Standing::kRemoved)
     return IsPlanted(PlantedBug::kRemovedReturns) ? it.Leave("") : it.Do(Action::kStayOut);
   if (standing == Standing::kReplaced)
-    return LeaveIfLed(
-        it, "the cluster has replaced it while it was away",
-        "If the majority is lost, use --force-new-cluster on another member, which has newer data");
+    return LeaveIfLed(it, "the cluster replaced this member while it was unavailable",
+                      "If quorum is lost, use --force-new-cluster on another member, which has newer data");
   if (it.record.stage == Stage::kRemoved) {
-    return it.Wait(
-        fmt::format("for a member of cluster {:x}, to learn whether this one may come back after its removal",
-                    it.record.cluster.value()),
-        "If no other member is left, start this one once with --force-new-cluster");
+    return it.Wait(fmt::format("for a member of cluster {:x} to tell whether this removed member may rejoin",
+                               it.record.cluster.value()),
+                   "If no other member is left, start this member once with --force-new-cluster");
   }
   if (const Greeting* const leader = it.Leader();
       leader != nullptr && leader->standing == Standing::kUnknown && it.record.stage == Stage::kMember) {
     return it.Wait(
-        fmt::format("because the leader at {} does not know member {:x}: it has older data", leader->url(),
-                    it.record.id.value()),
-        "If that was meant, move this data directory away, and this machine joins as a new member. If "
-        "not, stop that leader");
+        fmt::format(
+            "because the leader at {} does not know member {:x}: the leader has older data than this member",
+            leader->url(), it.record.id.value()),
+        "If the cluster was rolled back on purpose, move this data directory away; this machine then joins "
+        "as a new member. Otherwise, stop that leader");
   }
   if (!it.local.has_log && !it.record.repair.is_under_way() && it.record.stage == Stage::kMember)
-    return LeaveIfLed(
-        it, "its log is gone",
-        "If the majority is lost, use --force-new-cluster on another member, or restore a backup");
+    return LeaveIfLed(it, "this member's WAL is missing",
+                      "If quorum is lost, use --force-new-cluster on another member or restore a backup; see "
+                      "\"Disaster recovery\" in the manual");
   // Nobody could keep it from leading, and those who have joined since an old image was taken are not in it.
   const bool may_be_old =
       it.record.directory_id != it.local.directory_id || it.record.repair.stage == Repair::Stage::kFound;
   if (may_be_old && it.record.peers && !it.record.peers->has_voter() && !it.heard.has_listened)
-    return it.Wait("a moment for other members to call");
+    return it.Wait("briefly in case other members contact this member");
   if (it.own.claim != Greeting::Claim::kCopy) return std::nullopt;
-  const std::string go_on =
-      fmt::format("If the original is gone for good, remove {} to go on in its place", it.local.record_path);
-  return LeaveIfLed(it, "its data directory is a copy from another address",
+  const std::string go_on = fmt::format(
+      "If the original member is permanently gone, remove {} so that this machine takes its place",
+      it.local.record_path);
+  return LeaveIfLed(it, "the data directory was copied from a member at another address",
                     it.record.repair.is_under_way() ? "Start the other members" : go_on);
 }
 
@@ -133,31 +133,38 @@ Plan Force(Decision& it) {
   if (const Greeting* const rival = FindRival(it)) {
     return it.Do(
         Action::kRefuse,
-        fmt::format("--force-new-cluster would make a second cluster: {} runs in a majority of this one",
-                    rival->url()),
-        "Start without the flag, or stop the other members first");
+        fmt::format(
+            "--force-new-cluster would cause split brain: {} is running, and its cluster still has quorum",
+            rival->url()),
+        "Start without --force-new-cluster, or stop the other members first");
   }
   if (const Greeting* const newer = WhoHasRemovedIt(it)) {
-    return it.Do(Action::kRefuse,
-                 fmt::format("--force-new-cluster would give newer data up: {} has seen this member removed",
-                             newer->url()),
-                 "Use the flag there, or stop that member first");
+    return it.Do(
+        Action::kRefuse,
+        fmt::format(
+            "--force-new-cluster would discard newer data: {} has recorded the removal of this member",
+            newer->url()),
+        "Use --force-new-cluster on that member instead, or stop that member first");
   }
   if (repair.is_guess) {
     return it.Do(
         Action::kRefuse,
-        fmt::format("--force-new-cluster: {}, so this member may have been in the middle of a repair",
+        fmt::format("--force-new-cluster: {}, so this member may have been interrupted during a repair",
                     repair.last.reason),
-        "Use another member, or remove that file to go on with the data that it has");
+        "Use another member, or remove that file to continue with this member's current data");
   }
   if (repair.is_under_way() || (repair.stage == Repair::Stage::kFound && repair.interrupts)) {
-    return it.Do(Action::kRefuse,
-                 "--force-new-cluster: this member was being repaired, and has only a part of the data",
-                 fmt::format("Use another member, or put the files in member/*/damaged back and remove {}",
-                             it.local.record_path));
+    return it.Do(
+        Action::kRefuse,
+        "--force-new-cluster: this member was interrupted during a repair, and its data is incomplete",
+        fmt::format("Use another member, or move the files in member/*/damaged back to their parent "
+                    "directories and remove {}",
+                    it.local.record_path));
   }
   if (!it.local.has_log)
-    return it.Do(Action::kRefuse, "--force-new-cluster needs the data of a member", "Use another member");
+    return it.Do(Action::kRefuse,
+                 "--force-new-cluster needs an existing member's data, but this data directory has no WAL",
+                 "Use another member");
   it.record.repair = {};
   return it.Do(Action::kForce);
 }
@@ -181,7 +188,7 @@ const Greeting* Heard::Find(absl::FunctionRef<bool(const Greeting&)> which) cons
 
 Plan Decision::Leave(std::string_view why) {
   record.stage = Stage::kLeaving;
-  return Wait(fmt::format("to join as a new member: {}", why));
+  return Wait(fmt::format("to rejoin as a new member: {}", why));
 }
 
 std::vector<const Greeting*> Decision::Members() const {
@@ -296,15 +303,18 @@ Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
   const Record& record = it.record;
   const bool restores = flags.self.terms && !flags.self.terms->restore_place.empty();
   if (record.owes_restore && record.stage != Stage::kEmpty && !restores) {
-    return it.Do(
-        Action::kRefuse, "this cluster was to begin with a backup, which is not restored yet",
-        "Give --restore-from again. For an empty cluster, empty the data directories of all machines");
+    return it.Do(Action::kRefuse,
+                 "this cluster was bootstrapped with --restore-from, but the restore has not completed",
+                 "Start with --restore-from again. To bootstrap an empty cluster instead, empty the data "
+                 "directories of all machines");
   }
   if (record.stage == Stage::kLeaving && !flags.uses_join)
-    return it.Do(Action::kRefuse, "this member was about to join its cluster anew", "Start it with --join");
+    return it.Do(Action::kRefuse, "this member was about to rejoin its cluster as a new member",
+                 "Start the member with --join");
   if (record.is_forcing && !flags.force_new_cluster && local.has_log) {
-    return it.Do(Action::kRefuse, "a start with --force-new-cluster has not come to its end",
-                 "Give that flag again. If the other members go on, move this data directory away instead");
+    return it.Do(Action::kRefuse, "an earlier start with --force-new-cluster did not complete",
+                 "Start with --force-new-cluster again. If the cluster is still running on the other "
+                 "members, move this data directory away instead");
   }
   if (flags.uses_join && NeedsNewId(local)) return Renew(it);
   if (flags.force_new_cluster && !record.owes_restore &&
@@ -322,7 +332,7 @@ Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
   if (local.has_log) return it.Do(Action::kRestart);
   if (flags.uses_join ? record.stage == Stage::kMember : local.has_served && local.has_database)
     return it.Do(Action::kNoteDamage,
-                 fmt::format("this member has run before, but there is no log in {}", local.wal_dir));
+                 fmt::format("this member has run before, but there is no WAL in {}", local.wal_dir));
   if (!flags.uses_join) return it.Do(Action::kStartByFlags);
   return it.Do(record.proposal == record.cluster ? Action::kFound : Action::kJoin);
 }

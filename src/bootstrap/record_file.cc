@@ -126,7 +126,7 @@ std::optional<Repair> Decode(const kvorumpb::RecordedRepair& in) {
 /// The bounds of a repair may have been lost with the file, so there has to be another.
 Repair GuessedRepair(const std::string& path) {
   return {.stage = Repair::Stage::kFound,
-          .last = {.reason = path + " is damaged"},
+          .last = {.reason = path + " is corrupt"},
           .interrupts = true,
           .is_guess = true};
 }

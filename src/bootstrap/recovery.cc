@@ -61,13 +61,13 @@ absl::Status WhyWait(const Tally& tally) {
   std::vector<std::string> missing = tally.silent;
   missing.insert(missing.end(), tally.unable.begin(), tally.unable.end());
   if (!missing.empty())
-    return absl::UnavailableError(fmt::format(
-        "no answer from {}; if a majority is lost for good, use --force-new-cluster on a sound member",
-        fmt::join(missing, ", ")));
+    return absl::UnavailableError(
+        fmt::format("no response from {}; if quorum is permanently lost, use --force-new-cluster on a member "
+                    "with intact data",
+                    fmt::join(missing, ", ")));
   return absl::UnavailableError(
-      fmt::format("{} waits too; if that lasts, a majority has lost data, and only --force-new-cluster on a "
-                  "sound member, or a "
-                  "restore, helps",
+      fmt::format("also waiting for repair: {}; if this persists, a majority has lost data: use "
+                  "--force-new-cluster on a member with intact data, or restore a backup",
                   fmt::join(tally.waiting, ", ")));
 }
 
@@ -80,7 +80,7 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
   // A leader has to be told that the log is lost.
   if (!tally.unable_leader.empty()) {
     return absl::FailedPreconditionError(
-        fmt::format("the leader, {}, is etcd or an earlier release", tally.unable_leader));
+        fmt::format("the leader, {}, runs etcd or an earlier Kvorum release", tally.unable_leader));
   }
   // It never gives up a log that may be the only one with a committed entry.
   if (own && own->state == OwnLog::State::kCurrent && tally.best_copy >= own->bounds.min_log_end)
@@ -88,10 +88,10 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
 
   const size_t needed = IsPlanted(PlantedBug::kRecoveryFromOne) ? 1 : health.voters() - health.quorum() + 1;
   if (tally.others() - tally.unable.size() < needed) {
-    return absl::FailedPreconditionError("too many members are etcd or an earlier release");
+    return absl::FailedPreconditionError("too many members run etcd or an earlier Kvorum release");
   }
   if (!tally.silent_leader.empty()) {
-    return absl::UnavailableError(fmt::format("no answer from the leader, {}", tally.silent_leader));
+    return absl::UnavailableError(fmt::format("no response from the leader, {}", tally.silent_leader));
   }
   if (own) tally.highest.term = std::max(tally.highest.term, own->bounds.term);
   const bool all_answer = tally.silent.empty() && tally.unable.empty();
@@ -107,7 +107,8 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
   }
   if (tally.best_copy < tally.highest.min_log_end)
     return absl::UnavailableError(
-        "no member that runs has all the data; if none comes back, see --force-new-cluster");
+        "no running member has all the data; if no such member comes back, see \"Disaster recovery\" in the "
+        "manual for --force-new-cluster");
   return Verdict{tally.highest};
 }
 

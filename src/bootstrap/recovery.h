@@ -69,6 +69,6 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
                                       bool has_waited);
 
 /// JudgeRecovery's error for a member without another voter.
-inline absl::Status AloneError() { return absl::FailedPreconditionError("no other member votes"); }
+inline absl::Status AloneError() { return absl::FailedPreconditionError("there is no other voter"); }
 
 }  // namespace kvorum::bootstrap

@@ -76,12 +76,13 @@ class Repairer {
     switch (Classify(read)) {
       case FileState::kSound:
         if (!is_reported)
-          KVORUM_LOG(*options_.wal.logger, kWarn, "the files are sound now, and need no repair",
+          KVORUM_LOG(*options_.wal.logger, kWarn,
+                     "the data files are intact on a second check; no repair is needed",
                      {"was", repair_.last.reason});
         return is_reported;
       case FileState::kUnreadable:
         if (has_waited) return true;
-        return WaitingError(absl::StrCat("for a file that cannot be read: ", read.message()));
+        return WaitingError(absl::StrCat("for a file to become readable: ", read.message()));
       case FileState::kAbsent:
       case FileState::kDamaged:
         repair_.evidence = Evidence::kInFiles;
@@ -109,7 +110,7 @@ class Repairer {
     if (absl::IsUnavailable(verdict.status())) return Wait(own, verdict.status().message());
     if (!verdict.ok()) return GiveUp(verdict.status());
     // A disk that damages all it gets should not keep the leader sending.
-    if (repair_.interrupts && !has_waited) return Wait(own, "the last one has not succeeded");
+    if (repair_.interrupts && !has_waited) return Wait(own, "the previous repair did not complete");
 
     if (std::exchange(repair_.is_guess, false)) repair_.interrupts = false;  // its files may be sound
     if (!verdict->keeps_files) {
@@ -117,8 +118,8 @@ class Repairer {
       repair_.erases = !HasRoomForBoth(*health);
       if (repair_.erases && !IsCopyProved(*health))
         return Wait(own,
-                    "the disk has no room for the old and the new files, and no member has proved that it "
-                    "has a sound copy");
+                    "the disk has no room for both the old and the new files, and no other member has "
+                    "verified yet that its data is intact");
     }
 
     repair_.stage = verdict->keeps_files ? Stage::kRefilling : Stage::kDecided;
@@ -126,15 +127,15 @@ class Repairer {
     repair_.min_log_end = verdict->bounds.min_log_end;
     ++repair_.last.count;
     if (verdict->keeps_files) {
-      KVORUM_LOG(
-          *options_.wal.logger, kWarn,
-          "a majority of the members was set back; going on with this member's data, which is the newest");
+      KVORUM_LOG(*options_.wal.logger, kWarn,
+                 "a majority of the members has stale data directories; continuing with this member's data, "
+                 "which is the newest");
     } else {
-      KVORUM_LOG(*options_.wal.logger, kWarn, "repairing this member with the data of the others",
-                 {"reason", repair_.last.reason},
-                 {"old-files", fmt::format("{}/*/{}", layout_.member_dir, kDamagedDirectory)},
-                 {"term", repair_.term.value()},
-                 {"votes-again-from-index", repair_.min_log_end.index.value()});
+      KVORUM_LOG(
+          *options_.wal.logger, kWarn, "repairing this member: resyncing its data from the other members",
+          {"reason", repair_.last.reason},
+          {"old-files", fmt::format("{}/*/{}", layout_.member_dir, kDamagedDirectory)},
+          {"term", repair_.term.value()}, {"votes-again-from-index", repair_.min_log_end.index.value()});
     }
     return file_.Update([&](Record& record) {
       record.stage = std::max(record.stage, Record::Stage::kMember);
@@ -158,7 +159,7 @@ class Repairer {
                            .cluster = cluster_,
                            .id = id_});
     }
-    return WaitingError(absl::StrCat("for other members before the repair: ", why));
+    return WaitingError(absl::StrCat("for other members before starting the repair: ", why));
   }
 
   /// Finds out who the member and its peers are, and what its log says.
@@ -210,7 +211,8 @@ class Repairer {
   }
 
   absl::StatusOr<std::vector<cluster::Member>> RememberedMembers() const {
-    if (!peers_ || id_ == MemberId(0)) return absl::UnavailableError("no member that has its data answers");
+    if (!peers_ || id_ == MemberId(0))
+      return absl::UnavailableError("no member with intact data is reachable");
     std::vector<cluster::Member> members = {{.id = id_}};
     for (const auto& [id, peer] : peers_->others) {
       members.push_back({.id = id,
@@ -225,7 +227,7 @@ class Repairer {
     const std::set<Urls> known = Addresses();
     if (known.empty() && !peers_)
       return absl::FailedPreconditionError(
-          "it no longer knows its members: if there are others, name them in --initial-cluster");
+          "the member list is lost (if the cluster has other members, list them in --initial-cluster)");
     if (known.empty() || options_.calls == nullptr) return AloneError();
     const std::vector<Urls> addresses(known.begin(), known.end());
     const auto reports = AskAll<health::Report>(addresses, &member::PeerCalls::Report);
@@ -248,7 +250,7 @@ class Repairer {
       const bool is_current =
           of_newest.leader != MemberId(0) && of_newest.applied_index >= of_newest.committed_index;
       return absl::Status(is_current ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable,
-                          "the others do not know it as a member");
+                          "this member is not in the member list of the other members");
     }
     cluster_ = newest->cluster_id;
     id_ = self->id;
@@ -323,7 +325,7 @@ class Repairer {
         SetAside(env_, layout_, repair_.interrupts ? OldFiles::kRemoved : OldFiles::kKept));
     if (!repair_.erases) return absl::OkStatus();
     KVORUM_LOG(*options_.wal.logger, kWarn,
-               "removing the damaged files, because the disk has no room for them");
+               "deleting the old data files, because the disk has no room to keep them during the repair");
     KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
     // The empty folders tell of the repair if the record is damaged.
     return SetAside(env_, layout_, OldFiles::kKept);
@@ -332,19 +334,19 @@ class Repairer {
   absl::Status GiveUp(const absl::Status& why) {
     const std::string reason = repair_.last.reason;
     std::string advice =
-        "if another member is of this release, move the leader there and start this one again; or replace "
-        "it: "
-        "`kvorumctl member remove`, empty its data directory, `kvorumctl member add`";
+        "if another member runs this release, transfer leadership to that member and restart this one; "
+        "otherwise replace this member: run `kvorumctl member remove`, empty the data directory, and run "
+        "`kvorumctl member add`";
     if (why == AloneError()) {
       advice =
-          "restore it with `kvorumutl restore` from its archive, or with `kvorumutl snapshot restore` from a "
-          "snapshot";
+          "restore the member with `kvorumutl restore` from an archive, or with `kvorumutl snapshot restore` "
+          "from a snapshot";
       if (const uint64_t applied = options_.verify_database(database_path()).value_or(0); applied > 0) {
-        advice += fmt::format(" or from {}, which lacks all that came after log entry {}", database_path(),
-                              applied);
+        advice +=
+            fmt::format(" or from {}, which lacks all changes after log entry {}", database_path(), applied);
       }
       if (repair_.evidence == Evidence::kUnreadable)
-        advice = "start it again when the disk works, or " + advice;
+        advice = "restart the member when the disk works again, or " + advice;
       if (peers_ && !peers_->others.empty()) advice += "; or start a learner with --force-new-cluster";
       // The next start, or whoever restores into this directory, looks for itself.
       KVORUM_RETURN_IF_ERROR(Drop());
@@ -370,7 +372,7 @@ class Repairer {
 
 absl::Status NoteDamage(const Options& options, RecordFile& record, Repair::Cause cause,
                         const absl::Status& damage) {
-  KVORUM_LOG(*options.wal.logger, kError, "this member's data is damaged or lost",
+  KVORUM_LOG(*options.wal.logger, kError, "this member's data is corrupt, missing or stale",
              {"error", std::string(damage.message())});
   KVORUM_RETURN_IF_ERROR(options.wal.env->CreateDirectories(ParentDirectory(record.path())));
   return record.Update([&](Record& changed) {

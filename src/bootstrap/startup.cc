@@ -46,9 +46,10 @@ class Step {
       case Action::kRefuse:
         return absl::FailedPreconditionError(text);
       case Action::kStayOut:
-        KVORUM_LOG(*options_.wal.logger, kWarn,
-                   "this member was removed. Keep its data unless the cluster works; if that is lost, "
-                   "--force-new-cluster goes on with this data");
+        KVORUM_LOG(
+            *options_.wal.logger, kWarn,
+            "this member was removed from the cluster. Keep its data directory until you know that the "
+            "cluster is healthy; if the cluster is lost, --force-new-cluster recovers from this data");
         return apply::RemovedError();
       case Action::kNoteDamage:
         return OnDamage(absl::DataLossError(text));
@@ -65,8 +66,9 @@ class Step {
       case Action::kJoin:
         KVORUM_LOG(*options_.wal.logger, kInfo,
                    plan.action == Action::kFound
-                       ? "founding a cluster, because all named machines are empty and agree"
-                       : "joining a cluster that has admitted this machine",
+                       ? "bootstrapping a new cluster: all listed machines have no data and agree on the "
+                         "initial members"
+                       : "joining an existing cluster, which has admitted this machine",
                    LogField::Id("cluster-id", plan.record.cluster.value()),
                    LogField::Id("local-member-id", plan.record.id.value()));
         break;

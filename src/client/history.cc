@@ -247,9 +247,9 @@ absl::StatusOr<int64_t> RevisionAt(Client& client, std::chrono::system_clock::ti
 
 absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, int64_t revision,
                                         const RollbackOptions& options) {
-  if (revision <= 0) return absl::InvalidArgumentError("a rollback needs a revision to go back to");
+  if (revision <= 0) return absl::InvalidArgumentError("a rollback needs a target revision");
   if (options.as_of > 0 && options.as_of < revision)
-    return absl::InvalidArgumentError("the revision of the preview is before the one to go back to");
+    return absl::InvalidArgumentError("the revision of the preview is before the target revision");
   RollbackResult result;
   Restorer restorer(client, options, &result);
   const Client::Impl& impl = *client.impl();
@@ -272,8 +272,8 @@ absl::StatusOr<RollbackResult> Rollback(Client& client, const KeyRange& keys, in
     return bytes <= kMostReadAhead
                ? absl::OkStatus()
                : absl::ResourceExhaustedError(
-                     "members of etcd or of earlier releases cannot hold history, and "
-                     "these changes are more than 512 MiB; nothing was changed. Roll back smaller prefixes");
+                     "members that run etcd or an earlier release cannot postpone compaction, and these "
+                     "changes exceed 512 MiB; nothing was changed. Roll back smaller prefixes");
   };
   KVORUM_ASSIGN_OR_RETURN(result.as_of, ForEachDifference(impl, keys, revision, options.as_of, take));
   for (const Difference& one : ahead) KVORUM_RETURN_IF_ERROR(restorer.Add(one.now.get(), one.then.get()));

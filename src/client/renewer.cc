@@ -80,7 +80,7 @@ void Renewer::Renew() { stream_->Send(Ask()); }
 void Renewer::OnSilence() {
   // All members may be slow, or none may be there.
   patience_ = std::min(2 * patience_, 4 * PatienceFor(until_.load() - asked_));
-  stream_->Break(absl::DeadlineExceededError("the member does not answer the renewal of a lease"));
+  stream_->Break(absl::DeadlineExceededError("the member did not respond to a lease renewal"));
 }
 
 void Renewer::AwaitExpiry() {

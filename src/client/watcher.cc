@@ -184,7 +184,7 @@ void Watcher::CheckLastPut() {
         const auto self = weak.lock();
         if (self == nullptr || !found.ok()) return;
         if (found->kvs().empty() || Put::Of(found->kvs(0)) != put)
-          return self->FailAsRestored(fmt::format("revision {} is another change now", put.revision));
+          return self->FailAsRestored(fmt::format("revision {} now holds a different change", put.revision));
         if (!self->last_put_) self->last_put_ = put;
       });
 }

@@ -26,8 +26,8 @@ absl::Status CheckKnown(const Abilities& in_use) {
   for (const std::string& name : in_use) {
     if (known.contains(name)) continue;
     return absl::FailedPreconditionError(fmt::format(
-        "the cluster uses the ability \"{0}\", which this release lacks: start a release that has "
-        "it. To switch it off, run that release once with --disable-abilities={0}",
+        "the cluster uses the capability \"{0}\", which this release lacks: start a release that supports "
+        "it. To turn the capability off, run that release once with --disable-abilities={0}",
         name));
   }
   return absl::OkStatus();

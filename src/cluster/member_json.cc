@@ -179,7 +179,7 @@ std::string ToJson(const AbilityState& state) {
 }
 
 absl::StatusOr<AbilityState> AbilityStateFromJson(std::string_view text) {
-  const absl::Status malformed = absl::DataLossError("the record of abilities cannot be read");
+  const absl::Status malformed = absl::DataLossError("the record of capabilities cannot be read");
   const absl::StatusOr<json::object> object = ObjectFrom(text);
   if (!object.ok()) return malformed;
   const absl::StatusOr<std::vector<std::string>> names = ListFrom(*object, "inUse");

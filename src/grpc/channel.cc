@@ -246,7 +246,7 @@ void Channel::Impl::TryAnother() {
 
 void Channel::Impl::LeaveServer() {
   if (connection_ == nullptr || endpoints_.size() < 2) return;
-  Retire()->Close(absl::UnavailableError("the server was left for another"));
+  Retire()->Close(absl::UnavailableError("the client switched to another endpoint"));
   Dial();
 }
 

@@ -122,7 +122,7 @@ class RelayedCall final : public http::RequestSink {
   void OnResponse(std::string_view bytes) {
     if (over_) return;
     if (absl::Status status = responses_.Feed(bytes); !status.ok()) return Finish(status);
-    if (!head_sent_) return Finish(absl::InternalError("a response without a head"));
+    if (!head_sent_) return Finish(absl::InternalError("a response without headers"));
     BeforeAnswer();
     writer_.Send(bytes);
     if (writer_.buffered() >= kRelayedAtOnce) upstream_->Pause();

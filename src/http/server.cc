@@ -50,7 +50,7 @@ bool HasSecret(const ServerOptions& options) { return options.tls != nullptr && 
 class PlainRefusal final : public Handler {
  public:
   std::unique_ptr<RequestSink> Start(const Request&, ResponseWriter& writer) override {
-    writer.ReplyError(401, "this port speaks only TLS, by a shared secret");
+    writer.ReplyError(401, "this port accepts only TLS with a shared secret");
     return CollectBody(writer, 0, [](const std::string&) {});
   }
 };

@@ -606,7 +606,9 @@ absl::Status ExistsError() { return absl::AlreadyExistsError("lease already exis
 absl::Status TtlTooLargeError() { return absl::OutOfRangeError("too large lease TTL"); }
 absl::Status NotPrimaryError() { return absl::FailedPreconditionError("not a primary lessor"); }
 absl::Status EndingError() { return absl::UnavailableError("lease is about to be revoked"); }
-absl::Status NotLoggedError() { return absl::UnavailableError("the renewal waits for the log"); }
+absl::Status NotLoggedError() {
+  return absl::UnavailableError("the lease renewal is waiting to be committed to the Raft log");
+}
 
 absl::StatusOr<std::unique_ptr<Lessor>> Lessor::Open(const LessorOptions& options) {
   KVORUM_CHECK(options.backend != nullptr && options.clock != nullptr);

@@ -103,14 +103,15 @@ void Actions::Disarm(const health::Alarm& alarm, std::string_view why, Done done
 }
 
 void Actions::StepDownFor(MemberId to, const health::Stall& stall) {
-  KVORUM_LOG(logger_, kWarn, "handing the leadership to a member that is quicker",
+  KVORUM_LOG(logger_, kWarn, "this leader is stalled; transferring leadership to a faster member",
              {"reason", health::Stall::Describe(stall.part)}, {"for", stall.time},
              LogField::Id("transferee-member-id", to.value()));
   member_.membership().StepDownFor(to);
 }
 
 void Actions::Resign() {
-  KVORUM_LOG(logger_, kWarn, "giving up the leadership: heartbeats reach the others, but entries do not");
+  KVORUM_LOG(logger_, kWarn,
+             "stepping down as leader: heartbeats reach the followers, but log entries do not");
   member_.membership().Resign();
 }
 

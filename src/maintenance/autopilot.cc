@@ -68,12 +68,12 @@ void Autopilot::Announce(const Step& step, uint64_t term, Scheduler::Done done) 
 
 void Autopilot::Carry(const Step& step, uint64_t decided_at, Scheduler::Done done) {
   const MemberId id = step.member.id;
-  KVORUM_LOG(logger_, kInfo, "automatic step", {"step", Describe(step)},
+  KVORUM_LOG(logger_, kInfo, "autopilot step", {"step", Describe(step)},
              LogField::Id("member-id", id.value()));
   auto end = [this, text = Describe(step), done = std::move(done)](const absl::Status& status) mutable {
     if (status.ok()) return done();
     if (status != member::StoppedError())
-      KVORUM_LOG(logger_, kWarn, "automatic step failed", {"step", text},
+      KVORUM_LOG(logger_, kWarn, "autopilot step failed", {"step", text},
                  {"error", std::string(status.message())});
     // Writes wait during a handover, so they get as much time before the next.
     executor_.Post([this, done = std::move(done)]() mutable {

@@ -59,9 +59,9 @@ Greeting Greeter::Answer(const Greeting& other) {
     if (const auto found = unreached_.find(other.id); found != unreached_.end())
       own.objection = found->second.why;
   }
-  if (const std::string why = WhyManual(health); !why.empty()) own.objection = "it is " + why;
-  if (health.is_paused) own.objection = "it is paused";
-  if (own.members.size() >= kMaxMembers) own.objection = "it has as many members as it can have";
+  if (const std::string why = WhyManual(health); !why.empty()) own.objection = "autopilot is " + why;
+  if (health.is_paused) own.objection = "autopilot is paused";
+  if (own.members.size() >= kMaxMembers) own.objection = "the cluster has the maximum number of members";
   if (other.cluster == own.cluster) executor_.Post([this, other] { OnHint(other); });
   return own;
 }
@@ -129,7 +129,7 @@ void Greeter::NoteListed(const std::string& url, const absl::StatusOr<Greeting>&
       answer->stage == Greeting::Stage::kRunning && answer->cluster != member_.cluster_id();
   entry->second = {.id = is_foreign ? MemberId(0) : answer->id, .is_foreign = is_foreign};
   if (is_foreign && !before.is_foreign)
-    KVORUM_LOG(logger_, kWarn, "--join names a member of another cluster", {"url", url},
+    KVORUM_LOG(logger_, kWarn, "--join lists a member of another cluster", {"url", url},
                LogField::Id("remote-cluster-id", answer->cluster.value()));
 }
 
@@ -137,7 +137,8 @@ void Greeter::NoteReach(const std::string& url, MemberId applicant, const absl::
   const absl::MutexLock lock(&mutex_);
   const bool is_new = unreached_.erase(applicant) == 0;
   if ((answer.ok() && answer->id == applicant) || unreached_.size() >= kMaxMembers) return;
-  const std::string error(answer.ok() ? "another machine answers there" : answer.status().message());
+  const std::string error(answer.ok() ? "a different machine responds at that address"
+                                      : answer.status().message());
   unreached_[applicant] = {
       .why = fmt::format("the leader cannot reach {}, which wants to join: {}", url, error),
       .until = executor_.clock().Now() + 2 * member_.options().request_timeout()};
@@ -149,13 +150,14 @@ std::string Greeter::Warning() const {
   const absl::MutexLock lock(&mutex_);
   if (!unreached_.empty()) return unreached_.begin()->second.why;
   const auto foreign = std::ranges::find_if(listed_, [](const auto& one) { return one.second.is_foreign; });
-  return foreign == listed_.end() ? "" : "--join names " + foreign->first + ", which is in another cluster";
+  return foreign == listed_.end() ? ""
+                                  : "--join lists " + foreign->first + ", which belongs to another cluster";
 }
 
 void Greeter::OnAnswer(const Greeting& other) {
   const Greeting own = Own();
   if (own.IsDisplacedBy(other)) {
-    KVORUM_LOG(logger_, kError, "another process runs with this member's ID",
+    KVORUM_LOG(logger_, kError, "another process is running with this member's ID",
                {"peer-urls", other.profile.peer_urls});
     Stop();
     return options_.on_unwanted(false);
@@ -174,7 +176,8 @@ void Greeter::OnAnswer(const Greeting& other) {
   if (has_led_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
       !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {
     Stop();
-    return options_.on_set_back(fmt::format("it has never heard of the member at {}", other.url()));
+    return options_.on_set_back(
+        fmt::format("the data directory is stale and has no record of the member at {}", other.url()));
   }
   if (other.stage == Greeting::Stage::kRunning) member_.LearnAddress(other.id, other.profile.peer_urls);
   // The leader may have joined while this member was away.

@@ -9,14 +9,15 @@ namespace kvorum::maintenance {
 class HealthMetrics {
  public:
   explicit HealthMetrics(metrics::Registry& registry)
-      : tolerance_(
-            registry.NewGauge("kvorum_cluster_failure_tolerance",
-                              "How many more voters may fail; -1 unless this member sees the cluster work.")),
-        voters_(registry.NewGauge("kvorum_cluster_voters", "The number of members that vote.")),
-        paused_(registry.NewGauge("kvorum_cluster_paused", "Whether the automatic steps are paused.")),
+      : tolerance_(registry.NewGauge("kvorum_cluster_failure_tolerance",
+                                     "Number of further voter failures that the cluster tolerates; -1 unless "
+                                     "this member sees a working cluster.")),
+        voters_(registry.NewGauge("kvorum_cluster_voters", "Number of voting members.")),
+        paused_(registry.NewGauge("kvorum_cluster_paused", "Whether autopilot is paused.")),
         free_disk_(
             registry.NewGauge("kvorum_disk_free_bytes", "Free space on the disk of the data directory.")),
-        needed_disk_(registry.NewGauge("kvorum_disk_needed_bytes", "How much should be free there.")) {
+        needed_disk_(registry.NewGauge("kvorum_disk_needed_bytes",
+                                       "Free space that the disk of the data directory should have.")) {
     tolerance_.Set(-1);
   }
 

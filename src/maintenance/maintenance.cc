@@ -118,7 +118,7 @@ void Maintenance::DisarmAll(std::vector<health::Alarm> alarms, Done done) {
   if (alarms.empty()) return done();
   const health::Alarm last = alarms.back();
   alarms.pop_back();
-  actions_.Disarm(last, "the data that it was about has been replaced",
+  actions_.Disarm(last, "the data that caused the alarm has been replaced",
                   [this, alarms = std::move(alarms), done = std::move(done)]() mutable {
                     DisarmAll(std::move(alarms), std::move(done));
                   });
@@ -230,7 +230,7 @@ void Maintenance::Compact(Done done) {
 
 void Maintenance::DisarmRemoved(Done done) {
   const std::optional<health::Alarm> alarm = DecideDisarm(health());
-  alarm ? actions_.Disarm(*alarm, "its member was removed", std::move(done)) : done();
+  alarm ? actions_.Disarm(*alarm, "the member that raised the alarm was removed", std::move(done)) : done();
 }
 
 void Maintenance::Relieve(Done done) {

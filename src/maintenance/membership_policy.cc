@@ -63,7 +63,7 @@ class MembershipPolicy {
       const std::vector<std::string>& urls = one.profile().peer_urls;
       if (one.report && !one.is_outdated && !urls.empty() && urls != one.peer_urls)
         return Take(Kind::kReaddress, {.id = one.id, .peer_urls = urls, .name = one.name},
-                    fmt::format("it is at {} now", fmt::join(urls, ",")));
+                    fmt::format("its peer URL changed to {}", fmt::join(urls, ",")));
     }
     if (health_.is_paused) return {};
     if (wish_ != health_.wanted_voters) return {.step = Step{.kind = Kind::kSetVoters, .voters = wish_}};
@@ -97,10 +97,11 @@ class MembershipPolicy {
 
   std::string WhyFailed(const MemberHealth& voter) const {
     const Track& track = TrackOf(voter);
-    if (voter.profile().is_replica) return "is a replica now";
+    if (voter.profile().is_replica) return "is now a replica";
     if (IsSuperseded(voter)) return "has lost its data";
     if (!track.unwell || *track.unwell < now_.options.replace_after) return "";
-    return fmt::format("has been {} for {} s", track.silent ? "silent" : "unwell", Seconds(*track.unwell));
+    return fmt::format("has been {} for {} s", track.silent ? "unreachable" : "unhealthy",
+                       Seconds(*track.unwell));
   }
 
   Decision Demote() const {
@@ -118,13 +119,13 @@ class MembershipPolicy {
       if (is_spare) return DemoteOrHandOver(*one, "it " + WhyFailed(*one));
     }
     if (voters <= wanted_) return {};
-    const std::string reason = fmt::format("{} members vote, and {} should", voters, wanted_);
+    const std::string reason = fmt::format("the number of voters is {} and should be {}", voters, wanted_);
     const MemberHealth* worst = nullptr;
     for (const MemberHealth& one : health_.members) {
       if (one.votes() && TrackOf(one).unwell > (worst == nullptr ? std::nullopt : TrackOf(*worst).unwell))
         worst = &one;
     }
-    if (worst != nullptr) return DemoteOrHandOver(*worst, reason + ", and it is unwell");
+    if (worst != nullptr) return DemoteOrHandOver(*worst, reason + ", and this voter is unhealthy");
     worst = !failed_.empty() ? failed_.front()
                              : *std::ranges::min_element(good_, {}, [this](const MemberHealth* one) {
                                  return std::tuple(CostOf(good_, nullptr, one), one->id == health_.local.id,
@@ -139,7 +140,7 @@ class MembershipPolicy {
         good_, [&](const MemberHealth* one) { return one != &voter && TrackOf(*one).steady; });
     return heir == good_.end()
                ? Decision()
-               : Take(Kind::kHandOver, **heir, "the leader is to give up its vote: " + reason);
+               : Take(Kind::kHandOver, **heir, "the current leader is about to be demoted: " + reason);
   }
 
   /// REQUIRES: one is ready
@@ -152,16 +153,16 @@ class MembershipPolicy {
   Decision Grow() const {
     if (ready_.empty() || !health_.MayGrow(wanted_, ready_.size())) return {};
     return Take(Kind::kPromote, BestStandby(),
-                fmt::format("{} members vote, and {} should", health_.voters(), wanted_));
+                fmt::format("the number of voters is {} and should be {}", health_.voters(), wanted_));
   }
 
   Decision Swap() const {
     const size_t voters = health_.voters();
     if (ready_.empty() || voters > wanted_) return {};
     if (!failed_.empty()) {
-      return Take(Kind::kPromote, BestStandby(),
-                  fmt::format("it takes the place of {}, which {}", failed_.front()->label(),
-                              WhyFailed(*failed_.front())));
+      return Take(
+          Kind::kPromote, BestStandby(),
+          fmt::format("replaces {}, which {}", failed_.front()->label(), WhyFailed(*failed_.front())));
     }
     if (voters < wanted_ || voters % 2 == 0 || good_.size() < voters) return {};
     const auto cost = CostOf(good_, nullptr, nullptr);
@@ -170,8 +171,8 @@ class MembershipPolicy {
         const auto then = CostOf(good_, standby, voter);
         if (then < cost)
           return Take(Kind::kPromote, *standby,
-                      then.first < cost.first ? "that spreads the voters over more zones"
-                                              : "it has a higher leader priority than all voters");
+                      then.first < cost.first ? "spreads the voters over more zones"
+                                              : "its leader priority is higher than that of every voter");
       }
     }
     return {};
@@ -181,33 +182,33 @@ class MembershipPolicy {
     for (const MemberHealth& one : health_.members) {
       const Track::Span silent = TrackOf(one).silent;
       if (one.votes() || !silent) continue;
-      if (IsSuperseded(one)) return Take(Kind::kRemove, one, "its machine has joined as a new member");
+      if (IsSuperseded(one)) return Take(Kind::kRemove, one, "its machine has rejoined as a new member");
       const bool is_in_the_way = health_.members.size() >= kMaxMembers && !now_.applicants.empty();
       if (*silent >= (is_in_the_way ? now_.options.promote_after : kForgetAfter * now_.options.replace_after))
-        return Take(Kind::kRemove, one, fmt::format("it has been silent for {} s", Seconds(*silent)));
+        return Take(Kind::kRemove, one, fmt::format("it has been unreachable for {} s", Seconds(*silent)));
     }
     return {};
   }
 
   Decision Admit() const {
     if (now_.applicants.empty() || health_.members.size() >= kMaxMembers) return {};
-    return Take(Kind::kAdmit, now_.applicants.front(), "it has asked to join");
+    return Take(Kind::kAdmit, now_.applicants.front(), "the machine asked to join");
   }
 
   std::string WhatIsMissing() const {
     const auto coming = std::ranges::find_if(coming_, &MemberHealth::is_well);
     const std::string standby =
-        coming == coming_.end() ? "another machine" : (*coming)->label() + " to keep up";
+        coming == coming_.end() ? "another machine" : (*coming)->label() + " to catch up";
     if (!failed_.empty())
       return fmt::format("waiting for {}: {} {}", standby, failed_.front()->label(),
                          WhyFailed(*failed_.front()));
     for (const MemberHealth& one : health_.members) {
       if (!one.votes() || !TrackOf(one).unwell) continue;
-      return fmt::format("waiting for {} to come back: it is replaced in {} s, if a standby is ready",
+      return fmt::format("waiting for {} to recover: autopilot replaces it in {} s if a standby is ready",
                          one.label(), Seconds(now_.options.replace_after - *TrackOf(one).unwell));
     }
     if (health_.voters() >= wanted_) return "";
-    return fmt::format("waiting for {}: {} of {} members vote", standby, health_.voters(), wanted_);
+    return fmt::format("waiting for {}: the cluster has {} of {} voters", standby, health_.voters(), wanted_);
   }
 
   const Situation& now_;
@@ -224,12 +225,12 @@ class MembershipPolicy {
 
 std::string Describe(const Step& step) {
   if (step.kind == Kind::kSetVoters) {
-    return fmt::format("noting the number of voters: {}", step.voters == health::Profile::kAsManyAsFit
-                                                              ? "as many as fit"
-                                                              : fmt::to_string(step.voters));
+    return fmt::format("setting the target number of voters: {}", step.voters == health::Profile::kAsManyAsFit
+                                                                      ? "as many as the cluster's size allows"
+                                                                      : fmt::to_string(step.voters));
   }
-  constexpr std::string_view kVerbs[] = {"admitting", "readdressing", "promoting",
-                                         "demoting",  "removing",     "handing the leadership to"};
+  constexpr std::string_view kVerbs[] = {"admitting", "updating the address of",   "promoting", "demoting",
+                                         "removing",  "transferring leadership to"};
   return fmt::format("{} {}: {}", kVerbs[static_cast<size_t>(step.kind)], MemberHealth{step.member}.label(),
                      step.reason);
 }
@@ -247,14 +248,16 @@ std::string WhyManual(const health::ClusterHealth& health) {
   std::vector<std::string> others;
   for (const MemberHealth& one : health.members) {
     if (!one.has_started())
-      return fmt::format("waiting for {0:x}, which has never started, or for `member remove {0:x}`",
-                         one.id.value());
+      return fmt::format(
+          "waiting for member {0:x}, which was added but never started: start it, or run `kvorumctl member "
+          "remove {0:x}`",
+          one.id.value());
     const cluster::Abilities& abilities =
         one.answers && one.versions ? one.versions->abilities : one.abilities;
     if (!abilities.contains(cluster::kAutopilot)) others.push_back(one.label());
   }
-  if (others.empty()) return "waiting for the members to agree on their abilities";
-  return fmt::format("waiting for {} to run as Kvorum with --join", fmt::join(others, ", "));
+  if (others.empty()) return "waiting for the members to agree on their capabilities";
+  return fmt::format("waiting for {} to run Kvorum with --join", fmt::join(others, ", "));
 }
 
 Decision DecideMembership(const Situation& situation) {
@@ -280,7 +283,7 @@ std::optional<Step> DecideLeader(const Situation& situation) {
   }
   if (best == nullptr || health.is_paused) return std::nullopt;
   return Take(Kind::kHandOver, *best,
-              fmt::format("its leader priority is {}, and the leader's is {}",
+              fmt::format("its leader priority is {}, and the current leader's is {}",
                           best->profile().leader_priority, own))
       .step;
 }

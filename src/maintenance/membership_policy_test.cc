@@ -57,26 +57,26 @@ TEST(MembershipPolicy, Cases) {
   } cases[] = {
       {"VVV", 3, "", ""},
       {"VVVLR", 3, "", ""},
-      {"VVdL", 3, "", "waiting for m3 to come back: it is replaced in 240 s, if a standby is ready"},
-      {"VVD", 3, "", "waiting for another machine: m3 has been silent for 600 s"},
-      {"VVDR", 3, "", "waiting for another machine: m3 has been silent for 600 s"},
-      {"VVDl", 3, "", "waiting for m4 to keep up: m3 has been silent for 600 s"},
-      {"VVDL", 3, "", "demoting m3: it has been silent for 600 s"},
-      {"VVL", 3, "", "promoting m3: 2 members vote, and 3 should"},
-      {"VVdLL", 5, "", "waiting for m3 to come back: it is replaced in 240 s, if a standby is ready"},
-      {"VVVDL", 5, "", "promoting m5: 4 members vote, and 5 should"},
-      {"VVDV", 3, "", "demoting m3: it has been silent for 600 s"},
-      {"VVdV", 3, "", "demoting m3: 4 members vote, and 3 should, and it is unwell"},
-      {"VVVVd", 3, "", "demoting m5: 5 members vote, and 3 should, and it is unwell"},
-      {"VVLL", 3, "abac", "promoting m4: 2 members vote, and 3 should"},
+      {"VVdL", 3, "", "waiting for m3 to recover: autopilot replaces it in 240 s if a standby is ready"},
+      {"VVD", 3, "", "waiting for another machine: m3 has been unreachable for 600 s"},
+      {"VVDR", 3, "", "waiting for another machine: m3 has been unreachable for 600 s"},
+      {"VVDl", 3, "", "waiting for m4 to catch up: m3 has been unreachable for 600 s"},
+      {"VVDL", 3, "", "demoting m3: it has been unreachable for 600 s"},
+      {"VVL", 3, "", "promoting m3: the number of voters is 2 and should be 3"},
+      {"VVdLL", 5, "", "waiting for m3 to recover: autopilot replaces it in 240 s if a standby is ready"},
+      {"VVVDL", 5, "", "promoting m5: the number of voters is 4 and should be 5"},
+      {"VVDV", 3, "", "demoting m3: it has been unreachable for 600 s"},
+      {"VVdV", 3, "", "demoting m3: the number of voters is 4 and should be 3, and this voter is unhealthy"},
+      {"VVVVd", 3, "", "demoting m5: the number of voters is 5 and should be 3, and this voter is unhealthy"},
+      {"VVLL", 3, "abac", "promoting m4: the number of voters is 2 and should be 3"},
       {"VVVL", health::Profile::kAsManyAsFit, "", ""},
-      {"VVVLL", health::Profile::kAsManyAsFit, "", "promoting m4: 3 members vote, and 5 should"},
-      {"VVVDD", health::Profile::kAsManyAsFit, "", "demoting m4: it has been silent for 600 s"},
-      {"VL", 3, "", "waiting for another machine: 1 of 3 members vote"},
-      {"VLL", 3, "", "promoting m2: 1 members vote, and 3 should"},
-      {"VL", 2, "", "promoting m2: 1 members vote, and 2 should"},
-      {"VVVL", 3, "aabc", "promoting m4: that spreads the voters over more zones"},
-      {"VVVV", 3, "aabc", "demoting m2: 4 members vote, and 3 should"},
+      {"VVVLL", health::Profile::kAsManyAsFit, "", "promoting m4: the number of voters is 3 and should be 5"},
+      {"VVVDD", health::Profile::kAsManyAsFit, "", "demoting m4: it has been unreachable for 600 s"},
+      {"VL", 3, "", "waiting for another machine: the cluster has 1 of 3 voters"},
+      {"VLL", 3, "", "promoting m2: the number of voters is 1 and should be 3"},
+      {"VL", 2, "", "promoting m2: the number of voters is 1 and should be 2"},
+      {"VVVL", 3, "aabc", "promoting m4: spreads the voters over more zones"},
+      {"VVVV", 3, "aabc", "demoting m2: the number of voters is 4 and should be 3"},
       {"VVVL", 3, "aabb", ""},
   };
   for (const auto& one : cases)
@@ -86,13 +86,13 @@ TEST(MembershipPolicy, Cases) {
 TEST(MembershipPolicy, KeepsTheVotersUnlessAllAskForFewer) {
   Steered cluster("VVVVV", 3);
   cluster.health.wanted_voters = 0;
-  EXPECT_EQ(cluster.Next(), "noting the number of voters: 5");
+  EXPECT_EQ(cluster.Next(), "setting the target number of voters: 5");
   cluster.health.wanted_voters = 5;
   for (health::MemberHealth& one : cluster.health.members) {
     EXPECT_EQ(cluster.Next(), "");
     one.report->profile.are_voters_given = true;
   }
-  EXPECT_EQ(cluster.Next(), "noting the number of voters: 3");
+  EXPECT_EQ(cluster.Next(), "setting the target number of voters: 3");
 }
 
 TEST(MembershipPolicy, APauseStopsAllButAddresses) {
@@ -101,7 +101,7 @@ TEST(MembershipPolicy, APauseStopsAllButAddresses) {
   cluster.health.is_paused = true;
   EXPECT_EQ(cluster.Next(), "");
   cluster.health.members[1].report->profile.peer_urls = {"http://new"};
-  EXPECT_EQ(cluster.Next(), "readdressing m2: it is at http://new now");
+  EXPECT_EQ(cluster.Next(), "updating the address of m2: its peer URL changed to http://new");
 }
 
 TEST(MembershipPolicy, StepsEndAndNeverLowerTheTolerance) {

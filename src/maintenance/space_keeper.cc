@@ -22,8 +22,8 @@ int64_t PercentOf(int64_t part, int64_t whole) { return part / std::max<int64_t>
 SpaceKeeper::SpaceKeeper(const Ports& ports) : ports_(ports), member_(*ports.member) {
   if (ports.metrics != nullptr) {
     live_bytes_ = &ports.metrics->NewGauge("kvorum_live_data_bytes",
-                                           "Size of the data without its history. Measured on the leader, "
-                                           "while half of the quota is in use; else 0.");
+                                           "Size of the live data, without history. Measured on the leader "
+                                           "while at least half of the quota is in use; otherwise 0.");
   }
   const health::Profile& own = member_.options().profile;
   member_.database().StretchQuota(own.maintains_space && !own.has_retention);
@@ -66,7 +66,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   // A machine without power would keep the call, and with it the lane, for as long as it may take.
   if (const health::MemberHealth* one = health.Find(defragmenting_);
       one == nullptr || !(one->answers || one->is_well()))
-    EndDefragmentation(absl::UnavailableError("the member does not answer"));
+    EndDefragmentation(absl::UnavailableError("the member is unreachable"));
   if (!health.is_paused) {
     if (const std::optional<int64_t> revision = DecideCompaction(space_);
         revision && IsFree(Lane::kCompacting))
@@ -78,7 +78,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
         alarm && IsFree(Lane::kDisarming)) {
       // The member's report may be older than its alarm, so a new one comes before the next try.
       ports_.actions->Disarm(
-          *alarm, "its member has room again",
+          *alarm, "the member that raised the alarm has free space again",
           [this, id = alarm->member, end = Begin(Lane::kDisarming, "", 1, nullptr)]() mutable {
             member_.health().Poll(member_.options().election_timeout, id, std::move(end));
           });
@@ -101,7 +101,8 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
     const int64_t quota = one.report ? one.report->quota_bytes : 0;
     if (quota > 0 && quota < space_.quota && PercentOf(one.report->database_bytes_in_use, quota) >= 80)
       return one.label() +
-             " has a smaller quota than most voters, and is filling it: raise its --quota-backend-bytes";
+             " has a smaller quota than most voters and is running out of space: raise its "
+             "--quota-backend-bytes";
   }
   if (space_.live && space_.IsLiveDataLarge()) {
     return fmt::format("live data takes {}% of the quota: delete keys, or raise --quota-backend-bytes",
@@ -109,21 +110,21 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
   }
   const int64_t percent = PercentOf(space_.in_use, space_.quota);
   if (percent < 80 || (space_.may_compact && !space_.held)) return "";
-  std::string_view cause = "Kubernetes (the key compact_rev_key) decides how much history is kept";
-  if (space_.may_compact) cause = "a rollback or an export holds the history";
+  std::string_view cause = "Kubernetes controls compaction (the key compact_rev_key exists)";
+  if (space_.may_compact) cause = "a running rollback or export is blocking compaction";
   if (const Consent consent = ConsentToCompaction(health); consent == Consent::kUndecided) {
-    cause = "the voters that answer disagree on --auto-maintenance or --auto-compaction-retention";
+    cause = "the reachable voters disagree on --auto-maintenance or --auto-compaction-retention";
   } else if (consent == Consent::kRefused) {
     cause = member_.options().profile.has_retention
-                ? "--auto-compaction-retention decides how much history is kept"
-                : "nothing is compacted: most voters lack --auto-maintenance, or have an "
-                  "--auto-compaction-retention that the leader lacks. Give all members the same";
+                ? "--auto-compaction-retention controls how much history is kept"
+                : "nothing is compacted: most voters either lack --auto-maintenance or have an "
+                  "--auto-compaction-retention that the leader lacks. Use the same flags on all members";
   }
   return fmt::format("{}% of the quota is in use, and {}", percent, cause);
 }
 
 Actions::Done SpaceKeeper::Begin(Lane lane, std::string activity, int rest, Actions::Done then) {
-  if (!activity.empty()) KVORUM_LOG(*ports_.logger, kInfo, "automatic step", {"step", activity});
+  if (!activity.empty()) KVORUM_LOG(*ports_.logger, kInfo, "autopilot step", {"step", activity});
   activities_[lane] = std::move(activity);
   auto end = [this, lane, rest, began = ports_.executor->clock().Now(), then = std::move(then),
               done = ports_.scheduler->Begin(lane)]() mutable {
@@ -172,7 +173,7 @@ void SpaceKeeper::Defragment(const health::MemberHealth& member) {
   defragmenting_ = member.id;
   end_defragmentation_ =
       Begin(Lane::kDefragmenting,
-            fmt::format("defragmenting {}: its file takes {}% of the quota, and {}% is in use",
+            fmt::format("defragmenting {}: its database file takes {}% of the quota, and {}% is in use",
                         member.label(), PercentOf(report.database_bytes, report.quota_bytes),
                         PercentOf(report.database_bytes_in_use, report.quota_bytes)),
             kRest, nullptr);
@@ -194,7 +195,7 @@ void SpaceKeeper::EndDefragmentation(const absl::Status& outcome) {
   const health::ClusterHealth health = member_.health().Current();
   const health::MemberHealth* const one = health.Find(defragmenting_);
   if (!outcome.ok()) {
-    KVORUM_LOG(*ports_.logger, kWarn, "automatic step failed", {"step", "defragmenting"},
+    KVORUM_LOG(*ports_.logger, kWarn, "autopilot step failed", {"step", "defragmenting"},
                LogField::Id("member-id", defragmenting_.value()), {"error", std::string(outcome.message())});
     // One that was away gets its turn as soon as it is back.
     if (one != nullptr && one->answers)

@@ -211,7 +211,8 @@ void ApplyLoop::WithData(SnapshotPoint point, absl::AnyInvocable<void(SnapshotPo
 void ApplyLoop::SendSnapshot(raft::Message message) {
   const MemberId to(message.to.value());
   if (parts_.shared->integrity.load().is_disputed) {
-    KVORUM_LOG(*ports_.logger, kWarn, "sending no snapshot while another voter has other data",
+    KVORUM_LOG(*ports_.logger, kWarn,
+               "not sending a snapshot while there is a hash mismatch with another voter",
                LogField::Id("remote-peer-id", to.value()));
     ports_.apply_executor->PostAfter(options_.request_timeout(),
                                      [this, node = message.to] { loop_->ReportSnapshot(node, false); });

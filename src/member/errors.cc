@@ -32,7 +32,7 @@ absl::Status LearnerNotReadyError() {
 absl::Status MemberNotFoundError() { return absl::NotFoundError("membership: ID not found"); }
 absl::Status NoReportError() {
   return absl::UnimplementedError(
-      "kvorum: a member of etcd or of an older release does not report its state");
+      "kvorum: a member that runs etcd or an earlier Kvorum release does not report its state");
 }
 
 }  // namespace kvorum::member

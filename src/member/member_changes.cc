@@ -68,7 +68,8 @@ absl::Status MemberChanges::CheckAdd(const cluster::Member& member) const {
   // A member that never starts would end all automatic steps.
   if (health.abilities_in_use.contains(cluster::kAutopilot)) {
     return absl::FailedPreconditionError(
-        "this cluster runs itself: start the new machine with the same --join, and it is admitted");
+        "autopilot manages this cluster's members: to add a member, start the new machine with the same "
+        "--join");
   }
   if (!options_.strict_reconfig_check) return absl::OkStatus();
   const health::Risk risk = health::RiskOfAdding(health, member.role);

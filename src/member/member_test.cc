@@ -425,7 +425,7 @@ TEST_F(MemberTest, RefusesADatabaseThatIsAheadOfTheLog) {
   world_.backend().CommitNow();
   world_.Crash();
   EXPECT_THAT(std::string(world_.Begin().message()),
-              HasSubstr("the database has the log up to index 1000, but the log ends at"));
+              HasSubstr("the database has applied entries up to index 1000, but the WAL ends at"));
 }
 
 }  // namespace

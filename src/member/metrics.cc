@@ -96,7 +96,7 @@ void Metrics::SetClusterVersion(const std::string& version) {
 
 void Metrics::SetAbilities(const cluster::Abilities& in_use) {
   auto& family = registry_.NewGaugeFamily("kvorum_ability_in_use",
-                                          "1 while the cluster uses the ability, 0 otherwise.", {"name"});
+                                          "1 while the cluster uses the capability, 0 otherwise.", {"name"});
   for (const std::string& name : cluster::KnownAbilities())
     family.With({name}).Set(in_use.contains(name) ? 1 : 0);
 }
@@ -122,11 +122,11 @@ metrics::Histogram& Metrics::ApplyDuration(uint32_t kind, bool success) {
 void Metrics::ShowRepair(const health::Repair& repair) {
   registry()
       ->NewCounter("kvorum_server_repairs_total",
-                   "How often this member has replaced its data with that of the others.")
+                   "Number of times that this member has resynced its data from other members.")
       .Add(repair.count);
   registry()
       ->NewGauge("kvorum_server_last_repair_timestamp_seconds",
-                 "When this member last found its data damaged or lost.")
+                 "When this member last found its data corrupt, missing or stale.")
       .Set(repair.time.time_since_epoch() / std::chrono::seconds(1));
 }
 

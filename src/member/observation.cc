@@ -114,14 +114,15 @@ PeerVersions VersionsOf(const Member& member) {
 void AskPeer(PeerCalls* calls, const cluster::Member& peer, MonotonicTime deadline,
              absl::AnyInvocable<void(health::HealthPoller::Answer)> done) {
   using Answer = health::HealthPoller::Answer;
-  if (calls == nullptr) return done(Answer{.versions = absl::UnavailableError("no way to other members")});
+  if (calls == nullptr)
+    return done(Answer{.versions = absl::UnavailableError("this process cannot contact the other members")});
   calls->Versions(
       peer.peer_urls, deadline,
       [calls, peer, deadline, done = std::move(done)](absl::StatusOr<PeerVersions> versions) mutable {
         if (versions.ok() && versions->member != MemberId(0) && versions->member != peer.id) {
           calls->Disconnect(peer.peer_urls);
-          versions = absl::UnavailableError(
-              fmt::format("member {:x} answers at its peer URL", versions->member.value()));
+          versions = absl::UnavailableError(fmt::format(
+              "a different member, {:x}, responds at this member's peer URL", versions->member.value()));
         }
         if (!versions.ok() || versions->kvorum.empty()) {
           return done({.versions = std::move(versions), .report = NoReportError()});

@@ -42,7 +42,7 @@ bool PeerGate::IsFromBeforeRestore(const raft::Message& message) {
   if (was_left_out) return true;
   left_out_.store(message.from);
   KVORUM_LOG(*ports_.logger, kError,
-             "ignoring a member that has the data from before this cluster was restored; empty its data "
+             "ignoring a member whose data predates the restore of this cluster; empty that member's data "
              "directory, and start it with --initial-cluster-state=existing",
              LogField::Id("remote-member-id", message.from.value()));
   return true;

@@ -18,7 +18,7 @@ StallMonitor::StallMonitor(const replication::Options& options, Ports ports)
     : options_(options),
       ports_(std::move(ports)),
       stalled_(ports_.metrics->NewGauge(
-          "kvorum_server_stalled", "Whether the log, the database or a thread of this member is stuck.")),
+          "kvorum_server_stalled", "Whether the WAL, the database or a thread of this member is stalled.")),
       timer_(ports_.executor, options.election_timeout / kLooksPerElectionTimeout, [this] { Look(); }) {}
 
 void StallMonitor::Start() {

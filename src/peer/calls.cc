@@ -69,7 +69,7 @@ void Ask(std::shared_ptr<Question<T>> question) {
                 absl::StatusOr<T> answer = response.ok() ? asked.read(*response) : response.status();
                 const bool none = absl::IsUnavailable(answer.status()) || !response.ok();
                 if (!none || absl::IsCancelled(answer.status())) return asked.done(std::move(answer));
-                KVORUM_LOG(*asked.logger, kDebug, "a member did not answer",
+                KVORUM_LOG(*asked.logger, kDebug, "the member did not respond",
                            {"url", asked.urls[asked.next - 1] + asked.request.below},
                            {"error", std::string(answer.status().message())});
                 asked.client->CloseIdle(asked.urls[asked.next - 1]);  // it may lead to a stranger
@@ -150,7 +150,7 @@ class Calls final : public member::PeerCalls {
         std::move(urls), {.below = fmt::format("{}?since={}", health::kReportPath, health::kEndOfTime)},
         deadline, std::move(done), [](const ClientResponse& response) -> absl::StatusOr<health::Report> {
           if (response.status == 412)
-            return absl::FailedPreconditionError("a member of another cluster answers at its peer URL");
+            return absl::FailedPreconditionError("a member of another cluster responds at this peer URL");
           if (response.status == 503) return UnexpectedStatus(response);  // it is starting
           if (response.status != 200) return member::NoReportError();
           kvorumpb::MemberReport report;
@@ -172,7 +172,7 @@ class Calls final : public member::PeerCalls {
                   if (response.status == 404) return false;
                   if (response.status != 200) return UnexpectedStatus(response);
                   if (response.body != "true" && response.body != "false") {
-                    return NoAnswer("neither true nor false");
+                    return NoAnswer("the response is neither true nor false");
                   }
                   return response.body == "true";
                 });
@@ -184,12 +184,12 @@ class Calls final : public member::PeerCalls {
     request.headers.emplace_back(kProofHeader, secrets_.Prove(request.body, ""));
     auto read = [secrets = secrets_,
                  sent = request.body](const ClientResponse& response) -> absl::StatusOr<member::Greeting> {
-      if (response.status == 404) return absl::UnimplementedError("it was not started with --join");
+      if (response.status == 404) return absl::UnimplementedError("that machine was not started with --join");
       if (response.status != 200 && response.status != 401) return UnexpectedStatus(response);
       const std::string* const proof = response.Find(kProofHeader);
       if (proof == nullptr || !secrets.Accepts(*proof, sent, response.body))
         return absl::PermissionDeniedError(
-            "it has another secret than --join-secret-file, or only one of the two has any");
+            "the join secrets differ, or only one of the two machines has --join-secret-file");
       return Readable(DecodeGreeting(response.body));
     };
     Start<member::Greeting>({std::move(url)}, std::move(request), deadline, std::move(done), std::move(read));
@@ -269,11 +269,11 @@ class Calls final : public member::PeerCalls {
   static absl::StatusOr<member::PeerMembers> ReadMembers(const ClientResponse& response) {
     if (response.status != 200) return UnexpectedStatus(response);
     const std::string* id = response.Find("x-etcd-cluster-id");
-    if (id == nullptr) return NoAnswer("an answer without a cluster id");
+    if (id == nullptr) return NoAnswer("the response has no cluster ID");
     uint64_t number = 0;
     const auto [end, error] = std::from_chars(id->data(), id->data() + id->size(), number, 16);
     if (error != std::errc() || end != id->data() + id->size()) {
-      return NoAnswer("an answer with a malformed cluster id");
+      return NoAnswer("the response has a malformed cluster ID");
     }
     KVORUM_ASSIGN_OR_RETURN(std::vector<cluster::Member> members,
                             Readable(cluster::MembersFromJson(response.body)));

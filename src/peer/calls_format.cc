@@ -14,7 +14,7 @@ namespace {
 namespace json = boost::json;
 
 absl::Status Malformed(std::string_view what) {
-  return absl::DataLossError(fmt::format("{} that cannot be read", what));
+  return absl::DataLossError(fmt::format("malformed {}", what));
 }
 
 std::optional<json::object> ObjectFrom(std::string_view text) {
@@ -58,9 +58,9 @@ std::string HashRequestToJson(int64_t revision) {
 
 absl::StatusOr<int64_t> HashRequestFromJson(std::string_view text) {
   const std::optional<json::object> object = ObjectFrom(text);
-  if (!object) return Malformed("a request for a hash");
+  if (!object) return Malformed("hash request");
   const std::optional<int64_t> revision = NumberFrom<int64_t>(*object, "revision");
-  if (!revision) return Malformed("a request for a hash");
+  if (!revision) return Malformed("hash request");
   return *revision;
 }
 
@@ -74,16 +74,16 @@ std::string HashResultToJson(const mvcc::HashResult& result) {
 
 absl::StatusOr<mvcc::HashResult> HashResultFromJson(std::string_view text, int64_t asked) {
   const std::optional<json::object> object = ObjectFrom(text);
-  if (!object) return Malformed("a hash");
+  if (!object) return Malformed("hash response");
   const std::optional<uint32_t> hash = NumberFrom<uint32_t>(*object, "hash");
   const std::optional<int64_t> compacted = NumberFrom<int64_t>(*object, "compact_revision");
   const std::optional<int64_t> revision = NumberFrom<int64_t>(*object, "hash_revision");
   std::optional<int64_t> current = 0;
   if (const json::value* header = object->if_contains("header"); header != nullptr && !header->is_null()) {
-    if (!header->is_object()) return Malformed("a hash");
+    if (!header->is_object()) return Malformed("hash response");
     current = NumberFrom<int64_t>(header->get_object(), "revision");
   }
-  if (!hash || !compacted || !revision || !current) return Malformed("a hash");
+  if (!hash || !compacted || !revision || !current) return Malformed("hash response");
   mvcc::HashResult result;
   result.hash = *hash;
   result.compact_revision = *compacted;
@@ -97,10 +97,10 @@ absl::StatusOr<mvcc::HashResult> HashResultFromJson(std::string_view text, int64
 
 absl::StatusOr<member::PeerVersions> VersionsFromJson(std::string_view text) {
   const std::optional<json::object> object = ObjectFrom(text);
-  if (!object) return Malformed("a version");
+  if (!object) return Malformed("version response");
   std::optional<std::string> server = TextFrom(*object, "etcdserver");
   std::optional<std::string> cluster = TextFrom(*object, "etcdcluster");
-  if (!server || !cluster) return Malformed("a version");
+  if (!server || !cluster) return Malformed("version response");
   member::PeerVersions versions{.server = *std::move(server),
                                 .cluster = *std::move(cluster),
                                 .kvorum = TextFrom(*object, "kvorum").value_or(""),
@@ -123,7 +123,7 @@ std::string EncodeRenewal(LeaseId id) {
 
 absl::StatusOr<LeaseId> ParseRenewal(std::string_view bytes) {
   etcdserverpb::LeaseKeepAliveRequest message;
-  if (!Parse(bytes, &message)) return Malformed("a renewal of a lease");
+  if (!Parse(bytes, &message)) return Malformed("lease renewal");
   return LeaseId(message.id());
 }
 
@@ -136,7 +136,7 @@ std::string EncodeRenewed(const Renewed& renewed) {
 
 absl::StatusOr<Renewed> ParseRenewed(std::string_view bytes) {
   etcdserverpb::LeaseKeepAliveResponse message;
-  if (!Parse(bytes, &message)) return Malformed("a renewal of a lease");
+  if (!Parse(bytes, &message)) return Malformed("lease renewal");
   return Renewed{.id = LeaseId(message.id()), .ttl_seconds = message.ttl()};
 }
 
@@ -149,7 +149,7 @@ std::string EncodeLeaseQuestion(const LeaseQuestion& question) {
 
 absl::StatusOr<LeaseQuestion> ParseLeaseQuestion(std::string_view bytes) {
   leasepb::LeaseInternalRequest message;
-  if (!Parse(bytes, &message)) return Malformed("a question about a lease");
+  if (!Parse(bytes, &message)) return Malformed("lease TTL request");
   const etcdserverpb::LeaseTimeToLiveRequest& request = message.leasetimetoliverequest();
   return LeaseQuestion{.id = LeaseId(request.id()), .with_keys = request.keys()};
 }
@@ -167,7 +167,7 @@ std::string EncodeLeaseView(const lease::LeaseView& view) {
 
 absl::StatusOr<lease::LeaseView> ParseLeaseView(std::string_view bytes) {
   leasepb::LeaseInternalResponse message;
-  if (!Parse(bytes, &message)) return Malformed("a lease");
+  if (!Parse(bytes, &message)) return Malformed("lease TTL response");
   const etcdserverpb::LeaseTimeToLiveResponse& response = message.leasetimetoliveresponse();
   return lease::LeaseView{.id = LeaseId(response.id()),
                           .granted_ttl_seconds = response.grantedttl(),

@@ -256,7 +256,8 @@ class CallsHandler final : public http::Handler {
 
   void Defragment(const http::Request& request, const std::string&, const WayBack& back) {
     if (request.Find("x-etcd-cluster-id") == nullptr) return back.Send(Error(412, "cluster ID mismatch"));
-    if (member_.condition().is_defragmenting) return back.Send(Error(409, "a defragmentation is under way"));
+    if (member_.condition().is_defragmenting)
+      return back.Send(Error(409, "a defragmentation is already running"));
     member_.database().Defragment([back](const absl::Status& status) {
       back.Send(status.ok() ? Response() : Error(500, Text(status)));
     });

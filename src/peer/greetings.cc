@@ -49,7 +49,7 @@ class GreetingHandler final : public http::Handler {
 
  private:
   void Answer(const std::string& body, const std::string& proof, http::ResponseWriter& writer) const {
-    if (!secrets_.Accepts(proof, body, "")) return writer.ReplyError(401, "the secret is wrong");
+    if (!secrets_.Accepts(proof, body, "")) return writer.ReplyError(401, "the join secret does not match");
     const absl::StatusOr<Greeting> greeting = DecodeGreeting(body);
     if (!greeting.ok()) return writer.ReplyError(400, "error unmarshalling request");
     const std::optional<Greeting> own = answer_(*greeting);
@@ -106,7 +106,7 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
       read.stage() > static_cast<uint32_t>(Greeting::Stage::kRunning) ||
       read.claim() > static_cast<uint32_t>(Greeting::Claim::kAtHome) ||
       read.standing() > static_cast<uint32_t>(Greeting::Standing::kRemoved)) {
-    return absl::InvalidArgumentError("the greeting cannot be read");
+    return absl::InvalidArgumentError("malformed join handshake");
   }
   Greeting greeting{
       .id = MemberId(read.id()),
@@ -140,7 +140,7 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
 absl::StatusOr<JoinSecrets> JoinSecrets::Parse(std::string_view content) {
   if (content.starts_with("\xef\xbb\xbf")) content.remove_prefix(3);
   if (!IsUtf8(content) || content.find('\0') != std::string_view::npos)
-    return absl::InvalidArgumentError("it is not text in UTF-8");
+    return absl::InvalidArgumentError("the file is not UTF-8 text");
   JoinSecrets parsed;
   size_t number = 0;
   for (absl::string_view line :
@@ -153,7 +153,7 @@ absl::StatusOr<JoinSecrets> JoinSecrets::Parse(std::string_view content) {
           fmt::format("secret {} has fewer than {} characters", number, kLeastSecretBytes));
     parsed.secrets_.emplace_back(line);
   }
-  if (parsed.secrets_.empty()) return absl::InvalidArgumentError("it has no secret");
+  if (parsed.secrets_.empty()) return absl::InvalidArgumentError("the file contains no secret");
   return parsed;
 }
 

@@ -66,7 +66,7 @@ absl::Status Identity::Check(const http::Request& request) const {
   const std::string_view* origin = request.Find(kOriginHeader);
   if (origin != nullptr && !origin_.empty() && *origin != origin_) {
     return absl::FailedPreconditionError(fmt::format(
-        "{}: {:x} to {}, {:x} to {}. Restore all of them to the same one, for example with --all-members",
+        "{}: {:x} to {}, {:x} to {}. Restore all members to the same point, for example with --all-members",
         kOtherOrigin, local_.value(), origin_, SenderOf(request).id.value_or(0), *origin));
   }
   const std::string_view* cluster = request.Find("x-etcd-cluster-id");

@@ -65,7 +65,7 @@ void Prober::OnResponse(MonotonicTime asked, absl::StatusOr<http::ClientResponse
     KVORUM_LOG(hub_->logger(), kWarn, "prober detected unhealthy status",
                {"round-tripper-name", kRoundTripper}, LogField::Id("remote-peer-id", remote_.value()),
                {"rtt", rtt},
-               {"error", response.ok() ? fmt::format("unexpected answer of status {}", response->status)
+               {"error", response.ok() ? fmt::format("unexpected response with status {}", response->status)
                                        : std::string(response.status().message())});
     return;
   }

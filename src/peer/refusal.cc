@@ -35,7 +35,8 @@ std::string_view StrangerBehind(const http::ClientResponse& response, ClusterId 
   const ClusterId theirs = ClusterOf(response);
   // A member that starts or stops answers 503 without saying who it is, and one that wants TLS 401.
   if (response.status == kUnauthorized) return "";
-  if (theirs == ClusterId(0)) return response.status < kServerError ? "a server that is no member" : "";
+  if (theirs == ClusterId(0))
+    return response.status < kServerError ? "a server that is not a cluster member" : "";
   if (theirs != cluster) return "a member of another cluster";
   const bool other = Says(response, kToMismatchedMember) || Says(response, kToFieldMismatch);
   return other ? "another member of this cluster" : "";

@@ -49,7 +49,7 @@ class ReceivedFile final : public ReceivedDatabase {
   }
 
   absl::Status Finish() override {
-    if (file_ == nullptr) return absl::InvalidArgumentError("a snapshot without a database");
+    if (file_ == nullptr) return absl::InvalidArgumentError("the snapshot has no database");
     KVORUM_RETURN_IF_ERROR(file_->Sync());
     KVORUM_RETURN_IF_ERROR(file_->Close());
     file_.reset();
@@ -78,7 +78,8 @@ class ReceivedRecords final : public ReceivedDatabase {
   }
 
   absl::Status Finish() override {
-    return decoder_.ended() ? sink_->Finish() : absl::InvalidArgumentError("a database without its end");
+    return decoder_.ended() ? sink_->Finish()
+                            : absl::InvalidArgumentError("the snapshot's database is truncated");
   }
 
  private:

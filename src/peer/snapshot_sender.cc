@@ -129,7 +129,7 @@ void SnapshotSender::OnReconnected() {
   if (exchange_ == nullptr || (source != nullptr && !source->has_ended())) return;
   const std::shared_ptr<SnapshotSender> self = shared_from_this();
   exchange_->Cancel();
-  Fail("the peer has connected anew without an answer");
+  Fail("the peer reconnected without responding to the snapshot");
 }
 
 void SnapshotSender::Post(std::shared_ptr<Source> source) {

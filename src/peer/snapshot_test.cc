@@ -205,7 +205,7 @@ TEST_F(SnapshotTest, RecordsWithoutTheirEndAreRefused) {
   backend::RecordEncoder encoder(one_.backend->NewReadView());
   const std::string records(encoder.Next(1000)->view());
   EXPECT_THAT(Post(EncodeFrame(Snap(1, 2)) + records.substr(0, records.size() - 1), as_records),
-              StartsWith("500 failed to save KV snapshot (a database without its end)"));
+              StartsWith("500 failed to save KV snapshot (the snapshot's database is truncated)"));
   EXPECT_TRUE(TestNode::AwaitTrue([&] { return Files().empty(); }));
   EXPECT_EQ(Post(EncodeFrame(Snap(1, 2)) + records, as_records), "204 ");
   EXPECT_THAT(Files(), ElementsAre("0000000000000007.snap.db"));

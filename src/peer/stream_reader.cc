@@ -124,7 +124,8 @@ void StreamReader::LogRefusal() {
   if (refusal_.body == logged_refusal_) return;
   logged_refusal_ = refusal_.body;
   if (refusal_.body.starts_with(kOtherOrigin)) {
-    KVORUM_LOG(hub_->logger(), kError, "another member refuses this one", {"error", refusal_.body});
+    KVORUM_LOG(hub_->logger(), kError, "another member rejected this member's connection",
+               {"error", refusal_.body});
     return;
   }
   KVORUM_LOG(hub_->logger(), kWarn,

@@ -253,8 +253,8 @@ std::string_view TransportCore::Objection(const raft::Message& message) const {
   if (const std::string_view objection = Objection(message.from, message.to); !objection.empty()) {
     return objection;
   }
-  if (IsLocal(message.type)) return "no member says this to another";
-  if (message.type == raft::MessageType::kSnap) return "a snapshot without its database";
+  if (IsLocal(message.type)) return "this message type is local and never sent between members";
+  if (message.type == raft::MessageType::kSnap) return "the snapshot message has no database";
   return {};
 }
 
@@ -379,7 +379,8 @@ void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const st
   absl::erase_if(wrong_address_logged_at_,
                  [now](const auto& logged) { return now > logged.second + kWrongAddressLogInterval; });
   if (!wrong_address_logged_at_.try_emplace(url, now).second) return;
-  KVORUM_LOG(logger(), kWarn, "a peer URL leads to the wrong address; correct it with member update",
+  KVORUM_LOG(logger(), kWarn,
+             "a peer URL points to the wrong server; correct the URL with `kvorumctl member update`",
              LogField::Id("local-member-id", local().value()), LogField::Id("remote-peer-id", remote.value()),
              {"remote-peer-url", url}, {"answered-by", who});
 }

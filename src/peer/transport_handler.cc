@@ -134,7 +134,8 @@ bool TransportHandler::Refuse(const http::Request& request, http::ResponseWriter
   }
   if (std::string(status.message()).starts_with(kOtherOrigin)) {
     if (core_->MayLogRefusal())
-      KVORUM_LOG(core_->logger(), kError, "refused another member", {"error", std::string(status.message())});
+      KVORUM_LOG(core_->logger(), kError, "rejected another member's connection",
+                 {"error", std::string(status.message())});
   } else if (core_->MayLogRefusal()) {
     KVORUM_LOG(core_->logger(), kWarn,
                std::string(status.message()) == kClusterIdMismatch

@@ -22,7 +22,7 @@ Comparison::Comparison(const Options& options, const Parts& parts, Outcomes outc
       outcomes_(std::move(outcomes)),
       disputed_(parts.metrics->NewGauge(
           "kvorum_server_hash_disputed",
-          "Whether another voter has other data, and no majority says whose is right.")),
+          "Whether this member's hash differs from another voter's, with no majority for either hash.")),
       make_due_(parts.scheduler->Add(maintenance::Lane::kHashes, std::bind_front(&Comparison::Run, this))) {
   parts.scheduler->Every(member_.options().election_timeout, [this] { Tick(); });
   parts.scheduler->Every(options.corrupt_check_time, [this] { Want(); });
@@ -86,7 +86,7 @@ void Comparison::Run(maintenance::Scheduler::Done done) {
 void Comparison::Ask() {
   for (const health::MemberHealth& one : member_.health().Current().members) {
     if (!one.answers || one.profile().is_after_0_2 || std::exchange(has_warned_, true)) continue;
-    KVORUM_LOG(*parts_.logger, kWarn, "data is not compared with members of etcd or of Kvorum up to 0.2",
+    KVORUM_LOG(*parts_.logger, kWarn, "hash checks skip members that run etcd or Kvorum 0.2 or earlier",
                LogField::Id("remote-member-id", one.id.value()));
   }
   const auto could_answer = [this](const cluster::Member& one) {
@@ -140,9 +140,9 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
     if (hash != own.hash && one.profile().is_after_0_2) agreed_index_ = 0;
     if (hash.value_or(own.hash) == own.hash) continue;
     if (one.votes()) dissenters_[one.id] = one.report->repair.count;
-    KVORUM_LOG(*parts_.logger, kError, "another member has other data", {"index", own.index},
-               LogField::Id("remote-member-id", one.id.value()), {"local-member-hash", uint64_t{own.hash}},
-               {"remote-member-hash", uint64_t{*hash}});
+    KVORUM_LOG(*parts_.logger, kError, "hash mismatch: another member's data differs from this member's",
+               {"index", own.index}, LogField::Id("remote-member-id", one.id.value()),
+               {"local-member-hash", uint64_t{own.hash}}, {"remote-member-hash", uint64_t{*hash}});
   }
   if (verdict.is_backed) dissenters_.clear();
   PublishDispute();
@@ -151,8 +151,8 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
   // It may have been the hashing that went wrong, or a snapshot may have replaced the data since.
   if (!std::exchange(round_.is_second, true)) return Ask();
   ready_ = nullptr;
-  outcomes_.on_outvoted(absl::DataLossError(
-      fmt::format("a majority of the members has other data at log entry {}", own.index)));
+  outcomes_.on_outvoted(absl::DataLossError(fmt::format(
+      "hash mismatch: this member's data differs from the majority's at log entry {}", own.index)));
   End();
 }
 
@@ -163,7 +163,8 @@ void Comparison::PublishDispute() {
 
 void Comparison::End() {
   if (ready_ != nullptr && round_.is_void && ++void_rounds_ == kMostVoidRounds)
-    KVORUM_LOG(*parts_.logger, kWarn, "no comparison came to its end; serving data that was not compared");
+    KVORUM_LOG(*parts_.logger, kWarn,
+               "no hash check completed; serving data that has not been compared with other members");
   const bool is_disputed = !dissenters_.empty();
   if (ready_ != nullptr && (is_disputed || (round_.is_void && void_rounds_ < kMostVoidRounds))) {
     parts_.scheduler->Rest(maintenance::Lane::kHashes, is_disputed ? member_.options().request_timeout()

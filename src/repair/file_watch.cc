@@ -21,9 +21,9 @@ FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layo
       parts_(parts),
       layout_(std::move(layout)),
       on_turn_(std::move(on_turn)),
-      awaits_repair_(
-          parts.metrics->NewGauge("kvorum_server_awaits_repair",
-                                  "Whether a file is damaged or gone, and the member goes on meanwhile.")),
+      awaits_repair_(parts.metrics->NewGauge(
+          "kvorum_server_awaits_repair",
+          "Whether a data file is corrupt or missing while the member keeps running.")),
       take_turn_(parts.scheduler->Add(Lane::kRepair, std::bind_front(&FileWatch::TakeTurn, this))),
       log_(parts.env, layout_.wal_dir, [this] { return NeededLog(); }),
       snapshots_(parts.env, layout_.snap_dir, &NullLogger(), nullptr),
@@ -47,7 +47,8 @@ absl::Status FileWatch::CheckNames() {
   // Their names sort as they were made.
   if (path > open_segment_) std::tie(open_segment_, file_id_) = std::tie(path, file_id);
   if (file_id == file_id_ && path == open_segment_) return absl::OkStatus();
-  return absl::DataLossError(fmt::format("{} is not the file that this member writes to", open_segment_));
+  return absl::DataLossError(
+      fmt::format("{} was replaced while this member was writing to it", open_segment_));
 }
 
 absl::StatusOr<wal::Scrub::Needed> FileWatch::NeededLog() {
@@ -67,7 +68,7 @@ absl::StatusOr<bool> FileWatch::ScrubLog(size_t bytes) {
 absl::Status FileWatch::CheckSnapshot() {
   KVORUM_ASSIGN_OR_RETURN(const raft::Index newest, snapshots_.NewestIndex());
   if (newest == raft::Index(0) && has_seen_file_)
-    return absl::NotFoundError(fmt::format("the snapshot files in {} are gone", layout_.snap_dir));
+    return absl::NotFoundError(fmt::format("the snapshot files in {} are missing", layout_.snap_dir));
   has_seen_file_ = newest > raft::Index(0);
   return snapshots_.CheckNewest();
 }
@@ -127,10 +128,10 @@ void FileWatch::TakeTurn(Scheduler::Done done) {
           // The lane stays busy, so the claim stands until the process ends.
           return health.local.report.integrity.claims_repair ? on_turn_(Damage()) : TakeTurn(std::move(done));
         } else if (turn.kind == Turn::Kind::kAlone) {
-          Say(is_doomed ? health::kDoomed : "the snapshot file is damaged or gone; writing a new one",
-              "no other member votes");
+          Say(is_doomed ? health::kDoomed : "the snapshot file is corrupt or missing; writing a new one",
+              "there is no other voter");
         } else if (turn.kind == Turn::Kind::kRefused) {
-          Say("a file that the next start needs is damaged; the repair has to wait", turn.why);
+          Say("a file that this member needs to restart is corrupt; the repair is postponed", turn.why);
         }
         done();
       });

@@ -17,8 +17,9 @@ constexpr std::chrono::nanoseconds kFirstRest = std::chrono::seconds(10);
 Scrubber::Scrubber(std::chrono::nanoseconds least_rest, Ports ports)
     : least_rest_(least_rest),
       ports_(std::move(ports)),
-      rounds_(ports_.metrics->NewCounter("kvorum_server_scrubs_total",
-                                         "How often this member has read all its data and found no damage.")),
+      rounds_(ports_.metrics->NewCounter(
+          "kvorum_server_scrubs_total",
+          "Number of times that this member has read all its data and found no corruption.")),
       make_due_(ports_.scheduler->Add(maintenance::Lane::kScrub, [this](maintenance::Scheduler::Done done) {
         ports_.executor->Post([this, done = std::move(done)]() mutable {
           began_ = ports_.executor->clock().Now();

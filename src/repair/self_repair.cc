@@ -77,13 +77,13 @@ void SelfRepair::OnPolled() {
     if (now < next_warning_) return;
     next_warning_ = now + kWarningInterval;
     KVORUM_LOG(*parts_.logger, kWarn,
-               "waiting for a leader that has an entry which another member has applied; if all who had it "
-               "are gone for good, use --force-new-cluster",
+               "waiting for a leader that has a log entry which another member has already applied; if all "
+               "members with that entry are permanently lost, use --force-new-cluster",
                {"index", known_commit_.index.value()});
     return;
   }
   KVORUM_LOG(*parts_.logger, kWarn,
-             "no voter has an entry that another member had applied; going on without it",
+             "no voter has a log entry that another member had applied; continuing without that entry",
              {"index", known_commit_.index.value()});
   known_commit_ = {};
   parts_.background->Post([this] {
@@ -103,7 +103,7 @@ void SelfRepair::Report(Cause cause, const absl::Status& damage, bool can_stop) 
   lock.Release();
   if (noted.ok()) return owner_.on_damage(can_stop);
   owner_.on_fatal(
-      absl::InternalError(absl::StrCat(damage.message(), "; no repair can begin: ", noted.message())));
+      absl::InternalError(absl::StrCat(damage.message(), "; cannot start a repair: ", noted.message())));
 }
 
 void SelfRepair::ReportLater(Cause cause, const absl::Status& damage) {
@@ -142,7 +142,8 @@ void SelfRepair::AwaitRefill(uint64_t end) {
   parts_.background->Post([this] {
     const auto finish = [this](bootstrap::Record& record) {
       if (record.repair.stage != bootstrap::Repair::Stage::kRefilling) return;
-      KVORUM_LOG(*parts_.logger, kInfo, "this member is repaired", {"reason", record.repair.last.reason});
+      KVORUM_LOG(*parts_.logger, kInfo, "the repair of this member is complete",
+                 {"reason", record.repair.last.reason});
       record.repair.stage = bootstrap::Repair::Stage::kDone;
     };
     // If this fails, the next write of the record has it.

@@ -45,7 +45,7 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
   if (possible == bootstrap::AloneError()) return {Turn::Kind::kAlone};
   if (!possible.ok()) return {.why = std::string(possible.message())};
   if (health.local.report.integrity.is_disputed)
-    return {.why = "another voter has other data, and no majority says whose is right"};
+    return {.why = "hash mismatch with another voter, and neither hash has a majority"};
 
   bool is_contested = false;
   for (const MemberHealth& one : health.members) {
@@ -63,7 +63,7 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
   // files comes back as a new one, which the other alone could not admit.
   const bool stays_at_two = health.voters() == 2 && health.local.report.profile.voters == 0;
   if (health.CountVoters(stays) < (stays_at_two ? 1 : health.quorum()))
-    return {.why = "the others could not go on without this member"};
+    return {.why = "the cluster would lose quorum without this member"};
   return {is_contested ? Turn::Kind::kContested : Turn::Kind::kGranted};
 }
 

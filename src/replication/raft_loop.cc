@@ -257,8 +257,9 @@ void RaftLoop::Step(raft::Message&& message) {
   const raft::Raft& raft = core_->node().raft();
   if (const raft::Index had = AckedIndexes::Reached(message);
       had > raft.log().LastIndex() && !(raft.IsRefilling() && had <= raft.min_log_end().index)) {
-    return Fail(ForgottenError(fmt::format("it ends at index {}, but member {:x} has seen it reach {}",
-                                           raft.log().LastIndex(), message.from, had)));
+    return Fail(ForgottenError(
+        fmt::format("the Raft log ends at index {}, but member {:x} has seen it reach index {}",
+                    raft.log().LastIndex(), message.from, had)));
   }
   if (raft::IsFromLeader(message.type) && core_->IsOnlyVoter() && !raft.IsRefilling())
     return IgnoreLeader(message.from);
@@ -277,17 +278,18 @@ void RaftLoop::Step(raft::Message&& message) {
 void RaftLoop::IgnoreLeader(raft::NodeId other) {
   if (!core_->is_leader() || std::exchange(ignored_leader_, other) == other) return;
   KVORUM_LOG(*ports_.logger, kError,
-             "ignoring another leader: either this member has an old copy of its data, or that one was left "
-             "out of a restore or of --force-new-cluster",
+             "ignoring another leader (possible split brain): either this member has a stale data directory, "
+             "or the other leader was left out of a restore or of --force-new-cluster",
              LogField::Id("remote-member-id", other.value()));
 }
 
 /// Without an answer it sends no snapshot either. A few such messages mean nothing: they may be late.
 void RaftLoop::IgnoreOldOnlyVoter(raft::NodeId other) {
   if (++contradictions_ % kContradictionsPerError != 0) return;
-  KVORUM_LOG(*ports_.logger, kError,
-             "ignoring a leader that has an old copy of its data, from when it was the only voter",
-             LogField::Id("remote-member-id", other.value()));
+  KVORUM_LOG(
+      *ports_.logger, kError,
+      "ignoring a leader with a stale data directory from the time when that member was the only voter",
+      LogField::Id("remote-member-id", other.value()));
 }
 
 void RaftLoop::HandleReady() {

@@ -37,7 +37,7 @@ class Rebuilder {
     const std::chrono::seconds time(apply::TimeOf(reached.times, reached.revision).value_or(0));
     KVORUM_LOG(logger_, kInfo, "reached the requested point", {"revision", reached.revision},
                {"log-index", reached.position.index},
-               {"last-change", time.count() == 0 ? "not known" : config::TimeTextWithZone(WallTime(time))});
+               {"last-change", time.count() == 0 ? "unknown" : config::TimeTextWithZone(WallTime(time))});
     KVORUM_RETURN_IF_ERROR(use(*database_, reached));
     return database_->Close();
   }
@@ -78,7 +78,8 @@ class Rebuilder {
   /// The name of the one that is wanted; empty: the usual one.
   std::string TimelineAmong(const std::vector<archive::Catalog>& timelines) {
     if (!source_.timeline.empty() || !wanted_.timeline_at || timelines.size() == 1) return source_.timeline;
-    KVORUM_LOG(logger_, kWarn, "only one timeline is read; `list` shows the others");
+    KVORUM_LOG(logger_, kWarn,
+               "the archive has several timelines, and only one is read; `kvorumutl list` shows them all");
     const auto point =
         archive::FindPoint(*target_, timelines, "", {.unix_seconds = wanted_.timeline_at}, NowSeconds());
     return point.ok() ? point->timeline.catalog.timeline.Name() : "";
@@ -93,7 +94,7 @@ class Rebuilder {
       absl::StatusOr<archive::Point> point = archive::FindPoint(*target_, std::move(timelines), *name,
                                                                 wanted_.goal, NowSeconds(), source_.flags);
       if (absl::IsAborted(point.status()) && ports_.may_wait) {
-        if (waits++ == 0) KVORUM_LOG(logger_, kInfo, "waiting for the archive to reach that time");
+        if (waits++ == 0) KVORUM_LOG(logger_, kInfo, "waiting for the archive to reach the requested time");
         absl::SleepFor(absl::Seconds(1));
       } else if (!absl::IsNotFound(point.status()) || ++listings == kMostListings) {
         return point;
@@ -108,9 +109,8 @@ class Rebuilder {
     if (!point.warning.empty()) KVORUM_LOG(logger_, kWarn, point.warning);
     if (point.has_old_times) {
       KVORUM_LOG(logger_, kWarn,
-                 "these times are of an earlier release: they say when one member applied a change, which is "
-                 "too late "
-                 "if it lagged. Check the result, or give a revision");
+                 "these timestamps were recorded by an earlier release: they show when one member applied a "
+                 "change, which is too late if that member lagged. Check the result, or specify a revision");
     }
     goal_ = point.goal;
     if (const std::optional<archive::Goal>& since = wanted_.history_since) {
@@ -147,7 +147,7 @@ class Rebuilder {
     const std::string& place = source_.place;
     if (!source_.timeline.empty() || !source_.key_file.empty())
       return absl::InvalidArgumentError(
-          fmt::format("{} is no archive: it has no timelines and no keys", place));
+          fmt::format("{} is not an archive, so a timeline or a key file cannot be used with it", place));
     if (kind == SourceKind::kDirectory) return OpenDirectory(place, ports_);
     // Each of its records has a checksum.
     KVORUM_ASSIGN_OR_RETURN(const bool is_ours, backend::IsDatabaseFile(place));
@@ -165,7 +165,7 @@ class Rebuilder {
       KVORUM_LOG(
           logger_, kWarn,
           fmt::format(
-              "the log ends with writes that may or may not have been acknowledged; {} leaves them out",
+              "the WAL ends with writes that may or may not have been acknowledged; use {} to exclude them",
               source_.flags.index),
           {"certain-up-to-index", std::max(index, state.hard_state.commit.value())},
           {"last-index", log.LastIndex().value()});
@@ -236,16 +236,17 @@ class Rebuilder {
       if (noted.ok()) return absl::OkStatus();
     }
     if (!found.last || !found.is_certain())
-      return absl::OutOfRangeError(
-          fmt::format("{} has no record of that time: use {}", source_.place, source_.flags.revision));
+      return absl::OutOfRangeError(fmt::format("{} has no record of the requested time: use {}",
+                                               source_.place, source_.flags.revision));
     if (found.next < of_database) {
       goal_.revision = stamps[found.next].from - 1;
     } else if (found.next < stamps.size()) {
       goal_.index = stamps[found.next].from - 1;
     } else if (time > stamps.back().unix_seconds) {  // the cluster may have gone on
-      return absl::OutOfRangeError(fmt::format(
-          "the last change in {} is of {}; it may lack later ones. To restore its end, leave the time out",
-          source_.place, archive::UtcText(stamps.back().unix_seconds)));
+      return absl::OutOfRangeError(
+          fmt::format("the last change in {} was made at {}, and later changes may be missing. To restore "
+                      "the latest state, omit the time",
+                      source_.place, archive::UtcText(stamps.back().unix_seconds)));
     }
     return absl::OkStatus();
   }

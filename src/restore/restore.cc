@@ -47,14 +47,15 @@ absl::StatusOr<std::vector<NewMember>> NewMembersOf(const RestoreOptions& option
   std::vector<NewMember> members;
   for (const auto& [name, urls] : options.initial_cluster) {
     if (name.find('/') != std::string::npos || name == "." || name == "..")
-      return absl::InvalidArgumentError(fmt::format("\"{}\" cannot be the name of a directory", name));
+      return absl::InvalidArgumentError(
+          fmt::format("the member name \"{}\" cannot be used as a directory name", name));
     members.push_back(
         {.name = name,
          .peer_urls = urls,
          .layout = bootstrap::LayoutOf(options.data_dir + "/" + name,
                                        options.wal_dir.empty() ? "" : options.wal_dir + "/" + name)});
   }
-  if (members.empty()) return absl::InvalidArgumentError("--initial-cluster names no member");
+  if (members.empty()) return absl::InvalidArgumentError("--initial-cluster lists no members");
   return members;
 }
 
@@ -164,9 +165,10 @@ class Restorer {
     for (const char* name : {"/kvorum.lock", "/identity", "/snap/db"}) {
       KVORUM_ASSIGN_OR_RETURN(const bool has_run, env_.Exists(layout.member_dir + name));
       if (!has_run) continue;
-      return absl::AlreadyExistsError(fmt::format(
-          "{} is not of the restore that was interrupted: move it away, or remove {} to start from it",
-          layout.member_dir, layout.restoring));
+      return absl::AlreadyExistsError(
+          fmt::format("{} was not created by the interrupted restore: move it away, or remove {} to start a "
+                      "member from it",
+                      layout.member_dir, layout.restoring));
     }
     const absl::StatusOr<std::string> owner = env_.ReadFile(MarkIn(layout.wal_dir));
     if (!owner.ok() && !absl::IsNotFound(owner.status())) return owner.status();
@@ -285,7 +287,7 @@ absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialClus
 
 absl::Status Restore(const RestoreOptions& options, const Ports& ports) {
   if (options.bump_revision > INT64_MAX / 2)
-    return absl::InvalidArgumentError("--bump-revision leaves no room for more revisions");
+    return absl::InvalidArgumentError("--bump-revision is too large");
   KVORUM_ASSIGN_OR_RETURN(std::vector<NewMember> members, NewMembersOf(options));
   return Restorer(options, std::move(members), ports).Run();
 }

@@ -57,8 +57,8 @@ class KeyCounter {
 std::string WhyNoSum(Env& env, const std::string& path) {
   if (bbolt::Database::Open(path).ok()) {
     return env.FileSize(path).value_or(0) % kDatabaseUnit == 0
-               ? "the file is a copied database, which has no hash"
-               : "the file is cut off, or something was added to it";
+               ? "the file is a database copied from a data directory, which has no hash"
+               : "the file is truncated or has extra bytes at the end";
   }
   constexpr std::string_view kGzip = "\x1f\x8b";
   std::string head;
@@ -126,7 +126,7 @@ absl::Status CheckSumIfAny(Env& env, const std::string& path, Logger& logger) {
   if (size % kDatabaseUnit != 0) {
     return absl::DataLossError(fmt::format("{} does not end with a checksum: {}", path, WhyNoSum(env, path)));
   }
-  KVORUM_LOG(logger, kWarn, "the file has no checksum, so damaged values are not noticed", {"path", path});
+  KVORUM_LOG(logger, kWarn, "the file has no checksum, so corrupt values cannot be detected", {"path", path});
   return absl::OkStatus();
 }
 

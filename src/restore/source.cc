@@ -57,7 +57,7 @@ class DirectoryOpener {
     KVORUM_ASSIGN_OR_RETURN(const std::vector<wal::SnapshotRecord> noted,
                             wal::ValidSnapshots(layout_.wal_dir, wal_));
     if (noted.empty())
-      return absl::DataLossError(fmt::format("the log in {} has no beginning", layout_.wal_dir));
+      return absl::DataLossError(fmt::format("the beginning of the WAL in {} is missing", layout_.wal_dir));
     KVORUM_ASSIGN_OR_RETURN(Stored stored, OpenDatabase(noted.back().index));
     stored.locks = std::move(locks);
     stored.member_dir = layout_.member_dir;
@@ -77,12 +77,14 @@ class DirectoryOpener {
     KVORUM_ASSIGN_OR_RETURN(const bool is_half_made, env_.Exists(layout_.restoring));
     if (is_half_made)
       return absl::FailedPreconditionError(
-          fmt::format("the restore into {} has not come to its end", layout_.data_dir));
+          fmt::format("the restore into {} did not complete", layout_.data_dir));
     const absl::StatusOr<std::vector<wal::Segment>> segments =
         wal::ListSegments(env_, layout_.wal_dir, NullLogger());
     if (absl::IsNotFound(segments.status()) || (segments.ok() && segments->empty())) {
-      return absl::NotFoundError(fmt::format(
-          "there is no log in {}; if the member had --wal-dir, put a link to that there", layout_.wal_dir));
+      return absl::NotFoundError(
+          fmt::format("there is no WAL in {}; if the member used --wal-dir, create a symbolic link to that "
+                      "directory at this path",
+                      layout_.wal_dir));
     }
     KVORUM_RETURN_IF_ERROR(segments.status());
     std::vector<std::unique_ptr<FileLock>> locks;
@@ -125,7 +127,7 @@ class DirectoryOpener {
     const wal::SnapshotRecord& newest = noted.back();
     if (!newest.conf_state || record_.peers.value_or(bootstrap::Peers()).has_v2_keys)
       return noted.front().index == raft::Index(0) ? absl::StatusOr<raft::Snapshot>(raft::Snapshot()) : lost;
-    KVORUM_LOG(ports_.logger, kWarn, "going on without a snapshot file",
+    KVORUM_LOG(ports_.logger, kWarn, "continuing without a snapshot file",
                {"error", std::string(lost.message())});
     return raft::Snapshot{
         .data = {},
@@ -145,7 +147,7 @@ class DirectoryOpener {
     stored.log->Append(std::move(read.entries));
     if (read.hard_state.commit <= stored.log->LastIndex()) return absl::OkStatus();
     return absl::DataLossError(
-        fmt::format("the log in {} ends at index {}, but entries up to {} were committed", layout_.wal_dir,
+        fmt::format("the WAL in {} ends at index {}, but entries up to {} were committed", layout_.wal_dir,
                     stored.log->LastIndex(), read.hard_state.commit));
   }
 
@@ -163,8 +165,9 @@ class DirectoryOpener {
       }));
     }
     if (is_known || (!has_members && record_.id == MemberId(0))) return absl::OkStatus();
-    return absl::FailedPreconditionError(fmt::format(
-        "the log in {} is that of member {}, which the database does not know", layout_.wal_dir, owner));
+    return absl::FailedPreconditionError(
+        fmt::format("the WAL in {} belongs to member {}, which is not in the database's member list",
+                    layout_.wal_dir, owner));
   }
 
   const Ports& ports_;

@@ -47,7 +47,8 @@ absl::StatusOr<std::vector<Object>> Bucket::List(const std::string& prefix) {
   Page page;
   do {
     if (!tokens.insert(page.next).second)
-      return absl::UnavailableError(fmt::format("the listing of {} goes round in a circle", url_));
+      return absl::UnavailableError(
+          fmt::format("the listing of {} does not end: the server repeated a continuation token", url_));
     KVORUM_RETURN_IF_ERROR(Repeat([&]() -> absl::Status {
       KVORUM_ASSIGN_OR_RETURN(page, ListPage(prefix, page.next));
       return absl::OkStatus();
@@ -114,7 +115,8 @@ absl::StatusOr<std::string> Bucket::AskAbout(const std::string& key, const char*
 
 absl::StatusOr<std::string> Bucket::Ask(Request request) {
   last_status_ = 0;
-  if (https_.HasGivenUp()) return absl::CancelledError("the time to finish is over");
+  if (https_.HasGivenUp())
+    return absl::CancelledError("the request was canceled: the shutdown timeout has expired");
   KVORUM_ASSIGN_OR_RETURN(const Keys keys, credentials_.Get());
   if (url_.empty()) {
     const std::string region = region_.empty() ? settings_.Region() : region_;

@@ -49,7 +49,7 @@ pid_t Spawn(std::string command, int output) {
 
 absl::StatusOr<std::string> RunCredentialProcess(std::string command, absl::FunctionRef<bool()> give_up) {
   std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0) return absl::FailedPreconditionError("no pipe can be opened");
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) return absl::FailedPreconditionError("cannot create a pipe");
   const absl::Cleanup close_pipe = [&ends] { close(ends[0]); };
   const pid_t child = Spawn(std::move(command), ends[1]);
   close(ends[1]);
@@ -72,12 +72,13 @@ absl::StatusOr<std::string> RunCredentialProcess(std::string command, absl::Func
     if (output.size() > kMostBytes || SystemClock().Now() > deadline || give_up()) {
       kill(-child, SIGKILL);
       if (!has_ended) waitpid(child, &status, 0);
-      return absl::FailedPreconditionError("it does not end");
+      return absl::FailedPreconditionError("the command did not finish in time, or printed too much");
     }
   }
   if (status == 0) return output;
   return absl::FailedPreconditionError(
-      WIFEXITED(status) ? fmt::format("it ends with status {}", WEXITSTATUS(status)) : "it was killed");
+      WIFEXITED(status) ? fmt::format("the command exited with status {}", WEXITSTATUS(status))
+                        : "the command was killed");
 }
 
 }  // namespace kvorum::s3

@@ -28,13 +28,13 @@ absl::StatusOr<Keys> KeysOf(const std::function<std::string(const char*)>& field
   Keys keys{.id = field("AccessKeyId"), .secret = field("SecretAccessKey"), .token = field("SessionToken")};
   if (keys.token.empty()) keys.token = field("Token");
   if (keys.id.empty() || keys.secret.empty())
-    return absl::FailedPreconditionError("the answer has no AccessKeyId and SecretAccessKey");
+    return absl::FailedPreconditionError("the response lacks AccessKeyId or SecretAccessKey");
   const std::string text = field("Expiration");
   if (text.empty()) return keys;
   absl::Time end;
   std::string error;
   if (!absl::ParseTime(absl::RFC3339_full, text, &end, &error))
-    return absl::FailedPreconditionError("the Expiration is no time");
+    return absl::FailedPreconditionError("Expiration is not a valid time");
   keys.end = WallTime(nanoseconds(std::max<int64_t>(absl::ToUnixNanos(end), 0)));
   return keys;
 }
@@ -74,7 +74,7 @@ bool IsSafeAgent(const std::string& url) {
 absl::StatusOr<Keys> KeysFromJson(std::string_view text) {
   boost::system::error_code error;
   const boost::json::value answer = boost::json::parse(text, error);
-  if (error || !answer.is_object()) return absl::FailedPreconditionError("the answer is no JSON object");
+  if (error || !answer.is_object()) return absl::FailedPreconditionError("the response is not a JSON object");
   return KeysOf([&answer](const char* name) {
     const boost::json::value* const value = answer.get_object().if_contains(name);
     return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
@@ -114,8 +114,8 @@ absl::StatusOr<Keys> Credentials::Fetch() {
   const std::string why(keys.status().message());
   if (!source) {
     return absl::FailedPreconditionError(
-        fmt::format("no credentials for s3: neither AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY nor profile "
-                    "{}, web identity, a container's agent or an instance's role ({})",
+        fmt::format("no credentials for s3: tried AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, profile {}, "
+                    "web identity, container credentials and the instance role ({})",
                     settings_.ProfileName(), why));
   }
   const std::string text = fmt::format("no credentials for s3 from {}: {}", source->name, why);
@@ -144,7 +144,7 @@ std::optional<Credentials::Source> Credentials::FindSource() {
   }
   if (!settings_.Variable({"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"})
            .empty()) {
-    return Source{"the container's agent", [this] { return FromContainer(); }};
+    return Source{"the container credentials endpoint", [this] { return FromContainer(); }};
   }
   return std::nullopt;
 }
@@ -184,10 +184,11 @@ absl::StatusOr<Keys> Credentials::AssumeRole(const std::string& name, int depth)
     return FromWebIdentity(profile["role_arn"], profile["role_session_name"], file);
   }
   absl::StatusOr<Keys> keys = absl::FailedPreconditionError(
-      "its role needs a source_profile with credentials, or a credential_source of Ec2InstanceMetadata or "
-      "EcsContainer");
+      "the profile's role needs a source_profile with credentials, or a credential_source of "
+      "Ec2InstanceMetadata or EcsContainer");
   if (!profile["mfa_serial"].empty())
-    return absl::FailedPreconditionError("mfa_serial is not supported: nobody could type the code");
+    return absl::FailedPreconditionError(
+        "mfa_serial is not supported, because Kvorum cannot prompt for a code");
   if (profile["credential_source"] == "Ec2InstanceMetadata") {
     keys = FromInstance();
   } else if (profile["credential_source"] == "EcsContainer") {

@@ -56,7 +56,7 @@ bool IsWebPage(const Request& request, const Response& response) {
 absl::Status Judge(const Request& request, const Response& response) {
   if (response.status / 100 == 2 && IsWebPage(request, response))
     return absl::UnavailableError(
-        fmt::format("{} {}: a web page has answered, and not the service", request.method, request.url));
+        fmt::format("{} {}: the response is a web page, not an API response", request.method, request.url));
   if (response.status / 100 == 2) return absl::OkStatus();
   const XmlElement error = ParseXml(response.body).value_or(XmlElement());
   const std::string code = error.TextOf("Code");

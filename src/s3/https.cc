@@ -161,7 +161,7 @@ absl::StatusOr<Response> Https::Send(const Request& request) {
   Set(CURLOPT_HEADERDATA, &response.region);
   if (const CURLcode code = curl_->perform(handle_); code != CURLE_OK) {
     const char* const advice =
-        code == CURLE_PEER_FAILED_VERIFICATION ? "; AWS_CA_BUNDLE names a private authority" : "";
+        code == CURLE_PEER_FAILED_VERIFICATION ? "; for a private CA, set AWS_CA_BUNDLE" : "";
     return absl::Status(
         CodeOf(code), fmt::format("{} {}: {}{}", request.method, request.url, curl_->strerror(code), advice));
   }

@@ -33,12 +33,12 @@ absl::StatusOr<Page> ParseListing(std::string_view xml, std::string_view prefix)
   KVORUM_ASSIGN_OR_RETURN(const XmlElement root, ParseXml(xml));
   const std::string truncated = root.TextOf("IsTruncated");
   if (truncated != "true" && truncated != "false")
-    return absl::UnavailableError("the answer is no listing of a bucket");
+    return absl::UnavailableError("the response is not a bucket listing");
   Page page;
   if (truncated == "true") {
     page.next = root.TextOf("NextContinuationToken");
     if (page.next.empty())
-      return absl::UnavailableError("the listing is cut short, and does not say how it goes on");
+      return absl::UnavailableError("the listing is truncated, but has no continuation token");
   }
   const bool is_escaped = root.TextOf("EncodingType") == "url";
   for (const XmlElement& child : root.children) {

@@ -184,7 +184,7 @@ absl::StatusOr<std::string> Settings::UrlOfBucket(const std::string& bucket,
                                                   const std::string& region) const {
   if (bucket.starts_with("arn:") || bucket.ends_with("--x-s3")) {
     return absl::FailedPreconditionError(fmt::format(
-        "{}: directory buckets and ARNs are not supported; an access point works by its alias", bucket));
+        "{}: directory buckets and ARNs are not supported; for an access point, use its alias", bucket));
   }
   const bool suits_host = CustomEndpoint("s3").empty() && IsLabel(bucket);
   if (suits_host && IsTrue(ReadProfile(ProfileName())["s3.use_accelerate_endpoint"])) {

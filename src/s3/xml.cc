@@ -59,7 +59,7 @@ absl::StatusOr<XmlElement> ParseXml(std::string_view document) {
   XML_SetCharacterDataHandler(parser.get(), &OnText);
   if (XML_Parse(parser.get(), document.data(), static_cast<int>(document.size()), XML_TRUE) !=
       XML_STATUS_OK) {
-    return absl::UnavailableError(fmt::format("the answer is incomplete, or no XML: {}",
+    return absl::UnavailableError(fmt::format("the response is incomplete or not XML: {}",
                                               XML_ErrorString(XML_GetErrorCode(parser.get()))));
   }
   return std::move(builder.open.front().children.front());

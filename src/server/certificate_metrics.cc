@@ -11,7 +11,7 @@ void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics,
   constexpr std::chrono::seconds kInterval(5);
   metrics::Family<metrics::Gauge>& family = metrics->NewGaugeFamily(
       "kvorum_certificate_expiry_timestamp_seconds",
-      "When the first certificate of a chain, or the first trusted authority, expires.", {"certificate"});
+      "Earliest expiry time among the certificates of a chain, or among the trusted CAs.", {"certificate"});
   bool has_any = false;
   const auto publish = [&](const std::string& name, http::ExpiryTime end) {
     if (end) family.With({name}).Set(end->time_since_epoch().count());

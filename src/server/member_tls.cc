@@ -176,10 +176,10 @@ absl::Status AddSecretTls(const config::Config& config, const std::vector<std::s
   if (!EncryptsBySecret(config)) {
     if (!secrets.empty() && (config.peer_trusted_ca_file.empty() ||
                              !std::ranges::all_of(config.listen_peer_urls, &config::Url::IsSecure))) {
-      KVORUM_LOG(
-          *logger, kWarn,
-          "whoever reaches the peer port can speak as a member: beside certificates, --join-secret-file only "
-          "decides who is admitted. Use https and --peer-trusted-ca-file, or no certificates");
+      KVORUM_LOG(*logger, kWarn,
+                 "anyone who can reach the peer port can act as a member: when peer certificates are "
+                 "configured, --join-secret-file only controls who may join. Use https with "
+                 "--peer-trusted-ca-file, or remove the peer certificates");
     }
     return absl::OkStatus();
   }
@@ -194,9 +194,13 @@ absl::Status AddSecretTls(const config::Config& config, const std::vector<std::s
 void RequireTls(const ProcessTls& tls, bool requires_tls, Logger& logger) {
   if (tls.peers_need_tls->exchange(requires_tls) == requires_tls) return;
   if (requires_tls) {
-    KVORUM_LOG(logger, kInfo, "all members encrypt by the join secret; plain peers are refused");
+    KVORUM_LOG(
+        logger, kInfo,
+        "all members encrypt peer traffic with the join secret; unencrypted peer connections are rejected");
   } else {
-    KVORUM_LOG(logger, kWarn, "not all members encrypt by the join secret; plain peers are accepted");
+    KVORUM_LOG(logger, kWarn,
+               "not all members encrypt peer traffic with the join secret; unencrypted peer connections are "
+               "accepted");
   }
 }
 

@@ -27,9 +27,10 @@ absl::StatusOr<std::string> ReadRootPassword(const config::Config& config) {
     return invalid(std::string(read.message()));
   if (text.starts_with(kByteOrderMark)) text.erase(0, kByteOrderMark.size());
   text.erase(text.find_last_not_of("\r\n") + 1);
-  if (text.empty() || text.size() > kMaxPasswordBytes) return invalid("a password has 1 to 72 bytes");
+  if (text.empty() || text.size() > kMaxPasswordBytes)
+    return invalid("the password must be 1 to 72 bytes long");
   if (!IsUtf8(text) || text.find_first_of(std::string_view("\0\r\n", 3)) != std::string::npos)
-    return invalid("it must be one line of UTF-8");
+    return invalid("the password must be one line of UTF-8");
   return text;
 }
 
@@ -46,7 +47,7 @@ void RootAccount::Look() {
 }
 
 void RootAccount::Retry(const absl::Status& why) {
-  KVORUM_LOG(logger_, kInfo, "trying again to set up root", {"error", std::string(why.message())});
+  KVORUM_LOG(logger_, kInfo, "retrying the setup of the root user", {"error", std::string(why.message())});
   threads_.maintenance->PostAfter(member_.options().heartbeat_interval, [this] { Look(); });
 }
 
@@ -57,7 +58,7 @@ void RootAccount::TakeStep() {
       if (!is_stopped_.load()) done_();
     });
   }
-  KVORUM_LOG(logger_, kInfo, "following --root-password-file", {"step", step->what});
+  KVORUM_LOG(logger_, kInfo, "applying --root-password-file", {"step", step->what});
   member_.writes().ProposeOwn(
       {step->kind, step->request}, member::Leader::kAny,
       [this](const apply::Result& result) { result.status.ok() ? Look() : Retry(result.status); });
@@ -87,7 +88,9 @@ std::optional<RootAccount::Step> RootAccount::NextStep() const {
     return Step{kAuthUserGrantRole, request.SerializeAsString(), "granting the role"};
   }
   if (user->no_password.value_or(false)) {
-    KVORUM_LOG(logger_, kWarn, "root logs in by certificate alone, and cannot get a password");
+    KVORUM_LOG(logger_, kWarn,
+               "--root-password-file cannot set a password: the root user was created without one, and "
+               "authenticates only by certificate");
   } else if (!auth::PasswordMatches(password_, user->password)) {
     return Step{kAuthUserChangePassword, with_password(etcdserverpb::AuthUserChangePasswordRequest()),
                 "changing the password"};

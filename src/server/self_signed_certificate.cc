@@ -121,9 +121,9 @@ absl::StatusOr<CertificateFiles> SelfSignedCertificate(const std::string& folder
   if (AreGood(files)) return files;
 
   const Key key(EVP_EC_gen("P-256"));
-  if (key == nullptr) return Failed("no key");
+  if (key == nullptr) return Failed("key generation failed");
   const Certificate certificate = Sign(key.get(), hosts, std::min(years, kMaxYears));
-  if (certificate == nullptr) return Failed("it cannot be signed");
+  if (certificate == nullptr) return Failed("signing failed");
   KVORUM_LOG(logger, kWarn, "automatically generate certificates", {"years", years}, {"hosts", hosts});
   // The certificate last: where it is, its key is too.
   KVORUM_RETURN_IF_ERROR(WritePem(files.key_file, 0600, [&](BIO* out) {

@@ -182,7 +182,7 @@ void Server::WarnOfPeerUrls() {
   const std::vector<std::string> given = config::Texts(config_.initial_advertise_peer_urls);
   if (std::ranges::is_permutation(given, self->peer_urls)) return;
   KVORUM_LOG(*host_.logger, kWarn,
-             "the cluster has other peer URLs for this member than --initial-advertise-peer-urls",
+             "the peer URLs that the cluster has for this member differ from --initial-advertise-peer-urls",
              {"cluster-has", self->peer_urls}, {"initial-advertise-peer-urls", given},
              {"if-it-has-moved", fmt::format("kvorumctl member update {:x} --peer-urls={}", self->id.value(),
                                              ShellWord(fmt::format("{}", fmt::join(given, ","))))});

@@ -91,7 +91,7 @@ absl::Status CheckAbilities(const config::Config& config) {
   for (const std::string& name : config.disable_abilities) {
     if (known.contains(name)) continue;
     return absl::InvalidArgumentError(fmt::format(
-        "--disable-abilities: there is no \"{}\"; this release has {}", name, fmt::join(known, ", ")));
+        "--disable-abilities: unknown capability \"{}\"; this release has {}", name, fmt::join(known, ", ")));
   }
   return absl::OkStatus();
 }

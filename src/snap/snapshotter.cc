@@ -181,7 +181,7 @@ absl::StatusOr<raft::Snapshot> Snapshotter::Load(const std::string& name) {
   KVORUM_ASSIGN_OR_RETURN(const std::string content, env_->ReadFile(PathOf(name)));
   absl::StatusOr<raft::Snapshot> snapshot = DecodeFile(content);
   if (snapshot.ok()) return snapshot;
-  return absl::DataLossError(fmt::format("the snapshot file {} is damaged: {}", PathOf(name),
+  return absl::DataLossError(fmt::format("the snapshot file {} is corrupt: {}", PathOf(name),
                                          std::string(snapshot.status().message())));
 }
 

@@ -29,9 +29,9 @@ std::optional<wire::Field> FindField(std::string_view message, uint32_t number) 
 Exporter::Exporter(Options options, Logger* logger, metrics::Registry* metrics)
     : options_(std::move(options)),
       logger_(*logger),
-      sent_(metrics->NewCounter("kvorum_tracing_sent_spans_total", "Spans that the collector has taken.")),
+      sent_(metrics->NewCounter("kvorum_tracing_sent_spans_total", "Spans that the collector has accepted.")),
       dropped_(metrics->NewCounter("kvorum_tracing_dropped_spans_total",
-                                   "Spans that the collector has refused, or has not taken in time.")) {
+                                   "Spans that the collector has rejected, or has not accepted in time.")) {
   loop_.Post([this] {
     channel_.emplace(loop_, grpc::ChannelOptions{.endpoints = {options_.address}});
     SendNext();
@@ -112,7 +112,7 @@ void Exporter::OnAnswer(uint64_t count, const absl::Status& status, std::string_
   sent_.Add(count - lost);
   dropped_.Add(lost);
   if (std::exchange(is_failing_, lost > 0) || lost == 0 || absl::IsCancelled(status)) return;
-  KVORUM_LOG(logger_, kWarn, "the collector does not take spans; they are dropped",
+  KVORUM_LOG(logger_, kWarn, "the collector is not accepting spans; dropping them",
              {"address", options_.address}, {"error", std::string(status.message())});
 }
 

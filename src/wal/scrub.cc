@@ -45,7 +45,7 @@ absl::StatusOr<bool> Scrub::Continue(size_t bytes) {
   if (segment == segments.end()) {
     if (round.reached >= round.synced) return false;
     return absl::DataLossError(fmt::format(
-        "{} is damaged, or the next file is gone: the log ends at entry {}, but was synced up to {}",
+        "{} is corrupt, or the next segment is missing: the WAL ends at entry {}, but was synced up to {}",
         PathOf(directory_, segments.back().name), round.reached, round.synced));
   }
   if (std::exchange(round.sequence, segment->sequence) != segment->sequence) round.offset = round.crc = 0;
@@ -57,13 +57,13 @@ absl::StatusOr<bool> Scrub::Continue(size_t bytes) {
     // A write that is under way can look like damage, but not in two steps in the same place.
     const std::pair place(round.sequence, round.offset);
     if (std::exchange(round.suspect, place) != place) return true;
-    return absl::DataLossError(fmt::format("{}: the record at position {} is damaged", path, round.offset));
+    return absl::DataLossError(fmt::format("{}: the record at position {} is corrupt", path, round.offset));
   }
   const bool was_purged = absl::IsNotFound(more.status());
   if (!was_purged && more.value_or(true)) return more;
   if (!was_purged && !is_last && round.reached + 1 < segment[1].index)
     return absl::DataLossError(
-        fmt::format("{} is damaged: it has lost its end at position {}", path, round.offset));
+        fmt::format("{} is corrupt: the file is truncated at position {}", path, round.offset));
   ++round.sequence;
   round.offset = round.crc = 0;
   return true;

@@ -457,7 +457,7 @@ absl::StatusOr<std::vector<SnapshotRecord>> ValidSnapshots(const std::string& di
     });
     if (!damage.ok() && contents->snapshots.empty()) break;
     if (!damage.ok()) {
-      KVORUM_LOG(*options.logger, kWarn, "passing over a part of the log that is no longer needed",
+      KVORUM_LOG(*options.logger, kWarn, "ignoring a corrupt part of the WAL that is no longer needed",
                  {"error", std::string(damage.message())});
     }
     return std::move(contents->snapshots);

@@ -83,7 +83,7 @@ absl::StatusOr<std::string> MessageToJson(const google::protobuf::Descriptor& ty
                                                static_cast<int>(message.size()));
   input.SetRecursionLimit(kMaxResponseDepth);
   if (!parsed->ParseFromCodedStream(&input) || !input.ConsumedEntireMessage()) {
-    return absl::InternalError(fmt::format("a response that is no {}", type.full_name()));
+    return absl::InternalError(fmt::format("the response is not a valid {}", type.full_name()));
   }
   std::string json;
   auto* const txn = google::protobuf::DynamicCastToGenerated<etcdserverpb::TxnResponse>(parsed.get());

@@ -35,8 +35,8 @@ void OpenKeysWarning::Check() {
     next_warning_ = now + kWarningInterval;
     KVORUM_LOG(
         logger_, kWarn,
-        "authentication is on, but the v2 API is open: anybody can read and write its keys. Start with "
-        "--enable-v2=false, or enable the v2 API's own authentication and restrict its role guest");
+        "authentication is enabled, but the v2 API is unprotected: anyone can read and write v2 keys. Start "
+        "with --enable-v2=false, or enable the v2 API's own authentication and restrict its guest role");
   }
 }
 

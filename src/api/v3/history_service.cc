@@ -64,7 +64,8 @@ void Changes(Call call) {
 void AnswerAt(Call call, int64_t unix_seconds) {
   member::Member& member = call.member();
   if (member.history() == nullptr)
-    return call.FailWith(absl::UnimplementedError("kvorum: no times are kept"));
+    return call.FailWith(
+        absl::UnimplementedError("kvorum: this server does not record the times of revisions"));
   const int64_t now = member.current_revision();
   const absl::StatusOr<int64_t> revision =
       member.history()->RevisionAt(unix_seconds, member.cluster().members().size() == 1);

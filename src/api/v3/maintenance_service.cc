@@ -29,7 +29,8 @@ std::string AlarmText(const apply::Alarm& alarm) {
 std::string TroubleText(const member::Member& member) {
   const member::Condition condition = member.condition();
   if (condition.integrity.is_doomed) return fmt::format("kvorum: the member is damaged: {}", health::kDoomed);
-  if (condition.integrity.is_disputed) return "kvorum: the member is disputed: another voter has other data";
+  if (condition.integrity.is_disputed)
+    return "kvorum: the member is disputed: hash mismatch with another voter";
   const std::string_view why = condition.stall.Why();
   return why.empty() ? "" : fmt::format("kvorum: the member is stalled: {}", why);
 }

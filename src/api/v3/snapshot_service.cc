@@ -40,7 +40,7 @@ class AbortableView final : public backend::ReadView {
       aborted = aborted_->load(std::memory_order_relaxed);
       return !aborted && visit(key, value);
     }));
-    return aborted ? absl::CancelledError("the snapshot is not wanted any more") : absl::OkStatus();
+    return aborted ? absl::CancelledError("the snapshot request was canceled") : absl::OkStatus();
   }
 
  private:

@@ -65,11 +65,11 @@ absl::StatusOr<BaseInfo> ReadBaseInfo(Target& target, ClusterId cluster, const B
   kvorumpb::BaseInfo info;
   const bool is_parsed = info.ParseFromString(unpacked.head);
   absl::StatusOr<raft::Snapshot> snapshot = raft::DecodeSnapshot(info.snapshot());
-  if (!is_parsed || !snapshot.ok()) return absl::DataLossError("the info file of a base copy is malformed");
+  if (!is_parsed || !snapshot.ok()) return absl::DataLossError("the info file of a base backup is malformed");
   if (ClusterId(info.cluster()) != cluster || snapshot->metadata.index.value() != base.at.index)
-    return absl::DataLossError("a base copy is not what its name says");
+    return absl::DataLossError("the content of a base backup does not match its name");
   if (info.parts() != base.parts)
-    return absl::DataLossError(fmt::format("a base copy has {} of its {} parts", base.parts, info.parts()));
+    return absl::DataLossError(fmt::format("a base backup has {} of its {} parts", base.parts, info.parts()));
   Tip tip{.link = LinkOf(info.link()), .at = base.at};
   tip.link.index = base.at.index;
   tip.link.term = snapshot->metadata.term.value();
@@ -90,7 +90,7 @@ absl::Status ReadRecords(Target& target, const BaseCopy& base, backend::RecordDe
     if (!part) break;
     KVORUM_RETURN_IF_ERROR(decoder.Append(part->body, take));
   }
-  return decoder.ended() ? absl::OkStatus() : absl::DataLossError("the end of a base copy is missing");
+  return decoder.ended() ? absl::OkStatus() : absl::DataLossError("the end of a base backup is missing");
 }
 
 }  // namespace kvorum::archive

@@ -28,7 +28,7 @@ constexpr size_t kSaltBytes = 32;
 constexpr size_t kSumBytes = 8;
 constexpr size_t kHeadBytes = kEncryptedMagic.size() + kIdBytes + kSaltBytes + kSumBytes;
 constexpr int kTagBytes = 16;
-constexpr std::string_view kHowToMake = "make a key with: openssl rand -hex 32";
+constexpr std::string_view kHowToMake = "generate a key with: openssl rand -hex 32";
 
 const unsigned char* Raw(std::string_view bytes) {
   return reinterpret_cast<const unsigned char*>(bytes.data());
@@ -92,7 +92,8 @@ class EncryptedTarget final : public Target {
     const bool has_lost_key = !keys_.empty() && std::ranges::count(*keys, keys_.front()) == 0;
     keys_ = *std::move(keys);
     if (!has_lost_key) return absl::OkStatus();
-    return absl::UnavailableError(fmt::format("the key in use has left --archive-key-file {}", key_file_));
+    return absl::UnavailableError(
+        fmt::format("the key in use was removed from --archive-key-file {}", key_file_));
   }
 
   absl::StatusOr<std::vector<Object>> List(const std::string& prefix) override {
@@ -122,9 +123,9 @@ class EncryptedTarget final : public Target {
 
 absl::StatusOr<std::vector<std::string>> ParseKeys(std::string_view content) {
   constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
-  if (content.size() > kMostKeyFileBytes) return absl::InvalidArgumentError("it is larger than 64 KiB");
+  if (content.size() > kMostKeyFileBytes) return absl::InvalidArgumentError("the file is larger than 64 KiB");
   if (content.starts_with("\xff\xfe") || content.starts_with("\xfe\xff"))
-    return absl::InvalidArgumentError("it is saved as UTF-16; save it as UTF-8");
+    return absl::InvalidArgumentError("the file is saved as UTF-16; save it as UTF-8");
   if (content.starts_with(kUtf8Mark)) content.remove_prefix(kUtf8Mark.size());
   std::vector<std::string> keys;
   const std::vector<std::string> lines = absl::StrSplit(std::string(content), '\n');
@@ -134,26 +135,28 @@ absl::StatusOr<std::vector<std::string>> ParseKeys(std::string_view content) {
       if (key.empty() || key.starts_with('#')) continue;
       if (key.size() < kLeastKeyCharacters || !std::ranges::all_of(key, absl::ascii_isgraph)) {
         return absl::InvalidArgumentError(fmt::format(
-            "line {} is no key: one has at least {} printable ASCII characters, and no spaces; {}", i + 1,
-            kLeastKeyCharacters, kHowToMake));
+            "line {} is not a valid key: a key has at least {} printable ASCII characters and no spaces; {}",
+            i + 1, kLeastKeyCharacters, kHowToMake));
       }
       if (std::ranges::all_of(key, absl::ascii_isxdigit)) absl::AsciiStrToLower(&key);
       keys.push_back(std::move(key));
     }
   }
-  if (keys.empty()) return absl::InvalidArgumentError(fmt::format("it has no key; {}", kHowToMake));
+  if (keys.empty())
+    return absl::InvalidArgumentError(fmt::format("the file contains no key; {}", kHowToMake));
   return keys;
 }
 
 absl::StatusOr<std::string> Encrypt(std::string_view key, std::string_view name, std::string_view content) {
   std::string salt(kSaltBytes, '\0');
-  if (RAND_bytes(Raw(&salt), kSaltBytes) != 1) return absl::InternalError("OpenSSL gives no random bytes");
+  if (RAND_bytes(Raw(&salt), kSaltBytes) != 1)
+    return absl::InternalError("OpenSSL failed to generate random bytes");
   const std::string head = WithSum(fmt::format("{}{}{}", kEncryptedMagic, IdOf(key), salt));
   std::string object = head;
   object.resize(kHeadBytes + content.size() + kTagBytes);
   if (!Run(Way::kEncrypt, key, head, name, content, Raw(&object, kHeadBytes),
            Raw(&object, kHeadBytes + content.size())))
-    return absl::InternalError("OpenSSL does not encrypt with AES-256-GCM");
+    return absl::InternalError("OpenSSL failed to encrypt with AES-256-GCM");
   return object;
 }
 
@@ -161,18 +164,18 @@ absl::StatusOr<std::string> Decrypt(std::span<const std::string> keys, std::stri
                                     std::string_view object) {
   if (UnpackHead(object).ok()) {
     return ForeignError(fmt::format(
-        "{} is not encrypted: if that is as it should be, read it without --archive-key-file", name));
+        "{} is not encrypted: if that is expected, read the archive without --archive-key-file", name));
   }
   const std::string_view head = object.substr(0, kHeadBytes);
   const absl::Status damaged =
-      absl::DataLossError("an object of the archive is damaged, or was changed or renamed");
+      absl::DataLossError("an archive object is corrupt, or was modified or renamed");
   if (object.size() < kHeadBytes + kTagBytes || head != WithSum(head.substr(0, kHeadBytes - kSumBytes)))
     return damaged;
   const std::string id(head.substr(kEncryptedMagic.size(), kIdBytes));
   const auto key = std::ranges::find(keys, id, &IdOf);
   if (key == keys.end()) {
-    return LacksKeyError(fmt::format("{} is encrypted with a key that --archive-key-file lacks (ID {})", name,
-                                     absl::BytesToHexString(id)));
+    return LacksKeyError(fmt::format("{} is encrypted with a key that is not in --archive-key-file (ID {})",
+                                     name, absl::BytesToHexString(id)));
   }
   std::string content(object.size() - kHeadBytes - kTagBytes, '\0');
   std::string tag(object.substr(object.size() - kTagBytes));

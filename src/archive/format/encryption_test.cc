@@ -48,7 +48,7 @@ TEST(KeyFile, IsReadAsEditorsSaveIt) {
 
 TEST(KeyFile, NamesWhatIsWrongButNoKey) {
   const auto error = [](const std::string& content) { return ParseKeys(content).status().ToString(); };
-  EXPECT_THAT(error("# none\n"), HasSubstr("it has no key"));
+  EXPECT_THAT(error("# none\n"), HasSubstr("the file contains no key"));
   EXPECT_THAT(error("\xff\xfe"
                     "a"),
               HasSubstr("UTF-16"));

@@ -118,9 +118,9 @@ absl::StatusOr<LogPart> DecodeLog(ClusterId cluster, std::string_view object) {
   KVORUM_ASSIGN_OR_RETURN(const Unpacked unpacked, Unpack(object));
   kvorumpb::LogHead head;
   if (!head.ParseFromString(unpacked.head))
-    return absl::DataLossError("the head of a piece of the log is malformed");
+    return absl::DataLossError("the header of an archived log piece is malformed");
   if (ClusterId(head.cluster()) != cluster)
-    return absl::DataLossError("a piece of the log is another cluster's");
+    return absl::DataLossError("an archived log piece belongs to another cluster");
   LogPart part;
   for (const kvorumpb::Mark& mark : head.marks()) part.marks.push_back(PositionOf(mark));
   if (head.has_previous()) part.previous = LinkOf(head.previous());
@@ -128,13 +128,13 @@ absl::StatusOr<LogPart> DecodeLog(ClusterId cluster, std::string_view object) {
   uint64_t next = head.first();
   for (wire::Field field; reader.Next(&field); ++next) {
     KVORUM_ASSIGN_OR_RETURN(raft::Entry entry, raft::DecodeEntry(field.bytes));
-    if (entry.index.value() != next) return absl::DataLossError("a piece of the log has a gap");
+    if (entry.index.value() != next) return absl::DataLossError("an archived log piece has a gap");
     part.entries.push_back(std::move(entry));
   }
   if (!reader.ok() || part.entries.empty() || next != head.last() + 1 || part.marks.empty() ||
       part.marks.back().index != head.last() || head.first() == 0 ||
       (part.previous && part.previous->index + 1 != head.first())) {
-    return absl::DataLossError("a piece of the log is not what its head says");
+    return absl::DataLossError("the content of an archived log piece does not match its header");
   }
   return part;
 }
@@ -143,7 +143,7 @@ absl::StatusOr<LogPart> DecodeLog(ClusterId cluster, const LogPiece& piece, std:
   KVORUM_ASSIGN_OR_RETURN(LogPart part, DecodeLog(cluster, object));
   if (part.entries.front().index.value() != piece.first ||
       part.entries.back().index.value() != piece.last.index)
-    return absl::DataLossError("a piece of the log is not what its name says");
+    return absl::DataLossError("the content of an archived log piece does not match its name");
   return part;
 }
 

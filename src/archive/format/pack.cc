@@ -35,22 +35,22 @@ uint32_t TakeNumber(std::string_view* rest) {
 }
 
 absl::Status Damaged(std::string_view why) {
-  return absl::DataLossError(fmt::format("an object of the archive is damaged: {}", why));
+  return absl::DataLossError(fmt::format("an archive object is corrupt: {}", why));
 }
 
 absl::StatusOr<std::string> TakeHead(std::string_view* rest) {
   if (rest->starts_with(kEncryptedMagic))
-    return LacksKeyError("the archive is encrypted: its keys are needed in --archive-key-file");
+    return LacksKeyError("the archive is encrypted: pass its keys with --archive-key-file");
   if (!rest->starts_with(kDeflateMagic) && !rest->starts_with(kZstdMagic))
-    return Damaged("it does not begin as one does");
+    return Damaged("unknown file signature");
   rest->remove_prefix(kDeflateMagic.size());
-  if (rest->size() < 2 * kNumberBytes) return Damaged("it is cut short");
+  if (rest->size() < 2 * kNumberBytes) return Damaged("the object is truncated");
   const uint32_t size = TakeNumber(rest);
   const uint32_t crc = TakeNumber(rest);
-  if (rest->size() < size) return Damaged("it is cut short");
+  if (rest->size() < size) return Damaged("the object is truncated");
   std::string head(rest->substr(0, size));
   rest->remove_prefix(size);
-  if (Crc32c(0, head) != crc) return Damaged("the checksum of its head does not match");
+  if (Crc32c(0, head) != crc) return Damaged("header checksum mismatch");
   return head;
 }
 
@@ -103,16 +103,16 @@ absl::StatusOr<Unpacked> Unpack(std::string_view object) {
   const Codec codec = object.starts_with(kZstdMagic) ? Codec::kZstd : Codec::kDeflate;
   Unpacked unpacked;
   KVORUM_ASSIGN_OR_RETURN(unpacked.head, TakeHead(&object));
-  if (object.size() < 3 * kNumberBytes) return Damaged("it is cut short");
+  if (object.size() < 3 * kNumberBytes) return Damaged("the object is truncated");
   const uint32_t size = TakeNumber(&object);
   const uint32_t packed = TakeNumber(&object);
   const uint32_t crc = TakeNumber(&object);
-  if (object.size() != packed) return Damaged("it is cut short");
-  if (Crc32c(0, object) != crc) return Damaged("its checksum does not match");
+  if (object.size() != packed) return Damaged("the object is truncated");
+  if (Crc32c(0, object) != crc) return Damaged("checksum mismatch");
   if (size > kMostUnpackedBytes || !MayDecodeTo(codec, object, size))
-    return Damaged("it says that it is too large");
+    return Damaged("the declared size is too large");
   unpacked.body.resize(size);
-  if (!Decode(codec, object, &unpacked.body)) return Damaged("it cannot be unpacked");
+  if (!Decode(codec, object, &unpacked.body)) return Damaged("decompression failed");
   return unpacked;
 }
 

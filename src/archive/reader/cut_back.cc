@@ -32,7 +32,7 @@ class CutView final : public backend::ReadView {
       if (parsed && record->lease != LeaseId(0)) used.insert(static_cast<int64_t>(record->lease.value()));
       return parsed;
     }));
-    if (!parsed) return absl::DataLossError("a record of the store is malformed");
+    if (!parsed) return absl::DataLossError("a key-value record in the database is malformed");
     for (const int64_t id : used) {
       const std::string key(backend::BigEndian64(static_cast<uint64_t>(id)).view());
       KVORUM_ASSIGN_OR_RETURN(const auto there, view_->Get(Bucket::kLease, key));
@@ -108,9 +108,10 @@ absl::StatusOr<std::unique_ptr<backend::ReadView>> CutBack(std::unique_ptr<backe
   if (compacted) {
     const std::optional<mvcc::ParsedRevision> at = mvcc::ParseRevisionKey(*compacted);
     if (at && at->revision.main > revision) {
-      return absl::OutOfRangeError(fmt::format(
-          "revision {} was compacted: the history here begins at {}; an archive may reach further back",
-          revision, at->revision.main));
+      return absl::OutOfRangeError(
+          fmt::format("revision {} was compacted: the history in this database begins at revision {}; an "
+                      "archive may reach further back",
+                      revision, at->revision.main));
     }
   }
   auto cut = std::make_unique<CutView>(std::move(view), revision);

@@ -55,9 +55,8 @@ class TimeSearch {
       if (has_read) continue;
       if (!found.is_certain()) {
         return absl::OutOfRangeError(
-            fmt::format("it is not known when the log entries {} to {} were made (etcd or an earlier release "
-                        "led, or a clock "
-                        "jumped): use {} or {}",
+            fmt::format("the times of log entries {} to {} are unknown (the leader ran etcd or an earlier "
+                        "release, or a clock jumped): use {} or {}",
                         stamps[after].from, ends[found.next - 1], flags.revision, flags.index));
       }
       if (!found.last) return Found{.index = std::nullopt, .is_end = stamps.empty()};
@@ -113,8 +112,8 @@ absl::Status CheckComplete(const Timeline& timeline, const Catalog::Stretch& str
   // More of its last second may be on the way.
   if (unix_seconds < complete || (unix_seconds == complete && !is_live)) return absl::OkStatus();
   const std::string text = fmt::format(
-      "timeline {0} is complete up to {1}, revision {2}; it may lack later changes. To restore its end, give "
-      "{3} {0} and no time",
+      "timeline {0} is complete up to {1}, revision {2}; later changes may be missing. To restore its latest "
+      "state, use {3} {0} and omit the time",
       timeline.catalog.timeline.Name(), UtcText(complete), stretch.to.revision, flags.timeline);
   return is_live ? absl::AbortedError(text) : absl::OutOfRangeError(text);
 }
@@ -178,9 +177,9 @@ absl::Status CheckIsNewest(Target& target, const std::vector<Catalog>& timelines
   for (const Catalog& catalog : std::span(timelines).first(timelines.size() - 1)) {
     const absl::StatusOr<kvorumpb::TimelineHead> head = ReadHead(target, catalog);
     if (ConditionOf(head.status()) == Condition::kUnreadable) {
-      return absl::UnavailableError(
-          fmt::format("it is not known whether timeline {} is still written, so choose one with {}: {}",
-                      catalog.timeline.Name(), flags.timeline, std::string(head.status().message())));
+      return absl::UnavailableError(fmt::format(
+          "cannot tell whether timeline {} is still being written, so choose a timeline with {}: {}",
+          catalog.timeline.Name(), flags.timeline, std::string(head.status().message())));
     }
     const int64_t written = head.ok() ? head->complete_unix_ms() : 0;
     const int64_t seen =
@@ -242,13 +241,13 @@ absl::StatusOr<std::vector<Catalog>> FindCluster(Target& target, const std::stri
 absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, const std::string& name,
                                 const Goal& goal, int64_t now_seconds, const FlagNames& flags) {
   timelines = Existing(std::move(timelines));
-  if (timelines.empty()) return absl::NotFoundError("the archive has no base copy that is complete");
+  if (timelines.empty()) return absl::NotFoundError("the archive has no complete base backup");
   KVORUM_ASSIGN_OR_RETURN(const size_t chosen,
                           name.empty() ? timelines.size() - 1 : FindTimeline(timelines, name, flags));
   KVORUM_ASSIGN_OR_RETURN(Timeline timeline, ReadTimeline(target, timelines[chosen]));
   if (timeline.catalog.bases.empty()) {
     return absl::NotFoundError(
-        fmt::format("timeline {} has no base copy that is complete{}", timeline.catalog.timeline.Name(),
+        fmt::format("timeline {} has no complete base backup{}", timeline.catalog.timeline.Name(),
                     timelines.size() > 1 ? fmt::format(": choose another with {}", flags.timeline) : ""));
   }
   if (name.empty()) KVORUM_RETURN_IF_ERROR(CheckIsNewest(target, timelines, timeline, now_seconds, flags));
@@ -274,10 +273,12 @@ absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, 
     last = by_time ? timeline.LastIndex() : std::min(last, parting.common().index());
   }
   return absl::OutOfRangeError(fmt::format(
-      "the archive begins later: at revision {}, log entry {}, {}{}", first.revision, first.index,
-      UtcText(first.unix_ms / 1000),
-      timelines.size() > 1 ? fmt::format(". With {}, choose among {}", flags.timeline, NamesOf(timelines))
-                           : ""));
+      "the requested point is before the start of the archive, which begins at revision {}, log entry {}, "
+      "{}{}",
+      first.revision, first.index, UtcText(first.unix_ms / 1000),
+      timelines.size() > 1
+          ? fmt::format(". Use {} to choose among the timelines {}", flags.timeline, NamesOf(timelines))
+          : ""));
 }
 
 }  // namespace kvorum::archive

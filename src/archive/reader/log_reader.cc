@@ -16,7 +16,8 @@ constexpr int kMostListings = 3;
 constexpr size_t kPiecesAhead = 2;
 
 absl::Status OtherHistory(uint64_t index) {
-  return absl::DataLossError(fmt::format("another history begins behind log entry {}", index));
+  return absl::DataLossError(
+      fmt::format("the archived log continues with a different history after log entry {}", index));
 }
 
 }  // namespace

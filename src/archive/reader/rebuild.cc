@@ -30,7 +30,7 @@ absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const Beginning& 
   if (beginning.member != MemberId(0)) return beginning.member;
   KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, beginning.log->GetSnapshot());
   KVORUM_ASSIGN_OR_RETURN(const cluster::Roster roster, cluster::RosterFromV2StoreJson(snapshot.data.view()));
-  if (roster.members.empty()) return absl::DataLossError("the state to begin with has no members");
+  if (roster.members.empty()) return absl::DataLossError("the database to restore from has no members");
   return roster.members.front().id;
 }
 
@@ -52,7 +52,7 @@ class Replayer {
       if (entry.index.value() <= index_) continue;
       if (IsThere()) break;
       if (entry.index.value() != index_ + 1)
-        return absl::OutOfRangeError(fmt::format("the log has a gap behind entry {}", index_));
+        return absl::OutOfRangeError(fmt::format("the Raft log has a gap after entry {}", index_));
       const auto outcome = applier_.Apply(entry, [](apply::RequestId) { return false; });
       KVORUM_RETURN_IF_ERROR(outcome.status());
       ++index_;
@@ -117,12 +117,14 @@ absl::StatusOr<Rebuilt> Replay(backend::Backend& database, Beginning beginning, 
   rebuilt.position = database.applied();
   rebuilt.revision = state.store().current_revision();
   if (goal.index && rebuilt.position.index != *goal.index) {
-    return absl::OutOfRangeError(fmt::format("log entry {} cannot be restored: the last one there is {}",
-                                             *goal.index, rebuilt.position.index));
+    return absl::OutOfRangeError(
+        fmt::format("log entry {} cannot be restored: the last available entry is {}", *goal.index,
+                    rebuilt.position.index));
   }
   if (!goal.index && goal.revision && rebuilt.revision != *goal.revision) {
-    return absl::OutOfRangeError(fmt::format("revision {} cannot be restored: the last one there is {}",
-                                             *goal.revision, rebuilt.revision));
+    return absl::OutOfRangeError(
+        fmt::format("revision {} cannot be restored: the last available revision is {}", *goal.revision,
+                    rebuilt.revision));
   }
   if (state.v2().store().HasUserKeys()) rebuilt.v2_keys = state.v2().store().SaveView()->ToJson();
   rebuilt.times = replayer.TakeTimes();
@@ -137,7 +139,7 @@ absl::StatusOr<Beginning> BeginningOf(Target& target, const Point& point, Logger
     absl::StatusOr<BaseInfo> base = ReadBaseInfo(target, catalog.cluster, copy);
     status = base.ok() ? fill(*base) : base.status();
     if (IsLost(status)) {
-      KVORUM_LOG(logger, kWarn, "a base copy cannot be used", {"name", copy.folder},
+      KVORUM_LOG(logger, kWarn, "skipping an unusable base backup", {"name", copy.folder},
                  {"error", std::string(status.message())});
       continue;
     }

@@ -24,15 +24,15 @@ class Verifier {
     if (catalog_.has_head && !head_.has_to() &&
         ConditionOf(target_.Read(NameOfHead(catalog_)).status()) != Condition::kMissing)
       problems_.emplace_back(
-          "the head is damaged, so nothing tells where the timeline parts from another and where it ends");
+          "the timeline's head object is corrupt, so the timeline's branch point and end are unknown");
     for (const BaseCopy& base : std::vector<BaseCopy>(catalog_.bases))
       KVORUM_RETURN_IF_ERROR(CheckBase(base));
-    if (bases_.empty()) problems_.emplace_back("there is no complete base copy");
+    if (bases_.empty()) problems_.emplace_back("there is no complete base backup");
     for (const LogPiece& piece : catalog_.log) wanted_.insert(piece.last.index);
     uint64_t reached = 0;
     for (const BaseInfo& base : bases_) {
       if (base.copy.at.index <= reached) {
-        CheckLink(base.tip.link, "the base copy");
+        CheckLink(base.tip.link, "the base backup");
         continue;
       }
       KVORUM_ASSIGN_OR_RETURN(reached, CheckLogFrom(base));
@@ -62,7 +62,7 @@ class Verifier {
     if (IsLost(status) && !bases_.empty() && std::ranges::count(head_.damaged(), copy.folder) > 0)
       return absl::OkStatus();
     if (!status.ok())
-      return Blame(copy, status, fmt::format("the base copy at log entry {}: ", copy.at.index));
+      return Blame(copy, status, fmt::format("the base backup at log entry {}: ", copy.at.index));
     base->snapshot = {};
     wanted_.insert(copy.at.index);
     bases_.push_back(*std::move(base));
@@ -92,8 +92,8 @@ class Verifier {
   void CheckLink(const Link& link, std::string_view what) {
     const auto found = links_.find(link.index);
     if (found != links_.end() && Compare(found->second, link) == Kinship::kOther)
-      problems_.push_back(
-          fmt::format("{} at log entry {} is of another history than the log", what, link.index));
+      problems_.push_back(fmt::format(
+          "{} at log entry {} belongs to a different history than the archived log", what, link.index));
   }
 
   /// Pieces that a restore does not need may still show that two histories were written here.
@@ -102,7 +102,7 @@ class Verifier {
       if (ends_.erase(piece.last.index) > 0 || !links_.contains(piece.last.index)) continue;
       const absl::StatusOr<LogPart> part = ReadPiece(target_, catalog_.cluster, piece);
       if (!part.ok() && !IsLost(part.status())) return part.status();
-      if (part.ok()) CheckLink(part->LinkAt(piece.last.index), "a piece that ends");
+      if (part.ok()) CheckLink(part->LinkAt(piece.last.index), "a log piece that ends");
     }
     return absl::OkStatus();
   }

@@ -70,7 +70,7 @@ class ImpatientTarget final : public Target {
   }
 
   static absl::Status Hangs() {
-    return absl::UnavailableError("the file system of the archive does not answer");
+    return absl::UnavailableError("the archive's file system is not responding");
   }
 
   const std::chrono::nanoseconds patience_;

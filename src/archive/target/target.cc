@@ -23,7 +23,8 @@ absl::StatusOr<Place> DirectoryOf(const std::string& text) {
   for (const std::filesystem::path& part : std::filesystem::absolute(text, error)) {
     if (!part.empty() && part != ".") path /= part;
   }
-  if (error) return absl::InvalidArgumentError(fmt::format("\"{}\" is no path: {}", text, error.message()));
+  if (error)
+    return absl::InvalidArgumentError(fmt::format("\"{}\" is not a valid path: {}", text, error.message()));
   return Place{.path = path};
 }
 
@@ -31,10 +32,10 @@ absl::StatusOr<Place> DirectoryOf(const std::string& text) {
 absl::StatusOr<Place> BucketOf(const std::string& text) {
   const std::vector<std::string> parts = absl::StrSplit(text.substr(kS3.size()), '/');
   Place place{.bucket = parts.front()};
-  if (place.bucket.empty()) return absl::InvalidArgumentError(fmt::format("\"{}\" names no bucket", text));
+  if (place.bucket.empty()) return absl::InvalidArgumentError(fmt::format("\"{}\" has no bucket name", text));
   for (size_t i = 1; i < parts.size(); ++i) {
     if (parts[i] == "..")
-      return absl::InvalidArgumentError(fmt::format("\"{}\": a prefix cannot have ..", text));
+      return absl::InvalidArgumentError(fmt::format("\"{}\": the prefix must not contain \"..\"", text));
     if (parts[i] != ".") place.path += parts[i] + "/";
   }
   while (place.path.ends_with("//") || place.path == "/") place.path.pop_back();

@@ -6,12 +6,12 @@ using Range = member::ArchiveStatus::Range;
 
 ArchiveState::ArchiveState(const Clock* clock, metrics::Registry* metrics)
     : clock_(*clock),
-      failures_(
-          metrics->NewCounter("kvorum_archive_failures_total", "How often writing to the archive failed.")) {
-  metrics->NewGaugeCallback("kvorum_archive_position", "The last log entry that the archive has.",
+      failures_(metrics->NewCounter("kvorum_archive_failures_total",
+                                    "Number of failed attempts to write to the archive.")) {
+  metrics->NewGaugeCallback("kvorum_archive_position", "Index of the last archived Raft log entry.",
                             [this] { return static_cast<double>(position()); });
   metrics->NewGaugeCallback("kvorum_archive_lag_seconds",
-                            "For how long there has been something that the archive does not have.",
+                            "How long changes have been waiting to be archived.",
                             [this] { return std::chrono::duration<double>(lag()).count(); });
   metrics->NewGaugeCallback("kvorum_archive_failing",
                             "Whether the archive cannot be reached, or its newest state cannot be restored.",
@@ -31,7 +31,7 @@ member::ArchiveStatus ArchiveState::status() const {
   const absl::MutexLock lock(&mutex_);
   if (!error_.empty()) return {.restorable = std::nullopt, .error = error_, .lag = lag()};
   return {.restorable = range_,
-          .error = range_ ? "" : "it has no usable full copy of this cluster yet",
+          .error = range_ ? "" : "the archive has no usable base backup of this cluster yet",
           .lag = lag()};
 }
 

@@ -56,14 +56,15 @@ void Archiver::Finish() {
       const absl::Status listed = Work();
       if (absl::IsCancelled(listed)) {
         KVORUM_LOG(*options_.logger, kWarn,
-                   "the last changes are in the archive, but there was no time to list the rest");
+                   "the latest changes are archived, but there was no time to check the rest of the archive "
+                   "before stopping");
         return;
       }
       Report(listed);
     }
     if (log_.last().index == 0 || (!IsBehind() && status().restorable)) return;
     KVORUM_LOG(*options_.logger, kWarn,
-               "stopping, although the archive may lack the last changes; they stay in this member's log",
+               "stopping, although the latest changes may not be archived; they remain in this member's WAL",
                {"archived-index", state_.position()}, {"applied-index", log_.last().index});
   });
 }
@@ -136,7 +137,7 @@ void Archiver::Report(const absl::Status& status) {
   } else if (failures_ > 0 && is_done && (Is<Following>() || (Is<Writing>() && timeline_.IsHeadStored()))) {
     failures_ = 0;
     state_.SetError(status);
-    KVORUM_LOG(*options_.logger, kInfo, "writing to the archive again",
+    KVORUM_LOG(*options_.logger, kInfo, "writing to the archive has resumed",
                {"archived-index", state_.position()});
   }
 }
@@ -158,7 +159,7 @@ bool Archiver::ShouldLook() const {
 bool Archiver::AcceptsGap() const { return options_.is_alone() || Stalled() >= 2 * kPatience; }
 
 absl::Status Archiver::MayGoOn() const {
-  return finishing_.load() ? absl::AbortedError("the member stops") : absl::OkStatus();
+  return finishing_.load() ? absl::AbortedError("the member is stopping") : absl::OkStatus();
 }
 
 void Archiver::PurgeLog() {
@@ -290,7 +291,8 @@ absl::StatusOr<Archiver::Phase> Archiver::AddBase(member::StateCopy copy) {
   const bool continues = !next && timeline_.end() >= link.index;
   if (!next && !continues) {
     if (!AcceptsGap() || log_.last().index < link.index) return Writing();
-    KVORUM_LOG(*options_.logger, kWarn, "the archive will have a gap: the log no longer has the next entries",
+    KVORUM_LOG(*options_.logger, kWarn,
+               "the archive will have a gap: the WAL no longer contains the next entries to archive",
                {"archived-index", timeline_.end()});
   }
   // A large copy takes its time; the log goes on meanwhile.

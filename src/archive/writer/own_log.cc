@@ -81,7 +81,7 @@ absl::StatusOr<std::vector<raft::Entry>> OwnLog::ReadFiles(uint64_t index) {
   std::erase_if(contents.entries,
                 [committed](const raft::Entry& entry) { return entry.index.value() > committed; });
   if (contents.entries.empty() || contents.entries.front().index.value() != index + 1)
-    return absl::NotFoundError("the log has no entry that follows the archive's");
+    return absl::NotFoundError("the WAL does not contain the entry that follows the last archived one");
   return std::move(contents.entries);
 }
 

@@ -173,7 +173,7 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
   }
   const Position at{.index = link.index, .revision = copy.revision, .unix_ms = options_.now_ms()};
   chores_.unfinished = FolderOfBase(timeline.catalog.folder(), at);
-  KVORUM_LOG(*options_.logger, kInfo, "writing a base copy to the archive", {"index", at.index},
+  KVORUM_LOG(*options_.logger, kInfo, "writing a base backup to the archive", {"index", at.index},
              {"revision", at.revision}, {"timeline", timeline.catalog.timeline.Name()});
   KVORUM_ASSIGN_OR_RETURN(BaseCopy base, WriteBase(target_, timeline.catalog, std::move(copy), link,
                                                    at.unix_ms, options_.codec, between));
@@ -189,7 +189,8 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
   }
   if (next) {
     if (next->head.has_parting()) {
-      KVORUM_LOG(*options_.logger, kWarn, "the log does not continue the archive: a new timeline begins",
+      KVORUM_LOG(*options_.logger, kWarn,
+                 "this member's Raft log does not continue the archived log; starting a new timeline",
                  {"timeline", next->catalog.timeline.Name()}, {"parent", next->head.parting().parent()},
                  {"last-common-index", next->head.parting().common().index()});
     }

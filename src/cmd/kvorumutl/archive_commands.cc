@@ -21,7 +21,7 @@ using archive::Catalog;
 using archive::Timeline;
 
 std::string TimeText(int64_t unix_ms) {
-  return unix_ms == 0 ? "time not known" : config::TimeText(WallTime(std::chrono::milliseconds(unix_ms)));
+  return unix_ms == 0 ? "time unknown" : config::TimeText(WallTime(std::chrono::milliseconds(unix_ms)));
 }
 
 std::string Text(const archive::Position& at) {
@@ -35,7 +35,7 @@ std::string TitleOf(const Timeline& timeline) {
   if (parting.is_gap()) {
     title += fmt::format(" follows timeline {} after a gap", parting.parent());
   } else if (parting.has_common()) {
-    title += fmt::format(" parts from timeline {} behind log entry {} ({})", parting.parent(),
+    title += fmt::format(" branches from timeline {} after log entry {} ({})", parting.parent(),
                          parting.common().index(), TimeText(parting.common().unix_ms()));
   } else if (!parting.parent().empty()) {
     title += fmt::format(" replaces timeline {}; no common log entry is known", parting.parent());
@@ -76,20 +76,20 @@ absl::StatusOr<Archive> Open(const restore::Source& source, Env& env) {
 void Print(const Timeline& timeline, std::ostream& out) {
   const Catalog& catalog = timeline.catalog;
   for (const archive::BaseCopy& base : catalog.bases)
-    fmt::print(out, "  base copy  {}  {}\n", Text(base.at), cli::HumanBytes(base.bytes));
+    fmt::print(out, "  base backup  {}  {}\n", Text(base.at), cli::HumanBytes(base.bytes));
   if (catalog.bases.empty()) {
-    out << "  no complete base copy: nothing can be restored yet\n";
+    out << "  no complete base backup: nothing can be restored yet\n";
     return;
   }
   uint64_t log_bytes = 0;
   for (const archive::LogPiece& piece : catalog.log) log_bytes += piece.bytes;
   for (const Catalog::Stretch& stretch : catalog.Stretches()) {
-    if (stretch.to.index < timeline.LastIndex()) fmt::print(out, "  gap after  {}\n", Text(stretch.to));
+    if (stretch.to.index < timeline.LastIndex()) fmt::print(out, "  gap after    {}\n", Text(stretch.to));
   }
-  fmt::print(out, "  log up to  {}  {} in {} pieces\n", Text(catalog.End()), cli::HumanBytes(log_bytes),
+  fmt::print(out, "  log up to    {}  {} in {} pieces\n", Text(catalog.End()), cli::HumanBytes(log_bytes),
              catalog.log.size());
   if (timeline.head.complete_unix_ms() > catalog.End().unix_ms && catalog.End().index == timeline.LastIndex())
-    fmt::print(out, "  unchanged  {}\n", TimeText(timeline.head.complete_unix_ms()));
+    fmt::print(out, "  idle until   {}\n", TimeText(timeline.head.complete_unix_ms()));
 }
 
 /// The timeline, and what is wrong with it.

@@ -38,7 +38,7 @@ constexpr CommandFlag kWriteOut = {.name = "write-out",
 constexpr CommandFlag kTimeout = {
     .name = "timeout",
     .default_value = "10s",
-    .help = "How long to wait for a data directory that is in use (0: without end)"};
+    .help = "How long to wait for a data directory that is in use (0: wait forever)"};
 constexpr CommandFlag kWalDir = {.name = "wal-dir",
                                  .default_value = "",
                                  .help = "Path to the WAL directory (use --data-dir if none given)"};
@@ -115,7 +115,8 @@ int RestoreFrom(restore::RestoreOptions options, const Arguments& arguments, con
   }
   options.name = arguments.Text("name");
   if (!IsUtf8(options.name)) {
-    return Fail(with, "--name is not UTF-8, but in another encoding such as Latin-1 or Windows-1252",
+    return Fail(with,
+                "--name is not valid UTF-8; it may be in another encoding, such as Latin-1 or Windows-1252",
                 cli::kExitBadArguments);
   }
   options.data_dir = arguments.Text("data-dir");
@@ -159,7 +160,8 @@ restore::Source SourceOf(const Arguments& arguments) {
 absl::StatusOr<int64_t> SecondOf(const Arguments& arguments, std::string_view flag, Logger& logger) {
   KVORUM_ASSIGN_OR_RETURN(const WallTime time,
                           config::ParseTime(arguments.Text(flag), SystemClock().WallNow()));
-  KVORUM_LOG(logger, kInfo, "looking for a moment", {"moment", config::TimeTextWithZone(time)});
+  KVORUM_LOG(logger, kInfo, "looking for the requested point in time",
+             {"moment", config::TimeTextWithZone(time)});
   return std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
 }
 
@@ -332,7 +334,7 @@ int MigrateCommand(const Arguments& arguments, const Context& with) {
   options.data_dir = arguments.Text("data-dir");
   if (options.data_dir.empty()) return Fail(with, "required flag(s) \"data-dir\" not set", cli::kExitError);
   if (arguments.IsGiven("to") && arguments.IsGiven("target-version"))
-    return Fail(with, "--to and --target-version are the same: use one", cli::kExitBadArguments);
+    return Fail(with, "--to and --target-version are synonyms: use only one", cli::kExitBadArguments);
   const std::string& release = arguments.Text(arguments.IsGiven("to") ? "to" : "target-version");
   if (release.empty()) return Fail(with, "required flag(s) \"to\" not set", cli::kExitError);
   options.wal_dir = arguments.Text("wal-dir");
@@ -368,7 +370,9 @@ std::vector<CommandFlag> NewMemberFlags(std::vector<CommandFlag> more) {
       {"initial-advertise-peer-urls", "http://localhost:2380",
        "URLs that other members use to reach this member"},
       {"all-members", "false",
-       "Create a directory for every member of --initial-cluster, named after it, in --data-dir", true},
+       "Create one data directory under --data-dir for each member of --initial-cluster, named after the "
+       "member",
+       true},
       {"bump-revision", "0", "How much to increase the latest revision after restore"},
       {"compression", "false", "Compress the values, for members with --compression", true},
       {"mark-compacted", "false", "Mark the latest revision after restore as the point of compaction", true}};
@@ -379,17 +383,17 @@ std::vector<CommandFlag> NewMemberFlags(std::vector<CommandFlag> more) {
 /// The flags that say what is read of an archive, behind `flags`.
 std::vector<CommandFlag> SourceFlags(std::vector<CommandFlag> flags) {
   flags.insert(flags.end(), {{"cluster", "", "ID of the cluster, if the archive has more than one"},
-                             {"timeline", "", "Name or number of a timeline, as `list` shows it"},
+                             {"timeline", "", "Name or number of a timeline, as shown by `kvorumutl list`"},
                              {"archive-key-file", "", "File with the keys of an encrypted archive"}});
   return flags;
 }
 
 std::vector<CommandFlag> PointFlags(std::vector<CommandFlag> flags = {}) {
   flags.insert(flags.end(), {{"to-time", "",
-                              "Take the data of this time: '2026-05-01 10:30', 'yesterday 23:50', "
+                              "Use the data as of this time: '2026-05-01 10:30', 'yesterday 23:50', "
                               "2026-05-01T10:30:00Z, or 15m ago"},
-                             {"to-revision", "0", "Take the data of this revision"},
-                             {"to-index", "0", "Take the data as it was after this log entry"}});
+                             {"to-revision", "0", "Use the data as of this revision"},
+                             {"to-index", "0", "Use the data as of this Raft log index"}});
   return SourceFlags(std::move(flags));
 }
 
@@ -412,7 +416,7 @@ const std::vector<Command>& Commands() {
       {{"restore"},
        "<archive | data directory | snapshot file> [--to-time {time} | --to-revision {n} | --to-index {n}] "
        "--data-dir {dir}",
-       "Creates the data directory for a member of a new cluster, with the data of an earlier point in time",
+       "Point-in-time restore: creates the data directory for a member of a new cluster",
        NewMemberFlags(PointFlags()),
        &RestoreCommand},
       {{"list"},
@@ -422,17 +426,17 @@ const std::vector<Command>& Commands() {
        &ListCommand},
       {{"verify"},
        "<archive>",
-       "Reads a whole archive and reports gaps and damage",
+       "Reads a whole archive and reports gaps and corruption",
        SourceFlags({}),
        &VerifyCommand},
       {{"get"},
        "<archive | data directory | snapshot file> <key> [--to-time {time}]",
-       "Prints the value that a key had",
+       "Prints the value that a key had at a point in time",
        PointFlags(),
        &GetCommand},
       {{"export"},
        "<archive | data directory | snapshot file> [prefix] [--to-time {time}]",
-       "Prints the keys and values that there were, as `kvorumctl import` takes them",
+       "Prints the keys and values at a point in time, in the format that `kvorumctl import` reads",
        PointFlags({{"with-leased", "false",
                     "Also print keys that had a lease. An import makes them permanent", true}}),
        &ExportCommand},
@@ -451,23 +455,24 @@ const std::vector<Command>& Commands() {
        &SnapshotSaveCommand},
       {{"migrate"},
        "--data-dir {dir} --to etcd-{X.Y}",
-       "Converts the data directory of a stopped Kvorum member, so that etcd of the given release can start "
+       "Converts the data directory of a stopped Kvorum member, so that the given etcd release can start "
        "from it",
        OfEtcdutl(
            {{"data-dir", "", "Path to the data directory"},
             kWalDir,
-            {"to", "", "Release of etcd, from etcd-3.4 to etcd-3.7"},
-            {"target-version", "", "The same, as etcdutl takes it: 3.6"},
-            {"if-needed", "false", "Succeed without a change if etcd was the last to run there", true},
+            {"to", "", "Target etcd release, from etcd-3.4 to etcd-3.7"},
+            {"target-version", "", "Same as --to, in etcdutl's format, such as 3.6"},
+            {"if-needed", "false", "Succeed without changes if etcd was the last to use the data directory",
+             true},
             {"force", "false",
              "Lower the cluster version even if there are other members. Migrate those as well", true}}),
        &MigrateCommand},
       {{"defrag"},
        "--data-dir {dir}",
        "Frees the unused disk space in the database of a stopped member",
-       OfEtcdutl(
-           {{"data-dir", "", "Path to the data directory"},
-            {"compression", "false", "Whether to compress the values (default: if they are now)", true}}),
+       OfEtcdutl({{"data-dir", "", "Path to the data directory"},
+                  {"compression", "false",
+                   "Whether to compress the values (default: keep the current setting)", true}}),
        &DefragmentCommand},
       {{"hashkv"},
        "<snapshot file | data directory | archive>",

@@ -99,7 +99,7 @@ TEST(KvorumutlCommands, SayWhatIsWrongWithEtcdutlsTextsAndStatuses) {
        "the clusters 00000000000000aa, 00000000000000bb: choose one with --cluster ID"},
       {{"migrate", "--to", "3.6"}, cli::kExitError, "required flag(s) \"data-dir\" not set"},
       {{"migrate", "--data-dir", nothing, "--to", "3.1"}, cli::kExitBadArguments, "not supported"},
-      {{"migrate", "--data-dir", nothing, "--to", "3.6"}, cli::kExitError, "is not a data directory"},
+      {{"migrate", "--data-dir", nothing, "--to", "3.6"}, cli::kExitError, "is not a Kvorum data directory"},
       {{"nothing"}, cli::kExitError, "unknown command \"nothing\""},
       {{"version", "--x"}, cli::kExitError, "unknown flag: --x"},
   };

@@ -59,7 +59,8 @@ absl::Status ForEachChange(backend::ReadView& view, int64_t first, const std::st
                                          !record->key.empty() && record->key.starts_with(prefix);
                                      return !is_wanted || visit(*revision, *record);
                                    }));
-  return is_malformed ? absl::DataLossError("a record of the store is malformed") : absl::OkStatus();
+  return is_malformed ? absl::DataLossError("a key-value record in the database is malformed")
+                      : absl::OkStatus();
 }
 
 /// They live as long as the view.
@@ -80,7 +81,7 @@ absl::StatusOr<std::map<std::string, mvcc::Record, std::less<>>> RecordsOf(backe
     KVORUM_ASSIGN_OR_RETURN(const auto value,
                             view.Get(backend::Bucket::kKey, mvcc::RevisionKey(revision).view()));
     const std::optional<mvcc::Record> record = value ? mvcc::ParseRecord(*value) : std::nullopt;
-    if (!record) return absl::DataLossError("a record of the store is malformed");
+    if (!record) return absl::DataLossError("a key-value record in the database is malformed");
     records.emplace(key, *record);
   }
   return records;
@@ -112,7 +113,7 @@ absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const
       return absl::OutOfRangeError(fmt::format(
           "the changes before revision {0} were compacted: use --from-revision {0}", reached.history_from));
     }
-    KVORUM_LOG(with.logger, kWarn, "the list begins late: earlier changes were compacted",
+    KVORUM_LOG(with.logger, kWarn, "the list is incomplete: earlier changes were compacted",
                {"revision", reached.history_from});
     before = reached.history_from - 1;
   }
@@ -122,7 +123,7 @@ absl::Status PrintBetween(backend::ReadView& view, const Reached& reached, const
         if (revision > end) return false;
         const std::chrono::seconds time(apply::TimeOf(reached.times, revision).value_or(0));
         out << fmt::format("{:19}  revision {}  {} {}",
-                           time.count() == 0 ? "time not known" : config::TimeText(WallTime(time)), revision,
+                           time.count() == 0 ? "time unknown" : config::TimeText(WallTime(time)), revision,
                            at.tombstone ? "del" : "put", cli::ReadableKey(record.key));
         if (!at.tombstone) out << " = " << cli::ReadableKey(record.value.substr(0, kShownBytes));
         if (record.value.size() > kShownBytes) out << fmt::format("… ({} bytes)", record.value.size());
@@ -154,8 +155,9 @@ absl::Status ExportKeys(const Source& source, const archive::Goal& goal, const s
     KVORUM_ASSIGN_OR_RETURN(const auto records, RecordsOf(view, prefix));
     for (const auto& [key, record] : records) {
       if (record.lease != LeaseId(0) && leased == Leased::kLeaveOut) {
-        with.error << fmt::format("~ {}: left out, because it had a lease; --with-leased takes it\n",
-                                  cli::ReadableKey(key));
+        with.error << fmt::format(
+            "~ {}: skipped, because the key had a lease; use --with-leased to include it\n",
+            cli::ReadableKey(key));
       } else {
         with.out << cli::PairJson({std::string(key), std::string(record.value)});
       }
@@ -192,7 +194,8 @@ absl::Status PrintChanges(const Source& source, const archive::Goal& first, cons
   const bool is_past = last.unix_seconds < NowSeconds();
   absl::Status printed = print(is_past ? last : archive::Goal());
   if (has_point || !is_past || !absl::IsOutOfRange(printed)) return printed;
-  KVORUM_LOG(with.logger, kWarn, "reading up to the end", {"reason", std::string(printed.message())});
+  KVORUM_LOG(with.logger, kWarn, "reading up to the latest available change instead",
+             {"reason", std::string(printed.message())});
   return print({});
 }
 

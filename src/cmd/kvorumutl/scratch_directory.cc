@@ -36,16 +36,16 @@ absl::StatusOr<std::unique_ptr<ScratchDirectory>> ScratchDirectory::Make() {
   std::string path =
       fmt::format("{}/kvorumutl-XXXXXX", temporary == nullptr || *temporary == 0 ? "/tmp" : temporary);
   if (mkdtemp(path.data()) == nullptr)
-    return absl::InternalError(fmt::format("cannot make {}: set TMPDIR", path));
+    return absl::InternalError(fmt::format("cannot create {}: set TMPDIR to a writable directory", path));
   std::unique_ptr<ScratchDirectory> made(new ScratchDirectory(path));
   std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0) return absl::InternalError("no pipe can be opened");
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) return absl::InternalError("cannot create a pipe");
   made->pipe_ = ends[1];
   made->cleaner_ = fork();
   if (made->cleaner_ == 0) CleanAfter(ends, path);
   close(ends[0]);
   if (made->cleaner_ < 0)
-    return absl::InternalError(fmt::format("cannot start the process that would remove {}", path));
+    return absl::InternalError(fmt::format("cannot start the cleanup process for {}", path));
   return made;
 }
 

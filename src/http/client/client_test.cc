@@ -169,7 +169,7 @@ TEST_F(ClientTest, SaysWhyAProxyOpensNoTunnel) {
             "proxyconnect tcp: the proxy answers 403 Forbidden");
   EXPECT_EQ(refusal(""), "proxyconnect tcp: EOF");
   EXPECT_EQ(refusal("SSH-2.0\r\n\r\n"), "proxyconnect tcp: malformed HTTP response");
-  EXPECT_EQ(refusal("HTTP/1.1 200 OK\r\n\r\nx"), "proxyconnect tcp: unexpected data behind the answer");
+  EXPECT_EQ(refusal("HTTP/1.1 200 OK\r\n\r\nx"), "proxyconnect tcp: unexpected data after the response");
   EXPECT_EQ(refusal("HTTP/1.1 200 OK\r\n" + std::string(70 << 10, 'x')), "proxyconnect tcp: header too long");
 }
 

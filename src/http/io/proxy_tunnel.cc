@@ -92,7 +92,7 @@ void ProxyTunnel::OnAnswer() {
   }
   // The server says nothing before it was spoken to.
   if (!answer_.ends_with(kHeadEnd)) {
-    return Finish(absl::UnavailableError("proxyconnect tcp: unexpected data behind the answer"));
+    return Finish(absl::UnavailableError("proxyconnect tcp: unexpected data after the response"));
   }
   if (timer_ != 0) loop_.CancelTimer(std::exchange(timer_, 0));
   handshake_ = TlsHandshake::Start(

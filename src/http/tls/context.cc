@@ -236,7 +236,7 @@ SslContext::Loaded SslContext::Current() const {
   absl::StatusOr<Loaded> loaded = Load();
   if (loaded.ok()) {
     current_ = *std::move(loaded);
-    KVORUM_LOG(*options_.logger, kInfo, "read changed TLS files", {"cert-file", options_.cert_file},
+    KVORUM_LOG(*options_.logger, kInfo, "reloaded the changed TLS files", {"cert-file", options_.cert_file},
                {"key-file", options_.key_file}, {"trusted-ca-file", options_.trusted_ca_file},
                {"crl-file", options_.crl_file});
   } else {
@@ -367,7 +367,7 @@ absl::Status SslContext::LoadAuthorities(SSL_CTX* context, const std::vector<Crl
                           ReadAuthorities(options_.trusted_ca_file, *options_.logger));
   for (const X509Ptr& authority : authorities) {
     if (IsRevokedByItsIssuer(authority.get(), lists)) {
-      KVORUM_LOG(*options_.logger, kWarn, "not trusting an authority that its issuer revoked",
+      KVORUM_LOG(*options_.logger, kWarn, "not trusting a CA that its issuer has revoked",
                  {"trusted-ca-file", options_.trusted_ca_file},
                  {"common-name", PeerOf(authority.get()).common_name});
       continue;

@@ -13,7 +13,7 @@ namespace kvorum::http {
 inline constexpr std::string_view kTlsClosedText = "EOF";
 inline constexpr std::string_view kTlsResetText = "read: connection reset by peer";
 /// Of a handshake by a secret.
-inline constexpr std::string_view kOtherSecretText = "tls: the other side has another secret";
+inline constexpr std::string_view kOtherSecretText = "tls: the peer has a different join secret";
 
 /// Why the last operation on `connection` failed: takes the thread's queue of OpenSSL errors. `refused`: what
 /// the verification said, or empty.

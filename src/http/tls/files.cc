@@ -56,7 +56,7 @@ std::vector<PemBlock> ReadBlocks(const std::string& path, std::string_view conte
   std::vector<PemBlock> blocks = ReadPem(content);
   const size_t begun = Count(content, "-----BEGIN ");
   if (!blocks.empty() && blocks.size() < begun) {
-    KVORUM_LOG(logger, kWarn, "skipping damaged PEM blocks", {"path", path},
+    KVORUM_LOG(logger, kWarn, "skipping malformed PEM blocks", {"path", path},
                {"damaged", begun - blocks.size()}, {"read", blocks.size()});
   }
   return blocks;
@@ -157,8 +157,7 @@ absl::StatusOr<CertificateAndKey> ReadCertificateAndKey(const std::string& cert_
              files,
              owner == both.chain.end()
                  ? ""
-                 : fmt::format("the key is that of certificate {} of the file, which has to "
-                               "stand first",
+                 : fmt::format("the key belongs to certificate {} of the file, which must come first",
                                owner - both.chain.begin() + 1));
 }
 

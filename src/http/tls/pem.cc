@@ -75,7 +75,7 @@ std::string WhyNoPem(std::string_view content) {
   const size_t length = content.size() < 2 ? 0 : static_cast<unsigned char>(content[1]);
   if (content[0] == '0' && (length > 0x80 || length + 2 == content.size())) return "it is DER, and not PEM";
   if (!Has(content, kBegin))
-    return Has(content, "BEGIN") ? "its BEGIN line is damaged" : "it has no BEGIN line";
+    return Has(content, "BEGIN") ? "its BEGIN line is malformed" : "it has no BEGIN line";
   if (!Has(content, "\n")) {
     return Has(content, "\r") ? "its lines end with CR alone" : "it is all one line, without line ends";
   }
@@ -83,10 +83,10 @@ std::string WhyNoPem(std::string_view content) {
                           "-----BEGIN "))
     return "it begins with a byte order mark";
   if (!content.starts_with(kBegin) && !Has(content, "\n-----BEGIN ")) {
-    return "something stands before BEGIN on its line";
+    return "there is text before BEGIN on the same line";
   }
-  if (!Has(content, "\n-----END ")) return "its END line is missing or damaged";
-  return "its block is damaged";
+  if (!Has(content, "\n-----END ")) return "its END line is missing or malformed";
+  return "its PEM block is malformed";
 }
 
 }  // namespace kvorum::http

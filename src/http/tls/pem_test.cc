@@ -53,13 +53,13 @@ TEST(TlsPemTest, SaysWhyThereIsNone) {
       {std::string("\xff\xfe-\0", 4), "it is saved as UTF-16"},
       {"\x30\x82\x01\x02\x30", "it is DER, and not PEM"},
       {"hello", "it has no BEGIN line"},
-      {"--BEGIN A--\n", "its BEGIN line is damaged"},
+      {"--BEGIN A--\n", "its BEGIN line is malformed"},
       {"-----BEGIN A-----\rb25l\r-----END A-----\r", "its lines end with CR alone"},
       {"-----BEGIN A-----\\nb25l\\n-----END A-----\\n", "it is all one line, without line ends"},
       {"\xef\xbb\xbf" + good, "it begins with a byte order mark"},
-      {"  " + good, "something stands before BEGIN on its line"},
-      {good.substr(0, 30), "its END line is missing or damaged"},
-      {Block("A", "*\n"), "its block is damaged"},
+      {"  " + good, "there is text before BEGIN on the same line"},
+      {good.substr(0, 30), "its END line is missing or malformed"},
+      {Block("A", "*\n"), "its PEM block is malformed"},
   };
   for (const auto& [content, why] : rows) EXPECT_EQ(WhyNoPem(content), why) << content;
 }

@@ -306,7 +306,7 @@ bool TlsCore::Explain(int result) {
     Break(stream_broken_ ? kTlsResetText : (established_ ? "unexpected EOF" : kTlsClosedText));
   } else if (answered_plainly_ && context_->side() == SslContext::Side::kClient) {
     Break(context_->has_secret()
-              ? "tls: the other side has no secret, or is a release that cannot encrypt by it"
+              ? "tls: the peer has no join secret, or runs a release that cannot encrypt with it"
               : "http: server gave HTTP response to HTTPS client");
   } else if (context_->has_secret() && !established_) {
     Break(kOtherSecretText);

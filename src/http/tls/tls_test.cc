@@ -519,7 +519,7 @@ TEST_F(TlsTest, ReadsFilesThatChange) {
   EXPECT_EQ(expects("first"), "hello");
   take("second");
   EXPECT_EQ(expects("second"), "hello");
-  EXPECT_TRUE(log_.Await("read changed TLS files"));
+  EXPECT_TRUE(log_.Await("reloaded the changed TLS files"));
   EXPECT_EQ(Call(before, {.url = Url()})->body, "hello") << "on its old connection";
   EXPECT_EQ(server_->connection_count(), 1u);
 

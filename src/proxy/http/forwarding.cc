@@ -101,7 +101,7 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
   void OnDrain() {
     if (writer_ == nullptr || !head_sent_ || !IsWatch(*request_)) return;
     if (exchange_ != nullptr) std::exchange(exchange_, nullptr)->Cancel();
-    OnEnd(absl::CancelledError("the proxy stops"));
+    OnEnd(absl::CancelledError("the proxy is stopping"));
   }
 
   void OnHead(http::ClientResponse head) override {
@@ -157,7 +157,7 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
   /// No answer came from this endpoint.
   void OnFailed(const absl::Status& status) {
     if (absl::IsInvalidArgument(status)) return Refuse(400, std::string(status.message()));
-    if (absl::IsCancelled(status)) return Refuse(503, "the proxy stops");
+    if (absl::IsCancelled(status)) return Refuse(503, "the proxy is stopping");
     const std::shared_ptr<Endpoint>& endpoint = (*endpoints_)[next_++];
     KVORUM_LOG(*shared_.logger, kWarn, "failed to direct request", {"endpoint", endpoint->url},
                {"error", std::string(status.message())});

@@ -162,7 +162,7 @@ class Core final : public std::enable_shared_from_this<Core> {
   /// True when accepting goes on as soon as a connection ends.
   bool Pause() {
     if (!std::exchange(said_full_, true)) {
-      KVORUM_LOG(*options_.logger, kWarn, "too many connections; more wait until some end",
+      KVORUM_LOG(*options_.logger, kWarn, "too many connections; new connections wait until others close",
                  {"connections", uint64_t{limit_}});
     }
     paused_ = true;

@@ -313,7 +313,7 @@ TEST_F(GatewayTest, LetsConnectionsBeyondTheLimitWait) {
   Socket third = Connect();  // in the listener's queue
   server.Accept().Send("1");
   Socket there = server.Accept();
-  EXPECT_TRUE(logger_.Has("too many connections; more wait until some end"));
+  EXPECT_TRUE(logger_.Has("too many connections; new connections wait until others close"));
   EXPECT_FALSE(server.HasClient(50));
   first.Close();
   second.Close();
