@@ -5,6 +5,7 @@
 #include "base/status.h"
 #include "config/flag_table.h"
 #include "config/go_text.h"
+#include "fmt/format.h"
 
 namespace kvorum::config {
 namespace {

@@ -78,11 +78,11 @@ TEST_F(ConfigLoad, JoinFindsTheOwnAddress) {
   EXPECT_EQ(BetterPeerUrl(sources_, config), std::nullopt);
   sources_.is_local = [](const std::string& host) { return host == "10.0.0.3" || host == "127.0.0.1"; };
   EXPECT_EQ(BetterPeerUrl(sources_, config).value_or(Url()).Text(), "http://10.0.0.3:2380");
-  EXPECT_THAT(ErrorOf({"--join=a=http://a:2380"}), HasSubstr("neither a peer URL"));
+  EXPECT_THAT(ErrorOf({"--join=a=http://a:2380"}), HasSubstr("is not an IP address"));
   EXPECT_THAT(ErrorOf({"--join=10.0.0.2"}), HasSubstr("--join-secret-file"));
   EXPECT_THAT(ErrorOf({"--join=https://10.0.0.2", "--peer-auto-tls"}), HasSubstr("--join-secret-file"));
   EXPECT_THAT(ErrorOf({"--voters=5"}), HasSubstr("need --join"));
-  EXPECT_THAT(ErrorOf({"--join="}), HasSubstr("names no machine"));
+  EXPECT_THAT(ErrorOf({"--join="}), HasSubstr("at least one machine"));
   EXPECT_THAT(ErrorOf({"--join=127.0.0.1", "--replace-after=300ns"}), HasSubstr("with a unit"));
   EXPECT_EQ(Good({"--join=10.0.0.1", "--join=10.0.0.2", "--join-trust-network"}).join.size(), 2U);
   EXPECT_TRUE(Good({"--join=127.0.0.1"}).auto_maintenance);

@@ -114,17 +114,17 @@ TEST(PairText, NamesTheLineOfAnError) {
       {first + R"({"key":"a","value":"","key":"b"})", "line 2: \"key\" is given twice"},
       {first + R"({"key":"a","value":"","value_base64":""})", "line 2: \"value\" is given twice"},
       {first + R"({"key":"","value":""})", "line 2: the key is empty"},
-      {first + R"({"key":"a","value":"","ttl":0})", "line 2: \"ttl\" is not a number"},
+      {first + R"({"key":"a","value":"","ttl":0})", "line 2: \"ttl\" is not a positive number"},
       {first + R"({"key":"a","value":"\ud800"})", "line 2: invalid JSON"},
-      {first + R"({"key":"a","flags":7,"value":""})", "line 2: \"flags\" of Consul"},
-      {first + "{\"key\":\"a\",\"value\":\"caf\xe9\"}", "line 2: bytes that are not UTF-8"},
-      {first + "{\"key\":\"a\",\n\"val", "line 2: the file ends inside"},
+      {first + R"({"key":"a","flags":7,"value":""})", "line 2: \"flags\" from Consul"},
+      {first + "{\"key\":\"a\",\"value\":\"caf\xe9\"}", "line 2: invalid UTF-8"},
+      {first + "{\"key\":\"a\",\n\"val", "line 2: unexpected end of file"},
       {first + "wrote 1 keys", "line 2: invalid JSON"},
-      {first + "\0"s, "line 2: a zero byte"},
+      {first + "\0"s, "line 2: found a NUL byte"},
       {R"({"header":{},"kvs":[{"key":"YQ=="}]})", "--keys-only"},
       {"- key: a\n  value:\n", "line 2: \"value\" is not a string"},
       {"- key: a\n  value: b\n  value: c\n", "line 3: \"value\" is given twice"},
-      {"- key: a\n  value: \"b\u0085\"\n", "line 2: YAML takes U+0085"},
+      {"- key: a\n  value: \"b\u0085\"\n", "line 2: YAML treats U+0085"},
       {"- key: a\n  value: *b\n", "line 2: unknown anchor b"},
       {"- key: a\n  value: b\n oops: c\n", "line 3: invalid YAML"},
       {"just words", "neither JSON objects nor a YAML list"},
@@ -149,7 +149,7 @@ TEST(PairText, RefusesInputWithoutAnEnd) {
     };
     EXPECT_THAT(
         ErrorText(ReadPairs(read, {.max_bytes = 100}, [](const Pair&, int64_t) { return absl::OkStatus(); })),
-        HasSubstr("line 1: no pair ends within"));
+        HasSubstr("line 1: the pair that starts here is larger than"));
   }
 }
 

@@ -58,7 +58,7 @@ std::string Remarks(const ClusterHealth& health) {
   if (const std::vector<std::string> zones = health.ZonesAtRisk(); Works(health) && !zones.empty())
     add(fmt::format("Losing zone {} would cause quorum loss.", fmt::join(zones, " or ")));
   if (const health::Report* const report = HistoryIn(health)) {
-    add(fmt::format("Key history is available from revision {}{}.",
+    add(fmt::format("History is available from revision {}{}.",
                     std::max<int64_t>(report->compact_revision, 1),
                     report->history_from ? ", " + config::TimeText(*report->history_from) : ""));
   }
