@@ -15,7 +15,7 @@ namespace {
 constexpr int64_t kSecond = 1000;
 constexpr size_t kCrcBytes = 4;
 
-/// A record: its length, its sum, and the note as a Protocol Buffer.
+/// Appends one record: its length, its checksum, and the note as a Protocol Buffer.
 void AppendNote(std::string& out, const Moments::Note& note) {
   std::string payload;
   wire::AppendUint(payload, 1, note.index);
@@ -28,7 +28,7 @@ void AppendNote(std::string& out, const Moments::Note& note) {
   out += payload;
 }
 
-/// The notes at the front of `content`; `*end`: where the last good one ends.
+/// Parses the valid notes at the start of `content`, and sets `*end` to the offset after the last one.
 std::deque<Moments::Note> ParseNotes(std::string_view content, size_t* end) {
   std::deque<Moments::Note> notes;
   *end = 0;
@@ -92,7 +92,7 @@ void Moments::Thin() {
       kept.push_back(std::move(notes_[i]));
       continue;
     }
-    // The note before speaks of its revisions, too, from now on.
+    // From now on, the previous note also covers this note's revisions.
     if (kept.back().user != notes_[i].user) kept.back().user.clear();
     if (notes_[i].unix_ms == 0) kept.back().unix_ms = 0;
   }

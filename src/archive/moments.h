@@ -14,14 +14,14 @@
 
 namespace kvorum::archive {
 
-/// Who made a member's revisions while authentication is on, and when, for those whose times the database has
-/// dropped with a compaction. Kept in a file that may lag a second behind and is not synced: losing its end
-/// costs no data. The older part gets coarser when there is too much of it. Thread-safe.
+/// Records which user made each revision while authentication is enabled, and when. The times serve revisions
+/// whose times the database has dropped in a compaction. The file may lag by a second and is not synced,
+/// because losing its end loses no key-value data. Beyond kMostNotes, older notes are merged. Thread-safe.
 class Moments {
  public:
   struct Note {
-    uint64_t index = 0;    ///< the first entry that it speaks of
-    int64_t revision = 0;  ///< the first revision, likewise
+    uint64_t index = 0;    ///< the first log entry that the note covers
+    int64_t revision = 0;  ///< the first revision that the note covers
     int64_t unix_ms = 0;   ///< 0: not known
     std::string user;      ///< empty: not known
 
@@ -29,10 +29,10 @@ class Moments {
   };
   static constexpr size_t kMostNotes = 200'000;
 
-  /// Reads what the file has; a damaged end of it is dropped. Everything is borrowed.
+  /// Loads the file, and drops a corrupt tail. Borrows `env` and `logger`.
   Moments(Env* env, std::string path, Logger* logger);
 
-  /// A note of the same time and user is not repeated, and one of what was noted before is not taken.
+  /// Ignores a note that has the same time and user as the last one, or an earlier index or revision.
   void Add(uint64_t index, int64_t revision, int64_t unix_seconds, std::string_view user = {});
   /// Writes what was added since the last call. One thread at a time.
   void Save();
@@ -49,11 +49,11 @@ class Moments {
   Logger& logger_;
 
   mutable absl::Mutex mutex_;
-  std::deque<Note> notes_ ABSL_GUARDED_BY(mutex_);  ///< Invariant: indexes and revisions do not fall
+  std::deque<Note> notes_ ABSL_GUARDED_BY(mutex_);  ///< Invariant: sorted by index and revision
   std::string unsaved_ ABSL_GUARDED_BY(mutex_);
-  bool rewrite_ ABSL_GUARDED_BY(mutex_) = false;  ///< the file has more than there is
+  bool rewrite_ ABSL_GUARDED_BY(mutex_) = false;  ///< the file must be rewritten from notes_
 
-  std::unique_ptr<WritableFile> file_;  ///< of Save
+  std::unique_ptr<WritableFile> file_;  ///< used only by Save
 };
 
 }  // namespace kvorum::archive

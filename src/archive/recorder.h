@@ -10,20 +10,20 @@
 
 namespace kvorum::archive {
 
-/// What a running member keeps beside its state: when revisions were made, and an archive where there is one.
+/// Records a running member's history: the time and user of each revision, and the archive if one is set.
 class Recorder final : public member::History {
  public:
-  /// Everything is borrowed. `executor` writes the moments down, and must have stopped before this is
+  /// Borrows all pointers. `executor` saves the moments, and must have stopped before the Recorder is
   /// destroyed.
   Recorder(Env* env, const std::string& moments_path, Logger* logger, Executor* executor)
       : moments_(env, moments_path, logger), executor_(*executor) {
     executor_.Post([this] { Save(); });
   }
 
-  /// Before the member starts.
+  /// Call this before the member starts.
   void SetArchiver(std::unique_ptr<Archiver> archiver) { archiver_ = std::move(archiver); }
   Archiver* archiver() const { return archiver_.get(); }
-  /// Writes what is there yet. The member was stopped.
+  /// Flushes everything that is pending. REQUIRES: the member has stopped
   void Finish() {
     if (archiver_ != nullptr) archiver_->Finish();
     executor_.Post([this] { moments_.Save(); });

@@ -12,7 +12,7 @@ namespace {
 using apply::RequestKind;
 using member::Leader;
 
-/// A stop is no failure to warn of.
+/// An error that is caused by this member's shutdown needs no warning.
 bool IsFailure(const absl::Status& status) { return !status.ok() && status != member::StoppedError(); }
 
 }  // namespace

@@ -9,8 +9,7 @@
 
 namespace kvorum::maintenance {
 
-/// Carries out what the policies have decided, and says so in the log. Thread-safe; `done` runs on any
-/// thread.
+/// Executes and logs the decisions of the policies. Thread-safe; `done` may run on any thread.
 class Actions {
  public:
   using Done = absl::AnyInvocable<void()>;
@@ -22,9 +21,9 @@ class Actions {
   void SetVersion(const VersionChange& change, Done done);
   void EndDowngrade(const cluster::Version& target, Done done);
   void UseAbilities(const apply::AbilitySwitch& change, Done done);
-  /// `compacted` is also true if somebody else was quicker.
+  /// `compacted` is also true if the revision had already been compacted by another request.
   void Compact(int64_t revision, const Retention& retention, absl::AnyInvocable<void(bool compacted)> done);
-  /// The same without a word in the log.
+  /// Like the overload above, but logs nothing.
   void Compact(int64_t revision, absl::AnyInvocable<void(absl::Status)> done);
   void Disarm(const health::Alarm& alarm, std::string_view why, Done done);
   void StepDownFor(MemberId to, const health::Stall& stall);

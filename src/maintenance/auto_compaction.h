@@ -10,9 +10,9 @@
 
 namespace kvorum::maintenance {
 
-/// The policy of automatic compaction (docs/reference/flags.md, "Auto compaction"): by age, to the revision
-/// that was current one period ago; or by count, to so many revisions before the current one. It has a
-/// memory, which every member fills, so that a new leader can go on at once.
+/// The policy of automatic compaction (docs/reference/flags.md, "Auto compaction"). By age, it compacts to
+/// the revision that was current one period ago; by count, to a fixed number of revisions before the current
+/// one. Every member collects samples, so that a new leader can continue without delay.
 class AutoCompaction {
  public:
   explicit AutoCompaction(const Retention& retention);

@@ -33,7 +33,7 @@ void Autopilot::Run(Scheduler::Done done) {
   const Situation situation{
       .health = health, .tracks = tracks, .applicants = applicants, .options = options_};
   Decision decision = DecideMembership(situation);
-  // It may have been started without --join, and not have said so yet.
+  // This member may have been started without --join, and may not have published that yet.
   if (greeter_ == nullptr || health.local.report.is_starting) decision.step.reset();
   if (greeter_ != nullptr && decision.waits_for.empty()) decision.waits_for = greeter_->Warning();
   if (!decision.step) decision.step = DecideLeader(situation);
@@ -75,7 +75,7 @@ void Autopilot::Carry(const Step& step, uint64_t decided_at, Scheduler::Done don
     if (status != member::StoppedError())
       KVORUM_LOG(logger_, kWarn, "autopilot step failed", {"step", text},
                  {"error", std::string(status.message())});
-    // Writes wait during a handover, so they get as much time before the next.
+    // A leadership transfer blocks writes, so give writes the same amount of time before the next step.
     executor_.Post([this, done = std::move(done)]() mutable {
       scheduler_.Rest(Lane::kMembers, 2 * member_.options().election_timeout);
       done();

@@ -9,9 +9,9 @@
 
 namespace kvorum::maintenance {
 
-/// Carries out membership_policy.h, one step at a time. Before it changes the voters, it writes an entry and
-/// waits until those whom the step counts on have it: one of them may have failed a moment ago. On the
-/// executor.
+/// Executes the steps of membership_policy.h, one at a time. Before changing the voters, Autopilot writes a
+/// no-op entry and waits until the members that the step relies on have replicated it, because one of them
+/// may have just failed. All methods run on the executor.
 class Autopilot {
  public:
   /// Borrows everything. `greeter` is null without --join.
@@ -25,11 +25,11 @@ class Autopilot {
         logger_(*logger),
         tracker_(2 * member->options().election_timeout, options->promote_after) {}
 
-  /// On the leader, several times in an election timeout.
+  /// Call this on the leader, several times per election timeout.
   void Run(Scheduler::Done done);
 
  private:
-  /// A step that changes the voters, and when the entry for it was in the log.
+  /// A pending change of the voters, and the time at which its no-op entry was applied.
   struct Intent {
     Step::Kind kind = Step::Kind::kPromote;
     MemberId id{};

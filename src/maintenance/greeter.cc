@@ -11,7 +11,7 @@ namespace {
 
 using member::Greeting;
 
-/// In election timeouts: between two greetings of a member that is connected, while the cluster has a leader.
+/// Election timeouts between two handshakes with a connected member, while the cluster has a leader.
 constexpr uint64_t kTicksWhileCalm = 30;
 constexpr size_t kMaxOpenGreetings = 4 * kMaxMembers;
 
@@ -72,7 +72,7 @@ void Greeter::OnHint(const Greeting& other) {
   if (other.stage == Greeting::Stage::kRunning) {
     const health::ClusterHealth health = member_.health().Current();
     const health::MemberHealth* const known = health.Find(other.id);
-    // Not an answer to each greeting, or two members would never stop.
+    // Follow up at most once per tick, or two members would trigger each other's handshakes forever.
     is_news = (known == nullptr || other.epoch > epoch_.load() ||
                known->profile().peer_urls != other.profile.peer_urls) &&
               hinted_.insert(other.id).second;
@@ -88,7 +88,7 @@ void Greeter::LookAround() {
   }
   const health::ClusterHealth health = member_.health().Current();
   const bool greets_all = ticks_++ % kTicksWhileCalm == 0 || health.local.report.leader == MemberId(0);
-  // An empty machine must hear of the cluster before it founds one (bootstrap/founding.cc).
+  // A machine without data must learn of this cluster before it bootstraps one (bootstrap/founding.cc).
   const auto is_there = [&health](MemberId id) {
     const health::MemberHealth* const one = health.Find(id);
     return one != nullptr && one->answers && one->connected_for;
@@ -171,7 +171,7 @@ void Greeter::OnAnswer(const Greeting& other) {
     epoch_.store(other.epoch);
     options_.on_epoch(other.epoch);
   }
-  // It need not lead at this moment: a candidate may have deposed it.
+  // This member need not be the leader right now: a candidate may have deposed it.
   const bool has_led_alone = member_.status().ready && own.VotesAlone(own.id);
   if (has_led_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
       !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {

@@ -12,19 +12,21 @@
 
 namespace kvorum::maintenance {
 
-/// The greetings of a running member with --join. It looks for members that have moved, hears of machines
-/// that want to join, and notices a clone of itself. A greeting that comes in is only a hint: what counts is
-/// the answer at the address that it names. On the executor, unless a method says otherwise.
+/// Performs the join handshakes (member::Greeting) of a running member that was started with --join. The
+/// handshakes find members whose address has changed, machines that want to join, and clones of this member.
+/// An incoming handshake is only a hint: Greeter trusts only the response from the address that the handshake
+/// advertises. Methods run on the executor unless they say otherwise.
 class Greeter {
  public:
   struct Options {
     member::Greeting own;
-    std::function<std::vector<std::string>()> addresses;  ///< of --join; must not wait
-    /// The member has to end: it was removed, or a clone has the better right to its ID.
+    std::function<std::vector<std::string>()> addresses;  ///< returns the addresses of --join; must not block
+    /// Called when this member must shut down: it was removed, or a clone has a stronger claim to its ID.
     std::function<void(bool is_removed)> on_unwanted;
-    /// It has joined a cluster that had been forced, without learning of that.
+    /// Called when a peer reports a newer epoch: this member had joined a cluster without learning that the
+    /// cluster went through --force-new-cluster.
     std::function<void(uint64_t epoch)> on_epoch;
-    /// It has led alone with an old image of its data.
+    /// Called when this member has been leading as the only voter from a stale data directory.
     std::function<void(const std::string& evidence)> on_set_back;
   };
   /// Borrows the pointers.
@@ -33,13 +35,13 @@ class Greeter {
 
   void Start();
   void Stop() { is_running_ = false; }
-  /// Once in an election timeout.
+  /// Call this once per election timeout.
   void LookAround();
   /// Thread-safe.
   member::Greeting Answer(const member::Greeting& other);
-  /// Those that have asked of late, and are no members yet.
+  /// Returns the machines that recently asked to join and are not members yet.
   std::vector<cluster::Member> Applicants();
-  /// What is wrong with --join; empty if nothing is.
+  /// Describes a problem with --join or with a joining machine; empty if there is none.
   std::string Warning() const;
 
  private:
@@ -50,7 +52,7 @@ class Greeter {
   void NoteListed(const std::string& url, const absl::StatusOr<member::Greeting>& answer);
   void OnAnswer(const member::Greeting& other);
 
-  /// Who has answered last at an address of --join.
+  /// The member that last responded at an address of --join.
   struct Found {
     MemberId id{};
     bool is_foreign = false;
@@ -73,13 +75,13 @@ class Greeter {
   std::atomic<uint64_t> epoch_{options_.own.epoch};
   bool is_running_ = false;
   uint64_t ticks_ = 0;
-  std::set<std::string> asked_;    // and not answered yet
-  std::set<std::string> rumours_;  // to be asked in the next round
-  std::set<MemberId> hinted_;      // since the last tick
+  std::set<std::string> asked_;    // URLs with a handshake in flight
+  std::set<std::string> rumours_;  // URLs to contact in the next round
+  std::set<MemberId> hinted_;      // members whose hint was followed since the last tick
   std::map<std::string, Found> listed_;
   std::map<MemberId, Applicant> applicants_;
   mutable absl::Mutex mutex_;
-  std::map<MemberId, Unreached> unreached_ ABSL_GUARDED_BY(mutex_);  // machines that want to join
+  std::map<MemberId, Unreached> unreached_ ABSL_GUARDED_BY(mutex_);  // unreachable applicants
 };
 
 }  // namespace kvorum::maintenance

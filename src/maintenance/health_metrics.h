@@ -5,7 +5,7 @@
 
 namespace kvorum::maintenance {
 
-/// A member's view of the cluster, for alerts.
+/// Exports this member's view of the cluster as metrics, for alerts.
 class HealthMetrics {
  public:
   explicit HealthMetrics(metrics::Registry& registry)

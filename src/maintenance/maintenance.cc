@@ -14,7 +14,7 @@ namespace {
 constexpr std::chrono::seconds kWarningInterval(4);
 constexpr std::chrono::seconds kDowngradePatience(3);
 
-/// What all members can do is not decided from answers that are older than the last change.
+/// Versions and capabilities must not be decided from responses that predate the last change.
 bool HasOutdatedAnswer(const health::ClusterHealth& health) {
   return std::ranges::any_of(health.members, &health::MemberHealth::is_outdated);
 }
@@ -55,7 +55,7 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       if (member_.status().is_leader) member_.health().PollSoon();
     });
   }
-  // Also without --auto-maintenance: most of the others may have it.
+  // This is needed even without --auto-maintenance, because most other voters may have that flag.
   if (member_.options().quota_bytes > 0) {
     space_.emplace(SpaceKeeper::Ports{.member = &member_,
                                       .actions = &actions_,
@@ -126,7 +126,7 @@ void Maintenance::DisarmAll(std::vector<health::Alarm> alarms, Done done) {
 
 void Maintenance::BecomeReady() {
   if (stopped_ || on_ready_ == nullptr) return;
-  // A new single member has its version a moment later. Its first client should not be able to tell.
+  // A new single-member cluster sets its version just after starting. Wait, so that no client sees it unset.
   if (member_.cluster().version().empty() && member_.cluster().members().size() == 1) return;
   ready_ = true;
   UpdateServing(health());
@@ -211,7 +211,7 @@ void Maintenance::EndDowngrade(Done done) {
 }
 
 void Maintenance::Compact(Done done) {
-  // History is everybody's, and most voters keep as much of it as fits.
+  // Compaction affects all members, so skip retention if most voters want, or may want, to compact by space.
   if (space_ && ConsentToCompaction(health()) != Consent::kRefused) return done();
   std::optional<int64_t> due = compaction_.Decide(ports_.executor->clock().Now());
   if (const std::optional<int64_t> held = member_.database().held_revision(); held && due > held)
@@ -240,7 +240,7 @@ void Maintenance::Relieve(Done done) {
     const std::optional<MemberId> successor = DecideRelief(now, timeout);
     if (!successor && !ShouldResign(now, timeout)) return done();
     successor ? actions_.StepDownFor(*successor, now.local.report.stall) : actions_.Resign();
-    // Writes wait during an attempt, so they get as much time before the next.
+    // An attempt blocks writes, so give writes the same amount of time before the next attempt.
     scheduler_.Rest(Lane::kRelief, 2 * timeout);
     done();
   });

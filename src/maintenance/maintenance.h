@@ -15,36 +15,35 @@
 
 namespace kvorum::maintenance {
 
-/// What a member does on its own initiative. The constructor lists the tasks, and when each is due:
+/// Runs a member's background tasks. The constructor lists the tasks and when each is due:
 ///
 ///     HealthPoller ─▶ ClusterHealth ─▶ Scheduler ─▶ a policy ─▶ Actions
 ///
-/// Thread-safe; everything happens on the executor, which never waits for a disk.
+/// Thread-safe. All work runs on the executor, which never blocks on disk I/O.
 class Maintenance {
  public:
   /// All borrowed.
   struct Ports {
     member::Member* member = nullptr;
     Executor* executor = nullptr;        ///< the member's maintenance_executor
-    member::PeerCalls* calls = nullptr;  ///< null if nobody can be asked
+    member::PeerCalls* calls = nullptr;  ///< null if other members cannot be contacted
     Logger* logger = nullptr;
     std::function<void(bool serving)> on_serving;      ///< see ServingStatus; may be null
     std::function<void(int64_t revision)> on_compact;  ///< before an automatic compaction; may be null
-    std::function<void()> on_polled;                   ///< the member's health is fresh; may be null
-    bool is_being_repaired = false;                    ///< it has given up its data for that of the others
+    std::function<void()> on_polled;                   ///< called after each health poll; may be null
+    bool is_being_repaired = false;                    ///< the member is resyncing its data from the others
     metrics::Registry* metrics = nullptr;              ///< may be null
     std::optional<Greeter::Options> greeter{};         ///< with --join
   };
   Maintenance(const Options& options, Ports ports);
 
-  /// Starts the member and the tasks. `ready` runs
-  /// on the executor when clients may be served.
+  /// Starts the member and the tasks. `ready` runs on the executor when clients may be served.
   void Start(absl::AnyInvocable<void()> ready);
-  /// Begins no more tasks, and reports that the member does not serve. `ready` is not called after `done`.
+  /// Stops starting tasks, and reports the member as not serving. `ready` is not called after `done`.
   void Stop(absl::AnyInvocable<void()> done);
-  /// If this member leads, gives that to another one. `done` runs on any thread, also if it fails.
+  /// If this member is the leader, transfers leadership. `done` runs on any thread, even after a failure.
   void HandOver(absl::AnyInvocable<void()> done);
-  /// Sends clients elsewhere meanwhile: for the feature gate StopGRPCServiceOnDefrag.
+  /// Reports the member as not serving during a defragmentation (feature gate StopGRPCServiceOnDefrag).
   void SetDefragmenting(bool under_way);
   /// For tasks that need more than the member's interfaces.
   Scheduler& scheduler() { return scheduler_; }
@@ -55,7 +54,8 @@ class Maintenance {
   using Done = Scheduler::Done;
 
   void StartMember(absl::AnyInvocable<void()> ready);
-  /// Those that came with a restore: no member of this cluster has ever served.
+  /// Returns the alarms that came with restored data: all alarms, if no member of this cluster has served
+  /// yet.
   std::vector<health::Alarm> InheritedAlarms() const;
   void DisarmAll(std::vector<health::Alarm> alarms, Done done);
   void BecomeReady();

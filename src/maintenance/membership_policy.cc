@@ -16,7 +16,7 @@ using health::MemberHealth;
 using Members = std::vector<const MemberHealth*>;
 using Kind = Step::Kind;
 
-/// Leadership moves after so many times Options::promote_after.
+/// A member must be steady for this multiple of Options::promote_after before it receives the leadership.
 constexpr int kQuietTime = 3;
 
 int64_t Seconds(std::chrono::nanoseconds time) { return time / std::chrono::seconds(1); }
@@ -25,7 +25,8 @@ Decision Take(Kind kind, const cluster::Member& member, std::string reason) {
   return {.step = Step{.kind = kind, .member = member, .reason = std::move(reason)}};
 }
 
-/// How bad a set of voters is: first how unevenly it is spread, then how unwilling it is to lead.
+/// The cost of `voters`, plus `with` and minus `without`; lower is better. The first value measures how
+/// unevenly the voters are spread over zones, and the second is their highest leader priority, negated.
 std::pair<int64_t, int64_t> CostOf(const Members& voters, const MemberHealth* with,
                                    const MemberHealth* without) {
   std::map<std::string_view, int64_t> zones;
@@ -58,7 +59,7 @@ class MembershipPolicy {
   }
 
   Decision Decide() const {
-    // Nothing works well without right addresses, so this is not paused.
+    // Everything else depends on correct addresses, so they are updated even while autopilot is paused.
     for (const MemberHealth& one : health_.members) {
       const std::vector<std::string>& urls = one.profile().peer_urls;
       if (one.report && !one.is_outdated && !urls.empty() && urls != one.peer_urls)
@@ -79,7 +80,8 @@ class MembershipPolicy {
  private:
   const Track& TrackOf(const MemberHealth& one) const { return now_.tracks.at(one.id); }
 
-  /// The highest wish counts. Whoever has not given --voters, or has not told, wants no fewer than there are.
+  /// The number of voters that `one` asks for; the highest request wins. A member that was not given
+  /// --voters, or has not reported yet, never asks for fewer than the current target.
   uint32_t WishOf(const MemberHealth& one, bool has_failed) const {
     const auto so_far =
         health_.wanted_voters != 0 ? health_.wanted_voters : static_cast<uint32_t>(health_.voters());
@@ -88,7 +90,7 @@ class MembershipPolicy {
     return profile.insists_on_voters() ? profile.voters : std::max(profile.voters, so_far);
   }
 
-  /// Its machine was emptied, and has joined again.
+  /// Whether the member's machine lost its data directory and has rejoined as a new member.
   bool IsSuperseded(const MemberHealth& one) const {
     return TrackOf(one).silent && std::ranges::any_of(health_.members, [&one](const MemberHealth& other) {
              return other.report && other.name == one.name && other.profile().peer_urls == one.peer_urls;
@@ -143,7 +145,7 @@ class MembershipPolicy {
                : Take(Kind::kHandOver, **heir, "the current leader is about to be demoted: " + reason);
   }
 
-  /// REQUIRES: one is ready
+  /// REQUIRES: at least one standby is ready
   const MemberHealth& BestStandby() const {
     return **std::ranges::min_element(ready_, {}, [this](const MemberHealth* one) {
       return std::pair(CostOf(good_, one, nullptr), one->profile().leader_priority == 0);
@@ -213,8 +215,8 @@ class MembershipPolicy {
 
   const Situation& now_;
   const health::ClusterHealth& health_;
-  uint32_t wish_ = 1;  // as health::Profile::voters
-  size_t wanted_ = 1;  // what that comes to
+  uint32_t wish_ = 1;  // the requested number of voters, encoded like health::Profile::voters
+  size_t wanted_ = 1;  // the resulting number of voters for this cluster
   Members good_;       // voters
   Members failed_;     // voters
   Members ready_;      // standbys
@@ -271,7 +273,7 @@ Decision DecideMembership(const Situation& situation) {
 std::optional<Step> DecideLeader(const Situation& situation) {
   const health::ClusterHealth& health = situation.health;
   const uint32_t own = health.local.report.profile.leader_priority;
-  // An arbiter waits a moment, so that whoever has handed over to it sees that.
+  // An arbiter (priority 0) waits briefly, so that the previous leader sees its transfer succeed.
   const std::chrono::nanoseconds quiet =
       own == 0 ? std::chrono::milliseconds(500) : kQuietTime * situation.options.promote_after;
   const MemberHealth* best = nullptr;

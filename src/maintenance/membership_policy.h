@@ -11,47 +11,49 @@
 
 namespace kvorum::maintenance {
 
-// What the leader of a cluster that runs itself does about its members (docs/autopilot.md).
+// Autopilot's membership policy, which runs on the leader (docs/autopilot.md).
 //
-// A swap is two steps, and the second needs no memory of the first. A voter that has failed is demoted, and
-// then one is missing. For one that is well, a standby is promoted, and then there is one too many. After
-// each step, the voters that confirm the log are a quorum without the newcomer. No step lowers the number of
-// failures that the cluster survives, unless that is asked for by a lower --voters.
+// Replacing a voter takes two steps, and the second needs no state from the first. A failed voter is demoted
+// first, which leaves one voter too few. To replace a healthy voter, a standby is promoted first, which
+// leaves one too many. After each step, the voters that replicate the log form a quorum even without the new
+// voter. No step lowers the number of failures that the cluster tolerates, unless the operator lowers
+// --voters.
 
 inline constexpr size_t kMaxMembers = 64;
-/// A silent standby is removed after so many times Options::replace_after. Until then it can return cheaply.
+/// An unreachable standby is removed after this multiple of Options::replace_after. Until then it can return
+/// cheaply.
 inline constexpr int kForgetAfter = 12;
 
 struct Step {
   enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kHandOver, kSetVoters };
   Kind kind = Kind::kAdmit;
-  cluster::Member member{};  ///< as it is to be
+  cluster::Member member{};  ///< the member as it will be after the step
   std::string reason{};
-  uint32_t voters = 0;  ///< of kSetVoters
+  uint32_t voters = 0;  ///< only for kSetVoters
 };
-/// "promoting d: it takes the place of c, …"
+/// Describes a step for the server log and for `status`: "promoting d: replaces c, which …".
 std::string Describe(const Step& step);
 
 struct Decision {
   std::optional<Step> step{};
-  std::string waits_for{};  ///< without a step: why the cluster is not as it should be; empty if it is
+  std::string waits_for{};  ///< if there is no step: what autopilot is waiting for; empty if nothing
 };
 
 struct Situation {
   const health::ClusterHealth& health;
   const Tracks& tracks;                            ///< of all members
-  const std::vector<cluster::Member>& applicants;  ///< empty machines that want to join
+  const std::vector<cluster::Member>& applicants;  ///< machines without data that want to join
   const Options& options;
 };
 
-/// Whether the members that the step counts on have confirmed the log within `time`.
+/// Whether the members that the step relies on have acknowledged the Raft log within `time`.
 bool IsSafe(const health::ClusterHealth& health, const Step& step, std::chrono::nanoseconds time);
 
 Decision DecideMembership(const Situation& situation);
-/// By --leader-priority, which needs no --join.
+/// Decides on a leadership transfer by --leader-priority, which also works without --join.
 std::optional<Step> DecideLeader(const Situation& situation);
 
-/// Why a cluster changes nothing by itself; empty if it does.
+/// Explains why autopilot is not active in this cluster; empty if it is active.
 std::string WhyManual(const health::ClusterHealth& health);
 
 }  // namespace kvorum::maintenance

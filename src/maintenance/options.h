@@ -5,7 +5,7 @@
 
 namespace kvorum::maintenance {
 
-/// How much history automatic compaction keeps. If both are 0, it keeps all.
+/// How much history automatic compaction keeps. If `period` and `revisions` are both 0, all history is kept.
 struct Retention {
   std::chrono::nanoseconds period{0};
   int64_t revisions = 0;  ///< used if there is no period
@@ -15,14 +15,14 @@ struct Retention {
 /// An interval of 0 means never.
 struct Options {
   Retention retention;
-  /// How often the leader checks whether a downgrade has come to its end.
+  /// How often the leader checks whether a downgrade has completed.
   std::chrono::nanoseconds downgrade_check_time = std::chrono::seconds(5);
 
-  bool raises_version = true;  ///< of the cluster, when all members are newer
+  bool raises_version = true;  ///< raise the cluster version once all members run a newer release
 
-  /// How long a voter has to be unwell until a standby takes its place.
+  /// How long a voter must be unhealthy before a standby replaces it.
   std::chrono::nanoseconds replace_after = std::chrono::minutes(5);
-  /// How long a standby has to keep up with the leader until it may vote.
+  /// How long a standby must keep up with the leader before it may be promoted.
   std::chrono::nanoseconds promote_after = std::chrono::seconds(10);
 };
 

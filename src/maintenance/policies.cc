@@ -24,8 +24,8 @@ std::optional<VersionChange> DecideFirstVersion(const ClusterHealth& health,
   if (const std::optional<Version> oldest = member::OldestRelease(health)) {
     return VersionChange{.to = oldest->Cluster(), .form = *form};
   }
-  // Members of etcd serve nobody before the version is set, so one that never started must not keep the
-  // cluster from beginning. But a version in the form that a member does not know stops that member.
+  // etcd members serve no clients until the version is set, so a member that never started must not block the
+  // initial version forever. But a version in a format that a member does not know stops that member.
   if (!form && health.local.leading_for < patience) return std::nullopt;
   return VersionChange{.to = *cluster::ParseVersion(kMinClusterVersion),
                        .form = form.value_or(member::MembershipForm::kCurrent)};
@@ -66,8 +66,9 @@ std::optional<apply::AbilitySwitch> DecideAbilities(const ClusterHealth& health)
   apply::AbilitySwitch change{.abilities = cluster::KnownAbilities(),
                               .found_at = health.local.report.applied_index};
   for (const MemberHealth& one : health.members) {
-    // Its answer comes first, because this member may have been of an earlier release when the other
-    // published, or of etcd. One that has not published yet will do so, and is waited for.
+    // Prefer the other member's response to its published capabilities: this member may have been running
+    // etcd or an earlier release when they were published. A member that has not published yet will do so, so
+    // wait for it.
     const bool has_published = one.is_kvorum || (one.report && one.report->log && !one.report->is_starting);
     const bool by_answer = one.answers && one.versions && has_published;
     change.abilities = cluster::Common(change.abilities, by_answer ? one.versions->abilities : one.abilities);
@@ -95,19 +96,19 @@ std::optional<MemberId> DecideRelief(const ClusterHealth& health, std::chrono::n
   const health::Stall& own = health.local.report.stall;
   if (!health.local.leading_for || own.time < election_timeout) return std::nullopt;
   if (IsPlanted(PlantedBug::kStalledLeaderStays)) return std::nullopt;
-  // A vote has to be written to the log.
+  // Voting requires a write to the WAL.
   const auto can_vote = [&](const MemberHealth& one) {
     return one.id == health.local.id ? own.part != health::Stall::Part::kLog : one.is_well();
   };
   if (!health.IsQuorum(can_vote)) return std::nullopt;
-  // Members of etcd and of earlier releases do not tell.
+  // Members that run etcd or an earlier release do not report stalls.
   const auto slowness = [election_timeout](const MemberHealth& one) {
     return one.report && one.report->log ? one.report->stall.longest_of_late : election_timeout;
   };
   const MemberHealth* best = nullptr;
   for (const MemberHealth& one : health.members) {
     if (one.id == health.local.id || !one.votes() || !one.is_well() || !one.connected_for) continue;
-    // It looks quick because it has nothing to do yet, and writes would wait for it in vain.
+    // A starting member only looks fast because it is idle, and a transfer to it would block writes in vain.
     if (one.report && one.report->is_starting) continue;
     if (best == nullptr || slowness(one) < slowness(*best)) best = &one;
   }

@@ -12,38 +12,40 @@
 
 namespace kvorum::maintenance {
 
-// What a leader should do about the cluster. Each policy is a pure function, and returns nothing if there is
+// The leader's policies for the cluster. Each policy is a pure function, and returns nullopt if there is
 // nothing to do.
 
 struct VersionChange {
   cluster::Version to;
   member::MembershipForm form = member::MembershipForm::kCurrent;
 };
-/// The cluster's version is that of its oldest member, and falls only in a downgrade
-/// (docs/reference/apply.md, "Cluster version"). For the first one, members have `patience` to answer.
-/// Errors: FailedPrecondition for a downgrade that cannot be done.
+/// The cluster version is that of the oldest member, and decreases only in a downgrade
+/// (docs/reference/apply.md, "Cluster version"). Before setting the initial version, the leader waits up to
+/// `patience` for the members to respond.
+/// Errors: FailedPrecondition for a downgrade that is not possible.
 absl::StatusOr<std::optional<VersionChange>> DecideVersion(const health::ClusterHealth& health,
                                                            std::chrono::nanoseconds patience);
 
-/// The target of a downgrade that all members have reached.
+/// Returns the downgrade target once all members run that version.
 std::optional<cluster::Version> DecideDowngradeEnd(const health::ClusterHealth& health);
 
-/// The abilities that all members have, unless they are in use already. Switching one off needs no decision:
-/// it ends with the entry that shows a member without it.
+/// Returns the capabilities that all members support, unless they are all enabled already. Disabling needs no
+/// decision: a capability ends with the log entry that publishes a member without it.
 std::optional<apply::AbilitySwitch> DecideAbilities(const health::ClusterHealth& health);
 
-/// Who should lead when this member stops: of the voters that are well, the one with the highest priority,
-/// and then the one connected for longest.
+/// Chooses the next leader when this member stops. Prefers healthy voters, then the highest leader priority,
+/// then the longest connection.
 std::optional<MemberId> DecideSuccessor(const health::ClusterHealth& health);
 
-/// Who should lead instead of this member, which is stalled: a voter that has been clearly quicker of late.
-/// If all are slow, or the others could not elect it, nobody.
+/// Chooses a replacement for this member, a stalled leader: a voter that has recently been clearly faster.
+/// Returns nullopt if all voters are slow, or if no quorum could elect the replacement.
 std::optional<MemberId> DecideRelief(const health::ClusterHealth& health,
                                      std::chrono::nanoseconds election_timeout);
-/// Whether the leader should resign, because the others hear it and are quick, yet get none of its entries.
+/// Whether the leader should step down, because a quorum of responsive followers receives its heartbeats but
+/// none of its entries.
 bool ShouldResign(const health::ClusterHealth& health, std::chrono::nanoseconds election_timeout);
 
-/// An alarm of a member that was removed.
+/// Returns an alarm that was raised by a member that has since been removed.
 std::optional<health::Alarm> DecideDisarm(const health::ClusterHealth& health);
 
 }  // namespace kvorum::maintenance

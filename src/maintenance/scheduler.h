@@ -15,9 +15,9 @@ namespace kvorum::maintenance {
 /// Tasks of one lane run one at a time, in the order in which they became due. No lane waits for another.
 enum class Lane : uint8_t {
   // On the leader only.
-  kUpkeep,  ///< versions, abilities, retention, alarms of removed members
+  kUpkeep,  ///< versions, capabilities, retention, alarms of removed members
   kMembers,
-  kRelief,  ///< a stalled leader finishes no other task
+  kRelief,  ///< has its own lane, because other tasks do not finish on a stalled leader
   kMeasuring,
   kCompacting,
   kDefragmenting,
@@ -30,8 +30,8 @@ enum class Lane : uint8_t {
   kFreeDisk,
 };
 
-/// Has the timers, the lanes and the stop for all that a member does on its own initiative. On its executor
-/// only, unless a method says otherwise.
+/// Owns the timers and lanes of all of a member's background tasks, and stops them together. Call methods on
+/// the executor unless they say otherwise.
 class Scheduler {
  public:
   /// To be called once, on any thread, when a task has ended.
@@ -42,24 +42,24 @@ class Scheduler {
   Scheduler(Executor* executor, std::function<bool()> is_leader)
       : executor_(*executor), is_leader_(std::move(is_leader)) {}
 
-  // Before Start, on any thread.
+  // Call Add and Every before Start, on any thread.
 
-  /// Returns a function that makes `task` due. However often it is called meanwhile, the task runs once.
+  /// Returns a function that makes `task` due. Further calls while the task is due have no effect.
   std::function<void()> Add(Lane lane, Task task);
   /// Calls `tick` on every member, also while a task runs. An interval of 0 means never.
   void Every(std::chrono::nanoseconds interval, std::function<void()> tick);
 
   void Start();
-  /// No task begins any more. One that runs goes on.
+  /// Starts no more tasks. Running tasks continue.
   void Stop();
   /// Thread-safe.
   bool is_running() const { return is_running_.load(); }
 
-  /// Whether a task that became due there would begin at once.
+  /// Whether a task that became due in `lane` would start immediately.
   bool IsFree(Lane lane) const;
-  /// Begins a task that has just been decided on. REQUIRES: IsFree
+  /// Marks `lane` as busy until the returned function is called. REQUIRES: IsFree(lane)
   Done Begin(Lane lane);
-  /// No task begins there for so long from now.
+  /// Starts no task in `lane` for the next `time`.
   void Rest(Lane lane, std::chrono::nanoseconds time);
 
   /// REQUIRES: between two tasks of the executor

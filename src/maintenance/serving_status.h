@@ -8,7 +8,7 @@
 
 namespace kvorum::maintenance {
 
-/// Tells gRPC's health service, and the log, when this member stops or begins to serve. Not thread-safe.
+/// Notifies gRPC's health service, and logs, when this member starts or stops serving. Not thread-safe.
 class ServingStatus {
  public:
   /// Borrows the logger. `notify` is called at each change, and may be null.
@@ -25,7 +25,7 @@ class ServingStatus {
     }
     Set(!serving_);
   }
-  /// Without a warning.
+  /// Changes the status without logging.
   void Set(bool serving) {
     if (std::exchange(serving_, serving) != serving && notify_) notify_(serving);
   }

@@ -12,7 +12,7 @@ namespace {
 constexpr std::chrono::minutes kWarningInterval(10);
 constexpr std::chrono::minutes kRestAfterFailure(1);
 constexpr std::chrono::hours kLongestDefragmentation(1);
-/// A job that is no emergency takes a tenth of the time at most.
+/// A task that is not urgent runs for at most a tenth of the time.
 constexpr int kRest = 9;
 
 int64_t PercentOf(int64_t part, int64_t whole) { return part / std::max<int64_t>(whole / 100, 1); }
@@ -63,7 +63,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   } else if (IsFree(Lane::kMeasuring) && (!space_.live || measured_at_ != space_.revision || has_shrunk)) {
     Measure();
   }
-  // A machine without power would keep the call, and with it the lane, for as long as it may take.
+  // A call to a machine that has lost power would block the lane until kLongestDefragmentation expires.
   if (const health::MemberHealth* one = health.Find(defragmenting_);
       one == nullptr || !(one->answers || one->is_well()))
     EndDefragmentation(absl::UnavailableError("the member is unreachable"));
@@ -76,7 +76,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
     if (bloated != nullptr && IsFree(Lane::kDefragmenting)) Defragment(*bloated);
     if (const std::optional<health::Alarm> alarm = DecideRoom(health, space_);
         alarm && IsFree(Lane::kDisarming)) {
-      // The member's report may be older than its alarm, so a new one comes before the next try.
+      // The member's report may be older than its alarm, so poll the member before the next attempt.
       ports_.actions->Disarm(
           *alarm, "the member that raised the alarm has free space again",
           [this, id = alarm->member, end = Begin(Lane::kDisarming, "", 1, nullptr)]() mutable {
@@ -197,7 +197,7 @@ void SpaceKeeper::EndDefragmentation(const absl::Status& outcome) {
   if (!outcome.ok()) {
     KVORUM_LOG(*ports_.logger, kWarn, "autopilot step failed", {"step", "defragmenting"},
                LogField::Id("member-id", defragmenting_.value()), {"error", std::string(outcome.message())});
-    // One that was away gets its turn as soon as it is back.
+    // An unreachable member gets no back-off, so it is defragmented as soon as it returns.
     if (one != nullptr && one->answers)
       defragmented_[defragmenting_].not_before = ports_.executor->clock().Now() + kRestAfterFailure;
   } else if (one != nullptr && one->report) {

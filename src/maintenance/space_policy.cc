@@ -10,7 +10,8 @@ namespace {
 
 int64_t Percent(int64_t bytes, int percent) { return bytes / 100 * percent; }
 
-/// Null unless it has a quota, and has asked for this or goes along with the others.
+/// Returns the member's report if the member has a quota and either has --auto-maintenance or follows a
+/// majority that does. Otherwise returns null.
 const health::Report* ReportOf(const health::MemberHealth* member, bool do_most_ask = false) {
   if (member == nullptr || !member->report || member->report->quota_bytes <= 0) return nullptr;
   const health::Profile& profile = member->profile();
@@ -21,7 +22,7 @@ const health::Report* ReportOf(const health::MemberHealth* member, bool do_most_
 
 int64_t QuotaOf(const health::ClusterHealth& health) {
   std::vector<int64_t> quotas;
-  int64_t most = INT64_MAX;  // beyond which some member refuses writes for all
+  int64_t most = INT64_MAX;  // above this size, some member raises NOSPACE for the whole cluster
   for (const health::MemberHealth& one : health.members) {
     if (!one.report || one.report->quota_bytes <= 0) continue;
     most = std::min(most, apply::Quota::Stretched(std::min(one.report->quota_bytes, INT64_MAX / 2)));
@@ -46,7 +47,7 @@ Consent ConsentToCompaction(const health::ClusterHealth& health) {
 
 std::optional<int64_t> DecideCompaction(const Space& space) {
   const int64_t revisions = space.revision - std::max<int64_t>(space.compacted, 1);
-  // Below the 80 % at which people are warned.
+  // Start at 70%, before the warning at 80%.
   if (!space.may_compact || !space.live || revisions <= 0 || space.in_use < Percent(space.quota, 70))
     return std::nullopt;
   if (IsPlanted(PlantedBug::kHistoryKept)) return std::nullopt;
@@ -57,7 +58,7 @@ std::optional<int64_t> DecideCompaction(const Space& space) {
   const bool has_grown = space.in_use >= space.in_use_after + Percent(space.quota, 5);
   const bool fell_short = !space.took_all && (is_over || history >= kept + Percent(space.quota, 25));
   if (history <= kept || !(has_grown || fell_short || space.has_alarm)) return std::nullopt;
-  // As if all revisions were equally large. If they are not, the next step follows.
+  // Assume that all revisions have the same size. If they do not, another compaction follows.
   const double share =
       std::max(1 - static_cast<double>(kept) / static_cast<double>(history), is_over ? 0.5 : 0.1);
   const int64_t target = space.revision - static_cast<int64_t>((1 - share) * static_cast<double>(revisions));
@@ -86,8 +87,8 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
     const int64_t quota = report->quota_bytes;
     const int64_t size = report->database_bytes;
     const int64_t free = size - report->database_bytes_in_use;
-    // Pages that are nearly empty count as used, so only trying shows what they hold. History that is held
-    // fills its pages.
+    // Nearly empty pages count as in use, so only a defragmentation shows how much space they waste. Pinned
+    // history does fill its pages.
     const bool has_grown = !space.held && size >= before.size + Percent(quota, 10);
     const bool is_due = (size >= Percent(quota, 80) && free >= Percent(quota, 15)) ||
                         (size >= quota && has_grown) || (free >= size / 2 && free >= Percent(quota, 25));
@@ -98,7 +99,7 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
 
 std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, const Space& space) {
   for (const health::Alarm& alarm : health.alarms) {
-    // A silent member must not keep the others from writing. It raises its alarm again if it has to.
+    // An unreachable member must not block writes for the others. It raises its alarm again if necessary.
     const health::MemberHealth* const owner = health.Find(alarm.member);
     const health::Report* const report = ReportOf(
         owner != nullptr && owner->answers ? owner : health.Find(health.local.id), space.may_compact);

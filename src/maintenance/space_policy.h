@@ -8,7 +8,7 @@
 
 namespace kvorum::maintenance {
 
-// What a leader with --auto-maintenance does about space (docs/autopilot.md). Sizes are in bytes.
+// How a leader with --auto-maintenance manages database space (docs/autopilot.md). Sizes are in bytes.
 
 struct Space {
   int64_t quota = 0;  ///< see QuotaOf
@@ -16,11 +16,11 @@ struct Space {
   std::optional<int64_t> live{};  ///< without history; measured only when it matters
   int64_t revision = 0;
   int64_t compacted = 0;
-  bool may_compact = true;  ///< nobody else decides how much history there is
+  bool may_compact = true;  ///< neither Kubernetes nor a retention flag controls compaction
   bool has_alarm = false;
   bool is_paused = false;
-  std::optional<int64_t> held{};  ///< a revision that somebody is reading
-  // The last compaction of this leader.
+  std::optional<int64_t> held{};  ///< a revision that a reader has pinned against compaction
+  // The outcome of this leader's last compaction.
   int64_t in_use_after = 0;
   bool took_all = false;
 
@@ -28,30 +28,31 @@ struct Space {
   bool IsLiveDataLarge() const { return live >= quota / 10 * 7; }
 };
 
-// History is everybody's, so the settings of most voters count, not those of one member.
+// Compaction affects all members, so the settings of a majority of the voters apply, not one member's.
 int64_t QuotaOf(const health::ClusterHealth& health);
 /// Whether most voters have --auto-maintenance and no retention.
 enum class Consent : uint8_t {
   kGiven,
   kRefused,
-  kUndecided,  ///< it depends on voters that have not told, so no history is taken by either rule
+  /// Depends on voters that have not reported, so neither space nor retention triggers a compaction.
+  kUndecided,
 };
 Consent ConsentToCompaction(const health::ClusterHealth& health);
 
 /// The revision to compact to.
 std::optional<int64_t> DecideCompaction(const Space& space);
-/// What a compaction that was decided at `before` has left. Writes that came while it ran do not count: it
-/// could not take them, and the next one can.
+/// Estimates the bytes in use after a compaction that was decided in the state `before`. Writes that arrived
+/// during the compaction are excluded, because only the next compaction can remove them.
 int64_t LeftByCompaction(const Space& before, int64_t in_use, int64_t revision);
 /// A member's last defragmentation.
 struct Defragmented {
-  int64_t size = 0;            ///< of its file afterwards
-  MonotonicTime not_before{};  ///< the next one
+  int64_t size = 0;            ///< size of the database file afterwards
+  MonotonicTime not_before{};  ///< earliest time of the next defragmentation
 };
 const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health, const Space& space,
                                                   const std::map<MemberId, Defragmented>& last,
                                                   MonotonicTime now);
-/// A NOSPACE alarm whose member has room again.
+/// Returns a NOSPACE alarm whose member has free space again.
 std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, const Space& space);
 
 }  // namespace kvorum::maintenance

@@ -6,7 +6,7 @@
 
 namespace kvorum::maintenance {
 
-/// So many restarts without a recovery are a crash loop, however quickly it is back each time.
+/// This many restarts without a recovery count as a crash loop, however quickly the member returns.
 constexpr int kCrashLoop = 3;
 
 bool Tracker::KeepsUp(const health::MemberHealth& member, Since& since) const {
@@ -37,7 +37,7 @@ Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
     if (member.report) since.started = member.report->started;
     since.restarts += has_restarted ? 1 : 0;
     const Track::Span well = follow(since.well, member.is_well() && !has_restarted);
-    // Only a report tells that it has not restarted once more.
+    // Only a recent report proves that the member has not restarted again.
     if (well >= recovery_ &&
         (since.restarts == 0 || (member.report && member.asked_at - *since.well >= recovery_))) {
       since.unwell.reset();

@@ -9,26 +9,26 @@
 
 namespace kvorum::maintenance {
 
-/// For how long something has been true of a member; nothing if it is not true now.
+/// How long each condition has held for a member; nullopt if the condition does not hold now.
 struct Track {
   using Span = std::optional<std::chrono::nanoseconds>;
   Span silent{};
-  Span unwell{};  ///< short recoveries included, as in a crash loop
-  Span steady{};  ///< well, and applying what it gets
+  Span unwell{};  ///< includes short recoveries, as in a crash loop
+  Span steady{};  ///< healthy, and keeping up with the committed entries
 };
 using Tracks = std::map<MemberId, Track>;
 
-/// A leader's memory of the members. Nothing counts from before its election.
+/// Tracks the members' health over time, on the leader. All durations restart with each term.
 class Tracker {
  public:
-  /// A member keeps up while it applies what it knows to be committed within `max_lag`. It has recovered when
-  /// it has been well for `recovery`.
+  /// A member keeps up as long as it applies committed entries within `max_lag` of learning about them. A
+  /// member has recovered once it has been healthy for `recovery`.
   Tracker(std::chrono::nanoseconds max_lag, std::chrono::nanoseconds recovery)
       : max_lag_(max_lag), recovery_(recovery) {}
 
   /// To be called several times within `max_lag`.
   Tracks Update(const health::ClusterHealth& health, MonotonicTime now);
-  /// It has to prove itself again.
+  /// Restarts the member's `steady` duration.
   void Distrust(MemberId id) { since_[id].steady.reset(); }
 
  private:
@@ -36,7 +36,7 @@ class Tracker {
     std::optional<MonotonicTime> silent, unwell, well, steady;
     std::optional<WallTime> started;
     int restarts = 0;  // since it last recovered
-    // What it had yet to apply when it was asked.
+    // The commit index that the member still had to apply, and when the member reported that index.
     uint64_t owed_index = 0;
     MonotonicTime owed_at{};
   };

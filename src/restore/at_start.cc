@@ -14,11 +14,12 @@ constexpr archive::FlagNames kFlags{.cluster = "--restore-cluster",
                                     .revision = "--restore-to",
                                     .index = "--restore-to-index"};
 
-/// Clients of the old cluster may still run, and must never meet a revision again that they have seen.
+/// Clients of the old cluster may still be running, and must never see a revision number reused.
 constexpr uint64_t kRevisionBump = 1'000'000'000;
 
-/// Grows faster than the revision of a cluster, so a second restore of one backup begins above all that
-/// followed the first. It stays below 10^14 for decades, from where Lua prints numbers with an exponent.
+/// Derives a revision from the time. The value grows faster than any cluster's revision, so a second restore
+/// of one backup starts above all revisions that followed the first restore. It stays below 10^14 for
+/// decades; from there on, Lua prints numbers with an exponent.
 int64_t RevisionOfNow(const Clock& clock) {
   constexpr std::chrono::sys_days kEpoch = std::chrono::year(2026) / 1 / 1;
   return (clock.WallNow() - kEpoch) / std::chrono::microseconds(10);
@@ -48,7 +49,7 @@ absl::Status RestoreByFlags(const config::Config& config, const Ports& ports, co
                          .mark_compacted = true,
                          .compression = config.compression,
                          .place = place};
-  // The keys may be for the archive that is written from now on.
+  // If the source is not an archive, --archive-key-file applies only to the archive that will be written.
   KVORUM_ASSIGN_OR_RETURN(const SourceKind kind, KindOf(ports.env, config.restore_from));
   if (kind == SourceKind::kArchive) options.source.key_file = config.archive_key_file;
   KVORUM_ASSIGN_OR_RETURN(options.goal, GoalOf(config, ports.clock));

@@ -7,8 +7,8 @@
 
 namespace kvorum::restore {
 
-/// Fills the data directory from --restore-from, for the only founder of a cluster. What an earlier attempt
-/// has left is removed. Errors: FailedPrecondition.
+/// Fills the data directory from --restore-from, for the single initial member of a new cluster. Removes the
+/// leftovers of an earlier attempt. Errors: FailedPrecondition.
 absl::Status RestoreAtStart(const config::Config& config, const Ports& ports, const bootstrap::Place& place);
 
 }  // namespace kvorum::restore

@@ -26,7 +26,7 @@ using raft::Term;
 
 constexpr Term kFirstTerm(1);
 
-/// A tree of the v2 API with other members in it.
+/// Returns the v2 store `v2_keys` with its members replaced by `members`.
 absl::StatusOr<std::string> WithMembers(const std::string& v2_keys,
                                         const std::vector<cluster::Member>& members, const Clock& clock) {
   v2store::Store store(&clock);
@@ -49,8 +49,8 @@ NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::o
       logger_(ports->logger),
       clock_(ports->clock),
       rebuilt_(std::move(rebuilt)) {
-  // The old cluster may still be running: without a token that was chosen, the new one gets ids of its own,
-  // the same ones in each of its members' directories.
+  // The old cluster may still be running. Unless the operator chose a token, derive one from the restored
+  // point: the new cluster then gets new IDs, and every member's restore computes the same ones.
   const std::string token =
       rebuilt_ && options_.has_own_ids
           ? fmt::format("restored-{:x}-{}", rebuilt_->cluster.value(), rebuilt_->position.index)
@@ -88,7 +88,8 @@ absl::Status NewCluster::Adapt(backend::Backend& database) {
   return reset;
 }
 
-/// Tells this point from others. Members that have compacted differently may still be restored together.
+/// Computes the origin, which identifies the restored point. It ignores older history, so that members whose
+/// databases were compacted differently can still be restored together.
 absl::Status NewCluster::NameOrigin(backend::ReadView& view, int64_t revision) {
   uint32_t sum = 0;
   KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},
@@ -102,8 +103,8 @@ absl::Status NewCluster::NameOrigin(backend::ReadView& view, int64_t revision) {
   return absl::OkStatus();
 }
 
-/// The one list of what a restore does not keep: all that speaks of the old cluster's machines, or of what
-/// its operator was doing.
+/// The single list of what a restore discards: all state about the old cluster's machines and about
+/// operations that its operator had in progress.
 absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const {
   for (const Bucket bucket : {Bucket::kAlarm, Bucket::kMembers, Bucket::kMembersRemoved}) {
     KVORUM_RETURN_IF_ERROR(view.Scan(bucket, {}, {}, [&](std::string_view key, std::string_view) {
@@ -115,7 +116,7 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
   members.SetPaused(false);
   database.Put(Bucket::kMeta, "confState", Bytes::Copy(cluster::ToJson(conf_state_)));
-  // Nobody knows what the old cluster had from then on.
+  // What the old cluster contained after this revision is unknown.
   apply::RevisionTimes times(&database);
   KVORUM_RETURN_IF_ERROR(times.Load(revision, nullptr));
   times.Interrupt(revision);
@@ -148,7 +149,7 @@ absl::Status NewCluster::WriteFiles(const std::string& name, const bootstrap::La
 }
 
 absl::Status NewCluster::WriteSnapshot(MemberId of, const bootstrap::Layout& layout) const {
-  // As a member of any release would have written it: etcd 3.4 and 3.5 take the members from here.
+  // Write a snapshot that every release can read: etcd 3.4 and 3.5 take the members from it.
   Cluster members(of, id_, nullptr);
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kNo);
   snap::Snapshotter files(&env_, layout.snap_dir, &logger_, nullptr);
@@ -164,7 +165,7 @@ absl::Status NewCluster::WriteSnapshot(MemberId of, const bootstrap::Layout& lay
 
 absl::Status NewCluster::WriteLog(MemberId of, const bootstrap::Layout& layout) const {
   std::vector<raft::Entry> entries;
-  // A database that stands further on has them from its snapshot.
+  // A rebuilt database is past these indexes, and gets its members from the snapshot instead.
   for (const cluster::Member& member : rebuilt_ ? std::vector<cluster::Member>() : members_) {
     const raft::ConfChange change = {.node_id = NodeId(member.id.value()),
                                      .context = Bytes::Copy(cluster::ToJson(member))};
@@ -174,7 +175,7 @@ absl::Status NewCluster::WriteLog(MemberId of, const bootstrap::Layout& layout) 
                        .data = Bytes::Copy(raft::Encode(change))});
   }
   const wal::Options options = {.env = &env_, .logger = &logger_, .clock = &clock_};
-  // It may be a mount point.
+  // The WAL directory may be a mount point.
   KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.wal_dir));
   KVORUM_ASSIGN_OR_RETURN(
       const auto log,

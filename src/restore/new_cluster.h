@@ -12,18 +12,18 @@
 
 namespace kvorum::restore {
 
-/// The cluster that begins with a backup: who is in it, what it keeps of the old one, and the files that say
-/// so.
+/// A new cluster that starts from a backup. Determines the members and what is kept of the old cluster, and
+/// writes the corresponding files.
 class NewCluster {
  public:
-  /// Borrows the first two. `rebuilt`: the log goes on from that point; without it, it begins with entries
-  /// that add the members, as after etcd's restore.
+  /// Borrows `options` and `ports`. With `rebuilt`, the Raft log continues from that point. Without it, the
+  /// log starts with entries that add the members, as after etcd's restore.
   NewCluster(const RestoreOptions* options, const Ports* ports, std::optional<Reached> rebuilt);
 
   backend::AppliedPosition position() const { return position_; }
-  /// Makes it the database of this cluster.
+  /// Turns `database` into the database of the new cluster.
   absl::Status Adapt(backend::Backend& database);
-  /// All but the database; the log comes last. REQUIRES: Adapt was called
+  /// Writes all files except the database; the WAL comes last. REQUIRES: Adapt was called
   absl::Status WriteFiles(const std::string& name, const bootstrap::Layout& layout) const;
 
  private:
@@ -38,7 +38,7 @@ class NewCluster {
   Logger& logger_;
   const Clock& clock_;
   const std::optional<Reached> rebuilt_;
-  std::vector<cluster::Member> members_;  ///< by id
+  std::vector<cluster::Member> members_;  ///< sorted by ID
   ClusterId id_;
   raft::ConfState conf_state_;
   backend::AppliedPosition position_;

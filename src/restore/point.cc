@@ -17,7 +17,7 @@
 namespace kvorum::restore {
 namespace {
 
-/// An archive is listed so many times if what was listed is gone when it is read.
+/// How many times to list an archive if listed objects disappear before they are read.
 constexpr int kMostListings = 3;
 
 class Rebuilder {
@@ -75,7 +75,7 @@ class Rebuilder {
     }
   }
 
-  /// The name of the one that is wanted; empty: the usual one.
+  /// Returns the name of the timeline to read; empty for the default.
   std::string TimelineAmong(const std::vector<archive::Catalog>& timelines) {
     if (!source_.timeline.empty() || !wanted_.timeline_at || timelines.size() == 1) return source_.timeline;
     KVORUM_LOG(logger_, kWarn,
@@ -118,7 +118,7 @@ class Rebuilder {
         return since->revision ? base.at.revision < since->revision
                                : base.at.unix_ms / 1000 < since->unix_seconds;
       };
-      // The oldest if none is.
+      // Keep the oldest base backup if none is early enough.
       point.bases.erase(point.bases.begin(),
                         std::find_if(point.bases.begin(), point.bases.end() - 1, is_earlier));
     }
@@ -149,14 +149,14 @@ class Rebuilder {
       return absl::InvalidArgumentError(
           fmt::format("{} is not an archive, so a timeline or a key file cannot be used with it", place));
     if (kind == SourceKind::kDirectory) return OpenDirectory(place, ports_);
-    // Each of its records has a checksum.
+    // A Kvorum database needs no file checksum, because each record has its own.
     KVORUM_ASSIGN_OR_RETURN(const bool is_ours, backend::IsDatabaseFile(place));
     if (!is_ours) KVORUM_RETURN_IF_ERROR(CheckSumIfAny(ports_.env, place, logger_));
     return OpenFile(place, ports_);
   }
 
-  /// A member notes late that an entry is committed, so after a crash the last acknowledged writes lie behind
-  /// its commit index.
+  /// Returns the entries after `index`, including uncommitted ones. A member persists its commit index late,
+  /// so after a crash the last acknowledged writes lie beyond that index.
   absl::StatusOr<std::vector<raft::Entry>> EntriesAfter(const raft::MemoryStorage& log, uint64_t index) {
     KVORUM_ASSIGN_OR_RETURN(const raft::Storage::InitialState state, log.GetInitialState());
     const raft::Index begin = std::max(raft::Index(index + 1), log.FirstIndex());
@@ -210,7 +210,7 @@ class Rebuilder {
                    }});
   }
 
-  /// What an earlier release has noted is used only if it was the only member.
+  /// Times that an earlier release recorded are used only if the cluster had a single member.
   absl::StatusOr<int64_t> NotedRevisionAt(const Stored& start, int64_t time) {
     size_t members = 0;
     KVORUM_RETURN_IF_ERROR(
@@ -221,7 +221,8 @@ class Rebuilder {
         .RevisionAt(time, NowSeconds());
   }
 
-  /// The database tells times by revision, and the log behind it by index.
+  /// Converts the goal's time to a revision or an index. The database records times by revision, and the log
+  /// entries after the database record them by index.
   absl::Status FindTime(std::vector<apply::Stamp> stamps, const archive::LogPart& rest, const Stored& start) {
     const int64_t time = *goal_.unix_seconds;
     const size_t of_database = stamps.size();
@@ -242,7 +243,7 @@ class Rebuilder {
       goal_.revision = stamps[found.next].from - 1;
     } else if (found.next < stamps.size()) {
       goal_.index = stamps[found.next].from - 1;
-    } else if (time > stamps.back().unix_seconds) {  // the cluster may have gone on
+    } else if (time > stamps.back().unix_seconds) {  // the cluster may have had later writes
       return absl::OutOfRangeError(
           fmt::format("the last change in {} was made at {}, and later changes may be missing. To restore "
                       "the latest state, omit the time",

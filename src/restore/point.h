@@ -15,20 +15,20 @@ namespace kvorum::restore {
 
 struct Wanted {
   archive::Goal goal;
-  /// If set, the database is only for reading, and keeps the changes since this revision or time if it can.
+  /// If set, the database is only for reading, and keeps the changes since this revision or time if possible.
   std::optional<archive::Goal> history_since{};
-  /// Reads the timeline that the cluster was on at this time, if that can be told.
+  /// Selects the timeline that the cluster was on at this time, if that can be determined.
   std::optional<int64_t> timeline_at{};
-  bool compression = false;  ///< of the database
+  bool compression = false;  ///< whether the database compresses values
 };
 
 struct Reached : archive::Rebuilt {
-  ClusterId cluster;  ///< 0: a snapshot file does not tell
+  ClusterId cluster;  ///< 0 for a snapshot file, which contains no cluster ID
 };
 
-/// Makes the database of a point in time in `directory`, logs which point that is, and lets `use` read or
-/// change it. Errors: OutOfRange for a point that the source does not reach, Unavailable for a directory in
-/// use, DataLoss; those of `use`.
+/// Builds the database for a point in time in `directory`, logs the point that was reached, and calls `use`
+/// to read or change the database. Errors: OutOfRange for a point that the source does not cover, Unavailable
+/// for a data directory in use, DataLoss, and any error of `use`.
 absl::Status RebuildPoint(const Source& source, const Wanted& wanted, const std::string& directory,
                           const Ports& ports,
                           absl::FunctionRef<absl::Status(backend::Backend&, const Reached&)> use);

@@ -12,7 +12,7 @@ namespace {
 
 using backend::LmdbOptions;
 
-/// What may wait for the disk while more is unpacked.
+/// How much data may wait to be written to disk while more is decompressed.
 constexpr uint64_t kBufferBytes = 16 << 20;
 
 class InFiles final : public DatabaseMaker {

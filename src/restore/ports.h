@@ -16,29 +16,29 @@
 
 namespace kvorum::restore {
 
-/// Makes the database that a restore fills. It is durable once it is closed.
+/// Creates the database that a restore fills. The database is durable once it is closed.
 class DatabaseMaker {
  public:
   virtual ~DatabaseMaker() = default;
 
   struct Order {
-    std::string directory;  ///< what is there is removed
+    std::string directory;  ///< existing content is removed
     backend::AppliedPosition position;
-    uint64_t bytes = 0;  ///< about so many
+    uint64_t bytes = 0;  ///< estimated size
     bool compression = false;
     Logger* logger = nullptr;
   };
   using Made = absl::StatusOr<std::shared_ptr<backend::Backend>>;
-  /// `read` gives the records in key order.
+  /// `read` supplies the records in key order.
   virtual Made OfRecords(const Order& order,
                          absl::FunctionRef<absl::Status(backend::RecordDecoder::Take)> read) = 0;
   virtual Made OfView(const Order& order, std::unique_ptr<backend::ReadView> view) = 0;
 };
 
-/// Lives as long as the process.
+/// Returns the on-disk implementation, which lives as long as the process.
 DatabaseMaker& DatabasesInFiles();
 
-/// What a restore needs from outside. The simulator brings its own.
+/// The external dependencies of a restore. The simulator supplies its own.
 struct Ports {
   Env& env;
   Logger& logger;
@@ -47,7 +47,7 @@ struct Ports {
   std::function<absl::StatusOr<std::unique_ptr<archive::Target>>(const std::string& place,
                                                                  const std::string& key_file, Env*)>
       open_archive = &archive::OpenTarget;
-  bool may_wait = true;  ///< for an archive that is about to reach a time
+  bool may_wait = true;  ///< whether to wait for an archive that will soon reach the requested time
 };
 
 }  // namespace kvorum::restore

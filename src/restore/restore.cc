@@ -17,7 +17,7 @@
 namespace kvorum::restore {
 namespace {
 
-/// A new volume has the one, and an interrupted restore leaves the other.
+/// Ignores "lost+found", which a new volume has, and "restoring", which an interrupted restore leaves.
 bool IsEmpty(const absl::StatusOr<std::vector<std::string>>& names) {
   return names.ok() && std::ranges::all_of(*names, [](const std::string& name) {
            return name == "lost+found" || name == "restoring";
@@ -30,7 +30,7 @@ std::filesystem::path Absolute(const std::string& directory) {
   return (std::filesystem::absolute(directory) / "").lexically_normal();
 }
 
-/// One member of the new cluster, and the directory that it is to find.
+/// One member of the new cluster, and the layout of its data directory.
 struct NewMember {
   std::string name;
   std::vector<std::string> peer_urls;
@@ -59,7 +59,7 @@ absl::StatusOr<std::vector<NewMember>> NewMembersOf(const RestoreOptions& option
   return members;
 }
 
-/// Makes the database once, in the directory of the first member.
+/// Builds the database once, in the first member's directory, and copies it to the other members.
 class Restorer {
  public:
   Restorer(const RestoreOptions& options, std::vector<NewMember> made, const Ports& ports)
@@ -78,8 +78,8 @@ class Restorer {
       return status;
     }
     if (!status.ok()) {
-      // So that the command can be given again, with another point or more room. What it has not claimed
-      // may be that of another restore.
+      // Clean up, so that the command can be run again with another point or more disk space. Directories
+      // that this restore has not claimed may belong to another restore.
       for (const NewMember& member : std::span(made_).first(locks_.size())) TakeBack(member).IgnoreError();
       return status;
     }
@@ -104,7 +104,7 @@ class Restorer {
     }
   }
 
-  /// Its directory stays, for it may be a mount point.
+  /// Removes the WAL files but keeps their directory, which may be a mount point.
   absl::Status RemoveLog(const bootstrap::Layout& layout) {
     const absl::StatusOr<std::vector<std::string>> names = env_.ListDirectory(layout.wal_dir);
     if (absl::IsNotFound(names.status())) return absl::OkStatus();
@@ -126,8 +126,8 @@ class Restorer {
     return env_.RemoveTree(layout_.snap_dir);
   }
 
-  /// Keeps a member from starting on what is half made, and tells the next restore that all here is its own.
-  /// With a place, the member's identity does the same.
+  /// Writes the marker file. The marker keeps a member from starting on a partial restore, and tells the next
+  /// restore that it may delete the content. With RestoreOptions::place, the identity file does that instead.
   absl::Status Claim(const bootstrap::Layout& layout) {
     KVORUM_RETURN_IF_ERROR(env_.CreateDirectories(layout.data_dir));
     KVORUM_ASSIGN_OR_RETURN(auto lock, env_.LockFile(layout.restoring));
@@ -143,7 +143,7 @@ class Restorer {
     return absl::OkStatus();
   }
 
-  /// A log's own directory has a mark, too: another member may have been given it since.
+  /// A separate WAL directory gets a marker too, because it may later be assigned to another member.
   std::vector<std::string> MarkedOf(const bootstrap::Layout& layout) const {
     if (options_.wal_dir.empty()) return {layout.data_dir};
     return {layout.data_dir, layout.wal_dir};
@@ -157,11 +157,11 @@ class Restorer {
     return env_.RemoveTree(member.had_directory ? member.layout.restoring : member.layout.data_dir);
   }
 
-  /// Its mark stays until this restore has ended.
+  /// Removes what an interrupted restore left. The marker stays until the current restore has finished.
   absl::Status RemoveUnfinished(const bootstrap::Layout& layout) {
-    // It may be under way.
+    // The other restore may still be running.
     KVORUM_ASSIGN_OR_RETURN(const auto lock, env_.LockFile(layout.restoring));
-    // A restore makes none of these, and each member that has run makes one.
+    // A restore creates none of these files, and every member that has run creates at least one.
     for (const char* name : {"/kvorum.lock", "/identity", "/snap/db"}) {
       KVORUM_ASSIGN_OR_RETURN(const bool has_run, env_.Exists(layout.member_dir + name));
       if (!has_run) continue;
@@ -199,7 +199,7 @@ class Restorer {
     KVORUM_ASSIGN_OR_RETURN(const bool is_unfinished, env_.Exists(layout.restoring));
     if (is_unfinished) KVORUM_RETURN_IF_ERROR(RemoveUnfinished(layout));
     absl::StatusOr<std::vector<std::string>> names = env_.ListDirectory(layout.data_dir);
-    // The log's directory may lie inside.
+    // The WAL directory may be inside the data directory.
     const auto inside = Absolute(layout.wal_dir).lexically_relative(Absolute(layout.data_dir));
     if (names.ok() && !options_.wal_dir.empty() && !inside.empty() && *inside.begin() != "member")
       std::erase(*names, inside.begin()->native());
@@ -212,10 +212,10 @@ class Restorer {
     return absl::OkStatus();
   }
 
-  /// While the file's sum is computed, which takes as long as the copy: a log, without which nothing starts
-  /// from the directory, is only written where it fits.
+  /// Copies the database while the file's checksum is computed, which takes about as long. That is safe: no
+  /// member starts without a WAL, and the WAL is written only if the checksum matches.
   absl::Status CopyDatabase() {
-    // Each of its records has a checksum.
+    // A Kvorum database needs no file checksum, because each record has its own.
     KVORUM_ASSIGN_OR_RETURN(const bool is_ours, backend::IsDatabaseFile(options_.source.place));
     if (is_ours) return WriteDatabase();
     KVORUM_RETURN_IF_ERROR(CheckHasSum(env_, options_.source.place, options_.sum_check));
@@ -223,7 +223,7 @@ class Restorer {
         std::launch::async, [this] { return CheckSum(env_, options_.source.place, options_.sum_check); });
     const absl::Status written = WriteDatabase();
     const absl::Status fits = sum.get();
-    return fits.ok() ? written : fits;  // the cause of whatever else is wrong
+    return fits.ok() ? written : fits;  // a bad checksum explains any other error
   }
 
   absl::Status WriteDatabase() {
@@ -265,9 +265,9 @@ class Restorer {
   const Ports& ports_;
   Env& env_;
   std::vector<NewMember> made_;
-  const bootstrap::Layout layout_;  ///< of the first
+  const bootstrap::Layout layout_;  ///< of the first member
   std::vector<std::unique_ptr<FileLock>> locks_;
-  std::optional<NewCluster> cluster_;  ///< once the database is made
+  std::optional<NewCluster> cluster_;  ///< set once the database is built
 };
 
 }  // namespace

@@ -18,34 +18,36 @@ namespace kvorum::restore {
 struct RestoreOptions {
   Source source;  ///< a snapshot file, unless there is a `goal`
   std::optional<archive::Goal> goal;
-  /// Each member of `initial_cluster` gets a directory of its name, in `data_dir` and in `wal_dir`.
+  /// Creates one directory per member of `initial_cluster`, named after the member, in `data_dir` and
+  /// `wal_dir`.
   bool all_members = false;
   std::string data_dir;
   std::string wal_dir;  ///< empty: inside of data_dir
   std::string name;
   std::map<std::string, std::vector<std::string>> initial_cluster;
   std::string initial_cluster_token;
-  bool has_own_ids = false;  ///< with `goal`: the token is made of the point that is restored
+  bool has_own_ids = false;  ///< with `goal`: derive the cluster token from the restored point
   std::vector<std::string> advertise_peer_urls;
   SumCheck sum_check = SumCheck::kRequired;
-  /// How far the revision goes beyond the snapshot's, so that none that clients have seen comes again.
+  /// Added to the snapshot's revision, so that no revision that clients have seen is reused.
   uint64_t bump_revision = 0;
-  int64_t bump_to = 0;  ///< a revision below this one goes here instead
-  /// Everything up to the last revision is compacted, so that watchers and caches begin anew.
+  int64_t bump_to = 0;  ///< a revision below this value is raised to it instead
+  /// Marks all revisions up to the last one as compacted, so that watchers and caches start over.
   bool mark_compacted = false;
-  bool compression = false;  ///< of the new database
-  /// In place of `initial_cluster`: the cluster that --join has agreed on. The member's notes are kept.
+  bool compression = false;  ///< whether the new database compresses values
+  /// Replaces `initial_cluster` with the cluster that --join has agreed on. The identity file is kept.
   std::optional<bootstrap::Place> place{};
 };
 
-/// "a=http://x,a=http://y,b=http://z": the URLs of each name. InvalidArgument where a part has no name.
+/// Parses "a=http://x,a=http://y,b=http://z" into the URLs of each name. Errors: InvalidArgument if a part
+/// lacks a name or a URL.
 absl::StatusOr<std::map<std::string, std::vector<std::string>>> ParseInitialCluster(std::string_view text);
 
-/// Makes the data directory of one member, or all, of a new cluster that begins with the keys of a snapshot
-/// file, ours or etcd's (docs/reference/wal-and-snap.md, "Restoring a snapshot"): the database with the
-/// members of the new cluster, a log that adds them, and a snapshot that both meet in. The log is written
-/// last: what was left unfinished does not start. Errors: AlreadyExists where there is something already;
-/// those of the configuration and the file.
+/// Creates the data directory for one member, or for all members, of a new cluster that starts with the keys
+/// of a Kvorum or etcd snapshot file (docs/reference/wal-and-snap.md, "Restoring a snapshot"). The directory
+/// gets a database with the new members, a WAL that adds them, and a snapshot that matches both. The WAL is
+/// written last, so no member can start from an unfinished restore. Errors: AlreadyExists if the directory is
+/// not empty; errors in the configuration or the file.
 absl::Status Restore(const RestoreOptions& options, const Ports& ports);
 
 }  // namespace kvorum::restore

@@ -23,7 +23,7 @@
 namespace kvorum::restore {
 namespace {
 
-/// Conflicts with a member's lock, and with no other reader's. It needs no right to write.
+/// A shared lock: conflicts with a member's lock, but not with other readers. Needs no write permission.
 class ReadLock final : public FileLock {
  public:
   explicit ReadLock(const std::string& path) : descriptor_(open(path.c_str(), O_RDONLY | O_CLOEXEC)) {}
@@ -33,7 +33,8 @@ class ReadLock final : public FileLock {
   ReadLock(const ReadLock&) = delete;
   ReadLock& operator=(const ReadLock&) = delete;
 
-  /// False if somebody else has it. Where there is no such file, or no locking, nobody can.
+  /// Returns false if another process holds a conflicting lock. Returns true if the file is missing or the
+  /// file system has no locks, because then no process can hold one.
   bool Take() const {
     struct flock whole_file = {};
     whole_file.l_type = F_RDLCK;
@@ -72,7 +73,7 @@ class DirectoryOpener {
   }
 
  private:
-  /// etcd locks only the files of its log.
+  /// Also locks the last WAL segment, because etcd locks only its WAL files.
   absl::StatusOr<std::vector<std::unique_ptr<FileLock>>> Lock() {
     KVORUM_ASSIGN_OR_RETURN(const bool is_half_made, env_.Exists(layout_.restoring));
     if (is_half_made)
@@ -105,14 +106,14 @@ class DirectoryOpener {
     KVORUM_ASSIGN_OR_RETURN(
         Stored stored,
         OpenFile(is_etcds ? of_etcd : fmt::format("{}/{}", layout_.backend_dir, backend::kDataFile), ports_));
-    // The member has ended before it put the leader's in the place of its own.
+    // The member may have stopped before it installed the database that it received from the leader.
     const std::string received = fmt::format("{}/{}", layout_.snap_dir, snap::DatabaseName(snapshot));
     KVORUM_ASSIGN_OR_RETURN(const bool has_newer,
                             stored.position.index < snapshot.value() ? env_.Exists(received) : false);
     return has_newer ? OpenFile(received, ports_) : std::move(stored);
   }
 
-  /// The newest one whose file is sound. Only the keys of the v2 API are nowhere else.
+  /// Returns the newest snapshot whose file is intact. Only the v2 keys are stored nowhere else.
   absl::StatusOr<raft::Snapshot> FindSnapshot(const std::vector<wal::SnapshotRecord>& noted) {
     absl::Status lost;
     for (auto record = noted.rbegin(); record != noted.rend() && record->index > raft::Index(0); ++record) {
@@ -151,8 +152,8 @@ class DirectoryOpener {
                     stored.log->LastIndex(), read.hard_state.commit));
   }
 
-  /// The record may be missing, or left from an earlier member, and a new member's database may not know it
-  /// yet.
+  /// Checks that the WAL and the database belong to the same member. The identity file may be missing or left
+  /// over from an earlier member, and a new member's database may not list that member yet.
   absl::Status CheckOwner(const Stored& stored) const {
     const std::string owner = fmt::format("{:x}", stored.member.value());
     bool has_members = false;
@@ -198,7 +199,7 @@ absl::StatusOr<Stored> OpenFile(const std::string& path, const Ports& ports) {
   KVORUM_ASSIGN_OR_RETURN(stored.position, bbolt::PositionOf(*stored.view));
   KVORUM_ASSIGN_OR_RETURN(stored.file_bytes, ports.env.FileSize(path));
   if (stored.position.index == 0) return stored;
-  // A file says who is in its cluster, and nothing else that a log's snapshot does.
+  // A snapshot file lists the cluster's members, but has none of the other content of a Raft snapshot.
   KVORUM_RETURN_IF_ERROR(stored.log->ApplySnapshot(
       {.data = {},
        .metadata = {.conf_state = {},

@@ -15,12 +15,12 @@
 
 namespace kvorum::restore {
 
-// Opens what a restore, or a tool that only reads, is given. Nothing there is changed or created.
+// Opens the source of a restore or of a read-only tool. The source is never modified.
 
-/// An archive, the data directory of a stopped member, ours or etcd's, or a snapshot file.
+/// An archive, the data directory of a stopped Kvorum or etcd member, or a snapshot file.
 struct Source {
   std::string place;
-  // Of an archive.
+  // Only for an archive.
   std::string cluster{};
   std::string timeline{};
   std::string key_file{};
@@ -30,22 +30,22 @@ struct Source {
 enum class SourceKind : uint8_t { kArchive, kDirectory, kFile };
 absl::StatusOr<SourceKind> KindOf(Env& env, const std::string& place);
 
-/// A database outside of an archive, and the log that goes on from it.
+/// A database from a data directory or a snapshot file, and the Raft log that continues from it.
 struct Stored {
-  std::vector<std::unique_ptr<FileLock>> locks{};  ///< no member starts meanwhile
+  std::vector<std::unique_ptr<FileLock>> locks{};  ///< keep a member from starting meanwhile
   std::unique_ptr<backend::ReadView> view{};
   backend::AppliedPosition position{};
   uint64_t file_bytes = 0;
   std::unique_ptr<raft::MemoryStorage> log = std::make_unique<raft::MemoryStorage>();
-  // A file does not tell these.
+  // Unknown for a snapshot file.
   ClusterId cluster{};
   MemberId member{};
   std::string member_dir{};
 };
 
-/// A snapshot, or a database of ours or etcd's. Its checksum is not looked at.
+/// Opens a snapshot, or a Kvorum or etcd database. Does not verify the file's checksum.
 absl::StatusOr<Stored> OpenFile(const std::string& path, const Ports& ports);
-/// Errors: Unavailable while a member uses it.
+/// Errors: Unavailable while a member is using the directory.
 absl::StatusOr<Stored> OpenDirectory(const std::string& path, const Ports& ports);
 
 }  // namespace kvorum::restore

@@ -15,26 +15,26 @@
 
 namespace kvorum::archive {
 
-// Base copies (docs/formats.md, "Archive").
+// Base backups (docs/formats.md, "Archive").
 
-/// Writes the records as objects of some megabytes, calls `between` after each, and then writes the rest.
+/// Writes the records as parts of a few megabytes, calls `between` after each part, and writes "info" last.
 absl::StatusOr<BaseCopy> WriteBase(Target& target, const Catalog& timeline, member::StateCopy copy,
                                    const Link& link, int64_t unix_ms, Codec codec,
                                    absl::FunctionRef<absl::Status()> between);
 absl::Status RemoveBase(Target& target, const std::string& folder);
 
-/// A base copy without its records.
+/// The metadata of a base backup, without its records.
 struct BaseInfo {
   BaseCopy copy;
   raft::Snapshot snapshot;
   uint64_t record_bytes = 0;
-  Tip tip;  ///< with the time of its last request, or else that of the copy
+  Tip tip;  ///< has the time of the last request, or else the time of the backup
 };
-/// Errors: DataLoss where it is damaged, not what its name says, or lacks a part; NotFound.
+/// Errors: DataLoss if the backup is corrupt, does not match its name, or lacks a part; NotFound.
 absl::StatusOr<BaseInfo> ReadBaseInfo(Target& target, ClusterId cluster, const BaseCopy& base);
 
-/// Calls `take` for each record, in key order. Errors: DataLoss where something is damaged or missing, and
-/// what `take` says.
+/// Calls `take` for each record, in key order. Errors: DataLoss if data is corrupt or missing; any error of
+/// `take`.
 absl::Status ReadRecords(Target& target, const BaseCopy& base, backend::RecordDecoder::Take take);
 
 }  // namespace kvorum::archive

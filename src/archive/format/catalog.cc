@@ -27,7 +27,7 @@ bool TakePrefix(std::string_view* text, std::string_view prefix) {
   return true;
 }
 
-/// Takes "0123456789abcdef-…" off the front: `N` numbers of so many digits.
+/// Consumes "0123456789abcdef-…" from the start of `*text`: `N` hexadecimal numbers of `digits` digits each.
 template <size_t N>
 std::optional<std::array<uint64_t, N>> TakeNumbers(std::string_view* text, size_t digits = kDigits) {
   std::array<uint64_t, N> numbers{};
@@ -46,7 +46,7 @@ Position PositionOf(uint64_t index, uint64_t revision, uint64_t unix_ms) {
       .index = index, .revision = static_cast<int64_t>(revision), .unix_ms = static_cast<int64_t>(unix_ms)};
 }
 
-/// What the name of an object says.
+/// The parsed name of an object.
 struct Name {
   enum class Kind : uint8_t { kHead, kPiece, kInfo, kPart, kLeftover };
   Kind kind = Kind::kHead;
@@ -55,7 +55,7 @@ struct Name {
   Position at;         ///< its end, or that of a base copy
 };
 
-/// Takes what follows the timeline's folder off the front.
+/// Consumes the part of the name that follows the timeline's folder.
 bool TakeObject(std::string_view* rest, Name& name) {
   if (TakePrefix(rest, kHead)) return true;
   if (TakePrefix(rest, kLogFolder)) {
@@ -72,7 +72,7 @@ bool TakeObject(std::string_view* rest, Name& name) {
   return name.kind == Name::Kind::kInfo || (TakePrefix(rest, "/part-") && TakeNumbers<1>(rest, kShortDigits));
 }
 
-/// Nothing for a stranger's file.
+/// Returns nullopt for a file that Kvorum did not write.
 std::optional<Name> ParseName(std::string_view rest) {
   const auto cluster = TakePrefix(&rest, kClusterPrefix) ? TakeNumbers<1>(&rest) : std::nullopt;
   if (!cluster || !TakePrefix(&rest, "/")) return std::nullopt;
@@ -188,7 +188,7 @@ absl::StatusOr<std::vector<Catalog>> ReadCatalogs(Target& target, std::optional<
 
 absl::StatusOr<Catalog> ReadCatalog(Target& target, ClusterId cluster, TimelineId timeline) {
   const std::string folder = FolderOf(cluster, timeline);
-  // In this order, as a listing of everything has it: the log up to a base copy is written before the copy.
+  // List in the same order as a full listing: the log up to a base backup is written before that backup.
   KVORUM_ASSIGN_OR_RETURN(std::vector<Catalog> found,
                           List(target, {folder + std::string(kBaseFolder), folder + std::string(kHead),
                                         folder + std::string(kLogFolder)}));
@@ -199,7 +199,7 @@ std::vector<Catalog> Existing(std::vector<Catalog> timelines) {
   std::erase_if(timelines, [](const Catalog& one) { return one.empty() && !one.has_head; });
   std::map<ClusterId, TimelineId> newest;
   for (const Catalog& one : timelines) newest[one.cluster] = std::max(newest[one.cluster], one.timeline);
-  // Pruning begins with the head, and ends with the log.
+  // Pruning removes the head first and the log last.
   std::erase_if(timelines, [&newest](const Catalog& one) {
     return !one.has_head && one.bases.empty() && one.timeline < newest[one.cluster];
   });
@@ -223,7 +223,7 @@ std::vector<LogPiece> Catalog::After(uint64_t index) const {
   std::vector<LogPiece> chain;
   const LogPiece* best = nullptr;
   for (const LogPiece& piece : log) {
-    if (best != nullptr && piece.first > index + 1) {  // the one that reaches furthest goes on
+    if (best != nullptr && piece.first > index + 1) {  // continue with the piece that reaches furthest
       chain.push_back(*best);
       index = best->last.index;
       best = nullptr;

@@ -13,14 +13,14 @@
 
 namespace kvorum::archive {
 
-/// A position of the log, and where the store stood then.
+/// A Raft log index, with the store's revision and the time at that index.
 struct Position {
   uint64_t index = 0;
   int64_t revision = 0;
   int64_t unix_ms = 0;  ///< 0: not known
 };
 
-/// Some entries of the log in one object.
+/// An object that holds consecutive Raft log entries.
 struct LogPiece {
   uint64_t first = 0;
   Position last;
@@ -28,47 +28,47 @@ struct LogPiece {
   uint64_t bytes = 0;
 };
 
-/// The whole state at one position.
+/// A base backup: the whole state at one position.
 struct BaseCopy {
-  Position at;         ///< with the time at which it was written
-  std::string folder;  ///< of its objects: "info", and the parts
-  uint64_t bytes = 0;  ///< of all of them
+  Position at;         ///< has the time at which the backup was written
+  std::string folder;  ///< holds the backup's objects: "info" and the parts
+  uint64_t bytes = 0;  ///< total size of those objects
   uint32_t parts = 0;
 };
 
-/// One history of a cluster. Each that begins gets the next number.
+/// Identifies one history of a cluster. Each new timeline gets the next number.
 struct TimelineId {
   uint32_t number = 1;
-  uint32_t tag = 0;  ///< tells two apart that began at the same time; the first has none
+  uint32_t tag = 0;  ///< distinguishes timelines that started concurrently; the first has no tag
 
   /// "1", or "2-0123abcd".
   std::string Name() const;
   auto operator<=>(const TimelineId&) const = default;
 };
 
-/// "cluster-0123456789abcdef/", and below it the folder of any timeline but the first.
+/// Returns "cluster-0123456789abcdef/" for the first timeline, and a subfolder of that for later ones.
 std::string FolderOf(ClusterId cluster, TimelineId timeline = {});
 std::string NameOfLog(const std::string& folder, uint64_t first, const Position& last);
 std::string FolderOfBase(const std::string& folder, const Position& at);
 std::string PartName(const std::string& base_folder, uint32_t part);
-/// Whether objects lie below this name, which has no slash at its end.
+/// Whether `name`, which has no trailing slash, is a folder in the archive's layout.
 bool IsFolder(const std::string& name);
-/// Whether a writer has made the object, and not a stranger.
+/// Whether `name` is one that Kvorum writes, as opposed to an unrelated file.
 bool IsOurs(const std::string& name);
-/// Of a file that is still being written.
+/// The suffix of a file that is still being written.
 inline constexpr std::string_view kUnfinishedSuffix = ".part";
 
-/// What an archive has of one timeline, by the objects' names alone.
+/// The content of one timeline, derived from object names alone.
 struct Catalog {
   ClusterId cluster;
   TimelineId timeline;
-  std::vector<BaseCopy> bases{};         ///< that are complete, oldest first
-  std::vector<LogPiece> log{};           ///< by `first`; they may overlap, for several members may write them
-  std::vector<BaseCopy> unfinished{};    ///< being written, or given up
+  std::vector<BaseCopy> bases{};         ///< complete backups, oldest first
+  std::vector<LogPiece> log{};           ///< sorted by `first`; pieces from different writers may overlap
+  std::vector<BaseCopy> unfinished{};    ///< backups in progress or abandoned
   std::vector<std::string> leftovers{};  ///< files with kUnfinishedSuffix
   bool has_head = false;
 
-  /// Every point from one to the other can be reached.
+  /// A range in which every point can be restored.
   struct Stretch {
     Position from;
     Position to;
@@ -77,29 +77,30 @@ struct Catalog {
   std::string folder() const { return FolderOf(cluster, timeline); }
   bool empty() const { return bases.empty() && log.empty(); }
   uint64_t bytes() const;
-  /// Pieces that follow the entry `index`, each reaching on from the one before, up to the first gap.
+  /// Returns a contiguous chain of pieces that follows the entry `index`, up to the first gap.
   std::vector<LogPiece> After(uint64_t index) const;
-  /// Oldest first; there are gaps between them.
+  /// Returns the restorable ranges, oldest first. Gaps separate them.
   std::vector<Stretch> Stretches() const;
-  /// The last entry that can be reached: 0 where there is no base.
+  /// The last entry that can be restored; 0 if there is no base backup.
   Position End() const;
   /// The last entry that any object has.
   uint64_t LastIndex() const;
-  /// Of a piece, or the folder of a base copy.
+  /// `name` is that of a piece, or the folder of a base backup.
   bool Has(std::string_view name) const;
   void Erase(std::string_view name);
 };
 
-/// All timelines in the archive, or of one cluster: by cluster, and then oldest first.
+/// Lists the timelines of all clusters or of one, sorted by cluster and then oldest first.
 absl::StatusOr<std::vector<Catalog>> ReadCatalogs(Target& target, std::optional<ClusterId> cluster = {});
-/// Any one that has something in the archive.
+/// Returns any cluster that has data in the archive.
 absl::StatusOr<std::optional<ClusterId>> FindCluster(Target& target);
 absl::StatusOr<Catalog> ReadCatalog(Target& target, ClusterId cluster, TimelineId timeline);
 
-/// Leaves out those whose first copy is not complete yet, and what pruning has left of earlier ones. One that
-/// has lost everything but its head stays, so that nobody takes the one before it for the newest.
+/// Filters out timelines whose first base backup is incomplete, and the remains of pruned timelines. A
+/// timeline that has lost everything but its head is kept, so that its predecessor is not mistaken for the
+/// newest.
 std::vector<Catalog> Existing(std::vector<Catalog> timelines);
-/// Whether the base copy at `index` has gone because it was old, and with it the log up to the next.
+/// Whether the base backup at `index`, and the log up to the next backup, were removed by pruning.
 absl::StatusOr<bool> WasPruned(Target& target, const Catalog& listed, uint64_t index);
 
 }  // namespace kvorum::archive

@@ -9,16 +9,16 @@
 namespace kvorum::archive {
 namespace {
 
-/// What deflate may add where nothing can be compressed.
+/// The overhead that deflate may add to incompressible data.
 constexpr size_t kSlack = 1024;
 constexpr size_t kSampleBytes = size_t{32} << 10;
-/// The most bytes of a block that is not compressed (RFC 1951 §3.2.4).
+/// The maximum size of a stored (uncompressed) block (RFC 1951 §3.2.4).
 constexpr size_t kStoredBytes = 0xffff;
-/// No byte stands for more than so many.
+/// The maximum number of output bytes per compressed byte.
 constexpr size_t kMostDeflateExpansion = 1032;
 constexpr size_t kMostZstdExpansion = 32 << 10;
 
-/// Appends the body as it is, as deflate that another block follows.
+/// Appends `body` uncompressed, as non-final deflate blocks.
 void AppendStored(std::string_view body, std::string* out) {
   while (!body.empty()) {
     const std::string_view block = body.substr(0, kStoredBytes);
@@ -36,8 +36,8 @@ void AppendStored(std::string_view body, std::string* out) {
 class DeflateEncoder final : public Encoder {
  public:
   void Append(std::string_view block, std::string* out) override {
-    // Its beginning tells whether the rest is worth the time. Base64, say, gets a quarter smaller, and
-    // unpacking it takes longer than reading that quarter from a disk.
+    // A sample from the start of the block shows whether compression is worthwhile. Base64, for example,
+    // shrinks by a quarter, and decompressing it takes longer than reading that quarter from disk.
     const auto is_worth_it = [](std::string_view packed, size_t size) {
       return packed.size() <= size / 10 * 7;
     };
@@ -61,7 +61,7 @@ class DeflateEncoder final : public Encoder {
   }
 
  private:
-  /// The body as deflate that another block follows, until the next call.
+  /// Compresses `body` into non-final deflate blocks. The result is valid until the next call.
   std::string_view Deflate(std::string_view body) {
     isal_deflate_stateless_init(&stream_);
     stream_.level = 1;

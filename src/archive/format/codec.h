@@ -8,11 +8,12 @@
 
 namespace kvorum::archive {
 
-/// How the body of an object is compressed. Every release reads deflate. Zstandard looks back much further,
-/// so it finds an earlier version of a value.
+/// How the body of an object is compressed. Every release reads deflate. Zstandard has a much larger window,
+/// so it can match earlier versions of a value.
 enum class Codec : uint8_t { kDeflate, kZstd };
 
-/// Compressed at a time: what the processor's own memory holds. A little more is taken together.
+/// The size of the blocks that are compressed at once, chosen to fit the CPU cache. A slightly larger
+/// remainder, up to kMostTogether, is not split.
 inline constexpr size_t kPackedTogether = size_t{256} << 10;
 inline constexpr size_t kMostTogether = kPackedTogether + kPackedTogether / 4;
 
@@ -23,14 +24,14 @@ class Encoder {
   static std::unique_ptr<Encoder> New(Codec codec, size_t body_bytes);
   virtual ~Encoder() = default;
 
-  /// REQUIRES: at most kMostTogether
+  /// REQUIRES: `block` has at most kMostTogether bytes
   virtual void Append(std::string_view block, std::string* out) = 0;
   virtual void Finish(std::string* out) = 0;
 };
 
-/// Whether `encoded` can stand for so many bytes. Takes no memory.
+/// Whether `encoded` could decompress to `bytes` bytes. Allocates no memory.
 bool MayDecodeTo(Codec codec, std::string_view encoded, size_t bytes);
-/// Fills `*body`. False if `encoded` is malformed, or stands for another size than `*body` has.
+/// Fills `*body`. Returns false if `encoded` is malformed, or does not decompress to the size of `*body`.
 bool Decode(Codec codec, std::string_view encoded, std::string* body);
 
 }  // namespace kvorum::archive

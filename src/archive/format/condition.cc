@@ -5,7 +5,7 @@
 namespace kvorum::archive {
 namespace {
 
-// Payloads: a bucket fails with the same code.
+// Status payloads identify these conditions, because S3 errors use the same status code.
 constexpr const char* kLacksKey = "kvorum/lacks-key";
 constexpr const char* kForeign = "kvorum/foreign";
 

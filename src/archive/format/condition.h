@@ -7,26 +7,26 @@
 
 namespace kvorum::archive {
 
-/// What is known of an object after trying to read it. Readers, `verify` and the writer all judge by this.
+/// The outcome of reading an object. Readers, `verify` and the writer all use this classification.
 enum class Condition : uint8_t {
   kSound,
   kDamaged,
-  kMissing,     ///< lost, joined with others, or pruned: see WasPruned
-  kLacksKey,    ///< encrypted with a key that is not there
-  kForeign,     ///< there is a key, and it is not encrypted
-  kUnreadable,  ///< the place has failed, which says nothing of the object
+  kMissing,     ///< lost, merged into another piece, or pruned: see WasPruned
+  kLacksKey,    ///< encrypted with a key that is not in the key file
+  kForeign,     ///< not encrypted, although a key is configured
+  kUnreadable,  ///< the storage failed, so the state of the object is unknown
 };
 Condition ConditionOf(const absl::Status& read);
 
-/// No key would help. A reader looks for another object with the same entries.
+/// Whether the object is corrupt or missing. A reader then looks for another object with the same entries.
 inline bool IsLost(const absl::Status& read) {
   return ConditionOf(read) == Condition::kDamaged || ConditionOf(read) == Condition::kMissing;
 }
-/// Whoever has other keys, or none, may read it.
+/// Whether the object could be read with other keys, or without a key.
 inline bool IsLocked(const absl::Status& read) {
   return ConditionOf(read) == Condition::kLacksKey || ConditionOf(read) == Condition::kForeign;
 }
-/// A writer does not count on it.
+/// Whether a writer must not rely on the object.
 inline bool IsUnusable(const absl::Status& read) { return IsLost(read) || IsLocked(read); }
 
 absl::Status LacksKeyError(std::string_view text);

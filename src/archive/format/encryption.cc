@@ -48,7 +48,7 @@ std::string Hmac(std::string_view key, std::string_view message) {
 
 std::string IdOf(std::string_view key) { return Hmac(key, "id").substr(0, kIdBytes); }
 
-/// So that damage is not taken for an unknown key.
+/// Appends a checksum, so that a corrupt header is not mistaken for an unknown key.
 std::string WithSum(std::string_view head) { return fmt::format("{}{:08x}", head, Crc32c(0, head)); }
 
 enum class Way : uint8_t { kDecrypt, kEncrypt };
@@ -80,15 +80,15 @@ class EncryptedTarget final : public Target {
 
   absl::Status LoadKeys() {
     std::string content;
-    // In place, not as a stream: it is read again and again.
+    // Read by offset, not as a stream, because the file is read repeatedly.
     const absl::Status read = env_.ReadRange(key_file_, 0, kMostKeyFileBytes + 1, &content);
     absl::StatusOr<std::vector<std::string>> keys = read.ok() ? ParseKeys(content) : read;
     if (!keys.ok()) {
       return absl::InvalidArgumentError(
           fmt::format("--archive-key-file {}: {}", key_file_, std::string(keys.status().message())));
     }
-    // Once, so that a writer looks again at what it can read before it writes anything that nobody else
-    // could.
+    // Fail once if the key in use was removed. The writer then checks again what it can read, before it
+    // writes objects that no other member could read.
     const bool has_lost_key = !keys_.empty() && std::ranges::count(*keys, keys_.front()) == 0;
     keys_ = *std::move(keys);
     if (!has_lost_key) return absl::OkStatus();

@@ -14,7 +14,8 @@ namespace kvorum::archive {
 
 inline constexpr std::string_view kEncryptedMagic = "kvorum encrypted 1\n";
 
-/// The keys in a key file, at least one. Errors: InvalidArgument, with the line but never a key.
+/// Parses a key file, which must have at least one key. Errors: InvalidArgument, which may name a line but
+/// never contains a key.
 absl::StatusOr<std::vector<std::string>> ParseKeys(std::string_view content);
 
 absl::StatusOr<std::string> Encrypt(std::string_view key, std::string_view name, std::string_view content);

@@ -9,16 +9,16 @@
 
 namespace kvorum::archive {
 
-/// Names a log up to one entry, so that another history can be told from it.
+/// Identifies a Raft log up to one entry, so that diverged histories can be told apart.
 ///
-/// Index and term are not enough: a restored or forced cluster uses both again. But a request has an id that
-/// is never used again, and logs that have the same request at the same index agree up to there.
+/// Index and term are not enough, because a cluster reuses both after a restore or --force-new-cluster. But
+/// request IDs are never reused, so two logs with the same request at the same index agree up to that index.
 struct Link {
   uint64_t index = 0;
   uint64_t term = 0;
   uint64_t witness = 0;      ///< the index of the last request; 0: not known
-  uint32_t digest = 0;       ///< of the entries from the witness on
-  int64_t unix_seconds = 0;  ///< of apply::LogClock; no part of the name
+  uint32_t digest = 0;       ///< checksum of the entries from the witness on
+  int64_t unix_seconds = 0;  ///< from apply::LogClock; not part of the identity
 
   bool operator==(const Link&) const = default;
 };
@@ -26,15 +26,16 @@ Link LinkOf(const kvorumpb::LogLink& message);
 kvorumpb::LogLink MessageOf(const Link& link);
 
 enum class Kinship : uint8_t { kSame, kOther, kUnknown };
-/// REQUIRES: both are of the same index
+/// Whether two links belong to the same history. REQUIRES: both have the same index
 Kinship Compare(const Link& a, const Link& b);
 
-/// Follows a log from link to link.
+/// Computes the Link of a log incrementally, entry by entry.
 class Chain {
  public:
   explicit Chain(const Link& from) : link_(from) {}
 
-  /// `data` must live until the next request is added, or link() is called. REQUIRES: it is the next entry
+  /// `data` must stay valid until the next request is added or link() is called.
+  /// REQUIRES: the entry directly follows the previous one
   void Add(raft::EntryType type, raft::Term term, std::string_view data);
   void Add(std::span<const raft::Entry> entries);
   const Link& link();
@@ -42,7 +43,7 @@ class Chain {
 
  private:
   Link link_;
-  std::string_view witness_;  ///< not in the digest yet: of most requests none is needed
+  std::string_view witness_;  ///< not hashed yet, because most requests never need a digest
 };
 
 }  // namespace kvorum::archive

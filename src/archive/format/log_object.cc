@@ -40,7 +40,7 @@ void LogChunk::ForEach(uint64_t index,
   wire::Reader entries(encoded);
   wire::Field entry;
   for (uint64_t at = first; at <= index && entries.Next(&entry); ++at) {
-    // By hand, because raft::DecodeEntry would copy the data.
+    // Decode the fields here, because raft::DecodeEntry would copy the data.
     auto type = raft::EntryType::kNormal;
     raft::Term term;
     std::string_view data;

@@ -18,35 +18,35 @@
 
 namespace kvorum::archive {
 
-/// Entries that follow one another, with marks that say when they were ordered: each speaks of those behind
-/// the one before it.
+/// Consecutive entries, with marks that tell when they were ordered. Each mark covers the entries after the
+/// previous mark, up to its own index.
 struct LogPart {
   std::vector<raft::Entry> entries;
-  std::vector<Position> marks;     ///< Invariant: the last one is the last entry's
-  std::optional<Link> previous{};  ///< the first releases wrote none
+  std::vector<Position> marks;     ///< Invariant: the last mark has the last entry's index
+  std::optional<Link> previous{};  ///< absent in objects from early releases
 
-  /// Of the entry `index`, which is one of them or the one before.
+  /// Returns the link at `index`, which must be one of the entries or directly precede them.
   Link LinkAt(uint64_t index) const;
 };
 
-/// Some of them in the form that the object has them in.
+/// Consecutive entries, encoded as in the body of an object.
 struct LogChunk {
-  uint64_t first = 0;  ///< 0: there is none yet
+  uint64_t first = 0;  ///< 0 while the chunk is empty
   uint64_t last = 0;
   std::string encoded;
 
   /// REQUIRES: `entry` follows the last one
   void Append(const raft::Entry& entry);
-  /// As long as an object's body is compressed at a time.
+  /// Whether the chunk has reached the size of one compression block.
   bool IsFull() const;
-  /// REQUIRES: `index` is one of them, but not the last
+  /// Drops the entries up to `index`. REQUIRES: `index` is in the chunk, and is not its last entry
   void DropTo(uint64_t index);
-  /// In order, up to the entry `index`.
+  /// Visits the entries in order, up to the entry `index`.
   void ForEach(uint64_t index,
                absl::FunctionRef<void(raft::EntryType, raft::Term, std::string_view)> visit) const;
 };
 
-/// Each follows the one before.
+/// Consecutive chunks, without gaps.
 using Chunks = std::vector<std::shared_ptr<const LogChunk>>;
 Chunks ToChunks(std::span<const raft::Entry> entries);
 
@@ -62,15 +62,15 @@ struct EncodedLog {
   std::vector<Position> marks;  ///< as LogPart's
   std::optional<Link> previous;
 };
-/// The entries that follow `*tip`, with the times of their stamps. Moves `*tip` to their end, where the store
-/// is at `revision`. REQUIRES: there are any
+/// Encodes the entries that follow `*tip`, with the times from their stamps. Advances `*tip` to the last
+/// entry, at which the store has `revision`. REQUIRES: `chunks` is not empty
 EncodedLog Continue(Tip* tip, Chunks chunks, int64_t revision);
 
-/// The object for them. REQUIRES: there are any
+/// Returns the content of the object for `log`. REQUIRES: `log` is not empty
 std::string EncodeLog(ClusterId cluster, const EncodedLog& log, Codec codec = Codec::kDeflate);
-/// Errors: DataLoss for what is damaged, or another cluster's.
+/// Errors: DataLoss if the object is corrupt or belongs to another cluster.
 absl::StatusOr<LogPart> DecodeLog(ClusterId cluster, std::string_view object);
-/// The same for what was read under the name of `piece`, which it has to fit.
+/// Like the overload above, but also checks that the content matches the name of `piece`.
 absl::StatusOr<LogPart> DecodeLog(ClusterId cluster, const LogPiece& piece, std::string_view object);
 
 kvorumpb::Mark MessageOf(const Position& at);

@@ -11,22 +11,22 @@
 
 namespace kvorum::archive {
 
-/// Most that Unpack makes of one object.
+/// The maximum uncompressed size of one object.
 inline constexpr size_t kMostUnpackedBytes = size_t{1} << 30;
 
-/// One object of an archive: a head as it is and a body compressed, each with its size and sum.
+/// Builds one archive object: an uncompressed header and a compressed body, each with its size and checksum.
 class Packer {
  public:
   /// REQUIRES: exactly `body_bytes` are appended
   Packer(std::string_view head, size_t body_bytes, Codec codec);
-  /// The next bytes of the body. Few large pieces are compressed better than many small ones.
+  /// Appends to the body. A few large calls compress better than many small ones.
   void Append(std::string_view body);
-  /// The object, once.
+  /// Returns the object. Call this only once.
   std::string Finish();
 
  private:
   std::string object_;
-  size_t numbers_at_ = 0;  ///< of object_: the body's sizes and its sum
+  size_t numbers_at_ = 0;  ///< offset in object_ of the body's sizes and checksum
   size_t unpacked_ = 0;
   uint32_t crc_ = 0;
   const std::unique_ptr<Encoder> encoder_;
@@ -37,9 +37,9 @@ struct Unpacked {
   std::string head;
   std::string body;
 };
-/// Errors: DataLoss where something was changed or is missing, LacksKeyError where it is encrypted.
+/// Errors: DataLoss if the object is corrupt or truncated; LacksKeyError if it is encrypted.
 absl::StatusOr<Unpacked> Unpack(std::string_view object);
-/// The head alone, of an object or of its first bytes.
+/// Returns only the header. `object` may be just the first bytes of an object.
 absl::StatusOr<std::string> UnpackHead(std::string_view object);
 
 }  // namespace kvorum::archive

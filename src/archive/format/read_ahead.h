@@ -15,7 +15,7 @@
 
 namespace kvorum::archive {
 
-/// An archive that several threads read, one at a time.
+/// Serializes reads of a Target from several threads.
 class SharedTarget {
  public:
   explicit SharedTarget(Target* target) : target_(*target) {}
@@ -30,19 +30,19 @@ class SharedTarget {
   Target& target_ ABSL_GUARDED_BY(mutex_);
 };
 
-/// Pieces in their order, a few of which are made at a time, each by a thread of its own: to unpack takes
-/// longer than to use what comes out.
+/// Yields pieces in order while preparing the next few, each on its own thread, because decompressing a piece
+/// takes longer than consuming it.
 template <typename Piece>
 class ReadAhead {
  public:
   using Make = std::function<absl::StatusOr<Piece>(size_t number)>;
 
-  /// `most` at a time bounds the memory, however many processors there are.
+  /// Prepares at most `most` pieces at a time, which bounds memory use regardless of the number of CPUs.
   ReadAhead(size_t count, size_t most, Make make) : most_(most), count_(count), make_(std::move(make)) {
     Begin();
   }
 
-  /// Nothing after the last.
+  /// Returns nullopt after the last piece.
   absl::StatusOr<std::optional<Piece>> Next() {
     if (coming_.empty()) return std::nullopt;
     std::future<absl::StatusOr<Piece>> next = std::move(coming_.front());

@@ -11,14 +11,15 @@
 namespace kvorum::archive {
 namespace {
 
-/// The head forgets the oldest beyond these.
+/// The head lists at most this many corrupt objects, and drops the oldest.
 constexpr int kMostDamaged = 256;
 constexpr int64_t kLeapMs = 3'600'000;
 constexpr int64_t kHoldMs = 24 * kLeapMs;
-/// So many pieces of the first releases are searched for a request.
+/// How many pieces from early releases are searched for the last request.
 constexpr size_t kMostPiecesBack = 16;
 
-/// The first releases wrote no links: it follows from the last request on, wherever that lies.
+/// Returns the link at the end of `last`. Early releases wrote no links, so the link is computed from the
+/// last request, which may be in an earlier piece.
 absl::StatusOr<Link> LinkBehind(Target& target, const Catalog& catalog, LogPart last) {
   Link link = last.LinkAt(last.entries.back().index.value());
   for (size_t back = 0; link.witness == 0 && !last.previous && back < kMostPiecesBack; ++back) {
@@ -54,7 +55,7 @@ void Timeline::NoteTime(int64_t now_ms, int64_t last_written) {
   if (now_ms - last_written > kLeapMs && head.hold_until_unix_ms() < now_ms + kHoldMs - kLeapMs)
     head.set_hold_until_unix_ms(now_ms + kHoldMs);
   if (head.hold_until_unix_ms() > now_ms + kHoldMs + kLeapMs)
-    head.clear_hold_until_unix_ms();  // it was corrected
+    head.clear_hold_until_unix_ms();  // the clock was corrected
 }
 
 std::optional<Position> Timeline::RestorableFrom(uint64_t index) const {
@@ -98,7 +99,8 @@ absl::StatusOr<LogPart> ReadPiece(Target& target, ClusterId cluster, const LogPi
 
 absl::StatusOr<std::optional<Tip>> ReadEnd(Target& target, Timeline* timeline) {
   const Catalog& catalog = timeline->catalog;
-  // A head that can be read is of a newer key: then the old one was dropped too early, and a new copy helps.
+  // If the head is readable but an object lacks its key, the old key was dropped too early. Discard the
+  // object, so that a new base backup is written.
   const auto is_unusable = [timeline](const absl::Status& status) {
     return ConditionOf(status) == Condition::kDamaged || (IsLocked(status) && timeline->head.has_to());
   };

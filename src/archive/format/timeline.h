@@ -14,35 +14,36 @@ namespace kvorum::archive {
 
 /// One history of a cluster in an archive.
 struct Timeline {
-  Catalog catalog;              ///< without what the head says is foreign
-  kvorumpb::TimelineHead head;  ///< empty if there is none: the first releases wrote none
+  Catalog catalog;              ///< excludes the objects that the head lists as foreign
+  kvorumpb::TimelineHead head;  ///< empty if there is none; early releases wrote no head
   std::string stored_head{};    ///< the head as it was last read or written, encoded
 
-  /// This piece, or the base copy in this folder, is of no use.
+  /// Removes a piece, or the base backup in the folder `name`, from the catalog, and lists it as corrupt in
+  /// the head.
   void Discard(const std::string& name);
-  /// Takes what is damaged out of the catalog.
+  /// Removes the objects that the head lists as corrupt from the catalog.
   void EraseDamaged();
-  /// For a writer. Where the clock is far beyond `last_written`, it may be wrong: nothing counts as old for a
-  /// day.
+  /// For a writer. If the clock is more than an hour past `last_written`, the clock may be wrong, so pruning
+  /// by age is suspended for a day.
   void NoteTime(int64_t now_ms, int64_t last_written);
-  /// Where the points begin that can be restored without a gap up to the entry `index`.
+  /// Returns the start of the range that can be restored without a gap up to the entry `index`.
   std::optional<Position> RestorableFrom(uint64_t index) const;
-  /// When it was last written, as far as it tells.
+  /// When the timeline was last written, according to its head or else its object names.
   int64_t LastWritten() const;
-  /// The last entry that it has, or should have.
+  /// The last entry that the timeline has, or should have according to its head.
   uint64_t LastIndex() const;
 };
 
 std::string NameOfHead(const Catalog& catalog);
-/// An empty one where it is lost.
+/// Returns an empty head if the object is missing or corrupt.
 absl::StatusOr<kvorumpb::TimelineHead> ReadHead(Target& target, const Catalog& catalog);
 absl::Status WriteHead(Target& target, const Timeline& timeline);
 absl::StatusOr<Timeline> ReadTimeline(Target& target, Catalog catalog);
 
 absl::StatusOr<LogPart> ReadPiece(Target& target, ClusterId cluster, const LogPiece& piece);
 
-/// Reads the last objects, and discards those that are damaged. Nothing if none is left. Errors: NotFound if
-/// one has gone since it was listed.
+/// Finds the end of the timeline by reading its last objects, and discards corrupt ones. Returns nullopt if
+/// no object is left. Errors: NotFound if an object has disappeared since the listing.
 absl::StatusOr<std::optional<Tip>> ReadEnd(Target& target, Timeline* timeline);
 
 }  // namespace kvorum::archive

@@ -16,13 +16,13 @@ using backend::Bucket;
 
 constexpr int64_t kRevivedLeaseSeconds = 3600;
 
-/// A database without what came after a revision.
+/// A view of a database that hides all changes after a revision.
 class CutView final : public backend::ReadView {
  public:
   CutView(std::unique_ptr<ReadView> view, int64_t revision)
       : view_(std::move(view)), end_(mvcc::RevisionKey({.main = revision + 1}).view()) {}
 
-  /// Finds out which leases are to be had again.
+  /// Determines which leases must be recreated.
   absl::Status Prepare() {
     std::set<int64_t> used;
     bool parsed = true;
@@ -82,7 +82,7 @@ class CutView final : public backend::ReadView {
 }  // namespace
 
 absl::StatusOr<int64_t> RevisionOf(backend::ReadView& view) {
-  // Whether there is a record from there on is quickly seen; the last one is where that ends.
+  // Testing for a record at or after a revision is cheap, so search for the last revision that passes.
   const auto has_from = [&view](int64_t revision) -> absl::StatusOr<bool> {
     bool found = false;
     KVORUM_RETURN_IF_ERROR(view.Scan(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(), {},

@@ -16,13 +16,13 @@
 namespace kvorum::archive {
 namespace {
 
-/// A head that is younger has a writer, as far as can be told.
+/// A timeline whose head is younger than this is assumed to have an active writer.
 constexpr int64_t kLiveSeconds = 45;
-/// Heads of machines whose clocks differ by more than that are not compared.
+/// Times in a head are ignored if they are further in the future than this.
 constexpr int64_t kSkewSeconds = 300;
 
-/// Finds the last entry of a second in one stretch of a timeline. The names of the pieces tell about where
-/// that is, and only the pieces there are read.
+/// Finds the last entry of a given second in one stretch of a timeline. The names of the pieces give the
+/// approximate position, and only the pieces near that position are read.
 class TimeSearch {
  public:
   TimeSearch(Target* target, const Catalog& catalog, const Position& from)
@@ -31,8 +31,8 @@ class TimeSearch {
   }
 
   struct Found {
-    std::optional<uint64_t> index;  ///< null: every entry is later
-    bool is_end = false;            ///< none is
+    std::optional<uint64_t> index;  ///< nullopt if every entry is later
+    bool is_end = false;            ///< no entry is later
     int64_t unix_seconds = 0;       ///< of that entry
   };
   absl::StatusOr<Found> Run(int64_t unix_seconds, int64_t now, const FlagNames& flags) {
@@ -66,7 +66,7 @@ class TimeSearch {
     }
   }
 
-  /// Whether Run has gone by times that an earlier release has noted, by the clock of whoever archived.
+  /// Whether Run used times that an earlier release recorded from the archiving member's clock.
   bool has_old_times() const { return has_old_times_; }
 
  private:
@@ -88,16 +88,17 @@ class TimeSearch {
   const ClusterId cluster_;
   const Position from_;
   const std::vector<LogPiece> pieces_;
-  std::map<uint64_t, int64_t> times_;  ///< of the entries up to an index, behind the one before
+  std::map<uint64_t, int64_t> times_;  ///< by index: the time of the entries since the previous index
   std::set<std::string> read_;
   bool has_old_times_ = false;
 };
 
-/// No entry of `stretch` is later than `unix_seconds`: is none missing either? `last`: the time of the last.
+/// Checks that no entry up to `unix_seconds` is missing, given that no entry of `stretch` is later than that
+/// time. `last` is the time of the stretch's last entry.
 absl::Status CheckComplete(const Timeline& timeline, const Catalog::Stretch& stretch, int64_t last,
                            int64_t unix_seconds, int64_t now, const FlagNames& flags) {
   const kvorumpb::TimelineHead& head = timeline.head;
-  // What is missing may be of the same second.
+  // The missing entries may be from the same second.
   if (stretch.to.index < timeline.LastIndex()) {
     return absl::OutOfRangeError(
         fmt::format("the archive has a gap after log entry {0}, {1}. To restore the last state before the "
@@ -109,7 +110,7 @@ absl::Status CheckComplete(const Timeline& timeline, const Catalog::Stretch& str
     if (base.at.index == stretch.to.index) complete = std::max(complete, base.at.unix_ms / 1000);
   }
   const bool is_live = !head.is_closed() && now < complete + kLiveSeconds && complete < now + kSkewSeconds;
-  // More of its last second may be on the way.
+  // More entries from the last second may still arrive.
   if (unix_seconds < complete || (unix_seconds == complete && !is_live)) return absl::OkStatus();
   const std::string text = fmt::format(
       "timeline {0} is complete up to {1}, revision {2}; later changes may be missing. To restore its latest "
@@ -118,7 +119,7 @@ absl::Status CheckComplete(const Timeline& timeline, const Catalog::Stretch& str
   return is_live ? absl::AbortedError(text) : absl::OutOfRangeError(text);
 }
 
-/// Null: the timeline begins later.
+/// Returns nullopt if the timeline begins after the goal.
 absl::StatusOr<std::optional<uint64_t>> IndexAt(Target& target, const Timeline& timeline,
                                                 int64_t unix_seconds, int64_t now, const FlagNames& flags,
                                                 bool* has_old_times) {
@@ -128,7 +129,8 @@ absl::StatusOr<std::optional<uint64_t>> IndexAt(Target& target, const Timeline& 
     TimeSearch search(&target, timeline.catalog, stretch.from);
     KVORUM_ASSIGN_OR_RETURN(TimeSearch::Found found, search.Run(unix_seconds, now, flags));
     if (!found.index) {
-      // What the first copy has may be older than the timeline, and then the cluster had other data since.
+      // Use the time of the base backup itself. Its content may be older than the timeline, and the cluster
+      // may have had other data in between.
       found.unix_seconds = stretch.from.unix_ms / 1000;
       if (unix_seconds < found.unix_seconds) continue;
       found.index = stretch.from.index;
@@ -141,7 +143,7 @@ absl::StatusOr<std::optional<uint64_t>> IndexAt(Target& target, const Timeline& 
   return std::nullopt;
 }
 
-/// Null: the timeline begins later.
+/// Returns nullopt if the timeline begins after the goal.
 absl::StatusOr<std::optional<Point>> FindIn(Target& target, const Timeline& timeline, Goal goal,
                                             uint64_t last, int64_t now, const FlagNames& flags) {
   bool has_old_times = false;
@@ -171,7 +173,7 @@ std::string NamesOf(const std::vector<Catalog>& timelines) {
   return absl::StrJoin(names, ", ");
 }
 
-/// Of two that are being written, the one with the higher number may be a forgotten trial.
+/// If two timelines are being written, the one with the higher number may be a forgotten test restore.
 absl::Status CheckIsNewest(Target& target, const std::vector<Catalog>& timelines, const Timeline& newest,
                            int64_t now, const FlagNames& flags) {
   for (const Catalog& catalog : std::span(timelines).first(timelines.size() - 1)) {
@@ -260,8 +262,8 @@ absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, 
                             FindIn(target, timeline, goal, last, now_seconds, flags));
     if (point && name.empty() && !goal.unix_seconds) point->warning = warning;
     if (point) return *std::move(point);
-    // At an earlier time the cluster had what the parent has. A revision is the same there only up to the
-    // fork.
+    // Before the fork, the cluster had the parent timeline's data. Revisions mean the same in both timelines
+    // only up to the fork.
     const kvorumpb::Parting parting = timeline.head.parting();
     const auto parent = std::ranges::find(timelines, parting.parent(),
                                           [](const Catalog& one) { return one.timeline.Name(); });

@@ -11,14 +11,14 @@
 
 namespace kvorum::archive {
 
-/// The point that is wanted: the first of these that is set counts; none: the end.
+/// The point to restore. The first field that is set applies; if none is set, the goal is the archive's end.
 struct Goal {
   std::optional<uint64_t> index{};
   std::optional<int64_t> revision{};
   std::optional<int64_t> unix_seconds{};  ///< the end of that second
 };
 
-/// What the program that asks calls its choices, for advice.
+/// The calling program's flag names, for the advice in error messages.
 struct FlagNames {
   std::string_view cluster = "--cluster";
   std::string_view timeline = "--timeline";
@@ -29,26 +29,27 @@ struct FlagNames {
 /// Where a goal lies in an archive.
 struct Point {
   Timeline timeline;
-  Goal goal;          ///< by index or revision
-  uint64_t last = 0;  ///< entries behind this one are not needed, or of another history than the one wanted
-  std::vector<BaseCopy> bases;  ///< from which it can be reached, newest first; not empty
-  std::string warning{};        ///< why it may not be what was meant
-  bool has_old_times = false;   ///< it was found by times that an earlier release has noted
+  Goal goal;                    ///< by index or revision
+  uint64_t last = 0;            ///< later entries are not needed, or belong to a different history
+  std::vector<BaseCopy> bases;  ///< base backups that lead to the goal, newest first; not empty
+  std::string warning{};        ///< why this point may not be the one that the user meant
+  bool has_old_times = false;   ///< the point was found by times that an earlier release recorded
 };
 
-/// The timelines of one cluster, oldest first. `cluster`: its id in hexadecimal, or "" where there is only
-/// one. Errors: NotFound, InvalidArgument with the ids that there are.
+/// Returns the timelines of one cluster, oldest first. `cluster` is the hexadecimal ID, or "" if the archive
+/// has only one cluster. Errors: NotFound; InvalidArgument, which lists the available IDs.
 absl::StatusOr<std::vector<Catalog>> FindCluster(Target& target, const std::string& cluster,
                                                  const FlagNames& flags = {});
 
-/// The place of the one with this name, or with this number. Errors: InvalidArgument, with the names.
+/// Returns the index of the timeline with this name or number. Errors: InvalidArgument, which lists the
+/// names.
 absl::StatusOr<size_t> FindTimeline(const std::vector<Catalog>& timelines, const std::string& name,
                                     const FlagNames& flags = {});
 
-/// Looks in the newest of `timelines`, or in the one that is named. A revision before its fork, or without a
-/// name a time before it, is looked for in those before it. Errors: OutOfRange where the goal cannot be
-/// reached, with what can; Aborted if the archive is about to tell whether it has everything up to that time;
-/// InvalidArgument where it is not clear which timeline is meant.
+/// Searches the named timeline, or else the newest. The search continues in the parent timelines for a
+/// revision before the fork and, if no name is given, for a time before the fork. Errors: OutOfRange if the
+/// goal cannot be reached, with a point that can; Aborted if the archive will soon show whether it is
+/// complete up to that time; InvalidArgument if the timeline is ambiguous.
 absl::StatusOr<Point> FindPoint(Target& target, std::vector<Catalog> timelines, const std::string& name,
                                 const Goal& goal, int64_t now_seconds, const FlagNames& flags = {});
 

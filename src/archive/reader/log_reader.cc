@@ -10,9 +10,9 @@
 namespace kvorum::archive {
 namespace {
 
-/// A listing can miss both the pieces that are being joined and the joined one. The next one does not.
+/// One listing can miss both the pieces that are being merged and the merged piece. The next listing cannot.
 constexpr int kMostListings = 3;
-/// One can have 32 MiB, and applying them is the slower part.
+/// A piece can take 32 MiB, and applying pieces is slower than reading them.
 constexpr size_t kPiecesAhead = 2;
 
 absl::Status OtherHistory(uint64_t index) {
@@ -26,7 +26,7 @@ absl::Status Stitch(Link* end, LogPart* part) {
   if (Compare(part->LinkAt(end->index), *end) == Kinship::kOther) return OtherHistory(end->index);
   std::erase_if(part->entries, [end](const raft::Entry& entry) { return entry.index.value() <= end->index; });
   std::erase_if(part->marks, [end](const Position& mark) { return mark.index <= end->index; });
-  // All that tells a splice where there are no links: terms do not fall, and none begins with a request.
+  // Without links, only terms reveal a splice: terms never decrease, and no term starts with a request.
   const raft::Entry& first = part->entries.front();
   const bool is_request = apply::IsRequest(first.type, first.data.view());
   if (end->term != 0 && (first.term.value() < end->term || (first.term.value() > end->term && is_request)))

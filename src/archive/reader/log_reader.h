@@ -13,20 +13,21 @@
 
 namespace kvorum::archive {
 
-/// Leaves of `*part` what follows `*end`, and moves that on. Errors: DataLoss where the part is of another
-/// history, as far as that can be known. REQUIRES: it has the entry behind `*end`
+/// Trims `*part` to the entries after `*end`, and advances `*end` to the last of them. Errors: DataLoss if
+/// the part is detectably from a different history. REQUIRES: `*part` has the entry that follows `*end`
 absl::Status Stitch(Link* end, LogPart* part);
 
-/// Reads one history from a timeline, also while that is being written: pieces may have been joined, and
-/// removed, since they were listed.
+/// Reads one history from a timeline, even while the timeline is being written: pieces may have been merged
+/// or removed since the listing.
 class LogReader {
  public:
   /// Reads what follows `from`, up to the entry `to` at least. Borrows `target`.
   LogReader(Target* target, Catalog catalog, const Link& from, uint64_t to);
 
-  /// Nothing at the end. Errors: DataLoss at a gap, or where the history changes; those of the target.
+  /// Returns nullopt at the end. Errors: DataLoss at a gap or where the history changes; errors of the
+  /// target.
   absl::StatusOr<std::optional<LogPart>> Next();
-  /// Of what was read.
+  /// The end of the entries read so far.
   const Link& end() const { return end_; }
 
  private:
@@ -39,11 +40,11 @@ class LogReader {
   Link end_;
   const uint64_t to_;
   std::vector<std::string> unusable_;
-  std::string why_;   ///< the last piece that could not be used, since one could
-  int listings_ = 0;  ///< likewise
+  std::string why_;   ///< why the last piece was unusable; cleared by a successful read
+  int listings_ = 0;  ///< listings since the last successful read
   std::vector<LogPiece> planned_;
   size_t next_ = 0;
-  std::unique_ptr<ReadAhead<LogPart>> ahead_;  ///< uses the above
+  std::unique_ptr<ReadAhead<LogPart>> ahead_;  ///< declared last, because it uses the fields above
 };
 
 }  // namespace kvorum::archive

@@ -22,7 +22,7 @@ class Observer final : public apply::Observer {
   bool compacting = false;
 };
 
-/// Some member of the cluster, as which the log is applied.
+/// Picks any member of the cluster, under whose ID the log is applied.
 absl::StatusOr<MemberId> AnyMember(backend::Backend& database, const Beginning& beginning) {
   cluster::Cluster members(MemberId(0), beginning.cluster, &database);
   KVORUM_RETURN_IF_ERROR(members.Load());

@@ -19,13 +19,13 @@
 
 namespace kvorum::archive {
 
-/// What belongs to a database, and the log that goes on from it.
+/// The starting point of a replay: the identity of a database, and the log that continues from it.
 struct Beginning {
   ClusterId cluster;
-  MemberId member;  ///< whose log it is; 0: not known
-  /// As a member that starts has it: its snapshot, and what it knows.
+  MemberId member;  ///< the member that wrote the log; 0 if unknown
+  /// The Raft storage as a starting member would load it, including the snapshot.
   std::unique_ptr<raft::MemoryStorage> log;
-  /// Gives the entries behind the database, part by part; nothing at the end.
+  /// Returns the entries after the database's position, part by part; nullopt at the end.
   std::function<absl::StatusOr<std::optional<LogPart>>()> next;
 };
 
@@ -35,24 +35,24 @@ struct Rebuilt {
   /// The keys of the v2 API as a snapshot's data; empty where there are none.
   std::string v2_keys;
   std::vector<apply::Stamp> times;  ///< of the revisions, as far as known
-  int64_t history_from = 0;         ///< the database had every change from this revision on when it began
+  int64_t history_from = 0;         ///< the initial database had every change from this revision on
 };
 
-/// Whether compactions in the log remove anything. A database that has kept it is only good for reading.
+/// Whether replayed compactions remove history. A database that was built with kKeep may only be read.
 enum class History : uint8_t { kCompact, kKeep };
 
-/// Applies entries to `database` as a member does, up to `goal`: an index or a revision, or else the end.
-/// Errors: OutOfRange where the goal cannot be reached, with what can; those of the log.
+/// Applies entries to `database` as a member would, up to the index or revision of `goal`, or else to the
+/// end. Errors: OutOfRange if the goal cannot be reached, with a point that can; errors from reading the log.
 absl::StatusOr<Rebuilt> Replay(backend::Backend& database, Beginning beginning, const Goal& goal,
                                History history, const FlagNames& flags = {});
 
-/// Calls `fill` for the newest base copy of the point, and for older ones while it fails with damage. `fill`
-/// makes a database of its records. The target outlives the result.
+/// Calls `fill`, which builds a database from a base backup, for the newest base backup of `point`. Falls
+/// back to older ones while they are corrupt or missing. `target` must outlive the result.
 absl::StatusOr<Beginning> BeginningOf(Target& target, const Point& point, Logger& logger,
                                       absl::FunctionRef<absl::Status(const BaseInfo&)> fill);
 
-/// `view` as it was at a revision that lies in its past. Leases that keys had then and that are gone since
-/// have an hour. Errors: OutOfRange where that was compacted.
+/// Returns `view` as of an earlier `revision`. Leases that keys had then, and that have ended since, are
+/// recreated with a TTL of one hour. Errors: OutOfRange if the revision was compacted.
 absl::StatusOr<std::unique_ptr<backend::ReadView>> CutBack(std::unique_ptr<backend::ReadView> view,
                                                            int64_t revision);
 /// The store's revision in a database.

@@ -20,7 +20,7 @@ class Verifier {
       : target_(*target), head_(timeline->head), catalog_(timeline->catalog), last_(timeline->LastIndex()) {}
 
   absl::StatusOr<std::vector<std::string>> Run() {
-    // Pruning removes it first.
+    // Pruning removes the head first, so a missing head is not a problem.
     if (catalog_.has_head && !head_.has_to() &&
         ConditionOf(target_.Read(NameOfHead(catalog_)).status()) != Condition::kMissing)
       problems_.emplace_back(
@@ -42,7 +42,7 @@ class Verifier {
   }
 
  private:
-  /// Complains, unless `base` has been pruned since it was listed.
+  /// Records a problem, unless `base` has been pruned since the listing.
   absl::Status Blame(const BaseCopy& base, const absl::Status& status, std::string_view what) {
     if (!IsLost(status)) return status;
     KVORUM_ASSIGN_OR_RETURN(const bool is_pruned, WasPruned(target_, catalog_, base.at.index));
@@ -58,7 +58,7 @@ class Verifier {
     absl::StatusOr<BaseInfo> base = ReadBaseInfo(target_, catalog_.cluster, copy);
     const auto take = [](backend::Bucket, std::string_view, std::string_view) { return absl::OkStatus(); };
     const absl::Status status = base.ok() ? ReadRecords(target_, copy, take) : base.status();
-    // The writer has replaced it, and an earlier copy leads to its point.
+    // The writer has replaced this backup, and its point can be reached from an earlier backup.
     if (IsLost(status) && !bases_.empty() && std::ranges::count(head_.damaged(), copy.folder) > 0)
       return absl::OkStatus();
     if (!status.ok())
@@ -69,7 +69,7 @@ class Verifier {
     return absl::OkStatus();
   }
 
-  /// Returns how far it has come.
+  /// Returns the index of the last entry that was read.
   absl::StatusOr<uint64_t> CheckLogFrom(const BaseInfo& base) {
     links_[base.tip.link.index] = base.tip.link;
     LogReader reader(&target_, catalog_, base.tip.link, last_);
@@ -111,10 +111,10 @@ class Verifier {
   const kvorumpb::TimelineHead& head_;
   Catalog& catalog_;
   const uint64_t last_;
-  std::vector<BaseInfo> bases_;     ///< that can be read
+  std::vector<BaseInfo> bases_;     ///< the readable base backups
   std::set<uint64_t> wanted_;       ///< where a piece or a base copy ends
-  std::map<uint64_t, Link> links_;  ///< of the log that was read, there
-  std::set<uint64_t> ends_;         ///< of the pieces that were read
+  std::map<uint64_t, Link> links_;  ///< the links of the log that was read, at the indexes in wanted_
+  std::set<uint64_t> ends_;         ///< last indexes of the pieces that were read
   std::vector<std::string> problems_;
 };
 

@@ -8,8 +8,9 @@
 
 namespace kvorum::archive {
 
-/// Reads all of a timeline as a restore does, and returns what keeps a point of it from being restored. What
-/// is pruned meanwhile is left out, and taken out of `*timeline`; that may be everything.
+/// Reads a whole timeline as a restore would, and returns the problems that prevent restoring any of its
+/// points. Objects that are pruned meanwhile are skipped and removed from `*timeline`, which may end up
+/// empty.
 absl::StatusOr<std::vector<std::string>> Verify(Target& target, Timeline* timeline);
 
 }  // namespace kvorum::archive

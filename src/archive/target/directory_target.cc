@@ -43,7 +43,7 @@ class DirectoryTarget final : public Target {
   absl::Status Remove(const std::string& name) override {
     absl::Status removed = env_.RemoveFile(PathOf(name));
     if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
-    // The folder of a base copy goes with its last object.
+    // The folder of a base backup is removed with its last object.
     const std::string folder = ParentDirectory(PathOf(name));
     if (!ParentDirectory(folder).ends_with("/base")) return absl::OkStatus();
     const absl::StatusOr<std::vector<std::string>> left = env_.ListDirectory(folder);
@@ -69,7 +69,7 @@ class DirectoryTarget final : public Target {
       const std::string whole = folder + name;
       const std::string_view common = std::string_view(whole).substr(0, prefix.size());
       if (!prefix.starts_with(common)) continue;
-      // By its name: a folder that cannot be opened must not pass for a file.
+      // Recognize folders by name, so that a folder that cannot be opened is not mistaken for a file.
       if (IsFolder(whole)) {
         KVORUM_RETURN_IF_ERROR(Walk(whole + "/", prefix, objects));
       } else if (whole.starts_with(prefix)) {

@@ -16,7 +16,7 @@ namespace {
 constexpr absl::string_view kS3 = "s3://";
 constexpr absl::string_view kFile = "file://";
 
-/// ".." stays, because what stands before it may be a link.
+/// ".." is kept, because the component before it may be a symbolic link.
 absl::StatusOr<Place> DirectoryOf(const std::string& text) {
   std::error_code error;
   std::filesystem::path path;

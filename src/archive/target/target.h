@@ -13,8 +13,8 @@
 
 namespace kvorum::archive {
 
-/// Where an archive lies: objects by name, with slashes in them. Blocks; not thread-safe. Errors name the
-/// place, and ConditionOf tells what they say of an object.
+/// The storage of an archive: named objects, whose names may contain slashes. Calls block and are not
+/// thread-safe. Errors name the location, and ConditionOf classifies them.
 class Target {
  public:
   virtual ~Target() = default;
@@ -23,42 +23,42 @@ class Target {
     std::string name;
     uint64_t bytes = 0;
   };
-  /// Every object whose name begins with `prefix`, by name, or an error: never some of them.
+  /// Returns all objects whose names begin with `prefix`, sorted by name, or an error; never a partial list.
   virtual absl::StatusOr<std::vector<Object>> List(const std::string& prefix) = 0;
   virtual absl::StatusOr<std::string> Read(const std::string& name) = 0;
-  /// The object is there as a whole and durable when this returns OK, or else as it was. Replaces one of that
-  /// name.
+  /// Creates or replaces an object atomically. On OK the object is durable; on an error it is unchanged.
   virtual absl::Status Write(const std::string& name, std::string_view content) = 0;
   virtual absl::Status Remove(const std::string& name) = 0;
-  /// From then on calls fail instead of waiting, where they can be interrupted. Thread-safe.
+  /// After `time`, calls that can be interrupted fail instead of waiting. Thread-safe.
   virtual void GiveUpAfter(std::chrono::nanoseconds /*time*/) {}
 };
 
-/// Where an archive is, however that was spelt.
+/// The location of an archive, in normalized form.
 struct Place {
   std::string bucket{};  ///< empty: a directory
-  std::string path{};    ///< of a directory: absolute. In a bucket: empty, or with a slash at the end
+  std::string path{};    ///< absolute for a directory; in a bucket, empty or with a trailing slash
 
   std::string Text() const { return bucket.empty() ? path : "s3://" + bucket + "/" + path; }
 };
 /// "s3://bucket/prefix", or a path, also as "file:///…". Errors: InvalidArgument.
 absl::StatusOr<Place> ParsePlace(const std::string& text);
 
-/// With a `key_file` its objects are encrypted. `env` lives as long as the process. Errors: those of
-/// ParsePlace. Nothing else is looked at before the first call, so nothing else keeps a member from starting.
+/// With a `key_file`, objects are encrypted. `env` must live as long as the process. Errors: those of
+/// ParsePlace. The storage is not accessed before the first call, so its failure cannot keep a member from
+/// starting.
 absl::StatusOr<std::unique_ptr<Target>> OpenTarget(const std::string& place, const std::string& key_file,
                                                    Env* env);
 
-/// `writer` is in the names of unfinished files, for several members may write the same object at once.
+/// `writer` becomes part of temporary file names, because several members may write the same object at once.
 std::unique_ptr<Target> NewDirectoryTarget(std::string directory, Env* env, uint64_t writer = 0);
 std::unique_ptr<Target> NewBucketTarget(const Place& place, Env* env);
 
-/// Makes each call on a thread of its own, and gives it up after `patience`: a file system over the network
-/// can hang for good. Calls fail while such a one is left.
+/// Runs each call on its own thread, and abandons the call after `patience`, because a network file system
+/// can hang forever. Further calls fail while an abandoned call is still running.
 std::unique_ptr<Target> NewImpatientTarget(std::unique_ptr<Target> inner, std::chrono::nanoseconds patience);
 
-/// Encrypts and authenticates each object with its name (docs/formats.md, "Archive"). The file is read again
-/// for each, so that keys can be changed.
+/// Encrypts each object and authenticates it together with its name (docs/formats.md, "Archive"). The key
+/// file is read again for each object, so that keys can be rotated.
 std::unique_ptr<Target> NewEncryptedTarget(std::unique_ptr<Target> inner, std::string key_file, Env* env);
 
 }  // namespace kvorum::archive

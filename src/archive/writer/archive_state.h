@@ -12,7 +12,7 @@
 
 namespace kvorum::archive {
 
-/// What the archiver tells others, and its metrics. Thread-safe.
+/// The archiver's published status and metrics. Thread-safe.
 class ArchiveState {
  public:
   /// Borrows both.
@@ -24,9 +24,9 @@ class ArchiveState {
   std::chrono::nanoseconds lag() const;
 
   void SetPosition(uint64_t index) { position_.store(index); }
-  /// There is something that the archive lacks, from now on unless there was before.
+  /// Notes that entries are waiting to be archived. The lag counts from now, unless it is already counting.
   void FallBehind();
-  /// It has everything from before `time`; from before now, if that is null.
+  /// Notes that everything before `time` is archived; nullopt means that nothing is waiting.
   void CatchUp(std::optional<MonotonicTime> time) {
     behind_since_.store(time ? time->time_since_epoch().count() : 0);
   }
@@ -37,7 +37,7 @@ class ArchiveState {
   const Clock& clock_;
   metrics::Counter& failures_;
   std::atomic<uint64_t> position_{0};
-  std::atomic<int64_t> behind_since_{0};  ///< as the clock's count; 0: it is not
+  std::atomic<int64_t> behind_since_{0};  ///< in ticks of the monotonic clock; 0 if not behind
 
   mutable absl::Mutex mutex_;
   std::optional<member::ArchiveStatus::Range> range_ ABSL_GUARDED_BY(mutex_);

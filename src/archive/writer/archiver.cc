@@ -13,15 +13,15 @@ namespace {
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
 
-/// Who does not lead writes where nobody has for so long.
+/// A follower starts to write if no member has written for this long.
 constexpr seconds kPatience(15);
-/// The pause after a failure doubles so often. It stays below kPatience.
+/// How many times the back-off after a failure doubles. The back-off stays below kPatience.
 constexpr int kMostDoublings = 3;
-/// A stop does not wait longer. The log keeps the rest for the next start.
+/// The longest wait at shutdown. The WAL keeps the remaining entries for the next start.
 constexpr seconds kTimeToFinish(5);
-/// Members that stop together get in each other's way.
+/// Attempts at shutdown. Several are needed, because members that stop together interfere with each other.
 constexpr int kTurnsToFinish = 3;
-/// A listing takes a request for so many objects.
+/// The number of objects that one list request returns.
 constexpr size_t kObjectsPerRequest = 1000;
 
 }  // namespace
@@ -50,7 +50,7 @@ void Archiver::Finish() {
       resume_at_ = {};
       Report(Work());
     }
-    // Whoever has written sees whether all of it is still there.
+    // A member that has written lists the archive once more, to check that everything is still there.
     if (role_ != Role::kReader && !IsBehind()) {
       phase_ = Lost();
       const absl::Status listed = Work();
@@ -94,13 +94,13 @@ absl::Status Archiver::Work() {
   if (taken == 0) return absl::OkStatus();
   const MonotonicTime now = options_.clock->Now();
   TakeRole();
-  if (Is<Beginning>()) phase_ = Lost();  // the copy has not come
+  if (Is<Beginning>()) phase_ = Lost();  // the copy of the state did not arrive
   if (Is<Following>()) KVORUM_RETURN_IF_ERROR(Enter(Follow()));
   if (Is<Lost>() && (role_ == Role::kLeader || ShouldLook() || now >= std::get<Lost>(phase_).until))
     KVORUM_RETURN_IF_ERROR(Enter(List()));
   if (Is<Surveying>()) KVORUM_RETURN_IF_ERROR(Enter(Judge(std::get<Surveying>(std::move(phase_)))));
   if (Is<Writing>()) KVORUM_RETURN_IF_ERROR(Enter(Write()));
-  if (state_.position() >= taken) {  // what came since is younger than this turn
+  if (state_.position() >= taken) {  // any later entries arrived during this turn
     state_.CatchUp(std::nullopt);
     if (IsBehind()) state_.CatchUp(now);
   }
@@ -110,7 +110,7 @@ absl::Status Archiver::Work() {
 void Archiver::TakeRole() {
   if (finishing_.load() || options_.is_leader() == (role_ == Role::kLeader)) return;
   role_ = role_ == Role::kLeader ? Role::kReader : Role::kLeader;
-  // The leader before may have written since this member looked.
+  // The previous leader may have written since this member last read the archive.
   if (role_ == Role::kLeader) phase_ = Lost();
   if (Is<Writing>()) phase_ = Following();
 }
@@ -124,10 +124,10 @@ absl::Status Archiver::Enter(absl::StatusOr<Phase> step) {
 
 void Archiver::Report(const absl::Status& status) {
   if (absl::IsAborted(status)) return;
-  // Nothing has shown that it works while a copy is on its way.
+  // While a copy of the state is pending, nothing has shown yet that writing works.
   const bool is_done = options_.clock->Now() >= resume_at_;
   if (!status.ok()) {
-    // The others may not have reached the archive either: their time begins when it is back.
+    // The other members may have failed to reach the archive too, so restart the wait for them.
     waiting_since_ = options_.clock->Now();
     resume_at_ = waiting_since_ + kTurnInterval * (1 << std::min(failures_, kMostDoublings));
     state_.SetError(status);
@@ -174,8 +174,8 @@ absl::StatusOr<Archiver::Phase> Archiver::Follow() {
     looked_ = options_.clock->Now();
     if (head == OwnTimeline::Head::kMoved) confirmer_.Drop();
     const bool lags = state_.lag() > nanoseconds(0);
-    // Without a head, only listings tell how far the log is. If it stands still, the others may have gone on
-    // in another timeline.
+    // Without a head, only listings show how far the archived log reaches. If the log makes no progress, the
+    // other members may have continued in another timeline.
     const bool is_stale =
         lags ? head == OwnTimeline::Head::kNone || Stalled() >= 2 * kHeadInterval : looked_ >= next_listing_;
     if (head == OwnTimeline::Head::kStrange || (head != OwnTimeline::Head::kMoved && is_stale)) return Lost();
@@ -195,7 +195,7 @@ absl::StatusOr<Archiver::Phase> Archiver::List() {
                      .is_alone = options_.is_alone(),
                      .now_ms = options_.now_ms()}));
   looked_ = now;
-  // So that listings cost about a request a minute, however large the archive is.
+  // Space out the listings so that they cost about one request a minute, however large the archive is.
   next_listing_ =
       now + options_.tick() * static_cast<int64_t>(4 + 2 * (survey.objects() / kObjectsPerRequest));
   if (std::exchange(listed_bytes_, survey.bytes()) != survey.bytes()) waiting_since_ = now;
@@ -229,12 +229,12 @@ absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
   if (verdict == Survey::Verdict::kNone) state_.SetPosition(0);
   const bool begins = !finishing_.load() && (role_ == Role::kLeader || Stalled() >= kPatience) &&
                       (verdict == Survey::Verdict::kNone || AcceptsGap());
-  // If the first copy is about to come, it costs little to look.
+  // An empty archive is cheap to list, and its first base backup may arrive soon.
   if (!begins) return Lost{.until = survey.objects() == 0 ? MonotonicTime() : next_listing_};
-  // Without a majority, this may be what is left of a cluster that was given up.
+  // Without a quorum, this member may be the remnant of an abandoned cluster.
   if (survey.has_timelines() && committed == 0) return wait();
   if (survey.has_timelines() && role_ != Role::kLeader && !surveying.had_majority) {
-    waiting_since_ = options_.clock->Now();  // the leader's time begins when there is one
+    waiting_since_ = options_.clock->Now();  // give the new leader time to write first
     return Lost{.until = next_listing_};
   }
   KVORUM_ASSIGN_OR_RETURN(Timeline next, survey.Fork());
@@ -243,10 +243,10 @@ absl::StatusOr<Archiver::Phase> Archiver::Judge(Surveying surveying) {
 }
 
 absl::StatusOr<Archiver::Phase> Archiver::Write() {
-  // First, because it makes room in a place that is full.
+  // Upkeep comes first, because pruning frees space if the storage is full.
   if (!finishing_.load()) KVORUM_RETURN_IF_ERROR(timeline_.KeepUp([this] { return MayGoOn(); }));
   KVORUM_ASSIGN_OR_RETURN(const bool has_entries, timeline_.WriteLog());
-  // Another member may have what this one lacks; a listing tells whether it has written it.
+  // Another member may have the entries that this one lacks. A listing shows whether it has archived them.
   if (!has_entries) next_listing_ = std::min(next_listing_, options_.clock->Now() + kHeadInterval);
   KVORUM_ASSIGN_OR_RETURN(Phase phase, WriteHead());
   if (!std::holds_alternative<Writing>(phase) || finishing_.load()) return phase;
@@ -254,7 +254,7 @@ absl::StatusOr<Archiver::Phase> Archiver::Write() {
     AskForCopy();
     return phase;
   }
-  // Only a listing shows what has gone, or has never arrived.
+  // Only a listing reveals objects that have disappeared or never arrived.
   return options_.clock->Now() >= next_listing_ ? Lost() : std::move(phase);
 }
 
@@ -270,7 +270,7 @@ absl::StatusOr<Archiver::Phase> Archiver::WriteHead() {
 }
 
 void Archiver::AskForCopy() {
-  // Meanwhile nothing is written, so the memory keeps the entries that the copy's link is made of.
+  // Pause writing, so that the entries from which the copy's link is computed stay in memory.
   resume_at_ = options_.clock->Now() + kPatience;
   options_.copy_state([this](member::StateCopy copy) {
     options_.executor->Post([this, copy = std::move(copy)]() mutable {
@@ -285,9 +285,9 @@ absl::StatusOr<Archiver::Phase> Archiver::AddBase(member::StateCopy copy) {
   const Link link = timeline_.LinkOf(copy);
   std::optional<Timeline> next;
   if (Is<Beginning>()) next = std::move(std::get<Beginning>(phase_).next);
-  // What the copy has is not written afterwards.
+  // Archive the pending entries first: entries that the base backup covers are not written afterwards.
   if (!next) KVORUM_RETURN_IF_ERROR(timeline_.WriteLog().status());
-  if (next) next_listing_ = {};  // another member may have begun one, too
+  if (next) next_listing_ = {};  // another member may also have started a timeline
   const bool continues = !next && timeline_.end() >= link.index;
   if (!next && !continues) {
     if (!AcceptsGap() || log_.last().index < link.index) return Writing();
@@ -295,7 +295,7 @@ absl::StatusOr<Archiver::Phase> Archiver::AddBase(member::StateCopy copy) {
                "the archive will have a gap: the WAL no longer contains the next entries to archive",
                {"archived-index", timeline_.end()});
   }
-  // A large copy takes its time; the log goes on meanwhile.
+  // A large base backup is slow, so keep archiving the log between its parts.
   KVORUM_RETURN_IF_ERROR(timeline_.AddBase(std::move(copy), link, std::move(next), [&]() -> absl::Status {
     PurgeLog();
     if (!continues) return absl::OkStatus();

@@ -16,44 +16,45 @@
 
 namespace kvorum::archive {
 
-/// Keeps a cluster's log in an archive: a base copy of the state now and then, and every committed entry
-/// since, in order. It adds only to a timeline whose end is in this member's log, and else begins a new one.
-/// Nothing of the member waits for any of this.
+/// Archives a cluster's Raft log: periodic base backups, and every committed entry since, in order. The
+/// archiver appends only to a timeline whose end is in this member's log, and otherwise starts a new
+/// timeline. The member never waits for the archiver.
 ///
 ///     Lost ──► Surveying ──► Following   another member writes
 ///                  ├───────► Writing
 ///                  └───────► Beginning ──► Writing
 ///
-/// Every error, and anything unexpected, leads back to Lost. So does a member's turn to write: nobody begins
-/// without a listing. Pieces of two writers may overlap, which does no harm.
+/// Every error or unexpected state leads back to Lost. So does becoming the writer, so that no member starts
+/// to write without a fresh listing. Pieces from two writers may overlap, which is harmless.
 class Archiver {
  public:
   Archiver(ArchiverOptions options, std::unique_ptr<Target> target);
 
-  /// From now on the functions of the options may be called.
+  /// After this call, the archiver may invoke the callbacks in the options.
   void Start();
-  /// Writes what the archive lacks, whoever leads, or logs that it could not within a few seconds.
+  /// Archives the remaining entries, even on a follower, or logs a warning if that takes over a few seconds.
   void Finish();
 
-  /// Committed entries, in order. Returns at once.
+  /// Queues committed entries, which must arrive in order. Does not block.
   void Take(std::span<const raft::Entry> entries, int64_t revision);
-  /// A snapshot has taken the member there.
+  /// Notes that installing a snapshot has advanced the member to `state`.
   void Skip(const RecentLog::State& state);
   /// Thread-safe.
   member::ArchiveStatus status() const { return state_.status(); }
 
  private:
   struct Lost {
-    MonotonicTime until{};  ///< when it lists the archive again at the latest
+    MonotonicTime until{};  ///< deadline for the next listing
   };
-  /// Has a listing, and waits for the cluster's answer or for its own log to tell what that means.
+  /// Has a listing, and waits for the cluster's commit index, or for the local log to catch up, to interpret
+  /// it.
   struct Surveying {
     Survey survey;
-    uint64_t rounds = 0;                   ///< of the Confirmer, at the listing
-    bool had_majority = false;             ///< shortly before it
-    std::optional<MonotonicTime> until{};  ///< then the listing is too old
+    uint64_t rounds = 0;                   ///< Confirmer::rounds() at the time of the listing
+    bool had_majority = false;             ///< a quorum was confirmed shortly before the listing
+    std::optional<MonotonicTime> until{};  ///< when the listing expires
   };
-  /// Waits for the copy of the state with which `next` begins.
+  /// Waits for the copy of the state that becomes the first base backup of `next`.
   struct Beginning {
     Timeline next;
   };
@@ -64,14 +65,14 @@ class Archiver {
   enum class Role : uint8_t {
     kReader,
     kLeader,
-    kDeputy,  ///< has begun to write because nobody did, and goes on until somebody else does
+    kDeputy,  ///< a follower that writes because no other member did, until another member does
   };
 
   // On the executor.
   void Turn();
   absl::Status Work();
   void TakeRole();
-  /// Makes `step` the phase; on an error, Lost.
+  /// Enters the phase `step`, or Lost if `step` is an error.
   absl::Status Enter(absl::StatusOr<Phase> step);
   void Report(const absl::Status& status);
   template <typename Which>
@@ -88,11 +89,11 @@ class Archiver {
   absl::StatusOr<Phase> AddBase(member::StateCopy copy);
 
   bool IsBehind() const { return log_.last().index > state_.position(); }
-  /// For how long there has been something to write, and nobody has written.
+  /// How long entries have been waiting without any member archiving them.
   std::chrono::nanoseconds Stalled() const;
   bool ShouldWrite() const;
   bool ShouldLook() const;
-  /// Nobody is likely to have the entries that follow the archive's end.
+  /// Whether to accept a gap, because probably no member has the entries that follow the archive's end.
   bool AcceptsGap() const;
   absl::Status MayGoOn() const;
   void PurgeLog();
@@ -103,15 +104,15 @@ class Archiver {
   ArchiveState state_;
   std::atomic<bool> finishing_{false};
 
-  // Of the executor.
+  // Owned by the executor.
   OwnTimeline timeline_;
   Confirmer confirmer_;
   Phase phase_ = Lost();
   Role role_ = Role::kReader;
-  int failures_ = 0;               ///< since it last worked
-  MonotonicTime resume_at_{};      ///< after a failure, or if a copy of the state does not come
-  MonotonicTime waiting_since_{};  ///< for others to write
-  MonotonicTime looked_{};         ///< at the head, or at all timelines
+  int failures_ = 0;               ///< consecutive failures
+  MonotonicTime resume_at_{};      ///< end of the back-off, or of the wait for a copy of the state
+  MonotonicTime waiting_since_{};  ///< start of the wait for another member to write
+  MonotonicTime looked_{};         ///< when the head was last read, or the archive listed
   MonotonicTime next_listing_{};
   uint64_t listed_bytes_ = 0;
 };

@@ -17,15 +17,15 @@
 namespace kvorum::archive {
 
 inline constexpr std::chrono::seconds kTurnInterval(1);
-/// How often the head is written and read while entries come.
+/// How often the head is written and read while new entries arrive.
 inline constexpr std::chrono::seconds kHeadInterval(5);
 inline constexpr std::chrono::seconds kLongestTick(30);
 
 inline int64_t Milliseconds(std::chrono::nanoseconds time) { return time / std::chrono::milliseconds(1); }
 
-/// In milliseconds. A timeline whose head is older has no writer with this tick.
+/// Returns the age, in milliseconds, beyond which a head shows that no writer with this `tick` is active.
 inline int64_t SilenceOf(std::chrono::nanoseconds tick) { return Milliseconds(4 * tick + kHeadInterval); }
-/// The same for the timeline of another cluster, which may have other flags.
+/// Like the overload above, for a timeline of another cluster, whose flags may differ.
 inline int64_t SilenceOf(const kvorumpb::TimelineHead& head) {
   return head.silent_ms() != 0 ? head.silent_ms() : SilenceOf(kLongestTick);
 }
@@ -34,28 +34,28 @@ struct ArchiverOptions {
   ClusterId cluster;
   std::string origin;  ///< the point that this member was restored to, if any
   std::string wal_dir;
-  size_t keep_segments = 5;                                         ///< of the log, at least (0: all)
-  std::chrono::nanoseconds base_interval = std::chrono::hours(24);  ///< between base copies
-  std::chrono::nanoseconds keep{0};                                 ///< how far one can go back; 0: for ever
-  uint64_t keep_bytes = 0;                                          ///< the oldest goes beyond; 0: no limit
+  size_t keep_segments = 5;                                         ///< minimum WAL segments; 0: all
+  std::chrono::nanoseconds base_interval = std::chrono::hours(24);  ///< between base backups
+  std::chrono::nanoseconds keep{0};                                 ///< retention period; 0: forever
+  uint64_t keep_bytes = 0;                                          ///< size limit; 0: none
   Codec codec = Codec::kDeflate;
 
   // Borrowed.
-  Executor* executor = nullptr;  ///< everything runs there, and waits for the target
+  Executor* executor = nullptr;  ///< runs all work, and may block on the target
   const Clock* clock = nullptr;
   Env* env = nullptr;
   Logger* logger = nullptr;
   metrics::Registry* metrics = nullptr;
 
-  std::function<uint64_t()> free_bytes;  ///< of the log's disk; null: there is always room
+  std::function<uint64_t()> free_bytes;  ///< on the WAL's disk; null means unlimited
   std::function<bool()> is_leader;
   std::function<bool()> is_alone;
-  /// Tells an index that nothing lies beyond which was acknowledged before the call, or 0; on any thread.
+  /// Reports, on any thread, an index that covers every write acknowledged before the call, or 0 on failure.
   std::function<void(absl::AnyInvocable<void(uint64_t)>)> confirm;
-  /// Gives a copy of the state of now, on any thread.
+  /// Delivers a copy of the current state, on any thread.
   std::function<void(absl::AnyInvocable<void(member::StateCopy)>)> copy_state;
 
-  /// How often an idle archive is looked after.
+  /// The interval of upkeep on an idle archive.
   std::chrono::nanoseconds tick() const {
     return std::clamp<std::chrono::nanoseconds>(base_interval / 100, kTurnInterval, kLongestTick);
   }

@@ -6,13 +6,13 @@
 
 namespace kvorum::archive {
 
-/// Asks the cluster how far it has come, one question at a time. On the archiver's executor.
+/// Asks the cluster for its commit index, one request at a time. Runs on the archiver's executor.
 class Confirmer {
  public:
   struct Answer {
     uint64_t round = 0;
-    int64_t unix_ms = 0;  ///< when it was asked for
-    uint64_t index = 0;   ///< nothing that was acknowledged before then lies beyond it; 0: none has come
+    int64_t unix_ms = 0;  ///< when the request was made
+    uint64_t index = 0;   ///< covers every write acknowledged before unix_ms; 0 if there is no answer
   };
 
   explicit Confirmer(const ArchiverOptions* options) : options_(*options) {}
@@ -26,7 +26,7 @@ class Confirmer {
       });
     });
   }
-  /// Somebody else has told of a later time.
+  /// Forgets the last answer, because another member has recorded a later time in the head.
   void Drop() { last_ = {}; }
   uint64_t rounds() const { return asked_; }
   const Answer& last() const { return last_; }

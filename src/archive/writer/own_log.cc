@@ -13,9 +13,9 @@ namespace kvorum::archive {
 namespace {
 
 constexpr uint64_t kSegmentBytes = uint64_t{64} << 20;
-/// So many segments wait for an archive that cannot be reached; then it gets a gap.
+/// At most this many segments are kept for an unreachable archive. Beyond that, the archive gets a gap.
 constexpr size_t kMostSegments = 256;
-/// They leave so much of the disk to the member.
+/// Segments that are kept for the archive must leave this much disk space free.
 constexpr uint64_t kReserveBytes = uint64_t{1} << 30;
 
 }  // namespace
@@ -34,7 +34,7 @@ absl::StatusOr<EncodedLog> OwnLog::After(Tip* tip, size_t bytes) {
   for (size_t taken = 0; count < entries.size() && taken < kMostWaitingBytes; ++count)
     taken += sizeof(raft::Entry) + entries[count].data.size();
   entries.resize(count);
-  // The files do not tell revisions.
+  // The WAL does not record revisions.
   const bool is_all = entries.back().index.value() == now.index;
   return Continue(tip, ToChunks(entries), is_all ? now.revision : tip->at.revision);
 }
@@ -72,7 +72,7 @@ absl::StatusOr<std::vector<raft::Entry>> OwnLog::ReadFiles(uint64_t index) {
   KVORUM_ASSIGN_OR_RETURN(std::vector<wal::Segment> all, wal::ListSegments(env_, wal_dir_, NullLogger()));
   KVORUM_ASSIGN_OR_RETURN(std::vector<wal::Segment> segments,
                           wal::SelectSegments(std::move(all), raft::Index(index + 1)));
-  // Two are enough to go on: an entry is believed where a later state says that it was committed.
+  // Two segments are enough to make progress: an entry is used only if a later hard state shows it committed.
   if (segments.size() > 2) segments.resize(2);
   const wal::SnapshotRecord start{.index = raft::Index(index), .term = {}, .conf_state = {}};
   KVORUM_ASSIGN_OR_RETURN(wal::LogContents contents,
@@ -89,7 +89,7 @@ void OwnLog::Purge(size_t at_least, uint64_t free_bytes) {
   if (at_least == 0) return;
   const auto segments = wal::ListSegments(env_, wal_dir_, NullLogger());
   if (!segments.ok()) return;
-  // With the witness, the next start proves that the archive is of this log.
+  // Keep the witness entry, with which the next start proves that the archive belongs to this log.
   const uint64_t first = released_.witness == 0 ? released_.index : released_.witness;
   const size_t needed =
       1 + static_cast<size_t>(std::ranges::count_if(*segments, [first](const wal::Segment& segment) {

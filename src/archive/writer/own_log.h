@@ -14,8 +14,8 @@
 
 namespace kvorum::archive {
 
-/// The entries that this member has applied: the last ones in memory, and the others in the files of its log.
-/// Take, Skip and last are thread-safe; the rest is for one thread.
+/// The entries that this member has applied: recent ones from memory, and older ones from the WAL. Take, Skip
+/// and last are thread-safe; all other methods must be called from one thread.
 class OwnLog {
  public:
   /// Borrows `env`.
@@ -26,23 +26,24 @@ class OwnLog {
   RecentLog::State last() const { return recent_.last(); }
   size_t waiting_bytes() const { return recent_.bytes(); }
 
-  /// `link` is of this log, and the archive has everything up to it.
+  /// Frees the entries up to `link`, which belongs to this log and is archived.
   void Release(const Link& link);
-  /// About `bytes` of what follows `*tip`, which moves on. Errors: NotFound and others where that is gone.
+  /// Returns about `bytes` of the entries after `*tip`, and advances `*tip`. Errors: NotFound or others if
+  /// those entries are no longer available.
   absl::StatusOr<EncodedLog> After(Tip* tip, size_t bytes);
-  /// As far as memory tells; its witness or its term may not be known.
+  /// Computes the link from the entries in memory, so its witness or term may be unknown.
   Link LinkAt(uint64_t index, uint64_t look_back_to = 0);
-  /// Whether `link` is of this log. REQUIRES: it is not beyond last()
+  /// Whether `link` belongs to this log. REQUIRES: `link` is not beyond last()
   Kinship Knows(const Link& link);
 
-  /// Removes files that the archive does not need, but keeps `at_least`. For one that fails it keeps a
-  /// bounded number, and less where the disk has few `free_bytes`.
+  /// Removes the WAL segments that the archive no longer needs, but keeps `at_least` segments. While
+  /// archiving fails, a bounded number of segments is kept, and fewer if `free_bytes` is low.
   void Purge(size_t at_least, uint64_t free_bytes);
 
  private:
   static constexpr size_t kMostWaitingBytes = size_t{32} << 20;
 
-  /// Some committed entries behind `index`, at least one.
+  /// Reads at least one committed entry after `index` from the WAL.
   absl::StatusOr<std::vector<raft::Entry>> ReadFiles(uint64_t index);
 
   Env& env_;

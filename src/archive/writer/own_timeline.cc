@@ -15,20 +15,20 @@ using std::chrono::nanoseconds;
 
 constexpr size_t kPieceBytes = size_t{8} << 20;
 constexpr std::chrono::hours kTidyInterval(1);
-/// Small pieces are joined when there are so many.
+/// Small pieces are merged once there are this many.
 constexpr int kPiecesToJoin = 64;
-/// The scrub reads no more in a tick, on average: some gigabytes a day.
+/// The scrub reads at most this much per tick on average, which is a few gigabytes a day.
 constexpr uint64_t kScrubBytes = uint64_t{2} << 20;
-/// So many pieces of others are compared with the log after a listing.
+/// After a listing, at most this many pieces from other writers are compared with the local log.
 constexpr int kMostStrays = 4;
 
 }  // namespace
 
-// ---- Where it ends.
+// ---- The end of the timeline.
 
 absl::Status OwnTimeline::Adopt(Timeline timeline, const Tip& end, bool writes) {
   if (timeline.catalog.folder() == timeline_.catalog.folder()) {
-    if (!timeline.head.has_to()) timeline.head = timeline_.head;  // which was lost
+    if (!timeline.head.has_to()) timeline.head = timeline_.head;  // the stored head was lost
     if (writes) KVORUM_RETURN_IF_ERROR(DiscardStrays(&timeline));
     for (const std::string& name : timeline_.head.damaged()) {
       if (timeline.catalog.Has(name)) timeline.Discard(name);
@@ -45,10 +45,11 @@ absl::Status OwnTimeline::Adopt(Timeline timeline, const Tip& end, bool writes) 
 
 void OwnTimeline::BeginChores() {
   chores_ = {};
-  chores_.next_scrub = options_.clock->Now() + 10 * options_.tick();  // a start has more urgent things to do
+  chores_.next_scrub = options_.clock->Now() + 10 * options_.tick();  // startup has more urgent work
 }
 
-/// A copy of this cluster may have written here before it noticed this one.
+/// Discards pieces from a different history. A clone of this cluster may have written here before it noticed
+/// this cluster.
 absl::Status OwnTimeline::DiscardStrays(Timeline* timeline) {
   int compared = 0;
   for (const LogPiece& piece :
@@ -106,7 +107,7 @@ void OwnTimeline::Publish() {
 // ---- The log and the head.
 
 absl::StatusOr<bool> OwnTimeline::WriteLog() {
-  // What came while a piece was written waits for the next turn, unless it is much.
+  // Entries that arrive during a write wait for the next turn, unless they fill a whole piece.
   for (const uint64_t taken = log_.last().index; end() < taken || log_.waiting_bytes() >= kPieceBytes;) {
     Tip end = end_;
     const absl::StatusOr<EncodedLog> log = log_.After(&end, kPieceBytes);
@@ -121,7 +122,7 @@ absl::StatusOr<bool> OwnTimeline::WriteLog() {
 MonotonicTime OwnTimeline::HeadDue() const {
   if (!timeline_.head.has_to() || !IsHeadStored()) return {};
   if (timeline_.head.to().index() != end()) return written_ + kHeadInterval;
-  // Soon after the last entry, and then seldom.
+  // Write the head soon after the last entry, and then less and less often.
   return written_ +
          std::clamp<nanoseconds>(options_.clock->Now() - advanced_, kTurnInterval, options_.tick());
 }
@@ -144,12 +145,12 @@ absl::StatusOr<bool> OwnTimeline::WriteHead(const Confirmer::Answer& confirmed, 
   return true;
 }
 
-// ---- Base copies.
+// ---- Base backups.
 
 bool OwnTimeline::WantsBase() const {
   if (!timeline_.head.has_from()) return options_.clock->Now() >= chores_.next_mend;
   const Position& last = timeline_.catalog.bases.back().at;
-  // One from the future was written while the clock was wrong.
+  // A backup with a future time was written while the clock was wrong.
   return end() > last.index &&
          std::abs(options_.now_ms() - last.unix_ms) >= Milliseconds(options_.base_interval);
 }
@@ -180,7 +181,8 @@ absl::Status OwnTimeline::AddBase(member::StateCopy copy, const Link& link, std:
   timeline.catalog.bases.push_back(std::move(base));
   chores_.unfinished.clear();
   chores_.next_tidy = {};
-  // A place may take copies and not give them back. Then they come no more often than usual, in the end.
+  // The storage may accept backups but fail to return them. Back off until repairs are no more frequent than
+  // regular base backups.
   if (!next && !timeline_.head.has_from()) {
     chores_.next_mend = options_.clock->Now() + chores_.mend_pause;
     chores_.mend_pause = std::min(std::max(4 * chores_.mend_pause, options_.tick()), options_.base_interval);
@@ -233,7 +235,7 @@ absl::Status OwnTimeline::KeepUp(absl::FunctionRef<absl::Status()> may_go_on) {
   timeline_.NoteTime(options_.now_ms(), timeline_.LastWritten());
   if (now < chores_.next_tidy || !timeline_.RestorableFrom(end())) return absl::OkStatus();
   absl::Status tidied = Tidy(target);
-  // A place that never lets anything be removed still gets the log.
+  // Back off after a failure, so that storage that forbids deletion still receives the log.
   chores_.tidy_pause =
       tidied.ok() ? nanoseconds(0)
                   : std::clamp<nanoseconds>(2 * chores_.tidy_pause, 2 * options_.tick(), kTidyInterval);
@@ -251,7 +253,8 @@ absl::Status OwnTimeline::Tidy(Target& target) {
       .silent_ms = options_.silent_ms()};
   KVORUM_RETURN_IF_ERROR(Prune(target, &timeline_, retention, *options_.logger));
   const std::vector<BaseCopy> bases = timeline_.catalog.bases;
-  // The writer before may have been interrupted. To look further back would cost more than it saves.
+  // The previous writer may have been interrupted while merging. Looking further back would cost more than it
+  // saves.
   if (!chores_.joined_base && !bases.empty())
     chores_.joined_base = bases[bases.size() - std::min<size_t>(bases.size(), 3)].at.index;
   for (size_t i = 1; i < bases.size(); ++i) {

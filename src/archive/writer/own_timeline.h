@@ -14,71 +14,71 @@
 
 namespace kvorum::archive {
 
-/// The timeline that this member's log continues, as far as it knows, and the steps that add to it. The
-/// Archiver says which of them may be taken. On its executor.
+/// This member's view of the timeline that its log continues, and the operations that append to the timeline.
+/// The Archiver decides which operations may run. All methods run on the archiver's executor.
 class OwnTimeline {
  public:
   /// Borrows everything.
   OwnTimeline(const ArchiverOptions* options, Target* target, OwnLog* log, ArchiveState* state)
       : options_(*options), target_(*target), log_(*log), state_(*state) {}
 
-  /// Takes what a survey has found.
+  /// Adopts the timeline that a Survey has found.
   absl::Status Adopt(Timeline timeline, const Tip& end, bool writes);
-  /// Whether somebody else has written the head of `found` since this member last knew it.
+  /// Whether another member has written the head of `found` since this member last read or wrote it.
   bool IsNews(const Timeline& found) const { return found.stored_head != timeline_.stored_head; }
 
   enum class Head : uint8_t {
-    kNone,     ///< there never was one: Kvorum 0.1 writes
-    kSame,     ///< as before
-    kMoved,    ///< and this member has followed
-    kStrange,  ///< lost, or not of this log
+    kNone,     ///< there never was a head: the writer runs Kvorum 0.1
+    kSame,     ///< unchanged
+    kMoved,    ///< changed, and this member has adopted the new head
+    kStrange,  ///< lost, or from a different history
   };
   absl::StatusOr<Head> FollowHead();
 
-  /// False if this member no longer has the entries that follow the end.
+  /// Archives the pending entries. Returns false if this member no longer has the entries after the end.
   absl::StatusOr<bool> WriteLog();
   bool IsHeadStored() const { return timeline_.head.SerializeAsString() == timeline_.stored_head; }
-  /// When it should be written next.
+  /// When the head should next be written.
   MonotonicTime HeadDue() const;
-  /// False if somebody else has written or removed it. `closes`: nothing will follow.
+  /// Returns false if another writer has changed or removed the head. `closes` marks the timeline as ended.
   absl::StatusOr<bool> WriteHead(const Confirmer::Answer& confirmed, bool closes);
 
   bool WantsBase() const;
-  /// Where the log ends in `copy`. To be asked before WriteLog, which lets go of the entries.
+  /// Returns the link at the position of `copy`. Call this before WriteLog, which frees the entries.
   Link LinkOf(const member::StateCopy& copy);
-  /// To `next`, which then takes the place of this timeline. Errors: also those of `between`, which is called
-  /// after each part.
+  /// Writes a base backup. If `next` is set, the backup goes to that timeline, which then replaces the
+  /// current one. `between` is called after each part, and its errors are returned.
   absl::Status AddBase(member::StateCopy copy, const Link& link, std::optional<Timeline> next,
                        absl::FunctionRef<absl::Status()> between);
 
-  /// What is due of reading objects again, removing old ones, and joining small ones.
-  /// Errors: also those of `may_go_on`, which is asked before each request.
+  /// Runs the upkeep that is due: scrubbing objects, pruning old ones, and merging small ones. `may_go_on` is
+  /// called before each request, and its errors are returned.
   absl::Status KeepUp(absl::FunctionRef<absl::Status()> may_go_on);
 
   uint64_t end() const { return end_.link.index; }
-  /// When that last moved, whoever moved it.
+  /// When any member last advanced end().
   MonotonicTime advanced() const { return advanced_; }
 
  private:
   absl::Status DiscardStrays(Timeline* timeline);
   absl::Status Tidy(Target& target);
   void MoveEnd(const Tip& end);
-  /// Brings the beginning of the range up to date with the catalog, and publishes it.
+  /// Recomputes the start of the restorable range from the catalog, and publishes the range.
   void Reckon();
   void Publish();
 
-  /// Begins anew with each timeline.
+  /// The state of the upkeep, which is reset for each timeline.
   struct Chores {
     Scrub scrub;
-    int pieces = 0;                         ///< written since the last join
-    uint64_t joined_to = 0;                 ///< they follow this entry
-    std::optional<uint64_t> joined_base{};  ///< all pieces before this copy are joined
-    std::string unfinished{};               ///< the folder of the last base copy, if that has failed
+    int pieces = 0;                         ///< pieces written since the last merge
+    uint64_t joined_to = 0;                 ///< those pieces follow this entry
+    std::optional<uint64_t> joined_base{};  ///< all pieces before this base backup are merged
+    std::string unfinished{};               ///< the folder of the last base backup, if that backup failed
     MonotonicTime next_scrub{};
     MonotonicTime next_tidy{};
-    std::chrono::nanoseconds tidy_pause{0};  ///< after the last failure
-    MonotonicTime next_mend{};               ///< the earliest time for a copy in place of damage
-    std::chrono::nanoseconds mend_pause{0};  ///< after that one
+    std::chrono::nanoseconds tidy_pause{0};  ///< back-off after the last failure
+    MonotonicTime next_mend{};               ///< earliest time for a backup that repairs corruption
+    std::chrono::nanoseconds mend_pause{0};  ///< back-off after that backup
   };
   void BeginChores();
 
@@ -90,7 +90,7 @@ class OwnTimeline {
   Timeline timeline_;
   Tip end_;
   MonotonicTime advanced_{};
-  MonotonicTime written_{};  ///< the head, by this member
+  MonotonicTime written_{};  ///< when this member last wrote the head
   Chores chores_;
 };
 

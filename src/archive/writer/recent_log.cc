@@ -32,7 +32,7 @@ RecentLog::State RecentLog::skipped() const {
 
 void RecentLog::Begin() {
   auto chunk = std::make_shared<Chunk>();
-  // Under load it gets as large as the one before.
+  // Under load, the new chunk grows as large as the previous one.
   if (open_) chunk->encoded.reserve(chunks_.back()->encoded.size());
   chunks_.push_back(std::move(chunk));
   open_ = true;
@@ -48,7 +48,7 @@ void RecentLog::ForgetTo(uint64_t index) {
   const absl::MutexLock lock(&mutex_);
   while (!chunks_.empty() && chunks_.front()->last <= index) PopFront();
   if (chunks_.empty() || chunks_.front()->first > index) return;
-  // Somebody may be reading it.
+  // Copy the chunk, because another thread may be reading it.
   auto rest = std::make_shared<Chunk>(*chunks_.front());
   rest->DropTo(index);
   bytes_ -= chunks_.front()->encoded.size() - rest->encoded.size();
@@ -60,7 +60,7 @@ std::vector<std::shared_ptr<const RecentLog::Chunk>> RecentLog::After(uint64_t i
   size_t size = 0;
   const absl::MutexLock lock(&mutex_);
   for (const std::shared_ptr<Chunk>& chunk : chunks_) {
-    // A member that took a snapshot over has not applied what lies before it.
+    // A member that installed a snapshot has not applied the entries before it, so there may be a gap.
     if (chunk->first != index + 1 || size >= bytes) break;
     index = chunk->last;
     size += chunk->encoded.size();

@@ -12,38 +12,38 @@
 
 namespace kvorum::archive {
 
-/// The entries that were applied last, as an archive has them. A copy of their own leaves those of the member
-/// to be forgotten as soon as ever, so that the next ones get memory that the processor still holds.
-/// Thread-safe.
+/// The most recently applied entries, in the archive's encoding. Copying them lets the member free its own
+/// entries as early as it would without an archive, so that new entries reuse memory that is still in the CPU
+/// cache. Thread-safe.
 class RecentLog {
  public:
-  /// Where the store stood behind an entry.
+  /// The state of the store after an entry.
   struct State {
     uint64_t index = 0;
     uint64_t term = 0;
     int64_t revision = 0;
   };
   struct Chunk : LogChunk {
-    int64_t revision = 0;  ///< behind its last entry, or some entries later
+    int64_t revision = 0;  ///< the revision after the chunk's last entry, or a few entries later
   };
 
-  /// Beyond `most_bytes` the oldest are forgotten.
+  /// The oldest entries are dropped when the total exceeds `most_bytes`.
   explicit RecentLog(size_t most_bytes) : most_bytes_(most_bytes) {}
 
-  /// In the order of the log; `revision`: behind the last one.
+  /// Entries must be added in log order. `revision` is the store's revision after the last entry.
   void Add(std::span<const raft::Entry> entries, int64_t revision);
-  /// A snapshot has taken the member there.
+  /// Notes that installing a snapshot has advanced the member to `state`.
   void Skip(const State& state);
   void ForgetTo(uint64_t index);
 
-  /// What follows `index`, of which `bytes` are enough; nothing where the first of it was forgotten. It stays
-  /// until ForgetTo.
+  /// Returns the chunks after `index`, stopping once they reach `bytes`; empty if the entry after `index` was
+  /// dropped. The entries stay in memory until ForgetTo.
   std::vector<std::shared_ptr<const Chunk>> After(uint64_t index, size_t bytes);
-  /// The entries from `first` to `last` and some around them. Less at the front where that was forgotten;
-  /// nothing where `last` is not here.
+  /// Returns the chunks that contain the entries `first` to `last`. Entries at the front are absent if they
+  /// were dropped. The result is empty if `last` is not in memory.
   Chunks Between(uint64_t first, uint64_t last);
   State last() const;
-  /// Of the last Skip.
+  /// The state passed to the last Skip.
   State skipped() const;
   size_t bytes() const;
 
@@ -54,10 +54,10 @@ class RecentLog {
   const size_t most_bytes_;
   mutable absl::Mutex mutex_;
   std::deque<std::shared_ptr<Chunk>> chunks_ ABSL_GUARDED_BY(mutex_);
-  bool open_ ABSL_GUARDED_BY(mutex_) = false;  ///< nobody else has the last chunk
+  bool open_ ABSL_GUARDED_BY(mutex_) = false;  ///< the last chunk is not shared, and may grow
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   State skipped_ ABSL_GUARDED_BY(mutex_);
-  State last_ ABSL_GUARDED_BY(mutex_);  ///< also where it was forgotten
+  State last_ ABSL_GUARDED_BY(mutex_);  ///< kept even if that entry was dropped
 };
 
 }  // namespace kvorum::archive

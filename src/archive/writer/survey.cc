@@ -29,7 +29,7 @@ absl::StatusOr<bool> Survey::Open(const Catalog& catalog) {
     return end.has_value();
   };
   absl::StatusOr<bool> opened = !catalog.empty() ? read() : false;
-  // What is not encrypted is not continued with a key. The key of an older timeline may be given up.
+  // An unencrypted timeline is not continued with a key. The key of an older timeline may have been retired.
   const bool is_passed_over =
       ConditionOf(opened.status()) == Condition::kForeign || (kinship_ && IsLocked(opened.status()));
   return is_passed_over ? false : opened;
@@ -39,8 +39,8 @@ Kinship Survey::KinshipOfEnd() {
   const Kinship kinship = log_->Knows(end_.link);
   if (kinship != Kinship::kUnknown) return kinship;
   if (!member_.origin.empty() && member_.origin != timeline_.head.origin()) return Kinship::kOther;
-  // A snapshot has taken this member past the last request. Had its cluster forked, the sender would have
-  // noticed.
+  // A snapshot has advanced this member past the last request. If the cluster had forked, the snapshot's
+  // sender would have noticed.
   const Link own = log_->LinkAt(end_.link.index);
   return !member_.is_alone && own.witness == 0 && own.term == end_.link.term ? Kinship::kSame : kinship;
 }
@@ -59,7 +59,8 @@ absl::StatusOr<Survey::Verdict> Survey::Judge(uint64_t committed) {
       const bool is_highest = timeline_.catalog.timeline == highest_;
       if (is_highest && member_.writes && member_.has_majority) NoteThatOlderOnesHaveEnded();
       if (is_highest || !member_.writes || !IsSilent(newest_)) return Verdict::kOwn;
-      // A newer one was a trial, or is of no use. Restores follow the highest number, so that has to be ours.
+      // A newer timeline was a test restore, or is unusable. Restores choose the highest number, so fork to
+      // get a higher one.
       newest_ = timeline_;
       kinship_ = Kinship::kOther;
       judged_ = catalogs_.size();
@@ -76,14 +77,15 @@ bool Survey::IsSilent(const Timeline& timeline) const {
   return timeline.head.is_closed() || timeline.LastWritten() < member_.now_ms - SilenceOf(timeline.head);
 }
 
-/// Until then, a restore cannot tell which of two clusters is meant.
+/// Records in the head that the older timelines have ended. Until then, a restore cannot tell which of two
+/// clusters is meant.
 void Survey::NoteThatOlderOnesHaveEnded() {
   if (!timeline_.head.has_parting()) return;
   kvorumpb::Parting& parting = *timeline_.head.mutable_parting();
   int64_t seen = parting.seen_unix_ms();
   for (const Catalog& catalog : std::span(catalogs_).subspan(judged_ + 1)) {
     const absl::StatusOr<Timeline> older = catalog.has_head ? ReadTimeline(*target_, catalog) : Timeline();
-    // This timeline does not depend on it, and goes on without.
+    // This timeline does not depend on the older one, so an unreadable older head is skipped.
     if (!older.ok() || older->head.complete_unix_ms() <= parting.seen_unix_ms()) continue;
     if (!IsSilent(*older)) return;
     seen = std::max(seen, older->head.complete_unix_ms());
@@ -121,7 +123,8 @@ absl::StatusOr<Timeline> Survey::Fork() {
   return next;
 }
 
-/// From the oldest entry on, this log first has nothing to compare, then the same, and then something else.
+/// Finds the last common entry by binary search. From the oldest entry on, the comparison with this log is
+/// first unknown, then equal, and then different.
 absl::StatusOr<std::optional<Position>> Survey::LastCommon(const Catalog& catalog) {
   uint64_t low = catalog.bases.empty() ? 1 : catalog.bases.front().at.index;
   uint64_t high = std::min(catalog.LastIndex(), log_->last().index);

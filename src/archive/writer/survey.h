@@ -15,12 +15,12 @@ namespace kvorum::archive {
 /// Finds the timeline that a member's log continues, in one listing of the archive.
 class Survey {
  public:
-  /// Who asks.
+  /// The member that runs the survey.
   struct Member {
     ClusterId cluster;
     std::string origin;  ///< see ArchiverOptions
     bool writes = false;
-    bool has_majority = false;  ///< lately
+    bool has_majority = false;  ///< a quorum was confirmed recently
     bool is_alone = false;
     int64_t now_ms = 0;
   };
@@ -28,32 +28,32 @@ class Survey {
   static absl::StatusOr<Survey> Begin(Target* target, OwnLog* log, Member member);
 
   enum class Verdict : uint8_t {
-    kOwn,      ///< timeline() is the one, and ends at end()
-    kAsk,      ///< it reaches beyond this log: either the member lags, or it is of another history
+    kOwn,      ///< this log continues timeline(), which ends at end()
+    kAsk,      ///< timeline() ends beyond this log: the member lags, or the history differs
     kLater,    ///< the member lags behind timeline()
-    kNone,     ///< all are of other histories, or superseded
-    kUnknown,  ///< none is known to be the one, but this log does not reach back to the end of the newest
+    kNone,     ///< all timelines have a different history, or are superseded
+    kUnknown,  ///< no timeline matches, but this log no longer reaches back to the end of the newest
   };
-  /// `committed`: an index that the cluster had not gone beyond when the survey began; 0: not known. May be
-  /// called again, but not after kOwn.
+  /// `committed` is an upper bound on the cluster's commit index at the start of the survey, or 0 if unknown.
+  /// Judge may be called again, except after kOwn.
   absl::StatusOr<Verdict> Judge(uint64_t committed);
   Timeline& timeline() { return timeline_; }
   const Tip& end() const { return end_; }
 
   bool has_timelines() const { return highest_.has_value(); }
-  /// Changes as long as somebody writes.
+  /// The total size of the listed objects, which keeps changing while any member writes.
   uint64_t bytes() const;
   size_t objects() const;
-  /// A new timeline for this log, without its tag. After kNone and kUnknown.
+  /// Returns a new timeline for this log, still without a tag. REQUIRES: Judge returned kNone or kUnknown
   absl::StatusOr<Timeline> Fork();
 
  private:
   Survey(Target* target, OwnLog* log, Member member)
       : target_(target), log_(log), member_(std::move(member)) {}
 
-  /// Of the end of timeline(). REQUIRES: it is not beyond this log
+  /// Compares the end of timeline() with this log. REQUIRES: the end is not beyond this log
   Kinship KinshipOfEnd();
-  /// False if nothing of it can be read.
+  /// Returns false if no object of the timeline is readable.
   absl::StatusOr<bool> Open(const Catalog& catalog);
   bool IsSilent(const Timeline& timeline) const;
   void NoteThatOlderOnesHaveEnded();
@@ -64,13 +64,13 @@ class Survey {
   Member member_;
   int64_t seen_ms_ = 0;                ///< see kvorumpb::Parting
   std::vector<Catalog> catalogs_;      ///< newest first
-  std::optional<TimelineId> highest_;  ///< which a restore would take
+  std::optional<TimelineId> highest_;  ///< the timeline that a restore would choose
   size_t judged_ = 0;
   bool is_open_ = false;
   Timeline timeline_;
   Tip end_;
-  Timeline newest_;                 ///< of those that can be read
-  std::optional<Kinship> kinship_;  ///< of that one
+  Timeline newest_;                 ///< the newest readable timeline
+  std::optional<Kinship> kinship_;  ///< how newest_ relates to this log
 };
 
 }  // namespace kvorum::archive

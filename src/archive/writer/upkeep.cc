@@ -16,13 +16,13 @@
 namespace kvorum::archive {
 namespace {
 
-/// A piece as large as that stays as it is: to join it costs as much as to write it did.
+/// Pieces of this size are not merged, because merging one costs as much as writing it did.
 constexpr size_t kLargePieceBytes = size_t{1} << 20;
-/// In memory at a time; what is compressed well is much more than its pieces.
+/// The limit on uncompressed entries in memory during a merge. They can be much larger than their pieces.
 constexpr size_t kMostJoinedBytes = size_t{32} << 20;
-/// After so long, nobody is still writing a base copy.
+/// An unfinished base backup that is older than this counts as abandoned.
 constexpr std::chrono::milliseconds kLongestCopy = std::chrono::hours(24);
-/// After so long without a change, a timeline counts as ended if its head does not tell.
+/// A timeline with an unreadable head counts as ended after this long without a change.
 constexpr std::chrono::milliseconds kLongestQuiet = std::chrono::hours(24);
 
 void Discard(Timeline* timeline, const std::string& name, const absl::Status& why, Logger& logger) {
@@ -33,7 +33,7 @@ void Discard(Timeline* timeline, const std::string& name, const absl::Status& wh
 
 bool IsLarge(const LogPiece& piece) { return piece.bytes >= kLargePieceBytes; }
 
-/// Joins the first of `pieces`, which follow one another, and returns how many it has dealt with.
+/// Merges a prefix of the consecutive `pieces`, and returns how many pieces were handled.
 absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<const LogPiece> pieces,
                                 Codec codec) {
   LogPart joined;
@@ -51,7 +51,7 @@ absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<co
       joined.previous = part->previous;
       end = part->LinkAt(pieces[0].first - 1);
     }
-    // A splice stays at the edge of a piece, where readers look for it.
+    // Never merge across a splice, because readers detect splices only at the boundaries of pieces.
     if (!Stitch(&end, &*part).ok()) break;
     for (raft::Entry& entry : part->entries) {
       bytes += sizeof(entry) + entry.data.size();
@@ -69,7 +69,7 @@ absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<co
   const LogPiece written{.first = pieces[0].first,
                          .last = log.marks.back(),
                          .name = NameOfLog(timeline->catalog.folder(), pieces[0].first, log.marks.back())};
-  // Its entries are about to be nowhere else.
+  // Read the merged piece back, because it is about to become the only copy of these entries.
   const absl::Status is_there = ReadPiece(target, timeline->catalog.cluster, written).status();
   if (IsLost(is_there)) timeline->Discard(written.name);
   KVORUM_RETURN_IF_ERROR(IsLost(is_there) ? absl::OkStatus() : is_there);
@@ -113,7 +113,7 @@ class Pruner {
     return RemoveBase(target_, base.folder);
   }
 
-  /// Whether all of `base` can be read; else it is discarded.
+  /// Returns whether all of `base` is readable, and discards `base` if not.
   absl::StatusOr<bool> Proves(Timeline* timeline, const BaseCopy& base) {
     absl::Status status = ReadBaseInfo(target_, timeline->catalog.cluster, base).status();
     for (uint32_t part = 0; part < base.parts && status.ok(); ++part) {
@@ -125,8 +125,8 @@ class Pruner {
     return status.ok();
   }
 
-  /// The oldest base copy goes where the next one covers all that is to be kept. `listed` has what is
-  /// damaged, too.
+  /// Removes the oldest base backup while the next one covers everything that must be kept. Unlike the
+  /// catalog of `timeline`, `listed` includes corrupt objects.
   absl::Status Shorten(Timeline* timeline, Catalog* listed) {
     Catalog* const usable = &timeline->catalog;
     KVORUM_RETURN_IF_ERROR(FinishRemoving(listed));
@@ -143,7 +143,7 @@ class Pruner {
     return absl::OkStatus();
   }
 
-  /// What an interrupted removal has left.
+  /// Removes what an interrupted removal has left behind.
   absl::Status FinishRemoving(Catalog* listed) {
     if (listed->bases.empty() || listed->log.empty()) return absl::OkStatus();
     const BaseCopy first = listed->bases.front();
@@ -152,7 +152,7 @@ class Pruner {
                                                                       : absl::OkStatus();
   }
 
-  /// Everything if `kept` is null.
+  /// Removes everything before `kept`, or the whole timeline if `kept` is null.
   absl::Status RemoveBefore(Catalog* listed, const BaseCopy* kept) {
     const uint64_t index = kept == nullptr ? listed->LastIndex() : kept->at.index;
     while (!listed->bases.empty() && (kept == nullptr || listed->bases.front().folder != kept->folder)) {
@@ -170,15 +170,15 @@ class Pruner {
     return absl::OkStatus();
   }
 
-  /// It may be the last copy of what a mistake has wiped out, so it goes as a whole only when `own` has been
-  /// there for long.
+  /// Prunes an earlier timeline. It may hold the last copy of data that was wiped by mistake, so it is
+  /// removed entirely only once `own` has existed for long enough.
   absl::Status PruneEarlier(Catalog* listed, Timeline* own) {
     const std::vector<BaseCopy> bases = own->catalog.bases;
     absl::StatusOr<Timeline> timeline = ReadTimeline(target_, *listed);
     if (IsLocked(timeline.status()))
       timeline = Timeline{.catalog = *listed, .head = {}};  // written with another key, or none
     KVORUM_RETURN_IF_ERROR(timeline.status());
-    // Behind a head that cannot be read, a quiet cluster may run.
+    // If the head is unreadable, an idle cluster may still be using this timeline.
     const bool is_unknown = listed->has_head && !timeline->head.has_to();
     const int64_t written_ms = is_unknown ? timeline->LastWritten() : timeline->head.complete_unix_ms();
     int64_t silent_ms = is_unknown ? kLongestQuiet.count() : SilenceOf(timeline->head);
@@ -189,7 +189,7 @@ class Pruner {
     if (!is_too_old && !(IsTooLarge() && bases.size() > 1)) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(const bool is_replaced, Proves(own, bases.back()));
     if (!is_replaced) return absl::OkStatus();
-    // First, so that readers take what is left for pruned, and not for damaged.
+    // Remove the head first, so that readers treat the remaining objects as pruned, not as corrupt.
     KVORUM_RETURN_IF_ERROR(target_.Remove(NameOfHead(*listed)));
     return RemoveBefore(listed, nullptr);
   }
@@ -200,7 +200,7 @@ class Pruner {
   uint64_t bytes_ = 0;
 };
 
-/// An object, and the piece or base copy that it belongs to.
+/// An object, and the piece or base backup that it belongs to.
 struct Object {
   std::string name;
   std::string owner;
@@ -208,7 +208,7 @@ struct Object {
   const BaseCopy* info_of = nullptr;
 };
 
-/// Those that restoring the entries from `first` up to `end` needs, by name.
+/// Returns the objects that are needed to restore the entries from `first` up to `end`, sorted by name.
 std::vector<Object> ObjectsBetween(const Catalog& catalog, uint64_t first, uint64_t end) {
   std::vector<Object> objects;
   for (const BaseCopy& base : catalog.bases) {
@@ -225,7 +225,7 @@ std::vector<Object> ObjectsBetween(const Catalog& catalog, uint64_t first, uint6
   return objects;
 }
 
-/// `*end`: of the piece before, and then of this one.
+/// Reads and verifies one object. `*end` is the end of the previous piece, and is advanced past this piece.
 absl::StatusOr<uint64_t> Check(Target& target, ClusterId cluster, const Object& object, Link* end) {
   if (object.info_of != nullptr) {
     KVORUM_RETURN_IF_ERROR(ReadBaseInfo(target, cluster, *object.info_of).status());
@@ -254,7 +254,7 @@ absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& lo
   piece.bytes = object.size();
   const absl::Status written = target.Write(piece.name, object);
   if (!IsPlanted(PlantedBug::kArchiveSkips)) KVORUM_RETURN_IF_ERROR(written);
-  // It may take the place of a damaged one.
+  // The new piece may replace a corrupt piece of the same name.
   auto& damaged = *timeline->head.mutable_damaged();
   damaged.erase(std::remove(damaged.begin(), damaged.end(), piece.name), damaged.end());
   const auto place = std::ranges::lower_bound(catalog->log, piece.name, {}, &LogPiece::name);
@@ -292,7 +292,7 @@ absl::StatusOr<uint64_t> Scrub::Step(Target& target, Timeline* timeline, Logger&
   const Object& object = next == objects.end() ? objects.front() : *next;
   absl::StatusOr<uint64_t> bytes = Check(target, catalog.cluster, object, &ends_[is_newest_ ? 1 : 0]);
   if (ConditionOf(bytes.status()) == Condition::kUnreadable) {
-    is_newest_ = !is_newest_;  // the same again
+    is_newest_ = !is_newest_;  // retry the same object next time
     return bytes;
   }
   last = object.name;

@@ -10,37 +10,37 @@
 
 namespace kvorum::archive {
 
-// What the writer of a timeline does besides adding to it.
+// The upkeep that the writer of a timeline performs: merging, pruning and scrubbing.
 
 /// Adds a piece to the timeline.
 absl::Status WritePiece(Target& target, Timeline* timeline, const EncodedLog& log, Codec codec);
 
-/// Makes few pieces of many small ones, of those that follow the entry `after` up to `to`. Discards what it
-/// finds damaged.
+/// Merges the small pieces after the entry `after`, up to the entry `to`, into larger ones. Discards corrupt
+/// pieces.
 absl::Status Join(Target& target, Timeline* timeline, uint64_t after, uint64_t to, Codec codec);
 
 struct Retention {
   int64_t now_ms = 0;
-  int64_t keep_ms = 0;      ///< 0: for ever
+  int64_t keep_ms = 0;      ///< 0: forever
   uint64_t keep_bytes = 0;  ///< 0: no limit
-  int64_t silent_ms = 0;    ///< a member that has closed its timeline does not come back after so long
+  int64_t silent_ms = 0;    ///< a closed timeline counts as ended after this long
 };
-/// Removes the oldest parts of `own` and of the timelines before it, and base copies that were given up.
-/// A copy is read before it takes the place of an older one. REQUIRES: its end can
-/// be restored
+/// Removes the oldest parts of `own` and of earlier timelines, and abandoned base backups. A base backup is
+/// verified before an older one is removed in its favour. REQUIRES: the end of `own` can be restored
 absl::Status Prune(Target& target, Timeline* own, const Retention& retention, Logger& logger);
 
-/// Reads a timeline again and again, an object at a time. Every other one is of what the newest state needs.
+/// Verifies a timeline continuously, one object at a time. Every second object is one that is needed to
+/// restore the newest state.
 class Scrub {
  public:
-  /// Discards the next object if it is damaged or gone. Returns its size.
+  /// Reads the next object, and discards it if it is corrupt or missing. Returns the object's size.
   absl::StatusOr<uint64_t> Step(Target& target, Timeline* timeline, Logger& logger);
 
  private:
   bool is_newest_ = false;
   std::string last_of_newest_;
   std::string last_of_older_;
-  std::array<Link, 2> ends_;  ///< of the piece that was read last, of the older and of the newest
+  std::array<Link, 2> ends_;  ///< ends of the last pieces read: [0] in the older range, [1] in the newest
 };
 
 }  // namespace kvorum::archive

@@ -15,8 +15,8 @@
 
 namespace kvorum::archive {
 
-/// Takes an object for damaged that cannot be read again and again, while others can. A writer then replaces
-/// it, and does not wait for it for ever.
+/// Reports an object as corrupt if reading it fails repeatedly while other objects are readable. The writer
+/// then replaces the object instead of waiting forever.
 class DistrustingTarget final : public Target {
  public:
   explicit DistrustingTarget(std::unique_ptr<Target> inner) : inner_(std::move(inner)) {}
@@ -50,16 +50,16 @@ class DistrustingTarget final : public Target {
   static constexpr int kMostFailures = 4;
   struct Suspect {
     int failures = 0;
-    uint64_t answers = 0;  ///< at the last of them
+    uint64_t answers = 0;  ///< answers_ at the last failure
   };
 
   const std::unique_ptr<Target> inner_;
-  uint64_t answers_ = 0;  ///< reads that have worked
+  uint64_t answers_ = 0;  ///< the number of reads that got an answer
   std::map<std::string, Suspect> suspects_;
 };
 
-/// Calls `between` before each request, so that long work does not hold up the log. Its error is the
-/// request's.
+/// Calls `between` before each request, so that long upkeep does not delay archiving the log. An error from
+/// `between` fails the request.
 class InterleavedTarget final : public Target {
  public:
   /// Borrows both.
