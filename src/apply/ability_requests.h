@@ -9,8 +9,8 @@
 
 namespace kvorum::apply {
 
-// Abilities in log entries (docs/formats.md, "Abilities and countdowns"). They stand in fields that etcd and
-// earlier releases pass over.
+// Abilities in log entries (docs/formats.md, "Capabilities and lease countdowns"). They stand in fields that
+// etcd and earlier releases pass over.
 
 /// Adds them to a kClusterMemberAttrSet.
 void AppendAbilities(std::string& request, const cluster::Abilities& abilities);

@@ -13,8 +13,8 @@
 
 namespace kvorum::bootstrap {
 
-/// The record in its file (docs/formats.md, "The record"), which is replaced as a whole. Thread-safe; all
-/// methods may wait for the disk.
+/// The record in its file (docs/formats.md, "The identity file"), which is replaced as a whole. Thread-safe;
+/// all methods may wait for the disk.
 class RecordFile {
  public:
   /// Writes nothing. The side files of release 0.2 are newer than the record, because each write removes

@@ -11,7 +11,7 @@
 namespace kvorum::cluster {
 
 /// Names of what a member can do beyond etcd and the first releases. A cluster uses an ability only while all
-/// its members have it (docs/architecture.md, "Abilities").
+/// its members have it (docs/architecture.md, "Capabilities").
 using Abilities = std::set<std::string, std::less<>>;
 
 /// Keeps to the countdowns of leases (lease::Lessor).

@@ -18,7 +18,7 @@ absl::StatusOr<std::vector<Member>> MembersFromJson(std::string_view text);
 
 /// `["a","b"]`
 std::string ToJson(const Abilities& abilities);
-/// As the cluster bucket has it (docs/formats.md, "Abilities and countdowns").
+/// As the cluster bucket has it (docs/formats.md, "Capabilities and lease countdowns").
 std::string ToJson(const AbilityState& state);
 absl::StatusOr<AbilityState> AbilityStateFromJson(std::string_view json);
 
