@@ -10,6 +10,13 @@ target_include_directories(kvorum_pch PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT
 target_link_libraries(kvorum_pch PUBLIC absl::status absl::statusor absl::strings absl::synchronization
                       absl::flat_hash_map absl::btree fmt::fmt Threads::Threads)
 
+# The slowest translation units are those above src/member, and parsing these two headers takes about a fifth of their time.
+if(KVORUM_UNITY AND NOT KVORUM_CLIENT_ONLY)
+  add_library(kvorum_member_pch STATIC EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/cmake/pch.cc)
+  target_precompile_headers(kvorum_member_pch PRIVATE ${PROJECT_SOURCE_DIR}/cmake/pch.h <member/member.h> <proto/rpc.pb.h>)
+  target_link_libraries(kvorum_member_pch PRIVATE kvorum_pch kvorum_proto)
+endif()
+
 # The same for tests, with what every test uses besides. Tests are compiled without optimization, which takes half the
 # time; what they test is optimized.
 if(KVORUM_TESTS)
@@ -68,7 +75,12 @@ function(kvorum_library name)
   endforeach()
   list(TRANSFORM ARG_USES PREPEND kvorum_)
   add_library(kvorum_${name} STATIC ${ARG_SRCS})
-  target_precompile_headers(kvorum_${name} REUSE_FROM kvorum_pch)
+  if(TARGET kvorum_member_pch AND ARG_USES MATCHES "kvorum_(member|server|bootstrap)(;|$)")
+    target_precompile_headers(kvorum_${name} REUSE_FROM kvorum_member_pch)
+    target_link_libraries(kvorum_${name} PRIVATE kvorum_proto)
+  else()
+    target_precompile_headers(kvorum_${name} REUSE_FROM kvorum_pch)
+  endif()
   target_include_directories(kvorum_${name} PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT_BINARY_DIR}/gen)
   target_link_libraries(kvorum_${name} PUBLIC kvorum_pch ${ARG_USES} ${ARG_LIBS})
   kvorum_unite(kvorum_${name})
