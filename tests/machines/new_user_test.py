@@ -1,0 +1,92 @@
+"""What a new user does on a bare Debian: an ordinary account with sudo, a shallow clone of the last commit, the README's commands."""
+
+import subprocess
+
+import bare_debian
+from bare_debian import ROOT, timed
+
+import cluster
+
+USER = "newcomer"
+
+
+def as_user(system, script):
+    return bare_debian.run(system, "cd kvorum\n" + script, USER)
+
+
+def new_system(release, folder):
+    system = bare_debian.create(release, folder / "root", ["git", "sudo"])
+    subprocess.run(["git", "clone", "--quiet", "--depth=1", f"file://{ROOT}", system / "clone"], check=True)
+    bare_debian.run(system, f"""useradd --create-home {USER} && mv /clone ~{USER}/kvorum && chown -R {USER}: ~{USER}
+                                echo '{USER} ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/{USER}""")
+    return system
+
+
+def interrupt_the_installation(system):
+    """Ctrl-C, while dpkg is at work."""
+    output = as_user(system, """
+        set -m
+        scripts/run > ../run.log 2>&1 &
+        until grep -q ^Unpacking ../run.log; do kill -0 $! || { cat ../run.log; exit 1; }; sleep 0.1; done
+        kill -INT -$! && ! wait $!
+        grep -B100 -m1 ^Unpacking ../run.log
+        test -z "$(dpkg --audit)" -a -z "$(git status --porcelain --ignored)" -a ! -e /usr/sbin/policy-rc.d""")
+    assert "libabsl-dev" in output.partition("Ctrl-C takes effect")[0], f"the packages were not listed first:\n{output}"
+
+
+def run_and_put(system):
+    client, peer = (f"http://127.0.0.1:{cluster.free_port()}" for _ in range(2))
+    output = as_user(system, f"""
+        scripts/run --listen-client-urls {client} --advertise-client-urls {client} --listen-peer-urls {peer} > ../run.log 2>&1 &
+        until curl -fs -o /dev/null {client}/health; do kill -0 $! || {{ tail -n 60 ../run.log; exit 1; }}; sleep 0.5; done
+        export ETCDCTL_ENDPOINTS={client}
+        etcdctl put greeting hello && etcdctl get greeting
+        ! grep -A8 ': warning:' ../run.log""")
+    assert output == "OK\ngreeting\nhello\n", output
+
+
+def run_the_tests(system):
+    objects = list((system / "home" / USER / "kvorum/build/release/src").glob("*/CMakeFiles/kvorum_*/**/*.o"))
+    built = [path.stat().st_mtime_ns for path in objects]
+    output = as_user(system, "scripts/test")
+    print(output[output.rindex("The slowest tests"):])
+    assert " 0 failed, 0 skipped\n\nNot run:\n  scripts/test --ci " in output
+    assert objects, "scripts/run has left no build"
+    assert built == [path.stat().st_mtime_ns for path in objects], "scripts/test has compiled the server again"
+    refusal = as_user(system, "! scripts/test --ci")
+    assert all(need in refusal for need in ("nothing was installed", "root", "Go", "npm", "micromamba", "history")), refusal
+
+
+def install_the_packages(system):
+    output = as_user(system, """scripts/package > /dev/null 2> ../package.log || { tail -n 60 ../package.log; exit 1; }
+                                sudo apt-get install -y -qq ./build/packages/*.deb > /dev/null 2>&1
+                                /usr/bin/kvorum --version && /usr/bin/kvorumctl version && /usr/bin/kvorumutl version""")
+    assert output.lower().count("kvorum version") == 3, output
+
+
+def try_as_a_new_user(release, *, keeps_git):
+    with bare_debian.workspace() as folder:
+        system = new_system(release, folder)
+        with timed("installing"):
+            interrupt_the_installation(system)
+        with timed("scripts/run, until the first put"):
+            run_and_put(system)
+        if not keeps_git:
+            as_user(system, "rm -rf .git")
+        with timed("scripts/test"):
+            run_the_tests(system)
+        with timed("scripts/package"):
+            install_the_packages(system)
+
+
+def on_debian_12():
+    """From the tests on, the sources are as in a source archive."""
+    try_as_a_new_user(12, keeps_git=False)
+
+
+def on_debian_13():
+    try_as_a_new_user(13, keeps_git=True)
+
+
+if __name__ == "__main__":
+    cluster.run_tests([on_debian_12, on_debian_13])
