@@ -152,8 +152,8 @@ TEST(SimNode, AMemberDoesNotStartWithoutItsSnapshotsWhereTheyAreDamaged) {
     ++flipped;
   }
   ASSERT_GT(flipped, 0u);
-  EXPECT_TRUE(absl::StrContains(node.Start().message(), "is damaged"));
-  EXPECT_TRUE(absl::StrContains(node.Start().message(), "is damaged"));  // nor when it is tried again
+  EXPECT_TRUE(absl::StrContains(node.Start().message(), "is corrupt"));
+  EXPECT_TRUE(absl::StrContains(node.Start().message(), "is corrupt"));  // nor when it is tried again
 }
 
 TEST(SimNode, AMemberDoesNotStartWithADatabaseAndNoLog) {

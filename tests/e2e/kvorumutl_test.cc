@@ -79,7 +79,7 @@ TEST(Kvorumutl, MakesADirectoryForEtcdAndTheWayBackIsAStart) {
   server.Terminate();
   const CommandResult refused = Shell(KvorumProgram() + "utl " + migrate);
   EXPECT_EQ(refused.exit_code, 1);
-  EXPECT_THAT(refused.err, HasSubstr("etcd was the last to run here"));
+  EXPECT_THAT(refused.err, HasSubstr("etcd was the last to use this data directory"));
 
   server.StartAs(Server::Kind::kKvorum);
   EXPECT_EQ(StoreOf(server), with_etcd);
@@ -95,7 +95,7 @@ TEST(Kvorumutl, TakesKeysOfTheV2ApiToEtcdAndBack) {
   for (const char* release : {"3.6", "3.7"}) {
     const CommandResult refused = Shell(KvorumProgram() + "utl " + migrate + release);
     EXPECT_EQ(refused.exit_code, 1) << release;
-    EXPECT_THAT(refused.err, HasSubstr("has keys of the v2 API, and etcd " + std::string(release)));
+    EXPECT_THAT(refused.err, HasSubstr("contains v2 keys, and etcd " + std::string(release)));
   }
   Kvorumutl(migrate + "3.4");
   server.StartAs(Server::Kind::kEtcd, {"--enable-v2"});
