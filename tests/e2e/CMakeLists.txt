@@ -96,6 +96,7 @@ kvorum_cluster_tests(compression storage/compression_test.py BUSY ^memory NEEDS 
 
 # Data directories of earlier releases.
 kvorum_cluster_tests(data_formats storage/data_formats_test.py)
+kvorum_cluster_tests(release_0_3_files storage/release_0_3_files_test.py)
 
 # TLS of members.
 kvorum_cluster_tests(tls tls_test.py SANITIZED BUSY cluster_lives)
