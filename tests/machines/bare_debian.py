@@ -47,8 +47,8 @@ def create(release, folder, packages=()):
 
 def command(system, script, user="root"):
     """The command that runs a bash script in `system`, in the user's home, with /tmp on tmpfs. All that it starts ends with it."""
-    prepare = """mount --bind "$0" "$0" && mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" && mount --rbind /sys "$0/sys"
-                 mount -t tmpfs -o mode=1777 tmpfs "$0/tmp" && exec env -i /usr/sbin/chroot "$0" "$@" """
+    prepare = """mount --bind "$0" "$0"; mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"; mount --rbind /sys "$0/sys"
+                 mount -t tmpfs -o mode=1777 tmpfs "$0/tmp"; exec env -i /usr/sbin/chroot "$0" "$@" """
     return ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-ec", prepare, str(system),
             "/bin/su", "--login", user, "--shell", "/bin/bash", "--command", f"set -euo pipefail\n{script}"]
 

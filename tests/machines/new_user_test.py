@@ -15,9 +15,11 @@ def as_user(system, script):
 
 
 def new_system(release, folder):
-    system = bare_debian.create(release, folder / "root", ["git", "sudo"])
+    system = bare_debian.create(release, folder / "root", ["git", "passwd", "sudo"])
     subprocess.run(["git", "clone", "--quiet", "--depth=1", f"file://{ROOT}", system / "clone"], check=True)
-    bare_debian.run(system, f"""useradd --create-home {USER} && mv /clone ~{USER}/kvorum && chown -R {USER}: ~{USER}
+    bare_debian.run(system, f"""useradd --create-home {USER}
+                                mv /clone /home/{USER}/kvorum
+                                chown -R {USER}: /home/{USER}
                                 echo '{USER} ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/{USER}""")
     return system
 
@@ -28,7 +30,8 @@ def interrupt_the_installation(system):
         set -m
         scripts/run > ../run.log 2>&1 &
         until grep -q ^Unpacking ../run.log; do kill -0 $! || { cat ../run.log; exit 1; }; sleep 0.1; done
-        kill -INT -$! && ! wait $!
+        kill -INT -$!
+        if wait $!; then exit 1; fi
         grep -B100 -m1 ^Unpacking ../run.log
         test -z "$(dpkg --audit)" -a -z "$(git status --porcelain --ignored)" -a ! -e /usr/sbin/policy-rc.d""")
     assert "libabsl-dev" in output.partition("Ctrl-C takes effect")[0], f"the packages were not listed first:\n{output}"
@@ -40,7 +43,8 @@ def run_and_put(system):
         scripts/run --listen-client-urls {client} --advertise-client-urls {client} --listen-peer-urls {peer} > ../run.log 2>&1 &
         until curl -fs -o /dev/null {client}/health; do kill -0 $! || {{ tail -n 60 ../run.log; exit 1; }}; sleep 0.5; done
         export ETCDCTL_ENDPOINTS={client}
-        etcdctl put greeting hello && etcdctl get greeting
+        etcdctl put greeting hello
+        etcdctl get greeting
         ! grep -A8 ': warning:' ../run.log""")
     assert output == "OK\ngreeting\nhello\n", output
 
@@ -60,7 +64,7 @@ def run_the_tests(system):
 def install_the_packages(system):
     output = as_user(system, """scripts/package > /dev/null 2> ../package.log || { tail -n 60 ../package.log; exit 1; }
                                 sudo apt-get install -y -qq ./build/packages/*.deb > /dev/null 2>&1
-                                /usr/bin/kvorum --version && /usr/bin/kvorumctl version && /usr/bin/kvorumutl version""")
+                                /usr/bin/kvorum --version; /usr/bin/kvorumctl version; /usr/bin/kvorumutl version""")
     assert output.lower().count("kvorum version") == 3, output
 
 
