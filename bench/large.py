@@ -204,9 +204,9 @@ def restores(server: Server) -> Iterator[tuple[str, float]]:
 def await_copy(archive: str) -> None:
     command = [os.path.join(BIN, "kvorumutl"), "list", archive]
     deadline = time.monotonic() + PATIENCE_SECONDS
-    while "  base copy  " not in subprocess.run(command, capture_output=True, text=True, check=False).stdout:
+    while "  base backup  " not in subprocess.run(command, capture_output=True, text=True, check=False).stdout:
         if time.monotonic() > deadline:
-            fail("the archive got no full copy")
+            fail("the archive got no base backup")
         time.sleep(0.2)
 
 

@@ -87,7 +87,7 @@ def a_cluster_has_both_and_its_directories_move():
             tool.run("defrag", "--command-timeout=60s", "--keepalive-timeout=60s")
             assert all(member.client().prefix("k/") == values for member in members.members)
         assert len({one["HashKV"]["hash"] for one in json.loads(tool.run("endpoint", "hashkv", "-w", "json"))}) == 1
-        assert not any("damaged" in member.log() for member in members.members)
+        assert not any(re.search(r"damaged|\bcorrupt\b(?!-)", member.log()) for member in members.members)
 
 
 def the_files_of_a_release_are_for_it():

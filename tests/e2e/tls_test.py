@@ -125,7 +125,7 @@ def certificates_change_without_a_restart():
         with open(path) as file:
             new = file.read()
         assert new != old and shown() == new
-        logged(member, "read changed TLS files", "server.pem")
+        logged(member, "reloaded the changed TLS files", "server.pem")
         client.put("after", "1")  # on a connection of before
 
         # What cannot be used is not.

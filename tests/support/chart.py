@@ -53,7 +53,7 @@ class Release:
     def roll_back(self, *revision):
         """After a refusal, it does what that advises."""
         refusal = helm("rollback", "kvorum", *revision)
-        if "pending now" in refusal:
+        if "marks the release as pending" in refusal:
             deployed = [one["revision"] for one in self.history() if one["status"] == "deployed"]
             assert not helm("rollback", "kvorum", deployed[-1], "--no-hooks")
         return refusal

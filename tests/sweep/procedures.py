@@ -172,7 +172,7 @@ def begin_segment(rig):
 
 def repair(rig):
     start(rig)
-    rig.until(lambda: "this member is repaired" in rig.victim.log(), "the repair ends")
+    rig.until(lambda: "the repair of this member is complete" in rig.victim.log(), "the repair ends")
 
 
 def defragment(rig):
@@ -244,7 +244,7 @@ def after_removal(rig):
     rig.kill(*rig.others)
     if rig.has_succeeded:
         rig.start(rig.victim)
-        rig.until(lambda: "after its removal" in rig.victim.log(), "it stays out")
+        rig.until(lambda: "this removed member may rejoin" in rig.victim.log(), "it stays out")
 
 
 @dataclasses.dataclass(frozen=True)

@@ -88,7 +88,7 @@ def harm_file(rig, run, image, path):
 def harm_while_running(rig, run, path):
     """A member that has looked at its files and calls itself healthy must be able to start again, with what it takes then."""
     def has_looked():
-        has_found = "this member is repaired" in rig.victim.log() if rig.others else not rig.is_healthy()
+        has_found = "the repair of this member is complete" in rig.victim.log() if rig.others else not rig.is_healthy()
         return has_found or rig.metric("kvorum_server_scrubs_total") >= scrubs + 2
 
     rig.start(*rig.members, flags=["--snapshot-count=1000"])

@@ -97,7 +97,7 @@ def a_member_that_cannot_compare_repairs_itself() -> None:
         damage_needle(cluster, follower)
         unchanged = [{"key": text64("big"), "target": "MOD", "mod_revision": revision}]
         assert leader.client().call("kv/txn", {"compare": unchanged, "success": [put("swapped")]})["succeeded"]
-        wait_until(lambda: "this member is repaired" in follower.log(), "the follower is repaired")
+        wait_until(lambda: "the repair of this member is complete" in follower.log(), "the follower is repaired")
         assert "checksum mismatch" in follower.log()
         cluster.check_same()
 

@@ -67,7 +67,7 @@ def a_wrong_address_ends_nobody_and_is_named():
             before = metric(members.leader(), failures) or 0
             wait_until(lambda failures=failures, before=before: (metric(members.leader(), failures) or 0) > before + 20,
                        "the leader has been refused there")
-            wait_until(lambda url=url: any("wrong address" in line and url in line for line in leader.log().splitlines()),
+            wait_until(lambda url=url: any("wrong server" in line and url in line for line in leader.log().splitlines()),
                        "the log names the address")
             members.wait_ready([leader, follower])
         server.shutdown()

@@ -41,7 +41,7 @@ def a_leader_with_other_settings_makes_room_for_the_others():
     with Fleet(flags=["--quota-backend-bytes=8000000"]) as fleet:
         odd = fleet.members[0]
         odd.flags = [*odd.flags, "--auto-maintenance=false", "--leader-priority=2"]
-        fleet.boot().says("can take 1 failure")
+        fleet.boot().says("tolerates 1 failure")
         wait_until(lambda: fleet.leader() is odd, "it leads")
         for _ in range(62):
             odd.client().put("k", cluster.noise(100_000))

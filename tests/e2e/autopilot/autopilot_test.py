@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import sys
@@ -111,14 +112,14 @@ def every_machine_is_emptied_in_turn():
                 fleet.boot(victim).settles()
             assert victim.id() != old
         assert all(set(written) <= set(member.client().prefix("k/")) for member in fleet.members)
-        fleet.says("can take 1 failure; it runs itself, and has nothing to do")
+        fleet.says("tolerates 1 failure; autopilot is on and has nothing to do")
 
 
 def founding_needs_all_and_no_sign_of_a_cluster():
     with Fleet() as fleet:
         a, b, c = fleet.members
         fleet.boot(a, b, wait=False)
-        logs(a, f"waiting for {c.peer_url}, to found a cluster")
+        logs(a, f"waiting for {c.peer_url} before bootstrapping the cluster")
         assert c.peer_url in fleet.tool(a).run("status", status=1)
         assert request(a.client_port, "GET", "/livez")[0] == 200
         fleet.boot(c).wait_ready()
@@ -127,9 +128,9 @@ def founding_needs_all_and_no_sign_of_a_cluster():
         wipe(a)
         wipe(b)
         fleet.boot(a, b, wait=False)
-        logs(a, "has its data, so no new one is founded")
-        logs(b, "has its data, so no new one is founded")
-        assert "lost its majority" in fleet.tool(c).run("status", status=1)
+        logs(a, "has data of that cluster, so no new cluster is bootstrapped")
+        logs(b, "has data of that cluster, so no new cluster is bootstrapped")
+        assert "lost quorum" in fleet.tool(c).run("status", status=1)
         c.kill()
         c.start(found_by=["--join", fleet.join, "--force-new-cluster"])
         fleet.settles()
@@ -138,11 +139,11 @@ def founding_needs_all_and_no_sign_of_a_cluster():
         wipe(a)
         wipe(b)
         fleet.boot(a, wait=False)
-        logs(a, "has its data")
+        logs(a, "has data of that cluster")
         wipe(c)
         fleet.boot(b, c, wait=False)
-        logs(a, "which this machine has met")
-        logs(c, f"which {a.peer_url} has met")
+        logs(a, "which this machine has been in contact with")
+        logs(c, f"which {a.peer_url} has been in contact with")
 
 
 def members_that_are_not_named_call_the_named_one():
@@ -159,21 +160,21 @@ def members_that_are_not_named_call_the_named_one():
 
 def what_would_split_or_stop_the_cluster_is_refused():
     with Fleet() as fleet:
-        fleet.boot().says("it runs itself")
-        assert "runs itself" in fleet.tool().run("member", "add", "x", "--peer-urls=http://127.0.0.1:1", status=1)
+        fleet.boot().says("autopilot is on")
+        assert "autopilot manages this cluster's members" in fleet.tool().run("member", "add", "x", "--peer-urls=http://127.0.0.1:1", status=1)
         follower = fleet.followers()[0]
         follower.terminate()
         follower.start(found_by=["--join", fleet.join, "--force-new-cluster"])
-        assert follower.wait() == 1 and "would make a second cluster" in follower.log()
+        assert follower.wait() == 1 and "would cause split brain" in follower.log()
 
         lonely = fleet.new_member("kvorum")
         lonely.start(found_by=["--join", lonely.peer_url, "--initial-cluster-state=existing"])
-        logs(lonely, "--initial-cluster-state is existing")
+        logs(lonely, r'--initial-cluster-state is \"existing\"')
         lonely.kill()
         lonely.start(found_by=["--join", lonely.peer_url])
         fleet.wait_ready([lonely])
         follower.start(found_by=["--join", fleet.join, "--join", lonely.peer_url])
-        logs(follower, "names a member of another cluster")
+        logs(follower, "lists a member of another cluster")
 
 
 def an_archive_is_a_sign_of_a_cluster():
@@ -185,7 +186,7 @@ def an_archive_is_a_sign_of_a_cluster():
         wait_until(lambda: any(Path(fleet.folder).glob("archive/cluster-*/base/*/info")), "there is a copy")
         wipe(member)
         fleet.boot(wait=False)
-        logs(member, "which is in the archive")
+        logs(member, "whose data is in the archive")
 
 
 def a_new_cluster_begins_with_a_backup_and_a_password():
@@ -209,9 +210,9 @@ def a_new_cluster_begins_with_a_backup_and_a_password():
         for member in fleet.members:
             member.kill()
         founder.start(found_by=["--join", fleet.join])
-        assert founder.wait() == 1 and "is not restored yet" in founder.log()
+        assert founder.wait() == 1 and "the restore has not completed" in founder.log()
         boot(revision - 1)
-        wait_until(lambda: "can take 1 failure" in as_root("open sesame", "status"), "all have joined")
+        wait_until(lambda: "tolerates 1 failure" in as_root("open sesame", "status"), "all have joined")
         assert as_root("open sesame", "get", "k") == "k\nv\n" and "user name is empty" in fleet.tool().run("get", "k", status=1)
         assert json.loads(as_root("open sesame", "put", "k", "new", "-w", "json"))["header"]["revision"] > 10**12
 
@@ -233,9 +234,9 @@ def a_dns_name_needs_an_init():
             fleet.boot(first, wait=False)
             logs(first, "kvorumctl init")
             fleet.boot(*fleet.members[1:], wait=False)
-            assert fleet.tool(first).run("init") == "The cluster runs\n"
+            assert fleet.tool(first).run("init") == "The cluster is running\n"
             fleet.settles()
-            assert fleet.tool(fleet.members[2]).run("init") == "The cluster exists already\n"
+            assert fleet.tool(fleet.members[2]).run("init") == "The cluster already exists\n"
 
 
 def a_dead_voter_is_swapped_when_a_standby_is_ready():
@@ -243,22 +244,23 @@ def a_dead_voter_is_swapped_when_a_standby_is_ready():
         fleet.boot()
         dead = fleet.followers()[0]
         dead.kill()
-        fleet.says(f"can take no failure; waiting for another machine: {dead.name} has been silent")
+        fleet.says(f"tolerates 0 failures (the next voter failure can stop writes); "
+                   f"waiting for another machine: {dead.name} has been unreachable")
         assert "must not be stopped" in fleet.tool().run("status", fleet.leader().name, status=1)
         fleet.tool().run("pause")
         spare = fleet.new_member("kvorum")
         fleet.boot(spare, wait=False)
-        logs(spare, "it is paused")
+        logs(spare, "autopilot is paused")
         fleet.says("paused")
         fleet.tool().run("resume")
-        fleet.says("can take 1 failure")
+        fleet.says("tolerates 1 failure")
         said = "".join(member.log() for member in fleet.members)
-        assert f"demoting {dead.name}: it has been silent" in said and "promoting m4" in said
+        assert f"demoting {dead.name}: it has been unreachable" in said and "promoting m4" in said
         assert "may be stopped now" in fleet.tool().run("status", "m4")
 
         wait_until(lambda: len(fleet.roles()) == 3, "the dead one is forgotten")
         fleet.boot(dead)
-        assert "has replaced it while it was away" in dead.log()
+        assert "replaced this member while it was unavailable" in dead.log()
         fleet.settles(**{dead.name: "standby"})
         dead.client().put("a standby", "serves")
 
@@ -292,7 +294,7 @@ def a_clone_is_refused():
         clone = fleet.new_member("kvorum")
         shutil.copytree(original.directory, clone.directory)
         fleet.boot(original).boot(clone, wait=False)
-        assert clone.wait() == 1 and f"is a clone: member {old:x} runs at {original.peer_url}" in clone.log()
+        assert clone.wait() == 1 and f"is a clone: member {old:x} is already running at {original.peer_url}" in clone.log()
         original.kill()
         fleet.boot(clone)
         assert clone.id() != old
@@ -309,12 +311,13 @@ def only_those_with_the_secret_join():
         for flags in ([], ["--join-secret-file", f"{fleet.folder}/wrong"]):
             stranger = fleet.new_member("kvorum", flags=flags)
             fleet.boot(stranger, wait=False)
-            logs(stranger, "has another secret")
+            wait_until(lambda stranger=stranger: re.search("the join secrets differ|has a different join secret", stranger.log()),
+                       f"{stranger.name} logs that the secrets differ")
             stranger.kill()
         secret.write_text("0123456789abcdef", encoding="ascii")
         fleet.grow("--join-secret-file", str(secret))
         assert fleet.roles() == [("m1", "voter"), ("m4", "standby")]
-        fleet.says("waiting for another machine: 1 of 3 members vote")
+        fleet.says("waiting for another machine: the cluster has 1 of 3 voters")
 
 
 def only_those_with_a_certificate_join():
@@ -357,9 +360,9 @@ def a_cluster_of_etcd_is_switched():
             fleet.boot(member)
             if member is fleet.members[0]:
                 fleet.move_leader(member)
-                wait_until(lambda member=member: "waiting for m2, m3 to run as Kvorum with --join" in fleet.tool(member).run(
+                wait_until(lambda member=member: "waiting for m2, m3 to run Kvorum with --join" in fleet.tool(member).run(
                     "status", status=None).replace("m3, m2", "m2, m3"), "it waits")
-        fleet.says("it runs itself")
+        fleet.says("autopilot is on")
         wipe(fleet.members[0])
         fleet.boot(fleet.members[0]).settles()
         assert fleet.members[0].client().get("k") == "v"
@@ -374,7 +377,7 @@ def voters_are_spread_and_led_by_priority():
         fleet.settles(m1="standby", m4="arbiter")
         wait_until(lambda: fleet.leader().name == "m2", "the preferred member leads")
         fleet.tool(fleet.members[1]).run("move-leader", "m4")
-        logs(fleet.members[3], "handing the leadership to")
+        logs(fleet.members[3], "transferring leadership to")
         wait_until(lambda: fleet.leader().name == "m2", "it leads again")
 
 
@@ -448,11 +451,12 @@ def history_never_fills_the_quota():
 
 
 def others_decide_how_much_history_there_is():
-    for flags, key in ((["--auto-compaction-retention=1h"], "k"), ([], "compact_rev_key")):
+    for flags, key, why in ((["--auto-compaction-retention=1h"], "k", "--auto-compaction-retention controls how much history"),
+                            ([], "compact_rev_key", "Kubernetes controls compaction")):
         with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", *flags) as tool:
             client = tool.members[0].client()
             first = client.put(key, "1")
-            wait_until(lambda tool=tool, client=client: "decides how much history" in tool.run("status") or
+            wait_until(lambda tool=tool, client=client, why=why: why in tool.run("status") or
                        not client.put("k", cluster.noise(100_000)), "it warns")
             with contextlib.suppress(cluster.Refused):
                 while client.put("k", cluster.noise(100_000)) < 200:

@@ -62,7 +62,7 @@ def a_name_with_both_kinds_of_addresses_gives_each_machine_once():
             (member,) = fleet.members
             member.start(found_by=["--join", "kv.test", "--dns-server", dns.address])
             logs(member, "kvorumctl init")
-            assert fleet.tool().run("init") == "The cluster runs\n"
+            assert fleet.tool().run("init") == "The cluster is running\n"
             other = fleet.new_member("kvorum", flags=[f"--{flag}-peer-urls=http://[::1]:{member.listen_port}" for flag in ("listen", "initial-advertise")])
             other.start(found_by=["--join", "kv.test", "--dns-server", dns.address])
             fleet.settles(m2="standby")

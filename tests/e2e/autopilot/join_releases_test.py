@@ -17,7 +17,7 @@ def install(fleet, member, program, written):
     with writing(next(other for other in fleet.members if other is not member), written):
         member.terminate()
         member.program = program
-        fleet.boot(member).says("can take 1 failure")
+        fleet.boot(member).says("tolerates 1 failure")
 
 
 def a_cluster_with_a_secret_is_upgraded_and_goes_back():
@@ -25,7 +25,7 @@ def a_cluster_with_a_secret_is_upgraded_and_goes_back():
     with Fleet() as fleet:
         for member in fleet.members:
             member.program = old
-        with_secret(fleet).boot().says("it runs itself")
+        with_secret(fleet).boot().says("autopilot is on")
         ids = [member.id() for member in fleet.members]
         for _ in range(2):
             for member in fleet.members:
@@ -51,7 +51,7 @@ def both_releases_found_and_join_one_cluster():
     with Fleet() as fleet:
         a, b, c = with_secret(fleet).members
         a.program = b.program = kvorum_release.program("0.2")
-        fleet.boot().says("it runs itself")
+        fleet.boot().says("autopilot is on")
         c.client().put("k", "v")
         for member in (a, c):
             wipe(member)

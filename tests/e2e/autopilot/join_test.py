@@ -87,7 +87,7 @@ def a_member_that_has_never_run_opens_no_door():
         fleet.boot().add("kvorum", learner=True, start=False)
         member.terminate()  # which saves what it knows
         Path(member.directory, "member/identity").unlink()
-        assert plain_status(fleet.boot(member).members[0]) == 401 and "plain peers are accepted" not in member.log()
+        assert plain_status(fleet.boot(member).members[0]) == 401 and "unencrypted peer connections are accepted" not in member.log()
 
 
 def a_proxy_that_ends_tls_still_gets_through():
@@ -95,7 +95,7 @@ def a_proxy_that_ends_tls_still_gets_through():
         (member,) = with_secret(fleet).members
         member.flags.append("--initial-advertise-peer-urls=https://127.0.0.1:1")
         fleet.boot()
-        assert plain_status(member) == 200 and "whoever reaches the peer port" in member.log()
+        assert plain_status(member) == 200 and "anyone who can reach the peer port" in member.log()
 
 
 def a_certificate_is_no_secret():
@@ -165,7 +165,7 @@ def old_members_of_a_forced_cluster_stay_out():
         assert b.wait() == 0 and c.wait() == 0
         a.kill()
         fleet.boot(b, wait=False)
-        logs(b, "may come back after its removal")
+        logs(b, "whether this removed member may rejoin")
         c.start()
         assert c.wait() == 0 and "permanently removed" in cluster.tail(c.log_path, 2)
 
@@ -206,7 +206,7 @@ def members_that_were_added_by_hand_learn_of_a_forcing():
         for member in (b, c, a):
             member.terminate()
             fleet.boot(member)
-        fleet.says("it runs itself")
+        fleet.says("autopilot is on")
         a.kill()
         d = fleet.grow()
         for member in (b, c, d):
@@ -226,7 +226,7 @@ def a_copy_without_its_record_still_looks_for_the_original():
         shutil.copytree(original.directory, copy.directory, ignore=shutil.ignore_patterns("identity"))
         fleet.boot(original)
         copy.start(found_by=["--join", copy.peer_url])
-        assert copy.wait() == 1 and f"runs at {original.peer_url} already" in copy.log()
+        assert copy.wait() == 1 and f"is already running at {original.peer_url}" in copy.log()
 
 
 def restore(fleet, member):
@@ -254,7 +254,7 @@ def a_commit_that_no_voter_has_is_not_waited_for():
             fleet.boot(member, wait=False)
             logs(member, "now serving peer")
         fleet.wait_ready()
-        assert "going on without it" in a.log() + b.log()
+        assert "continuing without that entry" in a.log() + b.log()
 
 
 def a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one():
@@ -311,7 +311,7 @@ def old_image_comes_back(is_deposed_first):
             # By then its own greetings have timed out.
             wait_until(lambda: any("prober detected unhealthy status" in member.log() for member in others), "the others miss it")
             first.signal(signal.SIGCONT)
-        logs(first, "this member is repaired")
+        logs(first, "the repair of this member is complete")
         fleet.wait_ready()
         assert first.client().get("k") == "true"
 
@@ -337,8 +337,8 @@ def machines_that_disagree_say_how():
                 member.start(found_by=["--join", fleet.join, *flags])
 
         boot(["--initial-cluster-token=a"], [])
-        logs(a, f"{b.peer_url} has another --initial-cluster-token")
-        logs(b, f"{a.peer_url} has another --initial-cluster-token")
+        logs(a, f"{b.peer_url} has a different --initial-cluster-token")
+        logs(b, f"{a.peer_url} has a different --initial-cluster-token")
         boot(["--leader-priority=2"], [f"--restore-from={old.folder}/b.db"])
         logs(a, "differ in --restore-from")
         logs(b, "differ in --restore-from")
@@ -358,7 +358,7 @@ def a_token_keeps_a_machine_out_of_another_cluster():
         fleet.boot()  # it remembers the token
         other = fleet.new_member("kvorum", flags=["--initial-cluster-token=production"])
         fleet.boot(other, wait=False)
-        logs(other, "has another --initial-cluster-token")
+        logs(other, "has a different --initial-cluster-token")
         fleet.grow("--initial-cluster-token=staging")
         assert [name for name, _ in fleet.roles()] == ["m1", "m3"]
 

@@ -19,7 +19,7 @@ def five_voters_stay_five_until_fewer_are_asked_for():
         for member in fleet.members:
             member.terminate()
             fleet.boot(member)
-        fleet.says("can take 2 failures; it runs itself, and has nothing to do")
+        fleet.says("tolerates 2 failures; autopilot is on and has nothing to do")
         assert "demoting" not in "".join(member.log() for member in fleet.members)
         for member in fleet.members:
             member.terminate()
@@ -30,7 +30,7 @@ def five_voters_stay_five_until_fewer_are_asked_for():
 
 def a_replacement_is_not_ready_before_it_votes():
     with Fleet(flags=["--promote-after=3s"]) as fleet:
-        fleet.boot().says("can take 1 failure")
+        fleet.boot().says("tolerates 1 failure")
         victim = fleet.followers()[0]
         wipe(victim)
         fleet.boot(victim)

@@ -196,12 +196,12 @@ def only_what_a_newer_base_covers_is_removed() -> None:
                                "the oldest part goes")
             member.terminate()
             assert "every point in time can be restored" in run("kvorumutl", "verify", place)
-            oldest = re.search(r"base copy  (\S+ \S+)  revision (\d+)", run("kvorumutl", "list", place))
+            oldest = re.search(r"base backup  (\S+ \S+)  revision (\d+)", run("kvorumutl", "list", place))
             assert oldest and int(oldest[2]) > 1
             new = restored(place, os.path.join(folder, "new"), "--to-revision", oldest[2])
             new.kill()
             another = os.path.join(folder, "another")
-            assert "begins later" in run("kvorumutl", "restore", place, "--to-revision", "1", "--data-dir", another, status=1)
+            assert "before the start of the archive" in run("kvorumutl", "restore", place, "--to-revision", "1", "--data-dir", another, status=1)
             # The same command reaches the time that the list shows.
             new = restored(place, another, "--to-time", oldest[1])
             new.kill()

@@ -77,7 +77,7 @@ def a_forced_cluster_begins_a_timeline():
         assert '"timeline":"2-' in run("kvorumutl", "get", place, "new0")
         for command in ("list", "verify"):
             told = run("kvorumutl", command, place)
-            assert re.search(r"timeline 2-\w+ parts from timeline 1 behind log entry \d+", told), told
+            assert re.search(r"timeline 2-\w+ branches from timeline 1 after log entry \d+", told), told
             assert "timeline 3" not in told
 
 
@@ -187,7 +187,7 @@ def everything_tells_the_range_or_the_error():
         member = members.start().members[0]
         revision = fill(member, "key", 3)
         doctor = ("kvorumctl", "--endpoints", member.endpoint, "doctor")
-        assert "the archive can restore every point from" in run(*doctor)
+        assert "the archive allows a point-in-time restore from" in run(*doctor)
         assert 0 < metric(member, "kvorum_archive_restorable_from_timestamp_seconds") <= metric(
             member, "kvorum_archive_restorable_to_timestamp_seconds")
         wait_until(lambda: member.client().call("console/session", {}).get("archive_to_revision") == str(revision), "it is told")
@@ -195,7 +195,7 @@ def everything_tells_the_range_or_the_error():
         Path(place).touch()
         wait_until(lambda: "cannot write to the archive" in member.log(), "an idle member notices")
         assert failing(member) and metric(member, "kvorum_archive_restorable_to_timestamp_seconds") == 0
-        assert re.search(f"CRITICAL: the archive of .* cannot be relied on: .*{place}", run(*doctor, status=1))
+        assert re.search(f"CRITICAL: the archive of .* is failing: .*{place}", run(*doctor, status=1))
         os.remove(place)
         wait_until(lambda: not failing(member), "it heals")
 
@@ -211,7 +211,7 @@ def a_file_system_that_hangs_does_not_delay_a_stop():
         start(member)
         revision = member.client().put("key1", "key")
         member.terminate()
-        assert "does not answer" in member.log() and "the archive may lack the last changes" in member.log()
+        assert "is not responding" in member.log() and "the latest changes may not be archived" in member.log()
         os.rename(f"{place}.head", head)
         start(member)
         fill(member, "key", 0)
@@ -240,7 +240,7 @@ def an_encrypted_archive_keeps_its_secrets_while_keys_change():
         assert "--archive-key-file" in run("kvorumutl", "export", place, status=1)
         assert "timeline 1 is not encrypted" in run("kvorumutl", "verify", place, key_flag)
         keys.write_text(second)
-        assert "a key that --archive-key-file lacks" in run("kvorumutl", "verify", place, key_flag, "--timeline=2", status=1)
+        assert "a key that is not in --archive-key-file" in run("kvorumutl", "verify", place, key_flag, "--timeline=2", status=1)
         start(member, key_flag)  # the old key was dropped too early
         fill(member, "later", 3)
         assert exported(place, key_flag) == {"plain": 1, "secret": 2, "later": 3}
@@ -268,7 +268,7 @@ def what_version_2_stored_is_restored():
         stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-2.tar.xz"
         subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
         place, key_flag = f"{members.folder}/archive", f"--archive-key-file={members.folder}/keys"
-        assert "parts from timeline 1" in run("kvorumutl", "verify", place, key_flag)
+        assert "branches from timeline 1" in run("kvorumutl", "verify", place, key_flag)
         assert exported(place, key_flag) == exported(f"{members.folder}/data") == {"both": 3, "new": 2}
         assert exported(place, key_flag, "--timeline=1") == {"both": 3, "lost": 4}
         for source in ((place, key_flag), (f"{members.folder}/data",)):
@@ -297,7 +297,7 @@ def the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():
         shutil.copytree(old.directory, drill.directory)
         start(old)
         fill(old, "old", 1)
-        wait_until(lambda: "unchanged" in run("kvorumutl", "list", place), "it is quiet")
+        wait_until(lambda: "idle until" in run("kvorumutl", "list", place), "it is quiet")
         old.signal(signal.SIGSTOP)  # as between two of its looks
         start(drill)
         wait_until(lambda: drill.client().put("k", "drill") and drill.log().count("removed the oldest part") > 10, "the copy prunes")
@@ -327,7 +327,7 @@ def a_stop_says_what_the_archive_lacks():
             member.client().put("key1", "key")
             member.terminate()
             has_all = exported(place) == {"key": 2}
-            assert has_all != ("the archive may lack" in member.log()) and (has_all or lost != "nothing"), lost
+            assert has_all != ("may not be archived" in member.log()) and (has_all or lost != "nothing"), lost
 
 
 def a_key_that_is_wrong_for_a_moment_spoils_nothing():
@@ -379,10 +379,10 @@ def a_start_has_the_choices_of_a_restore():
         member.start(found_by=[*flags, "--restore-timeline=1", f"--restore-to-index={index}"])
         members.wait_ready()
         assert [member.client().get(key) for key in ("old1", "new1")] == ["old", None]
-        assert "is ignored" not in member.log()
+        assert "ignoring --restore-from" not in member.log()
         member.terminate()
         member.start(found_by=flags)
-        wait_until(lambda: "--restore-from is ignored" in member.log(), "it says why it does not restore")
+        wait_until(lambda: "ignoring --restore-from" in member.log(), "it says why it does not restore")
 
 
 def a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():

@@ -63,7 +63,7 @@ def a_time_is_repeated_as_it_was_understood():
         assert re.search(r"\d\d:\d\d:\d\d\+09:00 is revision 2\n", run(*command, "now", TZ="Asia/Tokyo"))
         assert "is in the future" in run(*command, "2999-01-01", status=128)
         for changed in ("2025-03-30 02:30", "2025-10-26 02:30"):
-            assert "add its offset" in run(*command, changed, status=128, TZ="Europe/Berlin")
+            assert "add the UTC offset" in run(*command, changed, status=128, TZ="Europe/Berlin")
 
 
 def whatever_reads_a_snapshot_checks_it():
@@ -72,7 +72,7 @@ def whatever_reads_a_snapshot_checks_it():
         file = Path(members.folder, "snapshot")
         run("kvorumutl", "snapshot", "save", str(file), "--endpoints", members.endpoints())
         damaged = file.read_bytes().replace(b"be damaged", b"be dxmaged")
-        for cut, status, text in ((0, 1, "expected sha256"), (10, 1, "is cut off"), (32, 0, "has no checksum")):
+        for cut, status, text in ((0, 1, "expected sha256"), (10, 1, "is truncated"), (32, 0, "has no checksum")):
             file.write_bytes(damaged[:len(damaged) - cut])
             assert text in run("kvorumutl", "snapshot", "status", str(file), status=status)
             assert text in run("kvorumutl", "restore", str(file), "--data-dir", f"{file}.{cut}", status=status)
@@ -133,11 +133,11 @@ def the_log_of_another_member_is_refused():
             members.any_client().put("k", "v")
             members.members[0].terminate()
         shutil.rmtree(logs[0])
-        assert "there is no log" in run("kvorumutl", "export", one.members[0].directory, status=1)
+        assert "there is no WAL" in run("kvorumutl", "export", one.members[0].directory, status=1)
         logs[0].symlink_to(logs[1])
-        assert "is that of member" in run("kvorumutl", "export", one.members[0].directory, status=1)
+        assert "belongs to member" in run("kvorumutl", "export", one.members[0].directory, status=1)
         Path(one.members[0].directory, "member/identity").unlink()
-        assert "is that of member" in run("kvorumutl", "export", one.members[0].directory, status=1)
+        assert "belongs to member" in run("kvorumutl", "export", one.members[0].directory, status=1)
 
 
 def the_log_may_go_into_an_empty_directory():
@@ -164,7 +164,7 @@ def a_second_try_removes_only_what_the_first_has_made():
         restore = ("kvorumutl", "restore", f"{members.folder}/db", "--data-dir")
         mark = Path(member.directory, "restoring")
         mark.touch()
-        assert "not of the restore" in run(*restore, member.directory, status=1)
+        assert "not created by the interrupted restore" in run(*restore, member.directory, status=1)
         mark.unlink()
         assert members.start().any_client().get("k") == "nowhere else"
         other = Path(members.folder, "other")
@@ -172,7 +172,7 @@ def a_second_try_removes_only_what_the_first_has_made():
         for name in ("restoring", "notes"):
             (other / name).touch()
         assert "not empty" in run(*restore, str(other), status=1) and (other / "restoring").exists()
-        assert "no room" in run(*restore, f"{other}2", f"--bump-revision={2**63 - 1}", "--mark-compacted", status=1)
+        assert "--bump-revision is too large" in run(*restore, f"{other}2", f"--bump-revision={2**63 - 1}", "--mark-compacted", status=1)
 
 
 def a_second_try_spares_a_log_that_another_member_has_got():
@@ -237,7 +237,7 @@ def a_mirror_knows_a_cluster_by_its_history():
         copy.advertised_port = source.advertised_port  # so it has the same IDs
         twins.start()
         tool = Tool([source], members.folder)
-        assert "its own copies" in tool.run("make-mirror", f"http://localhost:{source.client_port}", status=128)
+        assert "its own output" in tool.run("make-mirror", f"http://localhost:{source.client_port}", status=128)
         with tool.running("make-mirror", copy.endpoint) as mirror:
             source.client().put("consumed", "v")
             cluster.wait_until(lambda: copy.client().get("consumed"), "it is copied")

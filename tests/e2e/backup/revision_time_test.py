@@ -75,7 +75,7 @@ def changes_are_listed_though_they_were_compacted():
         told = run("kvorumutl", "changes", place, "key", "--from-revision=2")
         assert re.findall(r"  revision (.*)", told) == ["2  put key = a\\x1bb", "3  del key"], told
         archived(place, client.put("lock", "held", lease=client.call("lease/grant", {"TTL": "600"})["ID"]))
-        assert "~ lock: left out" in run("kvorumutl", "export", place)
+        assert "~ lock: skipped" in run("kvorumutl", "export", place)
         assert '"held"' in run("kvorumutl", "export", place, "--with-leased")
         run("kvorumutl", "snapshot", "save", f"{place}.db", "--endpoints", members.endpoints())
         assert "were compacted" in run("kvorumutl", "changes", f"{place}.db", "--from-revision=2", status=1)
@@ -94,7 +94,7 @@ def no_time_is_guessed_while_etcd_leads():
         members.move_leader(ours)
         last = ours.client().put("key", "4")
         assert revision_at(ours, known) == first and revision_at(ours, "now") == last
-        assert f"not known when revisions {last - 1} to {last - 1}" in revision_at(ours, unknown, status=1)
+        assert f"the times of revisions {last - 1} to {last - 1} are unknown" in revision_at(ours, unknown, status=1)
         members.check_same()
 
 
@@ -108,7 +108,7 @@ def a_time_behind_the_end_is_restored_only_if_nothing_is_missing():
         member.start()  # without the archive
         wait_until(member.serves, "it serves")
         member.client().put("key", "not archived")
-        assert "may lack later changes" in run("kvorumutl", "get", place, "key", "--to-time", passing_second(), status=1)
+        assert "; later changes may be missing" in run("kvorumutl", "get", place, "key", "--to-time", passing_second(), status=1)
 
 
 if __name__ == "__main__":

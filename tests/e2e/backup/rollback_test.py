@@ -49,7 +49,7 @@ def a_rollback_is_not_stopped_by_one_members_flag():
         for member in others:
             member.flags.append("--auto-maintenance")
         tool = Fleet.tool(members.start(), odd)
-        wait_until(lambda: "can take 1 failure" in tool.run("status", status=None), "all are known")
+        wait_until(lambda: "tolerates 1 failure" in tool.run("status", status=None), "all are known")
         before = stock(tool, 10_000)
         tool.run("del", "--prefix", "shop/")
         tool.run("rollback", "shop/", "--to", str(before), "--yes")

@@ -97,7 +97,7 @@ def credentials_come_from_each_source():
             assert signer(bucket.requests[-1]) == name
         bucket.requests.clear()
         assert "no credentials for s3" in ask()
-        assert "ends with status 3" in ask(AWS_PROFILE="failing", AWS_EC2_METADATA_DISABLED="false")
+        assert "exited with status 3" in ask(AWS_PROFILE="failing", AWS_EC2_METADATA_DISABLED="false")
         assert "needs a source_profile" in ask(AWS_PROFILE="circle")
         assert "neither https nor" in ask(AWS_CONTAINER_CREDENTIALS_FULL_URI=bucket.url.replace("//", "//localhost@"))
         assert not bucket.requests
@@ -171,7 +171,7 @@ def two_pieces_that_stay_unreadable_are_replaced():
             put(bucket, member)
         hidden = sorted(key for key in bucket.objects.copy() if "/log/" in key)[-2:]
         bucket.before = lambda request: error(403, "AccessDenied") if request.kind == "GET" and request.key in hidden else None
-        cluster.wait_until(lambda: "writing to the archive again" in member.log(), "it goes on without them", 2 * cluster.PATIENCE)
+        cluster.wait_until(lambda: "writing to the archive has resumed" in member.log(), "it goes on without them", 2 * cluster.PATIENCE)
         put(bucket, member)
 
 
@@ -265,7 +265,7 @@ def a_join_does_not_hold_up_the_log_or_a_stop():
         assert len(removals) <= before + 3
         member.client().put("k", "last")
         member.terminate()
-        assert run("kvorumutl", "get", PLACE, "k", **bucket.variables()).startswith("last") and "may lack" not in member.log()
+        assert run("kvorumutl", "get", PLACE, "k", **bucket.variables()).startswith("last") and "may not be archived" not in member.log()
 
 
 def what_is_not_supported_is_named():

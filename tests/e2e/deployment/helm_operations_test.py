@@ -57,7 +57,7 @@ class Day:
         good = [one for one in revisions if "limits" not in run(program("helm"), "get", "values", "kvorum", "--revision", one)]
         password = self.release.secret("kvorum-root")
         refusal = self.release.roll_back(self.chance.choice(good))
-        assert not refusal or "would take the member" in refusal or (self.missing and "lose the majority" in refusal), refusal
+        assert not refusal or "would remove the running member" in refusal or (self.missing and "cause quorum loss" in refusal), refusal
         assert self.release.secret("kvorum-root") == password
         yield
 

@@ -68,7 +68,7 @@ def a_new_user_follows_the_notes_and_the_refusals():
 
             with release.pending("kvorum-0"):
                 assert "would lose the majority" in release.upgrade("podLabels.a=b")
-                assert "lose the majority" in release.roll_back()
+                assert "cause quorum loss" in release.roll_back()
                 assert not release.upgrade("podLabels.a=b", "updateStrategy=OnDelete")
                 assert "would lose the majority" in release.upgrade("podLabels.a=b")
                 kubectl("delete", "--wait=false", "pod/kvorum-2")
@@ -96,12 +96,12 @@ def no_set_of_empty_pods_founds_a_second_cluster():
         with Witness(release):
             first = release.uids()["kvorum-0"]
             assert not release.upgrade("members=5") and release.settles() == 5 and release.uids()["kvorum-0"] == first
-            assert "would take the member" in release.roll_back()
+            assert "would remove the running member" in release.roll_back()
             assert "would lose the majority" in release.upgrade("members=1")
             assert not release.upgrade("podLabels.a=b") and release.settles() == 3
         kubectl("wait", "--for=jsonpath={.data.ETCD_INITIAL_CLUSTER_STATE}=existing", "configmap/kvorum-founded")
         release.lose_volumes(*release.pods())
-        wait_until(lambda: all("--initial-cluster-state is existing" in release.kubernetes.logs(pod) for pod in release.pods()), "all wait")
+        wait_until(lambda: all(r'--initial-cluster-state is \"existing\"' in release.kubernetes.logs(pod) for pod in release.pods()), "all wait")
         wait_until(lambda: all(pod["status"].get("containerStatuses", [{}])[0].get("started") for pod in release.pods().values()), "they count as alive")
         assert not release.metrics()
         release.uninstall()

@@ -234,7 +234,7 @@ def kubeadm_goes_back_to_an_old_etcd_after_a_kill():
         kubeadm("3.7.0-kvorum.0.2.0", "etcd", "local")
         serves("3.7")
         os.kill(server(), signal.SIGTERM)
-        wait_until(lambda: "has nothing new" in node.logs("etcd-node0"), "a restart imports nothing", PATIENCE)
+        wait_until(lambda: "has no newer data" in node.logs("etcd-node0"), "a restart imports nothing", PATIENCE)
         serves("3.7")
 
         os.kill(server(), signal.SIGSTOP)  # so that the kubelet has to kill it

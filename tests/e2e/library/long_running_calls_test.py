@@ -162,7 +162,7 @@ def restart(scene, between=lambda: None):
 def restarts(scene, check):
     restart(scene, lambda: scene.processes[0].wait_for("still trying"))
     check()
-    scene.processes[0].wait_for("answers again")
+    scene.processes[0].wait_for("is available again")
 
 
 def compactions(scene, check):
@@ -330,7 +330,7 @@ def a_restore_is_noticed_although_the_revision_has_caught_up():
             member.start()
             scene.write(20)
             scene.signal(signal.SIGCONT)
-            assert watch.wait() != 0 and "is another change now" in watch.said(), watch.said()
+            assert watch.wait() != 0 and "now holds a different change" in watch.said(), watch.said()
 
 
 if __name__ == "__main__":

@@ -21,14 +21,14 @@ def doctor_says(fleet, text, *members):
 
 def all_say_the_same_of_a_frozen_voter():
     with Fleet() as fleet:
-        fleet.boot().says("can take 1 failure")
+        fleet.boot().says("tolerates 1 failure")
         leader, (other, frozen) = fleet.leader(), fleet.followers()
         frozen.signal(signal.SIGSTOP)
         for asked in (leader, other):
             tool = fleet.tool(asked)
-            wait_until(lambda tool=tool: "can take no failure" in tool.run("status"), "the status knows")
-            assert re.search(rf"{frozen.name} .* silent", tool.run("status"))
-            assert f"{frozen.name} (http://{frozen.endpoint}) does not answer" in tool.run("doctor", status=1)
+            wait_until(lambda tool=tool: "tolerates 0 failures" in tool.run("status"), "the status knows")
+            assert re.search(rf"{frozen.name} +[│|] .* unreachable", tool.run("status"))
+            assert f"{frozen.name} (http://{frozen.endpoint}) is unreachable" in tool.run("doctor", status=1)
             assert f"{frozen.endpoint} is unhealthy" in tool.run("endpoint", "health", "--cluster", status=1)
             shown = asked.client().call("console/members", {})
             assert shown["service"] == "works" and sorted(one["state"] for one in shown["members"]) == ["silent", "well", "well"]
@@ -37,31 +37,31 @@ def all_say_the_same_of_a_frozen_voter():
 
 def the_advice_on_a_silent_member_works():
     with Fleet() as fleet:
-        fleet.boot().says("can take 1 failure")
+        fleet.boot().says("tolerates 1 failure")
         victim = fleet.followers()[0]
         victim.kill()
-        doctor_says(fleet, "restart it with its data")
-        fleet.boot(victim).says("can take 1 failure")
+        doctor_says(fleet, "restart the member with its existing data directory")
+        fleet.boot(victim).says("tolerates 1 failure")
         wipe(victim)
         doctor_says(fleet, "start a new machine with --join")
-        fleet.boot(victim).says("can take 1 failure; it runs itself, and has nothing to do")
+        fleet.boot(victim).says("tolerates 1 failure; autopilot is on and has nothing to do")
 
 
 def the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong():
     with Fleet() as fleet:
-        fleet.boot().says("can take 1 failure")
+        fleet.boot().says("tolerates 1 failure")
         last, *others = fleet.members
         last.client().put("k", "v")
         for member in others:
             member.kill()
-        said = doctor_says(fleet, "is in an unknown state")
-        assert "Start the members again with their data" in said and "remove it" not in said
+        said = doctor_says(fleet, "may have lost quorum: as seen from")
+        assert "Restart the failed members with their existing data directories" in said and "remove it" not in said
         assert fleet.status()["service"] == "unknown"
-        fleet.boot(*others).says("can take 1 failure")
+        fleet.boot(*others).says("tolerates 1 failure")
 
         last.terminate()
         last.start(found_by=["--join", fleet.join, "--force-new-cluster"])
-        assert last.wait() == 1 and "would make a second cluster" in last.log()
+        assert last.wait() == 1 and "would cause split brain" in last.log()
         for member in others:
             wipe(member)
         last.start(found_by=["--join", fleet.join, "--force-new-cluster"])
@@ -71,7 +71,7 @@ def the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong():
 
 def the_missing_are_named_where_nobody_can_log_in():
     with Fleet() as fleet:
-        fleet.boot().says("can take 1 failure")
+        fleet.boot().says("tolerates 1 failure")
         last, *others = fleet.members
         ids = {one["name"]: f"{int(one['ID']):x}" for one in last.client().call("cluster/member/list", {})["members"]}
         tool = fleet.tool()
@@ -82,7 +82,7 @@ def the_missing_are_named_where_nobody_can_log_in():
         for command in (["status"], ["doctor", "--user=root:secret"]):
             def names_both(command=command):
                 said = tool.run(*command, "--command-timeout=1s", "--dial-timeout=1s", status=None)
-                return all(ids[one.name] in said and f"{one.endpoint} tells nothing" in said for one in others) and said
+                return all(ids[one.name] in said and f"{one.endpoint} is unreachable" in said for one in others) and said
 
             said = wait_until(names_both, f"{command[0]} names both")
             assert "has no leader" in said and ids[last.name] not in said, said
@@ -90,7 +90,7 @@ def the_missing_are_named_where_nobody_can_log_in():
 
 def a_pause_is_shown_and_its_advice_works():
     with Fleet() as fleet:
-        fleet.boot().says("it runs itself")
+        fleet.boot().says("autopilot is on")
         fleet.tool().run("pause")
         assert re.search(r"paused.*\n.*kvorumctl.* resume", fleet.tool().run("doctor", status=1))
         wait_until(lambda: all(metric(member, "kvorum_cluster_paused") == 1 for member in fleet.members), "the metric knows")
@@ -109,7 +109,7 @@ def no_voter_may_stop_just_after_another_has_ended():
     with Fleet() as fleet:
         fleet.boot()
         for _ in range(3):
-            fleet.says("can take 1 failure")
+            fleet.says("tolerates 1 failure")
             leader, (ended, other) = fleet.leader(), fleet.followers()
             ended.kill()
             assert "must not be stopped" in fleet.tool(leader).run("status", other.name, status=1)
@@ -120,21 +120,21 @@ def members_that_reach_only_their_clients_are_not_called_dead():
     with cluster.Cluster(["kvorum"] * 3, proxied=True).start() as members:
         tool = Fleet.tool(members, members.leader())
         members.proxies.close_port(members.followers()[0])
-        said = wait_until(lambda: "not the other members" in (said := tool.run("doctor", status=None)) and said, "doctor knows")
-        assert "restart it" not in said
+        said = wait_until(lambda: "unreachable for the other members" in (said := tool.run("doctor", status=None)) and said, "doctor knows")
+        assert "restart the member" not in said
         for member in members.members:
             members.proxies.close_port(member)
         wait_until(lambda: "The cluster has no leader" in tool.run("status", status=None), "the status knows")
         assert "cannot reach each other" in tool.run("doctor", status=1)
         members.proxies.heal()
-        wait_until(lambda: "can take 1 failure" in tool.run("status", status=None), "the advice works")
+        wait_until(lambda: "tolerates 1 failure" in tool.run("status", status=None), "the advice works")
 
 
 def the_status_names_an_alarm():
     with alone() as tool:
         (member,) = tool.members
         member.client().call("maintenance/alarm", {"action": "ACTIVATE", "memberID": str(member.id()), "alarm": "NOSPACE"})
-        assert "the alarm NOSPACE is raised" in tool.run("status")
+        assert "the NOSPACE alarm is active" in tool.run("status")
 
 
 if __name__ == "__main__":

@@ -72,7 +72,7 @@ def a_missing_collector_holds_nobody_up():
         wait_until(lambda: member.client().put("k", "v") and metric(member, "kvorum_tracing_dropped_spans_total"), "spans are dropped")
         dropped = metric(member, "kvorum_tracing_dropped_spans_total")
         wait_until(lambda: member.client().put("k", "v") and metric(member, "kvorum_tracing_dropped_spans_total") > dropped, "more are")
-        assert member.log().count("the collector does not take spans") == 1
+        assert member.log().count("the collector is not accepting spans") == 1
         with collector(port, tool.folder) as taken:
             wait_until(lambda: member.client().put("k", "v") and metric(member, "kvorum_tracing_sent_spans_total"), "spans are sent")
             tool.run("del", "k")

@@ -256,7 +256,7 @@ def what_is_left_open_is_named():
         call(member, "auth/user/add", {"name": "by-certificate", "options": {"no_password": True}})
         assert metric(member, "kvorum_v2_open") == 0
         secure(member)
-        wait_until(lambda: "but the v2 API is open" in member.log(), "the log warns")
+        wait_until(lambda: "but the v2 API is unprotected" in member.log(), "the log warns")
         assert call(member, "console/session", {}, login(member, "root"))["v2_open"]
         said = doctor(member, "--user", "root:root")
         assert said.returncode == 1 and "the v2 API of m1" in said.stdout, said

@@ -107,7 +107,7 @@ def members_with_and_without_it_agree():
         assert sent(other) < written / 5 < written < min(sent(without), sent(etcd))
         wait_until(lambda: size(other) < written / 3 < written < size(without), "only one database is small")
         advice = Tool([leader], members.folder).run("doctor", status=None)
-        assert re.search(rf"only some members compress their values; not .*{without.name}", advice), advice
+        assert re.search(rf"compression is on for some members, but off for .*{without.name}", advice), advice
 
 
 def a_member_that_is_behind_gets_it_compressed():

@@ -88,7 +88,7 @@ def a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_ot
             Path(sick.directory, "member/identity").unlink()
             damage(sick, pattern, b"members_removed" if count == 1 else b"damage2")
             sick.start()
-            wait_until(lambda count=count: sick.log().count("this member is repaired") == count, "it is repaired")
+            wait_until(lambda count=count: sick.log().count("the repair of this member is complete") == count, "it is repaired")
             await_repair(sick)
             assert sick.client().prefix("fixed/") == keys
 
@@ -133,7 +133,7 @@ def a_member_with_a_damaged_log_serves_until_it_can_be_repaired():
         keys = fill(sick)
         down.kill()
         damage(sick, "wal/*.wal", b"value007")
-        wait_until(lambda: "the repair has to wait" in sick.log(), "the damage is found")
+        wait_until(lambda: "the repair is postponed" in sick.log(), "the damage is found")
         wait_until(sick.serves, "it goes on serving")
         assert metric(sick, "kvorum_server_awaits_repair") == 1
         down.start()
@@ -190,7 +190,7 @@ def without_room_for_both_a_member_erases_only_after_a_proof():
         damage(small, "backend/data.mdb", b"value020")
         with contextlib.suppress(Refused, *LOST):
             small.client().get("fixed/020")
-        wait_until(lambda: "no member has proved" in small.log(), "it waits")
+        wait_until(lambda: "no other member has verified" in small.log(), "it waits")
         assert b"value010" in file_of(small, "backend/data.mdb").read_bytes()
         down.start()
         for member in (leader, small):
@@ -257,7 +257,7 @@ def start_unaided(member, members, harmed):
 
     wait_until(serves_or_has_ended, f"{member.name} serves or has ended")
     if not member.alive():
-        assert "it no longer knows its members" in cluster.tail(member.log_path, 3), member.log()
+        assert "the member list is lost" in cluster.tail(member.log_path, 3), member.log()
         member.start(members.initial_cluster())
 
 
@@ -271,7 +271,7 @@ def a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
         os.truncate(file_of(sick, "backend/data.mdb"), 8192)
         start_unaided(sick, members, ["identity", "data.mdb", ".wal"])
         await_repair(sick)
-        assert "it no longer knows its members" in sick.log() and sick.client().prefix("fixed/") == keys
+        assert "the member list is lost" in sick.log() and sick.client().prefix("fixed/") == keys
 
 
 def flipped_bits_give_no_wrong_answer_and_lose_nothing():

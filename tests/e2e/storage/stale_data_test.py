@@ -44,8 +44,8 @@ def a_member_that_has_forgotten_waits_for_the_one_with_the_write():
 
             wait_until(answers, "the third member runs")
             forgetful.start(members.initial_cluster(), state="existing")
-            wait_until(lambda member=forgetful: "waiting for other members before the repair" in member.log(), how)
-            wait_until(lambda member=forgetful: "no answer from" in page(member, "/health")[1], "/health says why")
+            wait_until(lambda member=forgetful: "waiting for other members before starting the repair" in member.log(), how)
+            wait_until(lambda member=forgetful: "no response from" in page(member, "/health")[1], "/health says why")
             assert page(forgetful, "/livez")[0] == 200
             leader.start()
             await_repair(forgetful)
@@ -62,7 +62,7 @@ def an_empty_member_that_is_started_as_new_says_what_to_do():
         member.kill()
         shutil.rmtree(member.directory)
         member.start(members.initial_cluster())
-        assert member.wait() == 1 and "start it with --initial-cluster-state=existing" in member.log()
+        assert member.wait() == 1 and "start the member with --initial-cluster-state=existing" in member.log()
         member.start(members.initial_cluster(), state="existing")
         await_repair(member)
         assert member.client().prefix("fixed/") == keys
@@ -120,7 +120,7 @@ def an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
         first.terminate()
         first.start()
         second.signal(signal.SIGCONT)
-        wait_until(lambda: "ignoring a leader that has an old copy" in second.log(), "it is named")
+        wait_until(lambda: "ignoring a leader with a stale data directory" in second.log(), "it is named")
         first.terminate()
         shutil.rmtree(first.directory)
         first.start(members.initial_cluster(), state="existing")
@@ -155,10 +155,10 @@ def a_member_that_was_left_out_of_a_restore_is_ignored():
         members.wait_ready(restored)
         restored[0].client().put("k", "after the restore")
         old.start()
-        wait_until(lambda: any("before this cluster was restored" in member.log() for member in restored), "it is named")
+        wait_until(lambda: any("predates the restore of this cluster" in member.log() for member in restored), "it is named")
         members.wait_ready(restored)
         assert restored[1].client().get("k") == "after the restore"
-        assert not any("damaged or lost" in member.log() for member in restored)
+        assert not any("corrupt, missing or stale" in member.log() for member in restored)
 
 
 if __name__ == "__main__":

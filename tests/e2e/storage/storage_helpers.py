@@ -36,7 +36,7 @@ def gauge(member, name):
 
 def await_repair(member, count=1):
     wait_until(lambda: (gauge(member, REPAIRS) or 0) >= count and member.serves(), f"{member.name} is repaired")
-    wait_until(lambda: member.log().count("this member is repaired") >= count, f"{member.name} says so")
+    wait_until(lambda: member.log().count("the repair of this member is complete") >= count, f"{member.name} says so")
 
 
 def file_of(member, pattern):

@@ -113,7 +113,7 @@ def main(folder: str, minutes: float) -> None:
             page.wait("600", ".difference")
             take(page, folder, "history")
             page.open("#/cluster")
-            page.wait("All members answer", "main")
+            page.wait("All members are reachable", "main")
             take(page, folder, "cluster")
 
 

@@ -49,7 +49,7 @@ def an_operator_finds_out_and_undoes() -> None:
             # Who leads, which prefix is the biggest, what changed last.
             page.open()
             leader = members.leader().name
-            page.wait(f"{leader} leads", ".summary")
+            page.wait(f"{leader} is the leader", ".summary")
             assert page.wait("services/", ".biggest").split("\n")[0] == "services/"
             assert page.wait("feature-flags", ".changes").split("\n")[:2] == ["created", "feature-flags"]
 
@@ -174,10 +174,10 @@ def a_member_joins_by_the_steps_shown(page: Browser, members: cluster.Cluster) -
     command = command.replace("http://127.0.0.1:2379", f"http://{joining.endpoint}").replace("kvorum", cluster.KVORUM, 1)
     with open(joining.log_path, "ab") as log:
         joining.process = subprocess.Popen(["sh", "-c", f"exec {command}"], cwd=members.folder, stdout=log, stderr=log)
-    page.click("dialog .button", "Let it vote")
+    page.click("dialog .button", "Promote to voter")
     page.wait(f"{joining.name} is now a member.", ".messages")
     page.click(f"[aria-label='Actions for {joining.name}']")
-    page.click(".menu button", "Remove it")
+    page.click(".menu button", "Remove this member")
     page.click("dialog footer .button", "Remove")
     assert cluster.wait_until(lambda: joining.process.poll() is not None, "the removed member ends", PATIENCE)
     members.members.remove(joining)
@@ -194,10 +194,10 @@ def a_cluster_that_runs_itself_says_what_it_does() -> None:
             page.wait("There is nothing to do", ".autopilot")
             assert page.wait("<b>a", ".members").count("yes") == 3
             members.members[2].kill()
-            page.wait("waiting for m3 to come back", ".autopilot")
+            page.wait("waiting for m3 to recover", ".autopilot")
             assert "yes" not in page.text(".members")
             page.click(".autopilot button", "Pause")
-            page.wait("Automatic steps are paused", ".autopilot")
+            page.wait("Autopilot is paused", ".autopilot")
 
 
 def a_lost_majority_is_explained() -> None:
@@ -205,17 +205,17 @@ def a_lost_majority_is_explained() -> None:
         survivor, *lost = members.start().members
         with browser(survivor) as page:
             page.open()
-            page.wait("leads", ".summary")
+            page.wait("is the leader", ".summary")
             for member in lost:
                 member.kill()
             page.click(".banner a", "What to do")
-            steps = page.wait("1 of 3 voting members answer, and it needs 2", ".lost-majority")
+            steps = page.wait("1 of 3 voters are available, and quorum needs 2", ".lost-majority")
             assert all(member.peer_url in steps for member in lost) and "m1 has the newest data" in steps, steps
             assert page.text("tr.down .member-name strong").split() == ["m2", "m3"] and not page.text("tr.down .swatch")
             page.resize(WIDTHS[0])
             assert not page.driver.execute_script(OVERHANGING)
             lost[0].start()
-            cluster.wait_until(lambda: "lost its majority" not in page.text(), "the steps are gone")
+            cluster.wait_until(lambda: "lost quorum" not in page.text(), "the steps are gone")
 
 
 def a_prefix_is_measured_exported_and_undone() -> None:
@@ -273,13 +273,13 @@ def a_prefix_is_measured_exported_and_undone() -> None:
 
 def members_die(page: Browser, members: cluster.Cluster) -> None:
     page.go("#/cluster")
-    page.wait("All members answer", "main")
+    page.wait("All members are reachable", "main")
     follower = next(member for member in members.followers() if member is not page.member)
     follower.kill()
-    page.wait(f"No answer from {follower.name}", "main")
-    page.wait("2 of 3 members answer", ".summary")
+    page.wait(f"Unreachable: {follower.name}", "main")
+    page.wait("2 of 3 members reachable", ".summary")
     page.member.kill()
-    page.wait("does not answer. Trying again", ".banner")
+    page.wait("is unreachable. Trying again", ".banner")
     other = next(member for member in members.members if member.alive())
     assert f"http://{other.endpoint}/console/#/cluster" in page.driver.execute_script(
         "return [...document.querySelectorAll('.banner a')].map((link) => link.href)")
@@ -288,7 +288,7 @@ def members_die(page: Browser, members: cluster.Cluster) -> None:
     assert known["changes"]
     for member in (follower, page.member):
         member.start(members.initial_cluster())
-    page.wait("All members answer", "main")
+    page.wait("All members are reachable", "main")
     cluster.wait_until(lambda: page.text(".banner") == "", "the banner is gone", PATIENCE)
 
 

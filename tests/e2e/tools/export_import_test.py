@@ -71,7 +71,7 @@ def leases_are_carried_or_named():
         lease = tool.run("lease", "grant", "600").split()[1]
         tool.run("put", "node", "weight=1", "--lease", lease)
         exported, dumped = tool.run("export"), tool.run("get", "node", "-w", "json")
-        assert "keep the lease" in tool.run("import", "-", text=lines([("node", "weight=2")]))
+        assert "keep their existing lease" in tool.run("import", "-", text=lines([("node", "weight=2")]))
         tool.run("lease", "revoke", lease)
         assert not stored(tool)
         assert "--ignore-leases" in tool.run("import", "-", text=dumped, status=3)
@@ -85,7 +85,7 @@ def leases_are_carried_or_named():
 
 def counts_are_true_after_an_error_or_an_interrupt():
     def written(said):
-        return int(re.search(r"(\d+) keys were written before that\.", said)[1])
+        return int(re.search(r"(\d+) keys were written before the error\.", said)[1])
 
     with alone("kvorum", "--bcrypt-cost=4") as tool:
         Path(tool.folder, "keys").write_text(lines((f"k/{i:06}", "") for i in range(100_000)), encoding="utf-8")

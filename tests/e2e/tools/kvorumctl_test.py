@@ -95,7 +95,7 @@ def a_doctor_says_what_is_wrong() -> None:
             assert top.count("leader") == 1 and "PUTS/S" in top, top
             members.followers()[0].kill()
             ill = tool.run("doctor", "--command-timeout=1s", status=1)
-            assert re.search(r"CRITICAL: .* does not answer", ill), ill
+            assert re.search(r"CRITICAL: .* is unreachable: ", ill), ill
 
 
 def a_doctor_sees_certificates_end() -> None:
@@ -120,9 +120,9 @@ def a_doctor_sees_the_certificates_of_peers_and_authorities() -> None:
             file.write(subprocess.check_output(
                 ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "/dev/null", "-subj", "/CN=old",
                  "-days", "2"], text=True, stderr=subprocess.DEVNULL))
-        cluster.wait_until(lambda: re.search(r"an authority for the peers of m1 .* expires in [12] days",
+        cluster.wait_until(lambda: re.search(r"a peer CA certificate of m1 .* expires in [12] days",
                                              tool.run("doctor", *shown, status=1)), "a changed file is seen")
-        assert "an authority of --cacert expires" in tool.run("doctor", *shown, status=1)
+        assert "a CA certificate of --cacert expires" in tool.run("doctor", *shown, status=1)
 
 
 def a_doctor_tells_history_from_keys() -> None:
@@ -196,7 +196,7 @@ def a_key_is_put_for_a_while() -> None:
         assert json.loads(tool.run("export"))["ttl"] == 120
         tool.run("put", "k", "v", "--ttl", "2")
         cluster.wait_until(lambda: tool.run("get", "k") == "", "it ends")
-        assert "above 0" in tool.run("put", "k", "v", "--ttl", "0", status=128)
+        assert "not a positive number" in tool.run("put", "k", "v", "--ttl", "0", status=128)
         leases = tool.run("lease", "list")
         tool.run("put", "missing", "--ignore-value", "--ttl", "60", status=1)
         assert tool.run("lease", "list") == leases
@@ -237,7 +237,7 @@ def contexts_keep_clusters_apart() -> None:
         assert os.stat(f"{first.folder}/kvorum/contexts/two.yaml").st_mode & 0o077 == 0
         run("context", "delete", "two")
         assert "there is no context two" in run("get", "who", "--context", "two", status=128)
-        assert "no name for a context" in run("context", "use", "../one", status=128)
+        assert "not a valid context name" in run("context", "use", "../one", status=128)
 
 
 def endpoints_are_taken_as_etcdctl_takes_them() -> None:
@@ -320,7 +320,7 @@ def a_lost_lock_is_told_at_once() -> None:
             with tool.running("lock", "--ttl=600", "job", "--", "sh", "-c", waits) as holder:
                 holder.wait_for("held")
                 tool.run(*lose(tool.run("ls", "job/").strip()))
-                holder.wait_for("the lock is lost")
+                holder.wait_for("the lock was lost")
                 open(f"{tool.folder}/end", "wb").close()
                 assert holder.wait() == 1, "although the program has ended well"
             stubborn = """(setsid sh -c 'trap "" TERM; echo $$ > child; echo held; exec sleep 600' &); sleep 600"""
