@@ -86,7 +86,7 @@ function(kvorum_library name)
   kvorum_unite(kvorum_${name})
   if(ARG_COLD)
     # Not in a build without optimisation, whose precompiled header GCC would refuse.
-    target_compile_options(kvorum_${name} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+    target_compile_options(kvorum_${name} PRIVATE "$<$<CONFIG:Release,RelWithDebInfo>:${KVORUM_COLD_OPTIONS}>")
   endif()
   if(KVORUM_FUZZERS)
     # Fuzzers see which lines an input reaches only in code that is instrumented for it.

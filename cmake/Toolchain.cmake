@@ -32,6 +32,13 @@ endif()
 add_compile_definitions(BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_SEPARATE_COMPILATION
                         BOOST_BEAST_SEPARATE_COMPILATION)
 
+# For COLD libraries. Since GCC 13, -O2 sets two target options on x86-64, and GCC ignores a precompiled header that differs in them.
+set(KVORUM_COLD_OPTIONS -O1)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13
+   AND NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64" AND NOT KVORUM_SANITIZE)
+  list(APPEND KVORUM_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
+endif()
+
 if(KVORUM_SANITIZE)
   set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")  # compiled in two thirds of the time, and as fast
   add_compile_options(-fsanitize=${KVORUM_SANITIZE} -fno-sanitize-recover=all)

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: kvorum
-description: A key-value store that speaks etcd's protocols, and runs itself
+description: A distributed key-value store that is compatible with etcd
 version: 0.4.0-dev
 appVersion: 0.4.0-dev
 kubeVersion: ">=1.27.0-0"

@@ -87,11 +87,11 @@ using Table = absl::flat_hash_map<std::string_view, Route>;
 
 Table* MakeTable() {
   // Linked in and known to the pool.
-  etcdserverpb::RangeRequest::descriptor();
-  v3lockpb::LockRequest::descriptor();
-  v3electionpb::LeaderRequest::descriptor();
-  kvorumpb::AtRequest::descriptor();
-  kvorumpb::SessionRequest::descriptor();
+  (void)etcdserverpb::RangeRequest::descriptor();
+  (void)v3lockpb::LockRequest::descriptor();
+  (void)v3electionpb::LeaderRequest::descriptor();
+  (void)kvorumpb::AtRequest::descriptor();
+  (void)kvorumpb::SessionRequest::descriptor();
   auto* table = new Table;
   for (const Entry& entry : kEntries) {
     std::string name(entry.method.substr(1));

@@ -31,7 +31,7 @@ bool WasRefused(const absl::Status& status) {
 }
 
 bool IsSecret(const FieldDescriptor& field) {
-  const std::string& name = field.name();
+  const std::string_view name = field.name();
   return name == "value" || name == "password" || name == "hashedPassword" || name == "token";
 }
 

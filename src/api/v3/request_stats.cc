@@ -66,11 +66,11 @@ Described Describe(const RequestStats& stats) {
   } else if (etcdserverpb::DeleteRangeRequest del;
              stats.method == "/etcdserverpb.KV/DeleteRange" && parse(&del)) {
     etcdserverpb::DeleteRangeResponse response;
-    response.ParseFromArray(stats.body.data(), static_cast<int>(stats.body.size()));
+    (void)response.ParseFromArray(stats.body.data(), static_cast<int>(stats.body.size()));
     d = {.count = 0, .content = del.ShortDebugString(), .response_count = response.deleted()};
   } else if (etcdserverpb::TxnRequest txn; stats.method == "/etcdserverpb.KV/Txn" && parse(&txn)) {
     etcdserverpb::TxnResponse response;
-    response.ParseFromArray(stats.body.data(), static_cast<int>(stats.body.size()));
+    (void)response.ParseFromArray(stats.body.data(), static_cast<int>(stats.body.size()));
     RemoveValues(&txn);
     d = {.count = response.succeeded() ? txn.success_size() : txn.failure_size(),
          .content = txn.ShortDebugString(),

@@ -91,7 +91,7 @@ absl::StatusOr<Loggable<apply::DeleteRangeRequestView>> ParseDeleteRange(std::st
 
 absl::StatusOr<std::unique_ptr<ParsedTxn>> ParseTxn(std::string_view request, size_t max_ops) {
   google::protobuf::Arena arena;
-  auto* txn = google::protobuf::Arena::CreateMessage<etcdserverpb::TxnRequest>(&arena);
+  auto* txn = etcdserverpb::TxnRequest::default_instance().New(&arena);
   google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(request.data()),
                                                static_cast<int>(request.size()));
   input.SetRecursionLimit(kMaxNesting);

@@ -146,7 +146,8 @@ std::string ConfigFilePage() {
           "file have their defaults. An unknown key causes a warning in the log. An invalid value is an "
           "error, and the message gives the line.")
       .Paragraph(
-          "Durations are in nanoseconds: 5000000000 is five seconds. Lists are strings with commas. Put a "
+          "Write durations with a unit, such as 5s; most bare numbers mean nanoseconds. Lists are strings "
+          "with commas. Put a "
           "name that looks like a number in quotes.");
   page.Section("Example").Example(
       "name: m1\n"

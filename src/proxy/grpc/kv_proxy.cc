@@ -70,7 +70,7 @@ std::string FormOf(const grpc::CallInfo& info, etcdserverpb::RangeRequest& reque
   }
   const bool serializable = request.serializable();
   request.set_serializable(true);
-  request.AppendToString(&form);
+  (void)request.AppendToString(&form);
   request.set_serializable(serializable);
   return form;
 }
