@@ -51,7 +51,7 @@ class ColdFile : public ::testing::Test {
     }
   }
 
-  testing::TempDirectory directory_;
+  testing::TempDirectory directory_ = testing::TempDirectory::OnDisk();
   Random random_{1};
   std::string content_;
   std::string_view map_;

@@ -47,7 +47,7 @@ class DirectReads : public ::testing::Test {
     return reads_[i].filled && std::string_view(reads_[i].buffer.data(), sizeof(Block)) == Content(i);
   }
 
-  testing::TempDirectory directory_;
+  testing::TempDirectory directory_ = testing::TempDirectory::OnDisk();
   int fd_ = -1;
   std::vector<Block> blocks_{kBlocks};
   std::vector<DirectRead> reads_;

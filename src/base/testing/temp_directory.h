@@ -1,5 +1,8 @@
 #pragma once
 
+#include <linux/magic.h>
+#include <sys/vfs.h>
+
 #include <cstdlib>
 #include <filesystem>
 #include <string>
@@ -12,9 +15,14 @@ namespace kvorum::testing {
 /// A new directory under TMPDIR, removed with everything in it when this goes.
 class TempDirectory {
  public:
-  TempDirectory() {
-    path_ = (std::filesystem::temp_directory_path() / "kvorum-test-XXXXXX").string();
-    KVORUM_CHECK(mkdtemp(path_.data()) != nullptr, "cannot make {}", path_);
+  TempDirectory() : TempDirectory(std::filesystem::temp_directory_path()) {}
+  /// Under /var/tmp instead if TMPDIR is in memory: tmpfs has no O_DIRECT before Linux 6.6.
+  static TempDirectory OnDisk() {
+    const std::filesystem::path usual = std::filesystem::temp_directory_path();
+    struct statfs system {};
+    const bool is_in_memory = ::statfs(usual.c_str(), &system) == 0 &&
+                              (system.f_type == TMPFS_MAGIC || system.f_type == RAMFS_MAGIC);
+    return TempDirectory(is_in_memory ? "/var/tmp" : usual);
   }
   TempDirectory(const TempDirectory&) = delete;
   TempDirectory& operator=(const TempDirectory&) = delete;
@@ -26,6 +34,10 @@ class TempDirectory {
   const std::string& path() const { return path_; }
 
  private:
+  explicit TempDirectory(const std::filesystem::path& parent) : path_(parent / "kvorum-test-XXXXXX") {
+    KVORUM_CHECK(mkdtemp(path_.data()) != nullptr, "cannot make {}", path_);
+  }
+
   std::string path_;
 };
 
