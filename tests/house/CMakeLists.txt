@@ -10,3 +10,4 @@ kvorum_add_test(house.lint_sees_every_change COMMAND ${KVORUM_PYTHON} -B ${CMAKE
 kvorum_add_test(house.format COMMAND ${CMAKE_SOURCE_DIR}/scripts/format --check)
 kvorum_add_test(house.shell
   COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && grep -lE '^#!.*/(ba)?sh' scripts/* .ci/* | xargs shellcheck -x")
+kvorum_add_test(house.scripts COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py)

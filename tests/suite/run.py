@@ -165,16 +165,15 @@ def main() -> int:
     parser = argparse.ArgumentParser("scripts/test", description=__doc__, epilog=parts, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="FOLDER|PART", help=argparse.SUPPRESS)
-    modes = parser.add_mutually_exclusive_group()
     for mode in ("--ci", "--all", "--release-only"):
-        modes.add_argument(mode, action="store_true", help=argparse.SUPPRESS)
+        parser.add_argument(mode, action="store_true", help=argparse.SUPPRESS)
     for option, purpose in CTEST_OPTIONS.items():
         parser.add_argument(option, dest=option, metavar="VALUE", help=purpose)
     parser.add_argument("-V", action="store_true", help="print what the tests print")
     parser.add_argument("-N", action="store_true", help="name the tests, and run none")
     given = parser.parse_intermixed_args()
-    if (given.release_only or given.ci) and given.names:
-        parser.error("--ci and --release-only take no folder or part")
+    if (given.release_only or given.ci) and given.release_only + given.ci + given.all + len(given.names) > 1:
+        parser.error("--ci and --release-only go with no other tier, folder or part")
     if given.all and (unknown := [name for name in given.names if name not in PARTS]):
         parser.error(f"there is no part {unknown[0]}, only {', '.join(PARTS)}")
     chosen = choose(given)

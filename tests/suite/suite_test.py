@@ -147,6 +147,15 @@ class Folders(unittest.TestCase):
         self.assertFalse(self.passes("one", "-j1", "two"))
         self.assertTrue(self.passes("two", "-N"))
 
+    def test_prerequisites_are_checked_before_anything_is_installed(self):
+        self.write("scripts/install", '#!/bin/sh\ntouch "${0%/*}/installed"\n')
+        done = subprocess.run([sys.executable, "-B", self.root / "tests/suite/run.py", "--ci"], capture_output=True, text=True,
+                              env={"PATH": "/nowhere"}, check=False)
+        self.assertEqual(done.returncode, 1)
+        for need in ("npm", "micromamba", "history"):
+            self.assertIn(need, done.stderr)
+        self.assertFalse((self.root / "scripts/installed").exists())
+
     def test_what_has_no_tests_does_not_pass(self):
         for arguments in (["one", "none"], ["one", "missing"], ["one", "-R", "other"], ["--all", "missing"],
                           ["one", "--rerun-failed"]):

@@ -1,0 +1,48 @@
+"""The scripts in situations that the machines of the other tests never have."""
+
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+class Scripts(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = pathlib.Path(folder.name)
+        shutil.copytree(ROOT / "scripts", self.root / "scripts")
+        shutil.copy(ROOT / ".clang-format", self.root)
+
+    def script(self, name, *arguments, **options):
+        return subprocess.run([self.root / "scripts" / name, *arguments], capture_output=True, text=True, check=False, **options)
+
+    def test_without_apt_nothing_changes_and_the_ways_on_are_named(self):
+        programs = self.root / "bin"
+        programs.mkdir()
+        for name in ("cat", "dirname"):
+            (programs / name).symlink_to(shutil.which(name))
+        before = sorted(self.root.rglob("*"))
+        for name in ("run", "test"):
+            done = self.script(name, env={"PATH": str(programs)})
+            self.assertEqual(done.returncode, 1)
+            for advice in ("docker compose up", "Boost 1.81", "cmake -B build"):
+                self.assertIn(advice, done.stderr)
+        self.assertEqual(sorted(self.root.rglob("*")), before)
+
+    def test_the_format_check_needs_files_and_no_git(self):
+        for name in ("bench", "cmake", "examples", "include", "src", "tests"):
+            (self.root / name).mkdir()
+        self.assertIn("no C++ files", self.script("format", "--check").stderr)
+        self.assertEqual(self.script("format", "--check").returncode, 1)
+        (self.root / "src/a.cc").write_text("int   a;\n", encoding="ascii")
+        self.assertNotEqual(self.script("format", "--check").returncode, 0)
+        self.assertEqual(self.script("format").returncode, 0)
+        self.assertEqual(self.script("format", "--check").returncode, 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
