@@ -10,11 +10,11 @@ import subprocess
 from pathlib import Path
 
 import bare_debian
+import containers
 from bare_debian import ROOT, timed
+from containers import Container, Image, Network, run
 
 import cluster
-import containers
-from containers import Container, Image, Network, run
 
 TOOLS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum", "compose-and-actionlint")
 

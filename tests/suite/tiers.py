@@ -4,7 +4,18 @@ from __future__ import annotations
 
 import dataclasses
 
-from prerequisites import APT, DEBIAN_12, GO, HISTORY, MICROMAMBA, NAMESPACES, NPM, OLD_CONTROL_GROUPS, ROOT_USER, Prerequisite
+from prerequisites import (
+    APT,
+    DEBIAN_12,
+    GO,
+    HISTORY,
+    MICROMAMBA,
+    NAMESPACES,
+    NPM,
+    OLD_CONTROL_GROUPS,
+    ROOT_USER,
+    Prerequisite,
+)
 
 CI_NEEDS = (DEBIAN_12, ROOT_USER, NAMESPACES, GO, NPM, MICROMAMBA, HISTORY)
 
