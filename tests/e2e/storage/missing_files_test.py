@@ -73,6 +73,22 @@ def a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
         assert members.start().any_client().prefix("fixed/") == keys
 
 
+def a_member_from_the_tarball_restarts_to_repair_itself():
+    """The tarball starts the program through a dynamic loader."""
+    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+        member, libraries = members.members[0], Path(members.folder, "lib/kvorum")
+        libraries.mkdir(parents=True)
+        (libraries / "kvorum").symlink_to(os.path.abspath(cluster.KVORUM))
+        (libraries / "ld-linux-here").symlink_to(next(Path("/").glob("lib*/ld-linux-*")))
+        Path(members.folder, "bin").mkdir()
+        member.program = shutil.copy(Path(__file__).parents[3] / "packaging/start-program", Path(members.folder, "bin/kvorum"))
+        keys = fill(members.start().members[1])
+        remove_beneath(member)
+        wait_until(lambda: "restarting in the same process" in member.log(), "the member restarts")
+        members.wait_ready()
+        assert member.client().prefix("fixed/") == keys
+
+
 def a_single_voter_without_its_files_takes_no_write_through_a_learner():
     with cluster.Cluster(["kvorum"], flags=QUICK) as members:
         voter = members.start().members[0]
@@ -129,6 +145,7 @@ if __name__ == "__main__":
         a_missing_snapshot_file_loses_no_v2_key,
         a_single_member_needs_its_snapshot_file_only_for_v2_keys,
         a_single_member_whose_files_vanish_says_so_while_it_can_be_saved,
+        a_member_from_the_tarball_restarts_to_repair_itself,
         a_single_voter_without_its_files_takes_no_write_through_a_learner,
         a_single_member_outlives_its_snapshot_files,
         members_that_started_without_their_logs_go_on_when_these_are_back,
