@@ -83,11 +83,13 @@ std::optional<Plan> Gather(const Decision& it, const std::vector<std::string>& l
   for (const std::string& url : list) {
     const auto reply = std::ranges::find(it.heard.replies, url, &Heard::Reply::url);
     if (reply == it.heard.replies.end())
-      return it.Wait(fmt::format("for {} before bootstrapping the cluster", url));
+      return it.Wait(fmt::format("for {} before joining or bootstrapping a cluster", url));
     if (!reply->greeting.ok()) {
-      return it.Wait(fmt::format("for {} before bootstrapping the cluster: {}", url,
+      return it.Wait(fmt::format("for {} before joining or bootstrapping a cluster: {}", url,
                                  std::string(reply->greeting.status().message())),
-                     "Start that machine with the same --join");
+                     "Start that machine with the same --join. If it is already running, check that both "
+                     "machines have the same join secret, or accept each other's peer certificates; that "
+                     "machine's server log names rejected connections");
     }
     const Greeting& one = *reply->greeting;
     if (IsPlanted(PlantedBug::kFirstFoundsAgain) && one.stage != Greeting::Stage::kEmpty) continue;

@@ -48,7 +48,7 @@ class Step {
       case Action::kStayOut:
         KVORUM_LOG(
             *options_.wal.logger, kWarn,
-            "this member was removed from the cluster. Keep its data directory until you know that the "
+            "this member was removed from the cluster. Delete its data directory only once you know that the "
             "cluster is healthy; if the cluster is lost, --force-new-cluster recovers from this data");
         return apply::RemovedError();
       case Action::kNoteDamage:

@@ -78,7 +78,8 @@ absl::Status Connection::Explain(const absl::Status& status) const {
   if (text == "etcdserver: unhealthy cluster") {
     advice =
         "Nothing was changed: too few of the other voters are connected, or they connected only seconds ago. "
-        "Run `kvorumctl status` to see which voters are unhealthy.";
+        "Run `kvorumctl status` to see which voters are unhealthy. To replace a dead member, remove that "
+        "member first.";
   } else if (client::MayHaveHappened(status)) {
     advice += std::string(advice.empty() ? "" : "\n") +
               "The change may have been made anyway. Check before you try again.";

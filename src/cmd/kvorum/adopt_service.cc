@@ -175,7 +175,10 @@ class Reader {
         return absl::OkStatus();
       }
     }
-    return absl::NotFoundError(fmt::format("there is no service {}", question_.name));
+    return absl::NotFoundError(
+        fmt::format("there is no service {} in systemd. Name the service with --service, or see "
+                    "\"Migration\" in the manual for machines without systemd",
+                    question_.name));
   }
 
   /// By name, in the order in which they count; a folder that stands first hides those of the same name.

@@ -119,7 +119,7 @@ def founding_needs_all_and_no_sign_of_a_cluster():
     with Fleet() as fleet:
         a, b, c = fleet.members
         fleet.boot(a, b, wait=False)
-        logs(a, f"waiting for {c.peer_url} before bootstrapping the cluster")
+        logs(a, f"waiting for {c.peer_url} before joining or bootstrapping a cluster")
         assert c.peer_url in fleet.tool(a).run("status", status=1)
         assert request(a.client_port, "GET", "/livez")[0] == 200
         fleet.boot(c).wait_ready()
