@@ -18,14 +18,16 @@ install(DIRECTORY ${manual}/ DESTINATION ${CMAKE_INSTALL_DATADIR} COMPONENT prog
 set(archive ${PROJECT_BINARY_DIR}/libkvorum-client.a)
 set(parts public_client http base hidden_proto)
 list(TRANSFORM parts PREPEND kvorum_)
-set(script "create ${archive}\n")
+# An ar script cannot quote a space, so its paths are relative to the build directory.
+set(script "create libkvorum-client.a\n")
 foreach(part ${parts})
-  string(APPEND script "addlib $<TARGET_FILE:${part}>\n")
+  string(APPEND script "addlib $<PATH:RELATIVE_PATH,$<TARGET_FILE:${part}>,${PROJECT_BINARY_DIR}>\n")
 endforeach()
 file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/package/archive.mri CONTENT "${script}save\nend\n")
 add_custom_command(OUTPUT ${archive}
                    COMMAND ${CMAKE_COMMAND} -E rm -f ${archive}
-                   COMMAND ${CMAKE_AR} -M < ${PROJECT_BINARY_DIR}/package/archive.mri
+                   COMMAND ${CMAKE_AR} -M < package/archive.mri
+                   WORKING_DIRECTORY ${PROJECT_BINARY_DIR}
                    DEPENDS ${parts} ${PROJECT_BINARY_DIR}/package/archive.mri)
 add_custom_target(kvorum_client_archive ALL DEPENDS ${archive})
 add_custom_target(installed ALL DEPENDS kvorum kvorumctl kvorumutl manual kvorum_client_archive)

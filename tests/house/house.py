@@ -224,6 +224,14 @@ def check_registered(root):
             yield f"{path.relative_to(root)}:1: tests that never run are banned, use a line in CMakeLists.txt"
 
 
+def check_portable_names(root):
+    """Git cannot check such a file out on Windows."""
+    for folder in ("src", "include", "tests", "bench", "examples", "docs", "packaging"):
+        for path in sorted((root / folder).rglob("*")):
+            if re.search(r'[<>:"|?*\\]|[. ]$', path.name):
+                yield f"{path.relative_to(root)}:1: a name that Windows refuses is banned, use letters, digits and -_."
+
+
 def sources(root):
     yield from sorted(root.glob("*.md"))
     for folder in ("src", "include", "tests", "bench", "examples", "cmake", "proto", "docs", "scripts"):
@@ -243,7 +251,7 @@ def check_repository(root):
     problems = []
     for path in sources(root):
         problems += check_text(str(path.relative_to(root)), path.read_text(errors="replace"), rules)
-    return problems + list(check_readmes(root)) + list(check_registered(root))
+    return problems + list(check_readmes(root)) + list(check_registered(root)) + list(check_portable_names(root))
 
 
 if __name__ == "__main__":

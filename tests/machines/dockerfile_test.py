@@ -71,7 +71,11 @@ def the_image_builds_and_runs_clusters():
         services = json.loads(run(tool("docker-compose"), "--file", ROOT / "compose.yaml", "config", "--format", "json"))["services"]
         assert [service["build"]["context"] for service in services.values()] == [str(ROOT)] * 3
         settings = {name: ([], service["environment"]) for name, service in services.items()}
-        expect_a_failover(image, start_cluster(folder, image, {name: Network() for name in services}, settings))
+        hosts = {name: Network() for name in services}
+        members = start_cluster(folder, image, hosts, settings)
+        console = ["curl", "-fsL", "--connect-to", f"127.0.0.1:2379:{hosts['m1'].address}:2379", "http://127.0.0.1:2379/console"]
+        cluster.wait_until(lambda: "<html" in (run(*console, check=False) or ""), "the console answers as at the published port")
+        expect_a_failover(image, members)
 
         hosts = {name: Network() for name in ("a", "b", "c")}
         readme_command = ["--join", ",".join(host.address for host in hosts.values()), "--join-secret-file", "secret",

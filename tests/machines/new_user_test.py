@@ -25,15 +25,14 @@ def new_system(release, folder):
 
 
 def interrupt_the_installation(system):
-    """Ctrl-C, while dpkg is at work."""
+    """Ctrl-C on a terminal, while dpkg is at work."""
     output = as_user(system, """
-        set -m
-        scripts/run > ../run.log 2>&1 &
-        until grep -q ^Unpacking ../run.log; do kill -0 $! || { cat ../run.log; exit 1; }; sleep 0.1; done
-        kill -INT -$!
-        if wait $!; then exit 1; fi
-        grep -B100 -m1 ^Unpacking ../run.log
-        test -z "$(dpkg --audit)" -a -z "$(git status --porcelain --ignored)" -a ! -e /usr/sbin/policy-rc.d""")
+        touch ../run.log
+        press() { until grep -q '^Unpacking\\|COMMAND_EXIT_CODE' ../run.log; do sleep 0.1; done; printf '\\003'; }
+        status=0
+        script --quiet --flush --return --command 'exec scripts/run' ../run.log < <(press) > /dev/null || status=$?
+        head -n 40 ../run.log
+        test $status = 130 -a -z "$(dpkg --audit)" -a -z "$(git status --porcelain --ignored)" -a ! -e /usr/sbin/policy-rc.d""")
     assert "libabsl-dev" in output.partition("Ctrl-C takes effect")[0], f"the packages were not listed first:\n{output}"
 
 

@@ -15,6 +15,7 @@ import argparse
 import dataclasses
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import time
@@ -62,7 +63,13 @@ class Run:
                           + "The quick tier, scripts/test without arguments, needs none of this.")
         begin = time.monotonic()
         for mode in dict.fromkeys(mode for part in parts for mode in part.installs):
-            if subprocess.run([ROOT / "scripts/install", mode], check=False).returncode != 0:
+            # Ctrl-C must not end this process before the script, which first lets dpkg finish.
+            handler = signal.signal(signal.SIGINT, lambda *_: None)
+            status = subprocess.run([ROOT / "scripts/install", mode], check=False).returncode
+            signal.signal(signal.SIGINT, handler)
+            if status in (130, -signal.SIGINT):
+                raise KeyboardInterrupt
+            if status != 0:
                 raise Failure("the packages for these tests are not installed")
         daemons.add_to_path()
         self.summary.steps.append(("installing", time.monotonic() - begin))
