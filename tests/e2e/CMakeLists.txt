@@ -67,7 +67,7 @@ kvorum_cluster_tests(gateway gateway_test.py SANITIZED BUSY while_members_die)
 kvorum_cluster_tests(dns dns_test.py)
 
 kvorum_cluster_tests(archive backup/archive_test.py BUSY kills_leave_no_gap)
-kvorum_cluster_tests(restore backup/restore_test.py BUSY memory_does_not_grow)
+kvorum_cluster_tests(restore backup/restore_test.py BUSY memory_does_not_grow TIMEOUT 300)
 kvorum_cluster_tests(archive_timeline backup/archive_timeline_test.py)
 kvorum_cluster_tests(revision_time backup/revision_time_test.py)
 kvorum_cluster_tests(rollback backup/rollback_test.py BUSY rollback)

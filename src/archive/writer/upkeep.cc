@@ -18,8 +18,9 @@ namespace {
 
 /// Pieces of this size are not merged, because merging one costs as much as writing it did.
 constexpr size_t kLargePieceBytes = size_t{1} << 20;
-/// The limit on uncompressed entries in memory during a merge. They can be much larger than their pieces.
-constexpr size_t kMostJoinedBytes = size_t{32} << 20;
+/// The limit on the uncompressed entries of a merged piece, which can be much larger than the piece. A
+/// restore needs about ten times as much memory.
+constexpr size_t kMostJoinedBytes = size_t{8} << 20;
 /// An unfinished base backup that is older than this counts as abandoned.
 constexpr std::chrono::milliseconds kLongestCopy = std::chrono::hours(24);
 /// A timeline with an unreadable head counts as ended after this long without a change.
@@ -40,23 +41,22 @@ absl::StatusOr<size_t> JoinSome(Target& target, Timeline* timeline, std::span<co
   Link end;
   size_t bytes = 0;
   size_t count = 0;
-  for (; count < pieces.size() && !IsLarge(pieces[count]) && bytes < kMostJoinedBytes; ++count) {
+  for (; count < pieces.size() && !IsLarge(pieces[count]); ++count) {
     absl::StatusOr<LogPart> part = ReadPiece(target, timeline->catalog.cluster, pieces[count]);
     if (ConditionOf(part.status()) == Condition::kDamaged || IsLocked(part.status())) {
       timeline->Discard(pieces[count].name);
       return count + 1;
     }
     KVORUM_RETURN_IF_ERROR(part.status());
+    for (const raft::Entry& entry : part->entries) bytes += sizeof(entry) + entry.data.size();
+    if (bytes > kMostJoinedBytes) break;
     if (count == 0) {
       joined.previous = part->previous;
       end = part->LinkAt(pieces[0].first - 1);
     }
     // Never merge across a splice, because readers detect splices only at the boundaries of pieces.
     if (!Stitch(&end, &*part).ok()) break;
-    for (raft::Entry& entry : part->entries) {
-      bytes += sizeof(entry) + entry.data.size();
-      joined.entries.push_back(std::move(entry));
-    }
+    for (raft::Entry& entry : part->entries) joined.entries.push_back(std::move(entry));
     for (const Position& mark : part->marks) {
       if (!joined.marks.empty() && joined.marks.back().unix_ms == mark.unix_ms) joined.marks.pop_back();
       joined.marks.push_back(mark);

@@ -240,6 +240,7 @@ def a_target_that_fails_gets_everything_later() -> None:
         try:
             cluster.wait_until(member.serves, "it serves")
             client = member.client()
+            archived(place, 1)  # so that the next write is in a piece of its own, not in the base backup
             archived(place, client.put("a", "1"))
             os.rename(place, place + ".away")
             with open(place, "w", encoding="utf-8"):

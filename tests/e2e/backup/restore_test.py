@@ -203,6 +203,15 @@ def memory_does_not_grow_with_the_log():
         archived(place, 1)
         revision = [member.client().put(f"k{i}", "v" * 1_000_000) for i in range(400)][-1]
         archived(place, revision)
+        large, later = set(Path(place).glob("*/log/*")), set()
+
+        def have_been_merged():
+            """Merging goes from old pieces to new ones, and must not make any too large to restore."""
+            member.client().put("small", "v")
+            later.update(path for path in Path(place).glob("*/log/*") if re.fullmatch("[0-9a-f-]+", path.name) and path.name > max(large).name)
+            return not all(path.exists() for path in later)
+
+        cluster.wait_until(have_been_merged, "pieces are merged", 120)
         member.terminate()
         # The limit does not count the database's map.
         subprocess.run(["prlimit", f"--data={256 << 20}", f"{FOLDER}/kvorumutl", "restore", place, "--data-dir", f"{members.folder}/new"], check=True)

@@ -19,9 +19,9 @@ MEMBER_IDS = {"m1": 0x42ECF0D7AF521341, "m2": 0xC70A3B8A969F6633, "m3": 0x6421C0
 
 
 @contextlib.contextmanager
-def unpacked():
+def unpacked(name="release-0.3"):
     with tempfile.TemporaryDirectory() as folder:
-        subprocess.run(["tar", "-xJf", E2E / "testdata/release-0.3.tar.xz", "-C", folder], check=True)
+        subprocess.run(["tar", "-xJf", E2E / f"testdata/{name}.tar.xz", "-C", folder], check=True)
         yield folder
 
 

@@ -196,7 +196,7 @@ def a_key_is_put_for_a_while() -> None:
         assert json.loads(tool.run("export"))["ttl"] == 120
         tool.run("put", "k", "v", "--ttl", "2")
         cluster.wait_until(lambda: tool.run("get", "k") == "", "it ends")
-        assert "not a positive number" in tool.run("put", "k", "v", "--ttl", "0", status=128)
+        assert "--ttl takes seconds or a duration above 0" in tool.run("put", "k", "v", "--ttl", "0", status=128)
         leases = tool.run("lease", "list")
         tool.run("put", "missing", "--ignore-value", "--ttl", "60", status=1)
         assert tool.run("lease", "list") == leases
