@@ -28,9 +28,9 @@ def interrupt_the_installation(system):
     """Ctrl-C on a terminal, while dpkg is at work."""
     output = as_user(system, """
         touch ../run.log
-        press() { until grep -q '^Unpacking\\|COMMAND_EXIT_CODE' ../run.log; do sleep 0.1; done; printf '\\003'; }
+        press() { until grep -q '^Unpacking\\|COMMAND_EXIT_CODE' ../run.log; do sleep 0.1; done; printf '\\003'; sleep infinity; }
         status=0
-        script --quiet --flush --return --command 'exec scripts/run' ../run.log < <(press) > /dev/null || status=$?
+        timeout 1200 script --quiet --flush --return --command 'exec scripts/run' ../run.log < <(press) > /dev/null || status=$?
         head -n 40 ../run.log
         test $status = 130 -a -z "$(dpkg --audit)" -a -z "$(git status --porcelain --ignored)" -a ! -e /usr/sbin/policy-rc.d""")
     assert "libabsl-dev" in output.partition("Ctrl-C takes effect")[0], f"the packages were not listed first:\n{output}"
