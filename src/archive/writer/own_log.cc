@@ -1,6 +1,7 @@
 #include "archive/writer/own_log.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/log.h"
 #include "base/planted_bug.h"
@@ -18,6 +19,14 @@ constexpr size_t kMostSegments = 256;
 /// Segments that are kept for the archive must leave this much disk space free.
 constexpr uint64_t kReserveBytes = uint64_t{1} << 30;
 
+/// How many of the first entries it takes to reach `bytes`; all of them if they are smaller.
+size_t CountUpTo(const std::vector<raft::Entry>& entries, size_t bytes) {
+  size_t count = 0;
+  for (size_t taken = 0; count < entries.size() && taken < bytes; ++count)
+    taken += sizeof(raft::Entry) + entries[count].data.size();
+  return count;
+}
+
 }  // namespace
 
 void OwnLog::Release(const Link& link) {
@@ -26,13 +35,16 @@ void OwnLog::Release(const Link& link) {
 }
 
 absl::StatusOr<EncodedLog> OwnLog::After(Tip* tip, size_t bytes) {
+  std::vector<raft::Entry> entries = std::exchange(read_ahead_, {});
   if (const auto recent = recent_.After(tip->link.index, bytes); !recent.empty())
     return Continue(tip, {recent.begin(), recent.end()}, recent.back()->revision);
   const RecentLog::State now = last();
-  KVORUM_ASSIGN_OR_RETURN(std::vector<raft::Entry> entries, ReadFiles(tip->link.index));
-  size_t count = 0;
-  for (size_t taken = 0; count < entries.size() && taken < kMostWaitingBytes; ++count)
-    taken += sizeof(raft::Entry) + entries[count].data.size();
+  if (entries.empty() || entries.front().index.value() != tip->link.index + 1) {
+    KVORUM_ASSIGN_OR_RETURN(entries, ReadFiles(tip->link.index));
+    entries.resize(CountUpTo(entries, kMostWaitingBytes));
+  }
+  const size_t count = CountUpTo(entries, bytes);
+  read_ahead_.assign(entries.begin() + static_cast<std::ptrdiff_t>(count), entries.end());
   entries.resize(count);
   // The WAL does not record revisions.
   const bool is_all = entries.back().index.value() == now.index;

@@ -50,6 +50,9 @@ class OwnLog {
   const std::string wal_dir_;
   RecentLog recent_{kMostWaitingBytes};
   Link released_;
+  /// Committed entries that After has read from the WAL and not returned yet, because reading is expensive.
+  /// About kMostWaitingBytes at most.
+  std::vector<raft::Entry> read_ahead_;
 };
 
 }  // namespace kvorum::archive
