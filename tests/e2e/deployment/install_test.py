@@ -258,7 +258,9 @@ if [ $i = 1 ]; then
   kill $writer; wait $writer || true
   written=$(kvorumctl get key --prefix --keys-only | grep -c .)
   kvorumctl put turn over
-  until [ "$(turn 2)$(turn 3)" = overover ]; do sleep 0.1; done
+  for other in 2 3; do  # a machine that has seen the end shuts down
+    while seen=$(turn $other 2> /dev/null) && [ "$seen" != over ]; do sleep 0.1; done
+  done
   echo "$written written"
   [ ! -e failed ] || cat failed
 else
