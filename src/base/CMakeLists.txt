@@ -25,6 +25,7 @@ kvorum_library(base
     log.cc
     log_format.cc
     log_sink.cc
+    memory_budget.cc
     memory_limit.cc
     metrics.cc
     planted_bug.cc

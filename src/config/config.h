@@ -51,7 +51,8 @@ struct Config {
   Duration grpc_keepalive_timeout;
   bool socket_reuse_port;
   bool socket_reuse_address;
-  uint64_t io_threads;  ///< 0: as many as CpuLimit says
+  uint64_t io_threads;           ///< 0: as many as CpuLimit says
+  uint64_t memory_budget_bytes;  ///< 0: follows MemoryLimit
 
   // Autopilot.
   std::vector<std::string> join;

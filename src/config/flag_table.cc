@@ -125,6 +125,9 @@ FlagSection MemberSection() {
            &Config::socket_reuse_address, "Set SO_REUSEADDR on listening sockets."},
           {"io-threads", Kind::kUint, "0", "io-threads", &Config::io_threads,
            "Number of threads that serve connections (0: one per core that the process may use)."},
+          {"memory-budget-bytes", Kind::kUint, "0", "memory-budget-bytes", &Config::memory_budget_bytes,
+           "Memory for connections, requests, responses and queues, such as 256MiB (0: half of the memory "
+           "that the process may use)."},
           NotBuilt("raft-read-timeout", Kind::kDuration, "5s", "",
                    "configurable timeouts for connections between members"),
           NotBuilt("raft-write-timeout", Kind::kDuration, "5s", "",

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_join.h"
 #include "base/log.h"
+#include "base/memory_budget.h"
 #include "base/status.h"
 #include "config/auth_token.h"
 #include "config/config.h"
@@ -221,6 +222,10 @@ absl::Status CheckFeatures(const Config& config) {
   if (config.io_threads > kMaxIoThreads) {
     return Invalid(
         fmt::format("--io-threads must be at most {} (set to {})", kMaxIoThreads, config.io_threads));
+  }
+  if (config.memory_budget_bytes != 0 && config.memory_budget_bytes < MemoryBudget::kMinBytes) {
+    return Invalid(fmt::format("--memory-budget-bytes must be at least {}MiB (set to {} bytes)",
+                               MemoryBudget::kMinBytes >> 20, config.memory_budget_bytes));
   }
   if (config.max_request_bytes > kMaxRequestBytes) {
     return Invalid(fmt::format("--max-request-bytes must be at most {} (set to {})", kMaxRequestBytes,

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <cstdint>
 
+#include "base/memory_budget.h"
+
 namespace kvorum::replication {
 
 /// The times of Raft, and how much of the log stays in memory.
@@ -14,6 +16,7 @@ struct Options {
   /// Clients use it without a vote, too. A learner never campaigns, so it then has to forget a silent leader.
   bool serves_as_learner = false;
   uint64_t snapshot_catchup_entries = 5'000;
+  MemoryBudget memory;
 
   /// How long a request may take: 5 s and twice the election timeout.
   std::chrono::nanoseconds request_timeout() const { return std::chrono::seconds(5) + 2 * election_timeout; }

@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "backend/lmdb_backend.h"
+#include "base/memory_limit.h"
 #include "base/status.h"
 #include "fmt/ranges.h"
 #include "server/member_tls.h"
@@ -51,6 +52,7 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   options.serves_as_learner = options.profile.is_replica || !config.join.empty();
   options.snapshot_count = config.snapshot_count;
   options.snapshot_catchup_entries = config.snapshot_catchup_entries;
+  options.memory = BudgetOf(config);
   options.max_request_bytes = config.max_request_bytes;
   options.quota_bytes = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);
   if (config.compaction_batch_limit > 0) {
@@ -147,6 +149,11 @@ wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::R
   options.metrics = metrics;
   options.unsafe_no_fsync = config.unsafe_no_fsync;
   return options;
+}
+
+MemoryBudget BudgetOf(const config::Config& config) {
+  if (config.memory_budget_bytes != 0) return MemoryBudget(config.memory_budget_bytes);
+  return MemoryBudget::ForLimit(MemoryLimit());
 }
 
 uint64_t MapSize(const config::Config& config) {

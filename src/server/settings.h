@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "absl/status/statusor.h"
+#include "base/memory_budget.h"
 #include "bootstrap/bootstrap.h"
 #include "config/config.h"
 #include "server/assembly/assembly.h"
@@ -16,6 +17,8 @@ absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config);
 /// Without the first members, and without a way to ask others.
 bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);
 wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);
+/// From the flag, or else from the limit of the process's control group or machine.
+MemoryBudget BudgetOf(const config::Config& config);
 /// Address space for the database file.
 uint64_t MapSize(const config::Config& config);
 
