@@ -150,7 +150,9 @@ def certificates_take_the_place_of_the_secret():
             fleet.tool().run("member", "update", f"{member.id():x}", f"--peer-urls={member.peer_url}")
             member.flags.pop()
         restart_in_turn(fleet)
-        assert fleet.tool().run("member", "list").count("https://") == 3
+        # Autopilot follows the URL that a member advertises. It may have undone the updates before the restarts, and then
+        # repeats the last one only after that member has begun to serve.
+        wait_until(lambda: fleet.tool().run("member", "list").count("https://") == 3, "all peer URLs are https")
 
 
 def old_members_of_a_forced_cluster_stay_out():
