@@ -13,6 +13,7 @@
 #include "absl/synchronization/mutex.h"
 #include "auth/bcrypt.h"
 #include "base/check.h"
+#include "base/round_robin.h"
 
 namespace kvorum::auth {
 namespace {
@@ -21,8 +22,12 @@ namespace {
 constexpr size_t kMaxWaiting = 64;
 /// Of those, of one user: so that nobody who does not know a password keeps the others out.
 constexpr size_t kMaxWaitingOfUser = 8;
+/// A user who has no pair waiting is admitted beyond kMaxWaiting, up to this number of pairs.
+constexpr size_t kMaxWaitingWithFirstOfUser = 1024;
 /// Requests that wait for them.
 constexpr size_t kMaxRequests = 10'000;
+/// Each pair may have so many requests even beyond kMaxRequests.
+constexpr size_t kAssuredRequestsOfPair = 16;
 /// Right pairs to remember.
 constexpr size_t kMaxRemembered = 4096;
 
@@ -70,6 +75,13 @@ class Passwords::State : public std::enable_shared_from_this<State> {
     std::vector<std::pair<Executor*, std::weak_ptr<Waiter>>> requests;
   };
 
+  struct Job {
+    Pair pair;
+    std::string user;
+    std::string hash;
+    std::string password;
+  };
+
   Pair PairOf(const std::string& hash, const std::string& password) const {
     // With the length: an account without a password has an empty hash.
     const std::string text = std::to_string(hash.size()) + ":" + hash + password;
@@ -87,9 +99,8 @@ class Passwords::State : public std::enable_shared_from_this<State> {
   void Remember(const Pair& pair) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// One more pair of that user is to wait. False: there is no room.
   bool TakePlace(std::string_view user) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  /// On the executor.
-  void Compute(const Pair& pair, const std::string& user, const std::string& hash,
-               const std::string& password);
+  /// On the executor, once for each job.
+  void ComputeNext();
   /// True: nobody waits for it any more, and it is forgotten.
   bool Drop(const Pair& pair, const std::string& user);
   void Finish(const Pair& pair, const std::string& user, bool right);
@@ -102,8 +113,9 @@ class Passwords::State : public std::enable_shared_from_this<State> {
   absl::Mutex mutex_;
   absl::flat_hash_map<Pair, Waiting> waiting_ ABSL_GUARDED_BY(mutex_);
   absl::flat_hash_map<std::string, size_t> waiting_of_user_ ABSL_GUARDED_BY(mutex_);
-  size_t requests_ ABSL_GUARDED_BY(mutex_) = 0;  // in waiting_
-  size_t hashes_ ABSL_GUARDED_BY(mutex_) = 0;    // to be made
+  RoundRobin<std::string, Job> jobs_ ABSL_GUARDED_BY(mutex_);  // by user
+  size_t requests_ ABSL_GUARDED_BY(mutex_) = 0;                // in waiting_
+  size_t hashes_ ABSL_GUARDED_BY(mutex_) = 0;                  // to be made
   // Two halves: when the newer is full it takes the older's place.
   absl::flat_hash_set<Pair> newer_ ABSL_GUARDED_BY(mutex_);
   absl::flat_hash_set<Pair> older_ ABSL_GUARDED_BY(mutex_);
@@ -117,7 +129,8 @@ void Passwords::State::Remember(const Pair& pair) {
 }
 
 bool Passwords::State::TakePlace(std::string_view user) {
-  if (waiting_.size() + hashes_ >= kMaxWaiting) return false;
+  const bool is_first = !waiting_of_user_.contains(std::string(user));
+  if (waiting_.size() + hashes_ >= (is_first ? kMaxWaitingWithFirstOfUser : kMaxWaiting)) return false;
   size_t& of_user = waiting_of_user_[std::string(user)];
   if (of_user >= kMaxWaitingOfUser) return false;
   ++of_user;
@@ -137,11 +150,14 @@ std::unique_ptr<Passwords::Ticket> Passwords::State::Check(std::string_view user
     if (Remembers(pair)) {
       at_once = Verdict::kAllowed;
       Remember(pair);
-    } else if (requests_ >= kMaxRequests || (first && !TakePlace(user))) {
+    } else if (first
+                   ? !TakePlace(user)
+                   : requests_ >= kMaxRequests && waiting_[pair].requests.size() >= kAssuredRequestsOfPair) {
       at_once = Verdict::kBusy;
     } else {
       waiting_[pair].requests.emplace_back(&asker, waiter);
       ++requests_;
+      if (first) jobs_.Push(std::string(user), {pair, std::string(user), hash, password});
     }
   }
   if (at_once) {
@@ -149,11 +165,7 @@ std::unique_ptr<Passwords::Ticket> Passwords::State::Check(std::string_view user
     return nullptr;
   }
   waiter->done = std::move(done);
-  if (first) {
-    executor_.Post([self = shared_from_this(), pair, user = std::string(user), hash, password] {
-      self->Compute(pair, user, hash, password);
-    });
-  }
+  if (first) executor_.Post([self = shared_from_this()] { self->ComputeNext(); });
   return std::make_unique<WaiterTicket>(std::move(waiter));
 }
 
@@ -174,9 +186,11 @@ bool Passwords::State::Drop(const Pair& pair, const std::string& user) {
   return true;
 }
 
-void Passwords::State::Compute(const Pair& pair, const std::string& user, const std::string& hash,
-                               const std::string& password) {
-  if (!Drop(pair, user)) Finish(pair, user, PasswordMatches(password, hash));
+void Passwords::State::ComputeNext() {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const Job job = jobs_.Pop();
+  lock.Release();
+  if (!Drop(job.pair, job.user)) Finish(job.pair, job.user, PasswordMatches(job.password, job.hash));
 }
 
 void Passwords::State::Finish(const Pair& pair, const std::string& user, bool right) {

@@ -137,12 +137,32 @@ TEST_F(PasswordsTest, AFloodOfOneUserLeavesRoomForOthers) {
   EXPECT_EQ(*again, Verdict::kAllowed);
 }
 
+TEST_F(PasswordsTest, AFloodOfManyUsersDelaysAnotherByOneCheckEach) {
+  constexpr int kUsers = 8;
+  int checked = 0;
+  std::optional<int> checked_before;
+  OnLoop([&] {
+    for (int i = 0; i < 8 * kUsers; ++i) {
+      tickets_.push_back(passwords_.Check("u" + std::to_string(i / 8), "", std::to_string(i), loop_,
+                                          [&checked](Verdict) { ++checked; }));
+    }
+    tickets_.push_back(passwords_.Check("other", "", "secret", loop_, [&](Verdict verdict) {
+      EXPECT_NE(verdict, Verdict::kBusy);
+      checked_before = checked;
+    }));
+  });
+  Settle();
+  EXPECT_EQ(checked_before, kUsers);
+}
+
 TEST_F(PasswordsTest, WhatWaitsIsBounded) {
   for (int i = 0; i < 100; ++i) Ask("u" + std::to_string(i), "wrong");
   // One password and one hash for all of them: one question.
   EXPECT_EQ(executor_.waiting(), 1u);
-  for (int i = 0; i < 100; ++i) Ask("v" + std::to_string(i), "wrong" + std::to_string(i));
-  EXPECT_EQ(executor_.waiting(), 64u);
+  for (int i = 0; i < 100; ++i) Ask("v" + std::to_string(i / 8), "wrong" + std::to_string(i));
+  EXPECT_EQ(executor_.waiting(), 64u + 5u) << "beyond 64, only the first of each user";
+  for (int i = 0; i < 1100; ++i) Ask("w" + std::to_string(i), "other" + std::to_string(i));
+  EXPECT_EQ(executor_.waiting(), 1024u);
   OnLoop([&] { EXPECT_FALSE(passwords_.Hash("p", loop_, [](auto) {})); });
   OnLoop([&] { tickets_.clear(); });
   Settle();  // nobody waits: nothing is computed
