@@ -1,8 +1,8 @@
 kvorum_library(http
   SRCS
-    connection.cc handler.cc path.cc redirect.cc server.cc url.cc
+    connection.cc connection_limit.cc handler.cc path.cc redirect.cc server.cc url.cc
     client/client.cc client/connection.cc client/exchange.cc client/http2_client.cc
-    client/http2_client_connection.cc client/http2_connections.cc client/http2_output.cc
+    client/http2_client_connection.cc client/http2_connections.cc client/http2_output.cc client/shared_dials.cc
     http1/beast_impl.cc http1/head.cc http1/session.cc
     http2/frame_reader.cc http2/hpack_decoder.cc http2/hpack_encoder.cc http2/hpack_huffman.cc http2/known_heads.cc
     http2/rules.cc http2/sender.cc http2/session.cc http2/stream.cc
@@ -14,8 +14,8 @@ kvorum_library(http
   USES base
   LIBS Boost::headers PkgConfig::NGHTTP2 OpenSSL::SSL
   TESTS
-    path_test.cc server_test.cc url_test.cc
-    client/client_test.cc client/http2_client_test.cc client/pipeline_test.cc
+    connection_limit_test.cc path_test.cc server_test.cc url_test.cc
+    client/client_test.cc client/http2_client_test.cc client/pipeline_test.cc client/shared_dials_test.cc
     http1/session_test.cc
     http2/frames_test.cc http2/hpack_test.cc http2/session_test.cc
     io/byte_stream_test.cc io/host_lookup_test.cc io/output_queue_test.cc io/system_loop_test.cc

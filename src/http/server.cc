@@ -1,7 +1,6 @@
 #include "http/server.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -15,8 +14,10 @@
 #include "base/cond_var.h"
 #include "fmt/format.h"
 #include "http/connection.h"
+#include "http/connection_limit.h"
 #include "http/io/connecting.h"
 #include "http/io/listener.h"
+#include "http/io/tcp_address.h"
 #include "http/tls/error.h"
 #include "http/tls/names.h"
 
@@ -27,6 +28,10 @@ namespace {
 constexpr int kAcceptsPerTurn = 64;
 constexpr std::chrono::nanoseconds kFirstBackoff = std::chrono::milliseconds(5);
 constexpr std::chrono::nanoseconds kLastBackoff = std::chrono::seconds(1);
+/// How long a listener lets connections wait for room. All later connections wait behind those, whatever
+/// their address, so the listener then works through its queue without waiting.
+constexpr std::chrono::seconds kMaxWaitForRoom(1);
+constexpr std::chrono::seconds kLimitWarningInterval(10);
 
 /// Errors of accept that concern one connection, or none, and not the listener.
 bool IsPassing(int error) {
@@ -179,6 +184,8 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
   /// What the connections of a listener speak.
   enum class Traffic : uint8_t { kPlain, kTls, kBoth };
 
+  using Slot = std::shared_ptr<ConnectionLimit::Slot>;  // null without a limit
+
   struct Acceptor {
     Acceptor(SystemLoop& l, Listener opened, std::string where)
         : loop(l),
@@ -192,7 +199,10 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
     // On the loop only.
     std::optional<DescriptorWait> waiter;
     std::chrono::nanoseconds backoff = kFirstBackoff;
-    int surplus = -1;  // a connection that waits for a descriptor below the limit
+    int waiting = -1;  // a connection for which there is no room yet
+    std::string waiting_address;
+    std::optional<MonotonicTime> waiting_since;  // reset when the listener's queue is empty
+    MonotonicTime next_warning;
     bool stopped = false;
   };
 
@@ -206,11 +216,11 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
   void Accept(Acceptor* acceptor) {
     if (acceptor->stopped) return;
     for (int i = 0; i < kAcceptsPerTurn; ++i) {
-      const int fd = NextConnection(acceptor);
-      if (fd >= 0) {
+      if (acceptor->waiting >= 0 || TakeConnection(acceptor)) {
         acceptor->backoff = kFirstBackoff;
-        Adopt(fd, acceptor->traffic);
+        if (!Admit(acceptor)) return AcceptAfter(acceptor, kFirstBackoff);
       } else if (errno == EAGAIN || errno == EWOULDBLOCK) {
+        acceptor->waiting_since.reset();
         break;
       } else if (!IsPassing(errno)) {
         return BackOff(acceptor, errno);
@@ -219,20 +229,53 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
     Wait(acceptor);
   }
 
-  /// As accept4: EMFILE as well where the next one would take a descriptor that is not for connections.
-  int NextConnection(Acceptor* acceptor) {
-    int fd = std::exchange(acceptor->surplus, -1);
-    if (fd < 0) fd = ::accept4(acceptor->listener->fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (fd < 0 || options_.descriptor_limit == 0 || fd < options_.descriptor_limit) return fd;
-    const int lowest_free = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
-    if (lowest_free >= 0 && lowest_free < options_.descriptor_limit) {
-      ::close(fd);
-      return lowest_free;
+  void AcceptAfter(Acceptor* acceptor, std::chrono::nanoseconds delay) {
+    acceptor->loop.PostAfter(delay, [self = shared_from_this(), acceptor] { self->Accept(acceptor); });
+  }
+
+  /// False, with errno, where there is none.
+  static bool TakeConnection(Acceptor* acceptor) {
+    sockaddr_storage address{};
+    socklen_t size = sizeof address;
+    acceptor->waiting = ::accept4(acceptor->listener->fd(), reinterpret_cast<sockaddr*>(&address), &size,
+                                  SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (acceptor->waiting < 0) return false;
+    acceptor->waiting_address = WithoutPort(AddressText(address));
+    return true;
+  }
+
+  /// Serves or closes the connection that waits. False: the connection has to wait longer.
+  bool Admit(Acceptor* acceptor) {
+    const MonotonicTime now = acceptor->loop.clock().Now();
+    const bool may_wait = now < acceptor->waiting_since.value_or(now) + kMaxWaitForRoom;
+    const auto wait = [&] {
+      acceptor->waiting_since = acceptor->waiting_since.value_or(now);
+      return false;
+    };
+    if (may_wait && acceptor->traffic != Traffic::kPlain && HasEnoughHandshakes(now)) return wait();
+    SystemLoop& loop = loops_->Next();
+    ConnectionLimit::Admission admission;
+    if (options_.connection_limit != nullptr) {
+      admission = options_.connection_limit->Admit(acceptor->waiting_address, loop);
+      if (admission.top_connections > 0) WarnOfLimit(acceptor, admission, now);
+      if (admission.slot == nullptr) {
+        if (may_wait || admission.has_room_soon) return wait();
+        ::close(std::exchange(acceptor->waiting, -1));
+        return true;
+      }
     }
-    if (lowest_free >= 0) ::close(lowest_free);
-    acceptor->surplus = fd;
-    errno = EMFILE;
-    return -1;
+    Adopt(loop, std::exchange(acceptor->waiting, -1), acceptor->traffic, std::move(admission.slot));
+    return true;
+  }
+
+  void WarnOfLimit(Acceptor* acceptor, const ConnectionLimit::Admission& admission, MonotonicTime now) const {
+    if (now < acceptor->next_warning) return;
+    acceptor->next_warning = now + kLimitWarningInterval;
+    KVORUM_LOG(*options_.logger, kWarn,
+               "reached the connection limit; closing connections of the address that holds the most",
+               {"address", acceptor->listener->address()},
+               {"limit", options_.connection_limit->max_connections()},
+               {"top-remote-addr", admission.top_address}, {"top-connections", admission.top_connections});
   }
 
   /// Too many open files, no memory: tried again later, for the listener stays readable and would spin.
@@ -240,38 +283,49 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
     KVORUM_LOG(*options_.logger, kWarn, "failed to accept a connection; will try again",
                {"address", acceptor->listener->address()}, {"error", ErrnoText(error)},
                {"retry-in", acceptor->backoff});
-    acceptor->loop.PostAfter(acceptor->backoff,
-                             [self = shared_from_this(), acceptor] { self->Accept(acceptor); });
+    AcceptAfter(acceptor, acceptor->backoff);
     acceptor->backoff = std::min(2 * acceptor->backoff, kLastBackoff);
   }
 
-  void Adopt(int fd, Traffic traffic) {
-    SystemLoop& loop = loops_->Next();
-    loop.Post([self = shared_from_this(), &loop, fd, traffic] {
-      std::unique_ptr<ByteStream> stream = NewSocketStream(loop, fd);
-      if (traffic == Traffic::kBoth) return self->AwaitFirstByte(loop, std::move(stream));
-      if (traffic == Traffic::kTls) return self->Shake(loop, std::move(stream));
-      self->Serve(loop, std::move(stream));
+  static std::unique_ptr<ByteStream> InSlot(const Slot& slot, std::unique_ptr<ByteStream> socket) {
+    return slot == nullptr ? std::move(socket) : slot->Wrap(std::move(socket));
+  }
+
+  void Adopt(SystemLoop& loop, int fd, Traffic traffic, Slot slot) {
+    ++adopting_;
+    loop.Post([self = shared_from_this(), &loop, fd, traffic, slot = std::move(slot)] {
+      std::unique_ptr<ByteStream> stream = InSlot(slot, NewSocketStream(loop, fd));
+      if (traffic == Traffic::kBoth) {
+        self->AwaitFirstByte(loop, std::move(stream), slot);
+      } else if (traffic == Traffic::kTls) {
+        self->Shake(loop, std::move(stream));
+      } else {
+        self->Serve(loop, std::move(stream));
+      }
+      --self->adopting_;
     });
   }
 
-  void AwaitFirstByte(SystemLoop& loop, std::unique_ptr<ByteStream> stream) {
+  void AwaitFirstByte(SystemLoop& loop, std::unique_ptr<ByteStream> stream, const Slot& slot) {
     const uint64_t serial = next_opening_.fetch_add(1, std::memory_order_relaxed);
+    const std::string remote = stream->remote();
     auto first = std::make_shared<FirstByte>(
         loop, std::move(stream),
-        [self = shared_from_this(), &loop, serial](std::unique_ptr<ByteStream> same, bool is_tls) {
+        [self = shared_from_this(), &loop, serial, slot](std::unique_ptr<ByteStream> same, bool is_tls) {
           self->CloseOpening(serial);
           if (same == nullptr) return;
+          same = InSlot(slot, std::move(same));
           if (is_tls) return self->Shake(loop, std::move(same));
           if (HasSecret(self->options_)) same = NewToleratedStream(std::move(same), self->options_.tls);
           self->Serve(loop, std::move(same));
         });
     first->Start(loop.clock().Now() + options_.handshake_timeout);
-    AddOpening(serial, loop, first);
+    AddOpening(serial, loop, remote, first);
   }
 
   void Shake(Loop& loop, std::unique_ptr<ByteStream> stream) {
     const uint64_t serial = next_opening_.fetch_add(1, std::memory_order_relaxed);
+    const std::string remote = stream->remote();
     const auto holder = std::make_shared<std::weak_ptr<TlsHandshake>>();
     const std::shared_ptr<TlsHandshake> handshake = TlsHandshake::Start(
         loop, NewTlsServerStream(loop, std::move(stream), options_.tls),
@@ -284,7 +338,7 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
           self->LogRejected(ended->remote(), ended->peer(), std::string(result.status().message()));
         });
     *holder = handshake;
-    AddOpening(serial, loop, handshake);
+    AddOpening(serial, loop, remote, handshake);
   }
 
   /// Whether a client is where its certificate says; then it is served.
@@ -325,16 +379,33 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
   /// A connection that is not open yet.
   struct Opening {
     Loop* loop;
+    std::string address;  ///< without the port
+    MonotonicTime began;
     absl::AnyInvocable<void()> cancel;  ///< on the loop
   };
   using Openings = std::map<uint64_t, Opening>;
 
   template <typename T>
-  void AddOpening(uint64_t serial, Loop& loop, const std::shared_ptr<T>& opening) {
+  void AddOpening(uint64_t serial, Loop& loop, const std::string& remote, const std::shared_ptr<T>& opening) {
     absl::MutexLock lock(&mutex_);
     if (stopping_) return opening->Cancel();
-    openings_.emplace(serial, Opening{&loop, [opening] { opening->Cancel(); }});
-    if (openings_.size() > options_.max_handshakes) CancelOpening(openings_.begin());
+    openings_.emplace(
+        serial, Opening{&loop, WithoutPort(remote), loop.clock().Now(), [opening] { opening->Cancel(); }});
+    if (openings_.size() > options_.max_handshakes) CancelOpening(OpeningToCancel());
+  }
+  /// The oldest one of the address that has the most.
+  Openings::iterator OpeningToCancel() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    absl::flat_hash_map<std::string_view, size_t> counts;
+    size_t most = 0;
+    for (const auto& [_, opening] : openings_) most = std::max(most, ++counts[opening.address]);
+    return std::ranges::find_if(openings_,
+                                [&](const auto& one) { return counts[one.second.address] == most; });
+  }
+  /// Whether as many handshakes as allowed are under way, and they are likely to end soon.
+  bool HasEnoughHandshakes(MonotonicTime now) const {
+    absl::MutexLock lock(&mutex_);
+    return openings_.size() + adopting_.load() >= options_.max_handshakes &&
+           (openings_.empty() || now < openings_.begin()->second.began + kMaxWaitForRoom);
   }
   /// False: it was cancelled.
   bool CloseOpening(uint64_t serial) {
@@ -361,7 +432,7 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
         acceptor->stopped = true;
         acceptor->waiter.reset();
         acceptor->listener.reset();
-        if (acceptor->surplus >= 0) ::close(std::exchange(acceptor->surplus, -1));
+        if (acceptor->waiting >= 0) ::close(std::exchange(acceptor->waiting, -1));
       });
     }
   }
@@ -385,6 +456,7 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
   const ServerOptions options_;
   std::vector<std::unique_ptr<Acceptor>> acceptors_;  // constant once started
   std::atomic<uint64_t> next_opening_{0};
+  std::atomic<size_t> adopting_{0};  // accepted connections on their way to their loops
 
   mutable absl::Mutex mutex_;
   CondVar emptied_;

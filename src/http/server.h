@@ -15,6 +15,8 @@
 
 namespace kvorum::http {
 
+class ConnectionLimit;
+
 struct ServerOptions {
   /// Answers gRPC requests: HTTP/2 with a content-type that begins with application/grpc. May be null: those
   /// go to `handler`. Borrowed.
@@ -25,7 +27,9 @@ struct ServerOptions {
 
   std::shared_ptr<const TlsContext> tls;  ///< for https and unixs; null: those are refused
   std::chrono::nanoseconds handshake_timeout = std::chrono::seconds(30);
-  size_t max_handshakes = 1024;  ///< under way at a time; another one ends the oldest
+  /// Under way at a time. Another one waits for up to a second, and then ends the oldest handshake of the
+  /// address that has the most.
+  size_t max_handshakes = 1024;
   /// A client that shows a certificate with names or addresses must have come from one of them
   /// (http/tls/names.h).
   bool check_client_names = false;
@@ -41,9 +45,9 @@ struct ServerOptions {
   std::chrono::nanoseconds keepalive_min_time = std::chrono::seconds(5);
   std::chrono::nanoseconds keepalive_interval = std::chrono::hours(2);
   std::chrono::nanoseconds keepalive_timeout = std::chrono::seconds(20);
-  /// Connections take no descriptor of this number or a higher one, so that there are some left for the
-  /// process's files: a client for whom there is none waits. 0: no limit.
-  int descriptor_limit = 0;
+  /// Bounds the connections that the server accepts; servers may share one limit. A client for whom there is
+  /// no room waits for up to a second, and is then disconnected. Null: no limit.
+  std::shared_ptr<ConnectionLimit> connection_limit = nullptr;
   bool reuse_port = false;     ///< SO_REUSEPORT
   bool reuse_address = false;  ///< changes nothing: SO_REUSEADDR is always set, as Go's listeners do
 };

@@ -14,6 +14,7 @@
 #include <fstream>
 #include <thread>
 
+#include "http/connection_limit.h"
 #include "http/testing/session_driver.h"
 
 namespace kvorum::http {
@@ -343,20 +344,25 @@ TEST_F(HttpServerTest, GoesOnWhenDescriptorsRunOutAndComeBack) {
   EXPECT_THAT(client.ReadUntil("hello"), EndsWith("hello"));
 }
 
-TEST_F(HttpServerTest, LeavesDescriptorsForFiles) {
-  const int free = ::dup(0);
-  ::close(free);
-  constexpr int kRoom = 20;  // for the server's own, sockets of this test, and some connections
-  options_.descriptor_limit = free + kRoom;
+TEST_F(HttpServerTest, AtTheLimitANewcomerReplacesAnIdleConnection) {
+  options_.connection_limit = std::make_shared<ConnectionLimit>(1, std::chrono::seconds(0));
   const std::string address = Serve();
-  std::vector<std::unique_ptr<Socket>> clients;
-  for (int i = 0; i < kRoom; ++i) clients.push_back(std::make_unique<Socket>(address));
-  clients.back()->Send(kHello);
-  pollfd readable{.fd = clients.back()->fd(), .events = POLLIN, .revents = 0};
-  EXPECT_EQ(::poll(&readable, 1, 100), 0);
-  const std::unique_ptr<Socket> last = std::move(clients.back());
-  clients.clear();
-  EXPECT_THAT(last->ReadUntil("hello"), EndsWith("hello"));
+  Socket idle(address);
+  idle.Send(kHello);
+  EXPECT_THAT(idle.ReadUntil("hello"), EndsWith("hello"));
+  Socket newcomer(address);
+  newcomer.Send(kHello);
+  EXPECT_THAT(newcomer.ReadUntil("hello"), EndsWith("hello"));
+  EXPECT_TRUE(idle.IsClosed());
+}
+
+TEST_F(HttpServerTest, AtTheLimitANewcomerWithoutRoomIsDisconnected) {
+  options_.connection_limit = std::make_shared<ConnectionLimit>(1, std::chrono::hours(1));
+  const std::string address = Serve();
+  Socket first(address);
+  EXPECT_TRUE(Socket(address).IsClosed());
+  first.Send(kHello);
+  EXPECT_THAT(first.ReadUntil("hello"), EndsWith("hello"));
 }
 
 }  // namespace

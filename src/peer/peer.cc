@@ -43,7 +43,11 @@ void Peer::Stop() {
   KVORUM_LOG(hub_->logger(), kInfo, "stopped remote peer", LogField::Id("remote-peer-id", id_.value()));
 }
 
-void Peer::Update(std::vector<std::string> urls) { urls_.Update(std::move(urls)); }
+void Peer::Update(std::vector<std::string> urls) {
+  urls_.Update(std::move(urls));
+  message_reader_->RetrySoon();
+  msgapp_reader_->RetrySoon();
+}
 
 void Peer::Send(raft::Message message) {
   if (stopped_) return;
@@ -109,6 +113,8 @@ void Peer::Attach(std::shared_ptr<StreamWriter> stream) {
   std::shared_ptr<StreamWriter>& slot = Writer(stream->type());
   if (slot != nullptr) slot->Close();
   slot = std::move(stream);
+  message_reader_->RetrySoon();
+  msgapp_reader_->RetrySoon();
   EndSnapshotPause();  // it may have started again
   if (&slot == &message_writer_ && std::exchange(had_stream_, true) && snapshot_sender_ != nullptr)
     snapshot_sender_->OnReconnected();

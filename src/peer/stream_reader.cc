@@ -1,5 +1,7 @@
 #include "peer/stream_reader.h"
 
+#include <algorithm>
+
 #include "cluster/cluster.h"
 #include "peer/refusal.h"
 
@@ -10,6 +12,8 @@ namespace {
 /// The other side sends something at least every third part of it.
 constexpr auto kReadTimeout = std::chrono::seconds(5);
 constexpr auto kDialInterval = std::chrono::milliseconds(100);
+/// The interval doubles with each failed dial after the first, so many times at most.
+constexpr int kMaxDoublings = 3;
 /// Nobody but a system whose process is gone refuses so soon after a stream broke.
 constexpr auto kRefusedAtOnce = std::chrono::milliseconds(100);
 constexpr size_t kRefusalBytes = 1 << 10;
@@ -38,6 +42,13 @@ void StreamReader::Stop() {
   if (const auto exchange = std::move(exchange_)) exchange->Cancel();
 }
 
+void StreamReader::RetrySoon() {
+  failures_ = 0;
+  if (timer_ == 0) return;
+  hub_->loop().CancelTimer(std::exchange(timer_, 0));
+  DialLater();
+}
+
 void StreamReader::Dial() {
   dialled_at_ = hub_->loop().clock().Now();
   http_status_ = 0;
@@ -60,6 +71,7 @@ void StreamReader::OnHead(http::ClientResponse head) {
     refusal_ = std::move(head);
     return;
   }
+  failures_ = 0;
   logged_refusal_.clear();
   status_->SetLooksAtTerms(head.Find(kLooksAtTerms) != nullptr);
   status_->SetDatabaseForm(FormTakenBy(head));
@@ -92,6 +104,7 @@ void StreamReader::OnEnd(absl::Status status) {
   if (stopped_) return;
   if (decoder_ != nullptr) return Lost(status);
   exchange_.reset();
+  failures_ = std::min(failures_ + 1, kMaxDoublings + 1);
   const bool unanswered = !status.ok() && http_status_ == 0;
   if (unanswered && hub_->loop().clock().Now() < lost_at_ + kRefusedAtOnce) hub_->ReportGone(remote_);
   urls_->Rotate(url_);
@@ -157,7 +170,8 @@ void StreamReader::Lost(const absl::Status& status) {
 }
 
 void StreamReader::DialLater() {
-  timer_ = hub_->loop().PostAt(dialled_at_ + kDialInterval, [weak = weak_from_this()] {
+  const auto interval = kDialInterval * (1 << std::max(failures_ - 1, 0));
+  timer_ = hub_->loop().PostAt(dialled_at_ + interval, [weak = weak_from_this()] {
     const std::shared_ptr<StreamReader> self = weak.lock();
     if (self == nullptr || self->stopped_) return;
     self->timer_ = 0;

@@ -20,6 +20,8 @@ class StreamReader final : public http::ResponseSink, public std::enable_shared_
 
   void Start();
   void Stop();
+  /// Ends the backoff, because the peer has shown a sign of life or has a new address.
+  void RetrySoon();
 
  private:
   void OnHead(http::ClientResponse head) override;
@@ -45,6 +47,7 @@ class StreamReader final : public http::ResponseSink, public std::enable_shared_
   bool stopped_ = false;
   std::string url_;  // the one that was dialled last
   MonotonicTime dialled_at_{};
+  int failures_ = 0;         // dials in a row that opened no stream
   MonotonicTime lost_at_{};  // when an open stream last broke
   std::shared_ptr<http::Exchange> exchange_;
   int http_status_ = 0;                     // of the exchange; 0 before its head

@@ -56,7 +56,8 @@ TransportCore::TransportCore(const TransportOptions& options)
                              .max_idle_connections = kIdleConnections,
                              .idle_timeout = kIdleTimeout,
                              .max_response_bytes = kMaxResponseBytes,
-                             .tls = options.tls}) {
+                             .tls = options.tls,
+                             .shares_handshakes = true}) {
   KVORUM_CHECK(options.env != nullptr && options.logger != nullptr, "a transport without its options");
 }
 

@@ -6,10 +6,29 @@
 #include <thread>
 
 #include "base/status.h"
+#include "http/client/client.h"
+#include "http/connection_limit.h"
 #include "peer/peer_handler.h"
+#include "server/settings.h"
 
 namespace kvorum::server {
 namespace {
+
+// The memory of one connection, measured and rounded up. A handshake takes its bytes in addition.
+constexpr uint64_t kPlainConnectionBytes = 16 << 10;
+constexpr uint64_t kTlsConnectionBytes = 40 << 10;
+constexpr uint64_t kHandshakeBytes = 48 << 10;
+constexpr size_t kMaxHandshakes = 1024;
+constexpr size_t kMaxMetricsConnections = 64;
+
+// See http::ConnectionLimit.
+constexpr std::chrono::seconds kClientIdleAfter(10);
+constexpr std::chrono::seconds kMetricsIdleAfter(1);
+
+bool ServesClientsWithTls(const config::Config& config) {
+  return std::ranges::any_of(config.listen_client_urls, &config::Url::IsSecure) ||
+         std::ranges::any_of(config.listen_client_http_urls, &config::Url::IsSecure);
+}
 
 /// Warns of what is set and has no meaning for a URL.
 void WarnOfPlainUrls(const std::vector<config::Url>& urls, std::string_view key, bool has_certificate,
@@ -33,6 +52,17 @@ void WarnOfPlainUrls(const std::vector<config::Url>& urls, std::string_view key,
 }
 
 }  // namespace
+
+ConnectionLimits LimitsOf(int descriptors, uint64_t memory_bytes, bool with_tls) {
+  const size_t available = descriptors > 0 ? static_cast<size_t>(descriptors) : SIZE_MAX;
+  ConnectionLimits limits;
+  limits.metrics = std::clamp<size_t>(available / 8, 1, kMaxMetricsConnections);
+  limits.handshakes = std::clamp<size_t>(memory_bytes / 8 / kHandshakeBytes, 1, kMaxHandshakes);
+  const uint64_t fitting = with_tls ? (memory_bytes - memory_bytes / 8) / kTlsConnectionBytes
+                                    : memory_bytes / kPlainConnectionBytes;
+  limits.clients = std::max<size_t>(std::min<size_t>(available - limits.metrics, fitting), 1);
+  return limits;
+}
 
 bool ServesOthersPlainly(const config::Config& config) {
   const auto& urls =
@@ -63,7 +93,9 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
       tls_(tls),
       loops_(loops),
       peer_loops_(peer_loops),
-      client_descriptors_(client_descriptors),
+      limits_(
+          LimitsOf(client_descriptors, BudgetOf(config).connection_bytes(), ServesClientsWithTls(config))),
+      client_limit_(std::make_shared<http::ConnectionLimit>(limits_.clients, kClientIdleAfter)),
       logger_(logger),
       grpc_(std::make_unique<http::LateHandler>()),
       client_(std::make_unique<http::LateHandler>()),
@@ -91,14 +123,16 @@ Listeners::Group Listeners::MakeGroup(const std::vector<config::Url>& urls, std:
     options.handler = peer_.get();
     options.header_timeout = peer::kSilenceLimit;
     options.idle_timeout = peer::kSilenceLimit;
-    options.handshake_timeout = peer::kSilenceLimit;
+    options.handshake_timeout = http::kSharedHandshakeTimeout;
     options.check_client_names = !config_.peer_skip_client_san_verification;
   }
-  if (!peer) options.descriptor_limit = client_descriptors_;
   if (traffic == "metrics") {
     options.handler = metrics_.get();
-  } else if (!peer && traffic != "grpc") {
-    options.handler = client_.get();
+    options.connection_limit = std::make_shared<http::ConnectionLimit>(limits_.metrics, kMetricsIdleAfter);
+  } else if (!peer) {
+    if (traffic != "grpc") options.handler = client_.get();
+    options.connection_limit = client_limit_;
+    options.max_handshakes = limits_.handshakes;
   }
   return {.traffic = std::string(traffic),
           .urls = urls,

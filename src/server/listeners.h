@@ -17,6 +17,15 @@ namespace kvorum::server {
 /// Whether clients on other machines may come over plain HTTP.
 bool ServesOthersPlainly(const config::Config& config);
 
+/// How many connections may be open. The peer port has no limit.
+struct ConnectionLimits {
+  size_t clients = 0;     ///< on all client ports together
+  size_t handshakes = 0;  ///< the TLS handshakes under way among those
+  size_t metrics = 0;     ///< on the metrics ports, which also answer probes
+};
+/// Divides the `descriptors` (0: any number) and the memory that are available for clients' connections.
+ConnectionLimits LimitsOf(int descriptors, uint64_t memory_bytes, bool with_tls);
+
 /// What answers on which listener. Borrowed; each may be null: 404.
 struct Handlers {
   http::Handler* grpc = nullptr;
@@ -68,7 +77,8 @@ class Listeners {
   const ProcessTls& tls_;
   http::LoopGroup* const loops_;
   http::LoopGroup* const peer_loops_;
-  const int client_descriptors_;
+  const ConnectionLimits limits_;
+  const std::shared_ptr<http::ConnectionLimit> client_limit_;  // shared with the client ports' servers
   Logger* const logger_;
   std::unique_ptr<http::LateHandler> grpc_;
   std::unique_ptr<http::LateHandler> client_;

@@ -24,7 +24,10 @@ SystemPlatform::SystemPlatform(Parts parts)
     : parts_(std::move(parts)),
       config_(*parts_.config),
       random_(SystemEntropy()),
-      client_(parts_.peer_loop, {.dial_timeout = DialTimeout(config_), .tls = parts_.peer_tls}) {}
+      client_(parts_.peer_loop, {.dial_timeout = DialTimeout(config_),
+                                 .max_idle_connections = 2 * http::kMaxCallsPerLane,
+                                 .tls = parts_.peer_tls,
+                                 .shares_handshakes = true}) {}
 
 Platform::Threads SystemPlatform::threads() {
   return {.raft = parts_.peer_loop,

@@ -1,10 +1,13 @@
 #include "http/client/client.h"
 
+#include <deque>
+
 #include "absl/container/flat_hash_set.h"
 #include "base/check.h"
 #include "fmt/format.h"
 #include "http/client/connection.h"
 #include "http/client/http2_connections.h"
+#include "http/client/shared_dials.h"
 
 namespace kvorum::http {
 
@@ -68,7 +71,11 @@ class Client::Impl final : public ClientPool, public std::enable_shared_from_thi
                                                        ExchangeOptions{.deadline = deadline}, sink, nullptr);
       sink->SetExchange(exchange);
       self->active_.insert(exchange);
-      exchange->Start();
+      if (exchange->request().lane.empty()) return exchange->Start();
+      if (!exchange->Prepare()) return;
+      const std::string lane = LaneOf(*exchange);
+      self->lanes_[lane].waiting.push_back(std::move(exchange));
+      self->AdvanceLane(lane);
     });
   }
 
@@ -99,6 +106,8 @@ class Client::Impl final : public ClientPool, public std::enable_shared_from_thi
         exchange->Fail(StoppedError());
       }
       http2_.Stop();
+      dials_.Stop();
+      lanes_.clear();
       for (Connections* connections : {&idle_, &pipelined_}) {
         while (!connections->empty()) {
           const std::shared_ptr<ClientConnection> connection = connections->begin()->second.back();
@@ -138,7 +147,14 @@ class Client::Impl final : public ClientPool, public std::enable_shared_from_thi
     return http2_.Find(authority, url);
   }
 
+  SharedDials* shared_dials() override { return options_.shares_handshakes ? &dials_ : nullptr; }
+
   void OnIdle(const std::shared_ptr<ClientConnection>& connection) override {
+    // Later, because the connection is still handling its last response.
+    if (dials_.HasWaiting(connection->authority())) {
+      loop_.Post(
+          [self = shared_from_this(), server = connection->authority()] { self->dials_.OfferIdle(server); });
+    }
     Forget(pipelined_, connection.get());
     std::vector<std::shared_ptr<ClientConnection>>& list = idle_[connection->authority()];
     list.push_back(connection);
@@ -152,9 +168,45 @@ class Client::Impl final : public ClientPool, public std::enable_shared_from_thi
     Forget(pipelined_, connection);
   }
 
-  void OnEnded(ClientExchange* exchange) override { active_.erase(exchange->shared_from_this()); }
+  void OnEnded(ClientExchange* exchange) override {
+    if (!exchange->request().lane.empty()) LeaveLane(*exchange);
+    active_.erase(exchange->shared_from_this());
+  }
 
  private:
+  struct Lane {
+    std::vector<const ClientExchange*> running;
+    std::deque<std::shared_ptr<ClientExchange>> waiting;  // the newest at the back; some may have ended
+  };
+
+  static std::string LaneOf(const ClientExchange& exchange) {
+    return fmt::format("{} {}", exchange.request().url, exchange.request().lane);
+  }
+
+  void LeaveLane(const ClientExchange& exchange) {
+    std::string name = LaneOf(exchange);
+    const auto lane = lanes_.find(name);
+    if (lane == lanes_.end() || std::erase(lane->second.running, &exchange) == 0) return;
+    // Later, because the exchange's connection is still handling the response.
+    loop_.Post([self = shared_from_this(), name = std::move(name)] { self->AdvanceLane(name); });
+  }
+
+  void AdvanceLane(const std::string& name) {
+    const auto found = lanes_.find(name);
+    if (found == lanes_.end()) return;
+    Lane& lane = found->second;
+    while (!lane.waiting.empty() && lane.waiting.front()->ended()) lane.waiting.pop_front();
+    while (!lane.waiting.empty() && lane.running.size() < kMaxCallsPerLane) {
+      const std::shared_ptr<ClientExchange> exchange = std::move(lane.waiting.back());
+      lane.waiting.pop_back();
+      // The timer of an overdue exchange is about to fail it.
+      if (exchange->ended() || exchange->deadline() <= loop_.clock().Now()) continue;
+      lane.running.push_back(exchange.get());
+      exchange->Start();
+    }
+    if (lane.running.empty()) lanes_.erase(found);
+  }
+
   /// Behind the input that waits: what came of it leaves together.
   void StartOpened() {
     for (const std::shared_ptr<ClientExchange>& exchange : std::exchange(opened_, {})) {
@@ -183,6 +235,8 @@ class Client::Impl final : public ClientPool, public std::enable_shared_from_thi
   absl::flat_hash_set<std::shared_ptr<ClientExchange>> active_;
   std::vector<std::shared_ptr<ClientExchange>> opened_;  // and not yet started
   Http2Connections http2_{this};
+  SharedDials dials_{this};
+  absl::flat_hash_map<std::string, Lane> lanes_;
   Connections idle_;       // the one used last at the back
   Connections pipelined_;  // the one that is filled first at the front
 };

@@ -16,6 +16,11 @@
 
 namespace kvorum::http {
 
+/// See ClientRequest::lane.
+inline constexpr size_t kMaxCallsPerLane = 8;
+/// See ClientOptions::shares_handshakes. Go's transports allow as much.
+inline constexpr std::chrono::seconds kSharedHandshakeTimeout(10);
+
 /// A request to another server.
 struct ClientRequest {
   std::string method = "GET";
@@ -25,6 +30,10 @@ struct ClientRequest {
   std::string host = {};   ///< the Host header; empty: as the URL has it
   std::string below = {};  ///< goes behind the URL's path; how a Unix socket's URL is asked for more than "/"
   std::string proxy = {};  ///< "http://127.0.0.1:3128": the HTTP proxy that it goes through; empty: none
+  /// For Client::Call. Of the calls with the same URL and lane, at most kMaxCallsPerLane are under way, and
+  /// the others wait. The newest goes first, because under overload the oldest would time out on the wire and
+  /// take its connection with it. Empty: no limit.
+  std::string lane = {};
 };
 struct ClientResponse {
   int status = 0;
@@ -48,6 +57,9 @@ struct ClientOptions {
   std::chrono::nanoseconds http2_silence = std::chrono::seconds(10);
   size_t max_response_bytes = size_t{64} << 20;  ///< of a response that is collected; more is an error
   std::shared_ptr<const TlsContext> tls = {};    ///< for https; null: TlsContext::SystemClient()
+  /// Keeps retries from overloading a slow server. At most one TLS handshake with each server is under way.
+  /// The handshake has kSharedHandshakeTimeout beyond `dial_timeout`, and goes on when its request gives up.
+  bool shares_handshakes = false;
 };
 
 /// Takes a response piece by piece; called on the client's loop.

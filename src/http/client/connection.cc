@@ -109,6 +109,11 @@ void ClientConnection::Begin(std::shared_ptr<ClientExchange> exchange) {
   if (!reading_ && !paused_) Read();
 }
 
+void ClientConnection::BeginIdle() {
+  Read();
+  BecomeIdle();
+}
+
 void ClientConnection::WriteRequest(const ClientExchange& exchange) {
   const ClientRequest& request = exchange.request();
   const std::string_view host = request.host.empty() ? exchange.url().authority : request.host;

@@ -24,6 +24,8 @@ class ClientConnection final : public ExchangeConnection,
 
   /// Sends the exchange's request. REQUIRES: it is idle or new, or the request is pipelined and HasRoom()
   void Begin(std::shared_ptr<ClientExchange> exchange) override;
+  /// Gives a new connection, for which no request waits, to the pool.
+  void BeginIdle();
   /// Another pipelined request may follow those under way.
   bool HasRoom() const;
   /// Closes without a word to the exchange whose answer is due; those behind it are displaced.

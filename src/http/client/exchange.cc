@@ -2,6 +2,7 @@
 
 #include "fmt/format.h"
 #include "http/client/connection.h"
+#include "http/client/shared_dials.h"
 
 namespace kvorum::http {
 
@@ -89,15 +90,19 @@ void ClientExchange::Dial() {
   const HttpUrl& server = proxy_ ? *proxy_ : url_;
   const std::shared_ptr<const TlsContext>& own = pool_->options().tls;
   const bool has_secret = own != nullptr && own->has_secret();
+  DialTarget target{server.host, server.port, server.socket};
+  DialTls tls = server.secure ? Tls() : DialTls{has_secret ? own : nullptr, {}};
+  if (SharedDials* const dials = pool_->shared_dials(); dials != nullptr && tls.context != nullptr && !proxy_)
+    return dials->Add(shared_from_this(), Server(), std::move(target), std::move(tls));
   dialer_ = Dialer::Start(
-      pool_->loop(), {server.host, server.port, server.socket}, deadline,
+      pool_->loop(), std::move(target), deadline,
       [self = shared_from_this(), deadline](absl::StatusOr<std::unique_ptr<ByteStream>> stream) {
         self->dialer_.reset();
         if (!stream.ok()) return self->FailToDial(stream.status());
         if (self->proxy_ && self->url_.secure) return self->Tunnel(*std::move(stream), deadline);
         self->Attach(std::make_shared<ClientConnection>(self->pool_, *std::move(stream), self->Server()));
       },
-      server.secure ? Tls() : DialTls{has_secret ? own : nullptr, {}});
+      std::move(tls));
 }
 
 DialTls ClientExchange::Tls() const {

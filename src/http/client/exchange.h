@@ -13,6 +13,7 @@ namespace kvorum::http {
 
 class ClientConnection;
 class ClientExchange;
+class SharedDials;
 
 /// What carries exchanges: a connection to one server. On its loop only.
 class ExchangeConnection {
@@ -43,6 +44,8 @@ class ClientPool {
   /// yet.
   virtual std::shared_ptr<ExchangeConnection> FindMultiplexed(const std::string& authority,
                                                               const HttpUrl& url) = 0;
+  /// Null unless the client shares handshakes.
+  virtual SharedDials* shared_dials() { return nullptr; }
   virtual void OnIdle(const std::shared_ptr<ClientConnection>& connection) = 0;
   virtual void OnClosed(ClientConnection* connection) = 0;
   virtual void OnEnded(ClientExchange* exchange) = 0;
@@ -55,6 +58,9 @@ class ClientExchange final : public Exchange, public std::enable_shared_from_thi
   ClientExchange(ClientPool* pool, ClientRequest request, const ExchangeOptions& options,
                  std::shared_ptr<ResponseSink> sink, std::shared_ptr<BodySource> source);
 
+  /// Checks the request and starts the clock; Start and StartOn do so too. False where there was something
+  /// wrong with the request, which has failed then.
+  bool Prepare();
   void Start();
   /// Over this connection, which has room for it.
   void StartOn(std::shared_ptr<ExchangeConnection> connection);
@@ -85,6 +91,7 @@ class ClientExchange final : public Exchange, public std::enable_shared_from_thi
   /// What the request line asks for: of a proxy the whole URL (RFC 9112 §3.2.2).
   std::string Target() const;
   const std::shared_ptr<BodySource>& source() const { return source_; }
+  MonotonicTime deadline() const { return options_.deadline; }
   bool pipelined() const { return options_.pipelined; }
   bool paused() const { return paused_; }
   bool ended() const { return sink_ == nullptr; }
@@ -93,8 +100,6 @@ class ClientExchange final : public Exchange, public std::enable_shared_from_thi
   static std::string ServerAt(const HttpUrl& url);
 
  private:
-  /// False where there was something wrong with the request, which has failed then.
-  bool Prepare();
   /// As ServerAt, but it may be a proxy.
   std::string Server() const;
   void Dial();

@@ -113,9 +113,11 @@ void Dialer::OnConnected(int error) {
   if (is_plain_ && tls_.context->allows_plain())
     return Finish(NewToleratedStream(std::move(stream), tls_.context));
   ArmTimer(MonotonicTime::max());
+  const MonotonicTime deadline =
+      tls_.handshake_timeout.count() > 0 ? loop_.clock().Now() + tls_.handshake_timeout : deadline_;
   handshake_ = TlsHandshake::Start(
       loop_, NewTlsClientStream(loop_, std::move(stream), tls_.context, target_.host, tls_.protocols),
-      deadline_, [self = shared_from_this()](absl::StatusOr<std::unique_ptr<ByteStream>> result) {
+      deadline, [self = shared_from_this()](absl::StatusOr<std::unique_ptr<ByteStream>> result) {
         self->OnHandshake(std::move(result));
       });
 }

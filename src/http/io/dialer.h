@@ -18,6 +18,8 @@ namespace kvorum::http {
 struct DialTls {
   std::shared_ptr<const TlsContext> context;  ///< null: it is not
   std::vector<std::string> protocols;         ///< ALPN; empty: the context's
+  /// Counted from the moment of connecting; 0: the deadline of the dial covers the handshake too.
+  std::chrono::nanoseconds handshake_timeout{0};
 };
 
 struct DialTarget {

@@ -23,4 +23,7 @@ std::optional<TcpAddress> TcpAddressOf(const std::string& host, uint16_t port);
 /// socket.
 std::string AddressText(const sockaddr_storage& address);
 
+/// Of what AddressText returns: "127.0.0.1", "[::1]", "@".
+inline std::string WithoutPort(const std::string& address) { return address.substr(0, address.rfind(':')); }
+
 }  // namespace kvorum::http

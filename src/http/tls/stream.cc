@@ -5,9 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <deque>
 
 #include "base/check.h"
+#include "base/round_robin.h"
+#include "http/io/tcp_address.h"
 #include "http/tls/certificate.h"
 #include "http/tls/context.h"
 #include "http/tls/error.h"
@@ -31,6 +32,12 @@ constexpr size_t kOutputLimit = 2 * kOutputBytes;
 constexpr auto kLastOutputWait = std::chrono::seconds(5);
 /// After an alert the input is read and dropped this long, lest a reset overtake it.
 constexpr auto kLinger = std::chrono::seconds(1);
+
+/// The streams of one thread pass this output buffer around, so that an idle stream holds none.
+std::string& SpareOutput() {
+  thread_local std::string spare;
+  return spare;
+}
 
 /// The stream proper. On its loop only; shared between the user's handle and the operations under way, so
 /// that it outlives the handle until the last bytes are out.
@@ -95,6 +102,7 @@ class TlsCore final : public ByteStream::User, public std::enable_shared_from_th
   /// A step of the handshake, in its turn.
   void TakeTurn() {
     has_turn_ = true;
+    has_begun_ = true;
     Advance();
     has_turn_ = false;
   }
@@ -162,6 +170,7 @@ class TlsCore final : public ByteStream::User, public std::enable_shared_from_th
   size_t output_begin_ = 0;  // of what was not sent yet
 
   bool has_turn_ = false;
+  bool has_begun_ = false;  // the handshake has had a turn
   bool turn_asked_ = false;
   bool something_came_ = false;
   bool answered_plainly_ = false;  // by a server that knows no TLS
@@ -213,6 +222,7 @@ int TlsCore::BioWrite(BIO* bio, const char* data, int size) {
     BIO_set_retry_write(bio);
     return -1;
   }
+  if (self->output_.empty()) self->output_.swap(SpareOutput());
   self->output_.append(data, static_cast<size_t>(size));
   return size;
 }
@@ -239,31 +249,36 @@ void TlsCore::Begin(bool ready) {
 }
 
 /// The handshakes of one loop take turns: one step, which may take a millisecond, then whatever else the
-/// loop has to do.
+/// loop has to do. Addresses take turns too, so a storm from one address delays no handshake of another.
 class HandshakeTurns {
  public:
-  static void Ask(Loop& loop, const std::shared_ptr<TlsCore>& core) {
+  /// A handshake that `has_begun` goes before its address's new ones, so that few hold their buffers at once.
+  static void Ask(Loop& loop, const std::shared_ptr<TlsCore>& core, bool has_begun) {
     thread_local HandshakeTurns turns;
-    turns.waiting_.push_back(core);
-    if (turns.waiting_.size() == 1) turns.GoOn(loop);
+    const std::string address = WithoutPort(core->remote());
+    has_begun ? turns.waiting_.PushFront(address, core) : turns.waiting_.Push(address, core);
+    if (!std::exchange(turns.is_running_, true)) turns.GoOn(loop);
   }
 
  private:
   void GoOn(Loop& loop) {
     loop.PutOff([this, &loop] {
-      if (const std::shared_ptr<TlsCore> core = waiting_.front().lock()) core->TakeTurn();
-      waiting_.pop_front();
-      if (!waiting_.empty()) GoOn(loop);
+      if (const std::shared_ptr<TlsCore> core = waiting_.Pop().lock()) core->TakeTurn();
+      is_running_ = !waiting_.empty();
+      if (is_running_) GoOn(loop);
     });
   }
 
-  std::deque<std::weak_ptr<TlsCore>> waiting_;
+  RoundRobin<std::string, std::weak_ptr<TlsCore>> waiting_;
+  bool is_running_ = false;
 };
 
 void TlsCore::Advance() {
   const std::shared_ptr<TlsCore> self = shared_from_this();
   if (!closed_ && error_.empty() && !established_ && !has_turn_) {
-    if (!std::exchange(turn_asked_, true)) HandshakeTurns::Ask(loop_, self);
+    // OpenSSL allocates its buffers in the first step, in which a server could do nothing without input.
+    if (!something_came_ && context_->side() == SslContext::Side::kServer) return WantInput();
+    if (!std::exchange(turn_asked_, true)) HandshakeTurns::Ask(loop_, self, has_begun_);
     return;
   }
   turn_asked_ = false;
@@ -354,7 +369,9 @@ void TlsCore::WantInput() {
   // Where nothing is to be decrypted that waits for room, the input is used up.
   if (input_begin_ < input_end_) return;
   reading_ = true;
-  if (established_ && read_user_ == nullptr && !closed_) {
+  // A large buffer that the last read did not fill may not be needed for a long time.
+  const bool is_oversized = input_size_ > kSmallInput && input_end_ < input_size_;
+  if (established_ && (read_user_ == nullptr || is_oversized) && !closed_) {
     input_.reset();
     return stream_->WaitReadable(shared_from_this());
   }
@@ -475,6 +492,8 @@ void TlsCore::Flush() {
     }
   }
   output_.clear();
+  if (output_.capacity() > SpareOutput().capacity()) output_.swap(SpareOutput());
+  std::string().swap(output_);
   output_begin_ = 0;
   if (std::exchange(close_write_, false)) stream_->CloseWrite();
 }
