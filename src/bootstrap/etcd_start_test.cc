@@ -18,6 +18,7 @@ class FakeCalls final : public member::PeerCalls {
   std::map<std::string, Other> others;
 
   void RenewLease(Urls, LeaseId, MonotonicTime, Done<int64_t>) override {}
+  void RenewLeases(Urls, const std::vector<LeaseId>&, MonotonicTime, Done<std::vector<int64_t>>) override {}
   void LeaseTimeToLive(Urls, LeaseId, bool, MonotonicTime, Done<lease::LeaseView>) override {}
   void PromoteMember(Urls, MemberId, MonotonicTime, Done<std::vector<cluster::Member>>) override {}
   void HashKv(Urls, ClusterId, int64_t, MonotonicTime, Done<mvcc::HashResult>) override {}

@@ -87,6 +87,7 @@ class LessorImpl final : public Lessor {
   bool Exists(LeaseId id) const override;
   std::optional<std::string> FirstKey(LeaseId id, std::string_view from) const override;
   absl::StatusOr<int64_t> Renew(LeaseId id) override;
+  void Extend(LeaseId id) override;
   absl::StatusOr<LeaseView> Get(LeaseId id, bool with_keys) const override;
   bool HasCountdown(LeaseId id) const override;
   std::vector<LeaseId> List() const override;
@@ -347,6 +348,17 @@ absl::StatusOr<int64_t> LessorImpl::Renew(LeaseId id) {
     }
   }
   return RenewExclusively(id);
+}
+
+void LessorImpl::Extend(LeaseId id) {
+  // Exclusive, so that this write cannot undo the later end that a concurrent renewal has promised.
+  absl::MutexLock lock(&mutex_);
+  const auto it = leases_.find(id);
+  if (!primary_ || it == leases_.end()) return;
+  Lease& lease = it->second;
+  const int64_t now = Now();
+  if (lease.expiry() > now)
+    lease.SetExpiry(std::max(lease.expiry(), AddSaturated(now, lease.granted_ttl * kSecond)));
 }
 
 absl::StatusOr<int64_t> LessorImpl::RenewExclusively(LeaseId id) {

@@ -96,6 +96,9 @@ class Lessor {
   /// whose time is over but which is not revoked yet: until it is, another leader may let it live on;
   /// NotLogged where the log has to take a checkpoint back first: see TakeResets.
   virtual absl::StatusOr<int64_t> Renew(LeaseId id) = 0;
+  /// On the primary, keeps a lease that has not ended for its TTL from now. This promises the holder nothing,
+  /// so the caller need not confirm first that this member is still the leader.
+  virtual void Extend(LeaseId id) = 0;
   /// Errors: NotFound; Ending while its keys are being deleted.
   virtual absl::StatusOr<LeaseView> Get(LeaseId id, bool with_keys) const = 0;
   virtual bool HasCountdown(LeaseId id) const = 0;

@@ -18,8 +18,10 @@ kvorum_library(member
     pending_requests.cc
     proposer.cc
     publisher.cc
+    renewal_forwarder.cc
     snapshot_installer.cc
     stall_monitor.cc
+    unapplied_changes.cc
     v2_expirer.cc
     v2_gate.cc
     writes.cc
@@ -36,7 +38,9 @@ kvorum_library(member
     membership_test.cc
     range_read_test.cc
     read_witness_test.cc
+    renewal_forwarder_test.cc
     snapshot_test.cc
     threads_test.cc
+    unapplied_changes_test.cc
     v2_gate_test.cc
     v2_test.cc)

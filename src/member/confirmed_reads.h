@@ -6,6 +6,7 @@
 #include "apply/state.h"
 #include "member/options.h"
 #include "member/reads.h"
+#include "member/unapplied_changes.h"
 #include "replication/raft_loop.h"
 
 namespace kvorum::member {
@@ -20,19 +21,29 @@ class ConfirmedReads final : public Reads {
         loop_(*loop),
         shared_(*shared),
         timeout_(options->request_timeout()),
-        clock_(*clock) {}
+        clock_(*clock),
+        unapplied_(&shared->applied) {
+    loop_.SetPreview([this](const raft::Entry& entry) { unapplied_.Note(entry); });
+  }
 
   bool AreConfirmed() const override { return shared_.ReadsAreConfirmed(); }
   void Confirm(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) override {
     if (AreConfirmed()) return done(absl::OkStatus());
     loop_.ConfirmRead(std::min(deadline, clock_.Now() + timeout_), std::move(done));
   }
+  void ConfirmAhead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) override {
+    if (AreConfirmed()) return done(absl::OkStatus());
+    loop_.ConfirmReadAhead(std::min(deadline, clock_.Now() + timeout_), std::move(done));
+  }
+  bool IsChanging(LeaseId lease) const override { return unapplied_.AffectLease(lease); }
+  bool AreUsersChanging() const override { return unapplied_.AffectUsers(); }
 
  private:
   replication::RaftLoop& loop_;
   const replication::SharedState& shared_;
   const std::chrono::nanoseconds timeout_;
   const Clock& clock_;
+  UnappliedChanges unapplied_;
 };
 
 }  // namespace kvorum::member

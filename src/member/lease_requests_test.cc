@@ -71,12 +71,34 @@ TEST_F(LeaseRequestsTest, AFollowerTriesUntilTheLeaderAnswers) {
   Pass(std::chrono::milliseconds(50));
   EXPECT_FALSE(ttl_);
   EXPECT_EQ(calls_.asked, 3);
-  calls_.on_renew = [](const std::string&, LeaseId) { return lease::NotFoundError(); };
   Pass(std::chrono::milliseconds(50));
+  EXPECT_EQ(calls_.asked, 3) << "the pauses grow";
+  calls_.on_renew = [](const std::string&, LeaseId) { return lease::NotFoundError(); };
+  Pass(std::chrono::milliseconds(250));
+  EXPECT_EQ(calls_.asked, 4);
   EXPECT_FALSE(ttl_) << "whoever says that does not know our leases";
   ASSERT_TRUE(member_.mutable_lessor().Remove(kLease).ok());
-  Pass(std::chrono::milliseconds(50));
+  Pass(std::chrono::milliseconds(250));
   EXPECT_EQ(ttl_->status(), lease::NotFoundError());
+}
+
+TEST_F(LeaseRequestsTest, ARenewalKeepsItsLeaseBeforeTheLeaderIsConfirmed) {
+  member_.confirm_at_once = false;
+  member_.StopThreads();  // no confirmation ever comes
+  clock_.Set(clock_.Now() + std::chrono::seconds(59));
+  Renew();
+  clock_.Set(clock_.Now() + std::chrono::seconds(59));
+  EXPECT_FALSE(ttl_);
+  EXPECT_TRUE(member_.mutable_lessor().TakeExpired(1).empty());
+}
+
+TEST_F(LeaseRequestsTest, ARenewalThatMustWaitDoesNotDelayItsBatch) {
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(8), 60).ok());
+  ASSERT_TRUE(member_.mutable_lessor().BeginRevoke(LeaseId(8)).ok());
+  std::vector<int64_t> ttls;
+  requests_.RenewAsLeader({LeaseId(8), kLease, LeaseId(9)},
+                          [&ttls](absl::StatusOr<std::vector<int64_t>> got) { ttls = got.value(); });
+  EXPECT_EQ(ttls, (std::vector<int64_t>{Leases::kTryAgain, 60, Leases::kNotFound}));
 }
 
 TEST_F(LeaseRequestsTest, ARenewalThatLeftTheCountdownInTheLogDoesNotCount) {

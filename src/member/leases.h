@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -17,11 +18,22 @@ class Leases {
   template <typename T>
   using Done = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 
+  /// Tells clients apart, so that they take turns. Any number, the same for all renewals of one client.
+  using Client = uint64_t;
+
+  // In place of a TTL, in the result of RenewAsLeader.
+  static constexpr int64_t kNotFound = 0;
+  static constexpr int64_t kTryAgain = -1;
+
   virtual ~Leases() = default;
 
   /// Gives the granted TTL, or "lease not found". It does not go through the log, unless the lease has a
-  /// countdown.
-  virtual void Renew(LeaseId id, Done<int64_t> done) = 0;
+  /// countdown, and does not wait for entries that concern other leases or keys.
+  virtual void RenewFor(Client client, LeaseId id, Done<int64_t> done) = 0;
+  void Renew(LeaseId id, Done<int64_t> done) { RenewFor(0, id, std::move(done)); }
+  /// One attempt at the renewals that a follower has forwarded, with one result for each. A renewal that
+  /// would have to wait gets kTryAgain, and so delays none of the others.
+  virtual void RenewAsLeader(std::vector<LeaseId> ids, Done<std::vector<int64_t>> done) = 0;
   virtual void TimeToLive(LeaseId id, bool with_keys, Done<lease::LeaseView> done) = 0;
   /// A linearizable read.
   virtual void List(MonotonicTime deadline, Done<std::vector<LeaseId>> done) = 0;

@@ -99,6 +99,10 @@ class PeerCalls {
   virtual ~PeerCalls() = default;
 
   virtual void RenewLease(Urls urls, LeaseId id, MonotonicTime deadline, Done<int64_t> done) = 0;
+  /// One result for each ID, as from Leases::RenewAsLeader. Errors besides: Unimplemented from etcd and from
+  /// releases that know only RenewLease.
+  virtual void RenewLeases(Urls urls, const std::vector<LeaseId>& ids, MonotonicTime deadline,
+                           Done<std::vector<int64_t>> done) = 0;
   virtual void LeaseTimeToLive(Urls urls, LeaseId id, bool with_keys, MonotonicTime deadline,
                                Done<lease::LeaseView> done) = 0;
   /// The members after the promotion. Unauthenticated: the learner is ready, but the leader promotes it only

@@ -6,6 +6,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/executor.h"
+#include "base/ids.h"
 #include "reads/read_view.h"
 #include "reads/watch_stream.h"
 
@@ -31,6 +32,15 @@ class Reads {
           [boxed = std::move(boxed), status = std::move(status)]() mutable { (*boxed)(std::move(status)); });
     });
   }
+
+  /// As Confirm, but does not wait for this member's apply backlog. Afterwards, only two things are known to
+  /// be current: whether a lease exists, unless IsChanging(lease); and the users and roles, unless
+  /// AreUsersChanging(). Call those functions before reading the state.
+  virtual void ConfirmAhead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
+    Confirm(deadline, std::move(done));
+  }
+  virtual bool IsChanging(LeaseId /*lease*/) const { return false; }
+  virtual bool AreUsersChanging() const { return false; }
 
   /// `caller` is nobody while authentication is off, and must outlive the view.
   reads::ReadView Open(const auth::Caller& caller) const { return {store_, users_, limits_, caller}; }

@@ -31,6 +31,11 @@ absl::Status UnexpectedStatus(const ClientResponse& response) {
       fmt::format("unexpected http status {}: {}", response.status, response.body.substr(0, 256)));
 }
 
+/// The member cannot answer right now. A new connection for the next attempt would only add to its load.
+bool IsBusy(const ClientResponse& response) {
+  return response.status == 408 || response.status == 500 || response.status == 503;
+}
+
 /// What is unreadable is no answer.
 template <typename T>
 absl::StatusOr<T> Readable(absl::StatusOr<T> parsed) {
@@ -72,7 +77,8 @@ void Ask(std::shared_ptr<Question<T>> question) {
                 KVORUM_LOG(*asked.logger, kDebug, "the member did not respond",
                            {"url", asked.urls[asked.next - 1] + asked.request.below},
                            {"error", std::string(answer.status().message())});
-                asked.client->CloseIdle(asked.urls[asked.next - 1]);  // it may lead to a stranger
+                // The connections may lead to a stranger.
+                if (!response.ok() || !IsBusy(*response)) asked.client->CloseIdle(asked.urls[asked.next - 1]);
                 asked.last = answer.status();
                 Ask(std::move(question));
               });
@@ -91,6 +97,24 @@ class Calls final : public member::PeerCalls {
                      if (renewed.id != id) return NoAnswer("lease: renew id mismatch");
                      return renewed.ttl_seconds;
                    });
+  }
+
+  void RenewLeases(Urls urls, const std::vector<LeaseId>& ids, MonotonicTime deadline,
+                   Done<std::vector<int64_t>> done) override {
+    std::vector<int64_t> numbers;
+    numbers.reserve(ids.size());
+    for (const LeaseId id : ids) numbers.push_back(id.value());
+    Start<std::vector<int64_t>>(
+        std::move(urls),
+        {.method = "POST", .body = EncodeNumbers(numbers), .below = std::string(kRenewalsPath)}, deadline,
+        std::move(done),
+        [count = ids.size()](const ClientResponse& response) -> absl::StatusOr<std::vector<int64_t>> {
+          if (response.status == 404) return absl::UnimplementedError("the leader renews one lease per call");
+          if (response.status != 200) return UnexpectedStatus(response);
+          KVORUM_ASSIGN_OR_RETURN(std::vector<int64_t> ttls, Readable(ParseNumbers(response.body)));
+          if (ttls.size() != count) return NoAnswer("the response has the wrong number of lease renewals");
+          return ttls;
+        });
   }
 
   void LeaseTimeToLive(Urls urls, LeaseId id, bool with_keys, MonotonicTime deadline,
@@ -218,6 +242,8 @@ class Calls final : public member::PeerCalls {
     if (cluster_ != ClusterId(0) && std::ranges::none_of(request.headers, names_cluster)) {
       request.headers.emplace_back("x-etcd-cluster-id", cluster::IdText(cluster_.value()));
     }
+    // Each route has its own few connections, so that a storm of one kind of call delays no other kind.
+    request.lane = request.below.substr(0, request.below.find_first_of("?0123456789"));
     auto question = std::make_shared<Question<T>>();
     question->client = client_;
     question->logger = logger_;

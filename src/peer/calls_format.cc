@@ -13,6 +13,8 @@ namespace {
 
 namespace json = boost::json;
 
+constexpr size_t kNumberBytes = 8;
+
 absl::Status Malformed(std::string_view what) {
   return absl::DataLossError(fmt::format("malformed {}", what));
 }
@@ -138,6 +140,29 @@ absl::StatusOr<Renewed> ParseRenewed(std::string_view bytes) {
   etcdserverpb::LeaseKeepAliveResponse message;
   if (!Parse(bytes, &message)) return Malformed("lease renewal");
   return Renewed{.id = LeaseId(message.id()), .ttl_seconds = message.ttl()};
+}
+
+std::string EncodeNumbers(const std::vector<int64_t>& numbers) {
+  std::string bytes;
+  bytes.reserve(numbers.size() * kNumberBytes);
+  for (const int64_t number : numbers) {
+    for (size_t i = kNumberBytes; i-- > 0;)
+      bytes += static_cast<char>(static_cast<uint64_t>(number) >> (8 * i));
+  }
+  return bytes;
+}
+
+absl::StatusOr<std::vector<int64_t>> ParseNumbers(std::string_view bytes) {
+  if (bytes.size() % kNumberBytes != 0) return Malformed("batch of lease renewals");
+  std::vector<int64_t> numbers;
+  numbers.reserve(bytes.size() / kNumberBytes);
+  for (; !bytes.empty(); bytes.remove_prefix(kNumberBytes)) {
+    uint64_t number = 0;
+    for (const char byte : bytes.substr(0, kNumberBytes))
+      number = number << 8 | static_cast<unsigned char>(byte);
+    numbers.push_back(static_cast<int64_t>(number));
+  }
+  return numbers;
 }
 
 std::string EncodeLeaseQuestion(const LeaseQuestion& question) {

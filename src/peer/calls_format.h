@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/ids.h"
@@ -13,6 +14,7 @@
 namespace kvorum::peer {
 
 inline constexpr std::string_view kDefragmentPath = "/kvorum/defragment";
+inline constexpr std::string_view kRenewalsPath = "/kvorum/leases";
 
 // The bodies of the questions that members ask each other (docs/reference/peer-protocol.md, "Questions to
 // other members"). The list of members is in cluster/members_json.h. Everything that parses: DataLoss for
@@ -37,6 +39,11 @@ struct Renewed {
 };
 std::string EncodeRenewed(const Renewed& renewed);
 absl::StatusOr<Renewed> ParseRenewed(std::string_view bytes);
+
+// /kvorum/leases (docs/formats.md, "Batches of lease renewals"). The request is a list of lease IDs, and the
+// response a list of results.
+std::string EncodeNumbers(const std::vector<int64_t>& numbers);
+absl::StatusOr<std::vector<int64_t>> ParseNumbers(std::string_view bytes);
 
 // /leases/internal
 struct LeaseQuestion {

@@ -35,6 +35,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const auto again = peer::ParseRenewed(peer::EncodeRenewed(*renewed));
     KVORUM_CHECK(again.ok() && again->id == renewed->id && again->ttl_seconds == renewed->ttl_seconds);
   }
+  if (const auto numbers = peer::ParseNumbers(text); numbers.ok())
+    KVORUM_CHECK(peer::EncodeNumbers(*numbers) == text);
   if (const auto question = peer::ParseLeaseQuestion(text); question.ok()) {
     const auto again = peer::ParseLeaseQuestion(peer::EncodeLeaseQuestion(*question));
     KVORUM_CHECK(again.ok() && again->id == question->id && again->with_keys == question->with_keys);

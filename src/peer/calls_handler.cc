@@ -85,6 +85,7 @@ class CallsHandler final : public http::Handler {
     routes_.Add(fmt::format("{}*", kPromotePrefix), {"POST", &CallsHandler::Promote});
     routes_.Add("/members/hashkv", {"GET", &CallsHandler::HashKv});
     routes_.Add("/leases", {"POST", &CallsHandler::Renew});
+    routes_.Add(std::string(kRenewalsPath), {"POST", &CallsHandler::RenewBatch});
     routes_.Add("/leases/internal", {"POST", &CallsHandler::TimeToLive});
     routes_.Add("/downgrade/enabled", {"GET", &CallsHandler::DowngradeEnabled});
     routes_.Add(std::string(health::kReportPath), {"GET", &CallsHandler::Report});
@@ -204,6 +205,19 @@ class CallsHandler final : public http::Handler {
     member_.leases().Renew(*id, [id = *id, back](const absl::StatusOr<int64_t>& ttl) {
       if (!ttl.ok()) return back.Send(LeaseError(ttl.status(), 400));
       back.Send(Protobuf(EncodeRenewed({.id = id, .ttl_seconds = *ttl})));
+    });
+  }
+
+  void RenewBatch(const http::Request&, const std::string& body, const WayBack& back) {
+    const absl::StatusOr<std::vector<int64_t>> numbers = ParseNumbers(body);
+    if (!numbers.ok()) return back.Send(Error(400, "error unmarshalling request"));
+    if (!member_.status().is_leader) return back.Send(Error(503, Text(lease::NotPrimaryError())));
+    std::vector<LeaseId> ids;
+    ids.reserve(numbers->size());
+    for (const int64_t number : *numbers) ids.emplace_back(number);
+    member_.leases().RenewAsLeader(std::move(ids), [back](const absl::StatusOr<std::vector<int64_t>>& ttls) {
+      if (!ttls.ok()) return back.Send(Error(503, Text(ttls.status())));
+      back.Send({.headers = {{"content-type", "application/octet-stream"}}, .body = EncodeNumbers(*ttls)});
     });
   }
 

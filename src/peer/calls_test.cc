@@ -171,6 +171,23 @@ TEST_F(PeerCallsTest, RenewsALease) {
   EXPECT_EQ(Raw("POST", "/leases", std::string(70'000, 'x')).status, 413);
 }
 
+TEST_F(PeerCallsTest, RenewsABatchOfLeases) {
+  ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(-7), 60).ok());
+  const auto renew = [&](const std::string& url) {
+    return Wait<std::vector<int64_t>>([&](auto done) {
+      calls_->RenewLeases({url}, {LeaseId(8), LeaseId(-7)}, Deadline(), std::move(done));
+    });
+  };
+  EXPECT_THAT(renew(listener_.Url()).value(), ElementsAre(member::Leases::kNotFound, 60));
+  EXPECT_EQ(Raw("POST", "/kvorum/leases", "1234567").status, 400);
+  canned_.body = EncodeNumbers({60});
+  EXPECT_TRUE(absl::IsUnavailable(renew(other_.Url()).status())) << "one result is missing";
+  canned_.status = 404;
+  EXPECT_TRUE(absl::IsUnimplemented(renew(other_.Url()).status()));
+  Demote();
+  EXPECT_TRUE(absl::IsUnavailable(renew(listener_.Url()).status()));
+}
+
 TEST_F(PeerCallsTest, AFollowerRenewsNothingAndAsksNobody) {
   ASSERT_TRUE(member_.mutable_lessor().Grant(LeaseId(7), 60).ok());
   Demote();

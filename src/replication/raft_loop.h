@@ -67,8 +67,14 @@ class RaftLoop {
   /// Calls `done` when this member has applied everything that was committed anywhere before the call. It
   /// runs on the Raft thread, on the thread that brings the leader's answer, or inside the call.
   void ConfirmRead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
-    reads_.Confirm(deadline, std::move(done));
+    reads_.Confirm({.deadline = deadline, .done = std::move(done)});
   }
+  /// As ConfirmRead, but each of those entries has been either applied or shown to the preview function.
+  void ConfirmReadAhead(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
+    reads_.Confirm({.deadline = deadline, .done = std::move(done), .is_ahead = true});
+  }
+  /// `preview` runs on the Raft thread, for committed entries in their order. REQUIRES: before Start
+  void SetPreview(ReadIndex::Preview preview) { reads_.SetPreview(std::move(preview)); }
   /// Returns false once stopped.
   bool TransferLeadership(raft::NodeId to);
   /// See raft::RawNode::Resign.

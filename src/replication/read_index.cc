@@ -1,13 +1,14 @@
 #include "replication/read_index.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "raft/raft.h"
 #include "replication/errors.h"
 
 namespace kvorum::replication {
 
-void ReadIndex::Confirm(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done) {
-  PendingRead read{.deadline = deadline, .done = std::move(done)};
+void ReadIndex::Confirm(PendingRead read) {
   if (!rounds_.Add(read)) return read.done(StoppedError());
   StartRound();
 }
@@ -48,6 +49,29 @@ void ReadIndex::RequestThroughCore() {
   if (node.soft_state().lead == raft::kNoNode) return;
   const Bytes context = rounds_.AskAgain(parts_.clock->Now());
   if (!context.is_null()) node.ReadIndex(context);
+}
+
+void ReadIndex::OnApplied() {
+  rounds_.OnApplied(applied());
+  if (!rounds_.AwaitsPreview()) return;
+  PreviewCommitted();
+  rounds_.OnPreviewed(previewed_);
+}
+
+void ReadIndex::PreviewCommitted() {
+  constexpr uint64_t kPageBytes = uint64_t{1} << 20;
+  const raft::RaftLog& log = parts_.core->node().raft().log();
+  previewed_ = std::max(previewed_, applied());
+  while (preview_ && previewed_ < log.committed()) {
+    const absl::StatusOr<std::vector<raft::Entry>> page = log.EntriesFrom(previewed_ + 1, kPageBytes);
+    // A snapshot has replaced these entries, so the reads wait until the snapshot is installed.
+    if (!page.ok() || page->empty()) return;
+    for (const raft::Entry& entry : *page) {
+      if (entry.index > log.committed()) return;
+      preview_(entry);
+      previewed_ = entry.index;
+    }
+  }
 }
 
 void ReadIndex::Stop() { rounds_.FailAll(StoppedError()); }

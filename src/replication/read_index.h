@@ -35,10 +35,13 @@ class ReadIndex {
   ReadIndex(const Parts& parts, uint64_t first_round)
       : parts_(parts), id_(parts.core->id()), rounds_(parts.metrics, first_round), witness_(id_) {}
 
+  using Preview = absl::AnyInvocable<void(const raft::Entry&)>;
+  void SetPreview(Preview preview) { preview_ = std::move(preview); }
+
   // Thread-safe.
 
-  /// See RaftLoop::ConfirmRead.
-  void Confirm(MonotonicTime deadline, absl::AnyInvocable<void(absl::Status)> done);
+  /// See RaftLoop::ConfirmRead and RaftLoop::ConfirmReadAhead.
+  void Confirm(PendingRead read);
   /// Handles a message of another member without the core if it can, and returns whether it did.
   bool Intercept(const raft::Message& message);
 
@@ -47,7 +50,8 @@ class ReadIndex {
   /// Has the core start a round, or repeat one that got no answer.
   void RequestThroughCore();
   void OnReadState(const raft::ReadState& answer) { rounds_.OnAnswer(answer, applied()); }
-  void OnApplied() { rounds_.OnApplied(applied()); }
+  /// At the end of each turn.
+  void OnApplied();
   /// The role, term or membership may have changed. To be called before any message leaves that shows it.
   void OnStateChange() { witness_.Show(parts_.core->LedTerm().value(), parts_.core->conf_state()); }
   void OnNewLeader() { rounds_.OnLeaderChange(); }
@@ -62,12 +66,15 @@ class ReadIndex {
  private:
   raft::Index applied() const { return raft::Index(parts_.state->applied.load(std::memory_order_acquire)); }
   void StartRound();
+  void PreviewCommitted();
   void Send(raft::Message message) const;
 
   const Parts parts_;
   const raft::NodeId id_;
   ReadRounds rounds_;
   ReadWitness witness_;
+  Preview preview_;
+  raft::Index previewed_;  // every entry up to this one has been applied or previewed
 };
 
 }  // namespace kvorum::replication

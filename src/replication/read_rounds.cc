@@ -1,6 +1,7 @@
 #include "replication/read_rounds.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -34,6 +35,13 @@ void TakeOverdue(std::vector<PendingRead>& reads, MonotonicTime now, std::vector
 
 void Tell(std::vector<PendingRead> reads, const absl::Status& status) {
   for (PendingRead& read : reads) read.done(status);
+}
+
+/// Moves the reads that wait for `index` or less to the end of `reached`.
+void TakeReached(std::multimap<raft::Index, std::vector<PendingRead>>& waiting, raft::Index index,
+                 std::vector<PendingRead>& reached) {
+  for (; !waiting.empty() && waiting.begin()->first <= index; waiting.erase(waiting.begin()))
+    std::ranges::move(waiting.begin()->second, std::back_inserter(reached));
 }
 
 }  // namespace
@@ -86,22 +94,36 @@ void ReadRounds::OnAnswer(const raft::ReadState& answer, raft::Index applied) {
     if (answer.index <= applied) {
       confirmed = std::exchange(asked_, {});
     } else {
-      unapplied_.emplace(answer.index, std::exchange(asked_, {}));
+      if (std::ranges::any_of(asked_, &PendingRead::is_ahead)) {
+        const auto ahead = std::ranges::stable_partition(asked_, std::not_fn(&PendingRead::is_ahead));
+        unpreviewed_.emplace(answer.index, std::vector<PendingRead>(std::make_move_iterator(ahead.begin()),
+                                                                    std::make_move_iterator(ahead.end())));
+        asked_.erase(ahead.begin(), ahead.end());
+        awaits_preview_.store(true);
+      }
+      if (!asked_.empty()) unapplied_.emplace(answer.index, std::exchange(asked_, {}));
     }
   }
   Tell(std::move(confirmed), absl::OkStatus());
 }
 
 void ReadRounds::OnApplied(raft::Index applied) {
-  std::vector<std::vector<PendingRead>> confirmed;
+  std::vector<PendingRead> confirmed;
   {
     absl::MutexLock lock(&mutex_);
-    while (!unapplied_.empty() && unapplied_.begin()->first <= applied) {
-      confirmed.push_back(std::move(unapplied_.begin()->second));
-      unapplied_.erase(unapplied_.begin());
-    }
+    TakeReached(unapplied_, applied, confirmed);
   }
-  for (std::vector<PendingRead>& reads : confirmed) Tell(std::move(reads), absl::OkStatus());
+  Tell(std::move(confirmed), absl::OkStatus());
+}
+
+void ReadRounds::OnPreviewed(raft::Index index) {
+  std::vector<PendingRead> confirmed;
+  {
+    absl::MutexLock lock(&mutex_);
+    TakeReached(unpreviewed_, index, confirmed);
+    awaits_preview_.store(!unpreviewed_.empty());
+  }
+  Tell(std::move(confirmed), absl::OkStatus());
 }
 
 void ReadRounds::OnLeaderChange() {
@@ -122,9 +144,11 @@ void ReadRounds::OnTick(MonotonicTime now) {
       asking_ = false;
       failed_rounds_.Add();
     }
-    for (auto it = unapplied_.begin(); it != unapplied_.end();) {
-      TakeOverdue(it->second, now, overdue);
-      it = it->second.empty() ? unapplied_.erase(it) : std::next(it);
+    for (ByIndex* waiting : {&unapplied_, &unpreviewed_}) {
+      for (auto it = waiting->begin(); it != waiting->end();) {
+        TakeOverdue(it->second, now, overdue);
+        it = it->second.empty() ? waiting->erase(it) : std::next(it);
+      }
     }
   }
   Tell(std::move(overdue), TimeoutError());
@@ -139,8 +163,8 @@ void ReadRounds::FailAll(const absl::Status& status) {
     failed = std::exchange(queued_, {});
     std::move(asked_.begin(), asked_.end(), std::back_inserter(failed));
     asked_.clear();
-    for (auto& [index, reads] : unapplied_) std::move(reads.begin(), reads.end(), std::back_inserter(failed));
-    unapplied_.clear();
+    for (ByIndex* waiting : {&unapplied_, &unpreviewed_})
+      TakeReached(*waiting, raft::Index(UINT64_MAX), failed);
   }
   Tell(std::move(failed), status);
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <vector>
 
@@ -17,6 +18,7 @@ namespace kvorum::replication {
 struct PendingRead {
   MonotonicTime deadline;
   absl::AnyInvocable<void(absl::Status)> done;
+  bool is_ahead = false;  ///< the read waits until its entries are previewed, not until they are applied
 };
 
 /// Linearizable reads (docs/reference/raft.md, "Linearizable reads"; docs/reference/apply.md, "Request ids
@@ -39,20 +41,25 @@ class ReadRounds {
   /// The reads are told at once where that much is applied. Answers to no round under way are passed over.
   void OnAnswer(const raft::ReadState& answer, raft::Index applied);
   void OnApplied(raft::Index applied);
+  /// Every entry up to `index` has been applied or previewed.
+  void OnPreviewed(raft::Index index);
   /// Another leader took over: the round under way is lost, and its reads wait for the next.
   void OnLeaderChange();
   void OnTick(MonotonicTime now);
   /// The last call: nothing is taken any more.
   void FailAll(const absl::Status& status);
-  /// Reads wait for something to be applied.
+  /// Reads wait for something to be applied or previewed.
   bool waiting() const {
     absl::MutexLock lock(&mutex_);
-    return !unapplied_.empty();
+    return !unapplied_.empty() || !unpreviewed_.empty();
   }
+  bool AwaitsPreview() const { return awaits_preview_.load(); }
 
   void CheckInvariants() const;
 
  private:
+  using ByIndex = std::multimap<raft::Index, std::vector<PendingRead>>;
+
   Bytes Start(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   metrics::Counter& failed_rounds_;
@@ -67,7 +74,9 @@ class ReadRounds {
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   MonotonicTime asked_at_ ABSL_GUARDED_BY(mutex_);
   /// The reads of each round that was answered, by what has to be applied for them.
-  std::multimap<raft::Index, std::vector<PendingRead>> unapplied_ ABSL_GUARDED_BY(mutex_);
+  ByIndex unapplied_ ABSL_GUARDED_BY(mutex_);
+  ByIndex unpreviewed_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<bool> awaits_preview_{false};  // true while unpreviewed_ has reads; written under the lock
 };
 
 }  // namespace kvorum::replication

@@ -158,7 +158,7 @@ class Node final : server::Platform {
   /// What is committed of it.
   std::unique_ptr<backend::MemoryBackend> CopyDatabase() { return backend_->Crash(); }
   SimExecutor& raft_executor() { return *threads_[kRaft]; }
-  Executor& apply_executor() { return *threads_[kApply]; }
+  SimExecutor& apply_executor() { return *threads_[kApply]; }
   reads::Threads read_threads() { return {.home = threads_[kIo].get(), .bulk = threads_[kBulk].get()}; }
 
   /// The member, also while the process is stopped; null where none is up.

@@ -90,6 +90,7 @@ kvorum_cluster_tests(locks api/locks_test.py)
 kvorum_cluster_tests(access_control security/access_control_test.py SANITIZED UNSANITIZED "left_open|every_route")
 kvorum_cluster_tests(lock_queue api/lock_queue_test.py SANITIZED)
 kvorum_cluster_tests(leases api/leases_test.py SANITIZED)
+kvorum_cluster_tests(control_traffic api/control_traffic_test.py SANITIZED)
 kvorum_cluster_tests(peer_failures api/peer_failures_test.py SANITIZED)
 
 kvorum_cluster_tests(compression storage/compression_test.py BUSY ^memory NEEDS kvorum_release)

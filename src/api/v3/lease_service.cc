@@ -1,4 +1,5 @@
 #include <deque>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -122,12 +123,7 @@ class KeepAliveHandler final : public grpc::StreamHandler {
     waiting_.push_back(
         {.id = LeaseId(static_cast<int64_t>(id.number)), .revision = core_->member().current_revision()});
     if (!core_->gate().closed()) return Renew(number);
-    // The caller is judged by the keys and permissions that the leader has.
-    core_->member().reads().ConfirmOn(writer_.loop(), MonotonicTime::max(),
-                                      [this, alive = alive_.handle(), number](const absl::Status& status) {
-                                        if (!alive || ended_) return;
-                                        status.ok() ? Renew(number) : Renewed(number, status);
-                                      });
+    Confirm(number, /*ahead=*/true);
   }
 
   void OnHalfClose() override {
@@ -147,13 +143,31 @@ class KeepAliveHandler final : public grpc::StreamHandler {
     int64_t ttl = 0;
   };
 
+  /// The caller is judged by the users and roles that the cluster has now, and by the keys that this member
+  /// has attached to the lease. Only a change of users or roles makes the renewal wait for the apply backlog.
+  void Confirm(uint64_t number, bool ahead) {
+    member::Reads& reads = core_->member().reads();
+    if (reads.AreConfirmed()) return Renew(number);
+    auto confirmed = [this, &loop = writer_.loop(), alive = alive_.handle(), number,
+                      ahead](absl::Status status) {
+      loop.Post([this, alive, number, ahead, status = std::move(status)] {
+        if (!alive || ended_) return;
+        if (!status.ok()) return Renewed(number, status);
+        ahead && core_->member().reads().AreUsersChanging() ? Confirm(number, /*ahead=*/false)
+                                                            : Renew(number);
+      });
+    };
+    ahead ? reads.ConfirmAhead(MonotonicTime::max(), std::move(confirmed))
+          : reads.Confirm(MonotonicTime::max(), std::move(confirmed));
+  }
+
   void Renew(uint64_t number) {
     const LeaseId lease = waiting_[number - first_].id;
     const absl::Status allowed = core_->gate().CheckLease(writer_.info(), auth::Access::kWrite, lease);
     if (!allowed.ok()) return End(ToClientError(allowed));
     http::Loop& loop = writer_.loop();
-    core_->member().leases().Renew(
-        lease, [this, &loop, alive = alive_.handle(), number](absl::StatusOr<int64_t> ttl) {
+    core_->member().leases().RenewFor(
+        client_, lease, [this, &loop, alive = alive_.handle(), number](absl::StatusOr<int64_t> ttl) {
           // Inside the call, where nothing had to be waited for; elsewhere this may be
           // gone.
           if (loop.InThread()) {
@@ -203,6 +217,8 @@ class KeepAliveHandler final : public grpc::StreamHandler {
 
   Core* const core_;
   grpc::StreamWriter& writer_;
+  /// Connections take turns, however many streams each of them has.
+  const member::Leases::Client client_ = std::hash<std::string_view>()(writer_.info().remote);
   StreamCounter counter_;
   std::deque<Renewal> waiting_;  // not answered yet, in the order of the requests
   uint64_t first_ = 0;           // the number of waiting_.front()

@@ -27,6 +27,10 @@ class FakeCalls : public PeerCalls {
     ++asked;
     done(on_renew ? on_renew(urls.at(0), id) : Nobody());
   }
+  void RenewLeases(Urls, const std::vector<LeaseId>&, MonotonicTime,
+                   Done<std::vector<int64_t>> done) override {
+    done(absl::UnimplementedError("no batches"));
+  }
   void LeaseTimeToLive(Urls urls, LeaseId id, bool, MonotonicTime, Done<lease::LeaseView> done) override {
     ++asked;
     done(on_time_to_live ? on_time_to_live(urls.at(0), id) : Nobody());

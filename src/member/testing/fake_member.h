@@ -169,7 +169,15 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
       done(DatabaseView{.view = backend().NewReadView(), .position = backend().applied()});
     });
   }
-  void Renew(LeaseId id, absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override {
+  void RenewAsLeader(std::vector<LeaseId> ids, Leases::Done<std::vector<int64_t>> done) override {
+    std::vector<int64_t> ttls;
+    for (const LeaseId id : ids) {
+      const absl::StatusOr<int64_t> ttl = lessor_->Renew(id);
+      ttls.push_back(ttl.ok() ? *ttl : (absl::IsNotFound(ttl.status()) ? kNotFound : kTryAgain));
+    }
+    done(std::move(ttls));
+  }
+  void RenewFor(Leases::Client, LeaseId id, Leases::Done<int64_t> done) override {
     if (!on_renew) return done(lessor_->Renew(id));
     executor_.Post([this, id, done = std::move(done)]() mutable { done(on_renew(id)); });
   }

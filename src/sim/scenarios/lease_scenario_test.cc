@@ -1,6 +1,8 @@
+#include <memory>
 #include <optional>
 
 #include "gtest/gtest.h"
+#include "proto/rpc.pb.h"
 #include "sim/scenarios/scene.h"
 
 namespace kvorum::sim {
@@ -48,6 +50,41 @@ TEST(LeaseScenario, AStuckDiskOfTheLeaderEndsNoLease) {
   old.disk().manner().stall_one_in = 0;
   EXPECT_TRUE(Renewing(scene, follower, 12));
   EXPECT_EQ(scene.Get(old, "k"), "v");
+}
+
+/// Starts a renewal, whose result appears in the returned value.
+std::shared_ptr<std::optional<absl::Status>> BeginRenewal(Node& node, int64_t lease) {
+  auto status = std::make_shared<std::optional<absl::Status>>();
+  node.member()->leases().Renew(LeaseId(lease),
+                                [status](const absl::StatusOr<int64_t>& ttl) { *status = ttl.status(); });
+  return status;
+}
+
+TEST(LeaseScenario, ARenewalWaitsOnlyForUnappliedEntriesOfItsOwnLease) {
+  Scene scene;
+  Node& leader = scene.Leader();
+  Node& follower = scene.Other(leader);
+  scene.Grant(leader, kLease, 60);
+  scene.Grant(leader, kLease + 1, 60);
+  scene.Settle();
+  leader.apply_executor().Pause();
+  scene.Put(follower, "k", "v");
+  etcdserverpb::LeaseRevokeRequest revoke;
+  revoke.set_id(kLease + 1);
+  ASSERT_TRUE(scene.Propose(follower, apply::RequestKind::kLeaseRevoke, revoke).ok());
+  scene.Grant(follower, kLease + 2, 60);
+
+  const auto revoked = BeginRenewal(leader, kLease + 1);
+  const auto granted = BeginRenewal(leader, kLease + 2);
+  EXPECT_TRUE(scene.Renew(leader, kLease).ok());
+  EXPECT_TRUE(scene.Renew(follower, kLease).ok());
+  ASSERT_LT(leader.member()->applied_index(), follower.member()->applied_index());
+  EXPECT_FALSE(revoked->has_value() || granted->has_value());
+
+  leader.apply_executor().Resume();
+  ASSERT_TRUE(scene.Until([&] { return revoked->has_value() && granted->has_value(); }));
+  EXPECT_EQ(**revoked, lease::NotFoundError());
+  EXPECT_EQ(**granted, absl::OkStatus());
 }
 
 TEST(LeaseScenario, AfterAPauseOfAllMembersALeaseCanBeRenewedButNeedNotBe) {

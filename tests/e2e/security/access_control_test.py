@@ -135,6 +135,7 @@ PAGES = {
         "/leases": ("/leases", {"POST": ANYBODY}),
         "/leases/internal": ("/leases/internal", {"POST": ANYBODY}),
         "/downgrade/enabled": ("/downgrade/enabled", READ),
+        "/kvorum/leases": ("/kvorum/leases", {"POST": ANYBODY}),
         "/kvorum/report": ("/kvorum/report", ANY_VERB),
         "/raft": ("/raft", {"POST": NOBODY}),
         "/raft/snapshot": ("/raft/snapshot", {"POST": NOBODY}),
