@@ -39,6 +39,9 @@ struct Config {
   int max_inflight_messages = 512;
   /// 0: no limit.
   uint64_t max_inflight_bytes = 0;
+  /// While a probe is unanswered, it is repeated without its entries. Otherwise each heartbeat response sends
+  /// the entries again, as in etcd, which a slow link cannot carry.
+  bool repeat_probes_empty = false;
   bool check_quorum = false;
   bool pre_vote = false;
   ReadOnlyOption read_only = ReadOnlyOption::kSafe;

@@ -43,6 +43,7 @@ Raft::Raft(const Config& config)
       max_size_per_message_(config.max_size_per_message),
       max_committed_size_per_ready_(config.max_committed_size_per_ready),
       max_uncommitted_size_(config.max_uncommitted_entries_size),
+      repeat_probes_empty_(config.repeat_probes_empty),
       check_quorum_(config.check_quorum),
       pre_vote_(config.pre_vote),
       read_only_(config.read_only),

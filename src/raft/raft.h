@@ -155,6 +155,8 @@ class Raft {
   void BroadcastHeartbeat();
   void ForEachPeer(absl::FunctionRef<void(NodeId, Progress&)> visit);
   bool MaybeSendAppend(NodeId to, Progress& progress, IfEmpty if_empty);
+  /// Sends the unanswered probe again without entries. Returns false if the log no longer reaches back to it.
+  bool RepeatProbe(NodeId to, const Progress& progress);
   bool MaybeSendSnapshot(NodeId to, Progress& progress);
   bool MaybeCommit();
 
@@ -184,6 +186,7 @@ class Raft {
   const uint64_t max_size_per_message_;
   const uint64_t max_committed_size_per_ready_;
   const uint64_t max_uncommitted_size_;
+  const bool repeat_probes_empty_;
   const bool check_quorum_;
   const bool pre_vote_;
   const ReadOnlyOption read_only_;

@@ -239,6 +239,19 @@ bool Raft::MaybeSendAppend(NodeId to, Progress& progress, IfEmpty if_empty) {
   return true;
 }
 
+/// The follower accepts or rejects it exactly as it would the original, so either answer ends the probe.
+bool Raft::RepeatProbe(NodeId to, const Progress& progress) {
+  const Index previous = progress.next - 1;
+  const std::optional<Term> term = log_.TermAt(previous);
+  if (!term) return false;
+  Send({.type = MessageType::kApp,
+        .to = to,
+        .log_term = *term,
+        .index = previous,
+        .commit = log_.committed()});
+  return true;
+}
+
 bool Raft::MaybeSendSnapshot(NodeId to, Progress& progress) {
   if (!progress.recent_active) {
     KVORUM_LOG(logger(), kDebug,
@@ -365,9 +378,10 @@ void Raft::HandleAppendAccepted(const Message& message, Progress& progress) {
 
 void Raft::HandleHeartbeatResp(const Message& message, Progress& progress) {
   progress.recent_active = true;
-  progress.append_flow_paused = false;
-  if (progress.match < log_.LastIndex() || progress.state == ProgressState::kProbe) {
-    MaybeSendAppend(message.from, progress, IfEmpty::kSend);
+  const bool probes = progress.state == ProgressState::kProbe;
+  if (!(repeat_probes_empty_ && probes && progress.IsPaused() && RepeatProbe(message.from, progress))) {
+    progress.append_flow_paused = false;
+    if (progress.match < log_.LastIndex() || probes) MaybeSendAppend(message.from, progress, IfEmpty::kSend);
   }
   if (read_only_ != ReadOnlyOption::kSafe || message.context.empty()) return;
   const Votes* acknowledged = reads_.Acknowledge(message.from, message.context);

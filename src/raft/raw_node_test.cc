@@ -112,6 +112,26 @@ TEST(RawNodeTest, LimitsUncommittedPayloadButTakesOneProposalOfAnySize) {
   EXPECT_TRUE(member.node().Propose(Bytes::Copy("x")).ok()) << "what is applied does not count any more";
 }
 
+TEST(RawNodeTest, RepeatsAnUnansweredProbeWithoutItsEntries) {
+  Config config;
+  config.repeat_probes_empty = true;
+  TestMember member(1, TestMember::Voters(2), config);
+  ASSERT_THAT(OfType(member.Lead(), MessageType::kApp).at(0).entries, SizeIs(1));
+  const auto appends_after = [&](MessageType type, Index index) {
+    return OfType(
+        member.Receive({.type = type, .from = NodeId(2), .term = member.node().term(), .index = index}),
+        MessageType::kApp);
+  };
+  for (int i = 0; i < 3; ++i) {
+    const std::vector<Message> repeated = appends_after(MessageType::kHeartbeatResp, Index(0));
+    ASSERT_THAT(repeated, SizeIs(1));
+    EXPECT_EQ(repeated[0].index, Index(1));
+    EXPECT_THAT(repeated[0].entries, IsEmpty());
+  }
+  // The answer shows that the entries were lost.
+  EXPECT_THAT(appends_after(MessageType::kAppResp, Index(1)).at(0).entries, SizeIs(1));
+}
+
 TEST(RawNodeTest, HandsCommittedEntriesOutByThePage) {
   Config config;
   config.max_committed_size_per_ready = 40;

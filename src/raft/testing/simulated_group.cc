@@ -103,6 +103,7 @@ void SimulatedGroup::Start(Node& node) {
                 .max_committed_size_per_ready = 150,
                 .max_uncommitted_entries_size = 300,
                 .max_inflight_messages = 4,
+                .repeat_probes_empty = options_.seed % 3 == 0,
                 .check_quorum = options_.check_quorum || !faults_,
                 .pre_vote = options_.pre_vote || !faults_,
                 .async_storage_writes = options_.async_storage_writes,
