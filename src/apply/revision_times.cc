@@ -67,11 +67,11 @@ absl::StatusOr<std::optional<LogClock>> ReadClock(backend::ReadView& view, backe
   if (log == nullptr) return clock;
   const raft::Index begin = std::max(raft::Index(set_at + 1), log->FirstIndex());
   const raft::Index end = std::min(raft::Index(position.index), log->LastIndex()) + 1;
-  if (begin >= end) return clock;
-  KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> since, log->Entries(begin, end, raft::kNoLimit));
-  const bool has_missed = std::ranges::any_of(since, [followed = clock](const raft::Entry& entry) {
-    return LogClock(followed).Advance(entry.term, entry.type, entry.data.view());
-  });
+  bool has_missed = false;
+  KVORUM_RETURN_IF_ERROR(raft::ForEachEntry(*log, begin, end, [&](const raft::Entry& entry) {
+    has_missed = has_missed || LogClock(clock).Advance(entry.term, entry.type, entry.data.view());
+    return absl::OkStatus();
+  }));
   return has_missed ? std::nullopt : std::optional(clock);
 }
 

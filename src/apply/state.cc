@@ -19,14 +19,14 @@ absl::StatusOr<bool> WasAdded(raft::NodeId id, const raft::Storage& log, raft::I
   KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, log.GetSnapshot());
   const raft::ConfState& state = snapshot.metadata.conf_state;
   if (std::ranges::count(state.voters, id) + std::ranges::count(state.learners, id) > 0) return true;
-  if (index < log.FirstIndex()) return false;
-  KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
-                          log.Entries(log.FirstIndex(), index + 1, raft::kNoLimit));
-  return std::ranges::any_of(entries, [id](const raft::Entry& entry) {
-    if (entry.type != raft::EntryType::kConfChange) return false;
+  bool was_added = false;
+  KVORUM_RETURN_IF_ERROR(raft::ForEachEntry(log, log.FirstIndex(), index + 1, [&](const raft::Entry& entry) {
+    if (entry.type != raft::EntryType::kConfChange) return absl::OkStatus();
     const absl::StatusOr<raft::ConfChange> change = raft::DecodeConfChange(entry.data.view());
-    return change.ok() && change->node_id == id;
-  });
+    was_added = was_added || (change.ok() && change->node_id == id);
+    return absl::OkStatus();
+  }));
+  return was_added;
 }
 
 }  // namespace
@@ -111,11 +111,8 @@ absl::Status State::CheckLog(const raft::Storage& log) const {
           fmt::format("the database has no member {:x}, but the WAL belongs to that member", local.value()));
     }
   }
-  if (applied == last) return absl::OkStatus();
-  KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
-                          log.Entries(raft::Index(applied + 1), raft::Index(last + 1), raft::kNoLimit));
-  for (const raft::Entry& entry : entries) KVORUM_RETURN_IF_ERROR(CheckKnown(entry));
-  return absl::OkStatus();
+  return raft::ForEachEntry(log, raft::Index(applied + 1), raft::Index(last + 1),
+                            [](const raft::Entry& entry) { return CheckKnown(entry); });
 }
 
 void State::SetConfState(raft::ConfState conf_state) {

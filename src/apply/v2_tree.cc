@@ -24,7 +24,6 @@ constexpr std::string_view kMembers = "/0/members";
 constexpr std::string_view kRemoved = "/0/removed_members";
 constexpr std::string_view kAttributes = "/attributes";
 constexpr std::string_view kRaftAttributes = "/raftAttributes";
-constexpr uint64_t kReplayBytes = uint64_t{1} << 20;
 
 std::string MemberPath(MemberId id) { return fmt::format("{}/{:x}", kMembers, id.value()); }
 
@@ -139,12 +138,10 @@ std::optional<cluster::Roster> V2Tree::Recover(const raft::Snapshot& snapshot, c
 }
 
 absl::Status V2Tree::Replay(const raft::Storage& log, raft::Index to) {
-  for (raft::Index next = log.FirstIndex(); next <= to;) {
-    KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries, log.Entries(next, to + 1, kReplayBytes));
-    for (const raft::Entry& entry : entries) Follow(entry);
-    next = entries.back().index + 1;
-  }
-  return absl::OkStatus();
+  return raft::ForEachEntry(log, log.FirstIndex(), to + 1, [this](const raft::Entry& entry) {
+    Follow(entry);
+    return absl::OkStatus();
+  });
 }
 
 // ---- From the log.

@@ -13,6 +13,7 @@
 #include "fmt/format.h"
 #include "replication/errors.h"
 #include "snap/snapshotter.h"
+#include "wal/stored_log.h"
 
 namespace kvorum::bootstrap {
 namespace {
@@ -128,7 +129,8 @@ absl::Status OfLog(const Layout& layout, const absl::Status& read) {
 
 absl::Status ReadLog(const Options& options, const Record& record, Prepared& prepared) {
   KVORUM_ASSIGN_OR_RETURN(From from, FindSnapshot(options, prepared.layout, record.peers));
-  absl::StatusOr<wal::Wal::Opened> opened = wal::Wal::Open(prepared.layout.wal_dir, from.record, options.wal);
+  absl::StatusOr<wal::Wal::Opened> opened =
+      wal::Wal::Open(prepared.layout.wal_dir, from.record, options.wal, wal::EntryData::kLeaveOnDisk);
   KVORUM_RETURN_IF_ERROR(OfLog(prepared.layout, opened.status()));
   wal::Recovered& recovered = opened->recovered;
   member::StartState& start = prepared.start;
@@ -146,6 +148,7 @@ absl::Status ReadLog(const Options& options, const Record& record, Prepared& pre
   }
   Fill({.id = MemberId(recovered.metadata.node_id), .cluster = ClusterId(recovered.metadata.cluster_id)},
        start);
+  start.log = std::make_unique<wal::StoredLog>(options.wal.env, std::move(recovered.locations));
   if (!from.snapshot.empty()) {
     KVORUM_RETURN_IF_ERROR(start.log->ApplySnapshot(std::move(from.snapshot)));
   }
@@ -246,7 +249,8 @@ absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepare
 absl::Status VerifyLog(const Options& options, const Record& record, uint64_t applied) {
   const Layout layout = LayoutOf(options.data_dir, options.wal_dir);
   KVORUM_ASSIGN_OR_RETURN(const From from, FindSnapshot(options, layout, record.peers));
-  KVORUM_ASSIGN_OR_RETURN(const wal::Recovered log, wal::ReadOnly(layout.wal_dir, from.record, options.wal));
+  KVORUM_ASSIGN_OR_RETURN(const wal::Recovered log, wal::ReadOnly(layout.wal_dir, from.record, options.wal,
+                                                                  wal::EntryData::kLeaveOnDisk));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
                           options.wal.env->ListDirectory(layout.snap_dir));
   const bool has_other_database = std::ranges::count(names, snap::kEtcdDatabaseName) > 0 ||

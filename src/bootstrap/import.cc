@@ -198,15 +198,8 @@ class Importer {
       for (const MemberId id : known.removed) cluster.RemoveMember(id, Cluster::Persist::kNo);
       cluster.SetVersion(known.version, Cluster::Persist::kNo);
     }
-    for (Index next = snapshot_index_ + 1; next.value() <= position.index;) {
-      KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
-                              log_.Entries(next, Index(position.index + 1), uint64_t{1} << 20));
-      for (const raft::Entry& entry : entries) {
-        KVORUM_RETURN_IF_ERROR(FollowConfChange(entry, &cluster));
-      }
-      next = entries.back().index + 1;
-    }
-    return absl::OkStatus();
+    return raft::ForEachEntry(log_, snapshot_index_ + 1, Index(position.index + 1),
+                              [&](const raft::Entry& entry) { return FollowConfChange(entry, &cluster); });
   }
 
   /// Makes the database's copy agree. What members said of themselves is newest there.

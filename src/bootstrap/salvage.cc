@@ -63,7 +63,8 @@ Salvage ReadDatabaseAndLog(const Layout& layout, const wal::Options& options) {
   const auto snapshots = wal::ValidSnapshots(layout.wal_dir, options);
   if (!snapshots.ok() || snapshots->empty()) return salvage;
   const wal::SnapshotRecord& start = *std::ranges::max_element(*snapshots, {}, &wal::SnapshotRecord::index);
-  const absl::StatusOr<wal::Recovered> log = wal::ReadOnly(layout.wal_dir, start, options);
+  const absl::StatusOr<wal::Recovered> log =
+      wal::ReadOnly(layout.wal_dir, start, options, wal::EntryData::kLeaveOnDisk);
   if (!log.ok()) return salvage;
   raft::EntryId last{.term = start.term, .index = start.index};
   if (!log->entries.empty()) last = {.term = log->entries.back().term, .index = log->entries.back().index};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/status.h"
 #include "raft/errors.h"
 
 namespace kvorum::raft {
@@ -16,6 +17,17 @@ size_t CountWithinSize(std::span<const Entry> entries, uint64_t max_bytes) {
     if (size > max_bytes && i > 0) return i;
   }
   return entries.size();
+}
+
+absl::Status ForEachEntry(const Storage& log, Index low, Index high,
+                          absl::FunctionRef<absl::Status(const Entry&)> visit) {
+  constexpr uint64_t kPageBytes = uint64_t{1} << 20;
+  while (low < high) {
+    KVORUM_ASSIGN_OR_RETURN(const std::vector<Entry> page, log.Entries(low, high, kPageBytes));
+    for (const Entry& entry : page) KVORUM_RETURN_IF_ERROR(visit(entry));
+    low = page.back().index + 1;
+  }
+  return absl::OkStatus();
 }
 
 MemoryStorage::MemoryStorage() : entries_(1) {}

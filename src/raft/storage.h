@@ -3,6 +3,7 @@
 #include <span>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "raft/types.h"
 
@@ -35,6 +36,11 @@ class Storage {
   virtual Index FirstIndex() const = 0;
   virtual absl::StatusOr<Snapshot> GetSnapshot() const = 0;
 };
+
+/// Calls `visit` for each entry of [low, high) until it returns an error. Only about 1 MiB of entries is in
+/// memory at a time.
+absl::Status ForEachEntry(const Storage& log, Index low, Index high,
+                          absl::FunctionRef<absl::Status(const Entry&)> visit);
 
 /// The log in memory, over a snapshot: what a running member keeps of its log for followers, and all that
 /// tests need. Not thread-safe.

@@ -1,12 +1,16 @@
 kvorum_library(wal
   SRCS
+    disk_space.cc
+    entry_locations.cc
     frame_encoder.cc
     log_reader.cc
     log_writer.cc
     record_reader.cc
     scrub.cc
     segment_maker.cc
+    segment_window.cc
     segments.cc
+    stored_log.cc
     wal.cc
   USES base raft
   TESTS
@@ -14,6 +18,7 @@ kvorum_library(wal
     golden_test.cc
     log_writer_test.cc
     scrub_test.cc
+    stored_log_test.cc
     wal_crash_test.cc
     wal_test.cc
   TEST_LIBS kvorum_base_testing)

@@ -7,7 +7,7 @@
 #include "base/wire.h"
 #include "fmt/format.h"
 #include "raft/codec.h"
-#include "wal/record_reader.h"
+#include "wal/segment_window.h"
 
 namespace kvorum::wal {
 namespace {
@@ -43,17 +43,17 @@ bool HasMoreThanAState(std::string_view data) {
 /// of the type that it claims is damage.
 class Collector {
  public:
-  Collector(const SnapshotRecord& start, Collect collect, LogContents* contents)
-      : start_(start), collect_(collect), contents_(contents) {}
+  Collector(const SnapshotRecord& start, Collect collect, EntryData data, LogContents* contents)
+      : start_(start), collect_(collect), data_(data), contents_(contents) {}
 
   /// The error says what is wrong, not where.
-  absl::Status Take(const Record& record) {
+  absl::Status Take(const Record& record, const EntryLocations::Frame& frame) {
     if (replaced_) return absl::OkStatus();
     switch (static_cast<RecordType>(record.type)) {
       case RecordType::kMetadata:
         return TakeMetadata(record.data);
       case RecordType::kEntry:
-        return TakeEntry(record.data);
+        return TakeEntry(record.data, frame);
       case RecordType::kState:
         return TakeState(record.data);
       case RecordType::kCrc:
@@ -73,7 +73,7 @@ class Collector {
     return absl::OkStatus();
   }
 
-  absl::Status TakeEntry(std::string_view data) {
+  absl::Status TakeEntry(std::string_view data, const EntryLocations::Frame& frame) {
     if (collect_ == Collect::kNoEntries) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(raft::Entry entry, raft::DecodeEntry(data));
     if (entry.term == raft::Term(0) || (entry.type == raft::EntryType::kConfChange && entry.data.is_null())) {
@@ -83,7 +83,7 @@ class Collector {
     highest_entry_term_ = std::max(highest_entry_term_, entry.term);
     // An entry replaces what was written at its index before and everything after it.
     if (entry.index <= start_.index) {
-      contents_->entries.clear();
+      KeepEntries(0);
       term_at_start_ = entry.index == start_.index ? entry.term : raft::Term(0);
       return absl::OkStatus();
     }
@@ -94,13 +94,21 @@ class Collector {
           "Term: {}], len(ents): {}",
           start_.index, start_.term, entry.index, entry.term, contents_->entries.size()));
     }
+    if (data_ == EntryData::kLeaveOnDisk && entry.type == raft::EntryType::kNormal) entry.data = Bytes();
     if (IsPlanted(PlantedBug::kConflictKept) && slot < contents_->entries.size()) {
       contents_->entries[slot] = std::move(entry);
+      contents_->locations.frames[slot] = frame;
       return absl::OkStatus();
     }
-    contents_->entries.resize(slot);
+    KeepEntries(slot);
     contents_->entries.push_back(std::move(entry));
+    contents_->locations.frames.push_back(frame);
     return absl::OkStatus();
+  }
+
+  void KeepEntries(size_t count) {
+    contents_->entries.resize(count);
+    contents_->locations.frames.resize(count);
   }
 
   absl::Status TakeState(std::string_view data) {
@@ -125,7 +133,7 @@ class Collector {
     }
     // A snapshot that came from a leader replaces a log that differs at its index, with all that follows.
     const bool differs = term_at_start_ != raft::Term(0) && term_at_start_ != record.term;
-    if (record.index == start_.index && differs) contents_->entries.clear();
+    if (record.index == start_.index && differs) KeepEntries(0);
     contents_->last_index = std::max(contents_->last_index, record.index);
     contents_->snapshots.push_back(std::move(record));
     return absl::OkStatus();
@@ -133,94 +141,74 @@ class Collector {
 
   const SnapshotRecord& start_;
   const Collect collect_;
+  const EntryData data_;
   LogContents* const contents_;
   raft::Term highest_entry_term_;
   raft::Term term_at_start_;  // of the entry at the start's index; 0: none was seen
   bool replaced_ = false;
 };
 
-constexpr size_t kFirstReadBytes = size_t{1} << 20;
-
-/// The segment up to where its length fields lead, and somewhat more: what is behind that has no say, unless
-/// something is wrong. Most of a segment is usually reserved space.
-absl::StatusOr<std::string> ReadUsedPart(Env& env, const std::string& path) {
-  std::string content;
-  uint64_t frame = 0;
-  for (size_t want = kFirstReadBytes;; want *= 2) {
-    const size_t before = content.size();
-    KVORUM_RETURN_IF_ERROR(env.ReadRange(path, before, want, &content));
-    if (content.size() < before + want) return content;  // the end of the file
-    while (frame + kLengthBytes <= content.size()) {
-      const uint64_t bytes = FrameBytes(std::string_view(content).substr(frame));
-      if (bytes == 0) return content;
-      frame += bytes;
-    }
+/// Gives the collector the records of the newest segment in `contents`, from `contents->end` on.
+absl::StatusOr<RecordReader::Outcome> CollectRecords(SegmentWindow& window, RecordReader::Place place,
+                                                     Collector* collector, LogContents* contents) {
+  const std::vector<std::string>& paths = contents->locations.paths;
+  uint64_t& offset = contents->end;
+  for (;;) {
+    KVORUM_RETURN_IF_ERROR(window.MoveTo(offset));
+    RecordReader reader = window.ReaderAt(offset, place, contents->crc);
+    do {
+      Record record;
+      const auto outcome = reader.Next(&record);
+      if (!outcome.ok() || *outcome != RecordReader::Outcome::kRecord) return outcome;
+      const EntryLocations::Frame frame{.segment = static_cast<uint32_t>(paths.size() - 1),
+                                        .crc = contents->crc,
+                                        .offset = offset,
+                                        .bytes = reader.offset() - offset};
+      if (const absl::Status status = collector->Take(record, frame); !status.ok()) {
+        return absl::DataLossError(fmt::format("{}: in file '{}' at position: {}",
+                                               std::string(status.message()), paths.back(), offset));
+      }
+      contents->crc = reader.crc();
+      offset = reader.offset();
+    } while (window.Covers(offset));
   }
-}
-
-/// Gives the records of one segment, from `*crc` and `*offset` on, to the collector, and moves these.
-absl::StatusOr<RecordReader::Outcome> CollectRecords(std::string_view content, const std::string& path,
-                                                     RecordReader::Place place, Collector* collector,
-                                                     uint32_t* crc, uint64_t* offset) {
-  RecordReader reader(content, path, place, *crc, *offset);
-  for (Record record;;) {
-    const auto outcome = reader.Next(&record);
-    if (!outcome.ok() || *outcome != RecordReader::Outcome::kRecord) return outcome;
-    if (const absl::Status status = collector->Take(record); !status.ok()) {
-      return absl::DataLossError(
-          fmt::format("{}: in file '{}' at position: {}", std::string(status.message()), path, *offset));
-    }
-    *crc = reader.crc();
-    *offset = reader.offset();
-  }
-}
-
-/// Whether the file, which begins with `content`, has only zeros from `offset` on.
-absl::StatusOr<bool> IsZeroFrom(Env& env, const std::string& path, std::string_view content,
-                                uint64_t offset) {
-  if (!AllZero(content.substr(offset))) return false;
-  KVORUM_ASSIGN_OR_RETURN(const uint64_t written, env.WrittenSize(path));
-  std::string piece;
-  for (uint64_t at = content.size(); at < written; at += kFirstReadBytes) {
-    piece.clear();
-    KVORUM_RETURN_IF_ERROR(env.ReadRange(path, at, kFirstReadBytes, &piece));
-    if (!AllZero(piece)) return false;
-  }
-  return true;
 }
 
 }  // namespace
 
 absl::StatusOr<LogContents> ReadSegments(Env& env, const std::string& directory,
                                          std::span<const Segment> segments, const SnapshotRecord& start,
-                                         Collect collect) {
+                                         Collect collect, EntryData data) {
   using Outcome = RecordReader::Outcome;
   LogContents contents;
-  Collector collector(start, collect, &contents);
+  contents.locations.first = start.index + 1;
+  Collector collector(start, collect, data, &contents);
   for (size_t i = 0; i < segments.size(); ++i) {
     const bool is_last = i + 1 == segments.size();
     const auto place = is_last ? RecordReader::Place::kLast : RecordReader::Place::kEarlier;
     const std::string path = PathOf(directory, segments[i].name);
+    contents.locations.paths.push_back(path);
     KVORUM_ASSIGN_OR_RETURN(contents.size, env.FileSize(path));
-    KVORUM_ASSIGN_OR_RETURN(std::string content, is_last ? ReadUsedPart(env, path) : env.ReadFile(path));
+    SegmentWindow window(&env, path, contents.size);
     contents.end = 0;
-    auto outcome = CollectRecords(content, path, place, &collector, &contents.crc, &contents.end);
+    auto outcome = CollectRecords(window, place, &collector, &contents);
+    if (!outcome.ok() && !absl::IsDataLoss(outcome.status())) return outcome.status();
     bool ends_well = outcome.ok() && *outcome == Outcome::kEnd;
     // The other kinds may meet a writer, whose new records would look as if they lay behind a hole.
     const bool seeks_holes = is_last && collect == Collect::kEverything;
-    if (ends_well && seeks_holes) {
-      KVORUM_ASSIGN_OR_RETURN(ends_well, IsZeroFrom(env, path, content, contents.end));
+    if (ends_well && (seeks_holes || !is_last)) {
+      KVORUM_ASSIGN_OR_RETURN(ends_well, window.IsZeroFrom(contents.end));
     }
-    if (!ends_well && content.size() < contents.size) {
-      // What is wrong is judged by the whole file.
-      KVORUM_ASSIGN_OR_RETURN(content, env.ReadFile(path));
-      outcome = CollectRecords(content, path, place, &collector, &contents.crc, &contents.end);
+    if (!ends_well && !window.reaches_end()) {
+      // What is wrong is judged by the rest of the file.
+      KVORUM_RETURN_IF_ERROR(window.Reload(contents.end));
+      outcome = CollectRecords(window, place, &collector, &contents);
     }
     KVORUM_RETURN_IF_ERROR(outcome.status());
     contents.torn = !ends_well;
-    contents.clean_after_end = ends_well && content.size() == contents.size;
+    contents.clean_after_end = ends_well && window.reaches_end();
     if (ends_well || !seeks_holes) continue;
-    if (const std::optional<uint64_t> mark = FindSyncMark(content, contents.end)) {
+    if (const std::optional<uint64_t> mark = window.FindSyncMark(contents.end)) {
       return absl::DataLossError(fmt::format(
           "wal: records are missing, although all up to position {} was synced: in file '{}' at position: {}",
           *mark, path, contents.end));

@@ -18,6 +18,7 @@ struct LogContents {
   std::optional<std::string> metadata;  ///< as it is encoded
   raft::HardState hard_state;
   std::vector<raft::Entry> entries;  ///< those after the start snapshot
+  EntryLocations locations;          ///< of `entries`
   raft::Index last_index;            ///< of the last entry or snapshot record
   std::vector<SnapshotRecord> snapshots;
 
@@ -40,7 +41,7 @@ enum class Collect : uint8_t {
 /// snapshot before the entries wanted. Errors: DataLoss, with file and offset.
 absl::StatusOr<LogContents> ReadSegments(Env& env, const std::string& directory,
                                          std::span<const Segment> segments, const SnapshotRecord& start,
-                                         Collect collect);
+                                         Collect collect, EntryData data = EntryData::kLoad);
 
 /// DataLoss where it is malformed.
 absl::StatusOr<Metadata> DecodeMetadata(std::string_view encoded);

@@ -129,6 +129,7 @@ class LogWriter::Impl {
     writes->clear();
     if (status.ok() && wal_->WantsNextSegment() && !preparing_.exchange(true)) {
       helper_.Post([this] {
+        PurgeSegments();  // the last cut may have left one segment too many
         wal_->PrepareNextSegment(stop_helper_);
         preparing_ = false;
       });

@@ -129,7 +129,7 @@ bool RecordReader::IsTorn(uint64_t length) const {
 }
 
 absl::Status RecordReader::Damage(std::string_view why) const {
-  return absl::DataLossError(fmt::format("{}: in file '{}' at position: {}", why, path_, offset_));
+  return absl::DataLossError(fmt::format("{}: in file '{}' at position: {}", why, path_, offset()));
 }
 
 absl::StatusOr<RecordReader::Outcome> RecordReader::Broken(uint64_t length, std::string_view why) const {

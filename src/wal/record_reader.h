@@ -24,9 +24,17 @@ class RecordReader {
   enum class Place : uint8_t { kEarlier, kLast };
 
   /// `content` is the segment, which must outlive this; `path` is for messages; `crc` is the running checksum
-  /// of what was read before, 0 at the start of reading. Begins with the frame at `offset`.
-  RecordReader(std::string_view content, std::string path, Place place, uint32_t crc, uint64_t offset = 0)
-      : content_(content), path_(std::move(path)), place_(place), offset_(offset), crc_(crc) {}
+  /// of what was read before, 0 at the start of reading. Begins with the frame at `offset`. If `content` is
+  /// only the part from `base` on, offsets still count from the start of the segment. REQUIRES: `base` is the
+  /// start of a sector
+  RecordReader(std::string_view content, std::string path, Place place, uint32_t crc, uint64_t offset = 0,
+               uint64_t base = 0)
+      : content_(content),
+        path_(std::move(path)),
+        place_(place),
+        base_(base),
+        offset_(offset - base),
+        crc_(crc) {}
 
   enum class Outcome : uint8_t {
     kRecord,
@@ -37,7 +45,7 @@ class RecordReader {
   absl::StatusOr<Outcome> Next(Record* record);
 
   /// Where the frame begins that Next reads next, or could not read.
-  uint64_t offset() const { return offset_; }
+  uint64_t offset() const { return base_ + offset_; }
   uint32_t crc() const { return crc_; }
 
  private:
@@ -49,7 +57,8 @@ class RecordReader {
   const std::string_view content_;
   const std::string path_;
   const Place place_;
-  uint64_t offset_;
+  const uint64_t base_;
+  uint64_t offset_;  // in `content_`
   uint32_t crc_;
 };
 

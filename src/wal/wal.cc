@@ -13,6 +13,7 @@
 #include "wal/frame_encoder.h"
 #include "wal/log_reader.h"
 #include "wal/segment_maker.h"
+#include "wal/segment_window.h"
 #include "wal/segments.h"
 
 namespace kvorum::wal {
@@ -291,12 +292,16 @@ absl::Status WalImpl::Cut() {
 /// Takes what an unfinished write left off the last segment; a copy of the file as it was becomes `.broken`.
 absl::Status Repair(const std::string& path, const LogContents& contents, const Options& options) {
   KVORUM_LOG(*options.logger, kInfo, "repairing", {"path", path});
-  KVORUM_ASSIGN_OR_RETURN(const std::string content, options.env->ReadFile(path));
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t used, FindUsedEnd(*options.env, path, 0));
   KVORUM_ASSIGN_OR_RETURN(auto copy,
                           options.env->OpenForWriting(path + ".broken", Env::Create::kTruncate, 0600));
-  KVORUM_RETURN_IF_ERROR(
-      copy->Append(std::string_view(content).substr(0, content.find_last_not_of('\0') + 1)));
-  KVORUM_RETURN_IF_ERROR(copy->Truncate(content.size()));  // the zeros take no room
+  for (uint64_t at = 0; at < used; at += SegmentWindow::kBytes) {
+    std::string piece;
+    KVORUM_RETURN_IF_ERROR(
+        options.env->ReadRange(path, at, std::min(SegmentWindow::kBytes, used - at), &piece));
+    KVORUM_RETURN_IF_ERROR(copy->Append(piece));
+  }
+  KVORUM_RETURN_IF_ERROR(copy->Truncate(contents.size));  // the zeros take no room
   KVORUM_RETURN_IF_ERROR(copy->Sync());
   KVORUM_ASSIGN_OR_RETURN(auto file, options.env->OpenForWriting(path, Env::Create::kNever, 0600));
   KVORUM_RETURN_IF_ERROR(file->Truncate(contents.end));
@@ -388,7 +393,7 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::CreateInside(const std::string& direct
 }
 
 absl::StatusOr<Wal::Opened> Wal::Open(const std::string& directory_path, const SnapshotRecord& start,
-                                      const Options& options) {
+                                      const Options& options, EntryData data) {
   Env& env = *options.env;
   const std::string directory = WithoutTrailingSlashes(directory_path);
   KVORUM_ASSIGN_OR_RETURN(std::vector<Segment> all, ListSegments(env, directory, *options.logger));
@@ -399,7 +404,7 @@ absl::StatusOr<Wal::Opened> Wal::Open(const std::string& directory_path, const S
     locks.push_back({segment.index, std::move(lock)});
   }
   KVORUM_ASSIGN_OR_RETURN(LogContents contents,
-                          ReadSegments(env, directory, segments, start, Collect::kEverything));
+                          ReadSegments(env, directory, segments, start, Collect::kEverything, data));
   KVORUM_RETURN_IF_ERROR(CheckHasSnapshot(contents, start));
   if (!contents.metadata) return absl::DataLossError(fmt::format("wal: no metadata in {}", directory));
 
@@ -407,6 +412,7 @@ absl::StatusOr<Wal::Opened> Wal::Open(const std::string& directory_path, const S
   KVORUM_ASSIGN_OR_RETURN(opened.recovered.metadata, DecodeMetadata(*contents.metadata));
   opened.recovered.hard_state = contents.hard_state;
   opened.recovered.entries = std::move(contents.entries);
+  opened.recovered.locations = std::move(contents.locations);
 
   const std::string path = PathOf(directory, segments.back().name);
   if (contents.torn) KVORUM_RETURN_IF_ERROR(Repair(path, contents, options));
@@ -424,17 +430,18 @@ absl::StatusOr<Wal::Opened> Wal::Open(const std::string& directory_path, const S
 }
 
 absl::StatusOr<Recovered> ReadOnly(const std::string& directory, const SnapshotRecord& start,
-                                   const Options& options) {
+                                   const Options& options, EntryData data) {
   KVORUM_ASSIGN_OR_RETURN(std::vector<Segment> all, ListSegments(*options.env, directory, *options.logger));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<Segment> segments, SelectSegments(std::move(all), start.index));
   KVORUM_ASSIGN_OR_RETURN(LogContents contents,
-                          ReadSegments(*options.env, directory, segments, start, Collect::kEverything));
+                          ReadSegments(*options.env, directory, segments, start, Collect::kEverything, data));
   KVORUM_RETURN_IF_ERROR(CheckHasSnapshot(contents, start));
   if (!contents.metadata) return absl::DataLossError(fmt::format("wal: no metadata in {}", directory));
   Recovered recovered;
   KVORUM_ASSIGN_OR_RETURN(recovered.metadata, DecodeMetadata(*contents.metadata));
   recovered.hard_state = contents.hard_state;
   recovered.entries = std::move(contents.entries);
+  recovered.locations = std::move(contents.locations);
   return recovered;
 }
 

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "raft/types.h"
+#include "wal/entry_locations.h"
 #include "wal/wal_format.h"
 
 namespace kvorum::wal {
@@ -59,6 +60,7 @@ struct Recovered {
   Metadata metadata;
   raft::HardState hard_state;
   std::vector<raft::Entry> entries;  ///< after the start snapshot
+  EntryLocations locations;          ///< of `entries`
 };
 
 /// The write-ahead log of one member: segments of records in one directory, each with a checksum that covers
@@ -83,7 +85,7 @@ class Wal {
   /// kept as `.broken`). Errors: NotFound where no segment reaches `start` or the log has no record of it;
   /// DataLoss, with the file and the offset, for damage anywhere else; Unavailable where somebody has it.
   static absl::StatusOr<Opened> Open(const std::string& directory, const SnapshotRecord& start,
-                                     const Options& options);
+                                     const Options& options, EntryData data = EntryData::kLoad);
 
   /// Writes the batches, one after another, with one vectored write, and waits for the disk once where one of
   /// them holds entries, a snapshot, a new term or a new vote; a commit index alone is written without
@@ -116,7 +118,7 @@ absl::StatusOr<bool> Exists(Env& env, const std::string& directory);
 
 /// Reads without locking or changing anything. Errors as Open; a torn tail is no error.
 absl::StatusOr<Recovered> ReadOnly(const std::string& directory, const SnapshotRecord& start,
-                                   const Options& options);
+                                   const Options& options, EntryData data = EntryData::kLoad);
 
 /// The snapshot records that the log vouches for: those up to its last commit index, in the log's order,
 /// first the one of index 0. Damage that lies before one of them is no error, but hides the older ones.

@@ -29,7 +29,7 @@ constexpr size_t kObjectsPerRequest = 1000;
 Archiver::Archiver(ArchiverOptions options, std::unique_ptr<Target> target)
     : options_(std::move(options)),
       target_(std::make_unique<DistrustingTarget>(std::move(target))),
-      log_(options_.env, options_.wal_dir),
+      log_(&options_),
       state_(options_.clock, options_.metrics),
       timeline_(&options_, target_.get(), &log_, &state_),
       confirmer_(&options_) {}
@@ -85,7 +85,7 @@ void Archiver::Skip(const RecentLog::State& state) {
 void Archiver::Turn() {
   if (finishing_.load()) return;
   if (options_.clock->Now() >= resume_at_) Report(Work());
-  PurgeLog();
+  log_.Purge();
   options_.executor->PostAfter(kTurnInterval, [this] { Turn(); });
 }
 
@@ -160,10 +160,6 @@ bool Archiver::AcceptsGap() const { return options_.is_alone() || Stalled() >= 2
 
 absl::Status Archiver::MayGoOn() const {
   return finishing_.load() ? absl::AbortedError("the member is stopping") : absl::OkStatus();
-}
-
-void Archiver::PurgeLog() {
-  log_.Purge(options_.keep_segments, options_.free_bytes ? options_.free_bytes() : UINT64_MAX);
 }
 
 // ---- The phases.
@@ -297,7 +293,7 @@ absl::StatusOr<Archiver::Phase> Archiver::AddBase(member::StateCopy copy) {
   }
   // A large base backup is slow, so keep archiving the log between its parts.
   KVORUM_RETURN_IF_ERROR(timeline_.AddBase(std::move(copy), link, std::move(next), [&]() -> absl::Status {
-    PurgeLog();
+    log_.Purge();
     if (!continues) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(MayGoOn());
     return timeline_.WriteLog().status();

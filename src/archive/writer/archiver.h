@@ -96,7 +96,6 @@ class Archiver {
   /// Whether to accept a gap, because probably no member has the entries that follow the archive's end.
   bool AcceptsGap() const;
   absl::Status MayGoOn() const;
-  void PurgeLog();
 
   const ArchiverOptions options_;
   const std::unique_ptr<Target> target_;

@@ -34,7 +34,8 @@ struct ArchiverOptions {
   ClusterId cluster;
   std::string origin;  ///< the point that this member was restored to, if any
   std::string wal_dir;
-  size_t keep_segments = 5;                                         ///< minimum WAL segments; 0: all
+  size_t keep_segments = 5;                 ///< minimum WAL segments; 0: all
+  size_t waiting_bytes = size_t{32} << 20;  ///< entries in memory; older ones are read from the WAL
   std::chrono::nanoseconds base_interval = std::chrono::hours(24);  ///< between base backups
   std::chrono::nanoseconds keep{0};                                 ///< retention period; 0: forever
   uint64_t keep_bytes = 0;                                          ///< size limit; 0: none
@@ -47,7 +48,7 @@ struct ArchiverOptions {
   Logger* logger = nullptr;
   metrics::Registry* metrics = nullptr;
 
-  std::function<uint64_t()> free_bytes;  ///< on the WAL's disk; null means unlimited
+  std::function<uint64_t()> free_bytes;  ///< what the WAL may use of its disk; null means unlimited
   std::function<bool()> is_leader;
   std::function<bool()> is_alone;
   /// Reports, on any thread, an index that covers every write acknowledged before the call, or 0 on failure.

@@ -19,14 +19,6 @@ constexpr size_t kMostSegments = 256;
 /// Segments that are kept for the archive must leave this much disk space free.
 constexpr uint64_t kReserveBytes = uint64_t{1} << 30;
 
-/// How many of the first entries it takes to reach `bytes`; all of them if they are smaller.
-size_t CountUpTo(const std::vector<raft::Entry>& entries, size_t bytes) {
-  size_t count = 0;
-  for (size_t taken = 0; count < entries.size() && taken < bytes; ++count)
-    taken += sizeof(raft::Entry) + entries[count].data.size();
-  return count;
-}
-
 }  // namespace
 
 void OwnLog::Release(const Link& link) {
@@ -35,17 +27,17 @@ void OwnLog::Release(const Link& link) {
 }
 
 absl::StatusOr<EncodedLog> OwnLog::After(Tip* tip, size_t bytes) {
-  std::vector<raft::Entry> entries = std::exchange(read_ahead_, {});
+  wal::EntryLocations located = std::exchange(located_, {});
   if (const auto recent = recent_.After(tip->link.index, bytes); !recent.empty())
     return Continue(tip, {recent.begin(), recent.end()}, recent.back()->revision);
   const RecentLog::State now = last();
-  if (entries.empty() || entries.front().index.value() != tip->link.index + 1) {
-    KVORUM_ASSIGN_OR_RETURN(entries, ReadFiles(tip->link.index));
-    entries.resize(CountUpTo(entries, kMostWaitingBytes));
+  const raft::Index next(tip->link.index + 1);
+  if (!located.Has(next)) {
+    KVORUM_ASSIGN_OR_RETURN(located, Locate(tip->link.index));
   }
-  const size_t count = CountUpTo(entries, bytes);
-  read_ahead_.assign(entries.begin() + static_cast<std::ptrdiff_t>(count), entries.end());
-  entries.resize(count);
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
+                          located.Read(*options_.env, next, located.end(), bytes));
+  located_ = std::move(located);
   // The WAL does not record revisions.
   const bool is_all = entries.back().index.value() == now.index;
   return Continue(tip, ToChunks(entries), is_all ? now.revision : tip->at.revision);
@@ -71,35 +63,39 @@ Kinship OwnLog::Knows(const Link& link) {
   const uint64_t first = link.witness == 0 ? link.index : link.witness;
   const Kinship by_memory = Compare(LinkAt(link.index, first), link);
   if (by_memory != Kinship::kUnknown || first == 0 || first > link.index) return by_memory;
-  const absl::StatusOr<std::vector<raft::Entry>> entries = ReadFiles(first - 1);
-  if (!entries.ok() || entries->back().index.value() < link.index) return Kinship::kUnknown;
+  const absl::StatusOr<wal::EntryLocations> located = Locate(first - 1);
+  if (!located.ok() || !located->Has(raft::Index(link.index))) return Kinship::kUnknown;
+  const absl::StatusOr<std::vector<raft::Entry>> entries =
+      located->Read(*options_.env, raft::Index(first), raft::Index(link.index + 1), raft::kNoLimit);
+  if (!entries.ok()) return Kinship::kUnknown;
   Chain chain({.index = first - 1});
-  chain.Add(std::span(*entries).first(link.index - first + 1));
+  chain.Add(*entries);
   // Where `link` has a request, this log has none.
   if (link.witness != 0 && chain.link().witness == 0) return Kinship::kOther;
   return Compare(chain.link(), link);
 }
 
-absl::StatusOr<std::vector<raft::Entry>> OwnLog::ReadFiles(uint64_t index) {
-  KVORUM_ASSIGN_OR_RETURN(std::vector<wal::Segment> all, wal::ListSegments(env_, wal_dir_, NullLogger()));
+absl::StatusOr<wal::EntryLocations> OwnLog::Locate(uint64_t index) {
+  KVORUM_ASSIGN_OR_RETURN(std::vector<wal::Segment> all,
+                          wal::ListSegments(*options_.env, options_.wal_dir, NullLogger()));
   KVORUM_ASSIGN_OR_RETURN(std::vector<wal::Segment> segments,
                           wal::SelectSegments(std::move(all), raft::Index(index + 1)));
   // Two segments are enough to make progress: an entry is used only if a later hard state shows it committed.
   if (segments.size() > 2) segments.resize(2);
   const wal::SnapshotRecord start{.index = raft::Index(index), .term = {}, .conf_state = {}};
   KVORUM_ASSIGN_OR_RETURN(wal::LogContents contents,
-                          wal::ReadSegments(env_, wal_dir_, segments, start, wal::Collect::kUntilReplaced));
+                          wal::ReadSegments(*options_.env, options_.wal_dir, segments, start,
+                                            wal::Collect::kUntilReplaced, wal::EntryData::kLeaveOnDisk));
   const uint64_t committed = std::min(contents.hard_state.commit.value(), last().index);
-  std::erase_if(contents.entries,
-                [committed](const raft::Entry& entry) { return entry.index.value() > committed; });
-  if (contents.entries.empty() || contents.entries.front().index.value() != index + 1)
+  if (committed <= index || contents.entries.empty())
     return absl::NotFoundError("the WAL does not contain the entry that follows the last archived one");
-  return std::move(contents.entries);
+  contents.locations.frames.resize(std::min<uint64_t>(contents.entries.size(), committed - index));
+  return std::move(contents.locations);
 }
 
-void OwnLog::Purge(size_t at_least, uint64_t free_bytes) {
-  if (at_least == 0) return;
-  const auto segments = wal::ListSegments(env_, wal_dir_, NullLogger());
+void OwnLog::Purge() {
+  if (options_.keep_segments == 0) return;
+  const auto segments = wal::ListSegments(*options_.env, options_.wal_dir, NullLogger());
   if (!segments.ok()) return;
   // Keep the witness entry, with which the next start proves that the archive belongs to this log.
   const uint64_t first = released_.witness == 0 ? released_.index : released_.witness;
@@ -107,11 +103,12 @@ void OwnLog::Purge(size_t at_least, uint64_t free_bytes) {
       1 + static_cast<size_t>(std::ranges::count_if(*segments, [first](const wal::Segment& segment) {
         return segment.index.value() > first && !IsPlanted(PlantedBug::kArchivePurgesLog);
       }));
+  const uint64_t free_bytes = options_.free_bytes ? options_.free_bytes() : UINT64_MAX;
   const uint64_t lacking =
       (kReserveBytes - std::min(kReserveBytes, free_bytes) + kSegmentBytes - 1) / kSegmentBytes;
   const size_t room = segments->size() - std::min<size_t>(segments->size(), lacking);
-  const size_t keep = std::max(at_least, std::min({needed, kMostSegments, room}));
-  if (segments->size() > keep) wal::Purge(env_, wal_dir_, keep).IgnoreError();
+  const size_t keep = std::max(options_.keep_segments, std::min({needed, kMostSegments, room}));
+  if (segments->size() > keep) wal::Purge(*options_.env, options_.wal_dir, keep).IgnoreError();
 }
 
 }  // namespace kvorum::archive

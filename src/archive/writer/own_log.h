@@ -3,14 +3,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "archive/format/log_object.h"
+#include "archive/writer/archiver_options.h"
 #include "archive/writer/recent_log.h"
-#include "base/env.h"
+#include "wal/entry_locations.h"
 
 namespace kvorum::archive {
 
@@ -18,8 +17,8 @@ namespace kvorum::archive {
 /// and last are thread-safe; all other methods must be called from one thread.
 class OwnLog {
  public:
-  /// Borrows `env`.
-  OwnLog(Env* env, std::string wal_dir) : env_(*env), wal_dir_(std::move(wal_dir)) {}
+  /// Borrows `options`.
+  explicit OwnLog(const ArchiverOptions* options) : options_(*options), recent_(options->waiting_bytes) {}
 
   void Take(std::span<const raft::Entry> entries, int64_t revision) { recent_.Add(entries, revision); }
   void Skip(const RecentLog::State& state) { recent_.Skip(state); }
@@ -36,23 +35,19 @@ class OwnLog {
   /// Whether `link` belongs to this log. REQUIRES: `link` is not beyond last()
   Kinship Knows(const Link& link);
 
-  /// Removes the WAL segments that the archive no longer needs, but keeps `at_least` segments. While
-  /// archiving fails, a bounded number of segments is kept, and fewer if `free_bytes` is low.
-  void Purge(size_t at_least, uint64_t free_bytes);
+  /// Removes the WAL segments that the archive no longer needs, but keeps `keep_segments`. While the archive
+  /// is behind, a bounded number of segments is kept, and fewer if `free_bytes` is low.
+  void Purge();
 
  private:
-  static constexpr size_t kMostWaitingBytes = size_t{32} << 20;
+  /// Finds at least one committed entry after `index` in the WAL.
+  absl::StatusOr<wal::EntryLocations> Locate(uint64_t index);
 
-  /// Reads at least one committed entry after `index` from the WAL.
-  absl::StatusOr<std::vector<raft::Entry>> ReadFiles(uint64_t index);
-
-  Env& env_;
-  const std::string wal_dir_;
-  RecentLog recent_{kMostWaitingBytes};
+  const ArchiverOptions& options_;
+  RecentLog recent_;
   Link released_;
-  /// Committed entries that After has read from the WAL and not returned yet, because reading is expensive.
-  /// About kMostWaitingBytes at most.
-  std::vector<raft::Entry> read_ahead_;
+  /// The committed entries that After has last found in the WAL. They are kept because a search is expensive.
+  wal::EntryLocations located_;
 };
 
 }  // namespace kvorum::archive

@@ -13,7 +13,7 @@ namespace {
 
 using std::chrono::nanoseconds;
 
-constexpr size_t kPieceBytes = size_t{8} << 20;
+constexpr size_t kMaxPieceBytes = size_t{8} << 20;
 constexpr std::chrono::hours kTidyInterval(1);
 /// Small pieces are merged once there are this many.
 constexpr int kPiecesToJoin = 64;
@@ -107,14 +107,17 @@ void OwnTimeline::Publish() {
 // ---- The log and the head.
 
 absl::StatusOr<bool> OwnTimeline::WriteLog() {
+  const size_t piece_bytes = std::min(options_.waiting_bytes / 2, kMaxPieceBytes);
   // Entries that arrive during a write wait for the next turn, unless they fill a whole piece.
-  for (const uint64_t taken = log_.last().index; end() < taken || log_.waiting_bytes() >= kPieceBytes;) {
+  for (const uint64_t taken = log_.last().index; end() < taken || log_.waiting_bytes() >= piece_bytes;) {
     Tip end = end_;
-    const absl::StatusOr<EncodedLog> log = log_.After(&end, kPieceBytes);
+    const absl::StatusOr<EncodedLog> log = log_.After(&end, piece_bytes);
     if (!log.ok()) return false;
     KVORUM_RETURN_IF_ERROR(WritePiece(target_, &timeline_, *log, options_.codec));
     if (++chores_.pieces == 1) chores_.joined_to = end_.link.index;
     MoveEnd(end);
+    // Under heavy writes, this loop does not end.
+    if (this->end() < log_.last().index) log_.Purge();
   }
   return true;
 }
