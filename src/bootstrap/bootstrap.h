@@ -117,6 +117,7 @@ struct Options {
   std::function<uint64_t()> free_bytes;
   /// Of the log's disk; nothing if that is the same one. REQUIRES: not null unless `free_bytes` is
   std::function<std::optional<uint64_t>()> free_log_bytes;
+  size_t keep_segments = 0;  ///< --max-wals, for the room that a new WAL needs
   /// See backend::VerifyDatabaseFile.
   std::function<absl::StatusOr<uint64_t>(const std::string& path)> verify_database =
       &backend::VerifyDatabaseFile;

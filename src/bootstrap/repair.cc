@@ -16,6 +16,7 @@
 #include "fmt/format.h"
 #include "member/errors.h"
 #include "replication/errors.h"
+#include "wal/disk_space.h"
 
 namespace kvorum::bootstrap {
 namespace {
@@ -293,14 +294,14 @@ class Repairer {
 
   bool HasRoomForBoth(const health::ClusterHealth& health) const {
     if (!options_.free_bytes) return true;
-    constexpr uint64_t kForLog = health::Report::kNeededLogBytes;
-    uint64_t needed = kForLog;
+    uint64_t for_database = 0;
     for (const health::MemberHealth& one : health.members) {
-      if (one.report) needed = std::max<uint64_t>(needed, one.report->needed_disk_bytes());
+      if (one.report) for_database = std::max<uint64_t>(for_database, one.report->database_copy_bytes());
     }
+    const uint64_t for_log = wal::MaxLogBytes(options_.keep_segments);
     const std::optional<uint64_t> free_for_log = options_.free_log_bytes();
-    return free_for_log ? *free_for_log >= kForLog && options_.free_bytes() >= needed - kForLog
-                        : options_.free_bytes() >= needed;
+    return free_for_log ? *free_for_log >= for_log && options_.free_bytes() >= for_database
+                        : options_.free_bytes() >= for_database + for_log;
   }
 
   /// Has the member that would send the data read all its keys. Its hash is of no interest, only that there

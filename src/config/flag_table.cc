@@ -68,7 +68,7 @@ FlagSection MemberSection() {
           {"wal-dir", Kind::kPath, "", "wal-dir", &Config::wal_dir,
            "Separate directory for the write-ahead log (empty: in the data directory)."},
           {"snapshot-count", Kind::kUint, "10000", "snapshot-count", &Config::snapshot_count,
-           "Take a snapshot after this many applied entries."},
+           "Take a snapshot after this many applied entries, or after 64 MB of them."},
           {"snapshot-catchup-entries", Kind::kUint, "5000", "snapshot-catchup-entries",
            &Config::snapshot_catchup_entries,
            "Entries to keep in memory after a snapshot, so that slow followers can catch up."},

@@ -133,6 +133,7 @@ struct Report {
   /// Only from the leader, which includes itself. A member is missing while it is too early to judge.
   std::map<MemberId, Progress> followers{};
   std::optional<int64_t> free_disk_bytes{};
+  int64_t wal_growth_bytes = 0;  ///< how much the WAL may still grow on the same disk
   int64_t compact_revision = 0;
   std::optional<WallTime> history_from{};
   bool awaits_vote = false;  ///< the member may be needed as a voter, and is not ready until promoted
@@ -142,9 +143,10 @@ struct Report {
   bool is_hashing = false;
   Integrity integrity{};
 
-  static constexpr int64_t kNeededLogBytes = int64_t{128} << 20;  ///< two segments
-  /// Room for the WAL, and for a second database, whose file can be twice the size of the bytes in use.
-  int64_t needed_disk_bytes() const { return 2 * database_bytes_in_use + kNeededLogBytes; }
+  /// Room for a second database, whose file can be twice the size of the bytes in use.
+  int64_t database_copy_bytes() const { return 2 * database_bytes_in_use; }
+  /// The free space that the member needs (docs/checklist.md, "Free disk space").
+  int64_t needed_disk_bytes() const { return database_copy_bytes() + wal_growth_bytes; }
   bool is_sick() const { return !stall.Why().empty() || (log && log->is_refilling); }
 };
 

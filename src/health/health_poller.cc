@@ -41,6 +41,7 @@ ClusterHealth HealthPoller::Current() const {
     if (health.local.leading_for && !text.empty()) own.activities.push_back(text);
   }
   own.free_disk_bytes = free_disk_bytes_;
+  own.wal_growth_bytes = wal_growth_bytes_;
   own.profile.is_after_0_2 = true;
   for (const MemberHealth& one : health.members) {
     if (!one.answers && !one.is_outdated && !one.connected_for) own.unreached.push_back(one.id);
@@ -166,9 +167,10 @@ void HealthPoller::SetActivity(Topic topic, std::string text) {
   activities_[topic] = std::move(text);
 }
 
-void HealthPoller::SetFreeDisk(int64_t bytes) {
+void HealthPoller::SetFreeDisk(int64_t bytes, int64_t wal_growth_bytes) {
   absl::MutexLock lock(&mutex_);
   free_disk_bytes_ = bytes;
+  wal_growth_bytes_ = wal_growth_bytes;
 }
 
 void HealthPoller::Start() {

@@ -145,7 +145,10 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   encoded.set_is_defragmenting(report.is_defragmenting);
   for (const std::string& activity : report.activities) encoded.add_activities(ToUtf8(activity));
   for (const auto& [id, progress] : report.followers) *encoded.add_followers() = Encode(id, progress);
-  if (report.free_disk_bytes) encoded.mutable_disk()->set_free_bytes(*report.free_disk_bytes);
+  if (report.free_disk_bytes) {
+    encoded.mutable_disk()->set_free_bytes(*report.free_disk_bytes);
+    encoded.mutable_disk()->set_wal_growth_bytes(report.wal_growth_bytes);
+  }
   encoded.set_compact_revision(report.compact_revision);
   if (report.history_from) encoded.set_history_from_unix_seconds(UnixSeconds(*report.history_from));
   encoded.set_awaits_vote(report.awaits_vote);
@@ -200,6 +203,7 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .activities = {encoded.activities().begin(), encoded.activities().end()},
           .followers = std::move(followers),
           .free_disk_bytes = encoded.has_disk() ? std::optional(encoded.disk().free_bytes()) : std::nullopt,
+          .wal_growth_bytes = encoded.disk().wal_growth_bytes(),
           .compact_revision = encoded.compact_revision(),
           .history_from = history_from == 0 ? std::nullopt : std::optional(TimeOf(history_from)),
           .awaits_vote = encoded.awaits_vote(),

@@ -28,6 +28,7 @@ kvorum_library(member
   USES base raft replication wal snap backend mvcc v2store lease auth cluster health apply reads
   LIBS kvorum_proto
   TESTS
+    byte_limits_test.cc
     crash_test.cc
     found_entries_test.cc
     group_property_test.cc

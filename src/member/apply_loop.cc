@@ -20,16 +20,23 @@ constexpr size_t kMaxAnswers = 64;
 constexpr size_t kMostQuickEntries = 16;
 /// How often the log in memory is cut: after so many entries, or so many bytes of them.
 constexpr uint64_t kCutIntervalEntries = 1000;
-constexpr uint64_t kCutIntervalBytes = uint64_t{4} << 20;
+constexpr uint64_t kMaxCutIntervalBytes = uint64_t{4} << 20;
+/// At most what the WAL adds to an entry: its header, the frame, a hard state and a checksum record.
+constexpr uint64_t kWalOverheadBytes = 128;
 /// What a byte string can hold.
 constexpr size_t kMaxSnapshotDataBytes = UINT32_MAX;
 
 }  // namespace
 
 ApplyLoop::ApplyLoop(const Parts& parts, const MemberOptions& options, const Ports& ports)
-    : parts_(parts), options_(options), ports_(ports), entries_(parts.state) {
+    : parts_(parts),
+      options_(options),
+      ports_(ports),
+      cut_interval_bytes_(std::min(options.memory.replication_bytes() / 16, kMaxCutIntervalBytes)),
+      entries_(parts.state) {
   last_snapshot_ = last_cut_ = parts.snapshot_index.value();
-  bytes_since_cut_ = kCutIntervalBytes;  // the snapshot's data is in memory until the first cut
+  bytes_since_snapshot_ = parts.bytes_since_snapshot;
+  bytes_since_cut_ = cut_interval_bytes_;  // the snapshot's data is in memory until the first cut
   if (ports_.history != nullptr) ports_.history->Connect(&parts_.state->times());
 }
 
@@ -80,6 +87,7 @@ void ApplyLoop::ApplyBatch(const std::vector<raft::Entry>& entries, absl::AnyInv
     // Who made the change may make the next one, which the core has to take.
     loop_->AfterApplied([this] { ports_.apply_executor->Post([this] { DeliverConfChanges(); }); });
   }
+  CommitIfDue();
   // After a restart the database may be ahead of what the core knows to be committed.
   if (entries.back().index.value() == parts_.shared->applied.load()) CutIfDue(entries.back().term);
 }
@@ -95,6 +103,8 @@ bool ApplyLoop::ApplyNow(const std::vector<raft::Entry>& entries) {
     bytes_since_cut_ += entry.data.size();
     // What the database has already was applied in an earlier run.
     if (entry.index.value() > done) {
+      bytes_since_snapshot_ += entry.data.size() + kWalOverheadBytes;
+      bytes_since_commit_ += entry.data.size();
       if (!ApplyEntry(entry).ok()) {
         answers_.clear();
         return false;
@@ -255,14 +265,23 @@ void ApplyLoop::CopyHere(bool with_v2_keys, absl::AnyInvocable<void(StateCopy)> 
   give(std::move(here));
 }
 
+/// A restart loads the entries that the database lacks. Large entries that change little, such as failed
+/// transactions, would not fill the write buffer.
+void ApplyLoop::CommitIfDue() {
+  if (bytes_since_commit_ < options_.memory.replication_bytes() / 2) return;
+  bytes_since_commit_ = 0;
+  ports_.backend->Commit([](const absl::Status&) {});  // the backend reports a failure itself
+}
+
 void ApplyLoop::CutIfDue(raft::Term term) {
   const uint64_t applied = parts_.shared->applied.load();
   // Whatever is in the directory of a doomed member now is not its own.
   const bool snapshot_due = !snapshot_running_ &&
                             !parts_.shared->integrity.load(std::memory_order_relaxed).is_doomed &&
                             (applied > last_snapshot_ + options_.snapshot_count ||
+                             bytes_since_snapshot_ >= options_.snapshot_bytes ||
                              parts_.shared->wants_snapshot.load(std::memory_order_relaxed));
-  const bool cut_due = applied >= last_cut_ + kCutIntervalEntries || bytes_since_cut_ >= kCutIntervalBytes;
+  const bool cut_due = applied >= last_cut_ + kCutIntervalEntries || bytes_since_cut_ >= cut_interval_bytes_;
   if (!snapshot_due && !cut_due) return;
   last_cut_ = applied;
   bytes_since_cut_ = 0;
@@ -275,9 +294,14 @@ void ApplyLoop::CutIfDue(raft::Term term) {
              {"local-member-applied-index", applied}, {"local-member-snapshot-index", last_snapshot_},
              {"local-member-snapshot-count", options_.snapshot_count});
   last_snapshot_ = applied;
+  bytes_since_snapshot_ = 0;
   snapshot_running_ = true;
   parts_.shared->wants_snapshot.store(false);
-  WithData(std::move(point), [this](SnapshotPoint full) { Save(std::move(full)); });
+  if (parts_.state->v2().store().HasUserKeys())
+    return WithData(std::move(point), [this](SnapshotPoint full) { Save(std::move(full)); });
+  // The WAL grows until the snapshot is saved, so a small tree does not wait for the background thread.
+  point.data = Bytes::Copy(parts_.state->v2().store().SaveView()->ToJson());
+  Save(std::move(point));
 }
 
 void ApplyLoop::Save(SnapshotPoint point) {
@@ -322,7 +346,8 @@ void ApplyLoop::InstallNext() {
               parts_.state->store().current_revision());
         }
         last_snapshot_ = last_cut_ = index;
-        bytes_since_cut_ = kCutIntervalBytes;
+        bytes_since_cut_ = cut_interval_bytes_;
+        bytes_since_snapshot_ = 0;
         installations_.front().installed();
         installations_.pop_front();
         InstallNext();

@@ -26,7 +26,8 @@ class ApplyLoop final : public replication::StateMachine {
     Compactor* compactor = nullptr;
     SharedState* shared = nullptr;
     Metrics* metrics = nullptr;
-    raft::Index snapshot_index;  ///< where the log begins
+    raft::Index snapshot_index;         ///< where the log begins
+    uint64_t bytes_since_snapshot = 0;  ///< of the entries that the database has applied since then
     /// This member leads, and everything from before its term was applied. Called on the apply executor.
     std::function<void()> on_leading;
   };
@@ -68,6 +69,7 @@ class ApplyLoop final : public replication::StateMachine {
   void OnFirstOfTerm(raft::Term term);
   void Observe(const apply::EntryApplier::Outcome& outcome, apply::RequestId id);
   void DeliverConfChanges();
+  void CommitIfDue();
   void CutIfDue(raft::Term term);
   void InstallNext();
   SnapshotPoint PointHere(raft::Term term);
@@ -81,6 +83,7 @@ class ApplyLoop final : public replication::StateMachine {
   const Parts parts_;
   const MemberOptions options_;
   const Ports ports_;
+  const uint64_t cut_interval_bytes_;
   replication::RaftLoop* loop_ = nullptr;
 
   // Owned by the apply executor.
@@ -92,6 +95,8 @@ class ApplyLoop final : public replication::StateMachine {
   uint64_t last_snapshot_ = 0;
   uint64_t last_cut_ = 0;
   uint64_t bytes_since_cut_ = 0;
+  uint64_t bytes_since_snapshot_ = 0;
+  uint64_t bytes_since_commit_ = 0;
   bool snapshot_running_ = false;
   struct Installation {
     raft::Snapshot snapshot;

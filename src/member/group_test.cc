@@ -233,8 +233,8 @@ TEST_F(GroupTest, ALeaderWhoseDiskIsStuckTakesNoMoreThanItsMemoryHolds) {
   };
   int taken = 0;
   while (taken < 500 && is_taken()) ++taken;
-  EXPECT_GE(taken, 200);
-  EXPECT_LT(taken, 300);
+  EXPECT_GE(taken, 50);
+  EXPECT_LT(taken, 70);
   leader().HoldDisk(false);
   EXPECT_TRUE(group_.PassUntil([&] { return Put(leader(), "a", milliseconds(500)).has_value(); }));
 }

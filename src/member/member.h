@@ -23,11 +23,11 @@
 
 namespace kvorum::member {
 
-/// What a member goes on from: a log in memory, read from disk or made by bootstrap, and whose member it is.
+/// What a member goes on from: a log, read from disk or made by bootstrap, and whose member it is.
 struct StartState {
   MemberId id;
   ClusterId cluster_id;
-  std::unique_ptr<raft::MemoryStorage> log;  ///< snapshot, hard state and entries
+  std::unique_ptr<raft::MemoryStorage> log;  ///< snapshot, hard state and entries; see wal::StoredLog
   /// A new cluster: its first members, in id order. Empty on a restart.
   std::vector<cluster::Member> bootstrap_members;
   /// Joining a cluster that exists: who is in it, so that they can be reached before the log tells.

@@ -7,6 +7,7 @@
 #include "base/version.h"
 #include "base/wire.h"
 #include "member/observation.h"
+#include "replication/recent_entries.h"
 
 namespace kvorum::member {
 namespace {
@@ -123,6 +124,13 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   const backend::AppliedPosition applied = ports_.backend->applied();
   shared_->applied.store(applied.index);
   shared_->applied_term.store(applied.term);
+  KVORUM_ASSIGN_OR_RETURN(
+      replication::RecentEntries recent,
+      replication::LoadRecentEntries(*start.log, raft::Index(applied.index),
+                                     replication::Limits(options_.memory).followed_log_bytes));
+  // The size of a log that is too long for memory is unknown, so a snapshot is due at once.
+  const bool is_whole = recent.log->FirstIndex() == start.log->FirstIndex();
+  const uint64_t since_snapshot = is_whole ? recent.applied_bytes : options_.snapshot_bytes;
   AddPeers(start);
   v2_clock_.BeginBehind(start.log->LastIndex());
   compactor_ = std::make_unique<Compactor>(&state_.store(), options_, ports_);
@@ -138,6 +146,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                              .shared = shared_.get(),
                                                              .metrics = &metrics_,
                                                              .snapshot_index = start.log->FirstIndex() - 1,
+                                                             .bytes_since_snapshot = since_snapshot,
                                                              .on_leading = [this] { OnLeading(); }},
                                             options_, ports_);
 
@@ -152,7 +161,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
     setup.founders.push_back(
         {.id = raft::NodeId(founder.id.value()), .context = Bytes::Copy(cluster::ToJson(founder))});
   }
-  KVORUM_ASSIGN_OR_RETURN(loop_, replication::RaftLoop::Create(setup, std::move(start.log), options_,
+  KVORUM_ASSIGN_OR_RETURN(loop_, replication::RaftLoop::Create(setup, std::move(recent.log), options_,
                                                                {.executor = ports_.raft_executor,
                                                                 .log = ports_.log,
                                                                 .snapshots = ports_.snapshots,

@@ -11,13 +11,17 @@
 #include "health/cluster_health.h"
 #include "reads/limits.h"
 #include "replication/options.h"
+#include "wal/wal_format.h"
 
 namespace kvorum::member {
 
 struct MemberOptions : replication::Options {
   std::string name = "default";
   std::vector<std::string> advertise_client_urls;
+  /// A snapshot is due after this many entries, or this many bytes of them. wal::MaxLogBytes relies on the
+  /// latter.
   uint64_t snapshot_count = 10'000;
+  uint64_t snapshot_bytes = wal::kSegmentSizeBytes;
   uint64_t max_request_bytes = 1'572'864;
   /// Revocations of leases go on until the applier is twice as far behind as where others are refused.
   bool priority_requests = false;

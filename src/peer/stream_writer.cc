@@ -10,7 +10,8 @@ namespace kvorum::peer {
 namespace {
 
 constexpr size_t kMaxQueuedMessages = 4096;
-constexpr size_t kMaxQueuedBytes = 64 << 20;
+/// The limit is above Raft's window for a follower, so appends are not dropped.
+constexpr uint64_t kMaxQueuedBytes = 64 << 20;
 constexpr auto kWriteTimeout = std::chrono::seconds(5);
 constexpr auto kBeatInterval = std::chrono::nanoseconds(kWriteTimeout) / 3;
 /// What is encoded before it is handed on.
@@ -40,9 +41,10 @@ size_t ChunkBytes(size_t size) { return fmt::formatted_size("{:x}", size) + 4 + 
 
 }  // namespace
 
-StreamWriter::StreamWriter(StreamType type, Executor* compressor, http::ResponseWriter* writer,
-                           OnClosed on_closed)
+StreamWriter::StreamWriter(StreamType type, const MemoryBudget& memory, Executor* compressor,
+                           http::ResponseWriter* writer, OnClosed on_closed)
     : type_(type),
+      max_queued_bytes_(std::min(memory.replication_bytes() / 2, kMaxQueuedBytes)),
       loop_(writer->loop()),
       compressor_(compressor),
       writer_(writer),
@@ -74,9 +76,9 @@ bool StreamWriter::Send(raft::Message message) {
   const MonotonicTime since = IsAppend(message) ? loop_.clock().Now() : MonotonicTime();
   {
     absl::MutexLock lock(&mutex_);
-    // One message may be as large as it is, but then nothing stands behind it.
+    // One message may be as large as it is, but then no entries wait behind it.
     if (closed_ || queued_messages_ >= kMaxQueuedMessages ||
-        (queued_messages_ > 0 && queued_bytes_ + bytes > kMaxQueuedBytes)) {
+        (!message.entries.empty() && queued_bytes_ > max_queued_bytes_)) {
       return false;
     }
     incoming_.push_back({std::move(message), bytes, since});

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "base/memory_budget.h"
 #include "base/metrics.h"
 #include "http/handler.h"
 #include "http/io/loop.h"
@@ -29,7 +30,8 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
 
   /// On the connection's loop. `writer` and `compressor` are valid until `Gone`. Without the latter, the
   /// stream is plain.
-  StreamWriter(StreamType type, Executor* compressor, http::ResponseWriter* writer, OnClosed on_closed);
+  StreamWriter(StreamType type, const MemoryBudget& memory, Executor* compressor,
+               http::ResponseWriter* writer, OnClosed on_closed);
 
   /// Answers with the stream's head; messages leave from now on, and `meter` gets to know those that append.
   void Open(const http::Headers& headers, metrics::Counter* sent_bytes, std::shared_ptr<FollowerMeter> meter);
@@ -71,6 +73,7 @@ class StreamWriter final : public http::TurnEnd, public std::enable_shared_from_
   void BeatLater();
 
   const StreamType type_;
+  const size_t max_queued_bytes_;
   http::Loop& loop_;            // the connection's
   Executor* const compressor_;  // null unless the stream is made of blocks
   BlockEncoder blocks_;         // owned by `compressor_`

@@ -9,6 +9,7 @@
 #include "backend/lmdb_backend.h"
 #include "base/ids.h"
 #include "base/log.h"
+#include "base/memory_budget.h"
 #include "base/metrics.h"
 #include "base/thread_executor.h"
 #include "cluster/cluster.h"
@@ -33,6 +34,7 @@ struct TransportOptions {
   uint64_t map_size_bytes = backend::LmdbOptions().map_size_bytes;  ///< how large these may be
   bool stores_compressed = false;                                   ///< likewise
   bool compression = false;  ///< of what is sent to members that take it
+  MemoryBudget memory{};     ///< limits the messages that wait for a stream
   Env* env = nullptr;        ///< borrowed, as all that follow
   /// Its connections: one loop of their own, so that no client's request stands before a heartbeat.
   http::Loop* loop = nullptr;

@@ -5,6 +5,7 @@ kvorum_library(replication
     core.cc
     elections.cc
     inbox.cc
+    limits.cc
     log_pipeline.cc
     lost_proposals.cc
     memory_log.cc
@@ -15,6 +16,7 @@ kvorum_library(replication
     read_index.cc
     read_rounds.cc
     read_witness.cc
+    recent_entries.cc
     state_publisher.cc
     succession.cc
   USES base raft wal
@@ -24,4 +26,5 @@ kvorum_library(replication
     memory_log_test.cc
     read_rounds_test.cc
     read_witness_test.cc
+    recent_entries_test.cc
     repeated_acks_test.cc)

@@ -52,8 +52,9 @@ class Core::QuietLogger final : public Logger {
   Logger* const logger_;
 };
 
-Core::Core(const Setup& setup, const raft::MemoryStorage* log, Logger* logger)
+Core::Core(const Setup& setup, const Options& options, const raft::MemoryStorage* log, Logger* logger)
     : id_(setup.id),
+      limits_(options.memory),
       logger_(*logger),
       node_logger_(std::make_unique<QuietLogger>(logger)),
       storage_(std::make_unique<Storage>(log, setup.conf_state)) {}
@@ -63,7 +64,7 @@ Core::~Core() = default;
 absl::StatusOr<std::unique_ptr<Core>> Core::Create(const Setup& setup, const Options& options,
                                                    const raft::MemoryStorage* log, Random* random,
                                                    Logger* logger) {
-  std::unique_ptr<Core> core(new Core(setup, log, logger));
+  std::unique_ptr<Core> core(new Core(setup, options, log, logger));
   KVORUM_ASSIGN_OR_RETURN(const raft::Storage::InitialState initial, core->storage_->GetInitialState());
   core->hard_state_ = initial.hard_state;
   core->conf_state_ = initial.conf_state;
@@ -78,9 +79,11 @@ absl::StatusOr<std::unique_ptr<Core>> Core::Create(const Setup& setup, const Opt
   config.applied = std::min(setup.applied, initial.hard_state.commit);
   config.min_log_end = setup.min_log_end;
   config.known_commit = setup.known_commit;
-  config.max_size_per_message = kMaxBatchBytes;
-  config.max_committed_size_per_ready = kMaxCommittedBytes;
-  config.max_uncommitted_entries_size = kMaxUncommittedBytes;
+  config.max_size_per_message = core->limits_.batch_bytes;
+  config.max_committed_size_per_ready = core->limits_.applying_bytes;
+  config.max_inflight_bytes = core->limits_.in_flight_bytes;
+  // LogPipeline::IsBehind limits the uncommitted entries: Raft's own limit would drop forwarded proposals.
+  config.repeat_probes_empty = true;
   config.check_quorum = true;
   config.pre_vote = options.pre_vote;
   config.async_storage_writes = true;

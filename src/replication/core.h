@@ -9,16 +9,10 @@
 #include "base/random.h"
 #include "raft/raw_node.h"
 #include "raft/storage.h"
+#include "replication/limits.h"
 #include "replication/options.h"
 
 namespace kvorum::replication {
-
-/// The most that one message to a follower carries.
-inline constexpr uint64_t kMaxBatchBytes = uint64_t{1} << 20;
-/// The most that the core hands to the state machine before it hears that something was applied.
-inline constexpr uint64_t kMaxCommittedBytes = uint64_t{16} << 20;
-/// The most that a leader has and the majority lacks, or the majority has and the leader's disk lacks.
-inline constexpr uint64_t kMaxUncommittedBytes = uint64_t{256} << 20;
 
 /// The Raft state machine with our settings, and the state that its last Ready announced. RaftLoop owns it,
 /// and lends it to the other parts. On the Raft thread only.
@@ -42,6 +36,7 @@ class Core {
   ~Core();
 
   raft::NodeId id() const { return id_; }
+  const Limits& limits() const { return limits_; }
   raft::RawNode& node() { return *node_; }
   const raft::RawNode& node() const { return *node_; }
 
@@ -70,9 +65,10 @@ class Core {
   class Storage;
   class QuietLogger;
 
-  Core(const Setup& setup, const raft::MemoryStorage* log, Logger* logger);
+  Core(const Setup& setup, const Options& options, const raft::MemoryStorage* log, Logger* logger);
 
   const raft::NodeId id_;
+  const Limits limits_;
   Logger& logger_;
   const std::unique_ptr<QuietLogger> node_logger_;
   const std::unique_ptr<Storage> storage_;

@@ -8,7 +8,6 @@ namespace kvorum::replication {
 namespace {
 
 constexpr size_t kMaxWaitingMessages = 4096;
-constexpr uint64_t kMaxWaitingBytes = uint64_t{256} << 20;
 constexpr size_t kKeptCapacity = 256;
 
 }  // namespace
@@ -43,9 +42,8 @@ void Inbox::PostTurn() {
 void Inbox::AddMessage(raft::Message&& message) {
   const uint64_t bytes = raft::PayloadSize(message.entries);
   Post([&](Batch& batch) {
-    const bool full =
-        batch.messages.size() >= kMaxWaitingMessages || batch.message_bytes + bytes > kMaxWaitingBytes;
-    if (full && !batch.messages.empty()) return;
+    if (batch.messages.size() >= kMaxWaitingMessages) return;
+    if (bytes > 0 && batch.message_bytes > max_message_bytes_) return;
     batch.message_bytes += bytes;
     batch.messages.push_back(std::move(message));
   });

@@ -66,8 +66,10 @@ class Inbox {
     bool on_appended = true;
   };
 
-  /// `turn` is posted to `executor` whenever there is something to take.
-  Inbox(Executor* executor, std::function<void()> turn) : executor_(*executor), turn_(std::move(turn)) {}
+  /// `turn` is posted to `executor` whenever there is something to take. Messages with entries are dropped
+  /// while more than `max_message_bytes` of them wait.
+  Inbox(Executor* executor, uint64_t max_message_bytes, std::function<void()> turn)
+      : executor_(*executor), max_message_bytes_(max_message_bytes), turn_(std::move(turn)) {}
 
   /// Calls `add(Batch&)` and wakes the loop. Once closed, does neither and returns false.
   template <typename Add>
@@ -106,6 +108,7 @@ class Inbox {
   void PostTurn() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Executor& executor_;
+  const uint64_t max_message_bytes_;
   const std::function<void()> turn_;
 
   mutable absl::Mutex mutex_;

@@ -20,7 +20,7 @@ class InboxTest : public ::testing::Test {
   int turns_ = 0;
   size_t applied_ = 0;
   size_t messages_ = 0;
-  Inbox inbox_{&executor_, [this] {
+  Inbox inbox_{&executor_, /*max_message_bytes=*/1000, [this] {
                  ++turns_;
                  Inbox::Batch* const batch = inbox_.Take();
                  if (batch == nullptr) return;
@@ -65,6 +65,14 @@ TEST_F(InboxTest, AFloodOfMessagesIsDropped) {
   for (int i = 0; i < 10'000; ++i) inbox_.AddMessage({});
   RunTurns();
   EXPECT_EQ(messages_, 4096u);
+}
+
+TEST_F(InboxTest, TakesOneMessageOfAnySizeAndAllWithoutEntries) {
+  for (const size_t bytes : {10, 5000, 10, 0}) {
+    inbox_.AddMessage({.entries = {{.data = Bytes::Copy(std::string(bytes, 'x'))}}});
+  }
+  RunTurns();
+  EXPECT_EQ(messages_, 3u);
 }
 
 TEST_F(InboxTest, ClosingRunsTheCallsThatWaitAndTakesNoMore) {

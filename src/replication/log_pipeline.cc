@@ -13,13 +13,16 @@ namespace {
 constexpr size_t kMaxWaitingWrites = 16384;
 /// How long a follower that got a snapshot has to ask for the entries after it.
 constexpr std::chrono::seconds kPinTime(30);
+/// Keeps the pause between snapshots short, because a quorum may come to depend on the follower.
+constexpr int kMaxPauseDoublings = 3;
 
 }  // namespace
 
 LogPipeline::LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, const Options& options)
     : parts_(std::move(parts)),
       core_(*parts_.core),
-      log_(std::move(log), options.snapshot_catchup_entries),
+      election_timeout_(options.election_timeout),
+      log_(std::move(log), options.snapshot_catchup_entries, core_.limits()),
       last_snapshot_record_(log_.storage().FirstIndex() - 1) {}
 
 // ---- To the disk.
@@ -52,7 +55,7 @@ void LogPipeline::Append(raft::Message&& message) {
   }
   Note(StageTimes::Stage::kAppended, message.entries);
   ++unwritten_count_;
-  unwritten_bytes_ += raft::PayloadSize(message.entries);
+  unwritten_bytes_ += MemoryBytes(message.entries);
   write.entries = message.entries;
   Appended appended{.snapshot = std::move(message.snapshot),
                     .entries = std::move(message.entries),
@@ -112,7 +115,9 @@ std::optional<MonotonicTime> LogPipeline::OldestWrite() const {
 }
 
 bool LogPipeline::AwaitsWrites() const {
-  if (!core_.is_leader() || core_.IsOnlyVoter() || unwritten_bytes_ > kMaxBatchBytes) return true;
+  if (!core_.is_leader() || core_.IsOnlyVoter() || unwritten_bytes_ > core_.limits().batch_bytes ||
+      IsBehind())
+    return true;
   // Until another member has more than is committed, a leader's own copy commits nothing.
   const raft::Raft& raft = core_.node().raft();
   return std::ranges::any_of(raft.membership().progress, [&](const auto& member) {
@@ -120,14 +125,30 @@ bool LogPipeline::AwaitsWrites() const {
   });
 }
 
-bool LogPipeline::IsBehind() const { return unwritten_bytes_ > kMaxUncommittedBytes && core_.is_leader(); }
+uint64_t LogPipeline::BacklogBytes() const {
+  return unwritten_bytes_ + log_.BytesAfter(core_.node().raft().log().applied());
+}
+
+bool LogPipeline::IsBehind() const {
+  return core_.is_leader() && BacklogBytes() > core_.limits().backlog_bytes;
+}
+
+bool LogPipeline::IgnoresAppends() {
+  const raft::RaftLog& log = core_.node().raft().log();
+  // Uncommitted entries may need further appends to become committed.
+  const bool shrinks_by_itself = unwritten_bytes_ > 0 || log.applied() < log.committed();
+  // Resumes only when there is room for all that the leader sends at once, so that little is sent twice.
+  const uint64_t limit = core_.limits().backlog_bytes * (ignores_appends_ ? 1 : 2);
+  ignores_appends_ = shrinks_by_itself && BacklogBytes() > limit;
+  return ignores_appends_;
+}
 
 bool LogPipeline::IsClogged() const { return unwritten_count_ > kMaxWaitingWrites; }
 
 // ---- Back from the disk.
 
 void LogPipeline::OnAppended(Appended&& appended) {
-  const uint64_t bytes = raft::PayloadSize(appended.entries);
+  const uint64_t bytes = MemoryBytes(appended.entries);
   KVORUM_CHECK(bytes <= unwritten_bytes_, "{} bytes were written of {}", bytes, unwritten_bytes_);
   unwritten_bytes_ -= bytes;
   --unwritten_count_;
@@ -208,9 +229,20 @@ void LogPipeline::CompactIfDue() {
   log_.Compact(*std::exchange(due_compaction_, std::nullopt), DescribeFollowers(), parts_.clock->Now());
 }
 
-void LogPipeline::OnSnapshotSent(raft::NodeId follower, bool arrived) {
-  if (!arrived) return log_.Unpin(follower);
-  log_.ArrivedAt(follower, parts_.clock->Now() + kPinTime);
+std::chrono::nanoseconds LogPipeline::OnSnapshotSent(raft::NodeId follower, bool arrived) {
+  if (arrived && !log_.HasOutrun(follower)) {
+    outrun_snapshots_.erase(follower);
+    log_.ArrivedAt(follower, parts_.clock->Now() + kPinTime);
+    return {};
+  }
+  log_.Unpin(follower);
+  if (!arrived) return {};  // the transport has waited already
+  return election_timeout_ * (1 << std::min(outrun_snapshots_[follower]++, kMaxPauseDoublings));
+}
+
+void LogPipeline::OnLeadershipLost() {
+  log_.UnpinAll();
+  outrun_snapshots_.clear();
 }
 
 // ---- This member's own snapshots.

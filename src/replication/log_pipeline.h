@@ -3,6 +3,7 @@
 #include <atomic>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -57,10 +58,13 @@ class LogPipeline {
 
   /// Whether something waits for the end of a write, so that the loop has to wake up for it.
   bool AwaitsWrites() const;
-  /// The disk is so far behind the followers' that a leader takes no more proposals.
+  /// So many entries wait for a quorum, the disk or the state machine that a leader takes no more proposals.
   bool IsBehind() const;
   /// So many writes wait that a follower takes no message whose answer would be another.
   bool IsClogged() const;
+  /// Whether a follower has to ignore an append, because its disk or state machine is too far behind. The
+  /// leader sends the entries again once the follower answers.
+  bool IgnoresAppends();
   /// When the oldest write that is under way began. Thread-safe.
   std::optional<MonotonicTime> OldestWrite() const;
 
@@ -72,8 +76,10 @@ class LogPipeline {
 
   /// Keeps the entries after `index` for a follower that is sent a snapshot.
   void OnSnapshotSending(raft::NodeId follower, raft::Index index) { log_.Pin(follower, index); }
-  void OnSnapshotSent(raft::NodeId follower, bool arrived);
-  void OnLeadershipLost() { log_.UnpinAll(); }
+  /// Returns how long to wait before the next attempt, if the log has moved on so far meanwhile that the
+  /// follower needs another snapshot. Otherwise returns zero.
+  std::chrono::nanoseconds OnSnapshotSent(raft::NodeId follower, bool arrived);
+  void OnLeadershipLost();
 
   /// REQUIRES: between two turns
   void CheckInvariants() const;
@@ -88,9 +94,12 @@ class LogPipeline {
   void OnInstalled(std::vector<raft::Message> responses);
   void WriteSnapshotRecord(raft::SnapshotMetadata metadata, absl::AnyInvocable<void(bool saved)> done);
   MemoryLog::Followers DescribeFollowers() const;
+  /// The entries that are not both durable and applied.
+  uint64_t BacklogBytes() const;
 
   const Parts parts_;
   Core& core_;
+  const std::chrono::nanoseconds election_timeout_;
 
   MemoryLog log_;
   RepeatedAcks repeated_acks_;
@@ -98,6 +107,8 @@ class LogPipeline {
   bool hard_state_unwritten_ = false;  // only the commit index has moved since the last write
   uint64_t unwritten_bytes_ = 0;       // submitted, and not back through OnAppended
   size_t unwritten_count_ = 0;         // likewise
+  bool ignores_appends_ = false;
+  std::map<raft::NodeId, int> outrun_snapshots_;  // in a row, for each follower
   raft::Index last_snapshot_record_;
   raft::Index published_durable_;
   std::optional<SnapshotPoint> due_compaction_;

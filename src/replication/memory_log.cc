@@ -7,26 +7,42 @@
 #include "raft/errors.h"
 
 namespace kvorum::replication {
-namespace {
 
-/// What a member without followers keeps; nobody will ask for it.
-constexpr uint64_t kLoneLogBytes = uint64_t{16} << 20;
-/// What is kept for followers that take part.
-constexpr uint64_t kFollowedLogBytes = uint64_t{128} << 20;
-/// What is kept for one that a snapshot is on its way to: the more, the slower its disk and the wire may be.
-constexpr uint64_t kPinnedLogBytes = uint64_t{1} << 30;
+uint64_t MemoryBytes(std::span<const raft::Entry> entries) {
+  // The entry, its running sum, and the header and padding of its data.
+  constexpr uint64_t kOverheadBytes = 64;
+  return raft::PayloadSize(entries) + entries.size() * kOverheadBytes;
+}
 
-}  // namespace
+MemoryLog::MemoryLog(std::unique_ptr<raft::MemoryStorage> storage, uint64_t catch_up_entries,
+                     const Limits& limits)
+    : storage_(std::move(storage)), catch_up_entries_(catch_up_entries), limits_(limits) {
+  const absl::Status counted = raft::ForEachEntry(
+      *storage_, storage_->FirstIndex(), storage_->LastIndex() + 1, [this](const raft::Entry& entry) {
+        Count(entry);
+        return absl::OkStatus();
+      });
+  KVORUM_CHECK(counted.ok(), "{}", counted.ToString());
+}
+
+uint64_t MemoryLog::TotalAt(raft::Index index) const {
+  const raft::Index base = storage_->FirstIndex() - 1;
+  return totals_[std::clamp(index, base, storage_->LastIndex()) - base];
+}
 
 void MemoryLog::Append(std::vector<raft::Entry> entries) {
-  appended_bytes_ += raft::PayloadSize(entries);
-  if (!entries.empty()) storage_->Append(std::move(entries));
+  const raft::Index first = storage_->FirstIndex();
+  if (entries.empty() || entries.back().index < first) return;
+  const raft::Index from = std::max(entries.front().index, first);
+  totals_.resize(from - first + 1);
+  for (const raft::Entry& entry : std::span(entries).subspan(from - entries.front().index)) Count(entry);
+  storage_->Append(std::move(entries));
 }
 
 void MemoryLog::Install(raft::Snapshot snapshot) {
   const absl::Status status = storage_->ApplySnapshot(std::move(snapshot));
   KVORUM_CHECK(status.ok(), "{}", status.ToString());
-  marks_.clear();
+  totals_ = {0};
   pins_.clear();
 }
 
@@ -36,13 +52,9 @@ void MemoryLog::ArrivedAt(raft::NodeId follower, MonotonicTime deadline) {
   if (const auto it = pins_.find(follower); it != pins_.end()) it->second.until = deadline;
 }
 
-/// The oldest mark such that at most `limit` bytes lie behind it, or `cut` where that is later.
-uint64_t MemoryLog::CutByBytes(uint64_t cut, uint64_t limit) {
-  for (const Mark& mark : marks_) {
-    if (appended_bytes_ - mark.bytes <= limit) break;
-    cut = std::max(cut, mark.index.value());
-  }
-  return cut;
+bool MemoryLog::HasOutrun(raft::NodeId follower) const {
+  const auto pin = pins_.find(follower);
+  return pin != pins_.end() && pin->second.index + 1 < storage_->FirstIndex();
 }
 
 void MemoryLog::Compact(const SnapshotPoint& point, const Followers& followers, MonotonicTime now) {
@@ -50,20 +62,22 @@ void MemoryLog::Compact(const SnapshotPoint& point, const Followers& followers, 
       storage_->CreateSnapshot(point.index, &point.conf_state, point.data);
   if (raft::ErrorCode(snapshot.status()) == raft::Error::kSnapshotOutOfDate) return;
   KVORUM_CHECK(snapshot.ok(), "{}", snapshot.status().ToString());
-  marks_.push_back({.index = point.index, .bytes = appended_bytes_});
   std::erase_if(pins_, [now](const auto& pin) { return pin.second.until <= now; });
 
   const uint64_t applied = point.index.value();
   uint64_t cut = applied > catch_up_entries_ ? applied - catch_up_entries_ : 0;
-  uint64_t limit = followers.any ? kFollowedLogBytes : kLoneLogBytes;
+  uint64_t limit = followers.any ? limits_.followed_log_bytes : limits_.lone_log_bytes;
   if (followers.needed) cut = std::min(cut, followers.needed->value() - 1);
   for (const auto& [id, pin] : pins_) {
     cut = std::min(cut, pin.index.value());
-    limit = kPinnedLogBytes;
+    limit = limits_.pinned_log_bytes;
   }
-  cut = CutByBytes(cut, limit);
-  while (!marks_.empty() && marks_.front().index.value() <= cut) marks_.pop_front();
-  if (cut < storage_->FirstIndex().value()) return;
+  const uint64_t base = storage_->FirstIndex().value() - 1;
+  const uint64_t total = TotalAt(point.index);
+  const auto within_limit = std::ranges::lower_bound(totals_, total - std::min(total, limit));
+  cut = std::max(cut, base + static_cast<uint64_t>(within_limit - totals_.begin()));
+  if (cut == base) return;
+  totals_.erase(totals_.begin(), totals_.begin() + static_cast<std::ptrdiff_t>(cut - base));
   const absl::Status status = storage_->Compact(raft::Index(cut));
   KVORUM_CHECK(status.ok(), "{}", status.ToString());
 }

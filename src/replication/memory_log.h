@@ -4,11 +4,13 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/clock.h"
 #include "raft/storage.h"
 #include "raft/types.h"
+#include "replication/limits.h"
 
 namespace kvorum::replication {
 
@@ -20,15 +22,19 @@ struct SnapshotPoint {
   Bytes data;
 };
 
+/// The memory that `entries` take, including their bookkeeping.
+uint64_t MemoryBytes(std::span<const raft::Entry> entries);
+
 /// The log in memory and how much of it is kept: for followers that are connected but behind what they still
-/// need, and always the catch-up entries, but never more than a fixed number of bytes. Not thread-safe: the
-/// raft loop's own.
+/// need, and always the catch-up entries, but never more applied bytes than `Limits` allows. Not thread-safe:
+/// the raft loop's own.
 class MemoryLog {
  public:
-  MemoryLog(std::unique_ptr<raft::MemoryStorage> storage, uint64_t catch_up_entries)
-      : storage_(std::move(storage)), catch_up_entries_(catch_up_entries) {}
+  MemoryLog(std::unique_ptr<raft::MemoryStorage> storage, uint64_t catch_up_entries, const Limits& limits);
 
   const raft::MemoryStorage& storage() const { return *storage_; }
+  /// The MemoryBytes of the entries after `index`.
+  uint64_t BytesAfter(raft::Index index) const { return totals_.back() - TotalAt(index); }
 
   void Append(std::vector<raft::Entry> entries);
   /// What came from the leader in the place of everything.
@@ -38,6 +44,8 @@ class MemoryLog {
   void Pin(raft::NodeId follower, raft::Index index);
   /// It arrived: the follower gets until `deadline` to ask for what comes next.
   void ArrivedAt(raft::NodeId follower, MonotonicTime deadline);
+  /// Whether the entries after the snapshot for `follower` were dropped while it was on its way.
+  bool HasOutrun(raft::NodeId follower) const;
   void Unpin(raft::NodeId follower) { pins_.erase(follower); }
   void UnpinAll() { pins_.clear(); }
 
@@ -51,18 +59,15 @@ class MemoryLog {
   void Compact(const SnapshotPoint& point, const Followers& followers, MonotonicTime now);
 
  private:
-  uint64_t CutByBytes(uint64_t cut, uint64_t limit);
+  uint64_t TotalAt(raft::Index index) const;
+  void Count(const raft::Entry& entry) { totals_.push_back(totals_.back() + MemoryBytes({&entry, 1})); }
 
   const std::unique_ptr<raft::MemoryStorage> storage_;
   const uint64_t catch_up_entries_;
+  const Limits limits_;
 
-  /// How many payload bytes the log had got by an index, at each cut of it.
-  struct Mark {
-    raft::Index index;
-    uint64_t bytes = 0;
-  };
-  std::deque<Mark> marks_;
-  uint64_t appended_bytes_ = 0;
+  /// The running sum of MemoryBytes at each index of `storage_`, from the one before its first entry on.
+  std::deque<uint64_t> totals_{0};
 
   struct Kept {
     raft::Index index;

@@ -22,8 +22,9 @@ class MemoryLogTest : public ::testing::Test {
   }
   uint64_t first() const { return log_->storage().FirstIndex().value(); }
 
-  std::unique_ptr<MemoryLog> NewLog(uint64_t catch_up_entries) {
-    return std::make_unique<MemoryLog>(std::make_unique<raft::MemoryStorage>(), catch_up_entries);
+  std::unique_ptr<MemoryLog> NewLog(uint64_t catch_up_entries, MemoryBudget budget = {}) {
+    return std::make_unique<MemoryLog>(std::make_unique<raft::MemoryStorage>(), catch_up_entries,
+                                       Limits(budget));
   }
 
   std::unique_ptr<MemoryLog> log_ = NewLog(50);
@@ -59,7 +60,7 @@ TEST_F(MemoryLogTest, KeepsLittleWhereNobodyAsks) {
   log_ = NewLog(5000);
   followers_.any = false;
   Append(1000, 1 << 20);
-  EXPECT_EQ(first(), 901u);
+  EXPECT_EQ(first(), 986u);
 }
 
 TEST_F(MemoryLogTest, KeepsWhatComesAfterASnapshotOnItsWay) {
@@ -77,6 +78,23 @@ TEST_F(MemoryLogTest, KeepsWhatComesAfterASnapshotOnItsWay) {
   log_->Unpin(raft::NodeId(2));
   Append(1300, 10);
   EXPECT_EQ(first(), 1251u);
+}
+
+TEST_F(MemoryLogTest, StaysWithinTheBudgetDuringASnapshot) {
+  const MemoryBudget budget(256 << 20);
+  log_ = NewLog(5000, budget);
+  log_->Pin(raft::NodeId(2), Index(0));
+  EXPECT_FALSE(log_->HasOutrun(raft::NodeId(2)));
+  Append(200, 1 << 20);
+  EXPECT_LE(log_->BytesAfter(Index(0)), budget.replication_bytes() / 2);
+  EXPECT_TRUE(log_->HasOutrun(raft::NodeId(2)));
+}
+
+TEST_F(MemoryLogTest, DoesNotCountReplacedEntries) {
+  Append(10, 1000);
+  const std::vector<raft::Entry> other{{.term = raft::Term(2), .index = Index(6), .data = Bytes::Copy("x")}};
+  log_->Append(other);
+  EXPECT_EQ(log_->BytesAfter(Index(5)), MemoryBytes(other));
 }
 
 TEST_F(MemoryLogTest, BeginsBehindWhatWasInstalled) {

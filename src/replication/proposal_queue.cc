@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "raft/raft.h"
+#include "replication/memory_log.h"
 
 namespace kvorum::replication {
 namespace {
@@ -12,6 +13,8 @@ namespace {
 constexpr size_t kMaxForwardedConfChanges = 64;
 /// A batch reserves room for this many at once.
 constexpr size_t kUsualProposals = 256;
+
+uint64_t QueuedBytes(const raft::Message& message) { return sizeof message + MemoryBytes(message.entries); }
 
 }  // namespace
 
@@ -30,7 +33,21 @@ void ProposalQueue::Add(Proposal&& proposal) {
   if (!lost_.WasTaken(proposal.id)) proposals_.push_back(std::move(proposal));
 }
 
-void ProposalQueue::AddForwarded(raft::Message&& message) {
+void ProposalQueue::AddForwarded(raft::Message&& message, bool log_is_behind) {
+  if (!log_is_behind && forwarded_.empty()) return ProposeForwarded(std::move(message));
+  if (forwarded_bytes_ > core_.limits().backlog_bytes) return;
+  forwarded_bytes_ += QueuedBytes(message);
+  forwarded_.push_back({.message = std::move(message), .deadline = clock_.Now() + request_timeout_});
+}
+
+raft::Message ProposalQueue::PopForwarded() {
+  raft::Message message = std::move(forwarded_.front().message);
+  forwarded_.pop_front();
+  forwarded_bytes_ -= QueuedBytes(message);
+  return message;
+}
+
+void ProposalQueue::ProposeForwarded(raft::Message&& message) {
   // Its sender will propose it again.
   if (!LostProposals::IsFor(message, core_.LedTerm())) return;
   const bool changes_conf =
@@ -62,6 +79,7 @@ void ProposalQueue::Drop(absl::FunctionRef<bool(const Proposal&)> which) {
 }
 
 void ProposalQueue::Propose(bool log_is_behind) {
+  while (!log_is_behind && !forwarded_.empty()) ProposeForwarded(PopForwarded());
   if (!proposals_.empty()) {
     Drop([this](const Proposal& proposal) { return IsStale(proposal); });
     if (!log_is_behind) ProposeEntries();
@@ -92,12 +110,12 @@ void ProposalQueue::ProposeEntries() {
     batch.reserve(std::min(proposals_.size(), kUsualProposals));
     uint64_t bytes = 0;
     for (const Proposal& proposal : proposals_) {
-      if (!batch.empty() && bytes + proposal.entry.size() > kMaxBatchBytes) break;
+      if (!batch.empty() && bytes + proposal.entry.size() > core_.limits().batch_bytes) break;
       bytes += proposal.entry.size();
       batch.push_back(proposal.entry);
     }
     const auto end = proposals_.begin() + std::ssize(batch);
-    // Refused while too much is uncommitted or leadership is moving. A later turn tries again.
+    // Refused while leadership is moving. A later turn tries again.
     bool is_taken = false;
     ProposeStamped(batch.data(), [&] { is_taken = node.ProposeBatch(std::move(batch)).ok(); });
     if (!is_taken) return;
@@ -136,6 +154,7 @@ void ProposalQueue::RequeueLost(raft::Term term) {
 void ProposalQueue::OnTick(MonotonicTime now) {
   std::erase_if(conf_changes_, [now](const ConfChangeProposal& change) { return change.deadline <= now; });
   Drop([now](const Proposal& proposal) { return proposal.deadline <= now; });
+  while (!forwarded_.empty() && forwarded_.front().deadline <= now) PopForwarded();
   lost_.OnTick(now);
 }
 

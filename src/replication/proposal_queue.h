@@ -21,11 +21,12 @@ class ProposalQueue {
 
   void Add(Proposal&& proposal);
   void Add(ConfChangeProposal&& change) { conf_changes_.push_back(std::move(change)); }
-  /// Takes a kProp from another member.
-  void AddForwarded(raft::Message&& message);
+  /// Takes a kProp from another member. With `log_is_behind`, the message waits, or is dropped if too many
+  /// do.
+  void AddForwarded(raft::Message&& message, bool log_is_behind);
   /// Gives the core all that it takes. With `log_is_behind`, only changes of the membership.
   void Propose(bool log_is_behind);
-  bool empty() const { return proposals_.empty() && conf_changes_.empty(); }
+  bool empty() const { return proposals_.empty() && forwarded_.empty() && conf_changes_.empty(); }
 
   /// The first entry of `term` was applied, so whoever still waits for an earlier proposal waits in vain.
   void RequeueLost(raft::Term term);
@@ -43,6 +44,8 @@ class ProposalQueue {
   /// A leader stamps the first proposal of its term, and of each second. `propose` gives the core what begins
   /// with `*first`.
   void ProposeStamped(Bytes* first, absl::FunctionRef<void()> propose);
+  void ProposeForwarded(raft::Message&& message);
+  raft::Message PopForwarded();
   void ProposeEntries();
   void ProposeConfChanges();
 
@@ -55,6 +58,12 @@ class ProposalQueue {
 
   /// Invariant: none is stale.
   std::deque<Proposal> proposals_;
+  struct Forwarded {
+    raft::Message message;
+    MonotonicTime deadline;
+  };
+  std::deque<Forwarded> forwarded_;
+  uint64_t forwarded_bytes_ = 0;
   /// The core takes one at a time, and would drop the others.
   std::deque<ConfChangeProposal> conf_changes_;
   LostProposals lost_;

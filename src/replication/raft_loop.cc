@@ -11,7 +11,6 @@
 namespace kvorum::replication {
 namespace {
 
-constexpr uint64_t kMaxUnreportedBytes = kMaxCommittedBytes / 4;
 /// Some seconds of heartbeats.
 constexpr uint64_t kContradictionsPerError = 50;
 
@@ -34,7 +33,7 @@ RaftLoop::RaftLoop(std::unique_ptr<Core> core, std::unique_ptr<raft::MemoryStora
           "etcd_server_heartbeat_send_failures_total",
           "The total number of leader heartbeat send failures (likely overloaded from slow disk).")),
       core_(std::move(core)),
-      inbox_(ports.executor, [this] { Turn(); }),
+      inbox_(ports.executor, core_->limits().backlog_bytes, [this] { Turn(); }),
       outbox_(core_.get(), ports.transport, ports.executor),
       log_({.core = core_.get(),
             .inbox = &inbox_,
@@ -184,8 +183,14 @@ void RaftLoop::ReportGone(raft::NodeId id) {
 void RaftLoop::ReportSnapshot(raft::NodeId id, bool finished) {
   inbox_.Call([this, id, finished] {
     using Result = raft::RawNode::SnapshotResult;
-    core_->node().ReportSnapshot(id, finished ? Result::kFinished : Result::kFailed);
-    log_.OnSnapshotSent(id, finished);
+    const auto report = [this, id, finished, term = core_->LedTerm()] {
+      if (core_->LedTerm() == term)
+        core_->node().ReportSnapshot(id, finished ? Result::kFinished : Result::kFailed);
+    };
+    // Raft sends the follower no other snapshot until it has the report.
+    const std::chrono::nanoseconds pause = log_.OnSnapshotSent(id, finished);
+    if (pause.count() == 0) return report();
+    ports_.executor->PostAfter(pause, [this, report] { inbox_.Call(report); });
   });
 }
 
@@ -265,11 +270,12 @@ void RaftLoop::Step(raft::Message&& message) {
     return IgnoreLeader(message.from);
   if (outbox_.only_voter().Contradicts(message)) return IgnoreOldOnlyVoter(message.from);
   if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
-  if (message.type == raft::MessageType::kProp) {
-    if (!log_.IsBehind()) proposals_.AddForwarded(std::move(message));
-  } else if (!log_.IsClogged() || message.type == raft::MessageType::kHeartbeat || core_->is_leader()) {
-    outbox_.Deliver(std::move(message));
+  if (message.type == raft::MessageType::kProp)
+    return proposals_.AddForwarded(std::move(message), log_.IsBehind());
+  if (message.type != raft::MessageType::kHeartbeat && !core_->is_leader()) {
+    if (log_.IsClogged() || (message.type == raft::MessageType::kApp && log_.IgnoresAppends())) return;
   }
+  outbox_.Deliver(std::move(message));
 }
 
 /// An only voter that merely lags soon applies the other voters, or campaigns. Otherwise the logs have
@@ -352,7 +358,7 @@ bool RaftLoop::HandOut(raft::Message& message) {
 Inbox::Wakeups RaftLoop::NeededWakeups() const {
   // A member without a leader may campaign only when it has applied everything.
   return {.on_applied = core_->soft_state().lead == raft::kNoNode || !proposals_.empty() ||
-                        reads_.AwaitsApplied() || unreported_bytes_ > kMaxUnreportedBytes,
+                        reads_.AwaitsApplied() || unreported_bytes_ > core_->limits().applying_bytes / 4,
           .on_appended = log_.AwaitsWrites()};
 }
 

@@ -138,6 +138,7 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
     std::error_code ignored;
     return std::filesystem::space(log, ignored).available;
   };
+  options.keep_segments = config.max_wals;
   options.wal = WalOptions(config, logger, metrics);
   return options;
 }

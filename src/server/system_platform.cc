@@ -49,6 +49,9 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
   if (config_.backend_batch_limit > 0) {
     options.batch_limit_writes = static_cast<uint64_t>(config_.backend_batch_limit);
   }
+  // The other half is for LMDB's dirty pages. A commit takes at most half of the buffers, and a record can
+  // take twice its size in pages.
+  options.buffer_limit_bytes = BudgetOf(config_).write_buffer_bytes() / 2;
   options.map_size_bytes = MapSize(config_);
   // A forgotten flag must not let the next defragmentation make the database larger than its quota.
   if (config_.compression || prepared.compressed_before) options.compression = true;
@@ -116,6 +119,7 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.map_size_bytes = MapSize(config_);
   options.stores_compressed = backend_->compresses();
   options.compression = config_.compression;
+  options.memory = BudgetOf(config_);
   options.env = &PosixEnv();
   options.loop = parts_.peer_loop;
   options.logger = parts_.logger;

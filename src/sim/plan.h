@@ -111,6 +111,8 @@ struct Plan {
   bool compression = false;  ///< between members
   uint64_t snapshot_count = 100;
   uint64_t snapshot_catchup_entries = 20;
+  uint64_t snapshot_bytes = member::MemberOptions().snapshot_bytes;
+  MemoryBudget memory{};
   uint64_t max_pending_bytes = member::MemberOptions().max_pending_bytes;  ///< beyond it, writes are refused
   uint64_t compaction_batch = 1000;                                        ///< records
   reads::Limits read_limits;

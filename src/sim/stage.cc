@@ -49,6 +49,8 @@ Node& Stage::AddMachine(Node::Options options) {
   if (plan_.archive) options.vault = &vault_;
   options.member.snapshot_count = plan_.snapshot_count;
   options.member.snapshot_catchup_entries = plan_.snapshot_catchup_entries;
+  options.member.snapshot_bytes = plan_.snapshot_bytes;
+  options.member.memory = plan_.memory;
   options.archive_keep = std::chrono::nanoseconds(plan_.archive_keep);
   options.member.max_pending_bytes = plan_.max_pending_bytes;
   options.member.read_limits = plan_.read_limits;

@@ -114,6 +114,7 @@ class World {
     const size_t first = random_order_ ? order_.Below(4) : 0;
     for (size_t i = 0; i < 4; ++i) {
       const size_t who = (first + i) % 4;
+      if (who == 1 && hold_apply_) continue;
       if (who == 3 ? !hold_disk_ && disk_.RunOne() : executors_[who]->RunOne()) return true;
     }
     return false;
@@ -132,6 +133,7 @@ class World {
       Settle();
       std::optional<MonotonicTime> next;
       for (const auto& executor : executors_) {
+        if (hold_apply_ && executor == executors_[1]) continue;
         const std::optional<MonotonicTime> timer = executor->NextTimer();
         if (timer && (!next || *timer < *next)) next = timer;
       }
@@ -142,6 +144,7 @@ class World {
     Settle();
   }
   void HoldDisk(bool hold) { hold_disk_ = hold; }
+  void HoldApply(bool hold) { hold_apply_ = hold; }
 
   /// Proposes; the result comes into `*result` when there is one.
   template <typename Request>
@@ -244,6 +247,7 @@ class World {
   const bool random_order_;
   uint64_t starts_ = 0;
   bool hold_disk_ = false;
+  bool hold_apply_ = false;
   bool ready_ = false;
   bool removed_ = false;
   absl::Status fatal_;

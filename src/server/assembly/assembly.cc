@@ -1,10 +1,14 @@
 #include "server/assembly/assembly.h"
 
+#include <algorithm>
+
 #include "apply/errors.h"
 #include "base/file_state.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "replication/errors.h"
+#include "replication/limits.h"
+#include "wal/disk_space.h"
 
 namespace kvorum::server {
 
@@ -139,8 +143,13 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
 void Assembly::WatchFreeDisk() {
   maintenance::Scheduler& scheduler = maintenance_->scheduler();
   const auto measure = [this] {
-    if (const uint64_t bytes = bootstrap_.free_bytes(); bytes <= INT64_MAX)
-      member_->health().SetFreeDisk(static_cast<int64_t>(bytes));
+    const uint64_t bytes = bootstrap_.free_bytes();
+    if (bytes > INT64_MAX) return;
+    const std::string wal_dir = bootstrap::LayoutOf(bootstrap_.data_dir, bootstrap_.wal_dir).wal_dir;
+    const bool has_wal = !bootstrap_.free_log_bytes();
+    const uint64_t growth =
+        has_wal ? wal::RemainingGrowthBytes(platform_.env(), wal_dir, options_.keep_segments) : 0;
+    member_->health().SetFreeDisk(static_cast<int64_t>(bytes), static_cast<int64_t>(growth));
   };
   measure();
   scheduler.Every(
@@ -163,6 +172,7 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .origin = prepared.origin,
       .wal_dir = prepared.layout.wal_dir,
       .keep_segments = options_.keep_segments,
+      .waiting_bytes = replication::Limits(options_.member.memory).archive_bytes,
       .base_interval = options_.archive_base_interval,
       .keep = options_.archive_keep,
       .keep_bytes = options_.archive_keep_bytes,
@@ -172,7 +182,13 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .env = &platform_.env(),
       .logger = owner_.logger,
       .metrics = owner_.metrics,
-      .free_bytes = bootstrap_.free_bytes,
+      .free_bytes = [this]() -> uint64_t {
+        if (!bootstrap_.free_bytes) return UINT64_MAX;
+        if (const std::optional<uint64_t> own_disk = bootstrap_.free_log_bytes()) return *own_disk;
+        const uint64_t bytes = bootstrap_.free_bytes();
+        return bytes -
+               std::min<uint64_t>(bytes, member_->health().Current().local.report.database_copy_bytes());
+      },
       .is_leader = [this] { return member_->status().is_leader; },
       .is_alone =
           [this] {

@@ -1,0 +1,23 @@
+#include "replication/limits.h"
+
+#include <algorithm>
+
+namespace kvorum::replication {
+namespace {
+
+constexpr uint64_t kMiB = uint64_t{1} << 20;
+
+}  // namespace
+
+// More than the upper limits gains no throughput. wal::MaxLogBytes relies on that of the backlog.
+Limits::Limits(const MemoryBudget& budget)
+    : backlog_bytes(std::min(budget.replication_bytes() / 4, 64 * kMiB)),
+      in_flight_bytes(backlog_bytes / 2),
+      batch_bytes(std::min(in_flight_bytes, kMiB)),
+      applying_bytes(std::min(backlog_bytes / 2, 16 * kMiB)),
+      archive_bytes(std::clamp(backlog_bytes / 2, kMiB, 32 * kMiB)),
+      pinned_log_bytes(budget.replication_bytes() - 2 * backlog_bytes - backlog_bytes / 2),
+      followed_log_bytes(std::min(pinned_log_bytes, 128 * kMiB)),
+      lone_log_bytes(std::min(followed_log_bytes, 16 * kMiB)) {}
+
+}  // namespace kvorum::replication

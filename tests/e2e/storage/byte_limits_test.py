@@ -1,0 +1,89 @@
+"""Large writes stay within the WAL's bound on disk, and within the memory budget while running and starting."""
+
+import os
+import re
+import signal
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from calls import call, metric
+
+import cluster
+from cluster import text64, wait_until
+
+MIB = 1 << 20
+MAX_WAL_BYTES = 512_000_000
+FLAGS = ["--unsafe-no-fsync", "--scrub-interval=0", f"--memory-budget-bytes={64 * MIB}"]
+VALUE = "v" * 1_000_000
+
+
+def write(member: cluster.Member, megabytes: int) -> None:
+    """Fills the Raft log but not the database, with transactions whose put is not executed."""
+    unused_put = {"failure": [{"request_put": {"key": text64("unused"), "value": text64(VALUE)}}]}
+    for _ in range(megabytes):
+        call(member, "kv/txn", unused_put)
+
+
+def wal_bytes(member: cluster.Member) -> int:
+    total = 0
+    for path in Path(member.directory, "member/wal").iterdir():
+        try:
+            total += path.stat().st_size
+        except FileNotFoundError:
+            continue  # purged meanwhile
+    return total
+
+
+def peak_memory(member: cluster.Member) -> int:
+    assert member.process is not None
+    found = re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{member.process.pid}/status").read_text())
+    assert found
+    return int(found[1]) << 10
+
+
+def the_wal_stays_within_the_space_that_the_member_asks_for() -> None:
+    with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
+        (member,) = members.start().members
+        wait_until(lambda: metric(member, "kvorum_disk_needed_bytes"), "the member has measured its disk")
+        allowed = wal_bytes(member) + metric(member, "kvorum_disk_needed_bytes")
+        assert MAX_WAL_BYTES <= allowed < MAX_WAL_BYTES + MIB, allowed
+        for _ in range(12):
+            write(member, 50)
+            assert wal_bytes(member) <= MAX_WAL_BYTES
+
+
+def a_long_wal_is_replayed_within_the_budget() -> None:
+    with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
+        (member,) = members.start().members
+        idle = peak_memory(member)
+        write(member, 280)
+        member.client().put("last", "value")
+        member.kill()
+        # With only the oldest snapshot, the replay is as long as in a directory of an earlier release.
+        for snapshot in sorted(Path(member.directory, "member/snap").glob("*.snap"))[1:]:
+            snapshot.unlink()
+        members.start()
+        assert member.client().prefix("last") == {"last": "value"}
+        assert peak_memory(member) - idle < 64 * MIB, peak_memory(member) // MIB
+
+
+def a_paused_follower_costs_the_leader_no_more_than_its_budget() -> None:
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
+        leader = members.start().leader()
+        paused = members.followers()[0]
+        idle = peak_memory(leader)
+        paused.signal(signal.SIGSTOP)
+        write(leader, 150)
+        paused.signal(signal.SIGCONT)
+        leader.client().put("last", "value")
+        members.check_same()
+        assert peak_memory(leader) - idle < 64 * MIB, peak_memory(leader) // MIB
+
+
+if __name__ == "__main__":
+    cluster.run_tests([
+        the_wal_stays_within_the_space_that_the_member_asks_for,
+        a_long_wal_is_replayed_within_the_budget,
+        a_paused_follower_costs_the_leader_no_more_than_its_budget,
+    ])
