@@ -128,6 +128,12 @@ endif()
 kvorum_add_test(corruption.many_flipped_bits PART sweeps ALONE TIMEOUT 1800 ENVIRONMENT KVORUM_TEST_FLIPS=200 KVORUM_TEST_SEED=2
                 COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/storage/corruption_test.py flipped_bits_give_no_wrong_answer_and_lose_nothing)
 
+# Storms of requests, which keep all cores busy. The first run also builds the clients with Go.
+set(overload_test python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/overload/overload_test.py)
+kvorum_add_test(overload.short_storms_harm_nobody ALONE TIMEOUT 900 COMMAND ${overload_test} short_storms_harm_nobody)
+kvorum_add_test(overload.members_survive_storms_in_512_mib PART overload ALONE TIMEOUT 1800
+                COMMAND ${overload_test} members_survive_storms_in_512_mib)
+
 # Programs of others on the installed library.
 kvorum_cluster_tests(library_package library/library_package_test.py BUSY .)
 

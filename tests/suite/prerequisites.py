@@ -35,7 +35,7 @@ DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4 and LLVM 14; the container
 ROOT_USER = Prerequisite("root, to mount small disks and create networks", lambda: os.geteuid() == 0)
 NAMESPACES = Prerequisite("the right to create mount and network namespaces; start a container with --privileged",
                           lambda: os.geteuid() != 0 or succeeds("unshare", "--mount", "--net", "true"))  # else ROOT_USER says it
-OLD_CONTROL_GROUPS = Prerequisite("control groups of version 1, for the Kubernetes nodes", pathlib.Path("/sys/fs/cgroup/memory").is_dir)
+OLD_CONTROL_GROUPS = Prerequisite("control groups of version 1, for the Kubernetes nodes and for memory limits", pathlib.Path("/sys/fs/cgroup/memory").is_dir)
 GO = Prerequisite("a current Go (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))
 NPM = Prerequisite("Node.js with npm, for etcd's Node client", lambda: shutil.which("node") and shutil.which("npm"))
 MICROMAMBA = Prerequisite("micromamba, to install programs from conda-forge", lambda: shutil.which("micromamba"))

@@ -53,6 +53,8 @@ PARTS = {
     "seeds": Part("new seeds, for the simulator and for real processes under faults", ("release",), "seeds", installs=("--test",)),
     "sweeps": Part("longer runs of the fuzzers, of fixed seeds and of flipped bits", ("asan", "release"), "sweeps", needs=(DEBIAN_12,)),
     "files": Part("the whole sweep: every file operation fails in turn", ("release",), "files", needs=(DEBIAN_12,)),
+    "overload": Part("storms of requests against members that are limited to 512 MiB", ("release",), "overload", targets=("kvorum",),
+                     needs=(DEBIAN_12, ROOT_USER, OLD_CONTROL_GROUPS, GO)),
     "tsan": Part("the tests of CI under ThreadSanitizer", ("tsan",), needs=CI_NEEDS, left_out="not_under_tsan.txt", waiting_per_core=2),
     "arm64": Part("the build for arm64, in an emulator", ("release",), "arm64", installs=("--ci", "--arm64"), needs=(DEBIAN_12,),
                   foreign_preset="arm64"),
