@@ -15,9 +15,10 @@ import subprocess
 CLIENT = "go.etcd.io/etcd/client/v3@v3.7.3"
 
 
-def built(source: str) -> str:
-    """The program that the file `source` makes. Errors: RuntimeError where it can't be built."""
-    text = pathlib.Path(source).read_bytes()
+def built(source: str, *more_sources: str) -> str:
+    """The program that these files make. Errors: RuntimeError where it can't be built."""
+    files = {"main.go": pathlib.Path(source).read_bytes()} | {path.name: path.read_bytes() for path in map(pathlib.Path, more_sources)}
+    text = b"".join(files.values())
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "kvorum"
     folder = cache / f"go-{pathlib.Path(source).stem}-{hashlib.sha256(text + CLIENT.encode()).hexdigest()[:12]}"
     program = folder / "program"
@@ -31,7 +32,8 @@ def built(source: str) -> str:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if program.exists():
             return str(program)
-        (folder / "main.go").write_bytes(text)
+        for name, content in files.items():
+            (folder / name).write_bytes(content)
         (folder / "go.mod").write_text("module kvorum.client\n", encoding="utf-8")
         for command in (["get", CLIENT], ["mod", "tidy"], ["build", "-o", "program.part", "."]):
             done = subprocess.run([go, *command], cwd=folder, capture_output=True, text=True, check=False)

@@ -30,6 +30,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -465,16 +466,45 @@ func wholeList(length int64, err error) error {
 	return err
 }
 
-func lists() worker {
-	return func(int) {
-		client := newHTTP2Client(1 << 20)
-		repeat(func() error { return wholeList(client.unary("KV/Range", listRequest)) })
+// connected returns a client for each worker, and opens the connections. Otherwise, handshakes would take up much of a
+// short storm. A client that the member does not accept now tries again during the storm.
+func connected(newClient func() *directClient) []*directClient {
+	clients := make([]*directClient, *size)
+	for i := range clients {
+		clients[i] = newClient()
 	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		forEach(len(clients), 32, func(i int) error {
+			if clients[i].transport.ForceAttemptHTTP2 {
+				clients[i].unary("KV/Range", getRequest)
+			} else {
+				clients[i].fetch("GET", "/version", formType, "")
+			}
+			return nil
+		})
+	}()
+	select {
+	case <-done:
+	case <-time.After(15 * time.Second):
+	}
+	return clients
+}
+
+func listOverGRPC(clients []*directClient) worker {
+	return func(i int) {
+		repeat(func() error { return wholeList(clients[i].unary("KV/Range", listRequest)) })
+	}
+}
+
+func lists() worker {
+	return listOverGRPC(connected(func() *directClient { return newHTTP2Client(1 << 20) }))
 }
 
 // slowLists are limited by TCP. As in the library, the HTTP/2 window has room for the whole response.
 func slowLists() worker {
-	return func(int) {
+	return listOverGRPC(connected(func() *directClient {
 		client := newHTTP2Client(16 << 20)
 		client.transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
 			connection, err := dialAsStorm(ctx, address)
@@ -483,15 +513,15 @@ func slowLists() worker {
 			}
 			return slowLink{connection}, connection.(*net.TCPConn).SetReadBuffer(128 << 10)
 		}
-		repeat(func() error { return wholeList(client.unary("KV/Range", listRequest)) })
-	}
+		return client
+	}))
 }
 
 func jsonLists() worker {
 	body := string(must(json.Marshal(map[string][]byte{"key": []byte(listedPrefix), "range_end": []byte(listedEnd)})))
-	return func(int) {
-		client := newHTTP1Client()
-		repeat(func() error { return wholeList(client.fetch("POST", "/v3/kv/range", "application/json", body)) })
+	clients := connected(newHTTP1Client)
+	return func(i int) {
+		repeat(func() error { return wholeList(clients[i].fetch("POST", "/v3/kv/range", "application/json", body)) })
 	}
 }
 
@@ -505,9 +535,11 @@ func v2Lists() worker {
 		return errorOf(writer.fetch("PUT", fmt.Sprintf("/v2/keys%s%08d", listedPrefix, i), formType, form))
 	})
 	writer.transport.CloseIdleConnections()
-	return func(int) {
-		client := newHTTP1Client()
-		repeat(func() error { return wholeList(client.fetch("GET", "/v2/keys/listed?recursive=true", formType, "")) })
+	clients := connected(newHTTP1Client)
+	return func(i int) {
+		repeat(func() error {
+			return wholeList(clients[i].fetch("GET", "/v2/keys/listed?recursive=true", formType, ""))
+		})
 	}
 }
 
@@ -530,16 +562,19 @@ func watchers() worker {
 		}
 		return nil
 	}
-	return func(i int) {
+	clients := connected(func() *directClient {
 		client := newHTTP2Client(64 << 10)
 		client.bytesPerSecond = slowWatcherBytesPerSecond
+		return client
+	})
+	return func(i int) {
 		create := &pb.WatchCreateRequest{Key: []byte(listedPrefix), RangeEnd: []byte(listedEnd), StartRevision: first + int64(i%200)}
 		request := framed(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
 		retry(func() error {
 			body, writer := io.Pipe() // keeps the stream open
 			defer writer.Close()
 			go writer.Write(request)
-			if err := client.call("Watch/Watch", body, onMessage); err != nil {
+			if err := clients[i].call("Watch/Watch", body, onMessage); err != nil {
 				return err
 			}
 			return errors.New("the watch stream ended")
@@ -549,9 +584,9 @@ func watchers() worker {
 
 func largePuts() worker {
 	request := framed(&pb.PutRequest{Key: []byte(stormPrefix + "large"), Value: []byte(noise(1_000_000))})
-	return func(int) {
-		client := newHTTP2Client(64 << 10)
-		repeat(func() error { return errorOf(client.unary("KV/Put", request)) })
+	clients := connected(func() *directClient { return newHTTP2Client(64 << 10) })
+	return func(i int) {
+		repeat(func() error { return errorOf(clients[i].unary("KV/Put", request)) })
 	}
 }
 
@@ -689,121 +724,9 @@ func runStorm() {
 	}))
 }
 
-// The well-behaved client.
-
-type observer struct {
-	stop    chan struct{}
-	running sync.WaitGroup
-
-	mutex     sync.Mutex
-	latencies []time.Duration
-
-	failedRequests, failedProbes, lostLeases atomic.Int64
-}
-
-// every starts `action` at a fixed rate, even while earlier calls still wait, so that a stall gets its full weight.
-func (o *observer) every(interval time.Duration, action func()) {
-	o.running.Go(func() {
-		for ticks := time.Tick(interval); ; {
-			o.running.Go(action)
-			select {
-			case <-ticks:
-			case <-o.stop:
-				return
-			}
-		}
-	})
-}
-
-func (o *observer) measure(what string, request func(ctx context.Context) error) {
-	ctx, cancel := context.WithTimeout(background, *timeout)
-	defer cancel()
-	begin := time.Now()
-	if err := request(ctx); err != nil {
-		o.failedRequests.Add(1)
-		failures.add(what + ": " + err.Error())
-	}
-	o.mutex.Lock()
-	defer o.mutex.Unlock()
-	o.latencies = append(o.latencies, time.Since(begin))
-}
-
-// use keeps a lease alive at one member, and reads and writes there.
-func (o *observer) use(target string) {
-	client := libraryClient(target, tlsConfig("observer"))
-	key, value := observerPrefix+target, noise(256)
-	lease := must(client.Grant(background, *leaseSeconds)).ID
-	must(client.Put(background, key+"/holder", value, clientv3.WithLease(lease)))
-	responses := must(client.KeepAlive(background, lease))
-	var isLost atomic.Bool
-	go func() {
-		for range responses {
-		}
-		isLost.Store(true) // the lease has expired, or no renewal was acknowledged for a whole TTL
-	}()
-	o.every(50*time.Millisecond, func() {
-		o.measure("get", func(ctx context.Context) error { return errorOf(client.Get(ctx, key)) })
-	})
-	o.every(50*time.Millisecond, func() {
-		o.measure("put", func(ctx context.Context) error { return errorOf(client.Put(ctx, key, value)) })
-	})
-	o.running.Go(func() {
-		<-o.stop
-		// This check is a write, so that the lease must also survive the backlog that the storm leaves.
-		o.measure("txn", func(ctx context.Context) error {
-			isHeld := clientv3.Compare(clientv3.Version(key+"/holder"), ">", 0)
-			response, err := client.Txn(ctx).If(isHeld).Then(clientv3.OpPut(key, value)).Commit()
-			if err == nil && !response.Succeeded {
-				isLost.Store(true)
-			}
-			return err
-		})
-		if isLost.Load() {
-			o.lostLeases.Add(1)
-		}
-	})
-}
-
-// probe opens a new connection for each request, as the kubelet does.
-func (o *observer) probe(target string) {
-	client := http.Client{Timeout: *timeout, Transport: &http.Transport{DisableKeepAlives: true}}
-	o.every(500*time.Millisecond, func() {
-		response, err := client.Get("http://" + target + "/livez")
-		if err == nil {
-			response.Body.Close()
-			if response.StatusCode != http.StatusOK {
-				err = errors.New(response.Status)
-			}
-		}
-		if err != nil {
-			o.failedProbes.Add(1)
-			failures.add("probe: " + err.Error())
-		}
-	})
-}
-
-func observe() {
-	o := observer{stop: make(chan struct{})}
-	for _, target := range strings.Split(*grpcTargets, ",") {
-		o.use(target)
-	}
-	for _, target := range strings.Split(*probeTargets, ",") {
-		o.probe(target)
-	}
-	fmt.Println("ready")
-	io.Copy(io.Discard, os.Stdin)
-	close(o.stop)
-	o.running.Wait()
-	slices.Sort(o.latencies)
-	check(json.NewEncoder(os.Stdout).Encode(map[string]any{
-		"requests": len(o.latencies), "p99_seconds": o.latencies[len(o.latencies)*99/100].Seconds(),
-		"failed_requests": o.failedRequests.Load(), "failed_probes": o.failedProbes.Load(), "lost_leases": o.lostLeases.Load(),
-		"failures": failures.list(),
-	}))
-}
-
 func main() {
 	log.SetFlags(0)
+	debug.SetGCPercent(400) // saves CPU time, which the members need
 	flag.Parse()
 	command, isKnown := map[string]func(){"fill": fill, "storm": runStorm, "observe": observe, "clean": clean}[flag.Arg(0)]
 	if !isKnown {

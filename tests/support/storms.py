@@ -120,7 +120,7 @@ class StormMember(SecureMember):
 
 
 def client_program() -> str:
-    return go_client.built(str(pathlib.Path(__file__).with_name("storm_clients.go")))
+    return go_client.built(*(str(pathlib.Path(__file__).with_name(name)) for name in ("storm_clients.go", "storm_observer.go")))
 
 
 class StormCluster(SecureCluster):
