@@ -65,9 +65,11 @@ const (
 	loginUsers                = 10
 	password                  = "storm-password"
 
-	// A storm has made progress after this many requests or, if its clients read slowly, after this many bytes.
-	progressRequests = 10
-	progressBytes    = 1_000_000
+	// A storm has made progress after this many requests or after a number of received bytes. Bytes count because a
+	// member that serves many lists evenly completes none for a long time.
+	progressRequests  = 10
+	fastProgressBytes = progressRequests * listedKeys * valueBytes
+	slowProgressBytes = 1_000_000
 )
 
 var (
@@ -711,9 +713,11 @@ func runStorm() {
 	for i := range *size {
 		go work(i)
 	}
-	hasProgressed := func() bool {
-		return completed.Load() >= progressRequests || (storm.readsSlowly && receivedBytes.Load() >= progressBytes)
+	progressBytes := int64(fastProgressBytes)
+	if storm.readsSlowly {
+		progressBytes = slowProgressBytes
 	}
+	hasProgressed := func() bool { return completed.Load() >= progressRequests || receivedBytes.Load() >= progressBytes }
 	time.Sleep(*duration)
 	for end := time.Now().Add(*extension); !hasProgressed() && time.Now().Before(end); {
 		time.Sleep(20 * time.Millisecond)
