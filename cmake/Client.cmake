@@ -23,7 +23,7 @@ endif()
 
 include(Kvorum)
 add_subdirectory(proto EXCLUDE_FROM_ALL)
-foreach(folder base http client)
+foreach(folder base admission http client)
   add_subdirectory(src/${folder} EXCLUDE_FROM_ALL)
 endforeach()
 

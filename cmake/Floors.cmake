@@ -9,7 +9,7 @@ set(KVORUM_USES_base_testing "base")
 # floor 1, ground row: know nothing but base
 set(KVORUM_USES_raft "base")
 set(KVORUM_USES_backend "base")
-set(KVORUM_USES_http "base")
+set(KVORUM_USES_admission "base")
 set(KVORUM_USES_v2store "base")
 set(KVORUM_USES_config "base")
 set(KVORUM_USES_lock "base")
@@ -22,7 +22,8 @@ set(KVORUM_USES_mvcc "base;backend")
 set(KVORUM_USES_lease "base;backend")
 set(KVORUM_USES_auth "base;backend")
 set(KVORUM_USES_cluster "base;backend;raft;v2store")
-set(KVORUM_USES_grpc "base;http")
+set(KVORUM_USES_http "base;admission")
+set(KVORUM_USES_grpc "base;admission;http")
 set(KVORUM_USES_bbolt "base;backend")
 set(KVORUM_USES_dns "base")
 set(KVORUM_USES_tracing "base;http;grpc")
@@ -42,11 +43,11 @@ set(KVORUM_USES_archive "base;s3;raft;wal;backend;mvcc;lease;auth;cluster;v2stor
 
 # floor 3
 set(KVORUM_USES_restore "base;config;raft;wal;snap;backend;bbolt;mvcc;v2store;cluster;apply;member;archive;bootstrap")
-set(KVORUM_USES_api_v3 "base;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;health;http;grpc;tracing;replication;apply;reads;member")
+set(KVORUM_USES_api_v3 "base;admission;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;health;http;grpc;tracing;replication;apply;reads;member")
 set(KVORUM_USES_api_admin "base;raft;backend;mvcc;cluster;health;http;grpc;apply;member")
-set(KVORUM_USES_api_gateway "base;http;grpc")
+set(KVORUM_USES_api_gateway "base;admission;http;grpc")
 set(KVORUM_USES_console "base;backend;cluster;health;http;member")
-set(KVORUM_USES_api_v2 "base;config;auth;raft;cluster;v2store;http;apply;member")
+set(KVORUM_USES_api_v2 "base;admission;config;auth;raft;cluster;v2store;http;apply;member")
 set(KVORUM_USES_client "base;http;grpc;lock")
 set(KVORUM_USES_proxy_tcp "base;http;dns")
 set(KVORUM_USES_proxy_http "base;http;grpc;api_v2;api_admin;api_gateway")
@@ -55,7 +56,7 @@ set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 # floor 4
 set(KVORUM_USES_server_assembly "base;raft;wal;snap;backend;health;apply;replication;member;maintenance;archive;bootstrap;repair")
 set(KVORUM_USES_server
-    "base;config;wal;snap;backend;auth;health;http;grpc;tracing;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
+    "base;admission;config;wal;snap;backend;auth;health;http;grpc;tracing;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
 
 # floor 5
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
@@ -67,7 +68,7 @@ set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.
 set(KVORUM_USES_sim_check "base;raft;mvcc;v2store;lease;cluster")
-set(KVORUM_USES_sim "sim_check;base;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;config;restore;http;grpc;peer;api_admin;api_v2;api_v3;server_assembly")
+set(KVORUM_USES_sim "sim_check;base;admission;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;config;restore;http;grpc;peer;api_admin;api_v2;api_v3;server_assembly")
 set(KVORUM_USES_sim_scenarios "sim;sim_check;base;raft;backend;mvcc;lease;cluster;apply;member;archive;restore;base_testing")
 set(KVORUM_USES_sim_explorer "base;raft;cluster;health;member;bootstrap")
 set(KVORUM_USES_cmd_kvorum_sim "base;sim;sim_check")

@@ -16,7 +16,7 @@ add_custom_target(manual ALL DEPENDS ${manual}/man/man1/kvorum.1)
 install(DIRECTORY ${manual}/ DESTINATION ${CMAKE_INSTALL_DATADIR} COMPONENT programs)
 
 set(archive ${PROJECT_BINARY_DIR}/libkvorum-client.a)
-set(parts public_client http base hidden_proto)
+set(parts public_client http admission base hidden_proto)
 list(TRANSFORM parts PREPEND kvorum_)
 # An ar script cannot quote a space, so its paths are relative to the build directory.
 set(script "create libkvorum-client.a\n")

@@ -81,6 +81,8 @@ class CostMeter {
 
   bool exceeded() const { return left_.keys < 0 || left_.bytes < 0; }
 
+  ReadCost left() const { return left_; }
+
   void Add(ReadCost cost) {
     left_.keys -= cost.keys;
     left_.bytes -= cost.bytes;
@@ -131,7 +133,7 @@ bool ReadsFewKeys(const TxnRequestView& txn) {
 }
 
 absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, ReadCost limit,
-                                 absl::FunctionRef<bool(const mvcc::KeyRange&)> counts) {
+                                 absl::FunctionRef<bool(const mvcc::KeyRange&)> counts, ReadCost* measured) {
   const OwnPuts own_puts(txn);
   CostMeter meter(&store, limit);
   absl::Status status;
@@ -153,7 +155,21 @@ absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, 
     if (read->revision > 0) meter.Add(ReadCost{.keys = own.keys / kCountedPerKey});
   });
   KVORUM_RETURN_IF_ERROR(status);
+  if (measured != nullptr) {
+    *measured = {.keys = limit.keys - meter.left().keys, .bytes = limit.bytes - meter.left().bytes};
+  }
   return !meter.exceeded();
+}
+
+int64_t ChangedKeys(mvcc::Store& store, const TxnRequestView& txn) {
+  int64_t keys = 0;
+  ForEachOp(txn, [&](const RequestOpView& op) {
+    if (op.kind == RequestOpView::Kind::kPut) ++keys;
+    if (op.kind != RequestOpView::Kind::kDeleteRange) return;
+    const mvcc::KeyRange range{op.delete_range.key, op.delete_range.range_end};
+    keys += range.single() ? 1 : store.CountKeys(range);
+  });
+  return keys;
 }
 
 }  // namespace kvorum::apply

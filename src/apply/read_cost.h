@@ -29,8 +29,13 @@ bool ReadsFewKeys(const TxnRequestView& txn);
 
 /// Whether the transaction reads no more than `limit` from the store as it is now; all branches
 /// count. The work is in proportion to `limit`. A range for which `counts` returns false is left out.
-/// Thread-safe. Errors: those of the database.
+/// `measured` gets what was counted until the result was known. Thread-safe. Errors: those of the database.
 absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, ReadCost limit,
-                                 absl::FunctionRef<bool(const mvcc::KeyRange&)> counts);
+                                 absl::FunctionRef<bool(const mvcc::KeyRange&)> counts,
+                                 ReadCost* measured = nullptr);
+
+/// How many keys the puts and deletes of all branches would change now. Takes no longer for many keys.
+/// Thread-safe.
+int64_t ChangedKeys(mvcc::Store& store, const TxnRequestView& txn);
 
 }  // namespace kvorum::apply

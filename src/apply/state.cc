@@ -61,7 +61,8 @@ absl::Status State::Open(const raft::Storage& log) {
                                                      .leases = &leases_,
                                                      .logger = options_.logger,
                                                      .metrics = options_.metrics,
-                                                     .clock = options_.clock}));
+                                                     .clock = options_.clock,
+                                                     .watch_queue_bytes = options_.watch_queue_bytes}));
   KVORUM_RETURN_IF_ERROR(times_.Load(store_->current_revision(), &log));
   KVORUM_RETURN_IF_ERROR(LoadAbilities());
   observer_.OnPermissions();

@@ -53,6 +53,10 @@ class Bytes {
   bool is_null() const { return block_ == nullptr; }
   size_t size() const { return block_ == nullptr ? 0 : block_->size; }
   bool empty() const { return size() == 0; }
+  /// This holder's part of the memory: the size, divided between all who hold the string now.
+  size_t share() const {
+    return block_ == nullptr ? 0 : block_->size / block_->references.load(std::memory_order_relaxed);
+  }
   const char* data() const { return block_ == nullptr ? nullptr : block_->data(); }
   /// Valid while a copy of this string lives.
   std::string_view view() const { return {data(), size()}; }

@@ -32,6 +32,10 @@ class MessageReader {
   absl::Status Feed(std::string_view data, absl::FunctionRef<bool(std::string_view)> on_message);
   /// Bytes of an incomplete message that are kept.
   size_t kept() const { return buffer_.size(); }
+  /// Bytes that this message still lacks, as far as is known.
+  size_t missing() const {
+    return kept() < kPrefixBytes ? 0 : kPrefixBytes + ReadMessageSize(buffer_.data()) - kept();
+  }
 
  private:
   absl::Status CheckPrefix(unsigned char flag, size_t size) const;

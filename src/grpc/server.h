@@ -26,6 +26,8 @@ struct CallInfo {
   std::optional<MonotonicTime> deadline;
   std::shared_ptr<const http::Request> request;  ///< shared with the connection; holds the texts
 
+  /// Null on a server without admission.
+  admission::Client* client() const { return request == nullptr ? nullptr : request->client.get(); }
   /// The first metadata value of that name, or nullptr.
   const std::string_view* Find(std::string_view name) const;
   /// The first value of a name that ends with `-bin`, decoded; nullopt where there is none or it is no
@@ -51,8 +53,11 @@ class MessageSource {
   /// Writes the next `room` bytes, of which there are as many, at `out`. An error ends the call with it.
   virtual absl::Status Fill(char* out, size_t room) = 0;
 
-  /// A source may keep what others wait for, such as pages of a database: after this long the rest of the
-  /// message is taken into memory, however slow the client reads.
+  /// The memory that it holds now.
+  virtual size_t held_bytes() const { return 0; }
+  /// Lets go of memory, and of what others wait for, such as pages of a database. Called when memory is
+  /// short, and every kPatience while the client reads slowly. An error ends the call with it.
+  virtual absl::Status Pause() { return absl::OkStatus(); }
   static constexpr auto kPatience = std::chrono::seconds(1);
 };
 
@@ -65,6 +70,9 @@ class UnaryCall {
   virtual http::Loop& loop() = 0;
   /// The encoded request; lives as long as the call.
   virtual std::string_view request() const = 0;
+
+  /// Reserves memory until the answer. False: the client holds too much, and the call should be refused.
+  virtual bool Reserve(size_t bytes) = 0;
 
   // Exactly one of these, once.
   virtual void Reply(Payload response) = 0;
@@ -93,6 +101,11 @@ class StreamWriter {
   virtual void Finish(const absl::Status& status) = 0;
   /// Bytes queued and not yet given to the system; see http::ResponseWriter::buffered.
   virtual size_t buffered() const = 0;
+  /// As those of http::ResponseWriter.
+  virtual size_t Room() {
+    return http::ResponseWriter::kHighWater - std::min(buffered(), http::ResponseWriter::kHighWater);
+  }
+  virtual bool Keep(ptrdiff_t /*bytes*/) { return true; }
 };
 
 /// Takes the client's side of a streaming call. On the connection's loop only; destroyed after Finish or
@@ -106,7 +119,7 @@ class StreamHandler {
   virtual void OnHalfClose() = 0;
   /// The client cancelled, its deadline passed or its connection broke. Last call.
   virtual void OnCancel() = 0;
-  /// Under half of http::ResponseWriter::kHighWater again.
+  /// Under half of http::ResponseWriter::kHighWater again, or there is Room again.
   virtual void OnWritable() {}
 };
 

@@ -1,5 +1,6 @@
 #include "grpc/server_call.h"
 
+#include "admission/client.h"
 #include "base/check.h"
 #include "grpc/metadata.h"
 
@@ -18,9 +19,12 @@ const http::Headers& OkTrailers() {
 }
 
 /// What is taken of a message source at a time, a little less than a whole number of pages for what stands
-/// before it in memory; and at most in one turn once its time is over.
+/// before it in memory.
 constexpr size_t kPieceBytes = (64 << 10) - 64;
-constexpr size_t kTurnBytes = 1 << 20;
+/// Less than this counts as a part of a stream's fixed cost, so that a lease renewal is never refused.
+constexpr size_t kUncountedBytes = 1 << 10;
+/// A source that holds more is paused while memory is tight.
+constexpr size_t kLargeSourceBytes = 64 << 10;
 
 absl::Status DeadlineStatus() { return absl::DeadlineExceededError("context deadline exceeded"); }
 
@@ -37,19 +41,33 @@ ServerCall::ServerCall(const ServerOptions& options, MethodKind kind, CallInfo i
 
 ServerCall::~ServerCall() {
   if (timer_ != 0) writer_.loop().CancelTimer(timer_);
-  if (kept_ > 0) writer_.Keep(-static_cast<ptrdiff_t>(kept_));
+  if (kept_ + held_ > 0) writer_.Keep(-static_cast<ptrdiff_t>(kept_ + held_));
 }
 
 void ServerCall::KeepAccount() {
-  const size_t kept = reader_.kept();
-  if (kept == kept_) return;
-  const auto difference = static_cast<ptrdiff_t>(kept) - static_cast<ptrdiff_t>(kept_);
-  if (writer_.Keep(difference)) {
-    kept_ = kept;
-    WatchDeadline();  // the rest may never come
-  } else {
-    Break(absl::ResourceExhaustedError("grpc: too many bytes of incomplete messages on this connection"));
+  if (mid_message()) WatchDeadline();  // the rest may never come
+  size_t kept = reader_.kept();
+  if (client_ != nullptr) kept = kept + request_bytes_ < kUncountedBytes ? 0 : kept + request_bytes_;
+  if (kept != kept_ && !writer_.Keep(static_cast<ptrdiff_t>(kept) - static_cast<ptrdiff_t>(kept_))) {
+    return Break(Overloaded());
   }
+  kept_ = kept;
+  if (mid_message()) writer_.ExpectInput(reader_.missing());
+}
+
+bool ServerCall::Hold(size_t bytes) {
+  if (bytes == held_ || client_ == nullptr) return true;
+  if (!writer_.Keep(static_cast<ptrdiff_t>(bytes) - static_cast<ptrdiff_t>(held_))) return false;
+  held_ = bytes;
+  return true;
+}
+
+absl::Status ServerCall::Overloaded() {
+  if (client_ == nullptr) {
+    return absl::ResourceExhaustedError("grpc: too many bytes of incomplete messages on this connection");
+  }
+  client_->CountRefusal();
+  return admission::OverloadError();
 }
 
 void ServerCall::OnData(std::string_view data) {
@@ -87,6 +105,7 @@ void ServerCall::SendHeadOnce() {
 void ServerCall::EndWith(const absl::Status& status) {
   if (std::exchange(over_, true)) return;
   if (timer_ != 0) writer_.loop().CancelTimer(std::exchange(timer_, 0));
+  Hold(0);
   if (absl::IsDeadlineExceeded(status) && mid_response()) {
     // All clients take this for DeadlineExceeded, but most take trailers behind half a message for Internal.
     writer_.Abort(http::kHttp2Cancel);
@@ -135,6 +154,7 @@ class UnaryCallImpl final : public UnaryCall {
   const CallInfo& info() const override { return info_; }
   http::Loop& loop() override { return loop_; }
   std::string_view request() const override { return request_; }
+  bool Reserve(size_t bytes) override;
   void Reply(Payload response) override;
   void Reply(size_t size, absl::FunctionRef<void(char* out)> fill) override;
   void Reply(std::unique_ptr<MessageSource> source) override;
@@ -188,6 +208,8 @@ class UnaryExchange final : public ServerCall {
     WatchDeadline();
   }
 
+  bool Reserve(size_t bytes) { return Hold(held() + bytes); }
+
   void Answer(Payload response) {
     CountSent(response.size());
     SendHeadOnce();
@@ -214,10 +236,8 @@ class UnaryExchange final : public ServerCall {
     source_ = std::move(source);
     left_ = kPrefixBytes + source_->size();
     CountSent(source_->size());
-    Pump(http::ResponseWriter::kHighWater);
-    if (source_ == nullptr) return;
-    patience_ =
-        writer_.loop().PostAt(writer_.loop().clock().Now() + MessageSource::kPatience, [this] { TakeAll(); });
+    Pump();
+    if (source_ != nullptr) PauseLater();
   }
 
   void Fail(const absl::Status& status) {
@@ -225,7 +245,7 @@ class UnaryExchange final : public ServerCall {
     call_ = nullptr;
   }
 
-  void OnWritable() override { Pump(http::ResponseWriter::kHighWater); }
+  void OnWritable() override { Pump(); }
 
  protected:
   bool TakeMessage(std::string_view message) override {
@@ -235,6 +255,7 @@ class UnaryExchange final : public ServerCall {
       return false;
     }
     request_ = message;
+    request_bytes_ = message.size();
     return true;
   }
 
@@ -247,18 +268,44 @@ class UnaryExchange final : public ServerCall {
   const CallInfo& info_for_account() const override;
 
  private:
-  /// Sends what there is of the source while less than `limit` waits to be sent.
-  void Pump(size_t limit) {
-    while (source_ != nullptr && writer_.buffered() < limit) {
-      const absl::Status status = SendPiece();
-      if (status.ok() && left_ > 0) continue;
-      DropSource();
-      EndWith(status);
+  /// Sends what there is of the source while there is room.
+  void Pump() {
+    while (source_ != nullptr) {
+      const size_t room = writer_.Room();
+      if (room == 0) return AccountForSource();
+      const absl::Status status = SendPiece(room);
+      if (!status.ok() || left_ == 0) EndSource(status);
     }
   }
 
-  absl::Status SendPiece() {
-    const size_t size = std::min(left_, kPieceBytes);
+  void AccountForSource() {
+    const size_t bytes = source_->held_bytes();
+    if (bytes < kUncountedBytes) return void(Hold(0));
+    const admission::Client* const client = info_.client();
+    const bool tight = client != nullptr && client->admission().tight();
+    if ((tight && bytes > kLargeSourceBytes && bytes > held()) || !Hold(bytes)) PauseSource();
+  }
+
+  void PauseSource() {
+    if (const absl::Status status = source_->Pause(); !status.ok()) return EndSource(status);
+    const size_t bytes = source_->held_bytes();
+    if (!Hold(bytes < kUncountedBytes ? 0 : bytes)) EndSource(Overloaded());
+  }
+
+  void PauseLater() {
+    patience_ = writer_.loop().PostAfter(MessageSource::kPatience, [this] {
+      PauseLater();
+      PauseSource();
+    });
+  }
+
+  void EndSource(const absl::Status& status) {
+    DropSource();
+    EndWith(status);
+  }
+
+  absl::Status SendPiece(size_t room) {
+    const size_t size = std::min({left_, kPieceBytes, std::max(room, kUncountedBytes)});
     absl::Status status;
     Bytes piece = Bytes::Build(size, [&](char* out) {
       const char* const end = out + size;
@@ -273,15 +320,6 @@ class UnaryExchange final : public ServerCall {
     SendHeadOnce();
     writer_.Send(std::move(piece));
     return status;
-  }
-
-  /// The source was kept long enough: takes the rest, some in each turn.
-  void TakeAll() {
-    patience_ = 0;
-    Pump(writer_.buffered() + kTurnBytes);
-    if (source_ != nullptr) {
-      patience_ = writer_.loop().PostAt(writer_.loop().clock().Now(), [this] { TakeAll(); });
-    }
   }
 
   void DropSource() {
@@ -311,6 +349,8 @@ UnaryCallImpl::~UnaryCallImpl() {
 }
 
 UnaryExchange* UnaryCallImpl::TakeExchange() { return std::exchange(exchange_, nullptr); }
+
+bool UnaryCallImpl::Reserve(size_t bytes) { return exchange_ == nullptr || exchange_->Reserve(bytes); }
 
 void UnaryCallImpl::Reply(Payload response) {
   KVORUM_CHECK(!std::exchange(answered_, true), "a second answer to {}", info_.method);
@@ -350,6 +390,8 @@ class StreamExchange final : public ServerCall, public StreamWriter {
   const CallInfo& info() const override { return info_; }
   http::Loop& loop() override { return writer_.loop(); }
   size_t buffered() const override { return writer_.buffered(); }
+  size_t Room() override { return over() ? 0 : writer_.Room(); }
+  bool Keep(ptrdiff_t bytes) override { return over() || Hold(held() + static_cast<size_t>(bytes)); }
 
   void Send(Payload message) override {
     if (over()) return;

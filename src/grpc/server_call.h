@@ -39,6 +39,11 @@ class ServerCall : public http::RequestSink {
   /// Ends it with an error that is not the implementation's, and tells it.
   void Break(const absl::Status& status);
   void SendHeadOnce();
+  /// Accounts for memory besides the incomplete message, until the call is over. False: there is no room.
+  bool Hold(size_t bytes);
+  size_t held() const { return held_; }
+  /// For a call whose memory is refused.
+  absl::Status Overloaded();
   bool over() const { return over_; }
   /// An incomplete message was begun.
   bool mid_message() const { return reader_.kept() > 0; }
@@ -51,6 +56,7 @@ class ServerCall : public http::RequestSink {
   uint64_t messages_sent_ = 0;
   uint64_t bytes_received_ = 0;
   uint64_t bytes_sent_ = 0;
+  size_t request_bytes_ = 0;  ///< of a whole message that the call keeps
 
  private:
   void Account(absl::StatusCode code);
@@ -59,7 +65,10 @@ class ServerCall : public http::RequestSink {
   MessageReader reader_;
   const MonotonicTime began_;
   Executor::TimerId timer_ = 0;
-  size_t kept_ = 0;  // as last told to the writer
+  // As last told to the writer.
+  size_t kept_ = 0;
+  size_t held_ = 0;
+  admission::Client* const client_ = info_.client();
   bool head_sent_ = false;
   bool over_ = false;
 };

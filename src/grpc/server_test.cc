@@ -109,7 +109,7 @@ std::string OneCall(std::string_view path, std::string_view timeout, std::string
          static_cast<char>(request.size()) + std::string(request);
 }
 
-TEST(GrpcServer, ASourceWaitsForItsClientButNotForLong) {
+TEST(GrpcServer, ASourceIsPausedAndNotCopiedForASlowClient) {
   Server methods({});
   TestService service(&methods);
   http::ServerOptions http_options;
@@ -121,9 +121,9 @@ TEST(GrpcServer, ASourceWaitsForItsClientButNotForLong) {
   EXPECT_GT(service.drops, 0u);
   EXPECT_LT(service.drops, 1'000'000u) << "the client's window is small";
   const absl::Time end = absl::Now() + absl::Seconds(20);
-  while (service.sources > 0 && absl::Now() < end) RunOn(loop, [] {});
-  EXPECT_EQ(service.drops, kSize);
-  EXPECT_EQ(service.sources, 0) << "it holds on to what others wait for";
+  while (service.pauses == 0 && absl::Now() < end) RunOn(loop, [] {});
+  EXPECT_GT(service.pauses, 0) << "it holds on to what others wait for";
+  EXPECT_LT(service.drops, 1'000'000u);
 }
 
 TEST(GrpcServer, ASourceGoesWithItsCall) {
@@ -143,7 +143,7 @@ TEST(GrpcServer, ASourceGoesWithItsCall) {
   driver.Feed(OneCall("/test.Echo/Drip", "20m", "20000000 20000000"));
   const absl::Time end = absl::Now() + absl::Seconds(20);
   while (service.sources > 0 && absl::Now() < end) RunOn(loop, [] {});
-  EXPECT_LT(service.drops, 2'000'000u) << "the deadline ends it, not the source's patience";
+  EXPECT_LT(service.drops, 2'000'000u);
   driver.Pump();
   EXPECT_TRUE(driver.Take().ends_with(std::string("\0\0\4\3\0\0\0\0\1\0\0\0\x8", 13)))
       << "a status behind half a message is none to clients";

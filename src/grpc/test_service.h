@@ -81,6 +81,7 @@ class TestService {
   std::atomic<size_t> drops{0};     // bytes that Drip's sources gave
   std::atomic<int> counted{0};      // messages that Many sent
   std::atomic<int> sources{0};      // of Drip that are there
+  std::atomic<int> pauses{0};       ///< of sources
   absl::Notification holding;
   absl::Notification cancelled;
   absl::Notification chat_cancelled;
@@ -97,6 +98,10 @@ class TestService {
       for (size_t i = 0; i < room; ++i) out[i] = DropAt(given + i);
       given += room;
       service->drops += room;
+      return absl::OkStatus();
+    }
+    absl::Status Pause() override {
+      ++service->pauses;
       return absl::OkStatus();
     }
     TestService* const service;

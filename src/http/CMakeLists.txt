@@ -1,6 +1,6 @@
 kvorum_library(http
   SRCS
-    connection.cc connection_limit.cc handler.cc path.cc redirect.cc server.cc url.cc
+    connection.cc connection_limit.cc handler.cc path.cc redirect.cc request_memory.cc server.cc url.cc
     client/client.cc client/connection.cc client/exchange.cc client/http2_client.cc
     client/http2_client_connection.cc client/http2_connections.cc client/http2_output.cc client/shared_dials.cc
     http1/beast_impl.cc http1/head.cc http1/session.cc
@@ -11,13 +11,13 @@ kvorum_library(http
     io/tcp_address.cc
     tls/certificate.cc tls/chain.cc tls/constraints.cc tls/context.cc tls/error.cc tls/expiry.cc tls/files.cc
     tls/names.cc tls/pem.cc tls/secret.cc tls/stream.cc tls/tickets.cc
-  USES base
+  USES base admission
   LIBS Boost::headers PkgConfig::NGHTTP2 OpenSSL::SSL
   TESTS
     connection_limit_test.cc path_test.cc server_test.cc url_test.cc
     client/client_test.cc client/http2_client_test.cc client/pipeline_test.cc client/shared_dials_test.cc
     http1/session_test.cc
-    http2/frames_test.cc http2/hpack_test.cc http2/session_test.cc
+    http2/admission_test.cc http2/frames_test.cc http2/hpack_test.cc http2/session_test.cc
     io/byte_stream_test.cc io/host_lookup_test.cc io/output_queue_test.cc io/system_loop_test.cc
     tls/pem_test.cc tls/stream_test.cc tls/tls_test.cc
 )

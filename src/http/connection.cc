@@ -24,6 +24,14 @@ constexpr size_t kSlowProduceBytes = 128 << 10;
 constexpr size_t kSliceBytes = 4 << 10;
 constexpr auto kTurnTime = std::chrono::milliseconds(2);
 
+/// With admission, a turn of this length puts the connection's next one behind those of lighter connections.
+constexpr auto kBusyTime = std::chrono::microseconds(200);
+
+/// A client that makes no progress loses its memory after one interval if memory is scarce, else after five
+/// minutes.
+constexpr auto kSweepInterval = std::chrono::seconds(10);
+constexpr int kPatientSweeps = 30;
+
 /// After a closing answer the input is read and dropped this long, lest a reset overtake the answer.
 constexpr auto kLinger = std::chrono::seconds(1);
 /// The last output of a session that is over may take as long as it needs, but not stand still this long.
@@ -43,7 +51,9 @@ Connection::Connection(Loop& loop, std::unique_ptr<ByteStream> stream, const Ser
 
 Connection::~Connection() {
   closed_ = true;
-  if (session_ != nullptr) session_->Abort();
+  if (session_ == nullptr) return;
+  session_->Abort();
+  if (session_->client() != nullptr) session_->client()->Close();
 }
 
 void Connection::Start() {
@@ -85,7 +95,14 @@ void Connection::OnRead(size_t size, bool broken) {
   }
   begin_ = 0;
   end_ = size;
-  ReceiveBuffered();
+  RunInTurn(&Connection::ReceiveBuffered);
+}
+
+void Connection::RunInTurn(void (Connection::*step)()) {
+  if (!std::exchange(busy_, false) || options_.admission == nullptr) return (this->*step)();
+  loop_.PutOff([self = shared_from_this(), step] {
+    if (!self->closed_) (self.get()->*step)();
+  });
 }
 
 void Connection::ReceiveBuffered() {
@@ -95,9 +112,9 @@ void Connection::ReceiveBuffered() {
     const size_t n = std::min(end_ - begin_, kSliceBytes);
     begin_ += n;
     Receive({buffer_.get() + begin_ - n, n}, now);
-    if (begin_ == end_) break;
     now = loop_.clock().Now();
-    if (now - begun < kTurnTime) continue;
+    busy_ = busy_ || now - begun >= kBusyTime;
+    if (begin_ == end_ || now - begun < kTurnTime) continue;
     loop_.PutOff([self = shared_from_this()] {
       if (!self->closed_) self->ReceiveBuffered();
     });
@@ -106,6 +123,7 @@ void Connection::ReceiveBuffered() {
   if (session_ != nullptr && !write_closed_) Arm(session_->Tick(now));
   reading_ = false;
   AdaptBuffer(end_);
+  TrackMemory();
   if (write_closed_ || session_ == nullptr || session_->WantsInput()) Read();
 }
 
@@ -165,21 +183,24 @@ void Connection::OnWritable() {
   slow_ = loop_.clock().Now() - blocked_since_ > kSlowWrite;
   if (closed_) return;
   Loop::Turn turn(loop_);
-  Flush();
+  RunInTurn(&Connection::Flush);
 }
 
 void Connection::Flush() {
   if (session_ == nullptr || write_blocked_ || write_closed_) {
     flush_wanted_ = false;
     if (write_blocked_ && session_->Broken()) Close();
+    TrackMemory();
     return;
   }
   flushing_ = true;
   size_t written = 0;
   bool more = true;
-  while (more && written < kTurnBytes) {
+  const MonotonicTime begun = loop_.clock().Now();
+  while (more && written < kTurnBytes && (written == 0 || loop_.clock().Now() - begun < kTurnTime)) {
     flush_wanted_ = false;
-    more = session_->Produce(slow_ ? kSlowProduceBytes : kTurnBytes);
+    const size_t limit = slow_ ? kSlowProduceBytes : kTurnBytes;
+    more = session_->Produce(session_->tight() ? Session::kTightRoomBytes : limit);
     written += session_->output().size();
     if (!session_->output().empty()) {
       if (!WriteOutput()) break;
@@ -189,6 +210,8 @@ void Connection::Flush() {
   }
   flushing_ = false;
   if (closed_) return;
+  busy_ = busy_ || (written >= Session::kTightRoomBytes && loop_.clock().Now() - begun >= kBusyTime);
+  TrackMemory();
   if (write_blocked_) {
     flush_wanted_ = false;
     return FinishFlush();
@@ -256,10 +279,33 @@ void Connection::Close() {
   if (closed_) return;
   closed_ = true;
   if (timer_ != 0) loop_.CancelTimer(std::exchange(timer_, 0));
+  if (sweep_timer_ != 0) loop_.CancelTimer(std::exchange(sweep_timer_, 0));
   const std::shared_ptr<Connection> self = shared_from_this();
   stream_->Close();
   if (session_ != nullptr) session_->Abort();
+  if (session_ != nullptr && session_->client() != nullptr) session_->client()->Close();
   owner_->OnClosed(this);
+}
+
+void Connection::TrackMemory() {
+  if (closed_ || session_ == nullptr || session_->client() == nullptr) return;
+  session_->ReportMemory();
+  if (sweep_timer_ != 0 || !session_->client()->holds_memory()) return;
+  sweep_timer_ = loop_.PostAfter(kSweepInterval, [weak = weak_from_this()] {
+    if (const std::shared_ptr<Connection> self = weak.lock()) self->SweepStalled();
+  });
+}
+
+void Connection::SweepStalled() {
+  sweep_timer_ = 0;
+  admission::Client& client = *session_->client();
+  const int sweeps = client.admission().scarce() ? 1 : kPatientSweeps;
+  if (write_blocked_ && loop_.clock().Now() - blocked_since_ >= sweeps * kSweepInterval) {
+    client.CountStall();
+    return Close();
+  }
+  if (session_->DropStalled(sweeps)) client.CountStall();
+  TrackMemory();
 }
 
 void Connection::Arm(std::optional<MonotonicTime> when) {

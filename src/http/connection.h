@@ -46,6 +46,8 @@ class Connection final : public SessionHost,
   void OnTurnEnd() override;
 
  private:
+  /// Runs `step` now, or behind the other connections if this one's last turn was long.
+  void RunInTurn(void (Connection::*step)());
   void Read();
   void ReadIntoBuffer();
   /// Feeds what is in the buffer to the session, for a limited time; the rest has its turn after others.
@@ -60,6 +62,9 @@ class Connection final : public SessionHost,
   void Arm(std::optional<MonotonicTime> when);
   void OnTimer();
   void AdaptBuffer(size_t size);
+  /// Reports the connection's memory, and watches for a stall while it holds some.
+  void TrackMemory();
+  void SweepStalled();
 
   Loop& loop_;
   const std::unique_ptr<ByteStream> stream_;
@@ -85,6 +90,8 @@ class Connection final : public SessionHost,
   bool draining_ = false;
   bool write_closed_ = false;  // lingering: waits for the other side to close
   bool closed_ = false;
+  bool busy_ = false;  // its last turn was long
+  Executor::TimerId sweep_timer_ = 0;
 
   MonotonicTime blocked_since_;
   Executor::TimerId timer_ = 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <span>
 #include <string>
@@ -11,6 +12,10 @@
 #include "absl/functional/any_invocable.h"
 #include "base/bytes.h"
 #include "http/io/loop.h"
+
+namespace kvorum::admission {
+class Client;
+}  // namespace kvorum::admission
 
 namespace kvorum::http {
 
@@ -37,6 +42,8 @@ struct Request : std::enable_shared_from_this<Request> {
   /// Of the client's certificate; empty: it has none. To be relied on where certificates are verified.
   std::string_view common_name;
   HeaderViews headers;  ///< without those that begin with ':'
+  /// Who is charged for the request; null on a server without admission. Shared with the connection.
+  std::shared_ptr<admission::Client> client;
 
   /// The first header of that (lower-case) name, or nullptr.
   const std::string_view* Find(std::string_view name) const;
@@ -79,6 +86,10 @@ class ResponseWriter {
   /// length sends while this is under kHighWater and goes on in `RequestSink::OnWritable`.
   virtual size_t buffered() const = 0;
   static constexpr size_t kHighWater = 256 << 10;
+  /// About how much a producer may send now; after 0, it goes on in `RequestSink::OnWritable`. Unlike
+  /// `buffered`, this follows the memory budget: while memory is tight, there is room only for what can be
+  /// sent at once.
+  virtual size_t Room() { return kHighWater - std::min(buffered(), kHighWater); }
 
   /// Holds back the request's body, or lets it come again; for sinks that cannot take it as fast as it comes.
   /// What is on its way still comes: over HTTP/2 up to a stream's window. `PauseInput` is called in
@@ -86,9 +97,12 @@ class ResponseWriter {
   virtual void PauseInput() = 0;
   virtual void ResumeInput() = 0;
 
-  /// Accounts for bytes of the request that the sink keeps (negative: lets go). False when the sinks of this
-  /// connection keep too much: this one should then refuse its request.
+  /// Accounts for bytes of the request that the sink keeps (negative: lets go). False when this
+  /// connection holds too much: the sink should then refuse its request.
   virtual bool Keep(ptrdiff_t bytes) = 0;
+  /// The sink will keep the next `bytes` of the body. If they are many, the client is held back until memory
+  /// is reserved for them. Implied by a content-length.
+  virtual void ExpectInput(size_t /*bytes*/) {}
 
   /// Head, body and end in one.
   void Reply(int status, Headers headers, std::string_view body);
@@ -118,7 +132,7 @@ class RequestSink {
   virtual void OnEnd() = 0;
   /// The client went away, or the stream or connection broke, before the response was ended. Last call.
   virtual void OnAbort() = 0;
-  /// `ResponseWriter::buffered` fell under half of kHighWater after reaching it.
+  /// `ResponseWriter::buffered` fell under half of kHighWater after reaching it, or there is Room again.
   virtual void OnWritable() {}
   /// The server stops: a response that waits for what may never happen should be ended.
   virtual void OnDrain() {}

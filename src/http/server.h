@@ -13,6 +13,10 @@
 #include "http/io/system_loop.h"
 #include "http/tls/tls.h"
 
+namespace kvorum::admission {
+class Admission;
+}  // namespace kvorum::admission
+
 namespace kvorum::http {
 
 class ConnectionLimit;
@@ -24,6 +28,8 @@ struct ServerOptions {
   /// Answers every other request. May be null: 404. Borrowed.
   Handler* handler = nullptr;
   Logger* logger = &NullLogger();  ///< borrowed
+  /// Divides memory and time between the connections; shared with them. Null: each has only its own limits.
+  std::shared_ptr<admission::Admission> admission = nullptr;
 
   std::shared_ptr<const TlsContext> tls;  ///< for https and unixs; null: those are refused
   std::chrono::nanoseconds handshake_timeout = std::chrono::seconds(30);

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "admission/client.h"
 #include "base/clock.h"
 #include "http/handler.h"
 #include "http/io/output_queue.h"
@@ -30,6 +31,13 @@ class SessionHost {
 /// that a test or a fuzzer can feed it. Owned by its connection; on the connection's loop only.
 class Session {
  public:
+  /// What a producer may send at a time while memory is tight.
+  static constexpr size_t kTightRoomBytes = 32 << 10;
+
+  Session(const SessionHost& host, const ServerOptions& options)
+      : client_(options.admission == nullptr
+                    ? nullptr
+                    : options.admission->NewClient(host.remote(), host.common_name())) {}
   virtual ~Session() = default;
 
   /// Takes input. After Finished() it takes none.
@@ -58,8 +66,28 @@ class Session {
   /// The connection is gone: every exchange that has not ended is aborted. Last call.
   virtual void Abort() = 0;
 
+  /// Null without admission.
+  const std::shared_ptr<admission::Client>& client() const { return client_; }
+  bool tight() const { return client_ != nullptr && client_->admission().tight(); }
+  /// Tells the admission what the connection holds now.
+  void ReportMemory() {
+    if (client_ != nullptr) client_->SetHeld(kept_bytes_ + output_.size() + ExchangeBytes());
+  }
+  /// Called at intervals. Aborts the exchanges that have waited for their client, with memory, for `sweeps`
+  /// intervals in a row. Returns whether there were any.
+  virtual bool DropStalled(int sweeps) = 0;
+
  protected:
+  /// The memory of the exchanges, without what their sinks keep and without `output_`.
+  virtual size_t ExchangeBytes() const { return 0; }
+
   OutputQueue output_;
+
+ private:
+  friend class RequestMemory;
+
+  const std::shared_ptr<admission::Client> client_;
+  size_t kept_bytes_ = 0;  // by all sinks
 };
 
 /// The handler for a request: gRPC's, the other, or nullptr.

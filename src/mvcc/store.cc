@@ -40,7 +40,7 @@ StoreImpl::StoreImpl(const StoreOptions& options)
       clock_(options.clock),
       metrics_(options.metrics),
       compactor_(&index_, &mutex_, backend_, clock_, logger_, &metrics_),
-      hub_(this, logger_, &metrics_) {
+      hub_(this, logger_, &metrics_, options.watch_queue_bytes) {
   KVORUM_CHECK(backend_ != nullptr);
 }
 

@@ -26,6 +26,8 @@ struct StoreOptions {
   Logger* logger = &NullLogger();        ///< borrowed
   metrics::Registry* metrics = nullptr;  ///< borrowed; may be null
   const Clock* clock = nullptr;          ///< borrowed; for durations in metrics and logs alone
+  /// When the queues of all watch streams hold more, each stream gets only one revision at a time.
+  int64_t watch_queue_bytes = 64 << 20;
 };
 
 struct RangeOptions {

@@ -64,7 +64,8 @@ class WatchStream {
   /// What is there to be sent, about `max_bytes` of it (at least one batch): in the order in which it came,
   /// so fair between the stream's watchers; all events of one revision of one watcher in one batch, and
   /// so is what one turn read of its history. Arms `ready` again, and calls it where something is left.
-  virtual std::vector<WatchBatch> Take(size_t max_bytes) = 0;
+  /// With `hold`, the batches count as queued until the next Take, which must follow once they are sent.
+  virtual std::vector<WatchBatch> Take(size_t max_bytes, bool hold = false) = 0;
 
   /// The revision up to which every event of every watcher was taken; 0 where some watcher is behind or
   /// starts in the future (behind the next revision), or there is none.

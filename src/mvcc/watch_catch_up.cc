@@ -22,7 +22,8 @@ constexpr int64_t kTurnBytes = 1 << 20;   // for each stream
 /// Clients of etcd expect the events before a watch's creation in one response, so a watcher that was never
 /// synced gets more, as long as the queues of all streams leave room for those that keep up.
 constexpr int64_t kFirstTurnBytes = 16 << 20;
-constexpr int64_t kFirstTurnTotalBytes = kTotalBytes / 4 * 3;
+/// While the queues of all streams are full.
+constexpr int64_t kShortTurnBytes = 32 << 10;
 /// Only a single revision makes a response larger: most gRPC libraries take no more than 4 MiB by default.
 constexpr size_t kResponseBytes = 3 << 20;
 
@@ -68,8 +69,12 @@ struct WatchHubImpl::Turn {
     StreamState* stream = entry.watcher->stream;
     stream->turn_bytes += size;
     total_bytes += size;
-    const bool more = !entry.was_synced && total_bytes < kFirstTurnTotalBytes;
-    if (stream->turn_bytes >= (more ? kFirstTurnBytes : kTurnBytes)) stream->turn_stop = main;
+    if (stream->turn_bytes >= BytesFor(entry)) stream->turn_stop = main;
+  }
+
+  int64_t BytesFor(const Entry& entry) const {
+    if (total_bytes >= limit_bytes) return kShortTurnBytes;
+    return !entry.was_synced && total_bytes < limit_bytes / 4 * 3 ? kFirstTurnBytes : kTurnBytes;
   }
 
   /// Leaves revision `main` and what follows to a later turn for half of the watchers.
@@ -90,6 +95,7 @@ struct WatchHubImpl::Turn {
   Streams streams;                 ///< of the entries; each once
   WatcherTable table;              ///< of the entries; each group lists them in `synced`
   int64_t total_bytes = 0;         ///< of the queues of all streams, with what was read
+  int64_t limit_bytes = 0;         ///< for total_bytes
   uint64_t published_changes = 0;  ///< the hub's, at `to`
   int64_t to = 0;
   int64_t complete = 0;  ///< the last revision of which everything was read
@@ -128,7 +134,8 @@ void WatchHubImpl::BeginTurn(Turn* turn) {
   absl::MutexLock lock(&mutex_);
   turn->to = published_;
   turn->published_changes = published_changes_;
-  turn->total_bytes = queued_bytes_.load(std::memory_order_relaxed);
+  turn->total_bytes = queued_.bytes.load(std::memory_order_relaxed);
+  turn->limit_bytes = queued_.limit;
   Watcher* next = queue_.front();
   for (size_t seen = 0; next != nullptr && seen < kWatchersPerTurn; ++seen) {
     Watcher* watcher = std::exchange(next, next->list_next);

@@ -65,8 +65,8 @@ class EventForms {
 /// Locks: `mutex_`, and inside it the streams' own. No callback is called under either.
 class WatchHubImpl final : public WatchHub {
  public:
-  WatchHubImpl(WatchHistory* history, Logger* logger, StoreMetrics* metrics)
-      : history_(history), logger_(*logger), metrics_(*metrics) {}
+  WatchHubImpl(WatchHistory* history, Logger* logger, StoreMetrics* metrics, int64_t queue_bytes)
+      : history_(history), logger_(*logger), metrics_(*metrics), queued_{.limit = queue_bytes} {}
 
   /// The store's revision at start; before any other call.
   void Start(int64_t revision);
@@ -132,7 +132,7 @@ class WatchHubImpl final : public WatchHub {
   Logger& logger_;
   StoreMetrics& metrics_;
   SharedCallback on_behind_;
-  std::atomic<int64_t> queued_bytes_{0};  // of all streams; added to on several threads
+  QueuedBytes queued_;
 
   absl::Mutex mutex_;
   WatcherTable table_ ABSL_GUARDED_BY(mutex_);

@@ -14,7 +14,7 @@ constexpr size_t kWatchersPerHold = 256;
 }  // namespace
 
 WatchStreamImpl::WatchStreamImpl(WatchHubImpl* hub, absl::AnyInvocable<void()> ready)
-    : hub_(*hub), state_(std::make_shared<StreamState>(&hub->queued_bytes_)) {
+    : hub_(*hub), state_(std::make_shared<StreamState>(&hub->queued_)) {
   state_->ready.Set(std::move(ready));
   hub_.metrics_.watch_streams.Add(1);
 }
@@ -117,13 +117,13 @@ WatchBatch& WatchStreamImpl::BatchFor(std::vector<WatchBatch>* batches, const Qu
   return batches->back();
 }
 
-std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes) {
+std::vector<WatchBatch> WatchStreamImpl::Take(size_t max_bytes, bool hold) {
   std::vector<QueuedEvent> events;
   bool more = false;
   bool unpark = false;
   {
     absl::MutexLock lock(&state_->mutex);
-    events = state_->TakeSome(max_bytes);
+    events = state_->TakeSome(max_bytes, hold);
     more = state_->queued() > 0;
     state_->ready_called = more;
     unpark = state_->has_parked && state_->HalfEmpty();

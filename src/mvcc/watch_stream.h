@@ -18,7 +18,7 @@ class WatchStreamImpl final : public WatchStream {
   absl::StatusOr<int64_t> Watch(int64_t watch_id, WatchSpec spec) override;
   bool Cancel(int64_t watch_id) override;
   std::vector<int64_t> CancelUnless(absl::FunctionRef<bool(const KeyRange&)> allowed) override;
-  std::vector<WatchBatch> Take(size_t max_bytes) override;
+  std::vector<WatchBatch> Take(size_t max_bytes, bool hold) override;
   int64_t SyncedRevision() override;
   int64_t SyncedRevision(int64_t watch_id) override;
   size_t watcher_count() const override { return watchers_.size(); }

@@ -60,6 +60,32 @@ struct WatchTest : ::testing::Test {
   std::unique_ptr<WatchStream> stream;
 };
 
+TEST_F(WatchTest, StreamsThatDoNotSendHoldLittleBeyondTheLimit) {
+  constexpr int64_t kLimitBytes = 2 << 20;
+  constexpr size_t kStreams = 50;
+  constexpr size_t kRevisions = 200;
+  store = *Store::Open({.backend = backend.get(), .watch_queue_bytes = kLimitBytes});
+  for (size_t i = 0; i < kRevisions; ++i) Put("a", std::string(10'000, 'v'));
+  std::vector<std::unique_ptr<WatchStream>> streams;
+  std::vector<size_t> events(kStreams);
+  size_t unsent_bytes = 0;
+  const auto take = [&](size_t i) {
+    CatchUp();
+    for (const WatchBatch& batch : streams[i]->Take(1, /*hold=*/true)) {
+      events[i] += batch.event_count;
+      unsent_bytes += batch.bytes;
+    }
+  };
+  for (size_t i = 0; i < kStreams; ++i) {
+    ASSERT_TRUE(streams.emplace_back(NewStream())->Watch(0, {.key = "a", .start_revision = 1}).ok());
+    take(i);
+  }
+  EXPECT_LT(unsent_bytes, kLimitBytes + kStreams * (48 << 10));
+  // A stream that does send gets everything, while the others keep the queues full.
+  for (size_t round = 0; round < kRevisions; ++round) take(kStreams - 1);
+  EXPECT_EQ(events.back(), kRevisions);
+}
+
 struct OneStream : WatchTest {
   OneStream() { stream = NewStream(); }
 };

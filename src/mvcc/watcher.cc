@@ -34,13 +34,14 @@ void WatcherList::Remove(Watcher* watcher) {
 StreamState::~StreamState() {
   absl::MutexLock lock(&mutex);
   for (size_t i = head_; i < queue_.size(); ++i) queue_[i].watcher->Unref();
-  total_bytes_->fetch_sub(bytes_, std::memory_order_relaxed);
+  total_.Add(-bytes_ - held_bytes_);
 }
 
 bool StreamState::HasRoom(size_t watcher_count, int64_t revision) const {
-  if (queued() == 0 || queue_.back().revision == revision) return true;
+  if (queued() == 0) return held_bytes_ == 0 || !total_.exceeded();
+  if (queue_.back().revision == revision) return true;
   return bytes_ < kStreamBytes && queued() < kStreamEvents + kStreamEventsPerWatcher * watcher_count &&
-         total_bytes_->load(std::memory_order_relaxed) < kTotalBytes;
+         !total_.exceeded();
 }
 
 bool StreamState::HalfEmpty() const {
@@ -64,7 +65,7 @@ bool StreamState::Append(std::vector<QueuedEvent>* events) {
   }
   events->clear();
   bytes_ += added;
-  total_bytes_->fetch_add(added, std::memory_order_relaxed);
+  total_.Add(added);
   return !std::exchange(ready_called, true);
 }
 
@@ -72,12 +73,12 @@ bool StreamState::AppendOne(QueuedEvent event) {
   const bool shared = queued() > 0 && queue_.back().event.data() == event.event.data();
   event.charge = static_cast<uint32_t>(sizeof(QueuedEvent) + (shared ? 0 : event.event.size()));
   bytes_ += event.charge;
-  total_bytes_->fetch_add(event.charge, std::memory_order_relaxed);
+  total_.Add(event.charge);
   queue_.push_back(std::move(event));
   return !std::exchange(ready_called, true);
 }
 
-std::vector<QueuedEvent> StreamState::TakeSome(size_t max_bytes) {
+std::vector<QueuedEvent> StreamState::TakeSome(size_t max_bytes, bool hold) {
   size_t taken_bytes = 0;
   int64_t charge = 0;
   size_t end = head_;
@@ -93,7 +94,8 @@ std::vector<QueuedEvent> StreamState::TakeSome(size_t max_bytes) {
     ++end;
   }
   bytes_ -= charge;
-  total_bytes_->fetch_sub(charge, std::memory_order_relaxed);
+  const int64_t released = std::exchange(held_bytes_, hold ? charge : 0) + (hold ? 0 : charge);
+  if (released != 0) total_.Add(-released);
   std::vector<QueuedEvent> taken;
   if (head_ == 0 && end == queue_.size() && queue_.capacity() > kKeptEvents) {
     taken.swap(queue_);

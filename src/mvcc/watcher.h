@@ -106,14 +106,20 @@ struct QueuedEvent {
   uint32_t charge;  ///< what it counts in the queue's bytes
 };
 
-/// When all queues together hold more bytes than this, each may hold only one transaction.
-inline constexpr int64_t kTotalBytes = 64 << 20;
+/// What the queues of all streams hold, with what was taken from them and is not sent yet. Thread-safe.
+struct QueuedBytes {
+  const int64_t limit;
+  std::atomic<int64_t> bytes{0};
+
+  void Add(int64_t more) { bytes.fetch_add(more, std::memory_order_relaxed); }
+  bool exceeded() const { return bytes.load(std::memory_order_relaxed) >= limit; }
+};
 
 /// What hub and stream share of a stream. The stream holds it, and whoever is about to call its `ready` or
 /// reads history for it.
 class StreamState : public std::enable_shared_from_this<StreamState> {
  public:
-  explicit StreamState(std::atomic<int64_t>* total_bytes) : total_bytes_(total_bytes) {}
+  explicit StreamState(QueuedBytes* total) : total_(*total) {}
   ~StreamState();
 
   /// Whether one more transaction may be appended; or more of `revision`, of which there is something
@@ -123,8 +129,8 @@ class StreamState : public std::enable_shared_from_this<StreamState> {
   bool Append(std::vector<QueuedEvent>* events) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   bool AppendOne(QueuedEvent event) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   /// Moves the oldest events out, about `max_bytes` of them; never only some of those that go into one
-  /// batch.
-  std::vector<QueuedEvent> TakeSome(size_t max_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  /// batch. With `hold`, they count in the total until the next call.
+  std::vector<QueuedEvent> TakeSome(size_t max_bytes, bool hold = false) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   size_t queued() const ABSL_SHARED_LOCKS_REQUIRED(mutex) { return queue_.size() - head_; }
   /// Less than half of what it may hold is queued.
   bool HalfEmpty() const ABSL_SHARED_LOCKS_REQUIRED(mutex);
@@ -144,7 +150,8 @@ class StreamState : public std::enable_shared_from_this<StreamState> {
   std::vector<QueuedEvent> queue_ ABSL_GUARDED_BY(mutex);  // from head_ on
   size_t head_ ABSL_GUARDED_BY(mutex) = 0;
   int64_t bytes_ ABSL_GUARDED_BY(mutex) = 0;
-  std::atomic<int64_t>* const total_bytes_;  // of all streams of the hub
+  int64_t held_bytes_ ABSL_GUARDED_BY(mutex) = 0;  // see TakeSome
+  QueuedBytes& total_;
 
  public:
   // Guarded by the hub's mutex.

@@ -2,6 +2,7 @@ kvorum_library(reads
   SRCS
     disk_reads.cc
     key_tree.cc
+    range_body.cc
     range_chunks.cc
     range_read.cc
     range_reader.cc
@@ -10,5 +11,6 @@ kvorum_library(reads
     watch_stream.cc
   USES base backend mvcc auth apply
   TESTS
+    range_body_test.cc
     records_test.cc
   TEST_LIBS kvorum_proto)

@@ -85,6 +85,10 @@ void RangeChunks::Wait(const Threads& threads, absl::AnyInvocable<void()> ready)
   });
 }
 
+size_t RangeChunks::held_bytes() const {
+  return state_->sorted && state_->sorted->ok() ? (*state_->sorted)->storage.size() : 0;
+}
+
 absl::StatusOr<RangeAnswer> RangeChunks::AnswerWith(RecordPiece piece) const {
   const RangeReader& reader = state_->reader;
   RangeAnswer answer{.revision = reader.revision(),

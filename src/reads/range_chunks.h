@@ -29,6 +29,8 @@ class RangeChunks {
   /// Calls `ready` on `threads.home` when Next has something, unless this object is gone by then. REQUIRES:
   /// Next returned nothing
   void Wait(const Threads& threads, absl::AnyInvocable<void()> ready);
+  /// The size of a sorted range's copy. Not during Wait.
+  size_t held_bytes() const;
 
  private:
   struct State;

@@ -53,13 +53,14 @@ absl::StatusOr<RangeAnswer> RangeRead::AnswerWith(RecordPiece piece) {
 absl::Status RangeRead::Conclude(RangeAnswer& answer) const {
   answer.revision = reader_.revision();
   answer.count = reader_.count();
+  answer.origin = reader_.origin();
   return answer.records.size() <= limits_.checked_bytes ? answer.records.Check() : absl::OkStatus();
 }
 
 absl::StatusOr<RangeAnswer> RangeRead::ReadLong(const std::atomic<bool>& cancelled) {
   for (int attempt = 1;; ++attempt) {
     absl::Status status;
-    if (attempt > 1) {
+    if (attempt > 1 || paused_) {
       reader_.Restart();
       status = reader_.Next(limits_.piece_records, limits_.inline_bytes);
     }

@@ -27,6 +27,17 @@ class RangeRead {
 
   /// Returns nothing if the range is long, or has to come from the disk. To be called once.
   std::optional<absl::StatusOr<RangeAnswer>> TryNow();
+  // After TryNow.
+  int64_t keys_read() const { return reader_.taken(); }
+  int64_t keys_needed() const { return reader_.needed(); }
+  /// Finish needs a thread for long reads, and not only the disk.
+  bool is_long() const { return cold_ == nullptr; }
+  /// Lets go of the database's pages, for a wait before Finish, which then begins again. REQUIRES: is_long()
+  void Pause() {
+    reader_.Restart();
+    paused_ = true;
+  }
+
   /// Reads the rest without blocking `threads.home`, where `done` runs. Ends with Cancelled soon after
   /// `cancelled` is set. REQUIRES: TryNow returned nothing
   void Finish(const Threads& threads, std::shared_ptr<const std::atomic<bool>> cancelled, Done done) &&;
@@ -40,6 +51,7 @@ class RangeRead {
 
   RangeReader reader_;
   Limits limits_;
+  bool paused_ = false;
   std::unique_ptr<RecordPiece> cold_;  // the whole range, if it is short but not in memory
 };
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "auth/store.h"
 #include "mvcc/store.h"
 #include "reads/record_piece.h"
+#include "reads/records.h"
 
 namespace kvorum::reads {
 
@@ -51,6 +53,16 @@ class RangeReader {
   bool more() const { return request_.limit > 0 && taken_ > request_.limit; }
   int64_t revision() const { return revision_; }  ///< the store's at the first piece
   int64_t count() const { return count_; }        ///< of keys in the range
+  int64_t taken() const { return taken_; }        ///< records so far
+  /// Of the records that the request needs. REQUIRES: Next was called
+  int64_t needed() const { return fetch_ == 0 ? count_ : std::min(count_, fetch_); }
+  RangeOrigin origin() const {
+    return {.store = store_,
+            .range_end = request_.range_end,
+            .revision = request_.revision > 0 ? request_.revision : revision_,
+            .keys_only = request_.keys_only,
+            .plain = plain_};
+  }
   const apply::RangeRequestView& request() const { return request_; }
 
  private:

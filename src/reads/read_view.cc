@@ -49,19 +49,24 @@ absl::StatusOr<apply::KvReply> ReadView::Txn(const apply::TxnRequestView& txn,
 }
 
 absl::StatusOr<bool> ReadView::ReadsAtMost(const apply::TxnRequestView& txn, apply::ReadCost limit,
-                                           const std::atomic<bool>* cancelled) const {
+                                           const std::atomic<bool>* cancelled,
+                                           apply::ReadCost* measured) const {
   const auto is_cancelled = [cancelled] { return cancelled != nullptr && cancelled->load(); };
-  absl::StatusOr<bool> fits = apply::ReadsAtMost(*store_, txn, limit, [&](const mvcc::KeyRange& range) {
-    return !is_cancelled() && users_.PermitRead(caller_, range.key, range.end).ok();
-  });
+  absl::StatusOr<bool> fits = apply::ReadsAtMost(
+      *store_, txn, limit,
+      [&](const mvcc::KeyRange& range) {
+        return !is_cancelled() && users_.PermitRead(caller_, range.key, range.end).ok();
+      },
+      measured);
   if (is_cancelled()) return absl::CancelledError("context canceled");
   return fits;
 }
 
-bool ReadView::ReadsLittle(const apply::TxnRequestView& txn) const {
+bool ReadView::ReadsLittle(const apply::TxnRequestView& txn, apply::ReadCost* measured) const {
   // If it cannot be measured, the long way will find the error again.
   return apply::ReadsFewKeys(txn) ||
-         ReadsAtMost(txn, {.keys = limits_.inline_records, .bytes = limits_.inline_bytes}).value_or(false);
+         ReadsAtMost(txn, {.keys = limits_.inline_records, .bytes = limits_.inline_bytes}, nullptr, measured)
+             .value_or(false);
 }
 
 }  // namespace kvorum::reads

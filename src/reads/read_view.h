@@ -44,9 +44,12 @@ class ReadView {
   /// As apply::ReadsAtMost. What the caller may not read does not count, so that the result says nothing
   /// about it. Ends with Cancelled soon after `cancelled` is set.
   absl::StatusOr<bool> ReadsAtMost(const apply::TxnRequestView& txn, apply::ReadCost limit,
-                                   const std::atomic<bool>* cancelled = nullptr) const;
+                                   const std::atomic<bool>* cancelled = nullptr,
+                                   apply::ReadCost* measured = nullptr) const;
   /// Whether `txn` is known to read so little that the caller's thread can run it.
-  bool ReadsLittle(const apply::TxnRequestView& txn) const;
+  bool ReadsLittle(const apply::TxnRequestView& txn, apply::ReadCost* measured = nullptr) const;
+  /// As apply::ChangedKeys. Only for estimates of cost: permissions are not checked.
+  int64_t ChangedKeys(const apply::TxnRequestView& txn) const { return apply::ChangedKeys(*store_, txn); }
 
  private:
   mvcc::Store* const store_;

@@ -39,11 +39,13 @@ size_t EncodedSize(const RecordPiece& piece) {
 
 void Records::Add(RecordPiece piece) {
   size_ += EncodedSize(piece);
+  count_ += piece.count;
   checked_ = false;
   pieces_.push_back(std::move(piece));
 }
 
 void Records::AddChecked(std::vector<std::string_view> records, bool keys_only) {
+  count_ += records.size();
   if (keys_only) {
     for (const std::string_view record : records) apply::AppendKvField(keys_, kKvs, record, keys_only);
     size_ = keys_.size();
@@ -83,15 +85,41 @@ char* Records::CopyTo(char* out) const {
 }
 
 absl::Status Records::Read(char* out, size_t bytes) {
+  KVORUM_CHECK(bytes <= left(), "a read past the last record");
+  read_ += bytes;
   if (keys_.empty()) return ReadFromPieces(out, bytes);
-  KVORUM_CHECK(bytes <= keys_.size() - offset_, "a read past the last key");
-  offset_ += keys_.copy(out, bytes, offset_);
+  if (out != nullptr) keys_.copy(out, bytes, offset_);
+  offset_ += bytes;
   return absl::OkStatus();
+}
+
+size_t Records::held_bytes() const {
+  // Checked records may be decompressed copies.
+  if (checked_) return size_ + count_ * sizeof(std::string_view);
+  return count_ * (sizeof(std::string_view) + sizeof(mvcc::Revision)) + decompressed_.capacity();
+}
+
+absl::StatusOr<size_t> Records::VisitKeysLeft(absl::FunctionRef<bool(std::string_view key)> visit) {
+  size_t read_of_first = offset_;
+  wire::Reader keys(keys_);
+  size_t begin = 0;
+  for (wire::Field field; keys.Next(&field);) {
+    const auto end = static_cast<size_t>(field.bytes.data() - keys_.data()) + field.bytes.size();
+    if (begin <= offset_) read_of_first = offset_ - begin;
+    if (end > offset_ && !visit(apply::ParseRecord(field.bytes).key)) break;
+    begin = end;
+  }
+  for (; piece_ < pieces_.size(); ++piece_, record_ = 0) {
+    for (const RecordPiece& piece = pieces_[piece_]; record_ < piece.count; ++record_) {
+      KVORUM_ASSIGN_OR_RETURN(const std::string_view record, piece.found.Read(record_, decompressed_));
+      if (!visit(apply::ParseRecord(record).key)) return read_of_first;
+    }
+  }
+  return read_of_first;
 }
 
 absl::Status Records::ReadFromPieces(char* out, size_t bytes) {
   while (bytes > 0) {
-    KVORUM_CHECK(piece_ < pieces_.size(), "a read past the last record");
     RecordPiece& piece = pieces_[piece_];
     if (record_ == piece.count) {
       piece = {};
@@ -109,9 +137,12 @@ absl::Status Records::ReadFromPieces(char* out, size_t bytes) {
     const std::string_view record = current_;
     char buffer[16];
     const std::string_view frame(buffer, PutFrame(buffer, record) - buffer);
-    size_t copied = offset_ < frame.size() ? frame.copy(out, bytes, offset_) : 0;
-    if (copied < bytes) copied += record.copy(out + copied, bytes - copied, offset_ + copied - frame.size());
-    out += copied;
+    const size_t copied = std::min(bytes, frame.size() + record.size() - offset_);
+    if (out != nullptr) {
+      const size_t head = offset_ < frame.size() ? frame.copy(out, copied, offset_) : 0;
+      if (head < copied) record.copy(out + head, copied - head, offset_ + head - frame.size());
+      out += copied;
+    }
     bytes -= copied;
     offset_ += copied;
     if (offset_ < frame.size() + record.size()) continue;

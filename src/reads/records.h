@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "reads/record_piece.h"
 
 namespace kvorum::reads {
@@ -20,13 +22,21 @@ class Records {
  public:
   /// In bytes.
   size_t size() const { return size_; }
+  size_t left() const { return size_ - read_; }
+  size_t count() const { return count_; }
+  /// About how much memory they take, without the database's pages.
+  size_t held_bytes() const;
   /// Whether all were checked already, which is so for short answers.
   bool checked() const { return checked_; }
   /// Copies all of them, and returns the byte after them. REQUIRES: checked()
   char* CopyTo(char* out) const;
   /// Copies the next `bytes`. Checks and decompresses each record just before, so that it passes through the
-  /// processor once, and releases what was copied. Errors: DataLoss. REQUIRES: so many are left
+  /// processor once, and releases what was copied. Skips them if `out` is null. Errors: DataLoss. REQUIRES:
+  /// so many are left
   absl::Status Read(char* out, size_t bytes);
+  /// Visits the keys of the records that were not read to their end, until `visit` returns false. Returns how
+  /// many bytes of the first one were read. Nothing may be read afterwards. Errors: DataLoss.
+  absl::StatusOr<size_t> VisitKeysLeft(absl::FunctionRef<bool(std::string_view key)> visit);
 
   // For this folder. The records are all whole, or all without values.
 
@@ -44,6 +54,8 @@ class Records {
   std::string keys_;  // encoded records without values
   absl::InlinedVector<RecordPiece, 1> pieces_;
   size_t size_ = 0;
+  size_t count_ = 0;
+  size_t read_ = 0;
   bool checked_ = true;
   // Where Read goes on.
   size_t piece_ = 0;
@@ -53,13 +65,23 @@ class Records {
   size_t offset_ = 0;         // in keys_, or in the record with its tag and length
 };
 
+/// What it takes to read the records of an answer again.
+struct RangeOrigin {
+  mvcc::Store* store = nullptr;
+  std::string_view range_end;  ///< points into the request
+  int64_t revision = 0;
+  bool keys_only = false;
+  bool plain = false;  ///< as RangeReader::plain
+};
+
 /// A RangeResponse without its header, or a part of one.
 struct RangeAnswer {
   Records records;
   int64_t revision = 0;  ///< the store's, when the read began
   int64_t count = 0;     ///< of all keys in the range
   bool more = false;
-  bool last = true;  ///< no part follows
+  bool last = true;         ///< no part follows
+  RangeOrigin origin = {};  ///< of a whole answer
 };
 
 }  // namespace kvorum::reads

@@ -19,9 +19,9 @@ absl::StatusOr<int64_t> WatchStream::Watch(int64_t watch_id, mvcc::WatchSpec spe
   return stream_->Watch(watch_id, std::move(spec));
 }
 
-WatchStream::Taken WatchStream::Take(size_t max_bytes) {
+WatchStream::Taken WatchStream::Take(size_t max_bytes, bool hold) {
   Taken taken;
-  taken.batches = stream_->Take(max_bytes);
+  taken.batches = stream_->Take(max_bytes, hold);
   // What was taken before this may have been written after a permission was taken away.
   if (users_.state() != checked_at_ && !IsPlanted(PlantedBug::kWatchKeepsRight)) CancelForbidden(&taken);
   return taken;

@@ -40,7 +40,7 @@ class WatchStream {
     absl::Status why;
   };
   /// As mvcc::WatchStream::Take.
-  Taken Take(size_t max_bytes);
+  Taken Take(size_t max_bytes, bool hold = false);
 
   /// The keys of each watcher.
   void VisitRanges(absl::FunctionRef<void(const mvcc::KeyRange& range)> visit) const {

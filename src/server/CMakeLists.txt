@@ -13,7 +13,7 @@ kvorum_library(server COLD
     settings.cc
     snapshot_files.cc
     system_platform.cc
-  USES base config wal snap backend auth health http grpc tracing apply member maintenance archive bootstrap peer api_v2 api_v3 api_admin
+  USES base admission config wal snap backend auth health http grpc tracing apply member maintenance archive bootstrap peer api_v2 api_v3 api_admin
        api_gateway console dns discovery proxy_grpc server_assembly
   TESTS
     listeners_test.cc

@@ -88,7 +88,8 @@ struct Listeners::Group {
 };
 
 Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::LoopGroup* loops,
-                     http::LoopGroup* peer_loops, int client_descriptors, Logger* logger)
+                     http::LoopGroup* peer_loops, int client_descriptors,
+                     std::shared_ptr<admission::Admission> admission, Logger* logger)
     : config_(config),
       tls_(tls),
       loops_(loops),
@@ -96,6 +97,7 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
       limits_(
           LimitsOf(client_descriptors, BudgetOf(config).connection_bytes(), ServesClientsWithTls(config))),
       client_limit_(std::make_shared<http::ConnectionLimit>(limits_.clients, kClientIdleAfter)),
+      admission_(std::move(admission)),
       logger_(logger),
       grpc_(std::make_unique<http::LateHandler>()),
       client_(std::make_unique<http::LateHandler>()),
@@ -131,6 +133,7 @@ Listeners::Group Listeners::MakeGroup(const std::vector<config::Url>& urls, std:
     options.connection_limit = std::make_shared<http::ConnectionLimit>(limits_.metrics, kMetricsIdleAfter);
   } else if (!peer) {
     if (traffic != "grpc") options.handler = client_.get();
+    options.admission = admission_;
     options.connection_limit = client_limit_;
     options.max_handshakes = limits_.handshakes;
   }

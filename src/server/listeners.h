@@ -40,7 +40,8 @@ class Listeners {
  public:
   /// Everything is borrowed. Other members are served on `peer_loops`, everybody else on `loops`.
   Listeners(const config::Config& config, const ProcessTls& tls, http::LoopGroup* loops,
-            http::LoopGroup* peer_loops, int client_descriptors, Logger* logger);
+            http::LoopGroup* peer_loops, int client_descriptors,
+            std::shared_ptr<admission::Admission> admission, Logger* logger);
   ~Listeners();
 
   /// Binds every URL. Errors: the first that cannot be bound, as "listen tcp 127.0.0.1:2379: bind: address
@@ -79,6 +80,7 @@ class Listeners {
   http::LoopGroup* const peer_loops_;
   const ConnectionLimits limits_;
   const std::shared_ptr<http::ConnectionLimit> client_limit_;  // shared with the client ports' servers
+  const std::shared_ptr<admission::Admission> admission_;      // shared with the clients' connections
   Logger* const logger_;
   std::unique_ptr<http::LateHandler> grpc_;
   std::unique_ptr<http::LateHandler> client_;

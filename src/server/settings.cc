@@ -53,6 +53,7 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   options.snapshot_count = config.snapshot_count;
   options.snapshot_catchup_entries = config.snapshot_catchup_entries;
   options.memory = BudgetOf(config);
+  options.max_pending_bytes = options.memory.client_bytes();
   options.max_request_bytes = config.max_request_bytes;
   options.quota_bytes = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);
   if (config.compaction_batch_limit > 0) {
@@ -155,6 +156,19 @@ wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::R
 MemoryBudget BudgetOf(const config::Config& config) {
   if (config.memory_budget_bytes != 0) return MemoryBudget(config.memory_budget_bytes);
   return MemoryBudget::ForLimit(MemoryLimit());
+}
+
+std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config, size_t io_threads,
+                                                   Logger* logger, metrics::Registry* metrics) {
+  const MemoryBudget budget = BudgetOf(config);
+  metrics->NewGaugeCallback("kvorum_memory_budget_bytes",
+                            "The memory budget for connections, requests and queues.",
+                            [budget] { return static_cast<double>(budget.bytes()); });
+  return std::make_shared<admission::Admission>(
+      admission::Options{.memory_bytes = static_cast<int64_t>(budget.client_bytes()),
+                         .threads = static_cast<int64_t>(io_threads),
+                         .logger = logger,
+                         .metrics = metrics});
 }
 
 uint64_t MapSize(const config::Config& config) {

@@ -1,8 +1,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "absl/status/statusor.h"
+#include "admission/admission.h"
 #include "base/memory_budget.h"
 #include "bootstrap/bootstrap.h"
 #include "config/config.h"
@@ -19,6 +21,8 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
 wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);
 /// From the flag, or else from the limit of the process's control group or machine.
 MemoryBudget BudgetOf(const config::Config& config);
+std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config, size_t io_threads,
+                                                   Logger* logger, metrics::Registry* metrics);
 /// Address space for the database file.
 uint64_t MapSize(const config::Config& config);
 

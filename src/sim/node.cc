@@ -107,7 +107,8 @@ void Node::BeginProcess() {
                          .client_loop = threads_[kIo].get(),
                          .bulk = threads_[kBulk].get(),
                          .snapshots = threads_[kSnapshots].get(),
-                         .compression = options_.compression};
+                         .compression = options_.compression,
+                         .overloaded = options_.overloaded};
   if (options_.join) {
     parts.greet = [this](const member::Greeting& other) {
       return up() ? assembly_->maintenance().Answer(other) : greetings_->Answer(other);

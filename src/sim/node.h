@@ -47,6 +47,7 @@ class Node final : server::Platform {
     std::function<void(Node&, int64_t revision)> on_compact;
     std::function<void(const std::string& line)> on_log;  ///< may be null
     DiskManner disk;
+    bool overloaded = false;   ///< see Plan
     bool compression = false;  ///< between members
     Wire* wire = nullptr;      ///< how clients reach its APIs; null: it has none, and they call the member
     Vault* vault = nullptr;    ///< where it keeps an archive; null: nowhere

@@ -182,6 +182,7 @@ Plan Plan::Draw(uint64_t seed) {
     plan.memory = MemoryBudget(uint64_t{32} << 10 << (seed / 3 % 4));
     plan.snapshot_bytes = plan.memory.bytes() / 4;
   }
+  plan.overloaded = seed % 4 == 1;
   if (seed % 5 == 4) return RunsItself(plan, random);
   if (seed % 10 == 7) return WithOutages(plan, random);
   if (plan.members == 1 || !chance(5)) return plan;
@@ -218,7 +219,7 @@ std::string Plan::Text() const {
       "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms pieces={}+{} "
       "terminate={}ms retention={}ms/{} pending={} keep={}ms inspect={}ms empty={}ms old_image={}ms rot={}ms "
       "hang={}ms scrub={}ms sickness_only={} voters={} replicas={} zones={} priorities={} init={} "
-      "replace={}ms outages={} apis={} reset={}ms window={} lookup_fails=1/{} memory={}",
+      "replace={}ms outages={} apis={} reset={}ms window={} lookup_fails=1/{} memory={} overloaded={}",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
       clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), messages.lost_one_in,
@@ -233,7 +234,7 @@ std::string Plan::Text() const {
       ms(inspect_every), ms(empty_every), ms(old_image_every), ms(rot_every), ms(hang_every), ms(scrub_every),
       sickness_only, autopilot.voters, autopilot.replicas, autopilot.zones, autopilot.priorities,
       autopilot.needs_init, ms(autopilot.replace_after), autopilot.has_outages, apis, ms(reset_every),
-      network.window, network.lookup_fails_one_in, memory.bytes());
+      network.window, network.lookup_fails_one_in, memory.bytes(), overloaded);
 }
 
 }  // namespace kvorum::sim

@@ -108,6 +108,7 @@ struct Plan {
   NetworkManner network;
   MessageManner messages;
   bool apis = false;         ///< clients come through the v3 and v2 APIs
+  bool overloaded = false;   ///< requests wait for each other, and memory is always tight
   bool compression = false;  ///< between members
   uint64_t snapshot_count = 100;
   uint64_t snapshot_catchup_entries = 20;

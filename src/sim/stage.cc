@@ -42,6 +42,7 @@ void Stage::Build() {
 
 Node& Stage::AddMachine(Node::Options options) {
   options.disk = plan_.disk;
+  options.overloaded = plan_.overloaded;
   options.compression = plan_.compression;
   if (plan_.logs)
     options.on_log = [this, name = options.name](const std::string& line) { Say("{} logs: {}", name, line); };

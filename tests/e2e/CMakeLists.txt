@@ -28,6 +28,7 @@ kvorum_cluster_tests(systemd_service deployment/systemd_service_test.py)
 
 kvorum_cluster_tests(http api/http_test.py SANITIZED)
 
+kvorum_cluster_tests(admission overload/admission_test.py SANITIZED)
 kvorum_cluster_tests(disk_reads storage/disk_reads_test.py SANITIZED)
 kvorum_cluster_tests(bad_requests api/bad_requests_test.py BUSY returns_too_much)
 kvorum_cluster_tests(discovery discovery_test.py)
@@ -76,6 +77,7 @@ kvorum_cluster_tests(s3 backup/s3_test.py)
 kvorum_cluster_tests(s3_settings backup/s3_settings_test.py BUSY .)
 
 kvorum_cluster_tests(kvorumctl tools/kvorumctl_test.py)
+kvorum_cluster_tests(heaviest_clients tools/heaviest_clients_test.py)
 kvorum_cluster_tests(export_import tools/export_import_test.py)
 kvorum_cluster_tests(shells tools/shells_test.py)
 

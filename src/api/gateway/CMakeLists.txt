@@ -5,7 +5,7 @@ kvorum_library(api_gateway
     routes.cc
     transcoder.cc
     websocket.cc
-  USES base http grpc
+  USES base admission http grpc
   LIBS kvorum_proto Boost::json OpenSSL::Crypto wslay
   TESTS
     gateway_test.cc

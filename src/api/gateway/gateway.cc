@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "admission/client.h"
 #include "api/gateway/routes.h"
 #include "api/gateway/transcoder.h"
 #include "api/gateway/websocket.h"
@@ -23,8 +24,9 @@ namespace {
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
 /// Responses over this size become JSON on a thread of their own.
 constexpr size_t kInlineJsonBytes = 64 << 10;
-/// Ranges over this size become JSON piece by piece, while they are sent.
-constexpr size_t kWholeRangeBytes = 16 << 20;
+/// Ranges over this size become JSON piece by piece, while they are sent. While memory is tight, so do all
+/// that come in pieces.
+constexpr size_t kWholeRangeBytes = 1 << 20;
 
 /// Headers of HTTP's own that a call sees with the prefix "grpcgateway-" (docs/reference/v3-api.md, "Headers
 /// through the gateway").
@@ -74,6 +76,7 @@ struct CallRequest final : http::Request {
     authority = outer.authority;
     remote = outer.remote;
     secure = outer.secure;
+    client = outer.client;
     if (!IsForAnotherSite(outer)) common_name = outer.common_name;
     Add("content-type", "application/grpc");
     Add("te", "trailers");
@@ -141,7 +144,8 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   void OnData(std::string_view data) override {
     if (over_ || has_all()) return;
     if (!writer_.Keep(static_cast<ptrdiff_t>(data.size()))) {
-      return EndWith(absl::ResourceExhaustedError("too many request bytes on this connection"));
+      if (client() != nullptr) client()->CountRefusal();
+      return EndWith(admission::OverloadError());
     }
     kept_ += data.size();
     splitter_.Feed(data);
@@ -184,6 +188,7 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   http::ResponseWriter& writer() { return writer_; }
   const Route& route() const { return route_; }
   bool over() const { return over_; }
+  admission::Client* client() const { return request_->client.get(); }
 
  private:
   /// What follows the one object of a request is not looked at.
@@ -206,8 +211,8 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
     std::string frame(grpc::kPrefixBytes, '\0');
     grpc::WritePrefix(frame.data(), message.size());
     frame += message;
-    call_->OnData(frame);
     if (kept_ > 0) writer_.Keep(-static_cast<ptrdiff_t>(std::exchange(kept_, 0)));
+    call_->OnData(frame);
   }
 
   void EndOfCall(const absl::Status& status) {
@@ -232,6 +237,10 @@ class CallSink : public http::RequestSink, private http::ResponseWriter {
   /// Calls are broken off at their deadline alone.
   void Abort(uint32_t) override { EndOfCall(absl::DeadlineExceededError("context deadline exceeded")); }
   size_t buffered() const override { return writer_.buffered() + held_bytes(); }
+  size_t Room() override {
+    const size_t room = writer_.Room();
+    return room - std::min(room, held_bytes());
+  }
   void PauseInput() override { writer_.PauseInput(); }
   void ResumeInput() override { writer_.ResumeInput(); }
   bool Keep(ptrdiff_t bytes) override { return writer_.Keep(bytes); }
@@ -299,8 +308,9 @@ class UnarySink final : public CallSink {
     size_t size = 0;
     for (const char byte : first.substr(1, grpc::kPrefixBytes - 1))
       size = size << 8 | static_cast<uint8_t>(byte);
+    const bool tight = client() != nullptr && client()->admission().tight();
     // One that is whole already would keep the loop for long.
-    return size > kWholeRangeBytes && first.size() < size && first[0] == '\0';
+    return (size > kWholeRangeBytes || tight) && first.size() < size && first[0] == '\0';
   }
 
   bool TakePiece(std::string_view data) override {
@@ -324,7 +334,13 @@ class UnarySink final : public CallSink {
     }
     if (!status.ok()) return ReplyFailure(writer(), status);
     if (Converter::IsSmall(response_)) return Answer(converter_.Now(response_));
-    converter_.Later(std::move(response_), [this](const absl::StatusOr<Bytes>& json) { Answer(json); });
+    // The response exists already, so this only tells the admission, if it has room, to refuse others sooner.
+    const auto bytes = static_cast<ptrdiff_t>(2 * response_.size());
+    const ptrdiff_t kept = writer().Keep(bytes) ? bytes : 0;
+    converter_.Later(std::move(response_), [this, kept](const absl::StatusOr<Bytes>& json) {
+      writer().Keep(-kept);
+      Answer(json);
+    });
   }
 
   void Answer(const absl::StatusOr<Bytes>& json) {

@@ -42,6 +42,7 @@ struct Post final : http::Request {
     authority = outer.authority;
     remote = outer.remote;
     secure = outer.secure;
+    client = outer.client;
     common_name = outer.common_name;
     if (const std::string_view* subprotocols = outer.Find("sec-websocket-protocol")) {
       const size_t comma = subprotocols->find(',');
@@ -179,6 +180,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
   void End(const http::Headers&) override { EndResponse(); }
   void Abort(uint32_t) override { EndResponse(); }
   size_t buffered() const override { return writer_.buffered(); }
+  size_t Room() override { return writer_.Room(); }
   void PauseInput() override { writer_.PauseInput(); }
   void ResumeInput() override { writer_.ResumeInput(); }
   bool Keep(ptrdiff_t bytes) override { return writer_.Keep(bytes); }

@@ -20,7 +20,7 @@ kvorum_library(api_v2
     open_keys_warning.cc proposal_batcher.cc
     stats_endpoint.cc
     token_endpoint.cc
-  USES base config auth raft cluster v2store http apply member
+  USES base admission config auth raft cluster v2store http apply member
   LIBS OpenSSL::Crypto absl::time
   TESTS
     access_test.cc

@@ -1,5 +1,6 @@
 #include "api/v2/key_listing.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -11,17 +12,21 @@ constexpr auto kPatience = std::chrono::minutes(1);
 
 }  // namespace
 
-KeyListing::KeyListing(v2store::Listing listing, http::ResponseWriter* writer)
-    : listing_(std::move(listing)), writer_(*writer) {
+KeyListing::KeyListing(v2store::Listing listing, http::ResponseWriter* writer, admission::Client* client,
+                       std::string_view path)
+    : listing_(std::move(listing)), writer_(*writer), client_(client), path_(path) {
   SendMore();
   if (!listing_.done()) WatchForProgress();
 }
 
 void KeyListing::SendMore() {
   std::string piece;
-  while (!listing_.done() && writer_.buffered() < http::ResponseWriter::kHighWater) {
+  while (!listing_.done()) {
+    const size_t room = writer_.Room();
+    if (room == 0) return;
     piece.clear();
-    listing_.Append(&piece, kPieceBytes);
+    listing_.Append(&piece, std::min(room, kPieceBytes));
+    CountUsage(client_, path_, UsageOfJson(0, piece.size()), writer_.loop().clock().Now());
     sent_ += piece.size();
     writer_.Send(std::string_view(piece));
     if (!listing_.done()) continue;

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <string>
+
+#include "api/v2/key_usage.h"
 #include "http/handler.h"
 #include "v2store/listing.h"
 
@@ -13,7 +16,8 @@ namespace kvorum::api_v2 {
 class KeyListing final : public http::RequestSink {
  public:
   /// The head was sent.
-  KeyListing(v2store::Listing listing, http::ResponseWriter* writer);
+  KeyListing(v2store::Listing listing, http::ResponseWriter* writer, admission::Client* client,
+             std::string_view path);
   ~KeyListing() override { StopTimer(); }
 
   void OnData(std::string_view) override {}
@@ -28,6 +32,8 @@ class KeyListing final : public http::RequestSink {
 
   v2store::Listing listing_;
   http::ResponseWriter& writer_;
+  admission::Client* const client_;
+  const std::string path_;
   size_t sent_ = 0;
   size_t left_then_ = 0;  // bytes that the system had not taken when the timer was set
   size_t sent_then_ = 0;

@@ -54,7 +54,7 @@ void KeyWatch::TakePast(v2store::Store::WatchStart& start) {
 }
 
 void KeyWatch::CatchUp() {
-  while (past_ != nullptr && !ended_ && writer_.buffered() < http::ResponseWriter::kHighWater) {
+  while (past_ != nullptr && !ended_ && writer_.Room() > 0) {
     if (past_->body != nullptr) {
       const std::string_view piece = std::string_view(*past_->body).substr(past_->sent, kHistoryBytes);
       writer_.Send(piece);

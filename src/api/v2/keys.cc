@@ -12,6 +12,7 @@
 #include "api/v2/key_metrics.h"
 #include "api/v2/key_reply.h"
 #include "api/v2/key_request.h"
+#include "api/v2/key_usage.h"
 #include "api/v2/key_watch.h"
 #include "api/v2/proposal_batcher.h"
 #include "base/alive.h"
@@ -129,7 +130,8 @@ class Execution {
   MonotonicTime begun() const { return begun_; }
 
   /// Null: answered. Else what goes on with the answer.
-  std::unique_ptr<KeyListing> Read(const KeyRequest& key, http::ResponseWriter& writer) {
+  std::unique_ptr<KeyListing> Read(const KeyRequest& key, admission::Client* client,
+                                   http::ResponseWriter& writer) {
     uint64_t index = 0;
     auto read = service_.member.v2_store().List(key.request.path, key.request.recursive, &index);
     if (const auto* error = std::get_if<Error>(&read)) {
@@ -141,7 +143,9 @@ class Execution {
     ReplyBody body;
     listing.Append(&*body, kWholeReplyBytes);
     const KeyReplies::Position position = service_.replies.PositionNow(index);
-    Succeed(writer.loop().clock().Now());
+    const MonotonicTime now = writer.loop().clock().Now();
+    Succeed(now);
+    CountUsage(client, key.request.path, UsageOfJson(1, (*body).size()), now);
     if (listing.done()) {
       service_.replies.Success(writer, 200, position, *body);
       return nullptr;
@@ -152,7 +156,7 @@ class Execution {
       return nullptr;
     }
     writer.Send(std::string_view(*body));
-    return std::make_unique<KeyListing>(std::move(listing), &writer);
+    return std::make_unique<KeyListing>(std::move(listing), &writer, client, key.request.path);
   }
 
   void Written(const member::V2Outcome& outcome, bool with_value, MonotonicTime now,
@@ -217,7 +221,7 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
     if (data.size() > kMaxFormBytes - texts_.form_size()) {
       return RefuseForm(ErrorCode::kInvalidForm, "http: POST too large");
     }
-    if (!Hold(data.size())) return RefuseForm(ErrorCode::kRaftInternal, "etcdserver: too many requests");
+    if (!Hold(data.size())) return RefuseAsOverload();
     texts_.AppendForm(data);
   }
 
@@ -280,8 +284,8 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
     }
     execution_.emplace(&service_, MetricOf(key), writer_.loop().clock().Now());
     if (key.IsQuorumRead()) return ReadConfirmed(key);
-    if (key.IsWrite()) return Propose(key);
-    rest_ = execution_->Read(key, writer_);
+    if (key.IsWrite()) return ProposeInTurn(key);
+    rest_ = execution_->Read(key, request_.client.get(), writer_);
   }
 
   void ReadConfirmed(const KeyRequest& key) {
@@ -294,7 +298,34 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
 
   void Confirmed(const absl::Status& status, const KeyRequest& key) {
     if (!status.ok()) return execution_->Fail(status, writer_);
-    rest_ = execution_->Read(key, writer_);
+    rest_ = execution_->Read(key, request_.client.get(), writer_);
+  }
+
+  void ProposeInTurn(const KeyRequest& key) {
+    admission::Client* const client = request_.client.get();
+    if (client == nullptr) return Propose(key);
+    const size_t bytes = key.request.path.size() + key.request.value.size();
+    const admission::Cost cost = admission::WriteCost(1, bytes);
+    CountUsage(client, key.request.path,
+               {.requests = 1, .cost = cost, .written_bytes = static_cast<int64_t>(bytes)},
+               execution_->begun());
+    admission::Turnstile& writes = client->admission().writes();
+    if (auto turn = writes.TryEnter(cost, execution_->begun())) {
+      turn_ = *std::move(turn);
+      return Propose(key);
+    }
+    client->CountDelay();
+    place_.emplace(
+        writes.Wait(client->owner(), cost, writer_.loop(), [this, key](admission::Turnstile::Ticket turn) {
+          if (writer_.loop().clock().Now() >= Deadline()) return RefuseAsOverload();
+          turn_ = std::move(turn);
+          Propose(key);
+        }));
+  }
+
+  void RefuseAsOverload() {
+    if (request_.client != nullptr) request_.client->CountRefusal();
+    RefuseForm(ErrorCode::kRaftInternal, "etcdserver: too many requests");
   }
 
   void Propose(const KeyRequest& key) {
@@ -304,6 +335,7 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
   }
 
   void OnWritten(const ProposalBatcher::Outcome& outcome, MonotonicTime now) override {
+    turn_ = {};
     execution_->Written(outcome, with_value_, now, writer_);
   }
 
@@ -312,6 +344,8 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
   /// Nothing of the member comes back to this any more.
   void Forget() {
     alive_.reset();
+    place_.reset();
+    turn_.Abandon();  // the entry may still be in the backlog
     if (write_ != nullptr) write_->Forget();
   }
 
@@ -349,6 +383,8 @@ class KeyCall final : public http::RequestSink, public ProposalBatcher::Writer {
   bool with_value_ = true;
   std::unique_ptr<AccessControl::Ticket> ticket_;
   std::optional<Execution> execution_;
+  std::optional<admission::Turnstile::Place> place_;
+  admission::Turnstile::Ticket turn_;
   std::unique_ptr<http::RequestSink> rest_;        // of the answer, which takes its time
   std::optional<Alive> alive_;                     // for the answer to a quorum read
   std::shared_ptr<ProposalBatcher::Write> write_;  // under way
@@ -386,7 +422,8 @@ class KeysEndpoint final : public Endpoint {
     if (key.IsWatch()) return service_.Watch(key.request, call.writer);
     if (key.IsQuorumRead()) return StartCall(call, method);
     std::unique_ptr<http::RequestSink> rest =
-        Execution(&service_, MetricOf(key), call.writer.loop().clock().Now()).Read(key, call.writer);
+        Execution(&service_, MetricOf(key), call.writer.loop().clock().Now())
+            .Read(key, call.request.client.get(), call.writer);
     return rest != nullptr ? std::move(rest) : IgnoreBody();
   }
 

@@ -4,12 +4,14 @@ kvorum_library(api_v3
     auth_service.cc
     call.cc
     call_trace.cc
+    clients_report.cc
     cluster_service.cc
     console_service.cc
     core.cc
     election_service.cc
     errors.cc
     gate.cc
+    first_key.cc
     flat_message.cc
     history_service.cc
     key_calls.cc
@@ -18,6 +20,7 @@ kvorum_library(api_v3
     lease_service.cc
     lock_service.cc
     maintenance_service.cc
+    propose.cc
     range.cc
     range_stream.cc
     request_stats.cc
@@ -26,10 +29,11 @@ kvorum_library(api_v3
     snapshot_service.cc
     stream.cc
     txn_check.cc
+    turns.cc
     user_limits.cc
     watch_response.cc
     watch_service.cc
-  USES base config auth backend bbolt lock mvcc lease cluster http grpc tracing replication apply reads member
+  USES base admission config auth backend bbolt lock mvcc lease cluster http grpc tracing replication apply reads member
   LIBS kvorum_proto OpenSSL::Crypto
   TESTS
     audit_test.cc
@@ -44,6 +48,7 @@ kvorum_library(api_v3
     maintenance_service_test.cc
     requests_test.cc
     snapshot_service_test.cc
+    first_key_test.cc
     user_limits_test.cc
     watch_response_test.cc
     watch_service_test.cc)

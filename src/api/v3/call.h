@@ -9,6 +9,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "api/v3/core.h"
+#include "apply/read_cost.h"
 #include "google/protobuf/message_lite.h"
 
 namespace kvorum::api_v3 {
@@ -27,12 +28,18 @@ class Call {
   member::Member& member() const { return core_->member(); }
   std::string_view request() const { return call_->request(); }
   const grpc::CallInfo& info() const { return call_->info(); }
-  /// When it came, or when it could go on after the last wait for a read to be confirmed.
+  /// When it came, or when it could go on after its last wait for a confirmed read or for its turn.
   MonotonicTime ready() const { return ready_; }
   /// The read that it has waited for is confirmed.
   void SetReady(MonotonicTime ready) {
     if (trace_ != nullptr) trace_->AddStage("confirm", ready_, ready);
     ready_ = ready;
+  }
+  /// It has waited for its turn.
+  void SetAdmitted() {
+    const MonotonicTime now = core_->Now();
+    if (trace_ != nullptr) trace_->AddStage("turn", ready_, now);
+    ready_ = now;
   }
   /// Its write has just been applied as entry `index`. On any thread.
   void NoteApplied(uint64_t index) {
@@ -45,6 +52,19 @@ class Call {
   http::Loop& loop() const { return *loop_; }
   /// As grpc::UnaryCall::OnCancel.
   void OnCancel(absl::AnyInvocable<void()> callback) { call_->OnCancel(std::move(callback)); }
+  bool cancelled() const { return call_->cancelled(); }
+
+  /// Who is charged for it; null without admission.
+  admission::Client* client() const { return client_; }
+  void ChargeToUser() { client_ = core_->ClientOf(info()); }
+  /// Work that was done for it, besides receiving and answering it.
+  void AddCost(admission::Cost cost) { cost_ += cost; }
+  void AddWrite(admission::Cost cost, size_t entry_bytes) {
+    cost_ += cost;
+    written_bytes_ = entry_bytes;
+  }
+  /// Reserves memory until the answer. After false, the call is to be refused.
+  bool Reserve(size_t bytes) { return call_->Reserve(bytes); }
 
   // Exactly one of these, once.
 
@@ -63,6 +83,8 @@ class Call {
   void Fail(const absl::Status& internal);
   /// An error in the form that clients get.
   void FailWith(const absl::Status& status);
+  /// admission::OverloadError, for a call that has had no effect.
+  void Refuse();
 
  private:
   /// Gives the time that it took as the end.
@@ -72,6 +94,9 @@ class Call {
   MethodStats* stats_;
   std::unique_ptr<grpc::UnaryCall> call_;
   http::Loop* loop_ = &call_->loop();
+  admission::Client* client_ = call_->info().client();
+  admission::Cost cost_ = 0;
+  size_t written_bytes_ = 0;
   MonotonicTime start_;
   MonotonicTime ready_ = start_;
   std::unique_ptr<tracing::Trace> trace_;  // null unless it is sampled
@@ -100,14 +125,22 @@ void AddUnary(Core* core, grpc::Server* server, std::string_view path, Implement
   });
 }
 
-/// Proposes an encoded request; the reply is a header and the result's body, or its error.
-void Propose(Call call, apply::RequestKind kind, std::string_view encoded);
+/// What applying a request takes, besides writing its bytes.
+struct ApplyEstimate {
+  int64_t changed_keys = 1;
+  apply::ReadCost reads = {};  ///< its response may be as large
+};
+
+/// Proposes an encoded request when it is the caller's turn; the reply is a header and the result's body, or
+/// its error.
+void Propose(Call call, apply::RequestKind kind, std::string_view encoded,
+             const ApplyEstimate& estimate = {});
 /// The same as somebody whom the caller was found to be, or nobody.
 void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, std::string_view encoded,
-               absl::AnyInvocable<void(Call, apply::Result)> then);
+               absl::AnyInvocable<void(Call, apply::Result)> then, const ApplyEstimate& estimate = {});
 /// The same, with what else is to be done on the call's loop with a result that is no error.
 void Propose(Call call, apply::RequestKind kind, std::string_view encoded,
-             absl::AnyInvocable<void(Call, apply::Result)> then);
+             absl::AnyInvocable<void(Call, apply::Result)> then, const ApplyEstimate& estimate = {});
 
 /// A callback for the member: on the call's loop, `answer(Call, result)` with a result that is no error, else
 /// the error. `Result`: an absl::Status or an absl::StatusOr.

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "api/v3/call.h"
+#include "api/v3/clients_report.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
 #include "api/v3/long_read.h"
@@ -84,7 +85,7 @@ void ReadTree(Call call, Read read, Respond respond) {
   absl::StatusOr<KeyTree> tree = call.member().reads().Open(*caller).Tree();
   if (!tree.ok()) return call.Fail(tree.status());
   ReadOffLoop(
-      std::move(call),
+      std::move(call), kTypicalLongReadCost,
       [tree = *std::move(tree), read = std::move(read)](const std::atomic<bool>&) { return read(tree); },
       [respond](Call answered, const auto& found) {
         const std::string body = respond(answered, found).SerializeAsString();
@@ -202,6 +203,13 @@ void Members(Call call) {
   });
 }
 
+void Clients(Call call) {
+  kvorumpb::ClientsResponse response;
+  if (call.client() != nullptr) response = ReportClients(call.client()->admission());
+  response.set_member_name(call.member().options().name);
+  call.Reply(call.member().current_revision(), call.member().status().term, response.SerializeAsString());
+}
+
 void Pause(Call call) {
   kvorumpb::PauseRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
@@ -228,6 +236,7 @@ void RegisterConsole(Core* core, grpc::Server* server) {
   AddUnary(core, server, "/kvorumpb.Console/Search", &Search);
   AddUnary(core, server, "/kvorumpb.Console/Usage", &Usage);
   AddUnary(core, server, "/kvorumpb.Console/Recent", &Recent);
+  AddUnary(core, server, "/kvorumpb.Console/Clients", &Clients);
   AddUnary(core, server, "/kvorumpb.Console/Members", &Members);
   AddUnary(core, server, "/kvorumpb.Console/Pause", &Pause);
 }

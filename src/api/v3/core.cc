@@ -4,6 +4,7 @@
 #include <span>
 
 #include "api/v3/errors.h"
+#include "api/v3/inner_calls.h"
 #include "base/cpu_limit.h"
 #include "base/status.h"
 #include "base/utf8.h"
@@ -54,6 +55,20 @@ bool IsKnownVersion(std::string_view version) {
   const std::optional<cluster::Version> known = cluster::ParseVersion(version);
   static const cluster::Version own = *cluster::ParseVersion(kClusterVersion);
   return known && known->major == own.major && known->minor <= own.minor;
+}
+
+/// Refuses a call of a connection that holds too much memory. Lease renewals, probes and the question who
+/// causes the load always pass, and so do the steps of a call that has passed.
+absl::Status CheckMemory(const grpc::CallInfo& info, grpc::MethodKind kind) {
+  admission::Client* const client = info.client();
+  if (client == nullptr || client->Fits(0) || IsInner(info)) return absl::OkStatus();
+  for (const std::string_view spared :
+       {"/etcdserverpb.Lease/LeaseKeepAlive", "/etcdserverpb.Maintenance/Status",
+        "/grpc.health.v1.Health/Check", "/kvorumpb.Console/Clients"}) {
+    if (info.method == spared) return absl::OkStatus();
+  }
+  client->CountRefusal();
+  return kind == grpc::MethodKind::kBidiStream ? StreamOverloadError() : admission::OverloadError();
 }
 
 }  // namespace
@@ -212,6 +227,7 @@ bool Core::Capable() {
 absl::Status Core::Admit(const grpc::CallInfo& info, grpc::MethodKind kind) {
   if (MethodStats* stats = Find(info.method)) stats->started->Add();
   if (!Capable()) return NotCapableError();
+  KVORUM_RETURN_IF_ERROR(CheckMemory(info, kind));
   // A serializable Range is let through by its handler, which alone sees the request.
   if (!member().serves() && info.method != "/etcdserverpb.Maintenance/Status" &&
       info.method != "/etcdserverpb.Maintenance/Snapshot" && info.method != "/etcdserverpb.KV/Range" &&
@@ -263,6 +279,13 @@ absl::Status Core::AdmitUser(const grpc::CallInfo& info, Audience audience, size
   const absl::StatusOr<auth::Identity> caller = gate_.Identify(info);
   // Whoever is nobody is told so where that matters.
   return caller.ok() ? options_.user_limits->Take(caller->user, request_bytes) : absl::OkStatus();
+}
+
+admission::Client* Core::ClientOf(const grpc::CallInfo& info) const {
+  admission::Client* const client = info.client();
+  if (client == nullptr || !gate_.closed()) return client;
+  const absl::StatusOr<auth::Identity> caller = gate_.Identify(info);
+  return caller.ok() ? &client->As(caller->user) : client;
 }
 
 void Core::WriteAudit(const grpc::CallInfo& info, std::string_view request,

@@ -7,6 +7,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "admission/client.h"
 #include "api/v3/gate.h"
 #include "api/v3/response_header.h"
 #include "api/v3/services.h"
@@ -48,6 +49,8 @@ class Services::Core {
   /// Whether a method is for the caller, and he has not used up what he may ask for. While authentication is
   /// on.
   absl::Status AdmitUser(const grpc::CallInfo& info, Audience audience, size_t request_bytes) const;
+  /// Who is charged for a call: its user, or else its connection. Null without admission. On the call's loop.
+  admission::Client* ClientOf(const grpc::CallInfo& info) const;
   /// Writes what came of a request, where there is an audit log.
   void Audit(const grpc::CallInfo& info, std::string_view request, const absl::Status& status) const {
     if (options_.audit != nullptr) WriteAudit(info, request, status);

@@ -28,6 +28,7 @@ absl::Status LeaderMissingError() { return absl::UnknownError(R"("leader" field 
 void Campaign(grpc::Server* server, Call call) {
   v3electionpb::CampaignRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (!call.Reserve(kWaiterBytes + 2 * call.request().size())) return call.Refuse();
   auto place = std::make_shared<QueuePlace>(std::make_unique<InnerKeyCalls>(server, call),
                                             QueuePlace::Wanted{.name = request.name(),
                                                                .lease = request.lease(),

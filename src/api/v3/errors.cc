@@ -135,6 +135,7 @@ absl::Status InvalidClientApiVersionError() { return Named("etcdserver: invalid 
 absl::Status InvalidSortOptionError() { return Named("etcdserver: invalid sort option"); }
 absl::Status KeyNotFoundError() { return Named("etcdserver: key not found"); }
 absl::Status NoLeaderError() { return Named("etcdserver: no leader"); }
+absl::Status StreamOverloadError() { return absl::UnavailableError("etcdserver: too many requests"); }
 absl::Status NotCapableError() { return Named("etcdserver: not capable"); }
 absl::Status NotSupportedForLearnerError() { return Named("etcdserver: rpc not supported for learner"); }
 absl::Status InvalidMemberUrlsError() { return Named("etcdserver: given member URLs are invalid"); }

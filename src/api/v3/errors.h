@@ -19,6 +19,8 @@ absl::Status InvalidSortOptionError();
 absl::Status KeyNotFoundError();
 absl::Status NoLeaderError();
 absl::Status NotCapableError();
+/// admission::OverloadError as Unavailable, after which clients resume a watch instead of giving it up.
+absl::Status StreamOverloadError();
 absl::Status NotSupportedForLearnerError();
 /// Unavailable, so that clients go on to another member.
 absl::Status InvalidMemberUrlsError();

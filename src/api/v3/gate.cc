@@ -63,6 +63,7 @@ Door DoorOf(std::string_view method) {
       {"/kvorumpb.Console/Usage", {kByRequest, kAlways, kvorumpb::UsageRequest::kSerializableFieldNumber}},
       {"/kvorumpb.Console/Recent", {kByRequest, kAlways, kvorumpb::RecentRequest::kSerializableFieldNumber}},
       {"/kvorumpb.Console/Watchers", {kAdministrators, kNone}},
+      {"/kvorumpb.Console/Clients", {kAdministrators, kNone}},
       {"/kvorumpb.Console/Members", {kUsers, kNone}},
       {"/kvorumpb.Console/Pause", {kAdministrators, kAlways}},
       {"/v3lockpb.Lock/Lock", {kByRequest, kNone}},

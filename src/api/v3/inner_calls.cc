@@ -18,6 +18,7 @@ struct InnerRequest final : http::Request {
     authority = caller->authority;
     remote = caller->remote;
     secure = caller->secure;
+    client = caller->client;
     common_name = caller->common_name;
     headers.emplace_back("content-type", "application/grpc");
     headers.emplace_back("te", "trailers");
@@ -99,6 +100,10 @@ class Exchange final : public InnerCall, private http::ResponseWriter {
 };
 
 }  // namespace
+
+bool IsInner(const grpc::CallInfo& info) {
+  return dynamic_cast<const InnerRequest*>(info.request.get()) != nullptr;
+}
 
 const LateResult* LateResultOf(const grpc::CallInfo& info) {
   const auto* const inner = dynamic_cast<const InnerRequest*>(info.request.get());

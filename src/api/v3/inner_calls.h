@@ -21,6 +21,10 @@ class InnerCall {
   virtual ~InnerCall() = default;
 };
 
+bool IsInner(const grpc::CallInfo& info);
+/// What a call that waits for a lock or an election holds in memory, with its inner calls.
+inline constexpr size_t kWaiterBytes = 8 << 10;
+
 /// Told, on the caller's loop, of a write that is applied after its call has timed out.
 using LateResult = std::function<void(const apply::Result&)>;
 /// Of an inner call that has one; else null.

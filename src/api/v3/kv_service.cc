@@ -16,25 +16,46 @@ namespace {
 
 using SharedTxn = std::shared_ptr<const ParsedTxn>;  // by the call's loop and a thread for long reads
 
+/// A response of this size is a part of a call's fixed cost.
+constexpr size_t kUncountedResponseBytes = 4 << 10;
+
+admission::Cost CostOf(const apply::ReadCost& reads) { return admission::ReadCost(reads.keys, reads.bytes); }
+
+/// Measures a transaction that reads more than its I/O thread may, and goes on with `then(Call, ReadCost)`
+/// unless that is too much.
+template <typename Then>
+void MeasureOffLoop(Call call, auth::Identity caller, SharedTxn txn, Then then) {
+  member::Member& member = call.member();
+  ReadOffLoop(
+      std::move(call), kTypicalLongReadCost,
+      [&member, caller = std::move(caller),
+       txn = std::move(txn)](const std::atomic<bool>& cancelled) -> absl::StatusOr<apply::ReadCost> {
+        apply::ReadCost reads;
+        const reads::ReadView view = member.reads().Open(caller);
+        KVORUM_ASSIGN_OR_RETURN(const bool fits,
+                                view.ReadsAtMost(txn->view, apply::kMaxReadCost, &cancelled, &reads));
+        if (!fits) return apply::ReadsTooMuchError();
+        return reads;
+      },
+      std::move(then));
+}
+
 /// Proposes `request->encoded`, unless `request->view` reads too much.
 void ProposeMeasured(Call call, apply::RequestKind kind, std::unique_ptr<ParsedTxn> request) {
-  if (apply::ReadsFewKeys(request->view)) return Propose(std::move(call), kind, request->encoded);
+  member::Member& member = call.member();
+  ApplyEstimate estimate{.changed_keys = member.reads().Open({}).ChangedKeys(request->view)};
+  if (apply::ReadsFewKeys(request->view)) return Propose(std::move(call), kind, request->encoded, estimate);
   absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
-  member::Member& member = call.member();
-  if (member.reads().Open(*caller).ReadsLittle(request->view)) {
-    return Propose(std::move(call), kind, request->encoded);
-  }
+  const bool little = member.reads().Open(*caller).ReadsLittle(request->view, &estimate.reads);
+  ChargeShortRead(call, admission::ReadCost(estimate.reads.keys));
+  if (little) return Propose(std::move(call), kind, request->encoded, estimate);
   const SharedTxn shared = std::move(request);
-  ReadOffLoop(
-      std::move(call),
-      [&member, caller = *std::move(caller), shared](const std::atomic<bool>& cancelled) {
-        return member.reads().Open(caller).ReadsAtMost(shared->view, apply::kMaxReadCost, &cancelled);
-      },
-      [kind, shared](Call measured, bool fits) {
-        if (!fits) return measured.Fail(apply::ReadsTooMuchError());
-        Propose(std::move(measured), kind, shared->encoded);
-      });
+  MeasureOffLoop(std::move(call), *std::move(caller), shared,
+                 [kind, shared, estimate](Call measured, apply::ReadCost reads) mutable {
+                   estimate.reads = reads;
+                   Propose(std::move(measured), kind, shared->encoded, estimate);
+                 });
 }
 
 void Put(Call call) {
@@ -51,7 +72,7 @@ void DeleteRange(Call call) {
   const auto del = ParseDeleteRange(call.request());
   if (!del.ok()) return call.FailWith(del.status());
   const std::string_view encoded = del->encoded(call.request());
-  if (!del->view.prev_kv || del->view.range_end.empty()) {
+  if (del->view.range_end.empty()) {
     return Propose(std::move(call), apply::RequestKind::kDeleteRange, encoded);
   }
   // It is measured as a transaction with this one operation.
@@ -63,21 +84,19 @@ void DeleteRange(Call call) {
   ProposeMeasured(std::move(call), apply::RequestKind::kDeleteRange, std::move(request));
 }
 
-void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn) {
+void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn, const apply::ReadCost& reads) {
   struct Answer {
     int64_t revision;
     Bytes body;
   };
+  if (!call.Reserve(static_cast<size_t>(reads.bytes))) return call.Refuse();
   member::Member& member = call.member();
   ReadOffLoop(
-      std::move(call),
+      std::move(call), CostOf(reads),
       [&member, caller = std::move(caller),
        txn = std::move(txn)](const std::atomic<bool>& cancelled) -> absl::StatusOr<Answer> {
-        const reads::ReadView view = member.reads().Open(caller);
-        KVORUM_ASSIGN_OR_RETURN(const bool fits,
-                                view.ReadsAtMost(txn->view, apply::kMaxReadCost, &cancelled));
-        if (!fits) return apply::ReadsTooMuchError();
-        KVORUM_ASSIGN_OR_RETURN(const apply::KvReply reply, view.Txn(txn->view, &cancelled));
+        KVORUM_ASSIGN_OR_RETURN(const apply::KvReply reply,
+                                member.reads().Open(caller).Txn(txn->view, &cancelled));
         return Answer{.revision = reply.revision, .body = Bytes::Copy(reply.body)};
       },
       [](Call read, Answer answer) {
@@ -88,15 +107,34 @@ void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn) {
       });
 }
 
-/// REQUIRES: IsReadOnly(txn->view)
-void AnswerReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {
+void ServeReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
   const reads::ReadView view = call.member().reads().Open(*caller);
-  if (!view.ReadsLittle(txn->view)) return AnswerLongReadTxn(std::move(call), *caller, std::move(txn));
+  apply::ReadCost reads;
+  if (!view.ReadsLittle(txn->view, &reads)) {
+    ChargeShortRead(call, admission::ReadCost(reads.keys));
+    const SharedTxn shared = std::move(txn);
+    return MeasureOffLoop(std::move(call), *caller, shared,
+                          [caller = *caller, shared](Call measured, apply::ReadCost all) {
+                            AnswerLongReadTxn(std::move(measured), caller, shared, all);
+                          });
+  }
   const absl::StatusOr<apply::KvReply> reply = view.Txn(txn->view);
   if (!reply.ok()) return call.Fail(reply.status());
+  const size_t size = reply->body.size();
+  ChargeShortRead(call, admission::ReadCost(2 * reads.keys, static_cast<int64_t>(size)));
+  if (size > kUncountedResponseBytes && !call.Reserve(size)) return call.Refuse();
   call.Reply(reply->revision, call.member().status().term, reply->body);
+}
+
+/// REQUIRES: IsReadOnly(txn->view)
+void AnswerReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {
+  const int64_t keys =
+      apply::ReadsFewKeys(txn->view) ? 1 : call.member().options().read_limits.inline_records;
+  InTurnForShortRead(std::move(call), keys, [txn = std::move(txn)](Call admitted) mutable {
+    ServeReadTxn(std::move(admitted), std::move(txn));
+  });
 }
 
 void Txn(Call call) {

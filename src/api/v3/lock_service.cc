@@ -20,6 +20,7 @@ using v3lockpb::UnlockResponse;
 void Lock(grpc::Server* server, Call call) {
   LockRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (!call.Reserve(kWaiterBytes + 2 * call.request().size())) return call.Refuse();
   auto place = std::make_shared<QueuePlace>(std::make_unique<InnerKeyCalls>(server, call),
                                             QueuePlace::Wanted{.name = request.name(),
                                                                .lease = request.lease(),

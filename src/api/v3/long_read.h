@@ -5,27 +5,36 @@
 #include <utility>
 
 #include "api/v3/call.h"
+#include "api/v3/turns.h"
 
 namespace kvorum::api_v3 {
 
-/// Runs `read(cancelled)`, which gives an absl::StatusOr, on a thread for long reads. Back on the call's
-/// loop, the call fails with its error or goes on with `then(Call, value)`. `cancelled` is set when the
-/// caller has left; a read that has not begun by then never does.
+/// For a long read that was not measured.
+inline constexpr admission::Cost kTypicalLongReadCost = 2000;
+
+/// Runs `read(cancelled)`, which gives an absl::StatusOr, on a thread for long reads when it is the caller's
+/// turn. Back on the call's loop, the call fails with its error or goes on with `then(Call, value)`.
+/// `cancelled` is set when the caller has left; a read that has not begun by then never does.
 template <typename Read, typename Then>
-void ReadOffLoop(Call call, Read read, Then then) {
-  auto cancelled = std::make_shared<std::atomic<bool>>(false);  // shared with the call's loop
-  call.OnCancel([cancelled] { cancelled->store(true); });
-  Executor& executor = call.core().bulk_executor();
-  executor.Post([call = std::move(call), read = std::move(read), then = std::move(then),
-                 cancelled]() mutable {
-    using Result = decltype(read(*cancelled));
-    Result result = cancelled->load() ? Result(absl::CancelledError("context canceled")) : read(*cancelled);
-    http::Loop& loop = call.loop();
-    loop.Post([call = std::move(call), result = std::move(result), then = std::move(then)]() mutable {
-      if (!result.ok()) return call.Fail(result.status());
-      then(std::move(call), *std::move(result));
+void ReadOffLoop(Call waiting, admission::Cost cost, Read read, Then then) {
+  auto begin = [cost, read = std::move(read), then = std::move(then)](Call call, Ticket ticket) mutable {
+    call.AddCost(cost);
+    auto cancelled = std::make_shared<std::atomic<bool>>(false);  // shared with the call's loop
+    call.OnCancel([cancelled] { cancelled->store(true); });
+    Executor& executor = call.core().bulk_executor();
+    executor.Post([call = std::move(call), ticket = std::move(ticket), read = std::move(read),
+                   then = std::move(then), cancelled]() mutable {
+      using Result = decltype(read(*cancelled));
+      Result result = cancelled->load() ? Result(absl::CancelledError("context canceled")) : read(*cancelled);
+      http::Loop& loop = call.loop();
+      loop.Post([call = std::move(call), ticket = std::move(ticket), result = std::move(result),
+                 then = std::move(then)]() mutable {
+        if (!result.ok()) return call.Fail(result.status());
+        then(std::move(call), *std::move(result));
+      });
     });
-  });
+  };
+  InTurnForLongRead(std::move(waiting), cost, std::move(begin));
 }
 
 }  // namespace kvorum::api_v3

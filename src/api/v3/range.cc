@@ -5,7 +5,9 @@
 
 #include "api/v3/errors.h"
 #include "api/v3/requests.h"
+#include "api/v3/turns.h"
 #include "base/wire.h"
+#include "reads/range_body.h"
 
 namespace kvorum::api_v3 {
 namespace {
@@ -19,8 +21,8 @@ constexpr size_t kMaxSendBytes = INT32_MAX;
 /// A response that is copied out of the database while it is sent. A damaged record breaks it off.
 class RangeSource final : public grpc::MessageSource {
  public:
-  RangeSource(std::string head, reads::Records records, std::string tail)
-      : head_(std::move(head)), records_(std::move(records)), tail_(std::move(tail)) {}
+  RangeSource(std::string head, reads::RangeAnswer& answer, std::string tail)
+      : head_(std::move(head)), records_(std::move(answer.records), answer.origin), tail_(std::move(tail)) {}
 
   size_t size() const override { return head_.size() + records_.size() + tail_.size(); }
   absl::Status Fill(char* out, size_t room) override {
@@ -32,15 +34,24 @@ class RangeSource final : public grpc::MessageSource {
     tail_sent_ += tail_.copy(out + head + records, room - head - records, tail_sent_);
     return absl::OkStatus();
   }
+  size_t held_bytes() const override { return records_.held_bytes(); }
+  absl::Status Pause() override { return ToClientError(records_.Pause()); }
 
  private:
   const std::string head_;
-  reads::Records records_;
+  reads::RangeBody records_;
   const std::string tail_;
   size_t head_sent_ = 0;
   size_t records_sent_ = 0;
   size_t tail_sent_ = 0;
 };
+
+/// While memory is tight, only a small response is copied before the client can take it.
+bool MayCopyNow(const Call& call, size_t size) {
+  constexpr size_t kSmallBytes = 4 << 10;
+  if (size > call.member().options().read_limits.checked_bytes) return false;
+  return size <= kSmallBytes || call.client() == nullptr || !call.client()->admission().tight();
+}
 
 void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer>& answer) {
   metrics::Histogram& duration = call.core().range_duration(answer.ok());
@@ -51,7 +62,7 @@ void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer
   const ResponseHeader header = call.core().header();
   std::string tail = EncodeRangeTail(*answer);
   const size_t size = header.Size(answer->revision, term) + answer->records.size() + tail.size();
-  if (answer->records.checked() && size <= call.member().options().read_limits.checked_bytes) {
+  if (answer->records.checked() && MayCopyNow(call, size)) {
     const MonotonicTime end = call.ReplyInPlace(size, answer->count, [&](char* out) {
       std::ranges::copy(tail, answer->records.CopyTo(header.Put(out, answer->revision, term)));
     });
@@ -64,25 +75,52 @@ void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer
   }
   std::string head;
   header.Append(head, answer->revision, term);
-  call.Reply(std::make_unique<RangeSource>(std::move(head), std::move(answer->records), std::move(tail)),
-             answer->count);
+  call.Reply(std::make_unique<RangeSource>(std::move(head), *answer, std::move(tail)), answer->count);
 }
 
-/// On the call's loop, when the read may be made.
-void ServeRange(Call call, uint64_t term, const apply::RangeRequestView& request) {
+void FinishRange(Call call, uint64_t term, reads::RangeRead read, Ticket ticket) {
+  auto cancelled = std::make_shared<std::atomic<bool>>(false);  // shared with the thread that reads
+  call.OnCancel([cancelled] { cancelled->store(true, std::memory_order_relaxed); });
+  const reads::Threads threads{.home = &call.loop(), .bulk = &call.core().bulk_executor()};
+  std::move(read).Finish(
+      threads, std::move(cancelled),
+      [call = std::move(call), term, ticket = std::move(ticket)](
+          absl::StatusOr<reads::RangeAnswer> answer) mutable { ReplyWithRange(call, term, answer); });
+}
+
+void FinishLongRange(Call call, uint64_t term, reads::RangeRead read) {
+  const admission::Cost cost = admission::kRequestCost + admission::ReadCost(read.keys_needed());
+  call.AddCost(cost);
+  if (call.client() == nullptr) return FinishRange(std::move(call), term, std::move(read), Ticket());
+  admission::Turnstile& turnstile = call.client()->admission().long_reads();
+  if (std::optional<Ticket> ticket = turnstile.TryEnter(cost, call.ready())) {
+    return FinishRange(std::move(call), term, std::move(read), *std::move(ticket));
+  }
+  read.Pause();
+  AwaitTurn(std::move(call), turnstile, cost, std::nullopt,
+            [term, read = std::move(read)](Call admitted, Ticket ticket) mutable {
+              FinishRange(std::move(admitted), term, std::move(read), std::move(ticket));
+            });
+}
+
+void ReadRange(Call call, uint64_t term, const apply::RangeRequestView& request) {
   const absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
   absl::StatusOr<reads::RangeRead> read = call.member().reads().Open(*caller).Range(request);
   if (!read.ok()) return call.Fail(read.status());
-  if (auto answer = read->TryNow()) return ReplyWithRange(call, term, *answer);
+  auto answer = read->TryNow();
+  if (!request.range_end.empty()) ChargeShortRead(call, admission::ReadCost(read->keys_read()));
+  if (answer) return ReplyWithRange(call, term, *answer);
+  if (read->is_long()) return FinishLongRange(std::move(call), term, *std::move(read));
+  FinishRange(std::move(call), term, *std::move(read), Ticket());
+}
 
-  auto cancelled = std::make_shared<std::atomic<bool>>(false);  // shared with the thread that reads
-  call.OnCancel([cancelled] { cancelled->store(true, std::memory_order_relaxed); });
-  const reads::Threads threads{.home = &call.loop(), .bulk = &call.core().bulk_executor()};
-  std::move(*read).Finish(threads, std::move(cancelled),
-                          [call = std::move(call), term](absl::StatusOr<reads::RangeAnswer> answer) mutable {
-                            ReplyWithRange(call, term, answer);
-                          });
+/// On the call's loop, when the read may be made.
+void ServeRange(Call call, uint64_t term, const apply::RangeRequestView& request) {
+  if (request.range_end.empty()) return ReadRange(std::move(call), term, request);
+  const int64_t most = call.member().options().read_limits.inline_records;
+  InTurnForShortRead(std::move(call), request.limit > 0 ? std::min(request.limit, most) : most,
+                     [term, request](Call admitted) { ReadRange(std::move(admitted), term, request); });
 }
 
 }  // namespace

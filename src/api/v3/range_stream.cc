@@ -77,7 +77,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
   }
 
   void Pump() {
-    while (!waiting_ && writer_.buffered() < http::ResponseWriter::kHighWater) {
+    while (!waiting_ && writer_.Room() > 0) {
       auto chunk = chunks_->Next(chunk_records_);
       if (!chunk) return Wait();
       const absl::Status sent = chunk->ok() ? Send(**chunk) : chunk->status();
@@ -90,7 +90,11 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     waiting_ = true;
     chunks_->Wait({.home = &writer_.loop(), .bulk = &core_->bulk_executor()}, [this] {
       waiting_ = false;
-      if (!ended_) Pump();
+      if (ended_) return;
+      const size_t held = chunks_->held_bytes();
+      if (held == 0 || writer_.Keep(static_cast<ptrdiff_t>(held))) return Pump();
+      if (client_ != nullptr) client_->CountRefusal();
+      End(admission::OverloadError());
     });
   }
 
@@ -112,15 +116,28 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     }));
     if (!read.ok()) return read;
     counter_.Sent(payload.size());
+    if (client_ != nullptr) {
+      const auto keys = static_cast<int64_t>(chunk.records.count());
+      client_->Count({.requests = chunk.last ? 1 : 0,
+                      .cost = admission::kRequestCost + admission::ReadCost(keys) +
+                              admission::TransferCost(payload.size()),
+                      .sent_bytes = static_cast<int64_t>(payload.size())},
+                     core_->Now(), [this] { return request_.key; });
+    }
     Adapt(payload.size());
     writer_.Send(std::move(payload));
     return absl::OkStatus();
   }
 
-  /// Keeps chunks near the request limit in bytes.
+  /// Keeps chunks near the request limit in bytes, and small while memory is tight.
   void Adapt(size_t sent) {
+    constexpr size_t kTightChunkBytes = 64 << 10;
     const member::MemberOptions& options = core_->member().options();
-    if (sent < options.max_request_bytes / 2) {
+    const bool tight = client_ != nullptr && client_->admission().tight();
+    if (tight && sent > kTightChunkBytes / 2) {
+      chunk_records_ =
+          std::max<int64_t>(chunk_records_ / static_cast<int64_t>(sent / kTightChunkBytes + 1), 1);
+    } else if (sent < options.max_request_bytes / 2) {
       chunk_records_ = std::min(chunk_records_ * 2, options.read_limits.piece_records);
     } else if (sent > options.max_request_bytes) {
       chunk_records_ = std::max<int64_t>(chunk_records_ / 2, 1);
@@ -135,6 +152,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
 
   Core* const core_;
   grpc::StreamWriter& writer_;
+  admission::Client* const client_ = core_->ClientOf(writer_.info());
   StreamCounter counter_;
   std::shared_ptr<const std::string> encoded_;  // what request_ points into; shared with chunks_
   RangeRequestView request_;

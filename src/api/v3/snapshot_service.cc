@@ -177,7 +177,7 @@ class SnapshotHandler final : public grpc::StreamHandler {
 
   /// Asks for the next messages where there is room for them.
   void Read() {
-    if (reading_ || ended_ || writer_.buffered() >= http::ResponseWriter::kHighWater) return;
+    if (reading_ || ended_ || writer_.Room() == 0) return;
     reading_ = true;
     source_->executor().Post([this, source = source_, &loop = writer_.loop(), alive = alive_.handle()] {
       Deliver(loop, alive, source->Next());

@@ -125,6 +125,7 @@ class WatchHandler final : public grpc::StreamHandler {
         return;
     }
     metrics_->control.Observe(core_->Now() - begin);
+    if (!ended_) KeepWatchers(stream_->watcher_count());
     if (!ended_ && writer_.buffered() > kMaxBufferedBytes) {
       core_->stream_failures().With({"send", "watch"}).Add();
       End(absl::ResourceExhaustedError("etcdserver: the watch stream's responses are not being read"));
@@ -160,6 +161,7 @@ class WatchHandler final : public grpc::StreamHandler {
 
   void Create(const etcdserverpb::WatchCreateRequest& request) {
     const int64_t current = core_->member().current_revision();
+    if (!AdmitWatcher(request)) return Refuse(current, RpcErrorText(admission::OverloadError()));
     mvcc::WatchSpec spec;
     spec.key = request.key();
     spec.end = request.range_end();
@@ -183,6 +185,42 @@ class WatchHandler final : public grpc::StreamHandler {
     }
     if (request.progress_notify()) Tick();
     Send({.revision = current, .watch_id = *id, .created = true});
+  }
+
+  bool AdmitWatcher(const etcdserverpb::WatchCreateRequest& request) {
+    if (client_ == nullptr) return true;
+    prefix_ = std::string(admission::PrefixOf(request.key()));
+    client_->Count({.requests = 1, .cost = admission::kRequestCost}, core_->Now(),
+                   [this] { return std::string_view(prefix_); });
+    const size_t watchers = stream_->watcher_count() + 1;
+    const size_t key_bytes = request.key().size() + request.range_end().size();
+    mean_key_bytes_ = (mean_key_bytes_ * static_cast<double>(watchers - 1) + static_cast<double>(key_bytes)) /
+                      static_cast<double>(watchers);
+    if (KeepWatchers(watchers)) return true;
+    client_->CountRefusal();
+    return false;
+  }
+
+  /// Accounts for the memory of so many watchers. The first few are a part of the stream's fixed cost.
+  bool KeepWatchers(size_t watchers) {
+    constexpr size_t kWatcherBytes = 300;
+    constexpr size_t kFreeBytes = 2 << 10;
+    const size_t bytes = watchers * (kWatcherBytes + static_cast<size_t>(mean_key_bytes_));
+    const auto counted = static_cast<ptrdiff_t>(bytes - std::min(bytes, kFreeBytes));
+    if (!writer_.Keep(counted - kept_bytes_)) return false;
+    kept_bytes_ = counted;
+    return true;
+  }
+
+  /// Whether the client has room for the events. A revision is never split, so a batch can be large.
+  bool Fits(const std::vector<mvcc::WatchBatch>& batches) {
+    constexpr size_t kSmallBytes = 128 << 10;
+    if (client_ == nullptr || !client_->admission().tight()) return true;
+    size_t bytes = 0;
+    for (const mvcc::WatchBatch& batch : batches) {
+      for (const Bytes& event : batch.events) bytes += event.share();
+    }
+    return bytes <= kSmallBytes || writer_.info().client()->Fits(bytes);
   }
 
   /// The watch's own errors are told as they are, others as a call's.
@@ -256,8 +294,9 @@ class WatchHandler final : public grpc::StreamHandler {
     if (ended_) return;
     size_t events = 0;
     MonotonicTime begin;
-    while (writer_.buffered() < http::ResponseWriter::kHighWater) {
-      reads::WatchStream::Taken taken = stream_->Take(http::ResponseWriter::kHighWater - writer_.buffered());
+    size_t bytes = 0;
+    for (size_t room = writer_.Room(); room > 0; room = writer_.Room()) {
+      reads::WatchStream::Taken taken = stream_->Take(room, /*hold=*/true);
       for (const int64_t id : taken.forbidden) {
         options_.erase(id);
         Send({.revision = core_->member().current_revision(),
@@ -266,10 +305,15 @@ class WatchHandler final : public grpc::StreamHandler {
               .cancel_reason = ReasonOf(taken.why)});
       }
       if (taken.batches.empty()) break;
+      if (!Fits(taken.batches)) {
+        client_->CountRefusal();
+        return End(StreamOverloadError());
+      }
       if (events == 0) begin = core_->Now();
       const uint64_t term = core_->member().status().term;
       for (mvcc::WatchBatch& batch : taken.batches) {
         events += std::max<size_t>(batch.event_count, 1);
+        bytes += batch.bytes;
         SendBatch(term, std::move(batch));
       }
     }
@@ -278,6 +322,10 @@ class WatchHandler final : public grpc::StreamHandler {
     const std::chrono::nanoseconds elapsed = core_->Now() - begin;
     metrics_->watch.Observe(elapsed);
     metrics_->per_event.Observe(elapsed / static_cast<int64_t>(events));
+    if (client_ == nullptr) return;
+    client_->Count({.cost = admission::kRequestCost + admission::TransferCost(bytes),
+                    .sent_bytes = static_cast<int64_t>(bytes)},
+                   begin, [this] { return std::string_view(prefix_); });
   }
 
   void SendBatch(uint64_t term, mvcc::WatchBatch batch) {
@@ -331,6 +379,11 @@ class WatchHandler final : public grpc::StreamHandler {
   WatchDirectory* const directory_;
   StreamCounter counter_;
   const size_t fragment_bytes_;
+
+  admission::Client* const client_ = core_->ClientOf(writer_.info());
+  std::string prefix_;  // of the newest watcher; the stream's usage is counted there
+  double mean_key_bytes_ = 0;
+  ptrdiff_t kept_bytes_ = 0;
 
   bool ended_ = false;
   absl::flat_hash_map<int64_t, WatchOptions> options_;  // of those that have any

@@ -12,6 +12,7 @@
 #include "boost/beast/http/status.hpp"
 #include "fmt/format.h"
 #include "http/http1/head.h"
+#include "http/request_memory.h"
 #include "http/text.h"
 
 namespace kvorum::http {
@@ -189,7 +190,8 @@ class Http1Session::Parser final : public beast::http::basic_parser<true> {
 
 class Http1Session::Exchange final : public ResponseWriter {
  public:
-  explicit Exchange(Http1Session* session) : parser(session->TakeRequest()), session_(session) {
+  explicit Exchange(Http1Session* session)
+      : parser(session->TakeRequest()), memory(session), session_(session) {
     parser.header_limit(UINT32_MAX);  // FeedHead keeps to the limit
     parser.body_limit(boost::none);
   }
@@ -233,6 +235,7 @@ class Http1Session::Exchange final : public ResponseWriter {
     session_->output_.Append(data, 0, size);
     if (chunked_) Put("\r\n");
     if (buffered() >= kHighWater) over_high_water = true;
+    session_->ReportMemory();
     session_->host_->WantFlush();
   }
 
@@ -261,6 +264,14 @@ class Http1Session::Exchange final : public ResponseWriter {
 
   size_t buffered() const override { return session_->output_.size(); }
 
+  size_t Room() override {
+    if (Over()) return 0;
+    if (!session_->tight()) return ResponseWriter::Room();
+    if (buffered() == 0) return kTightRoomBytes;
+    over_high_water = true;
+    return 0;
+  }
+
   void PauseInput() override { input_paused_ = true; }
   void ResumeInput() override {
     if (Over() || !std::exchange(input_paused_, false)) return;
@@ -268,17 +279,19 @@ class Http1Session::Exchange final : public ResponseWriter {
     session_->host_->WantFlush();
   }
   bool only_waits() const { return long_wait() && !head_sent; }
-  bool input_paused() const { return input_paused_ && !ended; }
+  bool input_paused() const { return (input_paused_ || memory.waiting()) && !ended; }
 
-  bool Keep(ptrdiff_t bytes) override {
-    constexpr size_t kKeptLimit = 64 << 20;
-    if (bytes > 0 && kept_ + static_cast<size_t>(bytes) > kKeptLimit) return false;
-    kept_ += static_cast<size_t>(bytes);
-    return true;
+  bool Keep(ptrdiff_t bytes) override { return memory.Keep(bytes); }
+  void ExpectInput(size_t bytes) override {
+    memory.Expect(bytes, loop(), [this] {
+      resumed = true;
+      session_->host_->WantFlush();
+    });
   }
 
   HeadEnd head_end;
   Parser parser;
+  RequestMemory memory;
   std::unique_ptr<RequestSink> sink;
   bool is_head = false;  // known from the first bytes, so also of a request that is malformed
   bool started = false;
@@ -378,14 +391,14 @@ class Http1Session::Exchange final : public ResponseWriter {
   bool chunked_ = false;
   bool input_paused_ = false;
   std::optional<uint64_t> length_;  // still to come, where it was announced
-  size_t kept_ = 0;
 
  public:
   bool continued = false;  // "100 Continue" was sent
 };
 
 Http1Session::Http1Session(SessionHost* host, const ServerOptions& options, MonotonicTime now)
-    : host_(host),
+    : Session(*host, options),
+      host_(host),
       secure_(host->secure()),
       common_name_(host->common_name()),
       options_(options),
@@ -397,6 +410,7 @@ Http1Session::~Http1Session() { Abort(); }
 void Http1Session::Receive(std::string_view data, MonotonicTime now) {
   if (closing_ && exchange_ == nullptr) return;
   now_ = now;
+  sweeps_without_input_ = 0;
   if (pending_.empty()) {
     data.remove_prefix(Process(data));
     pending_.append(data);
@@ -479,6 +493,7 @@ bool Http1Session::Feed(std::string_view* input) {
     return false;
   const size_t used = exchange.parser.put(boost::asio::const_buffer(input->data(), input->size()), error);
   input->remove_prefix(used);
+  exchange.memory.OnInput(used);
   exchange.parser.wants_more = error == beast::http::error::need_more;
   if (exchange.parser.wants_more) return false;
   if (error) {
@@ -516,12 +531,15 @@ void Http1Session::StartExchange() {
   request.protocol = Protocol::kHttp1;
   request.remote = request.Keep(host_->remote());
   request.secure = secure_;
+  request.client = client();
   if (!common_name_.empty()) request.common_name = request.Keep(common_name_);
   exchange.started = true;
   exchange.sink = SelectHandler(options_, request)->Start(request, exchange);
   KVORUM_CHECK(exchange.sink != nullptr, "a handler returned no sink");
   if (exchange.ended) return;
   parser.sink = exchange.sink.get();
+  exchange.ExpectInput(
+      std::min<uint64_t>(parser.content_length().value_or(0), RequestMemory::kMaxAnnouncedBytes));
   if (parser.expects_continue && parser.minor_version >= 1 && !parser.is_done() && !exchange.head_sent) {
     exchange.continued = true;
     output_.Append("HTTP/1.1 100 Continue\r\n\r\n");
@@ -640,6 +658,19 @@ std::optional<MonotonicTime> Http1Session::Tick(MonotonicTime now) {
   exchange_.reset();
   host_->WantFlush();
   return std::nullopt;
+}
+
+bool Http1Session::DropStalled(int sweeps) {
+  if (exchange_ == nullptr || exchange_->ended || !exchange_->memory.awaits_input()) {
+    sweeps_without_input_ = 0;
+    return false;
+  }
+  if (sweeps_without_input_++ < sweeps) return false;
+  exchange_->sink->OnAbort();
+  exchange_.reset();
+  closing_ = true;
+  host_->WantFlush();
+  return true;
 }
 
 void Http1Session::Abort() {

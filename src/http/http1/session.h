@@ -25,6 +25,7 @@ class Http1Session final : public Session {
   void Drain() override;
   std::optional<MonotonicTime> Tick(MonotonicTime now) override;
   void Abort() override;
+  bool DropStalled(int sweeps) override;
 
  private:
   class Parser;
@@ -56,6 +57,7 @@ class Http1Session final : public Session {
   bool broken_ = false;                           // an exchange was broken off
   bool draining_ = false;
   bool aborted_ = false;
+  int sweeps_without_input_ = 0;
   bool answered_ = false;        // a request, once
   MonotonicTime now_;            // of the input being processed
   MonotonicTime waiting_since_;  // for the head of a request

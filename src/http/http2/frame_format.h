@@ -50,6 +50,7 @@ enum class Setting : uint16_t {
 enum class Error : uint32_t {
   kNone = 0,
   kProtocol = 1,
+  kInternal = 2,
   kFlowControl = 3,
   kStreamClosed = 5,
   kFrameSize = 6,

@@ -83,7 +83,20 @@ void Http2Sender::SendHead(Response& response, int status, const Headers& header
   SendBlock(response.id_, end);
   if (!end) return;
   response.state_ = Response::State::kComplete;
+  response.unlink();
   Schedule(response);
+}
+
+void Http2Sender::AwaitTurn(Response& response) {
+  response.turn_ = Response::Turn::kAwaited;
+  Schedule(response);
+}
+
+void Http2Sender::EndTurn(Response& response) {
+  if (response.has_turn()) response.turn_ = Response::Turn::kNone;
+  if (response.body_.size() == 0 || !response.is_linked()) return;
+  response.unlink();
+  sending_.push_front(response);
 }
 
 void Http2Sender::Queue(Response& response, Bytes data) {
@@ -129,7 +142,8 @@ void Http2Sender::Forget(Response& response) {
 
 void Http2Sender::Schedule(Response& response) {
   if (response.is_linked()) return;
-  if (response.body_.size() > 0) {
+  const bool awaits = response.turn_ == Response::Turn::kAwaited && response.state_ == Response::State::kOpen;
+  if (response.body_.size() > 0 || awaits) {
     if (WindowOf(response) > 0) sending_.push_back(response);
   } else if (response.state_ != Response::State::kOpen) {
     ending_.push_back(response);
@@ -141,8 +155,12 @@ Http2Sender::Response* Http2Sender::SendNext(size_t limit) {
   if (!ends && (!HasMore() || output_.size() >= limit)) return nullptr;
   Response& response = (ends ? ending_ : sending_).front();
   response.unlink();
+  if (!ends && response.body_.size() == 0) {
+    response.turn_ = Response::Turn::kGiven;
+    return &response;
+  }
   if (!ends) SendData(response, !response.trailers_.empty());
-  if (response.body_.size() > 0) {
+  if (response.body_.size() > 0 || response.state_ == Response::State::kOpen) {
     Schedule(response);
   } else if (response.state_ == Response::State::kEnding) {
     SendEnd(response, response.trailers_);

@@ -31,13 +31,17 @@ class Http2Sender {
     /// Its last frame is in the output.
     bool complete() const { return state_ == State::kComplete || was_reset(); }
     bool was_reset() const { return state_ == State::kReset; }
+    /// SendNext has just given it the turn that it waited for.
+    bool has_turn() const { return turn_ == Turn::kGiven; }
 
    private:
     friend class Http2Sender;
     enum class State : uint8_t { kOpen, kEnding, kComplete, kReset };
+    enum class Turn : uint8_t { kNone, kAwaited, kGiven };
 
     const uint32_t id_;
     State state_ = State::kOpen;
+    Turn turn_ = Turn::kNone;
     int64_t credit_ = 0;  // its window, less the initial one
     BytesQueue body_;
     Headers trailers_;  // while they wait for the body
@@ -67,6 +71,17 @@ class Http2Sender {
   void Reset(Response& response, http2::Error error);
   /// Drops what is not sent. Before a response is destroyed.
   void Forget(Response& response);
+
+  /// Lets a response take turns before it has the data: once its body is empty and the windows are open,
+  /// SendNext returns it with has_turn(). What it queues until EndTurn is sent next.
+  void AwaitTurn(Response& response);
+  void EndTurn(Response& response);
+  /// The most that the next frame of a response can carry.
+  int64_t FrameRoom(const Response& response) const {
+    return std::min(WindowFor(response), static_cast<int64_t>(frame_bytes_));
+  }
+  /// The response's own window holds it back.
+  bool IsBlocked(const Response& response) const { return WindowOf(response) <= 0; }
 
   /// Goes on with one response, and returns it; each is returned once when it is complete. Null: there is
   /// nothing to send, or only data while the output has `limit` bytes.
@@ -109,7 +124,7 @@ class Http2Sender {
   OutputQueue& output_;
   HpackEncoder encoder_;
   std::string block_;  // empty between calls
-  List sending_;       // have data, and had a window for it
+  List sending_;       // have data or await a turn, and had a window
   List ending_;        // have no data left, and were not returned as complete
   size_t queued_bytes_ = 0;
   int64_t window_ = http2::kDefaultWindow;

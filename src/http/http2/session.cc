@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "http/text.h"
 
 namespace kvorum::http {
 
@@ -11,7 +12,9 @@ namespace {
 /// Replies that wait in memory; above it, requests of this connection wait until half of it has drained.
 constexpr size_t kQueuedLimit = 16 << 20;
 constexpr size_t kParkedLimit = 1024;
-/// Open streams, whatever the option says: each costs about 2 KiB.
+/// What an open stream costs with its handler's state, apart from its headers and bodies.
+constexpr size_t kStreamBytes = 3 << 10;
+/// Open streams, whatever the option says.
 constexpr size_t kStreamLimit = 65536;
 /// Bytes of headers that open streams hold.
 constexpr size_t kHeldHeadersLimit = 32 << 20;
@@ -33,7 +36,8 @@ constexpr std::string_view kKeepalivePing = "is alive";
 }  // namespace
 
 Http2Session::Http2Session(SessionHost* host, const ServerOptions& options, MonotonicTime now)
-    : host_(host),
+    : Session(*host, options),
+      host_(host),
       secure_(host->secure()),
       common_name_(host->common_name()),
       options_(options),
@@ -42,7 +46,7 @@ Http2Session::Http2Session(SessionHost* host, const ServerOptions& options, Mono
       last_input_(now),
       idle_frames_(kIdleFramesBurst, kIdleFramesPerSecond) {
   std::vector<std::pair<http2::Setting, uint32_t>> settings = {
-      {http2::Setting::kInitialWindowSize, Http2Stream::Window::kSize},
+      {http2::Setting::kInitialWindowSize, static_cast<uint32_t>(FirstStreamWindow())},
       {http2::Setting::kMaxHeaderListSize, static_cast<uint32_t>(options.max_header_bytes)},
   };
   if (options.max_concurrent_streams != UINT32_MAX) {
@@ -164,6 +168,30 @@ void Http2Session::Abort() {
     stream->ended_ = true;
   }
   streams_.clear();
+}
+
+size_t Http2Session::ExchangeBytes() const {
+  return streams_.size() * kStreamBytes + held_header_bytes_ + sender_.queued_bytes() -
+         std::min(shared_bytes_, sender_.queued_bytes());
+}
+
+bool Http2Session::DropStalled(int sweeps) {
+  const bool sends = std::exchange(sent_since_sweep_, false);
+  std::vector<uint32_t> stalled;
+  for (const auto& [id, stream] : streams_) {
+    // On a slow connection, a stream can wait long for its turn without being stalled.
+    const bool unread = stream->queued_bytes() > 0 && (!sends || sender_.IsBlocked(*stream));
+    if (!unread && !(stream->listens() && stream->memory_.awaits_input())) {
+      stream->stalled_sweeps_ = 0;
+    } else if (stream->stalled_sweeps_++ >= sweeps) {
+      stalled.push_back(id);
+    }
+  }
+  std::ranges::sort(stalled);
+  // Clients resume a watch after this error, and do not take it to mean that a write had no effect.
+  for (const uint32_t id : stalled) Refuse(*Find(id), http2::Error::kInternal);
+  host_->WantFlush();
+  return !stalled.empty();
 }
 
 // ---- Frames of the connection.
@@ -313,6 +341,8 @@ void Http2Session::OnRequestHead(Http2Stream& stream, bool end) {
   request.protocol = Protocol::kHttp2;
   request.remote = request.Keep(host_->remote());
   request.secure = secure_;
+  request.client = client();
+  ReportMemory();
   if (!common_name_.empty()) request.common_name = request.Keep(common_name_);
   if (request.authority.empty()) {
     if (const std::string_view* host = request.Find("host")) request.authority = *host;
@@ -335,6 +365,11 @@ void Http2Session::StartRequest(Http2Stream& stream) {
   stream.sink_ = handler->Start(*stream.request_, stream);
   KVORUM_CHECK(stream.sink_ != nullptr, "a handler returned no sink");
   if (draining_ && stream.listens()) stream.sink_->OnDrain();
+  if (handler == options_.grpc_handler || !stream.listens()) return;  // each message has its own length
+  const std::string_view* length = stream.request_->Find("content-length");
+  if (uint64_t bytes = 0; length != nullptr && ParseDecimal(*length, &bytes)) {
+    stream.ExpectInput(std::min<uint64_t>(bytes, RequestMemory::kMaxAnnouncedBytes));
+  }
 }
 
 void Http2Session::StartParked() {
@@ -376,6 +411,8 @@ void Http2Session::OnData(uint32_t id, std::string_view piece) {
   if (Http2Stream* const stream = Find(id)) {
     // Bounded by the windows, which are not given back yet.
     if (stream->parked_) return void(stream->parked_body_.append(piece));
+    stream->stalled_sweeps_ = 0;
+    stream->memory_.OnInput(piece.size());
     if (stream->listens()) stream->sink_->OnData(piece);
     stream->Consume(piece.size());
   }
@@ -410,6 +447,13 @@ bool Http2Session::CheckOpened(uint32_t id) {
 }
 
 void Http2Session::OnSent(Http2Stream& stream) {
+  sent_since_sweep_ = true;
+  stream.stalled_sweeps_ = 0;
+  stream.SetSharedBytes(std::min(stream.shared_bytes_, stream.queued_bytes()));
+  if (stream.has_turn()) {
+    if (stream.listens()) stream.sink_->OnWritable();
+    return sender_.EndTurn(stream);
+  }
   if (stream.complete()) {
     // The rest of the request, if there is one, is not wanted.
     return stream.received_end_ ? Close(stream) : Refuse(stream, http2::Error::kNone);

@@ -28,10 +28,15 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   void Drain() override;
   std::optional<MonotonicTime> Tick(MonotonicTime now) override;
   void Abort() override;
+  bool DropStalled(int sweeps) override;
 
  private:
   friend class Http2Stream;
   using Window = ReceiveWindow<4 << 20>;
+
+  size_t ExchangeBytes() const override;
+  /// With admission, a large request gets a larger window when its memory is reserved.
+  size_t FirstStreamWindow() const { return client() != nullptr ? 64 << 10 : Http2Stream::Window::kSize; }
 
   void OnDataBegin(uint32_t id, size_t length, size_t content) override;
   void OnData(uint32_t id, std::string_view piece) override;
@@ -93,7 +98,8 @@ class Http2Session final : public Session, private Http2FrameReader::Visitor {
   Http2Stream* last_found_ = nullptr;
   uint32_t last_id_ = 0;           // that the client has opened
   uint32_t last_accepted_id_ = 0;  // for GOAWAY
-  size_t kept_bytes_ = 0;          // what sinks keep of requests
+  size_t shared_bytes_ = 0;        // of all streams
+  bool sent_since_sweep_ = false;
   size_t held_header_bytes_ = 0;
   std::vector<Http2Stream*> parked_;
 

@@ -6,13 +6,17 @@
 namespace kvorum::http {
 
 Http2Stream::Http2Stream(Http2Session* session, uint32_t id)
-    : Response(id), session_(session), request_(std::make_shared<StoredRequest>()) {}
+    : Response(id),
+      session_(session),
+      request_(std::make_shared<StoredRequest>()),
+      window_(session->FirstStreamWindow()),
+      memory_(session) {}
 
 Http2Stream::~Http2Stream() {
   ended_ = true;
   sink_.reset();
   session_->sender_.Forget(*this);
-  session_->kept_bytes_ -= kept_;
+  SetSharedBytes(0);
   session_->held_header_bytes_ -= header_bytes_;
 }
 
@@ -63,9 +67,28 @@ void Http2Stream::Send(Bytes data) {
   // Also on a broken connection it counts as buffered, so that a producer stops.
   if (ended_ || no_body_ || session_->aborted_ || data.empty()) return;
   KVORUM_CHECK(head_sent_ || session_->broken_, "a body before the head");
+  SetSharedBytes(shared_bytes_ + data.size() - data.share());
   session_->sender_.Queue(*this, std::move(data));
   if (queued_bytes() >= kHighWater) over_high_water_ = true;
+  session_->ReportMemory();
   session_->host_->WantFlush();
+}
+
+void Http2Stream::SetSharedBytes(size_t bytes) {
+  session_->shared_bytes_ += bytes - std::exchange(shared_bytes_, bytes);
+}
+
+size_t Http2Stream::Room() {
+  constexpr int64_t kLeastRoomBytes = 4 << 10;
+  if (!MaySend()) return 0;
+  if (!session_->tight()) return ResponseWriter::Room();
+  if (has_turn() && queued_bytes() == 0) {
+    return static_cast<size_t>(
+        std::clamp<int64_t>(session_->sender_.FrameRoom(*this), kLeastRoomBytes, Session::kTightRoomBytes));
+  }
+  session_->sender_.AwaitTurn(*this);
+  session_->host_->WantFlush();
+  return 0;
 }
 
 void Http2Stream::End(const Headers& trailers) {
@@ -86,11 +109,14 @@ void Http2Stream::Abort(uint32_t http2_error_code) {
 }
 
 void Http2Stream::Consume(size_t size) {
-  if (input_paused_ && !ended_) {
+  if ((input_paused_ || memory_.waiting()) && !ended_) {
     withheld_ += size;
     return;
   }
-  const size_t increment = window_.Consume(size);
+  SendWindowUpdate(window_.Consume(size));
+}
+
+void Http2Stream::SendWindowUpdate(size_t increment) {
   if (increment == 0 || received_end_ || complete() || session_->broken_) return;
   session_->sender_.SendWindowUpdate(id(), increment);
   session_->host_->WantFlush();
@@ -101,12 +127,11 @@ void Http2Stream::ResumeInput() {
   Consume(std::exchange(withheld_, 0));
 }
 
-bool Http2Stream::Keep(ptrdiff_t bytes) {
-  constexpr size_t kKeptLimit = 64 << 20;
-  if (bytes > 0 && session_->kept_bytes_ + static_cast<size_t>(bytes) > kKeptLimit) return false;
-  kept_ += static_cast<size_t>(bytes);
-  session_->kept_bytes_ += static_cast<size_t>(bytes);
-  return true;
+void Http2Stream::ExpectInput(size_t bytes) {
+  memory_.Expect(bytes, loop(), [this] {
+    SendWindowUpdate(window_.Grow());
+    Consume(std::exchange(withheld_, 0));
+  });
 }
 
 }  // namespace kvorum::http

@@ -5,6 +5,7 @@
 
 #include "http/http2/rules.h"
 #include "http/http2/sender.h"
+#include "http/request_memory.h"
 #include "http/request_storage.h"
 
 namespace kvorum::http {
@@ -18,7 +19,10 @@ class ReceiveWindow {
  public:
   static constexpr size_t kSize = kBytes;
 
-  /// False: it had no right to send so much.
+  /// REQUIRES: size <= kSize
+  explicit ReceiveWindow(size_t size = kSize) : size_(size) {}
+
+  /// False: it had no right to send so much. A window that has yet to Grow is not enforced.
   bool Receive(size_t size) {
     received_ += size;
     return received_ <= kSize;
@@ -26,12 +30,15 @@ class ReceiveWindow {
   /// Returns the increment to send, or 0.
   size_t Consume(size_t size) {
     consumed_ += size;
-    if (consumed_ < kSize / 2) return 0;
+    if (consumed_ < size_ / 2) return 0;
     received_ -= consumed_;
     return std::exchange(consumed_, 0);
   }
+  /// To kSize. Returns the increment to send, or 0.
+  size_t Grow() { return kSize - std::exchange(size_, kSize); }
 
  private:
+  size_t size_;
   // Not given back yet.
   size_t received_ = 0;
   size_t consumed_ = 0;
@@ -51,9 +58,11 @@ class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
   void End(const Headers& trailers = {}) override;
   void Abort(uint32_t http2_error_code) override;
   size_t buffered() const override { return queued_bytes(); }
+  size_t Room() override;
   void PauseInput() override { input_paused_ = true; }
   void ResumeInput() override;
-  bool Keep(ptrdiff_t bytes) override;
+  bool Keep(ptrdiff_t bytes) override { return memory_.Keep(bytes); }
+  void ExpectInput(size_t bytes) override;
 
  private:
   friend class Http2Session;
@@ -63,6 +72,8 @@ class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
   void OnField(std::string_view name, std::string_view value);
   /// Gives back what `size` bytes took of the stream's window; later, while it holds back its input.
   void Consume(size_t size);
+  void SendWindowUpdate(size_t increment);
+  void SetSharedBytes(size_t bytes);
   /// The handler has it, and has not ended it.
   bool listens() const { return sink_ != nullptr && !ended_; }
   /// False where the handler's calls do nothing any more.
@@ -76,8 +87,10 @@ class Http2Stream final : public ResponseWriter, private Http2Sender::Response {
   std::unique_ptr<RequestSink> sink_;
 
   Window window_;
-  size_t kept_ = 0;      // see Keep
-  size_t withheld_ = 0;  // taken while paused: of the stream's window, not yet given back
+  RequestMemory memory_;
+  size_t shared_bytes_ = 0;  // the part of its queued bytes that others hold, too
+  int stalled_sweeps_ = 0;   // since data was last sent or received
+  size_t withheld_ = 0;      // taken while paused: of the stream's window, not yet given back
   bool input_paused_ = false;
   bool malformed_ = false;
   bool received_head_ = false;

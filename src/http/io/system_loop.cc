@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -41,8 +42,7 @@ struct SystemLoop::Impl {
 
   // Owned by the loop's thread. The memory of those that ran is that of the next ones.
   std::vector<Task> running;
-  std::vector<Task> put_off;
-  std::vector<Task> running_put_off;
+  std::deque<Task> put_off;
   bool over = false;
   std::thread thread;
 
@@ -54,7 +54,7 @@ struct SystemLoop::Impl {
 
   /// False: nothing is left. What goes may own what leaves something more.
   bool LetGo() {
-    const std::vector<Task> off = std::exchange(put_off, {});
+    const std::deque<Task> off = std::exchange(put_off, {});
     const std::vector<std::shared_ptr<TurnEnd>> ends = loop->TakeTurnEnds();
     absl::ReleasableMutexLock lock(&mutex);
     const std::vector<Task> posted = std::exchange(queue, {});
@@ -68,7 +68,8 @@ struct SystemLoop::Impl {
     // is something to send.
     int last_rounds = 16;
     do {
-      running_put_off.swap(put_off);
+      const size_t due = put_off.size();
+      const MonotonicTime begun = due > 1 ? loop->clock().Now() : MonotonicTime();
       const std::optional<std::chrono::nanoseconds> timeout = Timeout();
       {
         Turn turn(*loop);
@@ -77,7 +78,7 @@ struct SystemLoop::Impl {
         poller.Dispatch();
       }
       RunPosted();
-      RunPutOff();
+      RunPutOff(due, begun);
     } while (!IsOver() || (!put_off.empty() && last_rounds-- > 0));
   }
 
@@ -85,7 +86,7 @@ struct SystemLoop::Impl {
   std::optional<std::chrono::nanoseconds> Timeout() {
     constexpr std::chrono::nanoseconds kNone{0};
     absl::MutexLock lock(&mutex);
-    if (!queue.empty() || stopping || !running_put_off.empty()) return kNone;
+    if (!queue.empty() || stopping || !put_off.empty()) return kNone;
     asleep = true;
     const std::optional<MonotonicTime> earliest = timers.Earliest();
     if (!earliest) return std::nullopt;
@@ -126,13 +127,24 @@ struct SystemLoop::Impl {
     }
   }
 
-  void RunPutOff() {
-    for (Task& task : running_put_off) {
-      Turn turn(*loop);
-      task();
-      task = nullptr;
+  /// Runs up to `due` tasks, for as long as the rest of this round has taken, and at least for a slice. Busy
+  /// connections so get half of the time, and however many they are, the others wait only for a slice.
+  void RunPutOff(size_t due, MonotonicTime round_begun) {
+    constexpr std::chrono::nanoseconds kSlice = std::chrono::microseconds(500);
+    MonotonicTime end;
+    if (due > 1) {
+      const MonotonicTime now = loop->clock().Now();
+      end = now + std::max<std::chrono::nanoseconds>(kSlice, now - round_begun);
     }
-    running_put_off.clear();
+    while (due-- > 0) {
+      {
+        Turn turn(*loop);
+        Task task = std::move(put_off.front());
+        put_off.pop_front();
+        task();
+      }
+      if (due > 0 && loop->clock().Now() >= end && !IsOver()) return;
+    }
   }
 
   bool IsOver() {

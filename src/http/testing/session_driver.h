@@ -67,6 +67,15 @@ class SessionDriver final : private SessionHost {
       Flush();
     });
   }
+  /// As a connection does at intervals.
+  bool DropStalled(int sweeps) {
+    bool dropped = false;
+    RunOn(loop_, [&] {
+      dropped = session_->DropStalled(sweeps);
+      Flush();
+    });
+    return dropped;
+  }
   /// What handlers did since the last step is sent.
   void Pump() {
     RunOn(loop_, [&] { Flush(); });
@@ -116,6 +125,7 @@ class SessionDriver final : private SessionHost {
       session_->Written();
       more = more || flush_wanted_;
     }
+    session_->ReportMemory();
   }
 
   Loop& loop_;

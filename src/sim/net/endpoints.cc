@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "admission/admission.h"
 #include "api/admin/handlers.h"
 #include "api/v2/handler.h"
 #include "health/report_format.h"
@@ -117,8 +118,15 @@ void Endpoints::ServeClients(member::Member* member) {
                                           .stats = &transport_->stats(),
                                           .password_executor = parts_.bulk,
                                           .metrics = parts_.metrics}));
+  admission::Options limits{.clock = &parts_.client_loop->clock()};
+  if (parts_.overloaded) {
+    limits.memory_bytes = 1;
+    limits.write_window = 10;
+  }
   client_server_ = Listen(kClientPort, parts_.client_loop,
-                          {.grpc_handler = grpc_.get(), .handler = handlers_.back().get()});
+                          {.grpc_handler = grpc_.get(),
+                           .handler = handlers_.back().get(),
+                           .admission = std::make_shared<admission::Admission>(limits)});
 }
 
 void Endpoints::Close() {

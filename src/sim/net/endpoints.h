@@ -37,6 +37,7 @@ class Endpoints {
     SimExecutor* bulk = nullptr;
     SimExecutor* snapshots = nullptr;
     bool compression = false;
+    bool overloaded = false;  ///< see Plan
     /// Null without --join.
     std::function<std::optional<member::Greeting>(const member::Greeting&)> greet;
   };

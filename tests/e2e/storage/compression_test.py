@@ -236,7 +236,7 @@ def memory_is_bounded_by_plain_sizes():
                 answer = call(member, "kv/range", everything | {"sort_target": target, "sort_order": order, "limit": 2})
             assert [(plain(one["key"]), plain(one["value"])) for one in answer["kvs"]] == [(f"big/{key:03}", value) for key in keys]
             assert answer["more"] and answer["count"] == "300"
-        with at_most(250):  # a client that is slow costs the rest of the answer once
+        with at_most(100):
             assert member.client().prefix("big/0") == {f"big/{key:03}": value for key in range(100)}
         watch = member.client().connect(cluster.PATIENCE)
         watch.request("POST", "/v3/watch", json.dumps({"create_request": everything | {"prev_kv": True}}))

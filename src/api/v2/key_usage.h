@@ -1,0 +1,24 @@
+#pragma once
+
+#include <string_view>
+
+#include "admission/client.h"
+#include "api/v2/key_request.h"
+
+namespace kvorum::api_v2 {
+
+/// Encoding JSON takes a few times as long as sending it.
+inline admission::Usage UsageOfJson(int64_t requests, size_t bytes) {
+  return {.requests = requests,
+          .cost = admission::kRequestCost + 3 * admission::TransferCost(bytes),
+          .sent_bytes = static_cast<int64_t>(bytes)};
+}
+
+/// Counts usage for `kvorumctl top`. `client` may be null. `path` is the key as the store names it.
+inline void CountUsage(admission::Client* client, std::string_view path, const admission::Usage& usage,
+                       MonotonicTime now) {
+  if (client == nullptr) return;
+  client->Count(usage, now, [path] { return path.substr(std::min(path.size(), kClientsRoot.size())); });
+}
+
+}  // namespace kvorum::api_v2

@@ -1,0 +1,49 @@
+#include "api/v3/first_key.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+#include "base/wire.h"
+
+namespace kvorum::api_v3 {
+namespace {
+
+constexpr uint32_t kAnyField = 0;
+
+/// The first field of bytes with that number; its number is 0 if there is none.
+wire::Field FirstField(std::string_view message, uint32_t number) {
+  wire::Reader reader(message);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.type == wire::Type::kLength && (number == kAnyField || field.number == number)) return field;
+  }
+  return {};
+}
+
+std::string_view FirstKeyOfTxn(std::string_view txn) {
+  constexpr uint32_t kCompare = 1;
+  constexpr uint32_t kCompareKey = 3;
+  constexpr uint32_t kNestedTxn = 4;
+  for (;;) {
+    const wire::Field first = FirstField(txn, kAnyField);
+    if (first.number == kCompare) return FirstField(first.bytes, kCompareKey).bytes;
+    const wire::Field operation = FirstField(first.bytes, kAnyField);
+    if (operation.number != kNestedTxn) return FirstField(operation.bytes, 1).bytes;
+    txn = operation.bytes;
+  }
+}
+
+}  // namespace
+
+std::string_view FirstKeyOf(std::string_view method, std::string_view request) {
+  static constexpr std::array<std::string_view, 8> kBeginWithKey = {
+      "/etcdserverpb.KV/Range",          "/etcdserverpb.KV/RangeStream",  "/etcdserverpb.KV/Put",
+      "/etcdserverpb.KV/DeleteRange",    "/v3lockpb.Lock/Lock",           "/v3lockpb.Lock/Unlock",
+      "/v3electionpb.Election/Campaign", "/v3electionpb.Election/Leader",
+  };
+  if (method == "/etcdserverpb.KV/Txn") return FirstKeyOfTxn(request);
+  if (std::ranges::find(kBeginWithKey, method) == kBeginWithKey.end()) return {};
+  return FirstField(request, 1).bytes;
+}
+
+}  // namespace kvorum::api_v3

@@ -1,0 +1,144 @@
+// How a call's write gets into the Raft log: the functions Propose and ProposeAs of call.h.
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/container/inlined_vector.h"
+#include "api/v3/call.h"
+#include "api/v3/inner_calls.h"
+#include "api/v3/turns.h"
+
+namespace kvorum::api_v3 {
+namespace {
+
+using AfterWrite = absl::AnyInvocable<void(Call, apply::Result)>;
+
+/// No memory is reserved for a smaller response.
+constexpr size_t kSmallResponseBytes = 8 << 10;
+
+/// The writes that one turn of a loop has read. They go to the member together, so that the first one does
+/// not wake its threads and start a write of the log by itself.
+class TurnProposals final : public http::TurnEnd {
+ public:
+  explicit TurnProposals(member::Member& member) : member_(member) {}
+
+  /// On `loop`.
+  static void Add(http::Loop& loop, member::Member& member, member::Proposal proposal) {
+    thread_local std::weak_ptr<TurnProposals> newest;  // the loop holds it until the turn ends
+    std::shared_ptr<TurnProposals> batch = newest.lock();
+    if (batch == nullptr || &batch->member_ != &member) {
+      newest = batch = std::make_shared<TurnProposals>(member);
+      loop.AtTurnEnd(batch);
+    }
+    batch->proposals_.push_back(std::move(proposal));
+    if (batch->proposals_.size() == kMost) batch->OnTurnEnd();
+  }
+
+  void OnTurnEnd() override {
+    member_.writes().ProposeAll({proposals_.data(), proposals_.size()});
+    proposals_.clear();
+  }
+
+ private:
+  /// In a long turn, the disk should not stand idle.
+  static constexpr size_t kMost = 32;
+
+  member::Member& member_;
+  absl::InlinedVector<member::Proposal, kMost> proposals_;
+};
+
+/// For an inner call that wants to know it. On the apply thread.
+void AwaitLateResult(const Call& call, apply::RequestId id) {
+  const LateResult* const wanted = LateResultOf(call.info());
+  if (wanted == nullptr) return;
+  call.member().writes().AwaitOverdue(id, kCleanupTime,
+                                      [&loop = call.loop(), late = *wanted](apply::Result result) mutable {
+                                        loop.Post([late = std::move(late), result = std::move(result)] {
+                                          if (result.status.ok()) late(result);
+                                        });
+                                      });
+}
+
+void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& request, size_t response_bytes,
+                Ticket ticket, AfterWrite then) {
+  if (response_bytes > kSmallResponseBytes && !call.Reserve(response_bytes)) return call.Refuse();
+  member::Member& member = call.member();
+  const MonotonicTime deadline = call.Deadline();
+  http::Loop& home = call.loop();
+  member::Proposal proposal =
+      member.writes().NewProposal(request, caller, deadline,
+                                  [call = std::move(call), ticket = std::move(ticket),
+                                   then = std::move(then)](apply::Result result) mutable {
+                                    call.NoteApplied(result.index);
+                                    if (result.overdue) {
+                                      ticket.Abandon();  // the entry may still be in the backlog
+                                      AwaitLateResult(call, *result.overdue);
+                                    }
+                                    http::Loop& loop = call.loop();
+                                    loop.Post([call = std::move(call), ticket = std::move(ticket),
+                                               then = std::move(then), result = std::move(result)]() mutable {
+                                      ticket = {};
+                                      if (!result.status.ok()) return call.Fail(result.status);
+                                      then(std::move(call), std::move(result));
+                                    });
+                                  });
+  TurnProposals::Add(home, member, std::move(proposal));
+}
+
+void ReplyWithResult(Call call, const apply::Result& result) {
+  // A few single keys are not measured in advance, and their values can be large.
+  if (result.body.size() > kSmallResponseBytes && call.info().client() != nullptr &&
+      call.info().client()->overdrawn()) {
+    return call.FailWith(absl::ResourceExhaustedError(
+        "etcdserver: the request was applied, but the member has no memory for its response"));
+  }
+  call.Reply(result.revision, result.term, result.body);
+}
+
+}  // namespace
+
+void Propose(Call call, apply::RequestKind kind, std::string_view encoded, const ApplyEstimate& estimate) {
+  Propose(std::move(call), kind, encoded, &ReplyWithResult, estimate);
+}
+
+void Propose(Call call, apply::RequestKind kind, std::string_view encoded, AfterWrite then,
+             const ApplyEstimate& estimate) {
+  auth::Identity caller;
+  if (call.core().gate().closed()) {
+    absl::StatusOr<auth::Identity> known = call.Identify();
+    if (!known.ok()) return call.Fail(known.status());
+    caller = *std::move(known);
+  }
+  ProposeAs(std::move(call), caller, kind, encoded, std::move(then), estimate);
+}
+
+void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, std::string_view encoded,
+               AfterWrite then, const ApplyEstimate& estimate) {
+  if (call.client() == nullptr) {
+    return ProposeNow(std::move(call), caller, {kind, encoded}, 0, Ticket(), std::move(then));
+  }
+  const admission::Cost cost = admission::WriteCost(estimate.changed_keys, encoded.size()) +
+                               admission::ReadCost(estimate.reads.keys, estimate.reads.bytes);
+  const auto response_bytes = static_cast<size_t>(estimate.reads.bytes);
+  admission::Turnstile& writes = call.client()->admission().writes();
+  if (std::optional<Ticket> ticket = writes.TryEnter(cost, call.ready())) {
+    call.AddWrite(cost, encoded.size());
+    return ProposeNow(std::move(call), caller, {kind, encoded}, response_bytes, *std::move(ticket),
+                      std::move(then));
+  }
+  const MonotonicTime deadline = call.Deadline();
+  // Usually the call has these bytes already.
+  std::optional<std::string> copy;
+  if (encoded != call.request()) copy.emplace(encoded);
+  AwaitTurn(std::move(call), writes, cost, deadline,
+            [user = std::string(caller.user), revision = caller.revision, kind, copy = std::move(copy), cost,
+             response_bytes, then = std::move(then)](Call admitted, Ticket ticket) mutable {
+              const std::string_view body = copy ? std::string_view(*copy) : admitted.request();
+              admitted.AddWrite(cost, body.size());
+              ProposeNow(std::move(admitted), {.user = user, .revision = revision}, {kind, body},
+                         response_bytes, std::move(ticket), std::move(then));
+            });
+}
+
+}  // namespace kvorum::api_v3

@@ -1,0 +1,106 @@
+"""What one client sees of a member's memory budget and fair queues."""
+
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import os
+import selectors
+import signal
+import socket
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from calls import call, metric
+
+import cluster
+from cluster import Cluster, plain, text64, wait_until
+
+SMALL_BUDGET = "--memory-budget-bytes=32MiB"
+KEYS = 200
+VALUE_BYTES = 100_000
+
+
+def begin_slow_list(member):
+    """Returns the values and the unread response, once the member holds no page of the database for it."""
+    values = {f"list/{number:03}": str(number % 10) * VALUE_BYTES for number in range(KEYS)}
+    client = member.client()
+    for key, value in values.items():
+        client.put(key, value)
+    connection = client.connect(cluster.PATIENCE)
+    connection.request("POST", "/v3/kv/range", json.dumps({"key": text64("list/"), "range_end": text64("list0")}))
+    response = connection.getresponse()
+    wait_until(lambda: metric(member, "etcd_mvcc_db_open_read_transactions") == 0, "the slow reader holds no read transaction")
+    assert metric(member, "kvorum_client_memory_bytes") < 1 << 20
+    return values, response
+
+
+def a_slow_reader_gets_the_revision_that_it_asked_for():
+    with Cluster(["kvorum"]) as running:
+        (member,) = running.start().members
+        values, response = begin_slow_list(member)
+        member.client().put(f"list/{KEYS - 1}", "changed")
+        member.client().put("list/999", "added")
+        call(member, "kv/deleterange", {"key": text64(f"list/{KEYS - 2}")})
+        assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
+
+
+def a_compaction_fails_a_slow_reader_cleanly():
+    with Cluster(["kvorum"]) as running:
+        (member,) = running.start().members
+        _, response = begin_slow_list(member)
+        call(member, "kv/compaction", {"revision": member.client().put(f"list/{KEYS - 1}", "changed"), "physical": True})
+        try:
+            response.read()
+        except (http.client.IncompleteRead, ConnectionResetError):
+            return
+        raise AssertionError("the response is complete")
+
+
+def the_client_that_holds_the_memory_is_refused_and_no_other():
+    with Cluster(["kvorum"], flags=[SMALL_BUDGET]) as running, contextlib.ExitStack() as sockets:
+        (member,) = running.start().members
+        assert metric(member, "kvorum_memory_budget_bytes") == 32 << 20
+        incomplete = b'POST /v3/kv/put HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n100000\r\n{"value":"' + b"A" * 500_000
+        answered = sockets.enter_context(selectors.DefaultSelector())
+        for _ in range(30):
+            greedy = sockets.enter_context(socket.create_connection(("127.0.0.1", member.client_port), cluster.PATIENCE, ("127.0.0.77", 0)))
+            with contextlib.suppress(ConnectionError):  # a refusal closes the connection
+                greedy.sendall(incomplete)
+            answered.register(greedy, selectors.EVENT_READ)
+        answer = answered.select(cluster.PATIENCE)[0][0].fileobj.recv(1000)
+        assert answer.startswith(b"HTTP/1.1 429"), answer
+        wait_until(lambda: metric(member, "kvorum_client_memory_bytes") < 0.9 * metric(member, "kvorum_client_memory_limit_bytes"),
+                   "the greedy client leaves room")
+        member.client().put("other", "v" * VALUE_BYTES)
+        wait_until(lambda: '"client":"address 127.0.0.77"' in member.log(), "the log names the client")
+        sockets.close()
+        wait_until(lambda: metric(member, "kvorum_client_memory_bytes") < 100_000, "the memory is free again")
+
+
+def a_request_larger_than_the_budget_still_works():
+    with Cluster(["kvorum"], flags=[SMALL_BUDGET, "--max-request-bytes=30MiB"]) as running:
+        (member,) = running.start().members
+        value = "v" * (20 << 20)
+        member.client().put("large", value, timeout=cluster.PATIENCE)
+        assert member.client().get("large", timeout=cluster.PATIENCE) == value
+
+
+def writes_that_wait_for_their_turn_all_complete():
+    with Cluster(["kvorum"] * 3, flags=["--election-timeout=10000"]) as running, concurrent.futures.ThreadPoolExecutor(30) as threads:
+        leader = running.start().leader()
+        followers = running.followers()
+        for follower in followers:
+            follower.signal(signal.SIGSTOP)
+        puts = [threads.submit(leader.client().put, f"large/{number}", "v" * 1_000_000, cluster.PATIENCE) for number in range(30)]
+        wait_until(lambda: metric(leader, "kvorum_requests_waiting") > 0, "writes wait")
+        for follower in followers:
+            follower.signal(signal.SIGCONT)
+        assert len({put.result() for put in puts}) == len(puts)
+        assert metric(leader, "kvorum_requests_refused_total") == 0
+
+
+if __name__ == "__main__":
+    cluster.run_tests([a_slow_reader_gets_the_revision_that_it_asked_for, a_compaction_fails_a_slow_reader_cleanly,
+                       the_client_that_holds_the_memory_is_refused_and_no_other, a_request_larger_than_the_budget_still_works,
+                       writes_that_wait_for_their_turn_all_complete])
