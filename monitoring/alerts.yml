@@ -129,6 +129,16 @@ groups:
           description: "The writes time out, or the cluster loses its leader before they are committed."
           docs: the-leader-changes-often
 
+      # A single burst keeps the rate up for only 5 minutes, and does not fire.
+      - alert: KvorumRequestsRefused
+        expr: rate(kvorum_requests_refused_total[5m]) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded, and refuses {{ $value | humanize }} requests per second"
+          description: "Clients get the error `too many requests`. `kvorumctl top` shows the refused and the heaviest clients."
+          docs: errors-that-clients-get
+
       - alert: KvorumDatabaseAlmostFull
         expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
         for: 10m

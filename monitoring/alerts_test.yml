@@ -22,6 +22,7 @@ tests:
       - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="m1"}', values: "2e9x60" }
       - { series: 'etcd_debugging_server_alarms{job="etcd", instance="m1", alarm_type="NOSPACE"}', values: "0x60" }
       - { series: 'kvorum_archive_lag_seconds{job="etcd", instance="m1"}', values: "2x60" }
+      - { series: 'kvorum_requests_refused_total{job="etcd", instance="m1"}', values: "0x8 5000x52" }
       - { series: 'kvorum_cluster_voters{job="etcd", instance="m1"}', values: "3x60" }
       - { series: 'kvorum_cluster_failure_tolerance{job="etcd", instance="m1"}', values: "1x5 -1 0 1x60" }
       - { series: 'kvorum_cluster_paused{job="etcd", instance="m1"}', values: "0 1x30 0x30" }
@@ -109,6 +110,7 @@ tests:
       - { series: 'etcd_server_proposals_applied_total{job="etcd", instance="m1"}', values: "0+5000x30" }
       - { series: 'etcd_server_proposals_applied_total{job="etcd", instance="m2"}', values: "7x30" }
       - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="m1"}', values: "0+600x30" }
+      - { series: 'kvorum_requests_refused_total{job="etcd", instance="m1"}', values: "0+60x30" }
       - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="m1"}', values: "1.9e9x30" }
       - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="m1"}', values: "2e9x30" }
       - { series: 'etcd_debugging_server_alarms{job="etcd", instance="m1", alarm_type="NOSPACE"}', values: "1x30" }
@@ -139,6 +141,7 @@ tests:
           - { labels: '{alertname="KvorumMemberStalled"}', value: 1 }
           - { labels: '{alertname="KvorumNetworkSlow"}', value: 1 }
           - { labels: '{alertname="KvorumProposalsFail"}', value: 1 }
+          - { labels: '{alertname="KvorumRequestsRefused"}', value: 1 }
     alert_rule_test:
       - alertname: KvorumDatabaseAlmostFull
         eval_time: 25m

@@ -72,6 +72,7 @@ constexpr Entry kEntries[] = {
     {"/v3/console/usage", "/kvorumpb.Console/Usage"},
     {"/v3/console/recent", "/kvorumpb.Console/Recent"},
     {"/v3/console/watchers", "/kvorumpb.Console/Watchers"},
+    {"/v3/console/clients", "/kvorumpb.Console/Clients"},
     {"/v3/console/members", "/kvorumpb.Console/Members"},
     {"/v3/console/pause", "/kvorumpb.Console/Pause"},
     {"/v3/lock/lock", "/v3lockpb.Lock/Lock"},

@@ -27,6 +27,9 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     lease_commands.cc
     leaving_sign.cc
     list_command.cc
+    load_findings.cc
+    load_output.cc
+    loads.cc
     lock_commands.cc
     maintenance_commands.cc
     member_commands.cc
@@ -55,6 +58,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     findings_test.cc
     help_test.cc
     key_tree_test.cc
+    loads_test.cc
     member_table_test.cc
     txn_text_test.cc
   TEST_LIBS kvorum_base_testing)

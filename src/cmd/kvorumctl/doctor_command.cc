@@ -8,6 +8,7 @@
 #include "cmd/kvorumctl/certificate_end.h"
 #include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/load_findings.h"
 #include "cmd/kvorumctl/member_table.h"
 #include "cmd/kvorumctl/open_accounts.h"
 #include "cmd/kvorumctl/patients.h"
@@ -190,6 +191,7 @@ absl::Status Doctor(Session& session) {
          fmt::format("{} cannot list the alarms: {}", view->endpoint, std::string(raised.status().message())),
          "Run the command again. If this persists, check that member's server log."});
   }
+  std::ranges::move(ExamineLoads(patients, alarms), std::back_inserter(findings));
   std::ranges::move(ExamineOwnCertificates(connection->settings()), std::back_inserter(findings));
   if (works) std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));
   std::ranges::stable_sort(findings, {}, &Finding::severity);

@@ -30,11 +30,6 @@ constexpr double kLateArchive = 60;           // seconds
 constexpr hours kSoon(24 * 30);
 constexpr hours kVerySoon(24 * 7);
 
-std::string NameOf(const Patient& patient) {
-  return patient.member.name().empty() ? patient.endpoint
-                                       : fmt::format("{} ({})", patient.member.name(), patient.endpoint);
-}
-
 /// etcd before 3.6 has it only among its metrics. 0: not known.
 int64_t QuotaOf(const Patient& patient) {
   if (patient.status.dbsizequota() > 0 || !patient.metrics) return patient.status.dbsizequota();
@@ -336,6 +331,11 @@ class Examination {
 };
 
 }  // namespace
+
+std::string NameOf(const Patient& patient) {
+  return patient.member.name().empty() ? patient.endpoint
+                                       : fmt::format("{} ({})", patient.member.name(), patient.endpoint);
+}
 
 bool IsNearlyFull(const Patient& patient) {
   const auto quota = static_cast<double>(QuotaOf(patient));

@@ -5,8 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "cmd/kvorumctl/metrics.h"
 #include "health/cluster_health.h"
+#include "proto/console.pb.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl {
@@ -27,7 +29,12 @@ struct Patient {
   std::vector<Certificate> certificates{};
   std::string release{};        ///< of Kvorum; empty for etcd
   std::string archive_error{};  ///< told to administrators only
+  /// Errors: PermissionDenied unless an administrator asks; Unimplemented from etcd and older releases.
+  absl::StatusOr<kvorumpb::ClientsResponse> clients = absl::UnavailableError("not asked");
 };
+
+/// "m1 (http://10.0.0.1:2379)".
+std::string NameOf(const Patient& patient);
 
 /// Old versions of keys, where they are most of a database.
 struct History {

@@ -11,6 +11,13 @@
 namespace kvorum::ctl {
 namespace {
 
+/// Unlike Connection::Read, this keeps the code of an error.
+absl::StatusOr<kvorumpb::ClientsResponse> ReadClients(cli::Connection& connection) {
+  return connection.cluster()->Await<kvorumpb::ClientsResponse>(
+      "/kvorumpb.Console/Clients", kvorumpb::ClientsRequest(),
+      connection.OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes));
+}
+
 Patient LookAt(Session& session, const etcdserverpb::Member& member, const std::string& endpoint) {
   Patient patient{.member = member, .endpoint = endpoint};
   const auto connection = session.ConnectTo(endpoint);
@@ -41,6 +48,7 @@ Patient LookAt(Session& session, const etcdserverpb::Member& member, const std::
     patient.release = told->version();
     patient.archive_error = told->archive_error();
   }
+  patient.clients = ReadClients(**connection);
   return patient;
 }
 

@@ -8,8 +8,8 @@
 
 namespace kvorum::ctl {
 
-/// Asks each member for its status and metrics, at the first of its client URLs. The one that gave the list
-/// is asked at `endpoint` where that fails.
+/// Asks each member for its status, metrics and clients, at the first of its client URLs. The one that gave
+/// the list is asked at `endpoint` where that fails.
 std::vector<Patient> LookAtAll(Session& session, const etcdserverpb::MemberListResponse& list,
                                const std::string& endpoint);
 absl::StatusOr<std::vector<Patient>> LookAtAll(Session& session, cli::Connection& connection);

@@ -9,6 +9,7 @@
 #include "cmd/cli/readable.h"
 #include "cmd/kvorumctl/batch.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/load_output.h"
 #include "cmd/kvorumctl/patients.h"
 #include "fmt/format.h"
 #include "fmt/ostream.h"
@@ -96,9 +97,19 @@ void PrintMembers(Session& session, const std::vector<Patient>& all, const std::
                        std::move(rows));
 }
 
+void PrintLoads(Session& session, const Loads& loads, size_t count) {
+  if (session.json()) {
+    session.PrintJson(LoadsJson(loads, count).text());
+  } else {
+    session.out << LoadsText(loads, count);
+  }
+}
+
 absl::Status Top(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const int64_t count, IntegerOf(session.arguments(), "count"));
   KVORUM_ASSIGN_OR_RETURN(const int64_t interval, IntegerOf(session.arguments(), "interval"));
+  KVORUM_ASSIGN_OR_RETURN(const int64_t heaviest, IntegerOf(session.arguments(), "heaviest"));
+  if (heaviest < 0) return BadArguments("--heaviest must not be negative");
   KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   std::unique_ptr<HotPrefixes> prefixes;
   if (session.IsOn("prefixes")) prefixes = std::make_unique<HotPrefixes>(*connection);
@@ -117,6 +128,7 @@ absl::Status Top(Session& session) {
       session.Say(fmt::format("{:>8} changes/s  {}", rate, cli::ReadableKey(prefix)),
                   cli::JsonObject().Text("prefix", prefix).Raw("changes_per_second", rate));
     }
+    if (heaviest > 0) PrintLoads(session, MergeLoads(now), static_cast<size_t>(heaviest));
     KVORUM_RETURN_IF_ERROR(session.Flush());
     before = std::move(now);
   }
@@ -129,12 +141,13 @@ std::vector<Command> TopCommands() {
   return {
       {.name = "top",
        .usage = "",
-       .summary = "Shows the load of each member and keeps updating it",
+       .summary = "Keeps showing the load of each member, and the heaviest clients and prefixes",
        .example = "top --prefixes",
        .group = Group::kCluster,
        .flags =
            {{"interval", "2", "Seconds between updates"},
             {"count", "0", "Stop after this many updates (0: never)"},
+            {"heaviest", "5", "How many of the heaviest clients and prefixes to show (0: none)"},
             {"prefixes", "false",
              "Also show the prefixes with the most changes; this makes the cluster send every change here",
              true}},

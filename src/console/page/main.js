@@ -17,6 +17,7 @@ const VIEWS = {
   watches: [t('Watches'), async () => (await import('./watches.js')).Watches],
   users: [t('Users'), async () => (await import('./users.js')).Users],
   backups: [t('Backups'), async () => (await import('./backups.js')).Backups],
+  clients: [t('Clients'), async () => (await import('./clients.js')).Clients],
 };
 
 const main = document.getElementById('main');
@@ -215,7 +216,7 @@ function showKeyboard() {
   openDialog(t('Keyboard'), h('dl', { class: 'shortcuts' },
     line(['Ctrl', 'K'], t('Go to a view or key, or run a command')),
     line(['/'], t('Find keys')),
-    line(['1', '–', '6'], t('Open a view')),
+    line(['1', '–', '7'], t('Open a view')),
     line(['↑', '↓', '←', '→'], t('Move in the tree, open and close')),
     line(['N'], t('New key')),
     line(['E'], t('Edit the key that is shown')),

@@ -86,6 +86,7 @@ METHODS = {
     "kvorumpb.Console/Usage": (USERS, "console/usage", *EMPTY),
     "kvorumpb.Console/Recent": (USERS, "console/recent", *EMPTY),
     "kvorumpb.Console/Watchers": (ROOT, "console/watchers", *EMPTY),
+    "kvorumpb.Console/Clients": (ROOT, "console/clients", *EMPTY),
     "kvorumpb.Console/Members": (USERS, "console/members", *EMPTY),
     "kvorumpb.Console/Pause": (ROOT, "console/pause", *EMPTY),
     "grpc.health.v1.Health/Check": (ANYBODY, "", *EMPTY),

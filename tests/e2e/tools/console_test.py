@@ -15,6 +15,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import calls  # pylint: disable=wrong-import-position
 import secure  # pylint: disable=wrong-import-position
 from browser import OVERHANGING, PATIENCE, Browser, Keys, browser  # pylint: disable=wrong-import-position
 from tool import Tool  # pylint: disable=wrong-import-position
@@ -318,6 +319,8 @@ def users_see_what_is_theirs_until_their_login_ends() -> None:
             assert page.wait("green/", ".tree").split() == ["blue/", "2", "green/", "1"]
             assert "red" not in page.text()
             page.wait("green/1", ".changes")
+            page.go("#/clients")
+            page.wait("Only administrators can see the clients.", "main")
             page.go("#/keys/red/1")
             page.wait("Your roles do not allow this.", ".key")
             page.go("#/keys/blue/1")
@@ -386,6 +389,33 @@ def keys_and_values_are_text() -> None:
             page.resize(360)
             assert not page.driver.execute_script(OVERHANGING)
             assert page.driver.title == "Keys · Kvorum"
+            page.check_quiet()
+
+
+def the_heaviest_clients_are_named_as_text() -> None:
+    with cluster.Cluster(["kvorum"], flags=["--bcrypt-cost=4"]) as members:
+        member = members.start().members[0]
+        calls.secure(member)
+        root = calls.login(member, "root")
+        calls.call(member, "auth/user/add", {"name": HOSTILE, "password": HOSTILE}, root)
+        calls.call(member, "auth/user/grant", {"user": HOSTILE, "role": "ann"}, root)
+        put = {"key": cluster.text64("ann/<b>\u202e\n/1"), "value": cluster.text64("x" * 500_000)}
+        calls.call(member, "kv/put", put, calls.login(member, HOSTILE))
+        with browser(member) as page:
+            page.open("#/clients")
+            page.type("dialog input[name=username]", "root")
+            page.type("dialog input[name=password]", "root")
+            page.click("dialog footer .button")
+            prefix = "ann/<b>\\u{202e}\\x0a/"
+            row = page.find(".heaviest-clients tr", f"user {HOSTILE}", "return found.innerText")
+            assert f"Main prefix {prefix}" in row and "KB written in total" in row, row
+            page.wait(prefix, ".heaviest-prefixes")
+            calls.call(member, "kv/put", put | {"key": cluster.text64("later/1")}, root)
+            page.wait("later/", ".heaviest-prefixes")
+            for width in WIDTHS:
+                page.resize(width)
+                assert not page.driver.execute_script(OVERHANGING), width
+            assert page.driver.title == "Clients · Kvorum"
             page.check_quiet()
 
 
@@ -499,4 +529,4 @@ if __name__ == "__main__":
                        keys_and_values_are_text, many_keys_take_no_longer, the_page_is_small_and_strict,
                        a_certificate_is_a_login_but_not_for_other_sites, every_text_is_translated,
                        a_cluster_that_runs_itself_says_what_it_does, a_lost_majority_is_explained,
-                       a_prefix_is_measured_exported_and_undone])
+                       a_prefix_is_measured_exported_and_undone, the_heaviest_clients_are_named_as_text])

@@ -1,0 +1,117 @@
+#include "cmd/kvorumctl/load_findings.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/readable.h"
+#include "cmd/kvorumctl/loads.h"
+#include "fmt/format.h"
+
+namespace kvorum::ctl {
+namespace {
+
+using kvorumpb::Load;
+
+constexpr size_t kNamedClients = 3;
+constexpr double kNotableDelaysPerSecond = 1;
+constexpr std::string_view kAdviceToLogIn =
+    "Run the command as a user with the root role to see the clients.";
+
+std::string BytesText(int64_t bytes) { return cli::HumanBytes(static_cast<uint64_t>(bytes)); }
+
+std::string Refusals(const Load& client) { return RateText(client.refused_per_second()) + " per second"; }
+
+std::string Weight(const Load& client) {
+  return fmt::format("{} busy, {} of memory", BusyText(client.busy()), BytesText(client.memory_bytes()));
+}
+
+std::string Written(const Load& client) { return BytesText(client.total_written_bytes()); }
+
+/// "user alice (12 MB, prefix /jobs/), address 10.0.0.7 (3.1 MB)".
+std::string List(const std::vector<Load>& clients, std::string (*amount)(const Load&)) {
+  std::vector<std::string> texts;
+  texts.reserve(clients.size());
+  for (const Load& client : clients) {
+    texts.push_back(fmt::format("{} ({}{}{})", client.name(), amount(client),
+                                client.prefix().empty() ? "" : ", prefix ", client.prefix()));
+  }
+  return cli::ReadableKey(absl::StrJoin(texts, ", "));
+}
+
+bool IsDenied(const Patient& patient) { return absl::IsPermissionDenied(patient.clients.status()); }
+
+/// The metric is public, but does not say when the requests were refused.
+std::optional<Finding> ExamineRefusalCount(const Patient& patient) {
+  const double refused = patient.metrics ? patient.metrics->Sum("kvorum_requests_refused_total") : 0;
+  if (refused == 0) return std::nullopt;
+  return Finding{
+      Severity::kNote,
+      fmt::format("{} has refused requests because of overload since it started (requests: {:.0f})",
+                  NameOf(patient), refused),
+      std::string(kAdviceToLogIn)};
+}
+
+std::optional<Finding> ExamineMember(const Patient& patient) {
+  if (IsDenied(patient)) return ExamineRefusalCount(patient);
+  const Loads loads = MergeLoads({&patient, 1});
+  const std::vector<Load> refused = Heaviest(loads.clients, {Measure::kRefused}, kNamedClients);
+  const std::vector<Load> heaviest =
+      Heaviest(loads.clients, {Measure::kMemory, Measure::kBusy}, refused.empty() ? 1 : kNamedClients);
+  if (!refused.empty()) {
+    return Finding{
+        Severity::kWarning,
+        fmt::format(
+            "{} is overloaded, and has refused requests in the last {:.0f} s. Refused: {}. Heaviest: {}",
+            NameOf(patient), loads.seconds, List(refused, &Refusals), List(heaviest, &Weight)),
+        "Make the heaviest clients send fewer or smaller requests, or give the member more memory and CPU: "
+        "see \"Sizing and overload\" in the manual. `kvorumctl top` shows the current load."};
+  }
+  double delays_per_second = 0;
+  for (const Load& client : loads.clients) delays_per_second += client.delayed_per_second();
+  const bool are_waiting = patient.metrics && patient.metrics->Sum("kvorum_requests_waiting") > 0;
+  if (heaviest.empty() || (delays_per_second < kNotableDelaysPerSecond && !are_waiting)) return std::nullopt;
+  return Finding{Severity::kNote,
+                 fmt::format("{} is busy, so requests wait for their turn. Heaviest: {}", NameOf(patient),
+                             List(heaviest, &Weight)),
+                 "No requests are refused, and light clients are served first. `kvorumctl top` shows the "
+                 "current load."};
+}
+
+std::optional<Finding> ExamineWriters(const std::vector<Patient>& patients) {
+  const Loads loads = MergeLoads(patients);
+  const std::vector<Load> writers = Heaviest(loads.clients, {Measure::kTotalWritten}, kNamedClients);
+  if (writers.empty()) {
+    if (std::ranges::none_of(patients, &IsDenied)) return std::nullopt;
+    return Finding{Severity::kNote, "only administrators can see which clients have written most",
+                   std::string(kAdviceToLogIn)};
+  }
+  return Finding{
+      Severity::kNote,
+      fmt::format("these clients have written most since the members started: {}", List(writers, &Written)),
+      "Check whether these clients store more than they should. The sizes include overwritten and deleted "
+      "values." +
+          (loads.missing.empty() ? "" : fmt::format(" The list does not include {}.", loads.missing))};
+}
+
+}  // namespace
+
+std::vector<Finding> ExamineLoads(const std::vector<Patient>& patients,
+                                  const std::vector<etcdserverpb::AlarmMember>& alarms) {
+  std::vector<Finding> findings;
+  for (const Patient& patient : patients) {
+    if (std::optional<Finding> finding = ExamineMember(patient)) findings.push_back(*std::move(finding));
+  }
+  const bool is_full =
+      std::ranges::count(alarms, etcdserverpb::NOSPACE, &etcdserverpb::AlarmMember::alarm) > 0;
+  if (is_full || std::ranges::any_of(patients, &IsNearlyFull)) {
+    if (std::optional<Finding> finding = ExamineWriters(patients)) findings.push_back(*std::move(finding));
+  }
+  return findings;
+}
+
+}  // namespace kvorum::ctl

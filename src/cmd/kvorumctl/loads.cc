@@ -1,0 +1,128 @@
+#include "cmd/kvorumctl/loads.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "cmd/cli/readable.h"
+#include "fmt/format.h"
+
+namespace kvorum::ctl {
+namespace {
+
+using kvorumpb::Load;
+
+/// Any client holds some memory while it waits for a response.
+constexpr int64_t kNotableMemoryBytes = 1'000'000;
+
+void AddTo(Load& sum, const Load& part) {
+  sum.set_busy(sum.busy() + part.busy());
+  sum.set_requests_per_second(sum.requests_per_second() + part.requests_per_second());
+  sum.set_written_bytes_per_second(sum.written_bytes_per_second() + part.written_bytes_per_second());
+  sum.set_sent_bytes_per_second(sum.sent_bytes_per_second() + part.sent_bytes_per_second());
+  sum.set_delayed_per_second(sum.delayed_per_second() + part.delayed_per_second());
+  sum.set_refused_per_second(sum.refused_per_second() + part.refused_per_second());
+  sum.set_total_written_bytes(sum.total_written_bytes() + part.total_written_bytes());
+  sum.set_memory_bytes(sum.memory_bytes() + part.memory_bytes());
+  sum.set_connections(sum.connections() + part.connections());
+  if (sum.prefix().empty()) sum.set_prefix(part.prefix());
+  if (sum.address().empty()) sum.set_address(part.address());
+}
+
+std::vector<Load> SumByName(std::vector<Load> parts) {
+  std::ranges::stable_sort(parts, std::greater(), &Load::busy);
+  std::vector<Load> sums;
+  std::map<std::string_view, size_t> positions;
+  for (const Load& part : parts) {
+    const auto [position, is_new] = positions.try_emplace(part.name(), sums.size());
+    if (is_new) sums.emplace_back().set_name(part.name());
+    AddTo(sums[position->second], part);
+  }
+  return sums;
+}
+
+std::string WhyMissing(const Patient& patient) {
+  if (patient.is_elsewhere) return "a proxy or another member responds at the client URL";
+  if (!patient.error.empty()) return "unreachable";
+  const absl::Status& status = patient.clients.status();
+  if (absl::IsPermissionDenied(status)) return "only users with the root role may list clients";
+  if (!absl::IsUnimplemented(status)) return std::string(status.message());
+  return patient.release.empty() ? "etcd and proxies do not report clients"
+                                 : fmt::format("Kvorum {} does not report clients", patient.release);
+}
+
+double Amount(const Load& load, Measure measure) {
+  switch (measure) {
+    case Measure::kBusy:
+      return load.busy();
+    case Measure::kRefused:
+      return load.refused_per_second();
+    case Measure::kMemory:
+      return load.memory_bytes() < kNotableMemoryBytes ? 0 : static_cast<double>(load.memory_bytes());
+    case Measure::kTotalWritten:
+      return static_cast<double>(load.total_written_bytes());
+  }
+  return 0;
+}
+
+}  // namespace
+
+Loads MergeLoads(std::span<const Patient> patients) {
+  Loads loads;
+  std::map<std::string, std::vector<std::string>> members_by_reason;
+  for (const Patient& patient : patients) {
+    if (!patient.clients.ok()) {
+      const std::string& name = patient.member.name();
+      members_by_reason[WhyMissing(patient)].push_back(name.empty() ? patient.endpoint : name);
+      continue;
+    }
+    const kvorumpb::ClientsResponse& report = *patient.clients;
+    loads.clients.insert(loads.clients.end(), report.clients().begin(), report.clients().end());
+    loads.prefixes.insert(loads.prefixes.end(), report.prefixes().begin(), report.prefixes().end());
+    loads.seconds = std::max(loads.seconds, report.seconds());
+    ++loads.reports;
+  }
+  loads.clients = SumByName(std::move(loads.clients));
+  loads.prefixes = SumByName(std::move(loads.prefixes));
+  std::vector<std::string> missing;
+  missing.reserve(members_by_reason.size());
+  for (const auto& [reason, members] : members_by_reason)
+    missing.push_back(fmt::format("{} ({})", absl::StrJoin(members, ", "), reason));
+  loads.missing = cli::ReadableKey(absl::StrJoin(missing, "; "));
+  return loads;
+}
+
+std::vector<Load> Heaviest(const std::vector<Load>& loads, std::initializer_list<Measure> measures,
+                           size_t count) {
+  std::vector<Load> heaviest;
+  std::set<const Load*> listed;
+  for (const Measure measure : measures) {
+    std::vector<const Load*> ranking;
+    for (const Load& load : loads) {
+      if (Amount(load, measure) > 0) ranking.push_back(&load);
+    }
+    std::ranges::stable_sort(ranking, std::greater(),
+                             [measure](const Load* load) { return Amount(*load, measure); });
+    ranking.resize(std::min(ranking.size(), count));
+    for (const Load* load : ranking) {
+      if (listed.insert(load).second) heaviest.push_back(*load);
+    }
+  }
+  return heaviest;
+}
+
+std::string RateText(double per_second) {
+  if (per_second <= 0) return "0";
+  return per_second < 9.95 ? fmt::format("{:.1f}", std::max(per_second, 0.1))
+                           : fmt::format("{:.0f}", per_second);
+}
+
+std::string BusyText(double busy) {
+  return busy > 0 && busy < 0.01 ? "<1%" : fmt::format("{:.0f}%", 100 * busy);
+}
+
+}  // namespace kvorum::ctl
