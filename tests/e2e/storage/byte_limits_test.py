@@ -7,22 +7,29 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-from calls import call, metric
+from calls import grpc, metric
 
 import cluster
-from cluster import text64, wait_until
+from cluster import wait_until
 
 MIB = 1 << 20
 MAX_WAL_BYTES = 512_000_000
-FLAGS = ["--unsafe-no-fsync", "--scrub-interval=0", f"--memory-budget-bytes={64 * MIB}"]
-VALUE = "v" * 1_000_000
+FLAGS = ["--unsafe-no-fsync", "--scrub-interval=0", "--max-request-bytes=2100000", f"--memory-budget-bytes={64 * MIB}"]
+
+
+def field(number: int, data: bytes) -> bytes:
+    """A protobuf field with a length of up to 2 MiB."""
+    size = len(data)
+    return bytes([number << 3 | 2, size & 127 | 128, size >> 7 & 127 | 128, size >> 14]) + data
 
 
 def write(member: cluster.Member, megabytes: int) -> None:
-    """Fills the Raft log but not the database, with transactions whose put is not executed."""
-    unused_put = {"failure": [{"request_put": {"key": text64("unused"), "value": text64(VALUE)}}]}
-    for _ in range(megabytes):
-        call(member, "kv/txn", unused_put)
+    """Fills the Raft log but not the database, with transactions whose failure branch is not executed."""
+    put = field(1, b"unused") + field(2, b"v" * 2_000_000)
+    transaction = field(3, field(2, put))
+    for _ in range(megabytes // 2):
+        answer = grpc(member.client_port, "/etcdserverpb.KV/Txn", transaction)
+        assert "grpc-status: 0" in answer, answer
 
 
 def wal_bytes(member: cluster.Member) -> int:
