@@ -77,8 +77,9 @@ void Ask(std::shared_ptr<Question<T>> question) {
                 KVORUM_LOG(*asked.logger, kDebug, "the member did not respond",
                            {"url", asked.urls[asked.next - 1] + asked.request.below},
                            {"error", std::string(answer.status().message())});
-                // The connections may lead to a stranger.
-                if (!response.ok() || !IsBusy(*response)) asked.client->CloseIdle(asked.urls[asked.next - 1]);
+                // The connections may lead to a stranger. After a timeout, the client decides about them.
+                if (response.ok() ? !IsBusy(*response) : !absl::IsDeadlineExceeded(response.status()))
+                  asked.client->CloseIdle(asked.urls[asked.next - 1]);
                 asked.last = answer.status();
                 Ask(std::move(question));
               });

@@ -50,7 +50,7 @@ void Prober::ProbeLater() {
 
 void Prober::Probe() {
   const MonotonicTime now = hub_->loop().clock().Now();
-  hub_->client().Call({.url = urls_->Pick(), .below = "/raft/probing"}, now + kProbeTimeout,
+  hub_->client().Call({.url = urls_->Pick(), .below = "/raft/probing", .lane = "probe"}, now + kProbeTimeout,
                       [self = shared_from_this(), now](absl::StatusOr<http::ClientResponse> response) {
                         if (self->stopped_) return;
                         self->OnResponse(now, std::move(response));

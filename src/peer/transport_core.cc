@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kMaxRemotes = 256;
 constexpr size_t kIdleConnections = 4;
 /// Each probe finds the connection of the one before, or it would cost a TLS handshake, and measure that.
-constexpr auto kIdleTimeout = kProbeInterval + std::chrono::milliseconds(250);
+constexpr auto kIdleTimeout = kProbeInterval + std::chrono::milliseconds(750);
 static_assert(kIdleTimeout < kSilenceLimit);
 constexpr size_t kMaxResponseBytes = 64 << 10;
 constexpr auto kRefusalLogInterval = std::chrono::seconds(1);

@@ -4,6 +4,7 @@
 #include "boost/asio/buffer.hpp"
 #include "boost/beast/http/basic_parser.hpp"
 #include "fmt/format.h"
+#include "http/client/shared_dials.h"
 #include "http/text.h"
 
 namespace kvorum::http {
@@ -144,6 +145,7 @@ void ClientConnection::Close() {
     if (*timer != 0) pool_->loop().CancelTimer(std::exchange(*timer, 0));
   }
   const std::shared_ptr<ClientConnection> self = shared_from_this();
+  EndLinger();
   exchange_.reset();
   stream_->Close();
   pool_->OnClosed(this);
@@ -151,7 +153,30 @@ void ClientConnection::Close() {
 }
 
 void ClientConnection::Leave(const ClientExchange* exchange) {
-  if (behind_.empty() && exchange_.get() == exchange) Close();
+  if (!behind_.empty() || exchange_.get() != exchange) return;
+  const bool timed_out = exchange->deadline() <= pool_->loop().clock().Now();
+  timed_out && !exchange->request().lane.empty() ? Linger() : Close();
+}
+
+void ClientConnection::Linger() {
+  SharedDials* const dials = pool_->shared_dials();
+  if (dials == nullptr || !stream_->secure() || !dials->BeginLinger(shared_from_this()))
+    return CloseWithIdle();
+  linger_timer_ = pool_->loop().PostAfter(kSharedHandshakeTimeout, [weak = weak_from_this()] {
+    if (const std::shared_ptr<ClientConnection> self = weak.lock()) self->CloseWithIdle();
+  });
+}
+
+void ClientConnection::EndLinger() {
+  if (linger_timer_ == 0) return;
+  pool_->loop().CancelTimer(std::exchange(linger_timer_, 0));
+  pool_->shared_dials()->EndLinger(shared_from_this());
+}
+
+void ClientConnection::CloseWithIdle() {
+  const std::shared_ptr<ClientConnection> self = shared_from_this();
+  Close();
+  while (const std::shared_ptr<ClientConnection> idle = pool_->TakeIdle(authority_)) idle->Close();
 }
 
 void ClientConnection::TakeAlone() {
@@ -285,6 +310,7 @@ void ClientConnection::FinishResponse(bool input_left) {
   const std::shared_ptr<ClientConnection> self = shared_from_this();
   const std::shared_ptr<ClientExchange> exchange = std::move(exchange_);
   const bool last = behind_.empty();
+  EndLinger();
   if (unanswered_ || write_broken_ || !parser_->keep_alive() || (last && (input_left || !RequestSent()))) {
     Close();
   } else if (last) {

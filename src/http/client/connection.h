@@ -54,6 +54,12 @@ class ClientConnection final : public ExchangeConnection,
   void Expect(std::shared_ptr<ClientExchange> exchange);
   void FinishResponse(bool input_left);
   void BecomeIdle();
+  /// A call in a lane has timed out. A TLS connection waits for the response all the same, because a new
+  /// handshake would add to the load of a server that is slow already.
+  void Linger();
+  void EndLinger();
+  /// The server does not respond, so its idle connections are probably broken too.
+  void CloseWithIdle();
   /// Nothing stands behind the answer that comes now, from here to its end.
   void TakeAlone();
   void Displace(bool dial);
@@ -96,6 +102,7 @@ class ClientConnection final : public ExchangeConnection,
   bool closed_ = false;
   bool reused_ = false;
   Executor::TimerId idle_timer_ = 0;
+  Executor::TimerId linger_timer_ = 0;
 };
 
 }  // namespace kvorum::http

@@ -1,5 +1,6 @@
 #include "http/client/shared_dials.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -13,8 +14,21 @@ void SharedDials::Add(std::shared_ptr<ClientExchange> exchange, const std::strin
   const auto [entry, is_new] =
       servers_.try_emplace(server, Server{.target = std::move(target), .tls = std::move(tls)});
   SkipEnded(entry->second);
-  entry->second.waiting.push_back({.exchange = std::move(exchange), .dials_before = entry->second.dials});
+  std::deque<Waiter>& waiting = entry->second.waiting;
+  const auto has_deadline = [](const Waiter& one) {
+    return one.exchange->deadline() != MonotonicTime::max();
+  };
+  Waiter waiter{.exchange = std::move(exchange), .dials_before = entry->second.dials};
+  const auto place = has_deadline(waiter) ? waiting.end() : std::ranges::find_if(waiting, has_deadline);
+  waiting.insert(place, std::move(waiter));
   if (is_new) Dial(server);
+}
+
+bool SharedDials::BeginLinger(std::shared_ptr<ClientConnection> connection) {
+  constexpr size_t kMaxLingering = 16;
+  if (lingering_.size() >= kMaxLingering) return false;
+  lingering_.push_back(std::move(connection));
+  return true;
 }
 
 bool SharedDials::SkipEnded(Server& server) {
@@ -49,11 +63,16 @@ void SharedDials::OnDialled(const std::string& name, absl::StatusOr<std::unique_
   Server& server = servers_.at(name);
   // A connection goes to one exchange, and an error to all that were waiting when the dial began.
   std::vector<std::shared_ptr<ClientExchange>> served;
-  while (SkipEnded(server) &&
-         (stream.ok() ? served.empty() : server.waiting.front().dials_before < server.dials)) {
-    served.push_back(std::move(server.waiting.front().exchange));
-    server.waiting.pop_front();
+  std::deque<Waiter> left;
+  for (Waiter& waiter : server.waiting) {
+    if (waiter.exchange->ended()) continue;
+    if (stream.ok() ? served.empty() : waiter.dials_before < server.dials) {
+      served.push_back(std::move(waiter.exchange));
+    } else {
+      left.push_back(std::move(waiter));
+    }
   }
+  server.waiting = std::move(left);
   if (server.waiting.empty()) {
     servers_.erase(name);
   } else {
@@ -68,6 +87,8 @@ void SharedDials::OnDialled(const std::string& name, absl::StatusOr<std::unique_
 }
 
 void SharedDials::Stop() {
+  for (const std::shared_ptr<ClientConnection>& connection : std::exchange(lingering_, {}))
+    connection->Close();
   for (auto& [name, server] : std::exchange(servers_, {})) server.dialer->Cancel();
 }
 

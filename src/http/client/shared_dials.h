@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "http/client/exchange.h"
 #include "http/io/dialer.h"
@@ -20,13 +21,16 @@ class SharedDials {
   explicit SharedDials(ClientPool* pool) : pool_(*pool) {}
 
   /// Gives the exchange the next free connection to `server`, or the error of a dial that began after this
-  /// call.
+  /// call. Exchanges without a deadline go first, because they keep their connections.
   void Add(std::shared_ptr<ClientExchange> exchange, const std::string& server, DialTarget target,
            DialTls tls);
   bool HasWaiting(const std::string& server) const { return servers_.contains(server); }
   /// Gives an idle connection, if there is one, to the exchange that has waited longest for `server`.
   void OfferIdle(const std::string& server);
-  /// Cancels the dials, and tells no exchange.
+  /// Whether the connection may stay open, until EndLinger, for a response that nobody waits for.
+  bool BeginLinger(std::shared_ptr<ClientConnection> connection);
+  void EndLinger(const std::shared_ptr<ClientConnection>& connection) { std::erase(lingering_, connection); }
+  /// Closes lingering connections. Cancels the dials, and tells no exchange.
   void Stop();
 
  private:
@@ -50,6 +54,7 @@ class SharedDials {
 
   ClientPool& pool_;
   std::map<std::string, Server> servers_;
+  std::vector<std::shared_ptr<ClientConnection>> lingering_;
 };
 
 }  // namespace kvorum::http
