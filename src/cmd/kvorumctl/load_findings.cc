@@ -15,8 +15,6 @@
 namespace kvorum::ctl {
 namespace {
 
-using kvorumpb::Load;
-
 constexpr size_t kNamedClients = 3;
 constexpr double kNotableDelaysPerSecond = 1;
 constexpr std::string_view kAdviceToLogIn =
@@ -24,19 +22,22 @@ constexpr std::string_view kAdviceToLogIn =
 
 std::string BytesText(int64_t bytes) { return cli::HumanBytes(static_cast<uint64_t>(bytes)); }
 
-std::string Refusals(const Load& client) { return RateText(client.refused_per_second()) + " per second"; }
+std::string RefusalsText(const kvorumpb::Load& client) {
+  return RateText(client.refused_per_second()) + " per second";
+}
 
-std::string Weight(const Load& client) {
+std::string WeightText(const kvorumpb::Load& client) {
   return fmt::format("{} busy, {} of memory", BusyText(client.busy()), BytesText(client.memory_bytes()));
 }
 
-std::string Written(const Load& client) { return BytesText(client.total_written_bytes()); }
+std::string WrittenText(const kvorumpb::Load& client) { return BytesText(client.total_written_bytes()); }
 
 /// "user alice (12 MB, prefix /jobs/), address 10.0.0.7 (3.1 MB)".
-std::string List(const std::vector<Load>& clients, std::string (*amount)(const Load&)) {
+std::string ClientList(const std::vector<kvorumpb::Load>& clients,
+                       std::string (*amount)(const kvorumpb::Load&)) {
   std::vector<std::string> texts;
   texts.reserve(clients.size());
-  for (const Load& client : clients) {
+  for (const kvorumpb::Load& client : clients) {
     texts.push_back(fmt::format("{} ({}{}{})", client.name(), amount(client),
                                 client.prefix().empty() ? "" : ", prefix ", client.prefix()));
   }
@@ -59,32 +60,34 @@ std::optional<Finding> ExamineRefusalCount(const Patient& patient) {
 std::optional<Finding> ExamineMember(const Patient& patient) {
   if (IsDenied(patient)) return ExamineRefusalCount(patient);
   const Loads loads = MergeLoads({&patient, 1});
-  const std::vector<Load> refused = Heaviest(loads.clients, {Measure::kRefused}, kNamedClients);
-  const std::vector<Load> heaviest =
+  const std::vector<kvorumpb::Load> refused = Heaviest(loads.clients, {Measure::kRefused}, kNamedClients);
+  const std::vector<kvorumpb::Load> heaviest =
       Heaviest(loads.clients, {Measure::kMemory, Measure::kBusy}, refused.empty() ? 1 : kNamedClients);
   if (!refused.empty()) {
     return Finding{
         Severity::kWarning,
         fmt::format(
             "{} is overloaded, and has refused requests in the last {:.0f} s. Refused: {}. Heaviest: {}",
-            NameOf(patient), loads.seconds, List(refused, &Refusals), List(heaviest, &Weight)),
+            NameOf(patient), loads.seconds, ClientList(refused, &RefusalsText),
+            ClientList(heaviest, &WeightText)),
         "Make the heaviest clients send fewer or smaller requests, or give the member more memory and CPU: "
         "see \"Sizing and overload\" in the manual. `kvorumctl top` shows the current load."};
   }
   double delays_per_second = 0;
-  for (const Load& client : loads.clients) delays_per_second += client.delayed_per_second();
+  for (const kvorumpb::Load& client : loads.clients) delays_per_second += client.delayed_per_second();
   const bool are_waiting = patient.metrics && patient.metrics->Sum("kvorum_requests_waiting") > 0;
   if (heaviest.empty() || (delays_per_second < kNotableDelaysPerSecond && !are_waiting)) return std::nullopt;
   return Finding{Severity::kNote,
                  fmt::format("{} is busy, so requests wait for their turn. Heaviest: {}", NameOf(patient),
-                             List(heaviest, &Weight)),
+                             ClientList(heaviest, &WeightText)),
                  "No requests are refused, and light clients are served first. `kvorumctl top` shows the "
                  "current load."};
 }
 
 std::optional<Finding> ExamineWriters(const std::vector<Patient>& patients) {
   const Loads loads = MergeLoads(patients);
-  const std::vector<Load> writers = Heaviest(loads.clients, {Measure::kTotalWritten}, kNamedClients);
+  const std::vector<kvorumpb::Load> writers =
+      Heaviest(loads.clients, {Measure::kTotalWritten}, kNamedClients);
   if (writers.empty()) {
     if (std::ranges::none_of(patients, &IsDenied)) return std::nullopt;
     return Finding{Severity::kNote, "only administrators can see which clients have written most",
@@ -92,7 +95,8 @@ std::optional<Finding> ExamineWriters(const std::vector<Patient>& patients) {
   }
   return Finding{
       Severity::kNote,
-      fmt::format("these clients have written most since the members started: {}", List(writers, &Written)),
+      fmt::format("these clients have written most since the members started: {}",
+                  ClientList(writers, &WrittenText)),
       "Check whether these clients store more than they should. The sizes include overwritten and deleted "
       "values." +
           (loads.missing.empty() ? "" : fmt::format(" The list does not include {}.", loads.missing))};

@@ -11,33 +11,31 @@
 namespace kvorum::ctl {
 namespace {
 
-using kvorumpb::Load;
-
 // The name comes last and there are no borders, so that long names do not break the columns.
-constexpr std::string_view kLine = "{:>4} {:>7} {:>9} {:>7} {:>9} {:>9} {:>7}  {}\n";
+constexpr std::string_view kLoadColumns = "{:>4} {:>7} {:>9} {:>7} {:>9} {:>9} {:>7}  {}\n";
 
-std::vector<Load> ShownClients(const Loads& loads, size_t count) {
+std::vector<kvorumpb::Load> ShownClients(const Loads& loads, size_t count) {
   return Heaviest(loads.clients, {Measure::kBusy, Measure::kRefused, Measure::kMemory}, count);
 }
 
-std::vector<Load> ShownPrefixes(const Loads& loads, size_t count) {
+std::vector<kvorumpb::Load> ShownPrefixes(const Loads& loads, size_t count) {
   return Heaviest(loads.prefixes, {Measure::kBusy}, count);
 }
 
-std::string Heading(std::string_view memory, std::string_view name) {
-  return "\n" +
-         fmt::format(kLine, "BUSY", "REQS/S", "WRITTEN/S", "SENT/S", "DELAYED/S", "REFUSED/S", memory, name);
+std::string LoadHeading(std::string_view memory, std::string_view name) {
+  return "\n" + fmt::format(kLoadColumns, "BUSY", "REQS/S", "WRITTEN/S", "SENT/S", "DELAYED/S", "REFUSED/S",
+                            memory, name);
 }
 
-std::string Line(const Load& load, std::string_view memory, std::string_view name) {
-  return fmt::format(kLine, BusyText(load.busy()), RateText(load.requests_per_second()),
+std::string LoadLine(const kvorumpb::Load& load, std::string_view memory, std::string_view name) {
+  return fmt::format(kLoadColumns, BusyText(load.busy()), RateText(load.requests_per_second()),
                      cli::HumanBytes(static_cast<uint64_t>(load.written_bytes_per_second())),
                      cli::HumanBytes(static_cast<uint64_t>(load.sent_bytes_per_second())),
                      RateText(load.delayed_per_second()), RateText(load.refused_per_second()), memory,
                      cli::ReadableKey(name));
 }
 
-cli::JsonObject JsonOf(const Load& load) {
+cli::JsonObject JsonOf(const kvorumpb::Load& load) {
   const auto number = [](double value) { return fmt::format("{:.6f}", value); };
   return cli::JsonObject()
       .Text("name", load.name())
@@ -54,22 +52,22 @@ cli::JsonObject JsonOf(const Load& load) {
 
 std::string LoadsText(const Loads& loads, size_t count) {
   if (loads.reports == 0) return fmt::format("No list of clients from {}\n", loads.missing);
-  std::string text = Heading("MEMORY", "CLIENT (MAIN PREFIX)");
-  for (const Load& client : ShownClients(loads, count)) {
-    text += Line(
+  std::string text = LoadHeading("MEMORY", "CLIENT (MAIN PREFIX)");
+  for (const kvorumpb::Load& client : ShownClients(loads, count)) {
+    text += LoadLine(
         client, cli::HumanBytes(static_cast<uint64_t>(client.memory_bytes())),
         client.prefix().empty() ? client.name() : fmt::format("{} ({})", client.name(), client.prefix()));
   }
-  const std::vector<Load> prefixes = ShownPrefixes(loads, count);
-  if (!prefixes.empty()) text += Heading("", "PREFIX");
-  for (const Load& prefix : prefixes) text += Line(prefix, "", prefix.name());
+  const std::vector<kvorumpb::Load> prefixes = ShownPrefixes(loads, count);
+  if (!prefixes.empty()) text += LoadHeading("", "PREFIX");
+  for (const kvorumpb::Load& prefix : prefixes) text += LoadLine(prefix, "", prefix.name());
   if (!loads.missing.empty()) text += fmt::format("\nThese lists do not include {}\n", loads.missing);
   return text;
 }
 
 cli::JsonObject LoadsJson(const Loads& loads, size_t count) {
   std::vector<std::string> clients;
-  for (const Load& client : ShownClients(loads, count)) {
+  for (const kvorumpb::Load& client : ShownClients(loads, count)) {
     clients.push_back(JsonOf(client)
                           .Add("memory_bytes", client.memory_bytes())
                           .Add("connections", client.connections())
@@ -78,7 +76,7 @@ cli::JsonObject LoadsJson(const Loads& loads, size_t count) {
                           .text());
   }
   std::vector<std::string> prefixes;
-  for (const Load& prefix : ShownPrefixes(loads, count)) prefixes.push_back(JsonOf(prefix).text());
+  for (const kvorumpb::Load& prefix : ShownPrefixes(loads, count)) prefixes.push_back(JsonOf(prefix).text());
   cli::JsonObject object;
   object.Raw("clients", fmt::format("[{}]", absl::StrJoin(clients, ",")))
       .Raw("prefixes", fmt::format("[{}]", absl::StrJoin(prefixes, ",")));

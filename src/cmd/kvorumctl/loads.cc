@@ -14,12 +14,10 @@
 namespace kvorum::ctl {
 namespace {
 
-using kvorumpb::Load;
-
 /// Any client holds some memory while it waits for a response.
 constexpr int64_t kNotableMemoryBytes = 1'000'000;
 
-void AddTo(Load& sum, const Load& part) {
+void AddTo(kvorumpb::Load& sum, const kvorumpb::Load& part) {
   sum.set_busy(sum.busy() + part.busy());
   sum.set_requests_per_second(sum.requests_per_second() + part.requests_per_second());
   sum.set_written_bytes_per_second(sum.written_bytes_per_second() + part.written_bytes_per_second());
@@ -33,11 +31,11 @@ void AddTo(Load& sum, const Load& part) {
   if (sum.address().empty()) sum.set_address(part.address());
 }
 
-std::vector<Load> SumByName(std::vector<Load> parts) {
-  std::ranges::stable_sort(parts, std::greater(), &Load::busy);
-  std::vector<Load> sums;
+std::vector<kvorumpb::Load> SumByName(std::vector<kvorumpb::Load> parts) {
+  std::ranges::stable_sort(parts, std::greater(), &kvorumpb::Load::busy);
+  std::vector<kvorumpb::Load> sums;
   std::map<std::string_view, size_t> positions;
-  for (const Load& part : parts) {
+  for (const kvorumpb::Load& part : parts) {
     const auto [position, is_new] = positions.try_emplace(part.name(), sums.size());
     if (is_new) sums.emplace_back().set_name(part.name());
     AddTo(sums[position->second], part);
@@ -55,7 +53,7 @@ std::string WhyMissing(const Patient& patient) {
                                  : fmt::format("Kvorum {} does not report clients", patient.release);
 }
 
-double Amount(const Load& load, Measure measure) {
+double Amount(const kvorumpb::Load& load, Measure measure) {
   switch (measure) {
     case Measure::kBusy:
       return load.busy();
@@ -96,19 +94,19 @@ Loads MergeLoads(std::span<const Patient> patients) {
   return loads;
 }
 
-std::vector<Load> Heaviest(const std::vector<Load>& loads, std::initializer_list<Measure> measures,
-                           size_t count) {
-  std::vector<Load> heaviest;
-  std::set<const Load*> listed;
+std::vector<kvorumpb::Load> Heaviest(const std::vector<kvorumpb::Load>& loads,
+                                     std::initializer_list<Measure> measures, size_t count) {
+  std::vector<kvorumpb::Load> heaviest;
+  std::set<const kvorumpb::Load*> listed;
   for (const Measure measure : measures) {
-    std::vector<const Load*> ranking;
-    for (const Load& load : loads) {
+    std::vector<const kvorumpb::Load*> ranking;
+    for (const kvorumpb::Load& load : loads) {
       if (Amount(load, measure) > 0) ranking.push_back(&load);
     }
     std::ranges::stable_sort(ranking, std::greater(),
-                             [measure](const Load* load) { return Amount(*load, measure); });
+                             [measure](const kvorumpb::Load* load) { return Amount(*load, measure); });
     ranking.resize(std::min(ranking.size(), count));
-    for (const Load* load : ranking) {
+    for (const kvorumpb::Load* load : ranking) {
       if (listed.insert(load).second) heaviest.push_back(*load);
     }
   }

@@ -91,9 +91,9 @@ TEST(KvorumctlLoads, EscapeNames) {
   Patient patient = Member("a");
   AddClient(patient, "user \x1b[2J\n", 1, "\xff/").set_refused_per_second(1);
   const Loads loads = MergeLoads({&patient, 1});
-  EXPECT_THAT(LoadsText(loads, 5), HasSubstr(R"(user \x1b[2J\x0a (\xff/))"));
+  EXPECT_THAT(LoadsText(loads, 5), HasSubstr(R"(user \x1b[2J\n (\xff/))"));
   EXPECT_THAT(LoadsJson(loads, 5).text(), HasSubstr(R"("prefix_base64":"/y8=")"));
-  EXPECT_THAT(ExamineLoads({patient}, {}), ElementsAre(IsFinding(Severity::kWarning, R"(user \x1b[2J\x0a)")));
+  EXPECT_THAT(ExamineLoads({patient}, {}), ElementsAre(IsFinding(Severity::kWarning, R"(user \x1b[2J\n)")));
 }
 
 TEST(KvorumctlLoads, NeverRoundARateToZero) {

@@ -44,7 +44,7 @@ const totalWritten = (load) => amount(load, 'total_written_bytes') > 0
 
 const clientDetails = (client) => [
   Boolean(client.prefix) && detail(t('Main prefix'), ' ', keyName(fromBase64(client.prefix))),
-  detail(counted(amount(client, 'connections'), '{n} connection', '{n} connections'), client.address ? ` · ${client.address}` : ''),
+  detail(counted(client.connections ?? 0, '{n} connection', '{n} connections'), client.address ? ` · ${client.address}` : ''),
   totalWritten(client),
 ];
 

@@ -83,8 +83,8 @@ void UseAnother() {
 }
 
 TEST(HostLookupDeathTest, UsesTheLookupThatIsSet) {
-  testing::FLAGS_gtest_death_test_style = "threadsafe";
-  EXPECT_EXIT(UseAnother(), testing::ExitedWithCode(0), "");
+  ::testing::FLAGS_gtest_death_test_style = "threadsafe";
+  EXPECT_EXIT(UseAnother(), ::testing::ExitedWithCode(0), "");
 }
 
 }  // namespace

@@ -56,7 +56,7 @@ def top_adds_up_an_address_over_the_members() -> None:
         members.wait_ready(tool.members)
         write(HeavyClient(members.members[0].client_port), "/jobs/\x1b[2J\n/")
         shown = tool.run(*TOP, "--command-timeout=1s", "--dial-timeout=1s")
-        assert f"address {HEAVY} (/jobs/\\x1b[2J\\x0a/)\n" in shown and "\x1b" not in shown, shown
+        assert f"address {HEAVY} (/jobs/\\x1b[2J\\n/)\n" in shown and "\x1b" not in shown, shown
         assert "PUTS/S" in shown and "do not include m3 (unreachable)" in shown, shown
 
 
