@@ -60,7 +60,9 @@ void StreamReader::Dial() {
       {.url = url_,
        .headers = std::move(headers),
        .below = fmt::format("/raft/stream/{}/{}", StreamPath(type_),
-                            cluster::IdText(hub_->identity().local().value()))},
+                            cluster::IdText(hub_->identity().local().value())),
+       // This stream can carry every message, so a member with little CPU needs no other to catch up.
+       .is_urgent = type_ == StreamType::kMessage},
       {.write_timeout = kReadTimeout, .response_timeout = kReadTimeout, .read_timeout = kReadTimeout},
       shared_from_this());
 }

@@ -34,6 +34,8 @@ struct ClientRequest {
   /// the others wait. The newest goes first, because under overload the oldest would time out on the wire and
   /// take its connection with it. Empty: no limit.
   std::string lane = {};
+  bool is_urgent =
+      false;  ///< with ClientOptions::shares_handshakes, it gets the next connection to its server
 };
 struct ClientResponse {
   int status = 0;

@@ -1,6 +1,5 @@
 #include "http/client/shared_dials.h"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -15,12 +14,8 @@ void SharedDials::Add(std::shared_ptr<ClientExchange> exchange, const std::strin
       servers_.try_emplace(server, Server{.target = std::move(target), .tls = std::move(tls)});
   SkipEnded(entry->second);
   std::deque<Waiter>& waiting = entry->second.waiting;
-  const auto has_deadline = [](const Waiter& one) {
-    return one.exchange->deadline() != MonotonicTime::max();
-  };
-  Waiter waiter{.exchange = std::move(exchange), .dials_before = entry->second.dials};
-  const auto place = has_deadline(waiter) ? waiting.end() : std::ranges::find_if(waiting, has_deadline);
-  waiting.insert(place, std::move(waiter));
+  const auto place = exchange->request().is_urgent ? waiting.begin() : waiting.end();
+  waiting.insert(place, {.exchange = std::move(exchange), .dials_before = entry->second.dials});
   if (is_new) Dial(server);
 }
 

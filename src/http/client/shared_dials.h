@@ -21,7 +21,7 @@ class SharedDials {
   explicit SharedDials(ClientPool* pool) : pool_(*pool) {}
 
   /// Gives the exchange the next free connection to `server`, or the error of a dial that began after this
-  /// call. Exchanges without a deadline go first, because they keep their connections.
+  /// call.
   void Add(std::shared_ptr<ClientExchange> exchange, const std::string& server, DialTarget target,
            DialTls tls);
   bool HasWaiting(const std::string& server) const { return servers_.contains(server); }

@@ -249,27 +249,36 @@ void TlsCore::Begin(bool ready) {
 }
 
 /// The handshakes of one loop take turns: one step, which may take a millisecond, then whatever else the
-/// loop has to do. Addresses take turns too, so a storm from one address delays no handshake of another.
+/// loop has to do. Outgoing and incoming handshakes alternate, because a member needs a stream in each
+/// direction. Remote addresses take turns too, so a storm from one address delays no handshake of another.
 class HandshakeTurns {
  public:
-  /// A handshake that `has_begun` goes before its address's new ones, so that few hold their buffers at once.
-  static void Ask(Loop& loop, const std::shared_ptr<TlsCore>& core, bool has_begun) {
+  /// A handshake that `has_begun` goes before the new ones of its kind, so that few hold their buffers at
+  /// once.
+  static void Ask(Loop& loop, const std::shared_ptr<TlsCore>& core, bool is_outgoing, bool has_begun) {
     thread_local HandshakeTurns turns;
-    const std::string address = WithoutPort(core->remote());
-    has_begun ? turns.waiting_.PushFront(address, core) : turns.waiting_.Push(address, core);
+    Queue& queue = is_outgoing ? turns.outgoing_ : turns.incoming_;
+    const std::string address = is_outgoing ? "" : WithoutPort(core->remote());
+    has_begun ? queue.PushFront(address, core) : queue.Push(address, core);
     if (!std::exchange(turns.is_running_, true)) turns.GoOn(loop);
   }
 
  private:
+  using Queue = RoundRobin<std::string, std::weak_ptr<TlsCore>>;
+
   void GoOn(Loop& loop) {
     loop.PutOff([this, &loop] {
-      if (const std::shared_ptr<TlsCore> core = waiting_.Pop().lock()) core->TakeTurn();
-      is_running_ = !waiting_.empty();
+      was_outgoing_ = incoming_.empty() || (!was_outgoing_ && !outgoing_.empty());
+      Queue& queue = was_outgoing_ ? outgoing_ : incoming_;
+      if (const std::shared_ptr<TlsCore> core = queue.Pop().lock()) core->TakeTurn();
+      is_running_ = !outgoing_.empty() || !incoming_.empty();
       if (is_running_) GoOn(loop);
     });
   }
 
-  RoundRobin<std::string, std::weak_ptr<TlsCore>> waiting_;
+  Queue outgoing_;
+  Queue incoming_;
+  bool was_outgoing_ = false;
   bool is_running_ = false;
 };
 
@@ -277,8 +286,9 @@ void TlsCore::Advance() {
   const std::shared_ptr<TlsCore> self = shared_from_this();
   if (!closed_ && error_.empty() && !established_ && !has_turn_) {
     // OpenSSL allocates its buffers in the first step, in which a server could do nothing without input.
-    if (!something_came_ && context_->side() == SslContext::Side::kServer) return WantInput();
-    if (!std::exchange(turn_asked_, true)) HandshakeTurns::Ask(loop_, self, has_begun_);
+    const bool is_outgoing = context_->side() == SslContext::Side::kClient;
+    if (!something_came_ && !is_outgoing) return WantInput();
+    if (!std::exchange(turn_asked_, true)) HandshakeTurns::Ask(loop_, self, is_outgoing, has_begun_);
     return;
   }
   turn_asked_ = false;
