@@ -75,7 +75,9 @@ class LogPipeline {
   void SaveSnapshot(SnapshotPoint point, absl::AnyInvocable<void(bool saved)> done);
 
   /// Keeps the entries after `index` for a follower that is sent a snapshot.
-  void OnSnapshotSending(raft::NodeId follower, raft::Index index) { log_.Pin(follower, index); }
+  void OnSnapshotSending(raft::NodeId follower, raft::Index index) {
+    log_.Pin(follower, index, outrun_snapshots_.contains(follower));
+  }
   /// Returns how long to wait before the next attempt, if the log has moved on so far meanwhile that the
   /// follower needs another snapshot. Otherwise returns zero.
   std::chrono::nanoseconds OnSnapshotSent(raft::NodeId follower, bool arrived);

@@ -46,7 +46,10 @@ void MemoryLog::Install(raft::Snapshot snapshot) {
   pins_.clear();
 }
 
-void MemoryLog::Pin(raft::NodeId follower, raft::Index index) { pins_[follower] = {.index = index}; }
+void MemoryLog::Pin(raft::NodeId follower, raft::Index index, bool was_outrun) {
+  pins_[follower] = {.index = index,
+                     .limit_bytes = was_outrun ? limits_.repinned_log_bytes : limits_.pinned_log_bytes};
+}
 
 void MemoryLog::ArrivedAt(raft::NodeId follower, MonotonicTime deadline) {
   if (const auto it = pins_.find(follower); it != pins_.end()) it->second.until = deadline;
@@ -70,7 +73,7 @@ void MemoryLog::Compact(const SnapshotPoint& point, const Followers& followers, 
   if (followers.needed) cut = std::min(cut, followers.needed->value() - 1);
   for (const auto& [id, pin] : pins_) {
     cut = std::min(cut, pin.index.value());
-    limit = limits_.pinned_log_bytes;
+    limit = std::max(limit, pin.limit_bytes);
   }
   const uint64_t base = storage_->FirstIndex().value() - 1;
   const uint64_t total = TotalAt(point.index);

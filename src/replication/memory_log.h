@@ -41,7 +41,7 @@ class MemoryLog {
   void Install(raft::Snapshot snapshot);
 
   /// A snapshot up to `index` is on its way to `follower`, who will go on from there.
-  void Pin(raft::NodeId follower, raft::Index index);
+  void Pin(raft::NodeId follower, raft::Index index, bool was_outrun = false);
   /// It arrived: the follower gets until `deadline` to ask for what comes next.
   void ArrivedAt(raft::NodeId follower, MonotonicTime deadline);
   /// Whether the entries after the snapshot for `follower` were dropped while it was on its way.
@@ -71,6 +71,7 @@ class MemoryLog {
 
   struct Kept {
     raft::Index index;
+    uint64_t limit_bytes = 0;
     MonotonicTime until = MonotonicTime::max();
   };
   std::map<raft::NodeId, Kept> pins_;

@@ -88,6 +88,12 @@ TEST_F(MemoryLogTest, StaysWithinTheBudgetDuringASnapshot) {
   Append(200, 1 << 20);
   EXPECT_LE(log_->BytesAfter(Index(0)), budget.replication_bytes() / 2);
   EXPECT_TRUE(log_->HasOutrun(raft::NodeId(2)));
+
+  log_->Pin(raft::NodeId(2), Index(200), /*was_outrun=*/true);
+  Append(300, 1 << 20);
+  EXPECT_FALSE(log_->HasOutrun(raft::NodeId(2)));
+  Append(400, 1 << 20);
+  EXPECT_LE(log_->BytesAfter(Index(0)), budget.bytes() / 2);
 }
 
 TEST_F(MemoryLogTest, DoesNotCountReplacedEntries) {
