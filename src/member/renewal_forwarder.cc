@@ -12,7 +12,7 @@ constexpr std::chrono::nanoseconds kFirstBackoff = std::chrono::milliseconds(5);
 /// 16 KiB, well below the limit of a request's body.
 constexpr size_t kMaxBatch = 2048;
 constexpr size_t kMaxBatchesInFlight = 2;
-constexpr size_t kMaxSingleCallsInFlight = 8;
+constexpr size_t kMaxSingleCallsInFlight = 64;
 
 absl::StatusOr<int64_t> AnswerOf(int64_t ttl) {
   if (ttl > 0) return ttl;

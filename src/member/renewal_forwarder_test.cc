@@ -87,7 +87,7 @@ TEST_F(RenewalForwarderTest, ALeaderWithoutBatchesGetsFewCallsAtATime) {
   AnswerSingle();
   EXPECT_THAT(calls_.single_ids, Contains(kOtherLease));
   while (!calls_.singles.empty()) {
-    ASSERT_LE(calls_.singles.size(), 8u);
+    ASSERT_LE(calls_.singles.size(), 64u);
     AnswerSingle();
   }
   EXPECT_EQ(renewed_, kStorm + 1);

@@ -244,7 +244,9 @@ class Calls final : public member::PeerCalls {
       request.headers.emplace_back("x-etcd-cluster-id", cluster::IdText(cluster_.value()));
     }
     // Each route has its own few connections, so that a storm of one kind of call delays no other kind.
-    request.lane = request.below.substr(0, request.below.find_first_of("?0123456789"));
+    // member::RenewalForwarder limits single renewals, and needs more connections to a distant leader.
+    if (request.below != "/leases")
+      request.lane = request.below.substr(0, request.below.find_first_of("?0123456789"));
     auto question = std::make_shared<Question<T>>();
     question->client = client_;
     question->logger = logger_;

@@ -25,7 +25,7 @@ SystemPlatform::SystemPlatform(Parts parts)
       config_(*parts_.config),
       random_(SystemEntropy()),
       client_(parts_.peer_loop, {.dial_timeout = DialTimeout(config_),
-                                 .max_idle_connections = 2 * http::kMaxCallsPerLane,
+                                 .max_idle_connections = 8 * http::kMaxCallsPerLane,
                                  .tls = parts_.peer_tls,
                                  .shares_handshakes = true}) {}
 
