@@ -54,6 +54,8 @@ bool Client::FitsShare(int64_t bytes, int64_t request_bytes) const {
 
 void Client::Publish(int64_t bytes) {
   if (closed_) return;
+  // A single request beyond the limit must leave room for the other clients.
+  bytes = std::min(bytes, admission_->limit_bytes() / 4 * 3);
   const int64_t difference = bytes - std::exchange(published_bytes_, bytes);
   account_->held_bytes.fetch_add(difference, std::memory_order_relaxed);
   admission_->held_bytes_.fetch_add(difference, std::memory_order_relaxed);

@@ -40,7 +40,8 @@ class Client {
   bool holds_memory() const { return held_bytes_ > kFreeBytes; }
   /// The member is beyond its limit, and this connection holds a part of the excess.
   bool overdrawn() const {
-    return held_bytes_ > 32 * kFreeBytes && admission_->held_bytes() >= admission_->limit_bytes();
+    return held_bytes_ > 32 * kFreeBytes &&
+           admission_->held_bytes() + (held_bytes_ - published_bytes_) >= admission_->limit_bytes();
   }
   /// Whether the connection may take `bytes` more. The more memory is in use, the less each account and
   /// connection may hold, so the heaviest are refused first and room always remains for the others.

@@ -57,8 +57,9 @@ TEST_F(AdmissionTest, ASingleRequestMayExceedTheLimitButNotASecondOne) {
   ASSERT_TRUE(first->Fits(3 * kLimitBytes));
   first->SetHeld(3 * kLimitBytes);
   EXPECT_TRUE(first->overdrawn());
-  EXPECT_FALSE(Connect("other")->Fits(1 << 20));
-  EXPECT_TRUE(Connect("other")->Fits(1 << 10));
+  EXPECT_FALSE(first->Fits(kLimitBytes / 2));
+  EXPECT_FALSE(Connect("other")->Fits(kLimitBytes / 4));
+  EXPECT_TRUE(Connect("other")->Fits(2 << 20));
 }
 
 TEST_F(AdmissionTest, AccountsAreUsersThenCertificatesThenAddresses) {

@@ -86,6 +86,10 @@ void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& req
   TurnProposals::Add(home, member, std::move(proposal));
 }
 
+void ReplyFromReserve(Call call, const apply::Result& result) {
+  call.Reply(result.revision, result.term, result.body);
+}
+
 void ReplyWithResult(Call call, const apply::Result& result) {
   // A few single keys are not measured in advance, and their values can be large.
   if (result.body.size() > kSmallResponseBytes && call.info().client() != nullptr &&
@@ -99,7 +103,8 @@ void ReplyWithResult(Call call, const apply::Result& result) {
 }  // namespace
 
 void Propose(Call call, apply::RequestKind kind, std::string_view encoded, const ApplyEstimate& estimate) {
-  Propose(std::move(call), kind, encoded, &ReplyWithResult, estimate);
+  const bool reserves = static_cast<size_t>(estimate.reads.bytes) > kSmallResponseBytes;
+  Propose(std::move(call), kind, encoded, reserves ? &ReplyFromReserve : &ReplyWithResult, estimate);
 }
 
 void Propose(Call call, apply::RequestKind kind, std::string_view encoded, AfterWrite then,

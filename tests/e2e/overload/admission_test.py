@@ -84,6 +84,10 @@ def a_request_larger_than_the_budget_still_works():
         value = "v" * (20 << 20)
         member.client().put("large", value, timeout=cluster.PATIENCE)
         assert member.client().get("large", timeout=cluster.PATIENCE) == value
+        for number in range(4):
+            member.client().put(f"many/{number}", value[:4 << 20], timeout=cluster.PATIENCE)
+        deleted = call(member, "kv/deleterange", {"key": text64("many/"), "range_end": text64("many0"), "prev_kv": True})
+        assert len(deleted["prev_kvs"]) == 4
 
 
 def writes_that_wait_for_their_turn_all_complete():
