@@ -102,7 +102,7 @@ class TlsCore final : public ByteStream::User, public std::enable_shared_from_th
   /// A step of the handshake, in its turn.
   void TakeTurn() {
     has_turn_ = true;
-    has_begun_ = true;
+    ++steps_taken_;
     Advance();
     has_turn_ = false;
   }
@@ -170,7 +170,7 @@ class TlsCore final : public ByteStream::User, public std::enable_shared_from_th
   size_t output_begin_ = 0;  // of what was not sent yet
 
   bool has_turn_ = false;
-  bool has_begun_ = false;  // the handshake has had a turn
+  int steps_taken_ = 0;  // turns that the handshake has had
   bool turn_asked_ = false;
   bool something_came_ = false;
   bool answered_plainly_ = false;  // by a server that knows no TLS
@@ -253,29 +253,34 @@ void TlsCore::Begin(bool ready) {
 /// direction. Remote addresses take turns too, so a storm from one address delays no handshake of another.
 class HandshakeTurns {
  public:
-  /// A handshake that `has_begun` goes before the new ones of its kind, so that few hold their buffers at
-  /// once.
-  static void Ask(Loop& loop, const std::shared_ptr<TlsCore>& core, bool is_outgoing, bool has_begun) {
+  /// The second step usually ends a handshake, and goes first. Under overload, handshakes would otherwise
+  /// time out after their first step has been paid for.
+  static void Ask(Loop& loop, const std::shared_ptr<TlsCore>& core, bool is_outgoing, int steps_taken) {
     thread_local HandshakeTurns turns;
-    Queue& queue = is_outgoing ? turns.outgoing_ : turns.incoming_;
+    Queue& queue = steps_taken == 1 ? turns.second_steps_ : is_outgoing ? turns.outgoing_ : turns.incoming_;
     const std::string address = is_outgoing ? "" : WithoutPort(core->remote());
-    has_begun ? queue.PushFront(address, core) : queue.Push(address, core);
+    steps_taken > 1 ? queue.PushFront(address, core) : queue.Push(address, core);
     if (!std::exchange(turns.is_running_, true)) turns.GoOn(loop);
   }
 
  private:
   using Queue = RoundRobin<std::string, std::weak_ptr<TlsCore>>;
 
+  Queue& NextQueue() {
+    if (!second_steps_.empty()) return second_steps_;
+    was_outgoing_ = incoming_.empty() || (!was_outgoing_ && !outgoing_.empty());
+    return was_outgoing_ ? outgoing_ : incoming_;
+  }
+
   void GoOn(Loop& loop) {
     loop.PutOff([this, &loop] {
-      was_outgoing_ = incoming_.empty() || (!was_outgoing_ && !outgoing_.empty());
-      Queue& queue = was_outgoing_ ? outgoing_ : incoming_;
-      if (const std::shared_ptr<TlsCore> core = queue.Pop().lock()) core->TakeTurn();
-      is_running_ = !outgoing_.empty() || !incoming_.empty();
+      if (const std::shared_ptr<TlsCore> core = NextQueue().Pop().lock()) core->TakeTurn();
+      is_running_ = !second_steps_.empty() || !outgoing_.empty() || !incoming_.empty();
       if (is_running_) GoOn(loop);
     });
   }
 
+  Queue second_steps_;
   Queue outgoing_;
   Queue incoming_;
   bool was_outgoing_ = false;
@@ -288,7 +293,7 @@ void TlsCore::Advance() {
     // OpenSSL allocates its buffers in the first step, in which a server could do nothing without input.
     const bool is_outgoing = context_->side() == SslContext::Side::kClient;
     if (!something_came_ && !is_outgoing) return WantInput();
-    if (!std::exchange(turn_asked_, true)) HandshakeTurns::Ask(loop_, self, is_outgoing, has_begun_);
+    if (!std::exchange(turn_asked_, true)) HandshakeTurns::Ask(loop_, self, is_outgoing, steps_taken_);
     return;
   }
   turn_asked_ = false;
