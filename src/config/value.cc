@@ -141,8 +141,13 @@ absl::StatusOr<Value> ParseValue(const Flag& flag, std::string_view text) {
     }
     case Kind::kUint:
     case Kind::kUint32:
-    case Kind::kInt:
-      return ParseNumber(flag.kind, flag.IsSize() ? InBytes(text) : text);
+    case Kind::kInt: {
+      absl::StatusOr<Value> number = ParseNumber(flag.kind, flag.IsSize() ? InBytes(text) : text);
+      if (number.ok() || !flag.IsSize() || text.find_last_of("kKmMgGtT%") == std::string_view::npos)
+        return number;
+      return absl::InvalidArgumentError(std::string(number.status().message()) +
+                                        " (give bytes, or a unit such as MB, MiB, GB or GiB)");
+    }
     case Kind::kDuration: {
       const std::optional<Duration> value = ParseDuration(text);
       if (!value.has_value()) return NumberStatus(NumberError::kSyntax);

@@ -24,6 +24,8 @@ namespace {
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
 /// Responses over this size become JSON on a thread of their own.
 constexpr size_t kInlineJsonBytes = 64 << 10;
+/// A message and its JSON take about so many times the message's size.
+constexpr size_t kCopiesOfMessage = 3;
 /// Ranges over this size become JSON piece by piece, while they are sent. While memory is tight, so do all
 /// that come in pieces.
 constexpr size_t kWholeRangeBytes = 1 << 20;
@@ -368,11 +370,18 @@ class StreamSink final : public CallSink {
  private:
   void OnMessage(std::string_view message) override {
     if (converting_bytes_ == 0 && Converter::IsSmall(message)) return SendLine(converter_.Now(message));
-    // The one thread keeps them in order.
-    const size_t bytes = message.size() + 1;
+    if (over()) return;
+    // Watchers share the bytes of an event, but each has its own copy of the message and of the JSON.
+    const size_t bytes = kCopiesOfMessage * message.size() + 1;
+    if (!writer().Keep(static_cast<ptrdiff_t>(bytes))) {
+      if (client() != nullptr) client()->CountRefusal();
+      return EndWith(absl::UnavailableError(admission::OverloadError().message()));
+    }
     converting_bytes_ += bytes;
+    // The one thread keeps them in order.
     converter_.Later(std::string(message), [this, bytes](const absl::StatusOr<Bytes>& json) {
       converting_bytes_ -= bytes;
+      writer().Keep(-static_cast<ptrdiff_t>(bytes));
       if (finished_) return;
       SendLine(json);
       if (finished_ || converting_bytes_ > 0) return;

@@ -196,7 +196,8 @@ class WatchHandler final : public grpc::StreamHandler {
     const size_t key_bytes = request.key().size() + request.range_end().size();
     mean_key_bytes_ = (mean_key_bytes_ * static_cast<double>(watchers - 1) + static_cast<double>(key_bytes)) /
                       static_cast<double>(watchers);
-    if (KeepWatchers(watchers)) return true;
+    // A stream is no single request, which could exceed the share.
+    if (writer_.info().client()->Fits(key_bytes) && KeepWatchers(watchers)) return true;
     client_->CountRefusal();
     return false;
   }

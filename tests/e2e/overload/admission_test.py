@@ -78,6 +78,25 @@ def the_client_that_holds_the_memory_is_refused_and_no_other():
         wait_until(lambda: metric(member, "kvorum_client_memory_bytes") < 100_000, "the memory is free again")
 
 
+def watchers_of_the_gateway_stay_within_the_budget():
+    with Cluster(["kvorum"], flags=[SMALL_BUDGET]) as running, contextlib.ExitStack() as stack:
+        (member,) = running.start().members
+        client, responses = member.client(), []
+        for number in range(20):
+            client.put(f"list/{number}", "v" * VALUE_BYTES)
+        prefix = {"key": text64("list/"), "range_end": text64("list0")}
+        for _ in range(30):
+            connection = stack.enter_context(contextlib.closing(client.connect(cluster.PATIENCE)))
+            connection.request("POST", "/v3/watch", json.dumps({"create_request": prefix | {"prev_kv": True}}))
+            responses.append(connection.getresponse())
+            assert json.loads(responses[-1].readline())["result"]["created"]
+        call(member, "kv/deleterange", prefix)
+        lines = [json.loads(response.readline()) for response in responses]
+        served = [line for line in lines if "result" in line]
+        assert 0 < len(served) < len(lines) and all(len(line["result"]["events"]) == 20 for line in served)
+        assert all(line["error"]["message"] == "etcdserver: too many requests" for line in lines if "result" not in line)
+
+
 def a_request_larger_than_the_budget_still_works():
     with Cluster(["kvorum"], flags=[SMALL_BUDGET, "--max-request-bytes=30MiB"]) as running:
         (member,) = running.start().members
@@ -106,5 +125,5 @@ def writes_that_wait_for_their_turn_all_complete():
 
 if __name__ == "__main__":
     cluster.run_tests([a_slow_reader_gets_the_revision_that_it_asked_for, a_compaction_fails_a_slow_reader_cleanly,
-                       the_client_that_holds_the_memory_is_refused_and_no_other, a_request_larger_than_the_budget_still_works,
-                       writes_that_wait_for_their_turn_all_complete])
+                       the_client_that_holds_the_memory_is_refused_and_no_other, watchers_of_the_gateway_stay_within_the_budget,
+                       a_request_larger_than_the_budget_still_works, writes_that_wait_for_their_turn_all_complete])
