@@ -173,6 +173,15 @@ groups:
           description: "The server log says what was found, and whether the repair has finished. If this happens again, replace the disk."
           docs: a-members-data-is-damaged-or-lost
 
+      - alert: KvorumHistoryConflict
+        expr: kvorum_history_conflicts > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is in contact with a member of another history"
+          description: "Two clusters may be accepting writes. `kvorumctl status` describes both sides."
+          docs: history-conflict
+
       - alert: KvorumFileDescriptorsAlmostUsed
         expr: process_open_fds{job=~".*(kvorum|etcd).*"} / process_max_fds{job=~".*(kvorum|etcd).*"} > 0.8
         for: 10m

@@ -122,6 +122,7 @@ tests:
       - { series: 'kvorum_certificate_expiry_timestamp_seconds{job="etcd", instance="m1", certificate="peer"}', values: "900000x30" }
       - { series: 'kvorum_certificate_expiry_timestamp_seconds{job="etcd", instance="m1", certificate="peer-ca"}', values: "9000000x30" }
       - { series: 'kvorum_server_stalled{job="etcd", instance="m1"}', values: "1x30" }
+      - { series: 'kvorum_history_conflicts{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_repairs_total{job="etcd", instance="m1"}', values: "1x30" }
       - { series: 'kvorum_server_last_repair_timestamp_seconds{job="etcd", instance="m1"}', values: "60x30" }
     promql_expr_test:
@@ -136,6 +137,7 @@ tests:
           - { labels: '{alertname="KvorumDatabaseAlmostFull"}', value: 1 }
           - { labels: '{alertname="KvorumDiskSlow"}', value: 1 }
           - { labels: '{alertname="KvorumFileDescriptorsAlmostUsed"}', value: 1 }
+          - { labels: '{alertname="KvorumHistoryConflict"}', value: 1 }
           - { labels: '{alertname="KvorumLeaderChangesOften"}', value: 1 }
           - { labels: '{alertname="KvorumMemberBehind"}', value: 1 }
           - { labels: '{alertname="KvorumMemberStalled"}', value: 1 }

@@ -13,6 +13,7 @@ constexpr uint32_t kVotersField = 104;
 constexpr uint32_t kHoldField = 105;
 constexpr uint32_t kRollbackField = 106;
 constexpr uint32_t kDigestField = 107;
+constexpr uint32_t kHistoryField = 108;
 
 std::string EncodeNumber(uint32_t number, uint64_t value) {
   std::string request;
@@ -65,6 +66,21 @@ std::optional<bool> ParsePause(std::string_view request) { return ParseNumber<bo
 std::string EncodeVoters(uint32_t voters) { return EncodeNumber(kVotersField, voters); }
 std::optional<uint32_t> ParseVoters(std::string_view request) {
   return ParseNumber<uint32_t>(kVotersField, request);
+}
+
+std::string EncodeHistory(const identity::HistoryId& history) {
+  std::string request;
+  wire::AppendBytes(request, kHistoryField, identity::Encode(history));
+  return request;
+}
+
+std::optional<identity::HistoryId> ParseHistory(std::string_view request) {
+  wire::Reader reader(request);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == kHistoryField && field.type == wire::Type::kLength)
+      return identity::ParseHistoryId(field.bytes);
+  }
+  return std::nullopt;
 }
 
 // The number says how the state is hashed: a release that does it differently takes another.

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "cluster/abilities.h"
+#include "identity/history_id.h"
 
 namespace kvorum::apply {
 
@@ -33,6 +34,9 @@ std::optional<bool> ParsePause(std::string_view request);
 /// Likewise: how many members are to vote.
 std::string EncodeVoters(uint32_t voters);
 std::optional<uint32_t> ParseVoters(std::string_view request);
+/// Likewise: the history's ID.
+std::string EncodeHistory(const identity::HistoryId& history);
+std::optional<identity::HistoryId> ParseHistory(std::string_view request);
 /// Likewise: every member is to hash its state after this entry.
 std::string EncodeDigestRequest();
 bool IsDigestRequest(std::string_view request);

@@ -213,6 +213,11 @@ absl::StatusOr<KvReply> RequestApplier::CheckpointLeases(const EntryView& entry)
     state_.cluster().SetWantedVoters(*voters);
     state_.observer().OnCluster();
   }
+  if (const std::optional<identity::HistoryId> history = ParseHistory(entry.body);
+      history && *history != state_.cluster().history()) {
+    state_.cluster().SetHistory(*history);
+    state_.observer().OnCluster();
+  }
   if (IsDigestRequest(entry.body)) state_.observer().OnDigestRequest(Index());
   if (const std::optional<Hold> hold = ParseHold(entry.body)) {
     state_.holds().Add(hold->revision);

@@ -82,6 +82,7 @@ class State {
 
   // From Open on.
   mvcc::Store& store() { return *store_; }
+  const mvcc::Store& store() const { return *store_; }
   lease::Lessor& lessor() { return *lessor_; }
   const lease::Lessor& lessor() const { return *lessor_; }
   mvcc::LeaseBinder& leases() { return leases_; }

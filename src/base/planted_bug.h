@@ -90,7 +90,9 @@
   X(kCallIgnored, "call-ignored", "a machine founds a cluster although a member of another has called")      \
   X(kSharedNameFounds, "shared-name-founds", "a name that gives several machines counts as a fixed list")    \
   X(kCommitUnheard, "commit-unheard", "an old image leads although it was told of newer entries")            \
-  X(kRemovalForgotten, "removal-forgotten", "a member that is told of its removal does not save that")       \
+  X(kHistoryIgnored, "history-ignored", "members of different histories talk to each other")                 \
+  X(kClaimOutranksQuorum, "claim-outranks-quorum", "one machine's claim stops a member of a working quorum") \
+  X(kDifferenceOverlooked, "difference-overlooked", "a member follows a leader that lacks its entries")      \
   X(kApartIgnored, "apart-ignored", "followers that cannot reach each other count as a majority") \
   X(kRemovalUnasked, "removal-unasked", "a voter is removed without asking whether the others still run") \
   X(kHistoryKept, "history-kept", "history is kept although it fills the quota")                             \

@@ -13,6 +13,7 @@ enum class StatusTag : uint8_t {
   kUnreadable,   ///< the disk has answered a read with an error
   kBadChecksum,  ///< of a record of the database
   kForgotten,    ///< a member's log is shorter than it once was
+  kConflict,     ///< a member's committed entries differ from the leader's
   kWaiting,      ///< a start is to be tried again
 };
 

@@ -73,8 +73,6 @@ struct JoinOptions {
   Greetings* greetings = nullptr;        ///< borrowed
   std::function<JoinList()> list;        ///< any thread; must not wait
   std::function<member::Terms()> terms;  ///< a file to restore from may come later
-  std::function<uint64_t()> entropy;
-  std::function<uint64_t(const std::string& directory)> directory_id;  ///< see FileId
   decltype(Heard::find_archived) find_archived = nullptr;
   /// Writes the data and the log of a new cluster's only founder, if `self` has a place to restore from.
   std::function<absl::Status(const Place&)> restore = nullptr;
@@ -97,6 +95,7 @@ struct Options {
   /// --force-new-cluster: a restart goes on as the only member, whoever else there was.
   bool force_new_cluster = false;
   size_t max_learners = 1;
+  std::function<uint64_t()> entropy;  ///< for IDs. REQUIRES: not null with `join` or `force_new_cluster`
   /// How other members are asked; borrowed. May be null where there are none.
   member::PeerCalls* calls = nullptr;
   /// Lets the simulator's time pass until the condition holds or the process ends; null: the thread blocks.

@@ -15,7 +15,7 @@ struct Decision {
   const Flags& flags;
   const Heard& heard;
   Record record;         ///< as it is to be saved
-  member::Greeting own;  ///< its cluster and epoch follow the record's
+  member::Greeting own;  ///< its cluster follows the record's
 
   Plan Do(Plan::Action action, std::string reason = "", std::string advice = "") const {
     return {.action = action, .record = record, .reason = std::move(reason), .advice = std::move(advice)};
@@ -25,10 +25,9 @@ struct Decision {
   }
   Plan Leave(std::string_view why);
 
-  /// Takes what the members of its cluster say into the record: a removal, a newer epoch, a newer commit.
-  /// Returns the worst standing that it has with any of them.
-  member::Greeting::Standing Learn();
-  /// The running members of its cluster and epoch that have answered or called.
+  /// The worst standing that it has with any of Members().
+  member::Greeting::Standing WorstStanding() const;
+  /// The running members of its cluster and history that have answered or called.
   std::vector<const member::Greeting*> Members() const;
   const member::Greeting* Leader() const;
   /// The others know that this ID has run.

@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "bootstrap/etcd_start.h"
 #include "bootstrap/force_new_cluster.h"
+#include "bootstrap/identify.h"
 #include "bootstrap/import.h"
 #include "bootstrap/record_file.h"
 #include "fmt/format.h"
@@ -185,19 +186,11 @@ absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepar
     if (is_forced || record.stage < Record::Stage::kMember) record.stage = Record::Stage::kMember;
     record.id = prepared.start.id;
     record.cluster = prepared.start.cluster_id;
-    if (is_forced) {
-      // Of two members that were forced without knowing of each other, the later one counts.
-      const int64_t now = options.wal.clock->WallNow().time_since_epoch() / std::chrono::seconds(1);
-      record.epoch = std::max(record.epoch + 1, static_cast<uint64_t>(std::max<int64_t>(now, 0)));
-      record.is_forcing = false;
-      record.known_commit = {};
-    }
+    record.history = prepared.start.history;
+    if (is_forced) record.is_forcing = false;
     if (!options.join) return;
     record.peer_urls = options.join->self.profile.peer_urls;
-    record.directory_id = options.join->directory_id(prepared.layout.member_dir);
-    if (!prepared.greeting) return;
-    prepared.greeting->epoch = record.epoch;
-    if (prepared.greeting->terms) record.token = prepared.greeting->terms->token;
+    if (prepared.greeting && prepared.greeting->terms) record.token = prepared.greeting->terms->token;
   });
   // Otherwise the log says all that it would, and a full disk is no reason not to start.
   return is_forced || options.join ? saved : absl::OkStatus();
@@ -230,14 +223,7 @@ absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepare
   if (prepared.initialized) KVORUM_RETURN_IF_ERROR(ReadLog(options, record, prepared));
   if (IsOwn(options, record, prepared)) {
     start.repair = record.repair.last;
-    if (plan.action != Plan::Action::kForce) start.known_commit = record.known_commit;
     if (prepared.is_being_repaired) KeepBounds(record, prepared);
-    const Index last = start.log->LastIndex();
-    if (plan.action == Plan::Action::kRestart &&
-        HasLostCommits(record, {.term = start.log->GetTerm(last).value_or(raft::Term()), .index = last}))
-      return replication::ForgottenError(
-          fmt::format("the WAL ends at index {}, but another member has applied index {}", last,
-                      record.known_commit.index));
   }
   KVORUM_LOG(*options.wal.logger, kInfo,
              prepared.initialized ? "restarting local member" : "starting local member",
@@ -277,6 +263,7 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
   }
   if (const Record old = prepared.record->Get(); old.id != MemberId(0) && !IsOwn(options, old, prepared))
     KVORUM_RETURN_IF_ERROR(prepared.record->Update([](Record& record) { record = {}; }));
+  KVORUM_RETURN_IF_ERROR(IdentifyDirectory(options, backend, prepared));
   const bool is_forced = options.force_new_cluster && !empty;
   if (is_forced) KVORUM_RETURN_IF_ERROR(ForceNewCluster(options, backend, prepared));
   if (prepared.wal == nullptr) KVORUM_RETURN_IF_ERROR(CreateLog(options, prepared));

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/synchronization/notification.h"
 #include "apply/errors.h"
 #include "base/status.h"
 #include "bootstrap/follow.h"
+#include "bootstrap/identify.h"
 #include "bootstrap/record_file.h"
 #include "cluster/cluster.h"
 #include "fmt/format.h"
@@ -53,27 +53,20 @@ absl::Status WriteMembership(backend::Backend& backend, const Cluster& before, c
     if (member.id != self.id) after.RemoveMember(member.id, Cluster::Persist::kYes);
   }
   after.AddMember(self, Cluster::Persist::kYes);
-  absl::Notification committed;
-  absl::Status result;
-  backend.Commit([&](absl::Status status) {
-    result = std::move(status);
-    committed.Notify();
-  });
-  committed.WaitForNotification();
-  return result;
+  return CommitAndWait(backend);
 }
 
 /// Where the log ends for the forced cluster; `cluster` becomes the membership there. A member that is alone
 /// has agreed to whatever it wrote down.
-absl::StatusOr<Index> FindCommit(const raft::MemoryStorage& log, Index applied, Index known_commit,
+absl::StatusOr<Index> FindCommit(const raft::MemoryStorage& log, Index applied, Index logged_commit,
                                  Cluster* cluster) {
   Index commit = applied;
   while (commit < log.LastIndex()) {
-    if (commit >= known_commit && !IsAlone(*cluster)) break;
+    if (commit >= logged_commit && !IsAlone(*cluster)) break;
     KVORUM_ASSIGN_OR_RETURN(const std::vector<raft::Entry> entries,
                             log.Entries(commit + 1, log.LastIndex() + 1, uint64_t{1} << 20));
     for (const raft::Entry& entry : entries) {
-      if (commit >= known_commit && !IsAlone(*cluster)) break;
+      if (commit >= logged_commit && !IsAlone(*cluster)) break;
       KVORUM_RETURN_IF_ERROR(FollowConfChange(entry, cluster));
       commit = entry.index;
     }
@@ -126,6 +119,8 @@ absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, 
     // A database without a past gets its members from the log alone.
     if (applied > Index(0)) KVORUM_RETURN_IF_ERROR(WriteMembership(backend, cluster, self));
   }
+  // The member writes the new ID to the Raft log once it leads.
+  start.history = {.value = options.entropy() | 1, .parent = start.history.value};
   KVORUM_LOG(*options.wal.logger, kInfo, "forcing restart member",
              LogField::Id("cluster-id", start.cluster_id.value()),
              LogField::Id("local-member-id", start.id.value()),

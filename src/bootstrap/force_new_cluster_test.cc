@@ -19,6 +19,7 @@ class ForceNewClusterTest : public ::testing::Test {
 
   ForceNewClusterTest() {
     options_.name = "a";
+    options_.entropy = [] { return 0xf0; };
     options_.data_dir = "data";
     options_.initial_cluster = {{"a", {"http://a:1"}}, {"b", {"http://b:1"}}, {"c", {"http://c:1"}}};
     options_.advertise_peer_urls = {"http://a:1"};

@@ -43,8 +43,13 @@ bool IsForeign(const Decision& it, const Greeting& one) {
 
 std::optional<Plan> Join(Decision& it, const Greeting& holder) {
   Record& record = it.record;
-  const Standing standing = it.Learn();
-  if (standing == Standing::kRemoved) return it.Do(Plan::Action::kStayOut);
+  it.own.cluster = record.cluster;
+  it.own.history = holder.history;
+  const Standing standing = it.WorstStanding();
+  if (standing == Standing::kRemoved) {
+    record.stage = Record::Stage::kRemoved;
+    return it.Do(Plan::Action::kStayOut);
+  }
   if (standing == Standing::kReplaced || it.HasRun())
     return it.Leave("this machine's member ID has already been used");
   // All founders begin with the same log, also one that the others have not waited for.
@@ -57,9 +62,8 @@ std::optional<Plan> Join(Decision& it, const Greeting& holder) {
     record.proposal = {};
     record.owes_restore = false;
     record.first_members = member->members;
-    const member::Terms terms = member->terms.value_or(member::Terms());
-    record.token = terms.token;
-    if (std::exchange(record.origin, terms.origin) != terms.origin) record.known_commit = {};
+    record.token = member->terms.value_or(member::Terms()).token;
+    record.history = member->history;
     return std::nullopt;
   }
   const Greeting* const leader = it.Leader();
@@ -258,35 +262,36 @@ std::optional<Plan> Found(Decision& it) {
   return std::nullopt;
 }
 
+constexpr int kListedAndRunning = 5;
+
 /// A machine with data is believed more if the list names it, and more if it runs. A member of a cluster that
 /// was given up may call, too.
 int Rank(const Decision& it, const Heard::Reply& reply) {
   if (!reply.greeting.ok() || reply.greeting->stage == Greeting::Stage::kEmpty ||
       IsForeign(it, *reply.greeting))
     return 0;
+  if (it.record.waits_for_cluster() && reply.greeting->cluster != it.record.cluster) return 0;
   const bool runs = reply.greeting->stage == Greeting::Stage::kRunning;
-  if (std::ranges::count(it.flags.list.all(), reply.url) != 0) return runs ? 5 : 4;
+  if (std::ranges::count(it.flags.list.all(), reply.url) != 0) return runs ? kListedAndRunning : 4;
   return reply.greeting->leader != MemberId(0) ? 3 : runs ? 2 : 1;
-}
-
-void Meet(Record& record, ClusterId cluster) {
-  if (cluster == ClusterId(0) || std::exchange(record.cluster, cluster) == cluster) return;
-  record.epoch = 0;
-  record.known_commit = {};
 }
 
 std::optional<Plan> JoinOrFound(Decision& it) {
   const auto rank = [&it](const Heard::Reply& reply) { return Rank(it, reply); };
-  const auto best = std::ranges::max_element(it.heard.replies, {}, rank);
+  const auto has_leader = [](const Heard::Reply& reply) {
+    return reply.greeting.ok() && reply.greeting->leader != MemberId(0);
+  };
+  const auto best = std::ranges::max_element(it.heard.replies, {}, [&](const Heard::Reply& reply) {
+    return std::pair(rank(reply), has_leader(reply));
+  });
   const bool founds_again = IsPlanted(PlantedBug::kFirstFoundsAgain) && !it.flags.list.fixed.empty() &&
                             it.flags.list.fixed.front() == it.own.url();
   if (founds_again) return Found(it);
   if (best == it.heard.replies.end() || rank(*best) == 0) {
     for (const Greeting& call : it.heard.calls) {
       if (IsForeign(it, call) || IsPlanted(PlantedBug::kCallIgnored)) continue;
-      if (it.record.cluster == ClusterId(0)) Meet(it.record, call.cluster);
+      if (it.record.cluster == ClusterId(0)) it.record.cluster = call.cluster;
       if (call.cluster != it.record.cluster) continue;
-      it.Learn();
       if (it.heard.Find([&call](const Greeting& one) { return one.url() == call.url(); }) != nullptr)
         continue;
       return it.Wait(
@@ -299,16 +304,19 @@ std::optional<Plan> JoinOrFound(Decision& it) {
     return Found(it);
   }
   const Greeting& holder = *best->greeting;
-  if (it.record.cluster == ClusterId(0)) Meet(it.record, holder.cluster);
+  if (it.record.cluster == ClusterId(0)) it.record.cluster = holder.cluster;
   for (const Heard::Reply& reply : it.heard.replies) {
-    if (rank(reply) != rank(*best) || reply.greeting->cluster == holder.cluster ||
-        holder.stage != Greeting::Stage::kRunning)
+    if (rank(reply) != rank(*best) || holder.stage != Greeting::Stage::kRunning) continue;
+    // A member that was left out of a forced start or a restore is no rival while it has no leader.
+    if (holder.Heeds(*reply.greeting) || (reply.greeting->cluster == holder.cluster && !has_leader(reply)))
       continue;
     return it.Wait(fmt::format("because --join lists members of two different clusters, at {} and at {}",
                                holder.url(), reply.greeting->url()),
                    "Stop the wrong cluster, or remove its address from --join");
   }
-  Meet(it.record, holder.cluster);
+  if (holder.cluster != ClusterId(0)) it.record.cluster = holder.cluster;
+  if (rank(*best) == kListedAndRunning && it.record.first_members.empty())
+    it.record.first_members = holder.members;
   if (it.record.cluster == ClusterId(0))
     return it.Wait(fmt::format("for {} to determine which cluster it belongs to", holder.url()),
                    "Check the server log of that machine");

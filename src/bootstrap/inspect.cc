@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/status.h"
+#include "bootstrap/identify.h"
 #include "bootstrap/record_file.h"
 #include "bootstrap/salvage.h"
 #include "fmt/format.h"
@@ -50,16 +51,17 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
 
 /// A member that has not had --join so far is at home where it is. Its log tells who it is, unless the record
 /// does.
-void Adopt(const Options& options, const Layout& layout, const JoinOptions& join, LocalState& local) {
+void Adopt(const Options& options, const Prepared& prepared, const JoinOptions& join, LocalState& local) {
   Record& record = local.record;
   const bool has_run = local.has_log || (local.has_served && local.has_database) ||
                        record.repair.stage != Repair::Stage::kNone;
   if ((record.stage == Record::Stage::kEmpty || record.id == MemberId(0)) && has_run) {
-    const Salvage salvage = ReadSalvage(layout, options.wal);
+    const Salvage salvage = ReadSalvage(prepared.layout, options.wal);
     const wal::Metadata owner = salvage.owner.value_or(wal::Metadata());
     record = {.stage = Record::Stage::kMember,
               .id = MemberId(owner.node_id),
               .cluster = ClusterId(owner.cluster_id),
+              .history = record.history.empty() ? HistoryOf(salvage, prepared.origin) : record.history,
               .requires_tls = AllEncrypt(salvage.members),
               .first_members = salvage.members,
               .repair = record.repair,
@@ -67,7 +69,6 @@ void Adopt(const Options& options, const Layout& layout, const JoinOptions& join
   }
   if (record.stage == Record::Stage::kEmpty || !record.peer_urls.empty()) return;
   record.peer_urls = join.self.profile.peer_urls;
-  record.directory_id = local.directory_id;
 }
 
 }  // namespace
@@ -119,11 +120,8 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   local.has_served = local.record.peers || prepared.record->has_lost_peers();
   prepared.initialized = local.has_log;
   if (!options.join) return local;
-  local.directory_id = options.join->directory_id(layout.member_dir);
-  Adopt(options, layout, *options.join, local);
-  if (!prepared.origin.empty() && local.record.stage != Record::Stage::kEmpty &&
-      std::exchange(local.record.origin, prepared.origin) != prepared.origin)
-    local.record.known_commit = {};
+  local.read_log = [&options, layout] { return ReadSalvage(layout, options.wal).log_end; };
+  Adopt(options, prepared, *options.join, local);
   return local;
 }
 

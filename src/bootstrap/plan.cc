@@ -7,10 +7,9 @@
 #include "bootstrap/decision.h"
 #include "fmt/format.h"
 
-// Two processes must never run under one ID. A copy of a directory that starts at another address never takes
-// that ID. A copy of a whole volume looks like a member that has moved; it is refused if the original
-// answers. Not covered: such a copy that starts while the original is down or cut off. One of the two ends
-// when they meet; until then, it is like a directory that was set back (recovery.h).
+// Two processes must never run under one ID. A data directory that starts at another address has moved,
+// unless the original answers. A copy that starts while the original is down or cut off takes its place: the
+// original is refused later, or one of the two stops when they meet (identity/claims.h).
 
 namespace kvorum::bootstrap {
 namespace {
@@ -20,19 +19,16 @@ using Action = Plan::Action;
 using Stage = Record::Stage;
 using Standing = Greeting::Standing;
 
-bool NeedsNewId(const LocalState& local) {
-  const Record& record = local.record;
-  const bool is_its_own = record.id != MemberId(0) && record.directory_id == local.directory_id;
-  return record.stage == Stage::kLeaving || (record.stage == Stage::kEmpty && !is_its_own);
+bool NeedsNewId(const Record& record) {
+  return record.stage == Stage::kLeaving || (record.stage == Stage::kEmpty && record.id == MemberId(0));
 }
 
 Plan Renew(Decision& it) {
   Record& record = it.record;
   if (record.stage == Stage::kLeaving)
-    record = {.cluster = record.cluster, .epoch = record.epoch, .token = record.token};
+    record = {.cluster = record.cluster, .token = record.token, .first_members = record.first_members};
   record.id = it.flags.unused_id;
   record.peer_urls = it.own.profile.peer_urls;
-  record.directory_id = it.local.directory_id;
   return it.Do(Action::kRenew);
 }
 
@@ -44,19 +40,39 @@ Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
                  std::move(advice));
 }
 
-Plan RefuseTwin(const Decision& it, const Greeting& twin) {
-  if (it.own.claim == Greeting::Claim::kCopy) {
-    return it.Do(Action::kRefuse,
-                 fmt::format("the data directory is a clone: member {:x} is already running at {}",
-                             twin.id.value(), twin.url()),
-                 "Move the data directory away and restart; this machine then joins as a new member");
-  }
+std::optional<Plan> RefuseTwin(const Decision& it) {
+  const Greeting* const twin =
+      it.heard.Find([&it](const Greeting& one) { return it.own.IsDisplacedBy(one); });
+  const std::string& url = twin == nullptr ? it.heard.twin_url : twin->url();
+  if (url.empty() || IsPlanted(PlantedBug::kCloneTrusted)) return std::nullopt;
   return it.Do(Action::kRefuse,
                fmt::format("member {:x} is already running at {}: either one data directory is a clone of "
                            "the other, or both machines were first started with the same flags",
-                           twin.id.value(), twin.url()),
+                           it.record.id.value(), url),
                "Either machine may have the newer data. Keep the one that you need, and move the other's "
                "data directory away");
+}
+
+/// The only voter needs no vote to lead, so nothing else keeps an old image of it from serving.
+std::optional<Plan> HoldBackOnlyVoter(const Decision& it) {
+  const std::optional<Peers>& peers = it.record.peers;
+  const bool knows_voter = peers && peers->has_voter();
+  if (peers && !knows_voter && !it.heard.has_listened)
+    return it.Wait("briefly in case other members contact this member");
+  const std::vector<const Greeting*> others = it.Members();
+  const auto newest = std::ranges::max_element(others, {}, &Greeting::applied_index);
+  if (newest == others.end() || !it.local.read_log || it.record.repair.is_under_way()) return std::nullopt;
+  const bool votes_alone = (*newest)->VotesAlone(it.record.id);
+  const std::optional<LogEnd> end = votes_alone || !knows_voter ? it.local.read_log() : std::nullopt;
+  if (!end || !(votes_alone || end->is_only_voter) || end->index >= (*newest)->applied_index ||
+      IsPlanted(PlantedBug::kCommitUnheard))
+    return std::nullopt;
+  return it.Wait(
+      fmt::format("because the data directory is stale: this member is the only voter and its WAL ends at "
+                  "index {}, but the member at {} has applied index {}",
+                  end->index, (*newest)->url(), (*newest)->applied_index),
+      "To keep the newer data, move this data directory away; if the cluster has no other voter, start a "
+      "learner with --force-new-cluster. To keep this member's data, stop the other members");
 }
 
 const Greeting* WhoHasRemovedIt(const Decision& it) {
@@ -66,12 +82,10 @@ const Greeting* WhoHasRemovedIt(const Decision& it) {
 
 /// Nothing if a machine that has had a place may take it again.
 std::optional<Plan> Return(Decision& it) {
-  if (IsPlanted(PlantedBug::kCloneTrusted) && it.own.claim != Greeting::Claim::kAtHome) return std::nullopt;
-  const Standing standing = it.Learn();
+  const Standing standing = it.WorstStanding();
+  if (standing >= Standing::kReplaced) it.record.stage = Stage::kRemoved;
   if (it.HasRun()) it.record.stage = std::max(it.record.stage, Stage::kMember);
-  if (const Greeting* const twin =
-          it.heard.Find([&it](const Greeting& one) { return it.own.IsDisplacedBy(one); }))
-    return RefuseTwin(it, *twin);
+  if (std::optional<Plan> refusal = RefuseTwin(it)) return refusal;
   if (standing == Standing::kRemoved)
     return IsPlanted(PlantedBug::kRemovedReturns) ? it.Leave("") : it.Do(Action::kStayOut);
   if (standing == Standing::kReplaced)
@@ -82,30 +96,11 @@ std::optional<Plan> Return(Decision& it) {
                                it.record.cluster.value()),
                    "If no other member is left, start this member once with --force-new-cluster");
   }
-  if (const Greeting* const leader = it.Leader();
-      leader != nullptr && leader->standing == Standing::kUnknown && it.record.stage == Stage::kMember) {
-    return it.Wait(
-        fmt::format(
-            "because the leader at {} does not know member {:x}: the leader has older data than this member",
-            leader->url(), it.record.id.value()),
-        "If the cluster was rolled back on purpose, move this data directory away; this machine then joins "
-        "as a new member. Otherwise, stop that leader");
-  }
   if (!it.local.has_log && !it.record.repair.is_under_way() && it.record.stage == Stage::kMember)
     return LeaveIfLed(it, "this member's WAL is missing",
                       "If quorum is lost, use --force-new-cluster on another member or restore a backup; see "
                       "\"Disaster recovery\" in the manual");
-  // Nobody could keep it from leading, and those who have joined since an old image was taken are not in it.
-  const bool may_be_old =
-      it.record.directory_id != it.local.directory_id || it.record.repair.stage == Repair::Stage::kFound;
-  if (may_be_old && it.record.peers && !it.record.peers->has_voter() && !it.heard.has_listened)
-    return it.Wait("briefly in case other members contact this member");
-  if (it.own.claim != Greeting::Claim::kCopy) return std::nullopt;
-  const std::string go_on = fmt::format(
-      "If the original member is permanently gone, remove {} so that this machine takes its place",
-      it.local.record_path);
-  return LeaveIfLed(it, "the data directory was copied from a member at another address",
-                    it.record.repair.is_under_way() ? "Start the other members" : go_on);
+  return it.local.has_log ? HoldBackOnlyVoter(it) : std::nullopt;
 }
 
 /// A running member whose cluster could go on without this one.
@@ -129,7 +124,7 @@ const Greeting* FindRival(const Decision& it) {
 /// The operator's word counts, and the bounds of a repair belong to the cluster that is left behind.
 Plan Force(Decision& it) {
   const Repair& repair = it.record.repair;
-  it.Learn();
+  if (std::optional<Plan> refusal = RefuseTwin(it)) return *std::move(refusal);
   if (const Greeting* const rival = FindRival(it)) {
     return it.Do(
         Action::kRefuse,
@@ -188,6 +183,9 @@ const Greeting* Heard::Find(absl::FunctionRef<bool(const Greeting&)> which) cons
 
 Plan Decision::Leave(std::string_view why) {
   record.stage = Stage::kLeaving;
+  // --join may name none of today's members.
+  const Greeting* const leader = Leader();
+  record.first_members = leader != nullptr ? leader->members : std::vector<cluster::Member>();
   return Wait(fmt::format("to rejoin as a new member: {}", why));
 }
 
@@ -202,36 +200,9 @@ std::vector<const Greeting*> Decision::Members() const {
   return members;
 }
 
-Standing Decision::Learn() {
-  own.cluster = record.cluster;
-  own.epoch = record.epoch;
-  const Greeting before = own;
-  for (const Greeting* one : Members()) {
-    // One that lags cannot tell whether this member is of its epoch.
-    const bool can_tell = own.stage == Greeting::Stage::kEmpty || one->Find(own.id) != nullptr ||
-                          before.StandingWith(*one) != Standing::kUnknown;
-    if (can_tell) own.epoch = std::max(own.epoch, one->epoch);
-  }
-  if (std::exchange(record.epoch, own.epoch) != own.epoch) record.known_commit = {};
+Standing Decision::WorstStanding() const {
   Standing worst = Standing::kUnknown;
-  for (const Greeting* one : Members()) {
-    worst = std::max(worst, before.StandingWith(*one));
-    if (!own.SharesLogWith(*one) || one->commit <= record.known_commit ||
-        IsPlanted(PlantedBug::kCommitUnheard))
-      continue;
-    record.known_commit = one->commit;
-    // The only voter has served, whatever an image of its first moments says.
-    if (!record.peers && record.stage != Stage::kEmpty && one->VotesAlone(record.id)) record.peers.emplace();
-    // Whom to ask, if its log turns out to be an old one.
-    for (const cluster::Member& member : one->members) {
-      if (!record.peers || member.id == record.id) continue;
-      Peers::Peer& peer = record.peers->others[member.id];
-      if (peer.urls.empty()) peer.urls = member.peer_urls;
-      peer.votes = peer.votes || member.votes();
-    }
-  }
-  if (worst >= Standing::kReplaced && !IsPlanted(PlantedBug::kRemovalForgotten))
-    record.stage = Stage::kRemoved;
+  for (const Greeting* one : Members()) worst = std::max(worst, one->standing);
   return worst;
 }
 
@@ -247,7 +218,7 @@ bool Decision::HasRun() const {
 }
 
 std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard) {
-  if (!flags.uses_join || NeedsNewId(local)) return {};
+  if (!flags.uses_join || NeedsNewId(local.record)) return {};
   const Record& record = local.record;
   std::set<std::string> urls;
   const auto add = [&urls](const std::vector<std::string>& more) { urls.insert(more.begin(), more.end()); };
@@ -255,7 +226,7 @@ std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags
   add(record.peer_urls);
   for (const Greeting& call : heard.calls) urls.insert(call.url());
   for (const auto& [id, peer] : record.peers.value_or(Peers()).others) add(peer.urls);
-  if (!record.peers && record.stage == Stage::kMember) {
+  if (!record.peers && (record.stage == Stage::kMember || record.waits_for_cluster())) {
     for (const cluster::Member& member : record.first_members) add(member.peer_urls);
   }
   for (const Heard::Reply& reply : heard.replies) {
@@ -276,21 +247,19 @@ Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& he
   Greeting own = flags.self;
   own.id = record.id;
   own.cluster = record.cluster;
-  own.epoch = record.epoch;
+  own.history = record.history;
   own.stage = record.stage == Stage::kEmpty ? Greeting::Stage::kEmpty : Greeting::Stage::kStarting;
   own.proposal = record.proposal;
   if (flags.is_told_to_found) own.founding_list = flags.list.machines;
   if (own.terms) {
     own.terms->list = flags.list.fixed;
-    own.terms->origin = record.origin;
     if (own.terms->token.empty()) own.terms->token = record.token;
   }
   const bool is_known_elsewhere = heard.Find([&own](const Greeting& one) {
-    const cluster::Member* const entry = one.cluster == own.cluster ? one.Find(own.id) : nullptr;
+    const cluster::Member* const entry = own.Heeds(one) ? one.Find(own.id) : nullptr;
     return entry != nullptr && entry->peer_urls != own.profile.peer_urls;
   }) != nullptr;
-  if (is_known_elsewhere || record.peer_urls != own.profile.peer_urls)
-    own.claim = record.directory_id == local.directory_id ? Greeting::Claim::kMoved : Greeting::Claim::kCopy;
+  own.has_moved = is_known_elsewhere || record.peer_urls != own.profile.peer_urls;
   return own;
 }
 
@@ -316,7 +285,7 @@ Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
                  "Start with --force-new-cluster again. If the cluster is still running on the other "
                  "members, move this data directory away instead");
   }
-  if (flags.uses_join && NeedsNewId(local)) return Renew(it);
+  if (flags.uses_join && NeedsNewId(local.record)) return Renew(it);
   if (flags.force_new_cluster && !record.owes_restore &&
       (flags.uses_join || local.has_log || record.repair.stage != Repair::Stage::kNone))
     return Force(it);
@@ -324,6 +293,8 @@ Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
     if (std::optional<Plan> plan = record.stage == Stage::kEmpty ? FindPlace(it) : Return(it))
       return *std::move(plan);
   }
+  if (std::optional<Plan> refusal = flags.uses_join ? std::nullopt : RefuseTwin(it))
+    return *std::move(refusal);
   if (record.stage == Stage::kRemoved && local.has_log) return it.Do(Action::kStayOut);
   if (record.repair.stage == Repair::Stage::kRefilling) return it.Do(Action::kRefill);
   if (record.repair.stage == Repair::Stage::kFound || record.repair.is_under_way())

@@ -15,12 +15,18 @@ namespace kvorum::bootstrap {
 
 // What a start means: pure functions. docs/architecture.md has the table, and sim/explorer checks them.
 
+struct LogEnd {
+  raft::Index index;
+  bool is_only_voter = false;  ///< this member, by the membership there
+};
+
 struct LocalState {
   Record record{};
   bool has_log = false;
   bool has_database = false;
   bool has_served = false;
-  uint64_t directory_id = 0;  ///< with --join
+  /// Reads the whole WAL. Nothing if that fails. May be null.
+  std::function<std::optional<LogEnd>()> read_log = nullptr;
   // For messages.
   std::string record_path{};
   std::string wal_dir{};
@@ -58,6 +64,8 @@ struct Heard {
   std::vector<member::Greeting> calls{};  ///< of members, since the process began
   /// It has been answering for so long that members which the list does not name would have called.
   bool has_listened = true;
+  /// Without --join: the peer URL at which another process runs as this member; empty if there is none.
+  std::string twin_url{};
   /// Asked only before a founding. May be null.
   std::function<absl::StatusOr<std::optional<ClusterId>>()> find_archived = nullptr;
 
@@ -93,10 +101,5 @@ struct Plan {
 std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard);
 member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard);
-
-/// The only voter has a log that ends before what is committed, so nobody can give it the rest.
-inline bool HasLostCommits(const Record& record, raft::EntryId log_end) {
-  return log_end < record.known_commit && record.peers && !record.peers->has_voter();
-}
 
 }  // namespace kvorum::bootstrap

@@ -33,7 +33,10 @@ void CheckStep(const Record& before, const Record& after) {
                  "member {:x} inherits from {:x}", after.id.value(), before.id.value());
     return;
   }
-  const bool is_forced = after.epoch > before.epoch;
+  const bool is_forced = after.history.value != before.history.value && after.history.source.empty();
+  KVORUM_CHECK(!before.history.is_committed() || after.history.value == before.history.value ||
+                   (is_forced && after.history.parent == before.history.value),
+               "history {:x} is forgotten", before.history.value);
   KVORUM_CHECK(MayFollow(before.stage, after.stage, is_forced), "stage {} follows {}",
                static_cast<int>(after.stage), static_cast<int>(before.stage));
   KVORUM_CHECK(MayFollow(before.repair.stage, after.repair.stage), "stage {} of a repair follows {}",
@@ -43,11 +46,7 @@ void CheckStep(const Record& before, const Record& after) {
                  "cluster {:x} is forgotten", before.cluster.value());
     return;
   }
-  KVORUM_CHECK(after.epoch >= before.epoch, "the epoch falls");
   const bool has_recovered = after.repair.last.count > before.repair.last.count;
-  KVORUM_CHECK(after.known_commit >= before.known_commit || after.known_commit == raft::EntryId() ||
-                   is_forced || after.origin != before.origin,
-               "the known commit falls");
   if (after.repair.stage == Repair::Stage::kNone) return;
   KVORUM_CHECK(after.repair.term >= before.repair.term, "the term falls");
   KVORUM_CHECK(after.repair.min_log_end >= before.repair.min_log_end || has_recovered, "the log's end falls");

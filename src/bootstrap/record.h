@@ -8,6 +8,7 @@
 
 #include "cluster/cluster.h"
 #include "health/cluster_health.h"
+#include "identity/history_id.h"
 #include "raft/types.h"
 
 namespace kvorum::bootstrap {
@@ -22,6 +23,7 @@ struct Peers {
     bool operator==(const Peer&) const = default;
   };
   std::map<MemberId, Peer> others{};
+  std::vector<std::string> own_urls{};  ///< as the membership has them
   bool compresses = false;   ///< its database does, and so must the one that a repair puts in its place
   bool has_v2_keys = false;  ///< or has had: the log after a snapshot may depend on keys that are gone now
   uint64_t only_voter_since = 0;  ///< see replication/only_voter.h; 0 while another one votes
@@ -82,21 +84,15 @@ struct Record {
   Stage stage = Stage::kEmpty;
   MemberId id{};
   ClusterId cluster{};  ///< while it is empty: one that it has met
-  /// When that cluster was last forced, in Unix seconds. It keeps its ID then, so this tells the new one from
-  /// the old.
-  uint64_t epoch = 0;
-  bool is_forcing = false;       ///< the log may be that of the next epoch already
-  raft::EntryId known_commit{};  ///< see raft::Config
-  std::string token{};           ///< see member::Terms
-  std::string origin{};          ///< likewise
-  bool requires_tls = false;     ///< see cluster::kPeerEncryption
+  identity::HistoryId history{};
+  bool is_forcing = false;    ///< the log may be that of the next history already
+  std::string token{};        ///< see member::Terms
+  bool requires_tls = false;  ///< see cluster::kPeerEncryption
 
-  // At its last start with --join.
-  std::vector<std::string> peer_urls{};
-  uint64_t directory_id = 0;  ///< see FileId
+  std::vector<std::string> peer_urls{};  ///< at its last start with --join
 
   ClusterId proposal{};                          ///< the cluster that it has agreed to found, or has founded
-  std::vector<cluster::Member> first_members{};  ///< the founders, or those that it has joined
+  std::vector<cluster::Member> first_members{};  ///< the founders, or those that it has joined or waits for
   bool owes_restore = false;  ///< that cluster begins with a backup, which is not in place yet
 
   std::optional<Peers> peers{};
@@ -105,12 +101,16 @@ struct Record {
   /// (repair/verdicts.h).
   uint64_t copied_at = 0;
 
+  /// It is empty, and has met a cluster at an address of --join or was its member. It joins no other cluster.
+  bool waits_for_cluster() const {
+    return stage == Stage::kEmpty && proposal == ClusterId(0) && !first_members.empty();
+  }
   bool operator==(const Record&) const = default;
 };
 
 /// Ends the process unless `after` may follow `before`. Under another ID, nothing of the old member is left.
-/// Under the same one, the cluster stays, only the listed changes of stage happen, and no bound falls, unless
-/// the cluster was forced or a repair has heard of all that exists.
+/// Under the same one, the cluster stays, the history stays unless it was forced, only the listed changes of
+/// stage happen, and no bound falls unless a repair has heard of all that exists.
 void CheckStep(const Record& before, const Record& after);
 
 /// Whether each of them speaks TLS by the join secret.

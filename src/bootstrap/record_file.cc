@@ -65,6 +65,7 @@ void Encode(const Peers& peers, kvorumpb::RecordedPeers& out) {
     one.set_acked_index(peer.acked_index);
     one.set_repairs(peer.repairs);
   }
+  out.mutable_own_urls()->Add(peers.own_urls.begin(), peers.own_urls.end());
   out.set_compresses(peers.compresses);
   out.set_has_v2_keys(peers.has_v2_keys);
   out.set_only_voter_since(peers.only_voter_since);
@@ -72,7 +73,8 @@ void Encode(const Peers& peers, kvorumpb::RecordedPeers& out) {
 }
 
 Peers Decode(const kvorumpb::RecordedPeers& in) {
-  Peers peers{.compresses = in.compresses(),
+  Peers peers{.own_urls = {in.own_urls().begin(), in.own_urls().end()},
+              .compresses = in.compresses(),
               .has_v2_keys = in.has_v2_keys(),
               .only_voter_since = in.only_voter_since(),
               .removed_members = in.removed_members()};
@@ -146,15 +148,11 @@ std::string EncodeRecord(const Record& record) {
   record.peer_urls.empty() ? out.set_stage_without_join(stage) : out.set_stage(stage);
   out.set_id(record.id.value());
   out.set_cluster(record.cluster.value());
-  out.set_epoch(record.epoch);
+  if (!record.history.empty()) out.set_history(identity::Encode(record.history));
   out.set_is_forcing(record.is_forcing);
-  out.set_known_commit_term(record.known_commit.term.value());
-  out.set_known_commit_index(record.known_commit.index.value());
   out.set_token(record.token);
-  out.set_origin(record.origin);
   out.set_requires_tls(record.requires_tls);
   out.mutable_peer_urls()->Add(record.peer_urls.begin(), record.peer_urls.end());
-  out.set_directory_id(record.directory_id);
   out.set_proposal(record.proposal.value());
   for (const cluster::Member& member : record.first_members) out.add_first_members(cluster::ToJson(member));
   out.set_owes_restore(record.owes_restore);
@@ -173,15 +171,11 @@ std::optional<Record> DecodeRecord(std::string_view content) {
   Record record{.stage = static_cast<Record::Stage>(stage),
                 .id = MemberId(in->id()),
                 .cluster = ClusterId(in->cluster()),
-                .epoch = in->epoch(),
+                .history = identity::ParseHistoryId(in->history()).value_or(identity::HistoryId()),
                 .is_forcing = in->is_forcing(),
-                .known_commit = {.term = raft::Term(in->known_commit_term()),
-                                 .index = raft::Index(in->known_commit_index())},
                 .token = in->token(),
-                .origin = in->origin(),
                 .requires_tls = in->requires_tls(),
                 .peer_urls = {in->peer_urls().begin(), in->peer_urls().end()},
-                .directory_id = in->directory_id(),
                 .proposal = ClusterId(in->proposal()),
                 .owes_restore = in->owes_restore(),
                 .repair = *repair,

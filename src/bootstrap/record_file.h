@@ -50,7 +50,7 @@ std::string EncodeRecord(const Record& record);
 std::optional<Record> DecodeRecord(std::string_view content);
 
 /// The point that a restore has made this member from, in words; empty if there was none, or the file is
-/// damaged. Members of different origins have different data under the same log.
+/// damaged.
 absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir);
 absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin);
 

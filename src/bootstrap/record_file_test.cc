@@ -55,9 +55,8 @@ TEST_F(RecordFileTest, CarriesTheSideFilesOverWhereverThePowerFails) {
 TEST_F(RecordFileTest, IsNotReadAfterAFlippedBit) {
   PutSideFiles();
   Record record = Read();
-  record.epoch = 2;
+  record.history = {.value = 2, .parent = 3, .source = "revision 4"};
   record.is_forcing = record.requires_tls = record.owes_restore = true;
-  record.known_commit = {.term = raft::Term(3), .index = raft::Index(4)};
   record.token = "\xff";
   const std::string content = EncodeRecord(record);
   EXPECT_EQ(DecodeRecord(content), record);
@@ -79,7 +78,7 @@ TEST(RecordDeathTest, OnlyMovesForward) {
   const Record member{.stage = Record::Stage::kRemoved,
                       .id = MemberId(1),
                       .cluster = ClusterId(2),
-                      .epoch = 1,
+                      .history = {.value = 1},
                       .peers = Peers()};
   const auto step = [&member](absl::FunctionRef<void(Record&)> change) {
     Record after = member;
@@ -89,7 +88,11 @@ TEST(RecordDeathTest, OnlyMovesForward) {
   EXPECT_DEATH(step([](Record& it) { it.id = MemberId(3); }), "inherits");
   EXPECT_DEATH(step([](Record& it) { it.cluster = ClusterId(3); }), "is forgotten");
   EXPECT_DEATH(step([](Record& it) { it.stage = Record::Stage::kMember; }), "follows");
-  EXPECT_DEATH(step([](Record& it) { it.epoch = 0; }), "falls");
+  EXPECT_DEATH(step([](Record& it) { it.history = {.value = 2}; }), "history 1 is forgotten");
+  step([](Record& it) {
+    it.stage = Record::Stage::kMember;
+    it.history = {.value = 2, .parent = 1};
+  });
 }
 
 }  // namespace

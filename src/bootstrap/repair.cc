@@ -10,11 +10,9 @@
 #include "base/status.h"
 #include "bootstrap/answers.h"
 #include "bootstrap/config_check.h"
-#include "bootstrap/recovery.h"
-#include "bootstrap/salvage.h"
+#include "bootstrap/repair_plan.h"
 #include "bootstrap/set_aside.h"
 #include "fmt/format.h"
-#include "member/errors.h"
 #include "replication/errors.h"
 #include "wal/disk_space.h"
 
@@ -42,7 +40,7 @@ class Repairer {
         env_(*options.wal.env),
         layout_(LayoutOf(options.data_dir, options.wal_dir)),
         file_(*file),
-        before_(file->Get()),
+        known_(file->Get()),
         others_(std::move(others)) {}
 
   absl::Status Run(bool has_waited) {
@@ -65,32 +63,27 @@ class Repairer {
 
   /// Whether the finding still holds.
   absl::StatusOr<bool> CheckAgain(bool has_waited) {
-    const bool is_reported = repair_.evidence == Evidence::kReported;
-    if (repair_.interrupts || repair_.evidence == Evidence::kForgotten || (is_reported && has_waited))
-      return true;
+    if (!NeedsSecondLook(repair_, has_waited)) return true;
     const absl::StatusOr<uint64_t> applied = options_.verify_database(database_path());
-    // A start judges whether there should be a database yet, and a log.
     const bool has_database = Classify(applied.status()) != FileState::kAbsent;
     absl::Status read =
-        has_database && !applied.ok() ? applied.status() : VerifyLog(options_, before_, applied.value_or(0));
-    if (Classify(read) == FileState::kAbsent && repair_.evidence == Evidence::kUnreadable) return false;
-    switch (Classify(read)) {
-      case FileState::kSound:
-        if (!is_reported)
+        has_database && !applied.ok() ? applied.status() : VerifyLog(options_, known_, applied.value_or(0));
+    const FileState state = Classify(read);
+    switch (JudgeSecondLook(repair_, state, has_waited)) {
+      case SecondLook::kRepair:
+        if (state != FileState::kAbsent && state != FileState::kDamaged) return true;
+        if (std::exchange(repair_.evidence, Evidence::kInFiles) == Evidence::kReported)
+          KVORUM_RETURN_IF_ERROR(Save());
+        return true;
+      case SecondLook::kNoRepair:
+        if (read.ok())
           KVORUM_LOG(*options_.wal.logger, kWarn,
                      "the data files are intact on a second check; no repair is needed",
                      {"was", repair_.last.reason});
-        return is_reported;
-      case FileState::kUnreadable:
-        if (has_waited) return true;
+        return false;
+      case SecondLook::kWait:
         return WaitingError(absl::StrCat("for a file to become readable: ", read.message()));
-      case FileState::kAbsent:
-      case FileState::kDamaged:
-        repair_.evidence = Evidence::kInFiles;
-        if (is_reported) KVORUM_RETURN_IF_ERROR(Save());
-        return true;
-      case FileState::kForeign:
-      case FileState::kUnknown:
+      case SecondLook::kFail:
         break;
     }
     return read;
@@ -109,6 +102,8 @@ class Repairer {
     const absl::StatusOr<Verdict> verdict =
         health.ok() ? JudgeRecovery(*health, own, has_waited) : health.status();
     if (absl::IsUnavailable(verdict.status())) return Wait(own, verdict.status().message());
+    if (absl::IsAlreadyExists(verdict.status()))
+      return absl::FailedPreconditionError(verdict.status().message());
     if (!verdict.ok()) return GiveUp(verdict.status());
     // A disk that damages all it gets should not keep the leader sending.
     if (repair_.interrupts && !has_waited) return Wait(own, "the previous repair did not complete");
@@ -116,7 +111,7 @@ class Repairer {
     if (std::exchange(repair_.is_guess, false)) repair_.interrupts = false;  // its files may be sound
     if (!verdict->keeps_files) {
       if (!repair_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
-      repair_.erases = !HasRoomForBoth(*health);
+      repair_.erases = options_.free_bytes && !HasRoomForBoth(MeasureRoom(), *health);
       if (repair_.erases && !IsCopyProved(*health))
         return Wait(own,
                     "the disk has no room for both the old and the new files, and no other member has "
@@ -140,9 +135,10 @@ class Repairer {
     }
     return file_.Update([&](Record& record) {
       record.stage = std::max(record.stage, Record::Stage::kMember);
-      record.id = id_;
-      record.cluster = cluster_;
-      record.peers = PeersIn(*health);
+      record.id = known_.id;
+      record.cluster = known_.cluster;
+      record.history = known_.history;
+      record.peers = PeersIn(known_, *health);
       if (AllEncrypt({health->members.begin(), health->members.end()})) record.requires_tls = true;
       record.repair = repair_;
     });
@@ -157,8 +153,9 @@ class Repairer {
       options_.on_waiting({.term = bounds.term.value(),
                            .log = reach,
                            .repair = repair_.last,
-                           .cluster = cluster_,
-                           .id = id_});
+                           .cluster = known_.cluster,
+                           .id = known_.id,
+                           .history = known_.history});
     }
     return WaitingError(absl::StrCat("for other members before starting the repair: ", why));
   }
@@ -166,30 +163,26 @@ class Repairer {
   /// Finds out who the member and its peers are, and what its log says.
   std::optional<OwnLog> Recollect() {
     const Salvage salvage = ReadSalvage(layout_, options_.wal);
-    if (id_ == MemberId(0) && salvage.owner) {
-      cluster_ = ClusterId(salvage.owner->cluster_id);
-      id_ = MemberId(salvage.owner->node_id);
+    if (known_.id == MemberId(0) && salvage.owner) {
+      known_.cluster = ClusterId(salvage.owner->cluster_id);
+      known_.id = MemberId(salvage.owner->node_id);
     }
-    if (!peers_ && !salvage.members.empty()) {
-      peers_.emplace();
+    if (!known_.peers && !salvage.members.empty()) {
+      known_.peers.emplace();
       for (const cluster::Member& member : salvage.members) {
-        if (!IsSelf(member)) peers_->others[member.id] = {.urls = member.peer_urls, .votes = member.votes()};
+        if (!IsSelf(member))
+          known_.peers->others[member.id] = {.urls = member.peer_urls, .votes = member.votes()};
       }
     }
-    if (!salvage.log) return std::nullopt;
-    OwnLog own{.bounds = {.term = salvage.log->first, .min_log_end = salvage.log->second}};
-    if (repair_.interrupts) own.bounds.min_log_end = std::max(own.bounds.min_log_end, repair_.min_log_end);
-    if (repair_.cause == Repair::Cause::kDatabase) own.state = OwnLog::State::kCurrent;
-    if (repair_.evidence == Evidence::kForgotten && !repair_.interrupts) own.state = OwnLog::State::kOld;
-    return own;
+    return JudgeOwnLog(repair_, salvage);
   }
 
   /// Where other members may be.
   std::set<Urls> Addresses() const {
     std::set<Urls> addresses;
-    if (peers_) {
-      for (const auto& [id, peer] : peers_->others) addresses.insert(peer.urls);
-      if (!peers_->has_voter()) return {};
+    if (known_.peers) {
+      for (const auto& [id, peer] : known_.peers->others) addresses.insert(peer.urls);
+      if (!known_.peers->has_voter()) return {};
     }
     for (const auto& [name, urls] : others_) addresses.insert(urls);
     return addresses;
@@ -207,116 +200,77 @@ class Repairer {
   }
 
   bool IsSelf(const cluster::Member& member) const {
-    if (id_ != MemberId(0)) return member.id == id_;
+    if (known_.id != MemberId(0)) return member.id == known_.id;
     return SameUrls(options_, member.peer_urls, options_.advertise_peer_urls).ok();
-  }
-
-  absl::StatusOr<std::vector<cluster::Member>> RememberedMembers() const {
-    if (!peers_ || id_ == MemberId(0))
-      return absl::UnavailableError("no member with intact data is reachable");
-    std::vector<cluster::Member> members = {{.id = id_}};
-    for (const auto& [id, peer] : peers_->others) {
-      members.push_back({.id = id,
-                         .peer_urls = peer.urls,
-                         .role = peer.votes ? cluster::Role::kVoter : cluster::Role::kLearner});
-    }
-    return members;
   }
 
   /// The members, as the one that has applied most sees them.
   absl::StatusOr<std::vector<cluster::Member>> FindMembers() {
     const std::set<Urls> known = Addresses();
-    if (known.empty() && !peers_)
+    if (known.empty() && !known_.peers)
       return absl::FailedPreconditionError(
           "the member list is lost (if the cluster has other members, list them in --initial-cluster)");
     if (known.empty() || options_.calls == nullptr) return AloneError();
     const std::vector<Urls> addresses(known.begin(), known.end());
-    const auto reports = AskAll<health::Report>(addresses, &member::PeerCalls::Report);
+    auto reports = AskAll<health::Report>(addresses, &member::PeerCalls::Report);
     auto lists = AskAll<member::PeerMembers>(addresses, &member::PeerCalls::Members);
-    member::PeerMembers* newest = nullptr;
-    health::Report of_newest;
-    for (size_t i = 0; i < lists.size(); ++i) {
-      if (!lists[i].ok() || (cluster_ != ClusterId(0) && lists[i]->cluster_id != cluster_)) continue;
-      const health::Report report = reports[i].value_or(health::Report());
-      if (report.log && report.log->is_refilling) continue;
-      if (newest != nullptr && report.applied_index <= of_newest.applied_index) continue;
-      newest = &*lists[i];
-      of_newest = report;
+    std::vector<PeerAnswer> answers;
+    answers.reserve(addresses.size());
+    for (size_t i = 0; i < addresses.size(); ++i)
+      answers.push_back({std::move(reports[i]), std::move(lists[i])});
+    const PeerAnswer* const newest = FindNewest(known_, answers);
+    if (newest == nullptr) {
+      if (std::vector<cluster::Member> members = RememberedMembers(known_); !members.empty()) return members;
+      return absl::UnavailableError("no member with intact data is reachable");
     }
-    if (newest == nullptr) return RememberedMembers();
-    const auto self =
-        std::ranges::find_if(newest->members, [this](const auto& member) { return IsSelf(member); });
-    if (self == newest->members.end()) {
+    const health::Report report = newest->report.value_or(health::Report());
+    const std::vector<cluster::Member>& members = newest->members->members;
+    const auto self = std::ranges::find_if(members, [this](const auto& member) { return IsSelf(member); });
+    if (self == members.end()) {
       // One that lags may not have heard of it yet.
-      const bool is_current =
-          of_newest.leader != MemberId(0) && of_newest.applied_index >= of_newest.committed_index;
+      const bool is_current = report.leader != MemberId(0) && report.applied_index >= report.committed_index;
       return absl::Status(is_current ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable,
                           "this member is not in the member list of the other members");
     }
-    cluster_ = newest->cluster_id;
-    id_ = self->id;
-    return std::move(newest->members);
+    known_.cluster = newest->members->cluster_id;
+    known_.id = self->id;
+    known_.history = identity::Adopt(known_.history, report.history.value_or(identity::HistoryId()));
+    return members;
   }
 
   absl::StatusOr<health::ClusterHealth> AskMembers() {
     KVORUM_ASSIGN_OR_RETURN(std::vector<cluster::Member> members, FindMembers());
-    health::ClusterHealth health;
-    health.local.id = id_;
     std::vector<Urls> addresses;
-    for (cluster::Member& member : members) {
-      addresses.push_back(member.id == id_ ? Urls() : member.peer_urls);
-      health.members.push_back({std::move(member)});
+    addresses.reserve(members.size());
+    for (const cluster::Member& member : members) addresses.push_back(member.peer_urls);
+    std::vector<absl::StatusOr<health::Report>> reports =
+        AskAll<health::Report>(addresses, &member::PeerCalls::Report);
+    for (size_t i = 0; i < members.size(); ++i) {
+      if (members[i].id != known_.id) continue;
+      // The member has moved, and this is the directory that it has left behind.
+      if (IsTwin(known_, reports[i]))
+        return absl::AlreadyExistsError(
+            fmt::format("member {:x} is already running at {}. Check which machine has the newer data, and "
+                        "move the other's data directory away",
+                        known_.id.value(), addresses[i].front()));
+      reports[i] = absl::UnavailableError("this member");
     }
-    const auto reports = AskAll<health::Report>(addresses, &member::PeerCalls::Report);
-    for (size_t i = 0; i < addresses.size(); ++i) {
-      health::MemberHealth& one = health.members[i];
-      // Whoever has a member's address may be another member, or of another cluster.
-      if (reports[i].ok() && reports[i]->cluster == cluster_ && reports[i]->id == one.id)
-        one.report = *reports[i];
-      one.answers =
-          one.report || (reports[i].ok() ? !reports[i]->log : reports[i].status() == member::NoReportError());
-    }
-    return health;
+    return HealthOf(known_, std::move(members), reports);
   }
 
-  /// Until it has a log again, the member knows the others only from the record.
-  Peers PeersIn(const health::ClusterHealth& health) {
-    Peers peers{.compresses = peers_ && peers_->compresses};
-    for (const health::MemberHealth& one : health.members) {
-      if (one.id == id_) continue;
-      Peers::Peer& peer = peers.others[one.id];
-      if (peers_) peer = peers_->others[one.id];
-      peer.urls = one.peer_urls;
-      peer.votes = one.votes();
-    }
-    return peers;
-  }
-
-  bool HasRoomForBoth(const health::ClusterHealth& health) const {
-    if (!options_.free_bytes) return true;
-    uint64_t for_database = 0;
-    for (const health::MemberHealth& one : health.members) {
-      if (one.report) for_database = std::max<uint64_t>(for_database, one.report->database_copy_bytes());
-    }
-    const uint64_t for_log = wal::MaxLogBytes(options_.keep_segments);
-    const std::optional<uint64_t> free_for_log = options_.free_log_bytes();
-    return free_for_log ? *free_for_log >= for_log && options_.free_bytes() >= for_database
-                        : options_.free_bytes() >= for_database + for_log;
+  Room MeasureRoom() const {
+    return {.free_bytes = options_.free_bytes(),
+            .free_log_bytes = options_.free_log_bytes(),
+            .needed_log_bytes = wal::MaxLogBytes(options_.keep_segments)};
   }
 
   /// Has the member that would send the data read all its keys. Its hash is of no interest, only that there
   /// is one.
   bool IsCopyProved(const health::ClusterHealth& health) const {
-    const auto rank = [](const health::MemberHealth& one) {
-      const bool has_data = one.votes() && one.report && one.report->log && !one.report->log->is_waiting &&
-                            !one.report->log->is_refilling;
-      return has_data ? std::tuple(true, one.report->leader == one.id, one.report->applied_index)
-                      : std::tuple(false, false, uint64_t{0});
-    };
-    const health::MemberHealth& source = *std::ranges::max_element(health.members, {}, rank);
-    if (!std::get<0>(rank(source)) || source.report->integrity.is_disputed) return false;
+    const health::MemberHealth* const source = FindSource(health);
+    if (source == nullptr) return false;
     const auto answers = std::make_shared<Answers<mvcc::HashResult>>(1, options_);
-    options_.calls->HashKv(source.peer_urls, cluster_, 0, options_.wal.clock->Now() + kProofPatience,
+    options_.calls->HashKv(source->peer_urls, known_.cluster, 0, options_.wal.clock->Now() + kProofPatience,
                            answers->Taker(0, answers));
     return answers->All().front().ok();
   }
@@ -348,7 +302,8 @@ class Repairer {
       }
       if (repair_.evidence == Evidence::kUnreadable)
         advice = "restart the member when the disk works again, or " + advice;
-      if (peers_ && !peers_->others.empty()) advice += "; or start a learner with --force-new-cluster";
+      if (known_.peers && !known_.peers->others.empty())
+        advice += "; or start a learner with --force-new-cluster";
       // The next start, or whoever restores into this directory, looks for itself.
       KVORUM_RETURN_IF_ERROR(Drop());
     }
@@ -360,13 +315,9 @@ class Repairer {
   Env& env_;
   const Layout layout_;
   RecordFile& file_;
-  const Record before_;
+  Record known_;  // with what the attempt finds out on the way
   const ClusterMap others_;
-  // What it finds out on the way.
-  MemberId id_ = before_.id;
-  ClusterId cluster_ = before_.cluster;
-  std::optional<Peers> peers_ = before_.peers;
-  Repair repair_ = before_.repair;
+  Repair repair_ = known_.repair;
 };
 
 }  // namespace

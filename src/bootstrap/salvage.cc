@@ -12,7 +12,7 @@
 namespace kvorum::bootstrap {
 namespace {
 
-std::vector<cluster::Member> MembersInDatabase(const Layout& layout, Env& env) {
+Salvage ReadDatabase(const Layout& layout, Env& env) {
   const std::string path = fmt::format("{}/{}", layout.backend_dir, backend::kDataFile);
   if (!env.Exists(path).value_or(false)) return {};
   const auto database = backend::OpenDatabaseFile(path);
@@ -22,7 +22,10 @@ std::vector<cluster::Member> MembersInDatabase(const Layout& layout, Env& env) {
     return true;
   };
   if (!database.ok() || !(*database)->Scan(backend::Bucket::kMembers, "", "", take).ok()) return {};
-  return members;
+  const std::optional<std::string_view> history =
+      (*database)->Get(backend::Bucket::kCluster, cluster::kHistoryKey).value_or(std::nullopt);
+  return {.members = std::move(members),
+          .history = identity::ParseHistoryId(history.value_or("")).value_or(identity::HistoryId())};
 }
 
 absl::StatusOr<cluster::Roster> RosterInFile(Env& env, const std::string& path) {
@@ -59,7 +62,7 @@ std::vector<cluster::Member> MembersInLog(const Layout& layout, Env& env, const 
 }
 
 Salvage ReadDatabaseAndLog(const Layout& layout, const wal::Options& options) {
-  Salvage salvage{.members = MembersInDatabase(layout, *options.env)};
+  Salvage salvage = ReadDatabase(layout, *options.env);
   const auto snapshots = wal::ValidSnapshots(layout.wal_dir, options);
   if (!snapshots.ok() || snapshots->empty()) return salvage;
   const wal::SnapshotRecord& start = *std::ranges::max_element(*snapshots, {}, &wal::SnapshotRecord::index);
@@ -70,7 +73,13 @@ Salvage ReadDatabaseAndLog(const Layout& layout, const wal::Options& options) {
   if (!log->entries.empty()) last = {.term = log->entries.back().term, .index = log->entries.back().index};
   salvage.owner = log->metadata;
   salvage.log = {std::max(log->hard_state.term, last.term), last};
-  if (salvage.members.empty()) salvage.members = MembersInLog(layout, *options.env, start, *log);
+  std::vector<cluster::Member> members = MembersInLog(layout, *options.env, start, *log);
+  const auto votes_as_expected = [self = MemberId(log->metadata.node_id)](const cluster::Member& one) {
+    return one.votes() == (one.id == self);
+  };
+  salvage.log_end = {.index = last.index,
+                     .is_only_voter = !members.empty() && std::ranges::all_of(members, votes_as_expected)};
+  if (salvage.members.empty()) salvage.members = std::move(members);
   return salvage;
 }
 

@@ -15,8 +15,10 @@ struct Salvage {
   std::optional<wal::Metadata> owner;
   /// The term, and the end of the log; nothing unless the whole log can be read.
   std::optional<std::pair<raft::Term, raft::EntryId>> log;
+  std::optional<LogEnd> log_end;  ///< likewise
   /// From the database, or else from the newest snapshot and the log. Empty if neither tells.
   std::vector<cluster::Member> members;
+  identity::HistoryId history;  ///< from the database
 };
 
 Salvage ReadSalvage(const Layout& layout, const wal::Options& options);

@@ -11,6 +11,7 @@
 #include "bootstrap/inspect.h"
 #include "bootstrap/record_file.h"
 #include "bootstrap/repair.h"
+#include "bootstrap/repair_plan.h"
 #include "bootstrap/set_aside.h"
 
 namespace kvorum::bootstrap {
@@ -36,7 +37,7 @@ class Step {
       return prepared_.record != nullptr && prepared_.record->Get().peers ? OnDamage(local.status())
                                                                           : local.status();
     local_ = *std::move(local);
-    if (join_ != nullptr) Greet();
+    join_ != nullptr ? Greet() : LookForTwin();
     const Plan plan = Decide(local_, flags_, heard_);
     KVORUM_RETURN_IF_ERROR(Save(plan));
     const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
@@ -98,7 +99,7 @@ class Step {
     flags_.list = join_->list();
     flags_.may_found = options_.initial_cluster_state != ClusterState::kExisting;
     flags_.is_told_to_found = join_->greetings->is_told_to_found();
-    flags_.unused_id = MemberId(join_->entropy() | 1);
+    flags_.unused_id = MemberId(options_.entropy() | 1);
     heard_.find_archived = join_->find_archived;
     heard_.calls = join_->greetings->calls();
     for (int wave = 0; wave < kWaves; ++wave) {
@@ -114,6 +115,20 @@ class Step {
         heard_.replies.push_back({.url = urls[i], .greeting = std::move(greetings[i])});
     }
     heard_.calls = join_->greetings->calls();
+  }
+
+  /// Without --join, a member that starts at another address asks at its old one. A forced start does not,
+  /// because it begins a new history, and is etcd's way to read a copy beside a running cluster.
+  void LookForTwin() {
+    const Record& record = local_.record;
+    const std::vector<std::string> urls = record.peers.value_or(Peers()).own_urls;
+    if (urls.empty() || std::ranges::is_permutation(urls, options_.advertise_peer_urls) || !local_.has_log ||
+        options_.force_new_cluster || options_.calls == nullptr)
+      return;
+    const auto answers = std::make_shared<Answers<health::Report>>(1, options_);
+    options_.calls->Report(urls, options_.wal.clock->Now() + options_.ask_timeout,
+                           answers->Taker(0, answers));
+    if (IsTwin(record, answers->All().front())) heard_.twin_url = urls.front();
   }
 
   member::Greeting Publish() {
@@ -181,10 +196,9 @@ absl::StatusOr<Prepared> Start(const Options& options, Rest rest) {
 absl::StatusOr<Prepared> Prepare(const Options& options) {
   Prepared prepared;
   KVORUM_ASSIGN_OR_RETURN(const LocalState local, Inspect(options, prepared));
-  Plan plan{
+  const Plan plan{
       .action = local.record.repair.stage == Repair::Stage::kRefilling ? Action::kRefill : Action::kRestart,
       .record = local.record};
-  plan.record.known_commit = {};
   KVORUM_RETURN_IF_ERROR(OpenLog(options, plan, prepared));
   return prepared;
 }

@@ -105,6 +105,11 @@ absl::Status Cluster::Load() {
                           view->Get(Bucket::kCluster, kPausedKey));
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> voters,
                           view->Get(Bucket::kCluster, kVotersKey));
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> history_text,
+                          view->Get(Bucket::kCluster, kHistoryKey));
+  const std::optional<identity::HistoryId> history =
+      history_text ? identity::ParseHistoryId(*history_text) : identity::HistoryId();
+  if (!history) return absl::DataLossError("the history ID cannot be read");
   const std::string own = IdText(id_.value()) + ":";
 
   absl::MutexLock lock(&mutex_);
@@ -112,6 +117,7 @@ absl::Status Cluster::Load() {
   wanted_voters_.store(voters && voters->starts_with(own)
                            ? static_cast<uint32_t>(ParseId(voters->substr(own.size())).value_or(0))
                            : 0);
+  history_ = *history;
   replaced_ = std::move(replaced);
   abilities_ = std::move(abilities);
   members_ = std::move(members);
@@ -247,6 +253,12 @@ void Cluster::SetVersion(std::string version, Persist persist) {
 void Cluster::SetWantedVoters(uint32_t voters) {
   backend_->Put(Bucket::kCluster, kVotersKey, Bytes::Copy(IdText(id_.value()) + ":" + IdText(voters)));
   wanted_voters_.store(voters);
+}
+
+void Cluster::SetHistory(identity::HistoryId history) {
+  backend_->Put(Bucket::kCluster, kHistoryKey, Bytes::Copy(identity::Encode(history)));
+  absl::MutexLock lock(&mutex_);
+  history_ = std::move(history);
 }
 
 void Cluster::SetPaused(bool is_paused) {
@@ -394,6 +406,11 @@ Downgrade Cluster::downgrade() const {
 Abilities Cluster::abilities_in_use() const {
   absl::ReaderMutexLock lock(&mutex_);
   return abilities_.in_use;
+}
+
+identity::HistoryId Cluster::history() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return history_;
 }
 
 std::set<MemberId> Cluster::removed() const {

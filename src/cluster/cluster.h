@@ -15,6 +15,7 @@
 #include "backend/backend.h"
 #include "base/ids.h"
 #include "cluster/abilities.h"
+#include "identity/history_id.h"
 #include "raft/types.h"
 
 namespace kvorum::cluster {
@@ -95,6 +96,9 @@ absl::StatusOr<raft::ConfState> ConfStateFromJson(std::string_view json);
 /// In the cluster bucket: "CLUSTER:NUMBER" in hexadecimal, so that a restored cluster does not inherit it.
 inline constexpr std::string_view kVotersKey = "kvorumVoters";
 
+/// In the cluster bucket: see identity::Encode.
+inline constexpr std::string_view kHistoryKey = "kvorumHistory";
+
 /// How many learners a cluster may have (--max-learners).
 inline constexpr size_t kMaxLearners = 1;
 
@@ -133,6 +137,7 @@ class Cluster {
   void SetVersion(std::string version, Persist persist);
   void SetPaused(bool is_paused);
   void SetWantedVoters(uint32_t voters);
+  void SetHistory(identity::HistoryId history);
   void SetDowngrade(Downgrade downgrade, Persist persist);
   /// Puts what came with a snapshot in the place of members, removed members and, where it says one, version;
   /// where something differs, in the backend too.
@@ -164,6 +169,8 @@ class Cluster {
   uint64_t changes() const { return changes_.load(std::memory_order_acquire); }
   Downgrade downgrade() const;
   Abilities abilities_in_use() const;
+  /// The last ID in the Raft log. See member::Member::history_id for the ID that a member shows to its peers.
+  identity::HistoryId history() const;
   std::set<MemberId> removed() const;
   /// Who votes and who learns by the membership, each list in id order.
   raft::ConfState conf_state() const;
@@ -196,6 +203,7 @@ class Cluster {
   std::string version_ ABSL_GUARDED_BY(mutex_);
   Downgrade downgrade_ ABSL_GUARDED_BY(mutex_);
   AbilityState abilities_ ABSL_GUARDED_BY(mutex_);
+  identity::HistoryId history_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::cluster

@@ -7,7 +7,7 @@ kvorum_library(health COLD
     risks.cc
     summary.cc
     verdicts.cc
-  USES base
+  USES base identity
   LIBS kvorum_proto
   TESTS
     cluster_health_test.cc

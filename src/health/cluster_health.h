@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "cluster/cluster.h"
+#include "identity/history_id.h"
 
 namespace kvorum::health {
 
@@ -142,7 +143,11 @@ struct Report {
   std::vector<Digest> digests{};  ///< the last few, oldest first
   bool is_hashing = false;
   Integrity integrity{};
+  std::optional<identity::HistoryId> history{};  ///< missing from releases up to 0.3
+  std::vector<std::string> conflicts{};          ///< see maintenance::ConflictReporter
+  std::string data_summary{};  ///< only in answers to other members; see member::DescribeData
 
+  bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
   /// Room for a second database, whose file can be twice the size of the bytes in use.
   int64_t database_copy_bytes() const { return 2 * database_bytes_in_use; }
   /// The free space that the member needs (docs/checklist.md, "Free disk space").

@@ -40,6 +40,7 @@ ClusterHealth HealthPoller::Current() const {
   for (const auto& [topic, text] : activities_) {
     if (health.local.leading_for && !text.empty()) own.activities.push_back(text);
   }
+  own.conflicts = conflicts_;
   own.free_disk_bytes = free_disk_bytes_;
   own.wal_growth_bytes = wal_growth_bytes_;
   own.profile.is_after_0_2 = true;
@@ -165,6 +166,11 @@ void HealthPoller::Look(absl::AnyInvocable<void(ClusterHealth)> done) {
 void HealthPoller::SetActivity(Topic topic, std::string text) {
   absl::MutexLock lock(&mutex_);
   activities_[topic] = std::move(text);
+}
+
+void HealthPoller::SetConflicts(std::vector<std::string> conflicts) {
+  absl::MutexLock lock(&mutex_);
+  conflicts_ = std::move(conflicts);
 }
 
 void HealthPoller::SetFreeDisk(int64_t bytes, int64_t wal_growth_bytes) {

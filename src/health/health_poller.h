@@ -60,6 +60,7 @@ class HealthPoller {
   /// Sets one of Report::activities, which are reported while this member leads. An empty text clears it.
   enum class Topic : uint8_t { kMembers, kSpace };
   void SetActivity(Topic topic, std::string text);
+  void SetConflicts(std::vector<std::string> conflicts);
   void SetFreeDisk(int64_t bytes, int64_t wal_growth_bytes);
 
  private:
@@ -103,6 +104,7 @@ class HealthPoller {
   uint64_t changed_at_ ABSL_GUARDED_BY(mutex_) = 0;  // the last poll before the last OnChange
   std::map<MemberId, Note> notes_ ABSL_GUARDED_BY(mutex_);
   std::map<Topic, std::string> activities_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> conflicts_ ABSL_GUARDED_BY(mutex_);
   std::optional<int64_t> free_disk_bytes_ ABSL_GUARDED_BY(mutex_);
   int64_t wal_growth_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   mutable bool has_been_ready_ ABSL_GUARDED_BY(mutex_) = false;

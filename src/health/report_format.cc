@@ -11,6 +11,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
+constexpr size_t kMaxSummaryBytes = 2 << 10;
+
 int64_t UnixSeconds(WallTime time) {
   return std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
 }
@@ -160,6 +162,9 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   }
   encoded.set_is_hashing(report.is_hashing);
   Encode(report.integrity, *encoded.mutable_integrity());
+  if (report.history) encoded.set_history(identity::Encode(*report.history));
+  for (const std::string& conflict : report.conflicts) encoded.add_conflicts(ToUtf8(conflict));
+  encoded.set_data_summary(ToUtf8(report.data_summary));
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
   repair.set_count(report.repair.count);
@@ -210,7 +215,10 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .unreached = std::move(unreached),
           .digests = std::move(digests),
           .is_hashing = encoded.is_hashing(),
-          .integrity = Decode(encoded.integrity())};
+          .integrity = Decode(encoded.integrity()),
+          .history = identity::ParseHistoryId(encoded.history()),
+          .conflicts = {encoded.conflicts().begin(), encoded.conflicts().end()},
+          .data_summary = encoded.data_summary().substr(0, kMaxSummaryBytes)};
 }
 
 kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {

@@ -32,6 +32,16 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
   return doing;
 }
 
+std::string DescribeService(const ClusterHealth& health) {
+  const Service service = health.service();
+  if (service == Service::kNoLeader) return "The cluster has no leader.";
+  if (service != Service::kWorks)
+    return fmt::format("The cluster {}. {}", Trouble(health), kAdviceOnMajority);
+  const std::vector<std::string> doing = Activities(health);
+  return fmt::format("The cluster {}{}{}.", DescribeTolerance(health.FailureTolerance()),
+                     doing.empty() ? "" : "; ", fmt::join(doing, "; "));
+}
+
 }  // namespace
 
 MemberState StateOf(const ClusterHealth& health, const MemberHealth& member) {
@@ -158,13 +168,11 @@ std::string DescribeTolerance(int failures) {
 }
 
 std::string Summary(const ClusterHealth& health) {
-  const Service service = health.service();
-  if (service == Service::kNoLeader) return "The cluster has no leader.";
-  if (service != Service::kWorks)
-    return fmt::format("The cluster {}. {}", Trouble(health), kAdviceOnMajority);
-  const std::vector<std::string> doing = Activities(health);
-  return fmt::format("The cluster {}{}{}.", DescribeTolerance(health.FailureTolerance()),
-                     doing.empty() ? "" : "; ", fmt::join(doing, "; "));
+  const auto reporter = std::ranges::find_if(
+      health.members, [](const MemberHealth& one) { return one.report && !one.report->conflicts.empty(); });
+  if (reporter == health.members.end()) return DescribeService(health);
+  return fmt::format("{} {} reports a {}. {}", DescribeService(health), reporter->label(),
+                     reporter->report->conflicts.front(), kAdviceOnConflict);
 }
 
 bool IsBetterView(const ClusterHealth& a, const ClusterHealth& b) {

@@ -38,6 +38,10 @@ std::string_view NameOf(ClusterHealth::Service service);
 /// Why the cluster is unavailable, as far as that is known; completes "The cluster ...".
 /// REQUIRES: health.service() != kWorks
 std::string Trouble(const ClusterHealth& health);
+inline constexpr std::string_view kAdviceOnConflict =
+    "Both sides keep their data. Choose the side to keep, as \"Resolve a split brain\" in the manual "
+    "describes.";
+
 inline constexpr std::string_view kAdviceOnMajority =
     "Restart the failed members with their existing data directories, and check the network between the "
     "members. Only if a quorum of voters cannot be brought back, see \"Disaster recovery\" in the manual "

@@ -3,6 +3,7 @@ kvorum_library(maintenance COLD
     actions.cc
     auto_compaction.cc
     autopilot.cc
+    conflict_reporter.cc
     greeter.cc
     maintenance.cc
     membership_policy.cc

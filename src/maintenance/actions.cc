@@ -62,6 +62,12 @@ void Actions::UseAbilities(const apply::AbilitySwitch& change, Done done) {
                               [done = std::move(done)](const apply::Result&) mutable { done(); });
 }
 
+void Actions::SetHistory(const identity::HistoryId& history, Done done) {
+  member_.writes().ProposeOwn({RequestKind::kLeaseCheckpoint, apply::EncodeHistory(history)},
+                              Leader::kThisMember,
+                              [done = std::move(done)](const apply::Result&) mutable { done(); });
+}
+
 void Actions::Compact(int64_t revision, const Retention& retention,
                       absl::AnyInvocable<void(bool compacted)> done) {
   const bool by_age = retention.period > std::chrono::nanoseconds(0);

@@ -35,13 +35,10 @@ Greeting Greeter::Own() const {
   own.id = member_.id();
   own.cluster = member_.cluster_id();
   own.stage = Greeting::Stage::kRunning;
-  own.epoch = epoch_.load();
+  own.history = member_.history_id();
   own.founding_list.clear();
   own.members = member_.cluster().members();
-  const member::MemberStatus status = member_.status();
-  // etcd's restore leaves the old cluster's term in the database.
-  const uint64_t term = std::min(status.applied_term, member_.condition().log.last_term);
-  own.commit = {.term = raft::Term(term), .index = raft::Index(status.applied_index)};
+  own.applied_index = raft::Index(member_.applied_index());
   return own;
 }
 
@@ -68,13 +65,13 @@ Greeting Greeter::Answer(const Greeting& other) {
 
 void Greeter::OnHint(const Greeting& other) {
   if (other.incarnation == options_.own.incarnation) return;
+  if (!identity::Match(other.history, member_.history_id())) return Report(other, member::kOtherHistory);
   bool is_news = other.stage == Greeting::Stage::kEmpty && member_.status().is_leader;
   if (other.stage == Greeting::Stage::kRunning) {
     const health::ClusterHealth health = member_.health().Current();
     const health::MemberHealth* const known = health.Find(other.id);
     // Follow up at most once per tick, or two members would trigger each other's handshakes forever.
-    is_news = (known == nullptr || other.epoch > epoch_.load() ||
-               known->profile().peer_urls != other.profile.peer_urls) &&
+    is_news = (known == nullptr || known->profile().peer_urls != other.profile.peer_urls) &&
               hinted_.insert(other.id).second;
   }
   if (is_news) Greet(other.url(), other.stage == Greeting::Stage::kEmpty ? other.id : MemberId(0));
@@ -127,7 +124,8 @@ void Greeter::NoteListed(const std::string& url, const absl::StatusOr<Greeting>&
   if (!answer.ok()) return;
   const bool is_foreign =
       answer->stage == Greeting::Stage::kRunning && answer->cluster != member_.cluster_id();
-  entry->second = {.id = is_foreign ? MemberId(0) : answer->id, .is_foreign = is_foreign};
+  const bool is_known = !is_foreign && identity::Match(answer->history, member_.history_id());
+  entry->second = {.id = is_known ? answer->id : MemberId(0), .is_foreign = is_foreign};
   if (is_foreign && !before.is_foreign)
     KVORUM_LOG(logger_, kWarn, "--join lists a member of another cluster", {"url", url},
                LogField::Id("remote-cluster-id", answer->cluster.value()));
@@ -154,31 +152,42 @@ std::string Greeter::Warning() const {
                                   : "--join lists " + foreign->first + ", which belongs to another cluster";
 }
 
+void Greeter::Report(const Greeting& other, std::string_view evidence) {
+  member_.peers().OnConflict({.other = other.id, .url = other.url(), .evidence = std::string(evidence)});
+}
+
+void Greeter::OnClaim(identity::Claim claim, const Greeting& other, std::string_view evidence) {
+  const member::MemberStatus status = member_.status();
+  const MemberId backer = claim == identity::Claim::kSameId ? other.leader : other.id;
+  const identity::Reaction reaction =
+      identity::Judge(claim, {.is_in_quorum = status.is_in_quorum,
+                              .is_backed_by_leader = !status.is_leader && backer == status.leader});
+  if (reaction == identity::Reaction::kReport) return Report(other, evidence);
+  const bool is_removed = reaction == identity::Reaction::kLeave;
+  if (!is_removed) KVORUM_LOG(logger_, kError, evidence, {"peer-urls", other.profile.peer_urls});
+  Stop();
+  options_.on_unwanted(is_removed);
+}
+
 void Greeter::OnAnswer(const Greeting& other) {
-  const Greeting own = Own();
-  if (own.IsDisplacedBy(other)) {
-    KVORUM_LOG(logger_, kError, "another process is running with this member's ID",
-               {"peer-urls", other.profile.peer_urls});
-    Stop();
-    return options_.on_unwanted(false);
+  using identity::Claim;
+  Greeting own = Own();
+  own.leader = member_.leader();
+  if (!own.Heeds(other)) return Report(other, member::kOtherHistory);
+  if (other.id == own.id) {
+    constexpr std::string_view kSameId = "another process is running with this member's ID";
+    if (other.incarnation == own.incarnation || other.stage != Greeting::Stage::kRunning) return;
+    return own.IsDisplacedBy(other) ? OnClaim(Claim::kSameId, other, kSameId) : Report(other, kSameId);
   }
-  if (own.StandingWith(other) >= Greeting::Standing::kReplaced) {
-    Stop();
-    return options_.on_unwanted(true);
-  }
-  if (other.id == member_.id()) return;
-  if (other.epoch > own.epoch && other.standing == Greeting::Standing::kMember) {
-    epoch_.store(other.epoch);
-    options_.on_epoch(other.epoch);
-  }
-  // This member need not be the leader right now: a candidate may have deposed it.
-  const bool has_led_alone = member_.status().ready && own.VotesAlone(own.id);
-  if (has_led_alone && own.SharesLogWith(other) && other.standing == Greeting::Standing::kMember &&
-      !member_.cluster().Find(other.id) && !member_.cluster().IsRemoved(other.id)) {
-    Stop();
-    return options_.on_set_back(
-        fmt::format("the data directory is stale and has no record of the member at {}", other.url()));
-  }
+  if (other.standing >= Greeting::Standing::kReplaced)
+    return OnClaim(Claim::kRemoved, other, member::kClaimsRemoval);
+  // The only voter has heard of every member that there ever was, unless its directory is an old copy.
+  if (other.standing == Greeting::Standing::kUnknown && other.leader == other.id &&
+      other.VotesAlone(other.id) && own.Find(own.id) != nullptr)
+    return Report(other, "the other member leads alone, and has no record of this member");
+  if (other.standing == Greeting::Standing::kMember && member_.status().ready && own.VotesAlone(own.id) &&
+      own.Find(other.id) == nullptr && !member_.cluster().IsRemoved(other.id))
+    return Report(other, "this member is the only voter, and has no record of the other member");
   if (other.stage == Greeting::Stage::kRunning) member_.LearnAddress(other.id, other.profile.peer_urls);
   // The leader may have joined while this member was away.
   const cluster::Member* const leader = other.Find(other.leader);

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <map>
 #include <set>
@@ -8,6 +7,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "identity/claims.h"
 #include "member/member.h"
 
 namespace kvorum::maintenance {
@@ -23,11 +23,6 @@ class Greeter {
     std::function<std::vector<std::string>()> addresses;  ///< returns the addresses of --join; must not block
     /// Called when this member must shut down: it was removed, or a clone has a stronger claim to its ID.
     std::function<void(bool is_removed)> on_unwanted;
-    /// Called when a peer reports a newer epoch: this member had joined a cluster without learning that the
-    /// cluster went through --force-new-cluster.
-    std::function<void(uint64_t epoch)> on_epoch;
-    /// Called when this member has been leading as the only voter from a stale data directory.
-    std::function<void(const std::string& evidence)> on_set_back;
   };
   /// Borrows the pointers.
   Greeter(Options options, member::Member* member, member::PeerCalls* calls, Executor* executor,
@@ -51,6 +46,8 @@ class Greeter {
   void NoteReach(const std::string& url, MemberId applicant, const absl::StatusOr<member::Greeting>& answer);
   void NoteListed(const std::string& url, const absl::StatusOr<member::Greeting>& answer);
   void OnAnswer(const member::Greeting& other);
+  void OnClaim(identity::Claim claim, const member::Greeting& other, std::string_view evidence);
+  void Report(const member::Greeting& other, std::string_view evidence);
 
   /// The member that last responded at an address of --join.
   struct Found {
@@ -72,7 +69,6 @@ class Greeter {
   member::PeerCalls& calls_;
   Executor& executor_;
   Logger& logger_;
-  std::atomic<uint64_t> epoch_{options_.own.epoch};
   bool is_running_ = false;
   uint64_t ticks_ = 0;
   std::set<std::string> asked_;    // URLs with a handshake in flight

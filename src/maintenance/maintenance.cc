@@ -39,16 +39,17 @@ Maintenance::Maintenance(const Options& options, Ports ports)
   };
   const auto steer = scheduler_.Add(Lane::kMembers, std::bind_front(&Autopilot::Run, &autopilot_));
   if (ports_.metrics != nullptr) metrics_.emplace(*ports_.metrics);
-  member_.health().OnPolled([this, steer, version = task(&Maintenance::KeepVersion),
-                             abilities = task(&Maintenance::KeepAbilities),
-                             disarm = task(&Maintenance::DisarmRemoved)] {
-    if (ports_.on_polled) ports_.on_polled();
-    BecomeReady();
-    disarm();
-    version();
-    abilities();
-    steer();
-  });
+  member_.health().OnPolled(
+      [this, steer, history = task(&Maintenance::KeepHistory), version = task(&Maintenance::KeepVersion),
+       abilities = task(&Maintenance::KeepAbilities), disarm = task(&Maintenance::DisarmRemoved)] {
+        if (ports_.on_polled) ports_.on_polled();
+        history();
+        BecomeReady();
+        disarm();
+        version();
+        abilities();
+        steer();
+      });
   if (greeter_ != nullptr) {
     scheduler_.Every(election_timeout, [this] {
       greeter_->LookAround();
@@ -66,6 +67,7 @@ Maintenance::Maintenance(const Options& options, Ports ports)
                                       .metrics = ports_.metrics,
                                       .on_compact = ports_.on_compact});
   }
+  scheduler_.Every(election_timeout, [this] { conflicts_.Tick(); });
   scheduler_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
   scheduler_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
   scheduler_.Every(compaction_.step(), [this, compact = task(&Maintenance::Compact)] {
@@ -166,6 +168,15 @@ void Maintenance::UpdateServing(const health::ClusterHealth& now) {
 }
 
 // ---- On the leader.
+
+void Maintenance::KeepHistory(Done done) {
+  if (!ports_.entropy || !member_.status().is_in_quorum) return done();
+  // A proposal that has timed out may still be committed, so every attempt has the same ID.
+  if (unused_history_ == 0) unused_history_ = ports_.entropy() | 1;
+  const std::optional<identity::HistoryId> history =
+      DecideHistory(health(), member_.cluster().history(), unused_history_);
+  history ? actions_.SetHistory(*history, std::move(done)) : done();
+}
 
 void Maintenance::KeepVersion(Done done) {
   const health::ClusterHealth now = health();

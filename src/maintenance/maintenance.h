@@ -6,6 +6,7 @@
 #include "maintenance/actions.h"
 #include "maintenance/auto_compaction.h"
 #include "maintenance/autopilot.h"
+#include "maintenance/conflict_reporter.h"
 #include "maintenance/health_metrics.h"
 #include "maintenance/options.h"
 #include "maintenance/scheduler.h"
@@ -34,6 +35,7 @@ class Maintenance {
     bool is_being_repaired = false;                    ///< the member is resyncing its data from the others
     metrics::Registry* metrics = nullptr;              ///< may be null
     std::optional<Greeter::Options> greeter{};         ///< with --join
+    std::function<uint64_t()> entropy = nullptr;       ///< for a history ID; null: the cluster gets none
   };
   Maintenance(const Options& options, Ports ports);
 
@@ -47,6 +49,7 @@ class Maintenance {
   void SetDefragmenting(bool under_way);
   /// For tasks that need more than the member's interfaces.
   Scheduler& scheduler() { return scheduler_; }
+  void NoteConflict(member::Conflict conflict) { conflicts_.Note(std::move(conflict)); }
   /// See Greeter::Answer. REQUIRES: Ports::greeter
   member::Greeting Answer(const member::Greeting& other) { return greeter_->Answer(other); }
 
@@ -63,6 +66,7 @@ class Maintenance {
   health::ClusterHealth health() const { return member_.health().Current(); }
 
   // The tasks.
+  void KeepHistory(Done done);
   void KeepVersion(Done done);
   void KeepAbilities(Done done);
   void EndDowngrade(Done done);
@@ -80,11 +84,13 @@ class Maintenance {
   Scheduler scheduler_;
   const std::unique_ptr<Greeter> greeter_;  // null without --join
   Autopilot autopilot_;
+  ConflictReporter conflicts_{&member_, ports_.calls, ports_.executor, ports_.logger};
   std::optional<SpaceKeeper> space_;
   AutoCompaction compaction_;
   ServingStatus serving_;
   std::optional<HealthMetrics> metrics_;
   absl::AnyInvocable<void()> on_ready_;  // set while the member is published, and not ready yet
+  uint64_t unused_history_ = 0;
   bool ready_ = false;
   bool stopped_ = false;
   bool defragmenting_ = false;

@@ -181,6 +181,8 @@ class MembershipPolicy {
   }
 
   Decision Remove() const {
+    // The only voter may run from an old image, in which today's voters are still standbys.
+    if (health_.voters() == 1) return {};
     for (const MemberHealth& one : health_.members) {
       const Track::Span silent = TrackOf(one).silent;
       if (one.votes() || !silent) continue;

@@ -95,6 +95,15 @@ TEST(MembershipPolicy, KeepsTheVotersUnlessAllAskForFewer) {
   EXPECT_EQ(cluster.Next(), "setting the target number of voters: 3");
 }
 
+TEST(MembershipPolicy, TheOnlyVoterRemovesNobody) {
+  for (const std::string letters : {"VL", "VVVL"}) {
+    Steered cluster(letters, 3);
+    cluster.tracks[cluster.health.members.back().id] = {};
+    cluster.tracks[cluster.health.members.back().id].silent = 100h;
+    EXPECT_EQ(cluster.Next().starts_with("removing"), letters == "VVVL") << cluster.Next();
+  }
+}
+
 TEST(MembershipPolicy, APauseStopsAllButAddresses) {
   Steered cluster("VVDL", 3);
   cluster.applicants.push_back({.id = MemberId(9)});

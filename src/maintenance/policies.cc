@@ -78,6 +78,30 @@ std::optional<apply::AbilitySwitch> DecideAbilities(const ClusterHealth& health)
   return change;
 }
 
+std::optional<identity::HistoryId> DecideHistory(const health::ClusterHealth& health,
+                                                 const identity::HistoryId& replicated, uint64_t unused_id) {
+  if (health.local.report.is_starting) return std::nullopt;
+  identity::HistoryId history = health.local.report.history.value_or(identity::HistoryId());
+  bool is_lacking = false;  // somebody has skipped the last entry with the ID, as etcd and older releases do
+  bool is_unknown = false;  // somebody may have an ID without saying so
+  for (const health::MemberHealth& one : health.members) {
+    if (!one.answers || one.is_outdated || !one.report || !one.report->history) {
+      is_unknown = is_unknown || !one.client_urls.empty();
+    } else if (!one.report->history->is_committed()) {
+      history = identity::Adopt(history, *one.report->history);
+      is_lacking =
+          is_lacking || (!one.report->is_starting && one.report->applied_index >= one.asked_at_index);
+    } else if (one.report->leader == health.local.id) {
+      history = identity::Adopt(history, *one.report->history);
+    } else {
+      is_unknown = true;
+    }
+  }
+  if (history.is_committed() ? history == replicated && !is_lacking : is_unknown) return std::nullopt;
+  if (!history.is_committed()) history.value = unused_id;
+  return history;
+}
+
 std::optional<MemberId> DecideSuccessor(const ClusterHealth& health) {
   const auto rank = [](const MemberHealth& one) {
     return std::tuple(!one.report || one.is_well(), one.profile().leader_priority, one.connected_for);

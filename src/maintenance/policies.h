@@ -33,6 +33,13 @@ std::optional<cluster::Version> DecideDowngradeEnd(const health::ClusterHealth& 
 /// decision: a capability ends with the log entry that publishes a member without it.
 std::optional<apply::AbilitySwitch> DecideAbilities(const health::ClusterHealth& health);
 
+/// Returns the history ID to write to the Raft log, unless the log and all members have it. A cluster without
+/// an ID gets `unused_id`, but only when no member can have an ID that the leader does not know.
+/// REQUIRES: the leader has applied an entry of its term, and so every ID that an earlier leader has
+/// committed
+std::optional<identity::HistoryId> DecideHistory(const health::ClusterHealth& health,
+                                                 const identity::HistoryId& replicated, uint64_t unused_id);
+
 /// Chooses the next leader when this member stops. Prefers healthy voters, then the highest leader priority,
 /// then the longest connection.
 std::optional<MemberId> DecideSuccessor(const health::ClusterHealth& health);

@@ -30,6 +30,36 @@ std::string VersionDecision(const ClusterHealth& health) {
   return (*change)->to.Text() + ((*change)->form == member::MembershipForm::kLegacy ? " legacy" : "");
 }
 
+/// One entry for each member: its history ID, "old" for a release without IDs, "down", or "new" for a member
+/// that has never started.
+std::string HistoryDecision(const std::vector<std::string>& members, std::string_view replicated) {
+  ClusterHealth health = Picture(std::string(members.size(), 'V'));
+  for (size_t i = 0; i < members.size(); ++i) {
+    health::MemberHealth& one = health.members[i];
+    if (members[i] != "new") one.client_urls = {"http://" + one.name};
+    one.answers = members[i] != "new" && members[i] != "down";
+    one.report->history = identity::ParseHistoryId(members[i]);
+  }
+  health.local.report.history = identity::ParseHistoryId(members.front());
+  const auto change =
+      DecideHistory(health, identity::ParseHistoryId(replicated).value_or(identity::HistoryId()), 0xf);
+  return change ? identity::Encode(*change) : "";
+}
+
+TEST(Policies, History) {
+  EXPECT_EQ(HistoryDecision({"0/0/", "0/0/", "new"}, ""), "f/0/");
+  EXPECT_EQ(HistoryDecision({"0/a/revision 5", "0/a/revision 5", "new"}, "0/a/revision 5"), "f/a/revision 5");
+  EXPECT_EQ(HistoryDecision({"0/0/", "0/0/revision 5"}, ""), "f/0/revision 5");
+  EXPECT_EQ(HistoryDecision({"b/a/"}, "a/0/"), "b/a/");
+  EXPECT_EQ(HistoryDecision({"a/0/", "a/0/", "old", "down"}, "a/0/"), "");
+  // These members may have an ID on their disks.
+  EXPECT_EQ(HistoryDecision({"0/0/", "0/0/", "down"}, ""), "");
+  EXPECT_EQ(HistoryDecision({"0/0/", "0/0/", "old"}, ""), "");
+  // A member has skipped the entry while it ran etcd or an older release.
+  EXPECT_EQ(HistoryDecision({"a/0/", "0/0/", "down"}, "a/0/"), "a/0/");
+  EXPECT_EQ(HistoryDecision({"0/0/", "a/0/", "down"}, ""), "a/0/");
+}
+
 TEST(Policies, Version) {
   struct Row {
     std::string version;

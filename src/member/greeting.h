@@ -21,9 +21,6 @@ struct Terms {
   std::string restore_goal{};       ///< --restore-cluster and --restore-to, in words
   uint64_t restore_digest = 0;      ///< if the place is a file, which may have another path on each machine
 
-  /// The point that its cluster was restored to. etcd's way to restore can give it the IDs of the old one.
-  std::string origin{};
-
   bool RestoresSameAs(const Terms& other) const {
     const bool are_files = restore_digest != 0 && other.restore_digest != 0;
     return restore_goal == other.restore_goal &&
@@ -38,21 +35,19 @@ struct Greeting {
     kStarting,  ///< it has a place in a cluster, but does not run yet
     kRunning,
   };
-  /// How good its right to the ID is, if two have the same.
-  enum class Claim : uint8_t { kCopy, kMoved, kAtHome };
   /// Of the one who has asked.
   enum class Standing : uint8_t { kUnknown, kMember, kReplaced, kRemoved };
 
   MemberId id;
-  ClusterId cluster;         ///< of an empty machine: one that it has met, and wants to join
-  uint64_t epoch = 0;        ///< see bootstrap::Record
+  ClusterId cluster;  ///< of an empty machine: one that it has met, and wants to join
+  identity::HistoryId history{};
   uint64_t incarnation = 0;  ///< random, and new in each process
   Stage stage = Stage::kEmpty;
-  Claim claim = Claim::kAtHome;
+  bool has_moved = false;  ///< it ran at other peer URLs before, or is a copy of a machine that did
   std::string name{};
   health::Profile profile{};
   cluster::Abilities abilities{};
-  std::optional<Terms> terms{};  ///< release 0.2 tells none, and no epoch or commit
+  std::optional<Terms> terms{};  ///< release 0.2 tells none
 
   // Of an empty machine.
   ClusterId proposal{};                      ///< the cluster that it has agreed to found
@@ -60,7 +55,7 @@ struct Greeting {
 
   // Of a member that runs.
   std::vector<cluster::Member> members{};
-  raft::EntryId commit{};  ///< the last entry that it has applied
+  raft::Index applied_index{};
   // Only in its answers.
   MemberId leader{};
   Standing standing = Standing::kUnknown;
@@ -71,13 +66,9 @@ struct Greeting {
     const auto found = std::ranges::find(members, member, &cluster::Member::id);
     return found == members.end() ? nullptr : &*found;
   }
-  /// The other is of this cluster, and not one of those that were left behind when it was forced.
+  /// The other is of this cluster and this history.
   bool Heeds(const Greeting& other) const {
-    return other.cluster == cluster && (!other.terms || other.epoch >= epoch);
-  }
-  /// Their logs are of one history, so they can be compared.
-  bool SharesLogWith(const Greeting& other) const {
-    return Heeds(other) && terms && other.terms && terms->origin == other.terms->origin;
+    return other.cluster == cluster && identity::Match(other.history, history);
   }
   /// By its list. The only voter has heard of every member that there ever was.
   bool VotesAlone(MemberId member) const {
@@ -85,20 +76,16 @@ struct Greeting {
     return entry != nullptr && entry->votes() && std::ranges::count_if(members, &cluster::Member::votes) == 1;
   }
   Standing StandingWith(const Greeting& other) const {
-    if (!Heeds(other)) return Standing::kUnknown;
-    // A cluster that was forced from older data has never heard of this member. Nor has a follower that lags.
-    const bool knows_all = other.leader == other.id || other.VotesAlone(other.id);
-    const bool is_left_behind = stage != Stage::kEmpty && other.epoch > epoch && knows_all &&
-                                other.standing == Standing::kUnknown && other.Find(id) == nullptr;
-    return is_left_behind ? Standing::kRemoved : other.standing;
+    return Heeds(other) ? other.standing : Standing::kUnknown;
   }
   /// Another process with this ID, which has the better right to it.
   bool IsDisplacedBy(const Greeting& other) const {
     const auto right = [](const Greeting& one) {
-      return std::tuple(one.stage == Stage::kRunning, one.claim, one.profile.peer_urls, one.incarnation);
+      return std::tuple(one.stage == Stage::kRunning, one.leader != MemberId(0), !one.has_moved,
+                        one.profile.peer_urls, one.incarnation);
     };
     return id != MemberId(0) && other.id == id && other.incarnation != incarnation &&
-           (stage == Stage::kEmpty || other.cluster == cluster) && right(other) > right(*this);
+           (stage == Stage::kEmpty || Heeds(other)) && right(other) > right(*this);
   }
   cluster::Member AsMember(cluster::Role role) const {
     return {.id = id,

@@ -10,8 +10,9 @@ namespace {
 using backend::Bucket;
 
 bool IsSkipped(Bucket bucket, std::string_view key) {
-  // etcd writes neither, and earlier releases not the second.
-  if (bucket == Bucket::kCluster) return key.starts_with(apply::kTimesPrefix) || key == cluster::kVotersKey;
+  // etcd writes none of these, and earlier releases not all.
+  if (bucket == Bucket::kCluster)
+    return key.starts_with(apply::kTimesPrefix) || key == cluster::kVotersKey || key == cluster::kHistoryKey;
   return bucket == Bucket::kMeta && (key == "term" || key == "consistent_index" || key == "storageVersion");
 }
 

@@ -33,9 +33,9 @@ struct StartState {
   /// Joining a cluster that exists: who is in it, so that they can be reached before the log tells.
   std::vector<cluster::Member> known_members;
   raft::EntryId min_log_end;        ///< see raft::Config
-  raft::EntryId known_commit;       ///< likewise
   bool heeds_acked_indexes = true;  ///< see replication::AckedIndexes
   health::Repair repair;
+  identity::HistoryId history{};
 };
 
 /// What a member shows of itself; a copy.
@@ -53,7 +53,8 @@ struct MemberStatus {
   bool is_electing = false;
   bool is_leader = false;
   cluster::Role role = cluster::Role::kVoter;
-  bool ready = false;  ///< has published itself: clients may be served
+  bool is_in_quorum = false;  ///< see identity::Position
+  bool ready = false;         ///< has published itself: clients may be served
   raft::Role raft_role = raft::Role::kFollower;
   uint64_t vote = 0;
 };
@@ -67,6 +68,7 @@ struct Condition {
   bool is_hashing = false;
   std::vector<health::Digest> digests{};
   health::Integrity integrity{};
+  int64_t key_count = 0;
 };
 
 /// One member of a cluster: the replicated log, the state that it is applied to, and a narrow interface for
@@ -113,6 +115,8 @@ class Member {
   virtual const MemberOptions& options() const = 0;
   MemberId id() const { return cluster().local(); }
   ClusterId cluster_id() const { return cluster().id(); }
+  /// The ID that this member shows to its peers.
+  virtual identity::HistoryId history_id() const { return {}; }
   /// Whether it answers all requests, which a mere learner does not.
   bool serves() const {
     return cluster().local_role() == cluster::Role::kVoter || options().serves_as_learner;

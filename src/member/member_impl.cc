@@ -42,7 +42,7 @@ MemberImpl::MemberImpl(MemberOptions options, const Ports& ports, MemberId id, C
                .ask =
                    [this](cluster::Member peer, MonotonicTime deadline, auto done) {
                      peer.peer_urls = addresses_.Of(peer);
-                     AskPeer(ports_.calls, peer, deadline, std::move(done));
+                     AskPeer(ports_.calls, peer, history_id(), deadline, std::move(done));
                    },
                .heartbeat_interval = options_.heartbeat_interval}),
       proposer_(options_, ports_, &state_, shared_.get(), &requests_, &metrics_,
@@ -72,7 +72,7 @@ StateObserver::Hooks MemberImpl::HooksOfState() {
   return {
       .on_removed =
           [this] { ports_.apply_executor->PostAfter(kRemovedDelay, [this] { peer_gate_->OnRemoved(); }); },
-      .on_cluster_change = [this] { health_.OnChange(); },
+      .on_cluster_change = [this] { OnClusterChange(); },
       .on_compaction = [this] { compactor_->Run(); },
       .on_digest_request =
           [this](uint64_t index) {
@@ -113,6 +113,12 @@ absl::Status MemberImpl::Open(StartState start) {
   KVORUM_CHECK(start.bootstrap_members.empty() ||
                    (start.log->LastIndex() == raft::Index(0) && start.min_log_end == raft::EntryId()),
                "a member with a past founds a cluster");
+  {
+    const absl::MutexLock lock(&mutex_);
+    history_id_ = start.history;
+  }
+  shared_->is_restored.store(start.history.is_pending());
+  if (ports_.transport != nullptr) ports_.transport->SetHistory(start.history);
   repair_ = start.repair;
   metrics_.ShowRepair(repair_);
   KVORUM_RETURN_IF_ERROR(state_.Open(*start.log));
@@ -153,8 +159,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
 
   replication::Core::Setup setup{.id = raft::NodeId(start.id.value()),
                                  .applied = raft::Index(applied.index),
-                                 .min_log_end = start.min_log_end,
-                                 .known_commit = start.known_commit};
+                                 .min_log_end = start.min_log_end};
   if (applied.index > 0 && !IsPlanted(PlantedBug::kConfChangeForgotten)) {
     setup.conf_state = state_.conf_state();
   }
@@ -162,6 +167,9 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
     setup.founders.push_back(
         {.id = raft::NodeId(founder.id.value()), .context = Bytes::Copy(cluster::ToJson(founder))});
   }
+  const auto on_conflict = [this](raft::NodeId other, std::string evidence) {
+    peer_gate_->OnConflict({.other = MemberId(other.value()), .evidence = std::move(evidence)});
+  };
   KVORUM_ASSIGN_OR_RETURN(loop_, replication::RaftLoop::Create(setup, std::move(recent.log), options_,
                                                                {.executor = ports_.raft_executor,
                                                                 .log = ports_.log,
@@ -174,7 +182,8 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
                                                                 .logger = ports_.logger,
                                                                 .metrics = metrics_.registry(),
                                                                 .stage_times = ports_.stage_times,
-                                                                .on_fatal = ports_.on_fatal}));
+                                                                .on_fatal = ports_.on_fatal,
+                                                                .on_conflict = on_conflict}));
   apply_loop_->Connect(loop_.get());
   proposer_.Connect(loop_.get());
   reads_ = std::make_unique<ConfirmedReads>(&state_, loop_.get(), shared_.get(), &options_, ports_.clock);
@@ -230,6 +239,7 @@ void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
   v2_expirer_.Start();
   publisher_.Start([this, ready = std::move(ready)]() mutable {
     ready_.store(true, std::memory_order_release);
+    OnClusterChange();
     if (ready) ready();
   });
   loop_->Start();
@@ -238,6 +248,24 @@ void MemberImpl::Run(absl::AnyInvocable<void()> ready) {
 void MemberImpl::OnLeading() {
   health_.OnChange();
   lease_keeper_->OnLeading();
+}
+
+void MemberImpl::OnClusterChange() {
+  if (ready_.load(std::memory_order_acquire)) {
+    const absl::MutexLock lock(&mutex_);
+    const identity::HistoryId adopted = identity::Adopt(history_id_, state_.cluster().history());
+    if (std::exchange(history_id_, adopted) != adopted) {
+      KVORUM_LOG(*ports_.logger, kInfo, "recorded the history ID", {"history", identity::Describe(adopted)});
+      shared_->is_restored.store(adopted.is_pending());
+      if (ports_.transport != nullptr) ports_.transport->SetHistory(adopted);
+    }
+  }
+  health_.OnChange();
+}
+
+identity::HistoryId MemberImpl::history_id() const {
+  const absl::MutexLock lock(&mutex_);
+  return history_id_;
 }
 
 void MemberImpl::Stop(absl::AnyInvocable<void()> done) {
@@ -278,6 +306,7 @@ MemberStatus MemberImpl::status() const {
   status.raft_role = shared_->role.load(std::memory_order_acquire);
   status.is_leader = status.raft_role == raft::Role::kLeader;
   status.role = state_.cluster().local_role();
+  status.is_in_quorum = status.role == cluster::Role::kVoter && shared_->FollowsWorkingLeader();
   status.started = started_;
   status.elected_at = shared_->elected_at.load(std::memory_order_acquire);
   status.ready = ready_.load(std::memory_order_acquire);
@@ -301,7 +330,8 @@ Condition MemberImpl::condition() const {
           .is_defragmenting = database_->is_defragmenting(),
           .is_hashing = digests_.is_hashing(),
           .digests = digests_.Recent(),
-          .integrity = shared_->integrity.load()};
+          .integrity = shared_->integrity.load(),
+          .key_count = state_.store().key_count()};
 }
 
 void MemberImpl::RaiseNoSpace() {

@@ -54,6 +54,7 @@ class MemberImpl final : public Member {
   void SetIntegrity(health::Integrity integrity) override { shared_->integrity.store(integrity); }
   void RequestSnapshot() override;
   void LearnAddress(MemberId id, const std::vector<std::string>& peer_urls) override;
+  identity::HistoryId history_id() const override;
   MemberId leader() const override { return MemberId(shared_->leader.load(std::memory_order_acquire)); }
   uint64_t applied_index() const override { return shared_->applied.load(std::memory_order_acquire); }
 
@@ -84,6 +85,7 @@ class MemberImpl final : public Member {
   void Run(absl::AnyInvocable<void()> ready);
   void StopParts(absl::AnyInvocable<void()> done);
   void OnLeading();
+  void OnClusterChange();
   void CatchUpWatchers();
   void RaiseNoSpace();
 
@@ -122,6 +124,8 @@ class MemberImpl final : public Member {
 
   std::atomic<bool> ready_{false};
   std::atomic<bool> stopped_{false};
+  mutable absl::Mutex mutex_;
+  identity::HistoryId history_id_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::member

@@ -142,19 +142,26 @@ TEST_F(MembershipTest, AMemberThatOnlyHearsOfItsRemovalAnswersWhoAskedForIt) {
   const Group::Members members = group_.DoChange([&](auto done) {
     gone.membership().Remove(gone.id(), MonotonicTime::max(), done);
     EXPECT_TRUE(group_.PassUntil([&] { return leader().member().cluster().IsRemoved(gone.id()); }));
-    gone.peers().OnRefused(
-        {.reason = Refusal::Reason::kSenderRemoved, .cluster = gone.cluster_id(), .sender = node});
+    gone.peers().OnRefused({.reason = Refusal::Reason::kSenderRemoved,
+                            .cluster = gone.cluster_id(),
+                            .sender = node,
+                            .remote = raft::NodeId(gone.leader().value())});
   });
   EXPECT_FALSE(gone.cluster().IsRemoved(gone.id()));
   ASSERT_TRUE(members.ok()) << members.status();
   EXPECT_EQ(members->size(), 2u);
 }
 
-TEST_F(MembershipTest, OnlyItsOwnClusterCanTellAMemberThatItWasRemoved) {
+TEST_F(MembershipTest, OnlyItsOwnLeaderCanTellAMemberThatItWasRemoved) {
   Member& member = group_.Follower().member();
   const Refusal removed{.reason = Refusal::Reason::kSenderRemoved,
                         .cluster = member.cluster_id(),
-                        .sender = raft::NodeId(member.id().value())};
+                        .sender = raft::NodeId(member.id().value()),
+                        .remote = raft::NodeId(member.leader().value())};
+  member.peers().OnRefused({.reason = removed.reason,
+                            .cluster = removed.cluster,
+                            .sender = removed.sender,
+                            .remote = raft::NodeId(999)});
   member.peers().OnRefused(
       {.reason = Refusal::Reason::kOther, .cluster = removed.cluster, .sender = removed.sender});
   member.peers().OnRefused({.reason = removed.reason, .cluster = ClusterId(1), .sender = removed.sender});

@@ -2,7 +2,10 @@
 
 #include <utility>
 
+#include "absl/time/time.h"
 #include "base/version.h"
+#include "fmt/format.h"
+#include "fmt/ranges.h"
 #include "member/errors.h"
 
 namespace kvorum::member {
@@ -62,7 +65,8 @@ health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
                      .history_from = HistoryFrom(member, compact_revision),
                      .digests = condition.digests,
                      .is_hashing = condition.is_hashing,
-                     .integrity = condition.integrity},
+                     .integrity = condition.integrity,
+                     .history = member.history_id()},
           .is_electing = status.is_electing,
           .leading_for = status.is_leader ? std::optional(now - status.elected_at) : std::nullopt};
 }
@@ -111,14 +115,30 @@ PeerVersions VersionsOf(const Member& member) {
           .abilities = member.options().abilities};
 }
 
-void AskPeer(PeerCalls* calls, const cluster::Member& peer, MonotonicTime deadline,
-             absl::AnyInvocable<void(health::HealthPoller::Answer)> done) {
+std::string DescribeData(Member& member) {
+  std::vector<std::string> names;
+  for (cluster::Member& one : member.cluster().members())
+    names.push_back(health::MemberHealth{std::move(one)}.label());
+  const int64_t revision = member.current_revision();
+  const WallTime written =
+      member.history() == nullptr ? WallTime() : member.history()->MomentOf(revision).value_or(Moment()).time;
+  return fmt::format(
+      "{}, members [{}], revision {}, key count {}, last write {}", identity::Describe(member.history_id()),
+      fmt::join(names, ", "), revision, member.condition().key_count,
+      written == WallTime()
+          ? "unknown"
+          : absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromChrono(written), absl::UTCTimeZone()));
+}
+
+void AskPeer(PeerCalls* calls, const cluster::Member& peer, identity::HistoryId history,
+             MonotonicTime deadline, absl::AnyInvocable<void(health::HealthPoller::Answer)> done) {
   using Answer = health::HealthPoller::Answer;
   if (calls == nullptr)
     return done(Answer{.versions = absl::UnavailableError("this process cannot contact the other members")});
   calls->Versions(
       peer.peer_urls, deadline,
-      [calls, peer, deadline, done = std::move(done)](absl::StatusOr<PeerVersions> versions) mutable {
+      [calls, peer, history = std::move(history), deadline,
+       done = std::move(done)](absl::StatusOr<PeerVersions> versions) mutable {
         if (versions.ok() && versions->member != MemberId(0) && versions->member != peer.id) {
           calls->Disconnect(peer.peer_urls);
           versions = absl::UnavailableError(fmt::format(
@@ -127,15 +147,19 @@ void AskPeer(PeerCalls* calls, const cluster::Member& peer, MonotonicTime deadli
         if (!versions.ok() || versions->kvorum.empty()) {
           return done({.versions = std::move(versions), .report = NoReportError()});
         }
-        calls->Report(peer.peer_urls, deadline,
-                      [calls, urls = peer.peer_urls, versions = std::move(versions),
-                       done = std::move(done)](absl::StatusOr<health::Report> report) mutable {
-                        if (absl::IsFailedPrecondition(report.status())) {
-                          calls->Disconnect(urls);
-                          versions = report.status();
-                        }
-                        done({.versions = std::move(versions), .report = std::move(report)});
-                      });
+        calls->Report(
+            peer.peer_urls, deadline,
+            [calls, urls = peer.peer_urls, history = std::move(history), versions = std::move(versions),
+             done = std::move(done)](absl::StatusOr<health::Report> report) mutable {
+              if (report.ok() && !report->IsOfHistory(history))
+                report =
+                    absl::FailedPreconditionError("a member of another history responds at this peer URL");
+              if (absl::IsFailedPrecondition(report.status())) {
+                calls->Disconnect(urls);
+                versions = report.status();
+              }
+              done({.versions = std::move(versions), .report = std::move(report)});
+            });
       });
 }
 

@@ -4,13 +4,14 @@
 
 #include "apply/errors.h"
 #include "base/planted_bug.h"
+#include "identity/claims.h"
 
 namespace kvorum::member {
 
 void PeerGate::Receive(raft::Message message) {
   // A snapshot comes with its database, through ReceiveSnapshot.
   if (message.type == raft::MessageType::kSnap) return;
-  if (IsFromRemoved(message) || IsFromBeforeRestore(message)) return;
+  if (IsFromRemoved(message)) return;
   if (message.type == raft::MessageType::kProp && shared_.integrity.load(std::memory_order_relaxed).is_doomed)
     return;
   if (!heeds_acked_indexes_) replication::AckedIndexes::Erase(message);
@@ -23,28 +24,6 @@ bool PeerGate::IsFromRemoved(const raft::Message& message) const {
   KVORUM_LOG(*ports_.logger, kWarn, "rejected Raft message from removed member",
              LogField::Id("local-member-id", state_.cluster().local().value()),
              LogField::Id("removed-member-id", message.from.value()));
-  return true;
-}
-
-/// A restore with the same token gives the same ids. A member that still has its old directory then has
-/// acked indexes beyond this log, although it has never served in this cluster. It is the one that is wrong.
-bool PeerGate::IsFromBeforeRestore(const raft::Message& message) {
-  const bool was_left_out = left_out_.load(std::memory_order_relaxed) == message.from;
-  if (!replication::AckedIndexes::IsCarriedBy(message.type)) return was_left_out;
-  const auto is_left_out = [&] {
-    const std::optional<cluster::Member> sender = state_.cluster().Find(MemberId(message.from.value()));
-    return began_with_data_ && sender && sender->client_urls.empty();
-  };
-  if (message.reject_hint.value() <= shared_.last_index.load(std::memory_order_relaxed) || !is_left_out()) {
-    if (was_left_out) left_out_.store(raft::kNoNode);
-    return false;
-  }
-  if (was_left_out) return true;
-  left_out_.store(message.from);
-  KVORUM_LOG(*ports_.logger, kError,
-             "ignoring a member whose data predates the restore of this cluster; empty that member's data "
-             "directory, and start it with --initial-cluster-state=existing",
-             LogField::Id("remote-member-id", message.from.value()));
   return true;
 }
 
@@ -69,7 +48,18 @@ void PeerGate::OnRefused(const Refusal& refusal) {
   const bool removed = refusal.reason == Refusal::Reason::kSenderRemoved &&
                        refusal.cluster == state_.cluster().id() &&
                        refusal.sender.value() == state_.cluster().local().value();
-  if (removed || IsPlanted(PlantedBug::kAnyRefusalRemoves)) OnRemoved();
+  if (IsPlanted(PlantedBug::kAnyRefusalRemoves)) return OnRemoved();
+  if (!removed) return;
+  const identity::Position position{
+      .is_in_quorum =
+          state_.cluster().local_role() == cluster::Role::kVoter && shared_.FollowsWorkingLeader(),
+      .is_backed_by_leader = refusal.remote.value() == shared_.leader.load(std::memory_order_acquire)};
+  if (identity::Judge(identity::Claim::kRemoved, position) == identity::Reaction::kLeave) return OnRemoved();
+  OnConflict({.other = MemberId(refusal.remote.value()), .evidence = std::string(kClaimsRemoval)});
+}
+
+void PeerGate::OnConflict(Conflict conflict) {
+  if (ports_.on_conflict) ports_.on_conflict(std::move(conflict));
 }
 
 void PeerGate::OnRemoved() {

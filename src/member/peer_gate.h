@@ -11,8 +11,8 @@
 
 namespace kvorum::member {
 
-/// Lets the messages of other members through to the replicated log, except those of removed members and of
-/// those that were left out of a restore, and notices when this member was removed itself. Thread-safe.
+/// Lets the messages of other members through to the replicated log, except those of removed members, and
+/// notices when this member was removed itself. Thread-safe.
 class PeerGate final : public PeerReceiver {
  public:
   /// Borrows everything.
@@ -36,10 +36,10 @@ class PeerGate final : public PeerReceiver {
   void ReportGone(raft::NodeId id) override { loop_.ReportGone(id); }
   void ReportSnapshot(raft::NodeId id, bool finished) override { loop_.ReportSnapshot(id, finished); }
   void OnRefused(const Refusal& refusal) override;
+  void OnConflict(Conflict conflict) override;
 
  private:
   bool IsFromRemoved(const raft::Message& message) const;
-  bool IsFromBeforeRestore(const raft::Message& message);
 
   apply::State& state_;
   replication::RaftLoop& loop_;
@@ -47,10 +47,8 @@ class PeerGate final : public PeerReceiver {
   const SharedState& shared_;
   const std::chrono::nanoseconds election_timeout_;
   const bool heeds_acked_indexes_;
-  const bool began_with_data_ = state_.store().current_revision() > 1;
   const Ports& ports_;
   std::atomic<bool> ending_{false};
-  std::atomic<raft::NodeId> left_out_{raft::kNoNode};  // of a restore, by the last acked index that it sent
 };
 
 }  // namespace kvorum::member

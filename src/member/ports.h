@@ -52,15 +52,27 @@ class PeerTransport : public replication::Transport {
   virtual void AddPeer(raft::NodeId id, const std::vector<std::string>& peer_urls) = 0;
   virtual void RemovePeer(raft::NodeId id) = 0;
   virtual void UpdatePeer(raft::NodeId id, const std::vector<std::string>& peer_urls) = 0;
+  /// This member has adopted a history ID. Closes the connections to peers of other histories. Thread-safe.
+  virtual void SetHistory(const identity::HistoryId& /*history*/) {}
 };
+
+/// Evidence that another machine's history conflicts with this member's.
+struct Conflict {
+  MemberId other;
+  std::string url{};  ///< one of its peer URLs; empty if unknown
+  std::string evidence{};
+};
+inline constexpr std::string_view kOtherHistory = "the history IDs differ";
+inline constexpr std::string_view kClaimsRemoval = "the other member says that this member was removed";
 
 /// Why somebody at a peer's URL turned a request of this member down. Whoever has that address now may be
 /// another member, or of another cluster.
 struct Refusal {
   enum class Reason : uint8_t { kSenderRemoved, kOther };
   Reason reason = Reason::kOther;
-  ClusterId cluster;    ///< of who answered; 0: not said
-  raft::NodeId sender;  ///< of the message, which may have been forwarded for another member
+  ClusterId cluster;      ///< of who answered; 0: not said
+  raft::NodeId sender;    ///< of the message, which may have been forwarded for another member
+  raft::NodeId remote{};  ///< the member that the request was meant for
 };
 
 /// What the transport tells a member. Thread-safe; nothing here blocks.
@@ -78,6 +90,7 @@ class PeerReceiver {
   virtual void ReportGone(raft::NodeId id) = 0;
   virtual void ReportSnapshot(raft::NodeId id, bool finished) = 0;
   virtual void OnRefused(const Refusal& refusal) = 0;
+  virtual void OnConflict(Conflict /*conflict*/) {}
 };
 
 /// What other members show of themselves on their peer URLs.
@@ -166,6 +179,8 @@ struct Ports {
   /// Another member's database, of this index, is about to replace this one's, unless this fails. Called on
   /// the thread of `snapshots`, and may wait for the disk. May be null.
   std::function<absl::Status(uint64_t index)> on_copy = nullptr;
+  /// Called for each piece of evidence, from any thread; must return at once. May be null.
+  std::function<void(Conflict)> on_conflict = nullptr;
 };
 
 }  // namespace kvorum::member

@@ -263,6 +263,7 @@ class CallsHandler final : public http::Handler {
     self.id = member_.id();
     self.versions = member::VersionsOf(member_);
     self.report = member_.health().Current().local.report;
+    self.report->data_summary = member::DescribeData(member_);
     kvorumpb::MemberReport report = health::EncodeReport(self);
     if (measurements_) *report.mutable_measurements() = measurements_(since);
     back.Send(Protobuf(report.SerializeAsString()));

@@ -23,6 +23,17 @@ using member::Greeting;
 
 constexpr size_t kMaxGreetingBytes = 64 << 10;
 constexpr size_t kLeastSecretBytes = 16;
+// Values of the field `claim`.
+constexpr uint32_t kMoved = 1;
+constexpr uint32_t kAtHome = 2;
+
+/// The field `epoch` of an encoded greeting, as a message that can be appended to another one.
+std::string EpochIn(const std::string& encoded) {
+  kvorumpb::Greeting whole;
+  kvorumpb::Greeting part;
+  if (whole.ParseFromString(encoded)) part.set_epoch(whole.epoch());
+  return part.SerializeAsString();
+}
 
 std::string ProofBy(const std::string& secret, std::string_view request, std::string_view response) {
   const std::string text = fmt::format("{} {}{}", request.size(), request, response);
@@ -54,7 +65,7 @@ class GreetingHandler final : public http::Handler {
     if (!greeting.ok()) return writer.ReplyError(400, "error unmarshalling request");
     const std::optional<Greeting> own = answer_(*greeting);
     if (!own) return writer.ReplyError(503, "the member is starting");
-    const std::string encoded = EncodeGreeting(*own);
+    const std::string encoded = EncodeGreeting(*own) + EpochIn(body);
     writer.Reply(200,
                  {{"content-type", "application/protobuf"},
                   {std::string(kProofHeader), secrets_.Prove(body, encoded)}},
@@ -73,7 +84,7 @@ std::string EncodeGreeting(const Greeting& greeting) {
   encoded.set_cluster(greeting.cluster.value());
   encoded.set_incarnation(greeting.incarnation);
   encoded.set_stage(static_cast<uint32_t>(greeting.stage));
-  encoded.set_claim(static_cast<uint32_t>(greeting.claim));
+  encoded.set_claim(greeting.has_moved ? kMoved : kAtHome);
   encoded.set_name(ToUtf8(greeting.name));
   *encoded.mutable_profile() = health::EncodeProfile(greeting.profile);
   for (const std::string& ability : greeting.abilities) encoded.add_abilities(ability);
@@ -83,16 +94,14 @@ std::string EncodeGreeting(const Greeting& greeting) {
   encoded.set_leader(greeting.leader.value());
   encoded.set_standing(static_cast<uint32_t>(greeting.standing));
   encoded.set_objection(ToUtf8(greeting.objection));
-  encoded.set_epoch(greeting.epoch);
-  encoded.set_commit_term(greeting.commit.term.value());
-  encoded.set_commit_index(greeting.commit.index.value());
+  encoded.set_applied_index(greeting.applied_index.value());
+  encoded.set_history(identity::Encode(greeting.history));
   if (greeting.terms) {
     kvorumpb::Terms& terms = *encoded.mutable_terms();
     terms.set_token(greeting.terms->token);
     terms.mutable_list()->Add(greeting.terms->list.begin(), greeting.terms->list.end());
     terms.set_restore_place(greeting.terms->restore_place);
     terms.set_restore_goal(greeting.terms->restore_goal);
-    terms.set_origin(greeting.terms->origin);
     terms.set_restore_digest(greeting.terms->restore_digest);
   }
   return encoded.SerializeAsString();
@@ -103,36 +112,33 @@ absl::StatusOr<Greeting> DecodeGreeting(const std::string& encoded) {
   const bool is_parsed = read.ParseFromString(encoded);
   absl::StatusOr<std::vector<cluster::Member>> members = cluster::MembersFromJson(read.members());
   if (!is_parsed || !members.ok() || read.profile().peer_urls().empty() ||
-      read.stage() > static_cast<uint32_t>(Greeting::Stage::kRunning) ||
-      read.claim() > static_cast<uint32_t>(Greeting::Claim::kAtHome) ||
+      read.stage() > static_cast<uint32_t>(Greeting::Stage::kRunning) || read.claim() > kAtHome ||
       read.standing() > static_cast<uint32_t>(Greeting::Standing::kRemoved)) {
     return absl::InvalidArgumentError("malformed join handshake");
   }
-  Greeting greeting{
-      .id = MemberId(read.id()),
-      .cluster = ClusterId(read.cluster()),
-      .epoch = read.epoch(),
-      .incarnation = read.incarnation(),
-      .stage = static_cast<Greeting::Stage>(read.stage()),
-      .claim = static_cast<Greeting::Claim>(read.claim()),
-      .name = read.name(),
-      .profile = health::DecodeProfile(read.profile()),
-      .abilities = {read.abilities().begin(), read.abilities().end()},
-      .proposal = ClusterId(read.proposal()),
-      .founding_list = {read.founding_list().begin(), read.founding_list().end()},
-      .members = *std::move(members),
-      .commit = {.term = raft::Term(read.commit_term()), .index = raft::Index(read.commit_index())},
-      .leader = MemberId(read.leader()),
-      .standing = static_cast<Greeting::Standing>(read.standing()),
-      .objection = read.objection()};
+  Greeting greeting{.id = MemberId(read.id()),
+                    .cluster = ClusterId(read.cluster()),
+                    .history = identity::ParseHistoryId(read.history()).value_or(identity::HistoryId()),
+                    .incarnation = read.incarnation(),
+                    .stage = static_cast<Greeting::Stage>(read.stage()),
+                    .has_moved = read.claim() != kAtHome,
+                    .name = read.name(),
+                    .profile = health::DecodeProfile(read.profile()),
+                    .abilities = {read.abilities().begin(), read.abilities().end()},
+                    .proposal = ClusterId(read.proposal()),
+                    .founding_list = {read.founding_list().begin(), read.founding_list().end()},
+                    .members = *std::move(members),
+                    .applied_index = raft::Index(read.applied_index()),
+                    .leader = MemberId(read.leader()),
+                    .standing = static_cast<Greeting::Standing>(read.standing()),
+                    .objection = read.objection()};
   std::ranges::sort(greeting.profile.peer_urls);
   if (const kvorumpb::Terms& terms = read.terms(); read.has_terms()) {
     greeting.terms = {.token = terms.token(),
                       .list = {terms.list().begin(), terms.list().end()},
                       .restore_place = terms.restore_place(),
                       .restore_goal = terms.restore_goal(),
-                      .restore_digest = terms.restore_digest(),
-                      .origin = terms.origin()};
+                      .restore_digest = terms.restore_digest()};
   }
   return greeting;
 }

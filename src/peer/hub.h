@@ -84,12 +84,16 @@ class PeerStatus {
   /// The best that it takes. On the transport's loop.
   void SetDatabaseForm(DatabaseForm form) { database_form_ = form; }
   DatabaseForm database_form() const { return database_form_; }
+  /// As of the last stream in either direction. On the transport's loop.
+  void SetHistory(identity::HistoryId history) { history_ = std::move(history); }
+  const identity::HistoryId& history() const { return history_; }
 
  private:
   Hub* const hub_;
   const raft::NodeId remote_;
   const std::string remote_text_;
   DatabaseForm database_form_ = DatabaseForm::kFile;
+  identity::HistoryId history_;
   mutable absl::Mutex mutex_;
   std::optional<MonotonicTime> since_ ABSL_GUARDED_BY(mutex_);
   std::atomic<bool> looks_at_terms_{false};

@@ -15,7 +15,6 @@ namespace {
 
 /// What a request that does not say means.
 constexpr std::string_view kOldestVersion = "2.0.0";
-constexpr std::string_view kOriginHeader = "x-kvorum-restored-to";
 
 absl::StatusOr<cluster::Version> VersionHeader(const http::Request& request, std::string_view name) {
   const std::string_view* text = request.Find(name);
@@ -35,8 +34,8 @@ std::optional<uint64_t> ParseId(std::string_view text) {
 }
 
 Identity::Identity(MemberId local, ClusterId cluster, const std::vector<std::string>& advertise_peer_urls,
-                   std::string origin, bool compression)
-    : local_(local), cluster_text_(cluster::IdText(cluster.value())), origin_(std::move(origin)) {
+                   bool compression)
+    : local_(local), cluster_text_(cluster::IdText(cluster.value())) {
   const std::string version(kApiVersion);
   cluster_header_ = {{"x-etcd-cluster-id", cluster_text_}};
   stream_headers_ = {{"x-etcd-cluster-id", cluster_text_},
@@ -49,10 +48,25 @@ Identity::Identity(MemberId local, ClusterId cluster, const std::vector<std::str
                       {std::string(kTakesRecords), "1"},
                       {"x-etcd-cluster-id", cluster_text_}};
   if (compression) request_headers_.emplace_back(kCompression, kZstd);
-  if (!origin_.empty()) request_headers_.emplace_back(kOriginHeader, origin_);
   if (!advertise_peer_urls.empty()) {
     request_headers_.emplace_back("x-peerurls", fmt::format("{}", fmt::join(advertise_peer_urls, ",")));
   }
+}
+
+void Identity::SetHistory(identity::HistoryId history) {
+  const absl::MutexLock lock(&mutex_);
+  history_ = std::move(history);
+}
+
+bool Identity::Accepts(const identity::HistoryId& other) const {
+  const absl::MutexLock lock(&mutex_);
+  return identity::Match(history_, other);
+}
+
+http::Headers Identity::WithHistory(http::Headers headers) const {
+  const absl::MutexLock lock(&mutex_);
+  if (!history_.empty()) headers.emplace_back(kHistory, identity::Encode(history_));
+  return headers;
 }
 
 absl::Status Identity::Check(const http::Request& request) const {
@@ -63,12 +77,6 @@ absl::Status Identity::Check(const http::Request& request) const {
       min_cluster > cluster::ParseVersion(kApiVersion)->Cluster()) {
     return absl::FailedPreconditionError(std::string(kIncompatibleVersion));
   }
-  const std::string_view* origin = request.Find(kOriginHeader);
-  if (origin != nullptr && !origin_.empty() && *origin != origin_) {
-    return absl::FailedPreconditionError(fmt::format(
-        "{}: {:x} to {}, {:x} to {}. Restore all members to the same point, for example with --all-members",
-        kOtherOrigin, local_.value(), origin_, SenderOf(request).id.value_or(0), *origin));
-  }
   const std::string_view* cluster = request.Find("x-etcd-cluster-id");
   if (cluster == nullptr || *cluster != cluster_text_) {
     return absl::FailedPreconditionError(std::string(kClusterIdMismatch));
@@ -77,7 +85,7 @@ absl::Status Identity::Check(const http::Request& request) const {
 }
 
 Sender SenderOf(const http::Request& request) {
-  Sender sender{.takes = FormTakenBy(request)};
+  Sender sender{.takes = FormTakenBy(request), .history = HistoryIn(request)};
   if (const std::string_view* from = request.Find("x-server-from")) sender.id = ParseId(*from);
   if (const std::string_view* urls = request.Find("x-peerurls")) {
     for (std::string_view rest = *urls; !rest.empty();) {

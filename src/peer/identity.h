@@ -7,8 +7,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
 #include "base/ids.h"
 #include "http/handler.h"
+#include "identity/history_id.h"
 
 namespace kvorum::peer {
 
@@ -16,8 +18,10 @@ namespace kvorum::peer {
 
 inline constexpr std::string_view kIncompatibleVersion = "incompatible version";
 inline constexpr std::string_view kClusterIdMismatch = "cluster ID mismatch";
-/// The two points follow.
-inline constexpr std::string_view kOtherOrigin = "the members were restored to different points";
+inline constexpr std::string_view kHistoryMismatch = "history ID mismatch";
+
+/// Of requests, of a stream's response and of a refusal: the sender's history ID, unless that is empty.
+inline constexpr std::string_view kHistory = "x-kvorum-history";
 
 /// Of a stream's response: its sender takes proposals in the term alone that they are meant for. A member of
 /// Kvorum.
@@ -48,32 +52,44 @@ DatabaseForm FormTakenBy(const auto& head) {
   return SaysCompression(head) ? DatabaseForm::kCompressedRecords : DatabaseForm::kRecords;
 }
 
+identity::HistoryId HistoryIn(const auto& head) {
+  const auto* const value = head.Find(kHistory);
+  return value == nullptr ? identity::HistoryId()
+                          : identity::ParseHistoryId(*value).value_or(identity::HistoryId());
+}
+
 /// A member or cluster id as text has it: hexadecimal, 64 bits.
 std::optional<uint64_t> ParseId(std::string_view text);
 
+/// Thread-safe.
 class Identity {
  public:
   Identity(MemberId local, ClusterId cluster, const std::vector<std::string>& advertise_peer_urls,
-           std::string origin = {}, bool compression = false);
+           bool compression = false);
 
   MemberId local() const { return local_; }
   /// What a request carries.
-  const http::Headers& request_headers() const { return request_headers_; }
+  http::Headers request_headers() const { return WithHistory(request_headers_); }
   /// What a stream's response carries; other responses have `cluster_header` alone.
-  const http::Headers& stream_headers() const { return stream_headers_; }
+  http::Headers stream_headers() const { return WithHistory(stream_headers_); }
   const http::Headers& cluster_header() const { return cluster_header_; }
 
-  /// Whether the sender's version, origin and cluster go with ours. Errors: FailedPrecondition with one of
-  /// the texts above; InvalidArgument for a version that is none.
+  void SetHistory(identity::HistoryId history);
+  bool Accepts(const identity::HistoryId& other) const;
+  /// Whether the sender's version and cluster go with ours. Errors: FailedPrecondition with one of the texts
+  /// above; InvalidArgument for a version that is none.
   absl::Status Check(const http::Request& request) const;
 
  private:
+  http::Headers WithHistory(http::Headers headers) const;
+
   const MemberId local_;
   const std::string cluster_text_;
-  const std::string origin_;
   http::Headers request_headers_;
   http::Headers stream_headers_;
   http::Headers cluster_header_;
+  mutable absl::Mutex mutex_;
+  identity::HistoryId history_ ABSL_GUARDED_BY(mutex_);
 };
 
 /// Who sent a request, and where it can be reached, as its headers say.
@@ -81,6 +97,7 @@ struct Sender {
   std::optional<uint64_t> id;
   std::vector<std::string> peer_urls;
   DatabaseForm takes = DatabaseForm::kFile;
+  identity::HistoryId history{};
 };
 Sender SenderOf(const http::Request& request);
 

@@ -31,9 +31,7 @@ void Peer::Stop() {
   msgapp_reader_->Stop();
   pipeline_->Stop();
   prober_->Stop();
-  for (std::shared_ptr<StreamWriter>* writer : {&message_writer_, &msgapp_writer_}) {
-    if (*writer != nullptr) std::exchange(*writer, nullptr)->Close();
-  }
+  CloseWriters();
   if (const auto sender = std::exchange(snapshot_sender_, nullptr)) {
     sender->Cancel();
     hub_->ReportSnapshot(id_, false);
@@ -41,6 +39,19 @@ void Peer::Stop() {
   EndSnapshotPause();
   status_.Forget();
   KVORUM_LOG(hub_->logger(), kInfo, "stopped remote peer", LogField::Id("remote-peer-id", id_.value()));
+}
+
+void Peer::CloseWriters() {
+  for (std::shared_ptr<StreamWriter>* writer : {&message_writer_, &msgapp_writer_}) {
+    if (*writer != nullptr) std::exchange(*writer, nullptr)->Close();
+  }
+}
+
+void Peer::DisconnectIfForeign() {
+  if (stopped_ || hub_->identity().Accepts(status_.history())) return;
+  CloseWriters();
+  message_reader_->Reconnect();
+  msgapp_reader_->Reconnect();
 }
 
 void Peer::Update(std::vector<std::string> urls) {
@@ -102,8 +113,9 @@ bool Peer::Route(raft::Message message) {
   return pipeline_->Send(std::move(message));
 }
 
-void Peer::Attach(std::shared_ptr<StreamWriter> stream) {
-  if (stopped_) return stream->Close();
+void Peer::Attach(std::shared_ptr<StreamWriter> stream, identity::HistoryId history) {
+  if (stopped_ || !hub_->identity().Accepts(history)) return stream->Close();
+  status_.SetHistory(std::move(history));
   KVORUM_LOG(hub_->logger(), kInfo, "established TCP streaming connection with remote peer",
              {"stream-writer-type", StreamName(stream->type())},
              LogField::Id("local-member-id", hub_->identity().local().value()),

@@ -29,7 +29,9 @@ class Peer final : public std::enable_shared_from_this<Peer> {
   void SendSnapshot(member::OutgoingSnapshot snapshot);
   void SetDatabaseForm(DatabaseForm form) { status_.SetDatabaseForm(form); }
   /// The peer dialled a stream; an earlier one of the type is closed.
-  void Attach(std::shared_ptr<StreamWriter> stream);
+  void Attach(std::shared_ptr<StreamWriter> stream, identity::HistoryId history);
+  /// Closes the streams that were opened before this member knew its history, if the peer has another.
+  void DisconnectIfForeign();
   /// What a stream tells when it is no more.
   void OnStreamClosed(const StreamWriter* stream, bool lost_messages);
 
@@ -42,6 +44,7 @@ class Peer final : public std::enable_shared_from_this<Peer> {
     return type == StreamType::kMsgApp ? msgapp_writer_ : message_writer_;
   }
   bool Route(raft::Message message);
+  void CloseWriters();
   /// Raft sends the next snapshot when it hears that one has failed, so it hears of each failure later than
   /// of the last.
   void OnSnapshotEnded(bool finished);

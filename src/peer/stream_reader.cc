@@ -49,6 +49,12 @@ void StreamReader::RetrySoon() {
   DialLater();
 }
 
+void StreamReader::Reconnect() {
+  if (decoder_ == nullptr || stopped_) return;
+  exchange_->Cancel();
+  Lost(absl::FailedPreconditionError(std::string(kHistoryMismatch)));
+}
+
 void StreamReader::Dial() {
   dialled_at_ = hub_->loop().clock().Now();
   http_status_ = 0;
@@ -77,6 +83,7 @@ void StreamReader::OnHead(http::ClientResponse head) {
   logged_refusal_.clear();
   status_->SetLooksAtTerms(head.Find(kLooksAtTerms) != nullptr);
   status_->SetDatabaseForm(FormTakenBy(head));
+  status_->SetHistory(HistoryIn(head));
   if (SaysCompression(head)) blocks_.emplace();
   decoder_ = NewStreamDecoder(type_, raft::NodeId(hub_->identity().local().value()), remote_);
   KVORUM_LOG(hub_->logger(), kInfo, "established TCP streaming connection with remote peer",
@@ -127,8 +134,9 @@ std::string StreamReader::Refusal() {
       return fmt::format("peer {} failed to find local node {}", cluster::IdText(remote_.value()),
                          cluster::IdText(hub_->identity().local().value()));
     case kPreconditionFailed:
-      if (refusal_.body == kIncompatibleVersion || refusal_.body == kClusterIdMismatch) return refusal_.body;
-      if (refusal_.body.starts_with(kOtherOrigin)) return refusal_.body;
+      if (refusal_.body == kIncompatibleVersion || refusal_.body == kClusterIdMismatch ||
+          refusal_.body == kHistoryMismatch)
+        return refusal_.body;
       return fmt::format("unhandled error \"{}\" when precondition failed", refusal_.body);
     default:
       return fmt::format("unhandled stream status code: {}", http_status_);
@@ -136,13 +144,8 @@ std::string StreamReader::Refusal() {
 }
 
 void StreamReader::LogRefusal() {
-  if (refusal_.body == logged_refusal_) return;
+  if (refusal_.body == logged_refusal_ || refusal_.body == kHistoryMismatch) return;
   logged_refusal_ = refusal_.body;
-  if (refusal_.body.starts_with(kOtherOrigin)) {
-    KVORUM_LOG(hub_->logger(), kError, "another member rejected this member's connection",
-               {"error", refusal_.body});
-    return;
-  }
   KVORUM_LOG(hub_->logger(), kWarn,
              refusal_.body == kClusterIdMismatch
                  ? "request sent was ignored by remote peer due to cluster ID mismatch"

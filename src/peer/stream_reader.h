@@ -22,6 +22,8 @@ class StreamReader final : public http::ResponseSink, public std::enable_shared_
   void Stop();
   /// Ends the backoff, because the peer has shown a sign of life or has a new address.
   void RetrySoon();
+  /// Closes the stream if it is open, and dials again.
+  void Reconnect();
 
  private:
   void OnHead(http::ClientResponse head) override;

@@ -29,6 +29,7 @@ class TransportImpl final : public Transport {
   void UpdatePeer(raft::NodeId id, const std::vector<std::string>& urls) override {
     core_->UpdatePeer(id, urls);
   }
+  void SetHistory(const identity::HistoryId& history) override { core_->SetHistory(history); }
   std::optional<MonotonicTime> ActiveSince(raft::NodeId id) const override { return core_->ActiveSince(id); }
   bool LooksAtTerms(raft::NodeId id) const override { return core_->LooksAtTerms(id); }
 

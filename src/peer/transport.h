@@ -26,7 +26,6 @@ struct TransportOptions {
   MemberId local;
   ClusterId cluster;
   std::vector<std::string> advertise_peer_urls;
-  std::string origin;  ///< the point that this member was restored to, if any
   /// 1 s and the election timeout.
   std::chrono::nanoseconds dial_timeout = std::chrono::seconds(2);
   std::shared_ptr<const http::TlsContext> tls;  ///< for URLs of https; null: as the system trusts

@@ -49,8 +49,7 @@ std::string RefusalJson(std::string_view objection) {
 
 TransportCore::TransportCore(const TransportOptions& options)
     : options_(options),
-      identity_(options.local, options.cluster, options.advertise_peer_urls, options.origin,
-                options.compression),
+      identity_(options.local, options.cluster, options.advertise_peer_urls, options.compression),
       metrics_(options.metrics != nullptr ? *options.metrics : unused_metrics_, local()),
       client_(options.loop, {.dial_timeout = options.dial_timeout,
                              .max_idle_connections = kIdleConnections,
@@ -145,6 +144,22 @@ void TransportCore::UpdatePeer(raft::NodeId id, const std::vector<std::string>& 
   loop().Post([self = shared_from_this(), peer, urls] { peer->Update(urls); });
   KVORUM_LOG(logger(), kInfo, "updated remote peer", LogField::Id("local-member-id", local().value()),
              LogField::Id("updated-remote-peer-id", id.value()), {"updated-remote-peer-urls", urls});
+}
+
+void TransportCore::SetHistory(const identity::HistoryId& history) {
+  identity_.SetHistory(history);
+  const absl::MutexLock lock(&mutex_);
+  for (const auto& [id, peer] : peers_)
+    loop().Post([self = shared_from_this(), peer = peer] { peer->DisconnectIfForeign(); });
+}
+
+void TransportCore::OnOtherHistory(const Sender& sender) {
+  member::Conflict conflict{.other = MemberId(sender.id.value_or(0)),
+                            .url = sender.peer_urls.empty() ? "" : sender.peer_urls.front(),
+                            .evidence = std::string(member::kOtherHistory)};
+  loop().Post([self = shared_from_this(), conflict = std::move(conflict)]() mutable {
+    if (self->receiver_ != nullptr) self->receiver_->OnConflict(std::move(conflict));
+  });
 }
 
 std::optional<MonotonicTime> TransportCore::ActiveSince(raft::NodeId id) const {
@@ -263,7 +278,7 @@ void TransportCore::AnswerStream(StreamRequest request, std::shared_ptr<StreamWr
                                  std::shared_ptr<Answer> answer) {
   loop().Post([self = shared_from_this(), request = std::move(request), stream = std::move(stream),
                answer = std::move(answer)] {
-    const http::Headers& headers = self->identity_.stream_headers();
+    const http::Headers headers = self->identity_.stream_headers();
     if (self->receiver_ == nullptr) return ReplyPlain(*answer, 503, {}, "the transport is stopped");
     if (self->IsRemoved(request.from)) return ReplyPlain(*answer, 410, headers, kRemovedMember);
     const std::shared_ptr<Peer> peer = self->Find(request.from);
@@ -278,7 +293,7 @@ void TransportCore::AnswerStream(StreamRequest request, std::shared_ptr<StreamWr
     if (request.to != cluster::IdText(self->local().value())) {
       return ReplyPlain(*answer, 412, headers, kToFieldMismatch);
     }
-    peer->Attach(stream);
+    peer->Attach(stream, request.sender.history);
   });
 }
 
@@ -371,7 +386,12 @@ void TransportCore::ReportSnapshot(raft::NodeId id, bool finished) {
 void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const std::string& url,
                               const http::ClientResponse& response) {
   if (receiver_ == nullptr) return;
-  const member::Refusal refusal = RefusalOf(response, sender);
+  member::Refusal refusal = RefusalOf(response, sender);
+  refusal.remote = remote;
+  if (refusal.cluster == options_.cluster && !identity_.Accepts(HistoryIn(response))) {
+    return receiver_->OnConflict(
+        {.other = MemberId(remote.value()), .url = url, .evidence = std::string(member::kOtherHistory)});
+  }
   receiver_->OnRefused(refusal);
   const std::string_view who = StrangerBehind(response, options_.cluster);
   if (who.empty()) return;

@@ -35,6 +35,7 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   void AddPeer(raft::NodeId id, const std::vector<std::string>& urls);
   void RemovePeer(raft::NodeId id);
   void UpdatePeer(raft::NodeId id, const std::vector<std::string>& urls);
+  void SetHistory(const identity::HistoryId& history);
   std::optional<MonotonicTime> ActiveSince(raft::NodeId id) const;
   bool LooksAtTerms(raft::NodeId id) const;
 
@@ -59,6 +60,8 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   void AnswerSnapshot(raft::Message message, std::shared_ptr<Answer> answer);
   void OnStreamClosed(raft::NodeId from, std::shared_ptr<const StreamWriter> stream, bool lost_messages);
 
+  /// A request was refused because its sender belongs to another history.
+  void OnOtherHistory(const Sender& sender);
   /// At most once a second: a peer that is refused asks again and again.
   bool MayLogRefusal();
   /// Writes databases that are received.
@@ -100,7 +103,7 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   raft::NodeId local() const { return raft::NodeId(options_.local.value()); }
 
   const TransportOptions options_;
-  const Identity identity_;
+  Identity identity_;
   metrics::Registry unused_metrics_;  // where the options bring none
   PeerMetrics metrics_;
   MessageStats stats_;

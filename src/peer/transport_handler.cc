@@ -127,16 +127,17 @@ bool TransportHandler::Refuse(const http::Request& request, http::ResponseWriter
     return true;
   }
   const absl::Status status = core_->identity().Check(request);
-  if (status.ok()) return false;
+  if (status.ok()) {
+    if (core_->identity().Accepts(HistoryIn(request))) return false;
+    core_->OnOtherHistory(SenderOf(request));
+    Refused(writer, 412, core_->identity().stream_headers(), kHistoryMismatch);
+    return true;
+  }
   if (absl::IsInvalidArgument(status)) {
     writer.Abort(http::kHttp2Cancel);
     return true;
   }
-  if (std::string(status.message()).starts_with(kOtherOrigin)) {
-    if (core_->MayLogRefusal())
-      KVORUM_LOG(core_->logger(), kError, "rejected another member's connection",
-                 {"error", std::string(status.message())});
-  } else if (core_->MayLogRefusal()) {
+  if (core_->MayLogRefusal()) {
     KVORUM_LOG(core_->logger(), kWarn,
                std::string(status.message()) == kClusterIdMismatch
                    ? "request cluster ID mismatch"
@@ -169,7 +170,7 @@ std::unique_ptr<http::RequestSink> TransportHandler::StartSnapshot(const http::R
 std::unique_ptr<http::RequestSink> TransportHandler::StartStream(const http::Request& request,
                                                                  http::ResponseWriter& writer) {
   if (Refuse(request, writer, "GET")) return std::make_unique<IgnoringSink>();
-  const http::Headers& headers = core_->identity().stream_headers();
+  const http::Headers headers = core_->identity().stream_headers();
   std::string_view path = request.path;
   http::ConsumePrefix(&path, "/raft/stream/");
   const size_t slash = path.find('/');

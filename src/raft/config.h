@@ -27,9 +27,6 @@ struct Config {
   /// For a node that has lost its log: no entry that it may have acknowledged was beyond this. Until its log
   /// is as far, it does not campaign, and votes as if its log ended here.
   EntryId min_log_end;
-  /// An entry that another node has said is committed. No node that lacks it gets this one's vote, nor its
-  /// own.
-  EntryId known_commit;
   /// Encoded entries in one append message (at least one goes).
   uint64_t max_size_per_message = 1 << 20;
   /// Encoded entries in one Ready's committed entries; 0: as max_size_per_message.

@@ -51,7 +51,6 @@ Raft::Raft(const Config& config)
       disable_conf_change_validation_(config.disable_conf_change_validation),
       step_down_on_removal_(config.step_down_on_removal),
       min_log_end_(config.min_log_end),
-      known_commit_(config.known_commit),
       window_(static_cast<size_t>(config.max_inflight_messages), config.max_inflight_bytes),
       log_(*config.storage, *config.logger, config.max_committed_size_per_ready,
            config.async_storage_writes && !config.apply_before_durable ? RaftLog::ApplyUnstable::kNo
@@ -133,8 +132,7 @@ void Raft::BecomeCandidate() {
 
 void Raft::BecomeLeader() {
   KVORUM_CHECK(role_ != Role::kFollower, "invalid transition [follower -> leader]");
-  KVORUM_CHECK(!IsRefilling() && log_.LastEntryId() >= known_commit_,
-               "a leader lacks entries that it knows of");
+  KVORUM_CHECK(!IsRefilling(), "a leader lacks entries that it knows of");
   Reset(term_);
   lead_ = id_;
   role_ = Role::kLeader;

@@ -194,7 +194,6 @@ class Raft {
   const bool disable_conf_change_validation_;
   const bool step_down_on_removal_;
   const EntryId min_log_end_;
-  const EntryId known_commit_;
   const Inflights window_;  ///< empty; what a new progress starts with
 
   // ---- persistent state (paper fig. 2), handed out as HardState ----

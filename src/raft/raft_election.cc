@@ -11,7 +11,7 @@ namespace kvorum::raft {
 bool Raft::Promotable() const {
   const auto own = membership_.progress.find(id_);
   return own != membership_.progress.end() && !own->second.is_learner && !log_.HasUnstableSnapshot() &&
-         !IsRefilling() && log_.LastEntryId() >= known_commit_;
+         !IsRefilling();
 }
 
 bool Raft::HasUnappliedConfChange() const {
@@ -86,8 +86,8 @@ void Raft::HandleVoteRequest(const Message& message) {
                         ((vote_ == kNoNode || IsPlanted(PlantedBug::kTwoVotes)) && lead_ == kNoNode) ||
                         (pre_vote && message.term > term_);
   const EntryId theirs{.term = message.log_term, .index = message.index};
-  const bool up_to_date = log_.IsUpToDate(theirs) && theirs >= known_commit_ &&
-                          (theirs >= min_log_end_ || IsPlanted(PlantedBug::kLostEntriesIgnored));
+  const bool up_to_date =
+      log_.IsUpToDate(theirs) && (theirs >= min_log_end_ || IsPlanted(PlantedBug::kLostEntriesIgnored));
   const bool granted = can_vote && (up_to_date || IsPlanted(PlantedBug::kVoteForShorterLog));
   // A learner votes too: whoever asks may know a later configuration, in which it is a voter.
   KVORUM_LOG(

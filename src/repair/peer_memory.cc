@@ -15,7 +15,9 @@ PeerMemory::PeerMemory(const Parts& parts, bootstrap::RecordFile* record,
       writer_(*parts.background),
       logger_(*parts.logger),
       compresses_(parts.backend->compresses()),
-      known_{.peers = record->Get().peers, .requires_tls = record->Get().requires_tls},
+      known_{.peers = record->Get().peers,
+             .requires_tls = record->Get().requires_tls,
+             .history = record->Get().history},
       saved_(known_) {
   TellMember();
 }
@@ -41,7 +43,10 @@ void PeerMemory::Update() {
   Peers peers{.compresses = compresses_,
               .has_v2_keys = before.has_v2_keys || member_.v2_store().HasUserKeys()};
   for (const health::MemberHealth& one : health.members) {
-    if (one.id == member_.id()) continue;
+    if (one.id == member_.id()) {
+      peers.own_urls = one.peer_urls;
+      continue;
+    }
     Peers::Peer& peer = peers.others[one.id] = before.others[one.id];
     peer.urls = one.peer_urls;
     peer.votes = one.votes();
@@ -55,7 +60,9 @@ void PeerMemory::Update() {
     peers.only_voter_since = OnlyVoterSince(before);
     if (peers.only_voter_since == 0) peers.only_voter_since = member_.condition().log.last_index;
   }
-  known_ = {.peers = std::move(peers), .requires_tls = bootstrap::AllEncrypt(member_.cluster().members())};
+  known_ = {.peers = std::move(peers),
+            .requires_tls = bootstrap::AllEncrypt(member_.cluster().members()),
+            .history = member_.history_id()};
   TellMember();
   if (!is_writing_.load() && (DiffersFromSaved() || writer_.clock().Now() >= next_save_)) Flush();
 }
@@ -65,7 +72,7 @@ bool PeerMemory::DiffersFromSaved() const {
     if (known.peers) {
       for (auto& [id, peer] : known.peers->others) peer.acked_index = std::min<uint64_t>(peer.acked_index, 1);
     }
-    return std::pair(std::move(known.peers), known.requires_tls);
+    return known;
   };
   const absl::MutexLock lock(&mutex_);
   return coarse(known_) != coarse(saved_);
@@ -87,6 +94,7 @@ void PeerMemory::Save() {
     const absl::MutexLock lock(&mutex_);
     record.peers = saved_.peers;
     record.requires_tls = saved_.requires_tls;
+    record.history = saved_.history;
   });
   if (!saved.ok())
     KVORUM_LOG(logger_, kWarn, "failed to save the list of peers", {"error", std::string(saved.message())});

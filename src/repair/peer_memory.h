@@ -30,6 +30,8 @@ class PeerMemory {
   struct Known {
     std::optional<bootstrap::Peers> peers;
     bool requires_tls = false;
+    identity::HistoryId history{};
+    bool operator==(const Known&) const = default;
   };
 
   /// 0 if it is void.

@@ -5,15 +5,9 @@
 
 #include "backend/scrub.h"
 #include "base/status.h"
-#include "repair/verdicts.h"
 #include "replication/errors.h"
 
 namespace kvorum::repair {
-namespace {
-
-constexpr std::chrono::seconds kWarningInterval(10);
-
-}  // namespace
 
 SelfRepair::SelfRepair(const Options& options, const bootstrap::Options* bootstrap,
                        const bootstrap::Prepared& prepared, Owner owner)
@@ -29,11 +23,7 @@ SelfRepair::SelfRepair(const Options& options, const bootstrap::Options* bootstr
 void SelfRepair::Watch(const Parts& parts) {
   const absl::MutexLock lock(&mutex_);
   parts_ = parts;
-  const bootstrap::Record record = record_->Get();
-  copied_at_ = record.copied_at;
-  known_commit_ = record.known_commit;
-  first_peers_ = record.peers.value_or(bootstrap::Peers());
-  next_warning_ = parts.executor->clock().Now() + kWarningInterval;
+  copied_at_ = record_->Get().copied_at;
   parts.Publish(&health::Integrity::is_copy, copied_at_ != 0);
   peer_memory_ = std::make_unique<PeerMemory>(parts, record_.get(), options_.save_interval);
   comparison_ = std::make_unique<Comparison>(
@@ -65,31 +55,6 @@ void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
   scrubber_->Start();
   if (options_.initial_corrupt_check && is_restart_) return comparison_->BeforeServing(std::move(ready));
   ready();
-}
-
-void SelfRepair::OnPolled() {
-  peer_memory_->Update();
-  if (known_commit_ == raft::EntryId() || parts_.member->status().leader != MemberId(0)) return;
-  const health::LogReach log = parts_.member->condition().log;
-  if (raft::EntryId{raft::Term(log.last_term), raft::Index(log.last_index)} >= known_commit_) return;
-  const MonotonicTime now = parts_.executor->clock().Now();
-  if (!IsOutOfReach(known_commit_, parts_.member->health().Current(), first_peers_)) {
-    if (now < next_warning_) return;
-    next_warning_ = now + kWarningInterval;
-    KVORUM_LOG(*parts_.logger, kWarn,
-               "waiting for a leader that has a log entry which another member has already applied; if all "
-               "members with that entry are permanently lost, use --force-new-cluster",
-               {"index", known_commit_.index.value()});
-    return;
-  }
-  KVORUM_LOG(*parts_.logger, kWarn,
-             "no voter has a log entry that another member had applied; continuing without that entry",
-             {"index", known_commit_.index.value()});
-  known_commit_ = {};
-  parts_.background->Post([this] {
-    const absl::Status saved = record_->Update([](bootstrap::Record& record) { record.known_commit = {}; });
-    saved.ok() ? owner_.on_reopen() : owner_.on_fatal(saved);
-  });
 }
 
 void SelfRepair::Report(Cause cause, const absl::Status& damage, bool can_stop) {

@@ -22,7 +22,6 @@ class SelfRepair {
   struct Owner {
     std::function<void(absl::Status)> on_fatal;
     std::function<void(bool can_stop)> on_damage;
-    std::function<void()> on_reopen;  ///< its record has changed in what only a start reads
   };
   /// Borrows `bootstrap`. Only Report may be called before Watch.
   SelfRepair(const Options& options, const bootstrap::Options* bootstrap, const bootstrap::Prepared& prepared,
@@ -40,8 +39,6 @@ class SelfRepair {
 
   /// When the member has caught up. `ready` runs when clients may be served.
   void Start(absl::AnyInvocable<void()> ready);
-  /// The member's health is fresh.
-  void OnPolled();
   PeerMemory& peer_memory() { return *peer_memory_; }
 
  private:
@@ -62,11 +59,6 @@ class SelfRepair {
   absl::Mutex mutex_;
   std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(mutex_);  // how writing the note went
   uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                    // see bootstrap::Record
-
-  // On the scheduler's executor: as the record had them at the start.
-  raft::EntryId known_commit_;
-  bootstrap::Peers first_peers_;
-  MonotonicTime next_warning_;
 
   // Constant after Watch.
   Parts parts_;

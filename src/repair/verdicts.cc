@@ -67,19 +67,4 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
   return {is_contested ? Turn::Kind::kContested : Turn::Kind::kGranted};
 }
 
-bool IsOutOfReach(raft::EntryId commit, const health::ClusterHealth& health, const bootstrap::Peers& peers) {
-  for (const health::MemberHealth& one : health.members) {
-    const health::LogReach* const log =
-        one.answers && one.report && one.report->log ? &*one.report->log : nullptr;
-    if (log == nullptr || log->is_waiting
-            ? one.votes()
-            : raft::EntryId{raft::Term(log->last_term), raft::Index(log->last_index)} >= commit)
-      return false;
-  }
-  return health.voters() > 1 && std::ranges::all_of(peers.others, [&health](const auto& other) {
-           const health::MemberHealth* const one = health.Find(other.first);
-           return !other.second.votes || (one != nullptr && one->votes());
-         });
-}
-
 }  // namespace kvorum::repair

@@ -4,7 +4,6 @@
 #include <optional>
 #include <string>
 
-#include "bootstrap/record.h"
 #include "health/cluster_health.h"
 
 namespace kvorum::repair {
@@ -36,9 +35,5 @@ struct Turn {
 };
 /// Answers to questions from before `asked_at` count as none.
 Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at);
-
-/// Whether all voters answer, also those that the observer only has in its record, and nobody has a log that
-/// reaches `commit`. Then they were all set back or restored since, and nobody could ever be elected.
-bool IsOutOfReach(raft::EntryId commit, const health::ClusterHealth& health, const bootstrap::Peers& peers);
 
 }  // namespace kvorum::repair

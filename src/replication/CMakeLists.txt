@@ -6,6 +6,7 @@ kvorum_library(replication
     elections.cc
     inbox.cc
     limits.cc
+    log_claims.cc
     log_pipeline.cc
     lost_proposals.cc
     memory_log.cc
@@ -19,7 +20,7 @@ kvorum_library(replication
     recent_entries.cc
     state_publisher.cc
     succession.cc
-  USES base raft wal
+  USES base identity raft wal
   TESTS
     commit_notices_test.cc
     inbox_test.cc

@@ -78,7 +78,6 @@ absl::StatusOr<std::unique_ptr<Core>> Core::Create(const Setup& setup, const Opt
   // The commit index on disk may lag behind what was applied: it is not synced on its own.
   config.applied = std::min(setup.applied, initial.hard_state.commit);
   config.min_log_end = setup.min_log_end;
-  config.known_commit = setup.known_commit;
   config.max_size_per_message = core->limits_.batch_bytes;
   config.max_committed_size_per_ready = core->limits_.applying_bytes;
   config.max_inflight_bytes = core->limits_.in_flight_bytes;

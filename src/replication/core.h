@@ -25,7 +25,6 @@ class Core {
     raft::Index applied;
     // See raft::Config.
     raft::EntryId min_log_end;
-    raft::EntryId known_commit;
     /// The first members of a new cluster; empty on a restart.
     std::vector<raft::RawNode::Peer> founders;
   };

@@ -18,4 +18,11 @@ inline absl::Status ForgottenError(absl::string_view evidence) {
 }
 inline bool IsForgotten(const absl::Status& status) { return HasTag(status, StatusTag::kForgotten); }
 
+inline absl::Status ConflictError(absl::string_view evidence) {
+  return Tagged(StatusTag::kConflict,
+                absl::FailedPreconditionError(absl::StrCat(
+                    "history conflict: ", evidence, "; this member stops serving and keeps its files")));
+}
+inline bool IsConflict(const absl::Status& status) { return HasTag(status, StatusTag::kConflict); }
+
 }  // namespace kvorum::replication

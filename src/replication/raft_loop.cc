@@ -9,12 +9,6 @@
 #include "replication/errors.h"
 
 namespace kvorum::replication {
-namespace {
-
-/// Some seconds of heartbeats.
-constexpr uint64_t kContradictionsPerError = 50;
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<RaftLoop>> RaftLoop::Create(const Core::Setup& setup,
                                                            std::unique_ptr<raft::MemoryStorage> log,
@@ -259,16 +253,8 @@ void RaftLoop::Consume(Inbox::Batch& batch) {
 }
 
 void RaftLoop::Step(raft::Message&& message) {
-  const raft::Raft& raft = core_->node().raft();
-  if (const raft::Index had = AckedIndexes::Reached(message);
-      had > raft.log().LastIndex() && !(raft.IsRefilling() && had <= raft.min_log_end().index)) {
-    return Fail(ForgottenError(
-        fmt::format("the Raft log ends at index {}, but member {:x} has seen it reach index {}",
-                    raft.log().LastIndex(), message.from, had)));
-  }
-  if (raft::IsFromLeader(message.type) && core_->IsOnlyVoter() && !raft.IsRefilling())
-    return IgnoreLeader(message.from);
-  if (outbox_.only_voter().Contradicts(message)) return IgnoreOldOnlyVoter(message.from);
+  if (std::optional<LogClaim> claim = FindClaim(*core_, outbox_.only_voter(), message))
+    return OnClaim(*std::move(claim), std::move(message));
   if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
   if (message.type == raft::MessageType::kProp)
     return proposals_.AddForwarded(std::move(message), log_.IsBehind());
@@ -278,24 +264,18 @@ void RaftLoop::Step(raft::Message&& message) {
   outbox_.Deliver(std::move(message));
 }
 
-/// An only voter that merely lags soon applies the other voters, or campaigns. Otherwise the logs have
-/// forked, and it would acknowledge its own committed entries in place of the leader's. Only the epochs in
-/// greetings tell which side is right.
-void RaftLoop::IgnoreLeader(raft::NodeId other) {
-  if (!core_->is_leader() || std::exchange(ignored_leader_, other) == other) return;
-  KVORUM_LOG(*ports_.logger, kError,
-             "ignoring another leader (possible split brain): either this member has a stale data directory, "
-             "or the other leader was left out of a restore or of --force-new-cluster",
-             LogField::Id("remote-member-id", other.value()));
-}
-
-/// Without an answer it sends no snapshot either. A few such messages mean nothing: they may be late.
-void RaftLoop::IgnoreOldOnlyVoter(raft::NodeId other) {
-  if (++contradictions_ % kContradictionsPerError != 0) return;
-  KVORUM_LOG(
-      *ports_.logger, kError,
-      "ignoring a leader with a stale data directory from the time when that member was the only voter",
-      LogField::Id("remote-member-id", other.value()));
+void RaftLoop::OnClaim(LogClaim claim, raft::Message&& message) {
+  const identity::Reaction reaction = identity::Judge(
+      claim.kind, {.is_in_quorum = ports_.state->FollowsWorkingLeader(),
+                   .is_only_voter = core_->IsOnlyVoter() && !core_->node().raft().IsRefilling(),
+                   .is_restored = ports_.state->is_restored.load(),
+                   .is_backed_by_leader = claim.is_from_leader});
+  if (reaction == identity::Reaction::kResync) return Fail(ForgottenError(claim.evidence));
+  if (reaction == identity::Reaction::kStop) return Fail(ConflictError(claim.evidence));
+  if (ports_.on_conflict) ports_.on_conflict(message.from, std::move(claim.evidence));
+  // The leader keeps probing such a follower, which lets the follower find the conflict and stop serving.
+  if (message.type == raft::MessageType::kHeartbeatResp) return outbox_.Deliver(std::move(message));
+  if (message.type == raft::MessageType::kAppResp) outbox_.Deliver(DenialOf(message));
 }
 
 void RaftLoop::HandleReady() {

@@ -12,6 +12,7 @@
 #include "replication/core.h"
 #include "replication/elections.h"
 #include "replication/inbox.h"
+#include "replication/log_claims.h"
 #include "replication/log_pipeline.h"
 #include "replication/outbox.h"
 #include "replication/ports.h"
@@ -44,6 +45,8 @@ class RaftLoop {
     metrics::Registry* metrics = nullptr;
     StageTimes* stage_times = nullptr;           ///< may be null
     std::function<void(absl::Status)> on_fatal;  ///< see Fail; may be null
+    /// Another member has made a claim that is only reported (identity/claims.h). May be null.
+    std::function<void(raft::NodeId other, std::string evidence)> on_conflict = nullptr;
   };
   static absl::StatusOr<std::unique_ptr<RaftLoop>> Create(const Core::Setup& setup,
                                                           std::unique_ptr<raft::MemoryStorage> log,
@@ -129,8 +132,7 @@ class RaftLoop {
   void Turn();
   void Consume(Inbox::Batch& batch);
   void Step(raft::Message&& message);
-  void IgnoreLeader(raft::NodeId other);
-  void IgnoreOldOnlyVoter(raft::NodeId other);
+  void OnClaim(LogClaim claim, raft::Message&& message);
   void HandleReady();
   void OnSoftStateChange(const raft::SoftState& before);
   void PublishState();
@@ -158,8 +160,6 @@ class RaftLoop {
   bool ticking_ = false;
   Executor::TimerId tick_timer_ = 0;
   MonotonicTime last_tick_;
-  raft::NodeId ignored_leader_ = raft::kNoNode;  // the last one that was logged
-  uint64_t contradictions_ = 0;                  // see only_voter.h
 };
 
 }  // namespace kvorum::replication

@@ -40,11 +40,19 @@ struct SharedState {
   std::atomic<uint64_t> applied_term{0};
   /// The term of the last empty entry applied, the first of its term's leader.
   std::atomic<uint64_t> applied_leader_term{0};
+  std::atomic<bool> is_restored{false};  ///< see identity::Position
 
   // Written by whoever sees it first; never reset.
   std::atomic<bool> failed{false};
 
   bool is_leader() const { return role.load(std::memory_order_acquire) == raft::Role::kLeader; }
+
+  /// Whether the leader that this member follows has committed an entry in its term. A member that cannot
+  /// campaign, such as a learner, keeps following a leader that is gone.
+  bool FollowsWorkingLeader() const {
+    return leader.load(std::memory_order_acquire) != 0 && !is_refilling.load(std::memory_order_acquire) &&
+           applied_term.load(std::memory_order_acquire) == term.load(std::memory_order_acquire);
+  }
 
   /// True where a read may be answered from the store at once.
   ///

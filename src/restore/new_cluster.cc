@@ -115,6 +115,11 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
   Cluster members(members_.front().id, id_, &database);
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
   members.SetPaused(false);
+  // A member that first runs etcd or an older release would otherwise take the old cluster's ID later.
+  KVORUM_ASSIGN_OR_RETURN(const auto history, view.Get(Bucket::kCluster, cluster::kHistoryKey));
+  if (const std::optional<identity::HistoryId> parent = identity::ParseHistoryId(history.value_or("")))
+    members.SetHistory(
+        identity::HistoryAtStart({.replicated = *parent, .origin = origin_, .is_unused = true}));
   database.Put(Bucket::kMeta, "confState", Bytes::Copy(cluster::ToJson(conf_state_)));
   // What the old cluster contained after this revision is unknown.
   apply::RevisionTimes times(&database);

@@ -128,8 +128,6 @@ bootstrap::JoinOptions Joining::Options(const member::MemberOptions& member) {
           .greetings = &greetings_,
           .list = [this] { return List(); },
           .terms = [this] { return TermsOf(config_); },
-          .entropy = &SystemEntropy,
-          .directory_id = &FileId,
           .find_archived = [this] { return FindArchived(); }};
 }
 

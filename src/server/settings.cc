@@ -6,6 +6,7 @@
 
 #include "backend/lmdb_backend.h"
 #include "base/memory_limit.h"
+#include "base/random.h"
 #include "base/status.h"
 #include "fmt/ranges.h"
 #include "server/member_tls.h"
@@ -125,6 +126,7 @@ bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger
   options.advertise_peer_urls = config::Texts(config.initial_advertise_peer_urls);
   options.force_new_cluster = config.force_new_cluster;
   options.max_learners = MaxLearners(config);
+  options.entropy = &SystemEntropy;
   options.free_bytes = [directory = config.data_dir] {
     std::error_code ignored;  // all bits are set then
     return uint64_t{std::filesystem::space(directory, ignored).available};

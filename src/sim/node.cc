@@ -138,8 +138,6 @@ bootstrap::JoinOptions Node::JoinOptions() {
                 .machines = options_.join()};
           },
       .terms = [this] { return member::Terms{.restore_place = options_.restore != nullptr ? "backup" : ""}; },
-      .entropy = [this] { return scheduler_->chance().Next(); },
-      .directory_id = [this](const std::string&) { return file_id_; },
       .restore = std::bind_front(&Node::Restore, this)};
   if (options_.vault != nullptr && options_.restore == nullptr)
     join.find_archived = [this] { return archive::FindCluster(*options_.vault->NewTarget()); };
@@ -164,6 +162,7 @@ bootstrap::Options Node::BootstrapOptions() {
   options.initial_cluster = options_.initial_cluster;
   options.advertise_peer_urls = {options_.peer_url};
   options.force_new_cluster = force_new_cluster_;
+  options.entropy = [this] { return scheduler_->chance().Next(); };
   options.wal = WalOptions(&disk_.env(), &clock_);
   if (options_.joins_as != MemberId(0)) options.initial_cluster_state = bootstrap::ClusterState::kExisting;
   options.calls = endpoints_->first_calls();
@@ -416,7 +415,6 @@ void Node::Wipe() {
   KVORUM_CHECK(!up());
   if (endpoints_ != nullptr) Kill(false);
   disk_.Wipe();
-  if (options_.join) file_id_ = scheduler_->chance().Next();
   has_run_ = false;
   EmptyDatabase();
 }

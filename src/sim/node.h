@@ -90,8 +90,6 @@ class Node final : server::Platform {
   Image TakeImage();
   /// REQUIRES: !up()
   void PutImage(Image image);
-  /// Its directory looks as if it were that of `original`, as after a copy of the whole volume.
-  void TakeDirectoryId(const Node& original) { file_id_ = original.file_id_; }
   /// `kvorumctl init`.
   void Init();
   /// The acked index of another member on this one's disk.
@@ -218,8 +216,6 @@ class Node final : server::Platform {
   std::string rotten_;                    // see RecordingBackend
   std::optional<Instant> waiting_since_;  // for others, before a repair
   uint64_t durable_ = 0;                  // the database had everything up to this index on its disk
-
-  uint64_t file_id_ = 1;
 
   // Of the process.
   std::optional<bootstrap::Options> bootstrap_;

@@ -233,8 +233,7 @@ void Stage::OnStarted(Node& node, const absl::Status& status) {
   // know.
   const bool failed =
       absl::IsInternal(status) || (absl::IsResourceExhausted(status) && node.disk().env().full());
-  const bool is_clone = clones_.contains(&node) && absl::IsFailedPrecondition(status);
-  if (failed || is_clone || node.IsJoining() || bootstrap::IsWaiting(status) ||
+  if (failed || node.IsJoining() || bootstrap::IsWaiting(status) ||
       (absl::IsDataLoss(status) && IsSuspect(node))) {
     down_until_[&node] = scheduler_.now() + kSecond;
     return;

@@ -72,8 +72,6 @@ class Stage {
   void HarmMember(Node& node, absl::FunctionRef<void()> harm);
   /// Something is done to a running member, which must repair it by itself.
   void NoteSick(const Node& node) { suspects_[node.id()] = Owed::kRepair; }
-  /// Its start may be refused, because its directory is a copy.
-  void ExpectRefusal(const Node& node) { clones_.insert(&node); }
   /// From now on the member may be removed.
   void ExpectRemoval(MemberId id) { removable_.insert(id); }
   /// Its disk is gone, or it does not start from what is there.
@@ -159,7 +157,6 @@ class Stage {
   std::vector<std::unique_ptr<V2Client>> v2_clients_;
   std::vector<std::unique_ptr<V2Watcher>> v2_watchers_;
   std::map<Node*, Instant> down_until_;  // looked up only
-  std::set<const Node*> clones_;         // looked up only
   std::set<MemberId> broken_;
   enum class Owed : uint8_t { kRefusal, kRepair };
   std::map<MemberId, Owed> suspects_;

@@ -45,7 +45,7 @@ FOLDER_OF_TESTS = Part("", ("asan", "release"), needs=CI_NEEDS)
 UNIT_TESTS = Part("", ("quick",), installs=("--build",))
 
 PARTS = {
-    "etcd": Part("clusters with etcd 3.5, 3.6 and 3.8, and with Kvorum 0.2", ("release",), "etcd", needs=(DEBIAN_12, GO, HISTORY)),
+    "etcd": Part("clusters with etcd 3.5, 3.6 and 3.8, and with Kvorum 0.2 and 0.3", ("release",), "etcd", needs=(DEBIAN_12, GO, HISTORY)),
     "containers": Part("packages under systemd, the images, kubeadm and the Helm chart", ("release",), "containers",
                        installs=("--containers",), needs=(DEBIAN_12, ROOT_USER, NAMESPACES, OLD_CONTROL_GROUPS, GO, MICROMAMBA, HISTORY)),
     "machines": Part("the README's commands on bare Debian 12 and 13, the newest libraries, the Dockerfile", ("release",), "machines",

@@ -204,9 +204,12 @@ class Examination {
             "Check the network between their peer URLs.");
       }
     }
-    if (!member.report ||
-        member.report->free_disk_bytes.value_or(INT64_MAX) >= member.report->needed_disk_bytes())
-      return;
+    if (!member.report) return;
+    for (const std::string& conflict : member.report->conflicts) {
+      Add(Severity::kCritical, fmt::format("{} reports a {}", name, conflict),
+          std::string(health::kAdviceOnConflict));
+    }
+    if (member.report->free_disk_bytes.value_or(INT64_MAX) >= member.report->needed_disk_bytes()) return;
     Add(Severity::kWarning,
         fmt::format("the disk of {} has {} free, but needs {}", name,
                     cli::HumanBytes(static_cast<uint64_t>(*member.report->free_disk_bytes)),

@@ -288,9 +288,11 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   std::string last_proposal_ ABSL_GUARDED_BY(mutex_);
   ThreadExecutor background_{"fake-catch-up"};
   ThreadExecutor executor_{"fake-member"};
-  health::HealthPoller health_{{.executor = &executor_,
-                                .observe = [this] { return Observe(*this, nullptr, SystemClock()); },
-                                .ask = std::bind_front(&AskPeer, nullptr)}};
+  health::HealthPoller health_{
+      {.executor = &executor_,
+       .observe = [this] { return Observe(*this, nullptr, SystemClock()); },
+       .ask = [](const cluster::Member& peer, MonotonicTime deadline,
+                 auto done) { AskPeer(nullptr, peer, {}, deadline, std::move(done)); }}};
 };
 
 }  // namespace kvorum::member::testing

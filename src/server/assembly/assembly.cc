@@ -6,6 +6,8 @@
 #include "base/file_state.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
+#include "health/summary.h"
+#include "member/observation.h"
 #include "replication/errors.h"
 #include "replication/limits.h"
 #include "wal/disk_space.h"
@@ -19,9 +21,7 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
   bootstrap_.calls = nullptr;  // they were for the start
   record_ = prepared.record;
   repair_ = std::make_unique<repair::SelfRepair>(
-      options_.repair, &bootstrap_, prepared,
-      repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage,
-                                [this] { owner_.on_unwanted(/*can_stop=*/false); }});
+      options_.repair, &bootstrap_, prepared, repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage});
   platform_.Hold(std::move(prepared.lock));
   absl::Status status = OpenParts(std::move(prepared));
   if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
@@ -34,6 +34,11 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
 }
 
 void Assembly::OnFatal(absl::Status status) {
+  if (replication::IsConflict(status)) {
+    status = absl::FailedPreconditionError(absl::StrCat(status.message(), ". This member has ",
+                                                        member::DescribeData(*member_), ". ",
+                                                        std::string(health::kAdviceOnConflict)));
+  }
   if (!absl::IsDataLoss(status)) return owner_.on_fatal(std::move(status));
   repair_->Report(replication::IsForgotten(status) ? Cause::kLog : Cause::kDatabase, status,
                   /*can_stop=*/false);
@@ -59,38 +64,25 @@ std::optional<maintenance::Greeter::Options> Assembly::GreeterOptions(const boot
       .own = *prepared.greeting,
       .addresses = [list = bootstrap_.join->list] { return list().all(); },
       .on_unwanted =
-          [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_unwanted(/*can_stop=*/false); },
-      .on_epoch =
-          [this](uint64_t epoch) {
-            platform_.threads().background->Post([this, epoch] {
-              // If this fails, the next write of the record has it.
-              record_
-                  ->Update(
-                      [epoch](bootstrap::Record& record) { record.epoch = std::max(record.epoch, epoch); })
-                  .IgnoreError();
-            });
-          },
-      .on_set_back =
-          [this](const std::string& evidence) {
-            platform_.threads().background->Post(
-                [this, evidence] { OnFatal(replication::ForgottenError(evidence)); });
-          }};
+          [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_unwanted(/*can_stop=*/false); }};
 }
 
 absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   const Platform::Threads threads = platform_.threads();
-  member::Ports ports{.clock = &threads.raft->clock(),
-                      .raft_executor = threads.raft,
-                      .apply_executor = threads.apply,
-                      .background_executor = threads.background,
-                      .maintenance_executor = threads.maintenance,
-                      .random = &platform_.raft_random(),
-                      .logger = owner_.logger,
-                      .metrics = owner_.metrics,
-                      .stage_times = owner_.stage_times,
-                      .on_fatal = std::bind_front(&Assembly::OnFatal, this),
-                      .on_removed = [this] { OnRemoved(); },
-                      .on_copy = [this](uint64_t index) { return repair_->NoteCopy(index); }};
+  member::Ports ports{
+      .clock = &threads.raft->clock(),
+      .raft_executor = threads.raft,
+      .apply_executor = threads.apply,
+      .background_executor = threads.background,
+      .maintenance_executor = threads.maintenance,
+      .random = &platform_.raft_random(),
+      .logger = owner_.logger,
+      .metrics = owner_.metrics,
+      .stage_times = owner_.stage_times,
+      .on_fatal = std::bind_front(&Assembly::OnFatal, this),
+      .on_removed = [this] { OnRemoved(); },
+      .on_copy = [this](uint64_t index) { return repair_->NoteCopy(index); },
+      .on_conflict = [this](member::Conflict conflict) { maintenance_->NoteConflict(std::move(conflict)); }};
   const absl::StatusOr<backend::Backend*> backend =
       platform_.OpenBackend(prepared, {.on_damage =
                                            [this](const absl::Status& damage) {
@@ -118,16 +110,18 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   KVORUM_ASSIGN_OR_RETURN(
       member_, member::Member::Create(std::move(member_options), ports, std::move(prepared.start)));
   maintenance_ = std::make_unique<maintenance::Maintenance>(
-      options_.maintenance, maintenance::Maintenance::Ports{.member = member_.get(),
-                                                            .executor = threads.maintenance,
-                                                            .calls = network.calls,
-                                                            .logger = owner_.logger,
-                                                            .on_serving = owner_.on_serving,
-                                                            .on_compact = owner_.on_compact,
-                                                            .on_polled = [this] { repair_->OnPolled(); },
-                                                            .is_being_repaired = prepared.is_being_repaired,
-                                                            .metrics = owner_.metrics,
-                                                            .greeter = GreeterOptions(prepared)});
+      options_.maintenance,
+      maintenance::Maintenance::Ports{.member = member_.get(),
+                                      .executor = threads.maintenance,
+                                      .calls = network.calls,
+                                      .logger = owner_.logger,
+                                      .on_serving = owner_.on_serving,
+                                      .on_compact = owner_.on_compact,
+                                      .on_polled = [this] { repair_->peer_memory().Update(); },
+                                      .is_being_repaired = prepared.is_being_repaired,
+                                      .metrics = owner_.metrics,
+                                      .greeter = GreeterOptions(prepared),
+                                      .entropy = bootstrap_.entropy});
   repair_->Watch({.member = member_.get(),
                   .backend = ports.backend,
                   .scheduler = &maintenance_->scheduler(),

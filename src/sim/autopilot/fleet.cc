@@ -87,7 +87,6 @@ void Fleet::Wipe(Node& node) {
   stage_.Shut(node, scheduler_.Between(0, 4 * kOneSecond));
   check_.OnWiped(node);
   node.Wipe();
-  std::erase(clones_, &node);
 }
 
 void Fleet::Lose() {
@@ -107,14 +106,7 @@ void Fleet::Clone() {
   profile.has_retention = false;
   Node& clone = stage_.AddJoiner(NewUrl(), profile, 0);
   clone.PutImage(original.TakeImage());
-  if (scheduler_.chance().OneIn(1, 2)) {
-    stage_.Say("{} has a copy of the files of {}", clone.name(), original.name());
-    stage_.ExpectRefusal(clone);
-    clones_.push_back(&clone);
-    return;
-  }
-  stage_.Say("{} has a copy of the volume of {}", clone.name(), original.name());
-  clone.TakeDirectoryId(original);
+  stage_.Say("{} has a copy of the files of {}", clone.name(), original.name());
   // It can be told from a member that has moved only while the original answers.
   stage_.Retire(clone);
   clone.Rehearse();
@@ -131,7 +123,7 @@ void Fleet::Readdress(const std::vector<Node*>& nodes) {
   std::vector<std::string> urls;
   urls.reserve(nodes.size());
   // Some get an address that another one had.
-  const bool shuffles = nodes.size() > 1 && clones_.empty() && scheduler_.chance().OneIn(1, 2);
+  const bool shuffles = nodes.size() > 1 && scheduler_.chance().OneIn(1, 2);
   for (size_t i = 0; i < nodes.size(); ++i)
     urls.push_back(shuffles ? nodes[(i + 1) % nodes.size()]->peer_urls().front() : NewUrl());
   for (size_t i = 0; i < nodes.size(); ++i) {
@@ -203,9 +195,7 @@ void Fleet::End() {
   // A removal that was asked for may still come.
   scheduler_.After(15 * kOneSecond, [this] {
     for (Node* node : stage_.present()) {
-      const bool is_refused = std::ranges::count(clones_, node) != 0 &&
-                              std::ranges::count(check_.members(), node->id(), &cluster::Member::id) == 0;
-      if (is_refused || (check_.IsBanned(*node) && check_.IsRemoved(node->id()))) Wipe(*node);
+      if (check_.IsBanned(*node) && check_.IsRemoved(node->id())) Wipe(*node);
     }
     is_tidy_ = true;
   });

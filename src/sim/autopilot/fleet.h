@@ -44,7 +44,6 @@ class Fleet {
   Stage& stage_;
   Scheduler& scheduler_;
   FleetCheck check_;
-  std::vector<Node*> clones_;
   uint64_t urls_ = 0;
   bool has_lost_ = false;
   bool is_over_ = false;

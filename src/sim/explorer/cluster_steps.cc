@@ -4,6 +4,7 @@
 #include <set>
 
 #include "fmt/format.h"
+#include "identity/claims.h"
 
 namespace kvorum::explorer {
 namespace {
@@ -18,9 +19,9 @@ bool Supports(const Model& model, const World& world, size_t i, LogId log, Membe
   const Entry& own = model[machine.disk.log];
   const cluster::Member* const entry = model[log].Find(record.id);
   const raft::EntryId least = record.repair.is_under_way() ? record.repair.min_log_end : raft::EntryId();
-  return machine.runs != 0 && record.cluster == model[log].cluster && entry != nullptr && entry->votes() &&
-         !own.removed.contains(candidate) &&
-         model[log].id() >= std::max({own.id(), least, record.known_commit});
+  return machine.runs != 0 && record.cluster == model[log].cluster &&
+         identity::Match(record.history, model[log].history) && entry != nullptr && entry->votes() &&
+         !own.removed.contains(candidate) && model[log].id() >= std::max(own.id(), least);
 }
 
 /// Sets of machines, as bits.
@@ -46,16 +47,19 @@ std::vector<unsigned> MajoritiesOf(const Model& model, const World& world, size_
 /// The promises, for a cluster that serves with `log`. Sets `is_over` if no machine could have known.
 std::string_view Judge(const Model& model, World& world, unsigned majority, LogId log) {
   const auto is_lost = [&](LogId part) {
-    const bool is_given_up =
-        model[part].cluster == model[log].cluster && model[log].forcings > model[part].forcings;
+    const bool is_other_history =
+        model[part].cluster == model[log].cluster && model[log].history != model[part].history;
     const bool has_served = model[part].cluster == model[world.acknowledged].cluster;
-    return has_served && !is_given_up && !model.Contains(log, part);
+    return has_served && !is_other_history && !model.Contains(log, part);
   };
   bool are_all_wiped = !model.has_archive();
   for (size_t i = 0; i < model.size(); ++i) {
     if (!model.IsOurs(i)) continue;
     if (!model[log].is_ours && model[log].Find(model.RecordOf(world.machines[i]).id) != nullptr)
       return "a machine is in its neighbour's cluster";
+    if (const identity::HistoryId& own = model.RecordOf(world.machines[i]).history;
+        (majority >> i & 1U) != 0 && own.is_committed() && own != model[log].history)
+      return "a member votes in another history";
     const MachineSpec& spec = model.scenario().machines[i];
     if (model[log].is_ours && !spec.restores.empty() && !model[log].has_backup)
       return "the cluster has begun without the backup";
@@ -71,9 +75,7 @@ std::string_view Judge(const Model& model, World& world, unsigned majority, LogI
     if (!addresses.insert(member.peer_urls).second) return "two members have one address";
   }
   if (is_lost(world.acknowledged)) {
-    const bool is_forced = model[world.acknowledged].forcings > 0;
-    if (!are_all_wiped && !is_forced && world.has_copy == 0)
-      return "a second cluster, or one that has lost writes";
+    if (!are_all_wiped && world.has_copy == 0) return "a second cluster, or one that has lost writes";
     world.is_over = 1;
   }
   world.acknowledged = log;
@@ -112,7 +114,9 @@ void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit
   const Machine& machine = world.machines[i];
   const Record& record = model.RecordOf(machine);
   const cluster::Member* const known = model[log].Find(record.id);
-  if (record.cluster != model[log].cluster || model[log].removed.contains(record.id)) return;
+  if (record.cluster != model[log].cluster || !identity::Match(record.history, model[log].history) ||
+      model[log].removed.contains(record.id))
+    return;
   if (known == nullptr && record.stage == Record::Stage::kEmpty) {
     const cluster::Member learner = model.GreetingOf(i, machine, {}, {}).AsMember(cluster::Role::kLearner);
     const MemberId own = model.RecordOf(world.machines[leader]).id;
@@ -163,17 +167,26 @@ void Greet(Model& model, const World& world, size_t i, size_t other, Visit visit
   const Greeting own = model.GreetingOf(i, machine, {}, {});
   const Greeting answer = model.GreetingOf(other, answers, {}, own.id);
   World next = world;
-  if (answers.runs != 0 && theirs.forcings > model[machine.disk.log].forcings)
-    model.Tell(next.machines[i], answers.disk.log);
-  if (own.StandingWith(answer) >= Greeting::Standing::kReplaced) {
+  const MemberId leader = model.LeaderKnownTo(world, i);
+  const cluster::Member* const self = model[machine.disk.log].Find(record.id);
+  const identity::Position position{.is_in_quorum = leader != MemberId(0) && self != nullptr && self->votes(),
+                                    .is_backed_by_leader = leader == of_other.id && leader != record.id};
+  if (own.StandingWith(answer) >= Greeting::Standing::kReplaced &&
+      identity::Judge(identity::Claim::kRemoved, position) == identity::Reaction::kLeave) {
     record.stage = Record::Stage::kRemoved;
     model.Set(next.machines[i], record);
   }
   if (record.stage == Record::Stage::kRemoved || own.IsDisplacedBy(answer)) Stop(next.machines[i]);
-  visit({.world = next, .tell = [&] {
-           return fmt::format("m{} greets m{}{}", i + 1, other + 1,
-                              next.machines[i].runs != 0 ? "" : ", and stops");
-         }});
+  const bool is_foreign =
+      record.history.is_committed() && of_other.history.is_committed() && record.history != of_other.history;
+  visit({.world = next,
+         .tell =
+             [&] {
+               return fmt::format("m{} greets m{}{}", i + 1, other + 1,
+                                  next.machines[i].runs != 0 ? "" : ", and stops");
+             },
+         .wrong =
+             is_foreign && next.machines[i].runs == 0 ? "a member of another history stops a member" : ""});
 }
 
 void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
@@ -197,7 +210,6 @@ void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
     it.forces = 0;
     it.was_wiped = 1;
     ++it.incarnation;
-    ++it.directory;
   });
   strike(kLoseLog, is_down && has_log, "m{} loses its log",
          [](World&, Machine& it) { it.disk.log = kNoLog; });
@@ -213,16 +225,12 @@ void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
     next.image = it.disk;
     next.image_of = static_cast<uint8_t>(i + 1);
   });
-  for (const bool is_volume : {false, true}) {
-    strike(kClone, has_id && world.machines.back().is_off != 0,
-           is_volume ? "m4 gets the volume of m{}" : "m4 gets the files of m{}",
-           [&](World& next, Machine& it) {
-             Machine& spare = next.machines.back();
-             spare.is_off = 0;
-             spare.disk = it.disk;
-             if (is_volume) spare.directory = it.directory, next.has_copy = 1;
-           });
-  }
+  strike(kClone, has_id && world.machines.back().is_off != 0, "m4 gets the files of m{}",
+         [](World& next, Machine& it) {
+           next.machines.back().is_off = 0;
+           next.machines.back().disk = it.disk;
+           next.has_copy = 1;
+         });
   for (size_t other = 0; other < model.size(); ++other) {
     strike(kLate, other != i && world.late_to == 0 && has_id && world.machines[other].runs == 0,
            "an answer of m{} is held up", [&](World& next, Machine& it) {
@@ -298,13 +306,17 @@ bool Serves(const Model& model, const World& world, size_t i) {
 bool LacksMajority(const Model& model, const World& world, size_t i) {
   const Entry* newest = &model[world.machines[i].disk.log];
   const ClusterId cluster = model.RecordOf(world.machines[i]).cluster;
+  const identity::HistoryId& history = model.RecordOf(world.machines[i]).history;
   for (const Machine& other : world.machines) {
     const Entry& entry = model[other.disk.log];
-    if (other.runs != 0 && entry.cluster == cluster && entry.index > newest->index) newest = &entry;
+    if (other.runs != 0 && entry.cluster == cluster && identity::Match(entry.history, history) &&
+        entry.index > newest->index)
+      newest = &entry;
   }
   const auto runs = [&](const cluster::Member& member) {
     return member.votes() && std::ranges::any_of(world.machines, [&](const Machine& one) {
-             return one.runs != 0 && model.RecordOf(one).id == member.id;
+             return one.runs != 0 && model.RecordOf(one).id == member.id &&
+                    identity::Match(model.RecordOf(one).history, newest->history);
            });
   };
   return world.machines[i].runs != 0 &&

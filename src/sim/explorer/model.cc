@@ -15,6 +15,10 @@ const cluster::Member* Entry::Find(MemberId member) const {
   return found == members.end() ? nullptr : &*found;
 }
 
+bool Entry::IsOnlyVoter(MemberId member) const {
+  return Find(member) != nullptr && Find(member)->votes() && majority() == 1;
+}
+
 size_t Entry::majority() const {
   return static_cast<size_t>(std::ranges::count_if(members, &cluster::Member::votes)) / 2 + 1;
 }
@@ -29,14 +33,12 @@ World Model::First() {
   World world;
   for (size_t i = 0; i < size(); ++i) {
     Machine& machine = world.machines[i];
-    machine.directory = static_cast<uint8_t>(16 * (i + 1));
     machine.is_off = scenario_.machines[i].kind == MachineSpec::Kind::kSpare ? 1 : 0;
     if (scenario_.machines[i].kind != MachineSpec::Kind::kLeftOver) continue;
     const Record record{.stage = Record::Stage::kMember,
                         .id = MemberId(0xf1),
                         .cluster = ClusterId(0xf0),
-                        .peer_urls = {UrlOf(static_cast<int>(i) + 1)},
-                        .directory_id = machine.directory};
+                        .peer_urls = {UrlOf(static_cast<int>(i) + 1)}};
     Set(machine, record);
     machine.disk.log =
         Found(record.cluster,
@@ -49,7 +51,6 @@ World Model::First() {
 
 void Model::Set(Machine& machine, Record record) {
   // What no longer matters would only multiply the states.
-  if (record.known_commit <= entries_[machine.disk.log].id()) record.known_commit = {};
   if (record.stage >= Record::Stage::kMember) {
     record.proposal = {};
     record.first_members.clear();
@@ -75,6 +76,7 @@ LogId Model::Found(ClusterId cluster, const std::vector<cluster::Member>& voters
   const bool restores = !scenario_.machines[machine].restores.empty();
   return Append(kEmptyLog, fmt::format("{} {}", cluster.value(), restores), [&](Entry& entry) {
     entry.cluster = cluster;
+    entry.history = {.value = 1};
     entry.members = voters;
     entry.has_backup = restores;
     entry.is_ours = IsOurs(machine);
@@ -87,11 +89,7 @@ bool Model::Contains(LogId log, LogId part) const {
 }
 
 void Model::Tell(Machine& machine, LogId log) const {
-  const Entry& known = entries_[machine.disk.told];
-  const Entry& entry = entries_[log];
-  const bool is_forced = entry.cluster == known.cluster && entry.forcings > known.forcings;
-  if (log > kEmptyLog && entry.is_ours && (is_forced || Contains(log, machine.disk.told)))
-    machine.disk.told = log;
+  if (log > kEmptyLog && entries_[log].is_ours && Contains(log, machine.disk.told)) machine.disk.told = log;
 }
 
 void Model::Replicate(Machine& machine, LogId log) {
@@ -103,6 +101,7 @@ void Model::Replicate(Machine& machine, LogId log) {
     return;
   }
   Record record = RecordOf(machine);
+  record.history = identity::Adopt(record.history, entries_[log].history);
   bootstrap::Peers& peers = record.peers.emplace();
   for (const cluster::Member& member : entries_[log].members) {
     if (member.id != record.id) peers.others[member.id] = {.urls = member.peer_urls, .votes = member.votes()};
@@ -124,7 +123,9 @@ bootstrap::LocalState Model::LocalStateOf(const Machine& machine) const {
           .has_log = machine.disk.log != kNoLog,
           .has_database = record.peers.has_value(),
           .has_served = record.peers.has_value(),
-          .directory_id = machine.directory};
+          .read_log = [&entry = entries_[machine.disk.log], id = record.id] {
+            return bootstrap::LogEnd{.index = entry.id().index, .is_only_voter = entry.IsOnlyVoter(id)};
+          }};
 }
 
 bootstrap::Flags Model::FlagsOf(size_t i, const Machine& machine) const {
@@ -159,7 +160,7 @@ Greeting Model::GreetingOf(size_t i, const Machine& machine, MemberId leader, Me
   const Entry& entry = entries_[machine.disk.log];
   own.stage = Greeting::Stage::kRunning;
   own.members = entry.members;
-  own.commit = entry.id();
+  own.applied_index = entry.id().index;
   own.leader = leader;
   if (entry.Find(asker) != nullptr) own.standing = Greeting::Standing::kMember;
   if (const auto found = entry.removed.find(asker); found != entry.removed.end())

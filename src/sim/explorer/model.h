@@ -30,12 +30,13 @@ struct Entry {
   ClusterId cluster{};
   std::vector<cluster::Member> members{};
   std::map<MemberId, member::Greeting::Standing> removed{};
-  int forcings = 0;  ///< up to here
+  identity::HistoryId history{};
   bool has_backup = false;
   bool is_ours = true;
 
   raft::EntryId id() const { return {.term = raft::Term(index), .index = raft::Index(index)}; }
   const cluster::Member* Find(MemberId member) const;
+  bool IsOnlyVoter(MemberId member) const;
   size_t majority() const;
 };
 
@@ -43,7 +44,7 @@ struct Entry {
 struct Disk {
   uint32_t record = 0;
   LogId log = kNoLog;
-  LogId told = kNoLog;  ///< for the checks: the newest log that it has had or heard of
+  LogId told = kNoLog;  ///< for the checks: the newest log that it has had, or a cluster that it has heard of
 };
 
 struct Machine {
@@ -53,9 +54,9 @@ struct Machine {
   uint8_t forces = 0;  ///< it has the flag
   uint8_t is_off = 0;
   uint8_t incarnation = 0;
-  uint8_t directory = 0;
   uint8_t ids = 0;  ///< how many it has drawn
   uint8_t was_wiped = 0;
+  uint8_t unused = 0;
 };
 
 struct World {

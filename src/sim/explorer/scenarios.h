@@ -14,7 +14,7 @@ enum Fault : uint16_t {
   kLoseLog = 8,
   kDamage = 16,  ///< of the log
   kSetBack = 32,
-  kClone = 64,  ///< of the files or of the volume, to the spare machine
+  kClone = 64,  ///< of the data directory, to the spare machine
   kForce = 128,
   kRemove = 256,  ///< by a person
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
+#include <set>
 
 #include "absl/container/flat_hash_set.h"
 #include "base/check.h"
@@ -114,12 +115,6 @@ class Search {
     return world;
   }
 
-  bool AwaitsCommit(const World& world) const {
-    return std::ranges::any_of(world.machines, [this](const Machine& one) {
-      return one.runs != 0 && model_.RecordOf(one).known_commit > model_[one.disk.log].id();
-    });
-  }
-
   /// Empty if every machine serves, or names the command that it needs.
   std::string WhoIsStuck(World world) {
     world = WithoutFaults(world);
@@ -127,16 +122,18 @@ class Search {
       if (!model_.IsOurs(i) || world.machines[i].is_off != 0 || Serves(model_, world, i) ||
           LacksMajority(model_, world, i))
         continue;
-      // repair::SelfRepair names the command then.
-      if (world.machines[i].runs != 0 && AwaitsCommit(world)) continue;
       if (world.machines[i].runs != 0) return fmt::format("m{} runs in a majority that has no leader", i + 1);
       const StartSteps::Outcome& outcome = starts_.Undisturbed(world, i);
-      const auto serves = [&](int named) {
+      const bootstrap::Record& record = model_.RecordOf(world.machines[i]);
+      std::set<uint64_t> histories;  // of the clusters that it may join
+      for (const int named : model_.scenario().machines[i].list) {
         const auto other = static_cast<size_t>(named - 1);
-        return named != kAny && model_.IsOurs(other) && Serves(model_, world, other);
-      };
-      const bool could_join = model_.RecordOf(world.machines[i]).stage == bootstrap::Record::Stage::kEmpty &&
-                              std::ranges::any_of(model_.scenario().machines[i].list, serves);
+        if (named == kAny || !model_.IsOurs(other) || !Serves(model_, world, other)) continue;
+        const Entry& entry = model_[world.machines[other].disk.log];
+        if (!record.waits_for_cluster() || entry.cluster == record.cluster)
+          histories.insert(entry.history.value);
+      }
+      const bool could_join = record.stage == bootstrap::Record::Stage::kEmpty && histories.size() == 1;
       if (!outcome.names_command || could_join) return fmt::format("for ever, m{} {}", i + 1, outcome.words);
     }
     return "";

@@ -75,7 +75,7 @@ void StartSteps::ForEach(const World& world, size_t i, Visit visit) {
                            Names(reach.answers & ~(1U << i)), Names(reach.calls), outcome.words,
                            &stage == &outcome.stages.back() ? "" : "; it crashes on the way");
       };
-      if (!(next == world)) visit({.world = next, .tell = tell});
+      if (!(next == world)) visit({.world = next, .tell = tell, .wrong = outcome.wrong});
     }
   }
 }
@@ -116,9 +116,9 @@ bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Mac
   if (bootstrap::WhomToGreet(local, flags, heard).empty()) return heard;
   const auto greeting = [&](size_t other, bool answers) {
     const Contact contact = ContactOf(world, i, other);
-    // One that does not run tells of its cluster, but not of its log.
+    // A machine has to remember that a cluster exists, but no claim about that cluster's log.
     LogId log = contact.machine.disk.log;
-    while (contact.machine.runs == 0 && model_[log].index > 1) log = model_[log].before;
+    while (model_[log].index > 1) log = model_[log].before;
     // Who has its place goes on with it, whatever other cluster there is.
     if (local.record.stage == Record::Stage::kEmpty || model_[log].cluster == local.record.cluster)
       model_.Tell(machine, log);
@@ -146,12 +146,13 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
   for (const auto& [id, peer] : record.peers.value_or(bootstrap::Peers()).others)
     members.push_back({.id = id, .role = peer.votes ? cluster::Role::kVoter : cluster::Role::kLearner});
   const auto runs = [&record](const Greeting& one) {
-    return one.cluster == record.cluster && !one.members.empty();
+    return one.cluster == record.cluster && identity::Match(one.history, record.history) &&
+           !one.members.empty();
   };
-  raft::EntryId newest;
+  raft::Index newest;
   for (const bootstrap::Heard::Reply& reply : heard.replies) {
-    if (!reply.greeting.ok() || !runs(*reply.greeting) || reply.greeting->commit <= newest) continue;
-    newest = reply.greeting->commit;
+    if (!reply.greeting.ok() || !runs(*reply.greeting) || reply.greeting->applied_index <= newest) continue;
+    newest = reply.greeting->applied_index;
     members = reply.greeting->members;
   }
   health::ClusterHealth health;
@@ -165,15 +166,15 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
     one.answers = true;
     health::Report& report = one.report.emplace();
     report.leader = answer->leader;
-    report.term = answer->commit.term.value();
-    raft::EntryId end = answer->commit;
+    report.term = answer->applied_index.value();
+    const raft::EntryId applied{.term = raft::Term(report.term), .index = answer->applied_index};
+    raft::EntryId end = applied;
     for (const Machine& machine : world.machines) {
       const Record& its = model_.RecordOf(machine);
       if (its.id == member.id && its.repair.is_under_way()) end = std::max(end, its.repair.min_log_end);
     }
-    report.log = {.last_term = end.term.value(),
-                  .last_index = end.index.value(),
-                  .is_refilling = end != answer->commit};
+    report.log = {
+        .last_term = end.term.value(), .last_index = end.index.value(), .is_refilling = end != applied};
   }
   const absl::StatusOr<bootstrap::Verdict> verdict =
       bootstrap::JudgeRecovery(health, std::nullopt, /*has_waited=*/true);
@@ -196,11 +197,9 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     write();
     record.stage = Record::Stage::kMember;
     record.peer_urls = model_.FlagsOf(i, machine).self.profile.peer_urls;
-    record.directory_id = machine.directory;
     if (std::exchange(machine.forces, 0) != 0) {
-      ++record.epoch;
+      record.history = model_[log].history;
       record.is_forcing = false;
-      record.known_commit = {};
       machine.disk.told = log;
     }
     machine.runs = 1;
@@ -222,8 +221,12 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
   const LogId log = machine.disk.log;
   switch (plan.action) {
     case Action::kRestart:
-      if (!bootstrap::HasLostCommits(record, model_[log].id())) return run(log, "restarts");
-      [[fallthrough]];
+      if (model_[log].IsOnlyVoter(record.id) && heard.Find([&](const Greeting& one) {
+            return one.cluster == record.cluster && one.history == model_[log].history &&
+                   one.applied_index > model_[log].id().index;
+          }) != nullptr)
+        outcome.wrong = "the only voter starts although a member has just told it of newer entries";
+      return run(log, "restarts");
     case Action::kStayOut:
       outcome.words = "stays out";
       outcome.names_command = true;
@@ -240,9 +243,11 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
           entry.removed[member.id] = Greeting::Standing::kRemoved;
         entry.removed.erase(record.id);
         entry.members = {{.id = record.id, .peer_urls = record.peer_urls}};
-        ++entry.forcings;
+        entry.history = {.value = entry.history.value << 8 | record.id.value(),
+                         .parent = entry.history.value};
       };
-      const bool is_done = log == kEmptyLog || (model_[log].members.size() == 1 && model_[log].forcings > 0);
+      const bool is_done =
+          log == kEmptyLog || (model_[log].members.size() == 1 && model_[log].history.parent != 0);
       if (log == kEmptyLog) machine.forces = 0;
       record.is_forcing = record.is_forcing || !is_done;
       write();

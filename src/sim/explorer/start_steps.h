@@ -20,6 +20,7 @@ class StartSteps {
     std::vector<Machine> stages;  ///< after each write, and at last after the attempt
     std::string words;
     bool names_command = false;
+    std::string_view wrong{};  ///< see Step
   };
   /// All answer, and all have called.
   const Outcome& Undisturbed(const World& world, size_t i);

@@ -41,6 +41,7 @@ class Tap {
     void UpdatePeer(raft::NodeId id, const std::vector<std::string>& urls) override {
       transport_.UpdatePeer(id, urls);
     }
+    void SetHistory(const identity::HistoryId& history) override { transport_.SetHistory(history); }
     std::optional<MonotonicTime> ActiveSince(raft::NodeId id) const override {
       return transport_.ActiveSince(id);
     }
@@ -54,6 +55,7 @@ class Tap {
     void ReportGone(raft::NodeId id) override { receiver_->ReportGone(id); }
     void ReportSnapshot(raft::NodeId id, bool finished) override { receiver_->ReportSnapshot(id, finished); }
     void OnRefused(const member::Refusal& refusal) override { receiver_->OnRefused(refusal); }
+    void OnConflict(member::Conflict conflict) override { receiver_->OnConflict(std::move(conflict)); }
 
    private:
     friend class Tap;

@@ -7,6 +7,7 @@ kvorum_library(sim_scenarios
     clock_scenario_test.cc
     compaction_scenario_test.cc
     durability_scenario_test.cc
+    fork_scenario_test.cc
     lease_scenario_test.cc
     membership_scenario_test.cc
     read_scenario_test.cc

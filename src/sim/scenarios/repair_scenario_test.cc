@@ -7,17 +7,6 @@
 namespace kvorum::sim {
 namespace {
 
-/// Time passes, and processes on these machines that have ended are started again.
-void Supervise(Scene& scene, const std::vector<Node*>& nodes, Instant span) {
-  for (Instant passed = 0; passed < span; passed += 100 * kMillisecond) {
-    for (Node* node : nodes) {
-      if (node->up() && node->ended()) node->Kill(false);
-      if (!node->up()) node->Start().IgnoreError();
-    }
-    scene.Let(100 * kMillisecond);
-  }
-}
-
 uint64_t Repairs(Node& node) { return node.member()->condition().repair.count; }
 
 /// A write is on the leader and on one follower, which then loses it while the leader is down.
@@ -86,13 +75,18 @@ struct OldFounder {
   Node* first = nullptr;
 };
 
-TEST(RepairScenario, AnOldImageThatHasLedAloneIsRepairedWheneverItMeetsTheOthers) {
+TEST(RepairScenario, AnOldImageThatHasLedAloneKeepsItsDataUntilAPersonDecides) {
   for (Instant pause = 0; pause < 8 * kSecond; pause += 3 * kSecond) {
     OldFounder old(/*uses_join=*/true);
     old.scene.Let(pause);
     old.first->Resume();
     Supervise(old.scene, old.scene.nodes(), 20 * kSecond);
-    EXPECT_EQ(old.scene.Get(*old.first, "k", /*serializable=*/true), "true") << pause;
+    EXPECT_EQ(old.scene.Get(*old.first, "k", /*serializable=*/true), "apart") << pause;
+    for (Node* node : old.scene.nodes()) EXPECT_TRUE(ReportsConflict(*node)) << pause << node->name();
+    old.first->Kill(false);
+    old.first->Wipe();
+    Supervise(old.scene, old.scene.nodes(), 20 * kSecond);
+    EXPECT_EQ(old.scene.Get(*old.first, "k"), "true") << pause;
   }
 }
 
@@ -110,7 +104,7 @@ TEST(RepairScenario, AnOldImageThatHasLedAloneAcknowledgesNothing) {
     old.first->Resume();
     old.scene.Let(3 * kSecond);
     EXPECT_EQ(leader.member()->status().committed_index, committed) << uses_join;
-    EXPECT_EQ(old.first->ended(), uses_join);
+    EXPECT_FALSE(old.first->ended());
   }
 }
 
@@ -194,12 +188,13 @@ TEST_P(OldLeaderScenario, IsNotFollowedByTheLearnerThatItKnew) {
   Supervise(scene, scene.nodes(), 20 * kSecond);
 
   EXPECT_EQ(scene.Get(learner, "k", /*serializable=*/true), "true");
-  if (uses_join) {
-    EXPECT_EQ(scene.Get(first, "k"), "true");
-  } else if (growth != Growth::kAnotherVotes) {  // a learner keeps naming its last leader
+  EXPECT_TRUE(ReportsConflict(learner));
+  if (growth != Growth::kAnotherVotes) {  // a learner keeps naming its last leader
     EXPECT_NE(learner.member()->status().leader, first.id());
   }
-  if (growth == Growth::kBothVote) EXPECT_EQ(scene.Get(learner, "k"), "true");
+  if (growth == Growth::kBothVote || uses_join) {
+    EXPECT_EQ(scene.Get(learner, "k"), "true");
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Repair, OldLeaderScenario,

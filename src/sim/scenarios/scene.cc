@@ -185,7 +185,12 @@ void Scene::Restart(Node& node, bool power_cut) {
 }
 
 void Scene::Start(Node& node) {
-  const absl::Status status = node.Start();
+  absl::Status status = node.Start();
+  // With --join, the only voter listens for other members first.
+  for (int attempt = 0; attempt < 30 && absl::IsUnavailable(status); ++attempt) {
+    Let(100 * kMillisecond);
+    status = node.Start();
+  }
   KVORUM_CHECK(status.ok(), "{} does not start: {}", node.name(), status.ToString());
   KVORUM_CHECK(Until([&node] { return node.published(); }), "{} is not served", node.name());
 }
@@ -250,6 +255,18 @@ void Scene::Leave(Node& node) {
   node.Kill(false);
   std::erase(present_, &node);
 }
+
+void Supervise(Scene& scene, const std::vector<Node*>& nodes, Instant span) {
+  for (Instant passed = 0; passed < span; passed += 100 * kMillisecond) {
+    for (Node* node : nodes) {
+      if (node->up() && node->ended()) node->Kill(false);
+      if (!node->up()) node->Start().IgnoreError();
+    }
+    scene.Let(100 * kMillisecond);
+  }
+}
+
+bool ReportsConflict(Node& node) { return !node.member()->health().Current().local.report.conflicts.empty(); }
 
 SceneWatch::SceneWatch(Scene* scene, Node& node, mvcc::WatchSpec spec, bool reading) : reading_(reading) {
   stream_ =

@@ -105,6 +105,11 @@ class Scene {
   std::vector<std::string> join_;
 };
 
+/// Time passes, and processes on these machines that have ended are started again.
+void Supervise(Scene& scene, const std::vector<Node*>& nodes, Instant span);
+/// Whether the member reports a conflict with another machine's history. REQUIRES: node.up()
+bool ReportsConflict(Node& node);
+
 /// One watcher on one member, which reads what it is sent at once, or when the test says so.
 class SceneWatch {
  public:

@@ -294,11 +294,12 @@ def a_clone_is_refused():
         clone = fleet.new_member("kvorum")
         shutil.copytree(original.directory, clone.directory)
         fleet.boot(original).boot(clone, wait=False)
-        assert clone.wait() == 1 and f"is a clone: member {old:x} is already running at {original.peer_url}" in clone.log()
+        assert clone.wait() == 1 and f"member {old:x} is already running at {original.peer_url}" in clone.log()
         original.kill()
         fleet.boot(clone)
-        assert clone.id() != old
-        fleet.boot(original).settles(m4="standby")
+        assert clone.id() == old  # it has moved
+        fleet.boot(original, wait=False)
+        assert original.wait() == 1 and f"member {old:x} is already running at {clone.peer_url}" in original.log()
 
 
 def only_those_with_the_secret_join():

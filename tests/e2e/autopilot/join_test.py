@@ -7,7 +7,6 @@ import socket
 import ssl
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
@@ -155,20 +154,17 @@ def certificates_take_the_place_of_the_secret():
         wait_until(lambda: fleet.tool().run("member", "list").count("https://") == 3, "all peer URLs are https")
 
 
-def old_members_of_a_forced_cluster_stay_out():
+def a_removed_member_stays_out():
     with Fleet() as fleet:
         a, b, c = fleet.boot().members
-        for member in fleet.members:
-            member.kill()
-        a.start(found_by=["--join", fleet.join, "--force-new-cluster"])
-        fleet.wait_ready([a])
-        fleet.boot(b, wait=False)
-        c.start()  # without --join
-        assert b.wait() == 0 and c.wait() == 0
+        wait_until(lambda: "removed" in fleet.tool(a).run("member", "remove", c.name, status=None), "it is removed")
+        assert c.wait() == 0
         a.kill()
-        fleet.boot(b, wait=False)
-        logs(b, "whether this removed member may rejoin")
-        c.start()
+        b.kill()
+        fleet.boot(c, wait=False)
+        logs(c, "whether this removed member may rejoin")
+        c.kill()
+        c.start()  # without --join
         assert c.wait() == 0 and "permanently removed" in cluster.tail(c.log_path, 2)
 
         # Its record says nothing of another member in the same directory.
@@ -181,20 +177,22 @@ def old_members_of_a_forced_cluster_stay_out():
         fleet.wait_ready([other])
 
 
-def of_two_forced_members_the_later_one_counts():
+def of_two_forced_members_a_person_chooses_one():
     with Fleet() as fleet:
         a, b, _ = fleet.boot().members
         for member in fleet.members:
             member.kill()
-        for member in (a, a, b):
-            second = int(time.time()) + 2
-            wait_until(lambda second=second: time.time() >= second, "the clock has gone on")
+        for member in (a, b):
             member.start(found_by=["--join", fleet.join, "--force-new-cluster"])
             fleet.wait_ready([member])
             member.client().put("k", member.name)
             member.kill()
         fleet.boot(a).boot(b)
-        assert a.wait() == 0 and b.client().get("k") == b.name
+        for member in (a, b):
+            logs(member, "the history IDs differ")
+            assert member.client().get("k") == member.name
+        wipe(a)
+        assert fleet.boot(a).members[0].client().get("k") == b.name
 
 
 def members_that_were_added_by_hand_learn_of_a_forcing():
@@ -256,7 +254,7 @@ def a_commit_that_no_voter_has_is_not_waited_for():
             fleet.boot(member, wait=False)
             logs(member, "now serving peer")
         fleet.wait_ready()
-        assert "continuing without that entry" in a.log() + b.log()
+        assert [member.client().get("k") for member in fleet.members] == [None] * 3
 
 
 def a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one():
@@ -287,7 +285,8 @@ def an_old_image_of_the_only_voter_does_not_lead():
         wipe(voter)
         shutil.copytree(f"{fleet.folder}/image", voter.directory)
         fleet.boot(voter, wait=False)
-        assert voter.wait() == 1 and "start a learner with --force-new-cluster" in cluster.tail(voter.log_path, 1)
+        logs(voter, "start a learner with --force-new-cluster")
+        assert not voter.serves() and "ready to serve" not in voter.log()
 
 
 def old_image_comes_back(is_deposed_first):
@@ -313,16 +312,19 @@ def old_image_comes_back(is_deposed_first):
             # By then its own greetings have timed out.
             wait_until(lambda: any("prober detected unhealthy status" in member.log() for member in others), "the others miss it")
             first.signal(signal.SIGCONT)
-        logs(first, "the repair of this member is complete")
-        fleet.wait_ready()
+        logs(first, "history conflict")
+        fleet.wait_ready(others)
+        assert others[0].client().get("k") == "true" and not list(Path(first.directory).rglob("damaged"))
+        wipe(first)
+        fleet.boot(first)
         assert first.client().get("k") == "true"
 
 
-def an_old_image_that_has_led_alone_comes_back_to_its_cluster():
+def an_old_image_that_has_led_alone_is_reported():
     old_image_comes_back(is_deposed_first=False)
 
 
-def an_old_image_that_has_led_alone_comes_back_after_the_others_have_elected():
+def an_old_image_that_has_led_alone_is_reported_after_the_others_have_elected():
     old_image_comes_back(is_deposed_first=True)
 
 
@@ -387,12 +389,12 @@ def both_sides_name_the_address_that_cannot_be_reached():
 if __name__ == "__main__":
     cluster.run_tests([
         the_secret_keeps_plain_peers_out, the_key_follows_from_the_secret_as_documented, a_certificate_is_no_secret,
-        a_secret_is_added_changed_and_taken_away_by_rolling_restarts, old_members_of_a_forced_cluster_stay_out,
-        an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_comes_back_to_its_cluster,
-        an_old_image_that_has_led_alone_comes_back_after_the_others_have_elected,
+        a_secret_is_added_changed_and_taken_away_by_rolling_restarts, a_removed_member_stays_out,
+        an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_is_reported,
+        an_old_image_that_has_led_alone_is_reported_after_the_others_have_elected,
         machines_that_disagree_say_how, certificates_take_the_place_of_the_secret,
         a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
-        both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_the_later_one_counts,
+        both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_a_person_chooses_one,
         members_that_were_added_by_hand_learn_of_a_forcing, a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,
         a_commit_that_no_voter_has_is_not_waited_for, a_member_that_has_never_run_opens_no_door,
         a_proxy_that_ends_tls_still_gets_through, a_copy_without_its_record_still_looks_for_the_original])

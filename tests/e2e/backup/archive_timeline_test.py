@@ -114,7 +114,7 @@ def members_are_restored_to_one_point_or_refuse_each_other():
         members.wait_ready(good)
         assert [member.client().revision() for member in good] == [8, 8]
         for member in (odd, good[0]):
-            wait_until(lambda member=member: re.search("restored to different points.*revision 9", member.log()), "it says why")
+            wait_until(lambda member=member: re.search("history conflict.*restored from revision 9", member.log()), "it says why")
         assert not odd.serves()
 
 

@@ -91,7 +91,7 @@ def an_old_image_of_the_only_voter_names_the_other_leader():
         fill(first)
         for member in others:
             member.signal(signal.SIGCONT)
-        wait_until(lambda: "ignoring another leader" in first.log(), "it is named")
+        wait_until(lambda: "history conflict" in first.log(), "it is named")
         first.terminate()
         shutil.rmtree(first.directory)
         first.start(members.initial_cluster(), state="existing")
@@ -120,7 +120,7 @@ def an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
         first.terminate()
         first.start()
         second.signal(signal.SIGCONT)
-        wait_until(lambda: "ignoring a leader with a stale data directory" in second.log(), "it is named")
+        wait_until(lambda: "leads from a copy of the time when it was the only voter" in second.log(), "it is named")
         first.terminate()
         shutil.rmtree(first.directory)
         first.start(members.initial_cluster(), state="existing")
@@ -155,7 +155,7 @@ def a_member_that_was_left_out_of_a_restore_is_ignored():
         members.wait_ready(restored)
         restored[0].client().put("k", "after the restore")
         old.start()
-        wait_until(lambda: any("predates the restore of this cluster" in member.log() for member in restored), "it is named")
+        wait_until(lambda: any("the history IDs differ" in member.log() for member in restored), "it is named")
         members.wait_ready(restored)
         assert restored[1].client().get("k") == "after the restore"
         assert not any("corrupt, missing or stale" in member.log() for member in restored)

@@ -1,0 +1,28 @@
+#include "identity/claims.h"
+
+#include "base/planted_bug.h"
+
+namespace kvorum::identity {
+
+Reaction Judge(Claim claim, const Position& position) {
+  // The only voter is a quorum even before it has elected itself.
+  const bool is_outranked =
+      (position.is_in_quorum || position.is_only_voter) && !position.is_backed_by_leader;
+  if (is_outranked && !IsPlanted(PlantedBug::kClaimOutranksQuorum)) return Reaction::kReport;
+  switch (claim) {
+    case Claim::kRemoved:
+      return Reaction::kLeave;
+    case Claim::kLogWasLonger:
+      // The only voter commits on its own, so it may have entries that the leader lacks. A restored member
+      // was set back on purpose, and a resync would undo the restore.
+      return position.is_only_voter || position.is_restored ? Reaction::kStop : Reaction::kResync;
+    case Claim::kEntriesDiffer:
+    case Claim::kSameId:
+      return Reaction::kStop;
+    case Claim::kOtherVoters:
+      break;
+  }
+  return Reaction::kReport;
+}
+
+}  // namespace kvorum::identity
