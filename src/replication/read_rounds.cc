@@ -95,10 +95,11 @@ void ReadRounds::OnAnswer(const raft::ReadState& answer, raft::Index applied) {
       confirmed = std::exchange(asked_, {});
     } else {
       if (std::ranges::any_of(asked_, &PendingRead::is_ahead)) {
-        const auto ahead = std::ranges::stable_partition(asked_, std::not_fn(&PendingRead::is_ahead));
-        unpreviewed_.emplace(answer.index, std::vector<PendingRead>(std::make_move_iterator(ahead.begin()),
-                                                                    std::make_move_iterator(ahead.end())));
-        asked_.erase(ahead.begin(), ahead.end());
+        const auto ahead =
+            std::stable_partition(asked_.begin(), asked_.end(), std::not_fn(&PendingRead::is_ahead));
+        unpreviewed_.emplace(answer.index, std::vector<PendingRead>(std::make_move_iterator(ahead),
+                                                                    std::make_move_iterator(asked_.end())));
+        asked_.erase(ahead, asked_.end());
         awaits_preview_.store(true);
       }
       if (!asked_.empty()) unapplied_.emplace(answer.index, std::exchange(asked_, {}));
