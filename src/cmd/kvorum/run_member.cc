@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "apply/errors.h"
+#include "base/status_tag.h"
 #include "base/thread_executor.h"
 #include "bootstrap/repair.h"
 #include "cmd/kvorum/command_errors.h"
@@ -180,7 +181,8 @@ class MemberProcess {
 
   /// Nothing that was not acknowledged may be from now on, so the process ends at once.
   [[noreturn]] void DieOf(const absl::Status& failure) {
-    KVORUM_LOG(logger_, kFatal, "storage failed", {"error", std::string(failure.message())});
+    KVORUM_LOG(logger_, kFatal, HasTag(failure, StatusTag::kConflict) ? "history conflict" : "storage failed",
+               {"error", std::string(failure.message())});
     _exit(kExitFailure);
   }
 
