@@ -36,17 +36,17 @@ class V2GateTest : public ::testing::Test {
   ManualExecutor executor_{&clock_};
   FakeCalls calls_;
   cluster::Cluster cluster_{MemberId(1), ClusterId(9), nullptr};
-  health::HealthPoller health_{{.executor = &executor_,
-                                .observe =
-                                    [this] {
-                                      health::ClusterHealth health{.version = cluster_.version(),
-                                                                   .local = {.id = MemberId(1)}};
-                                      for (const cluster::Member& one : cluster_.members())
-                                        health.members.push_back({one});
-                                      health.members[0].is_kvorum = true;
-                                      return health;
-                                    },
-                                .ask = std::bind_front(&AskPeer, &calls_)}};
+  health::HealthPoller health_{
+      {.executor = &executor_,
+       .observe =
+           [this] {
+             health::ClusterHealth health{.version = cluster_.version(), .local = {.id = MemberId(1)}};
+             for (const cluster::Member& one : cluster_.members()) health.members.push_back({one});
+             health.members[0].is_kvorum = true;
+             return health;
+           },
+       .ask = [this](const cluster::Member& peer, MonotonicTime deadline,
+                     auto done) { AskPeer(&calls_, peer, {}, deadline, std::move(done)); }}};
   V2Gate gate_{&cluster_, &health_};
 };
 

@@ -21,7 +21,8 @@ class RangeBodyTest : public ::testing::Test {
     store_->Begin()->Put(key, value, LeaseId(0));
   }
   RangeBody Open(const Request& request) {
-    RangeAnswer answer = ReadView(store_.get(), &users_, &limits_, {}).Range(request)->TryNow()->value();
+    RangeAnswer answer =
+        ReadView(store_.get(), &users_, &limits_, {}).Range(request)->TryNow().value().value();
     return {std::move(answer.records), answer.origin};
   }
   static std::string Read(RangeBody& body, size_t bytes) {
@@ -33,7 +34,7 @@ class RangeBodyTest : public ::testing::Test {
   const std::unique_ptr<backend::MemoryBackend> backend_ = backend::MemoryBackend::Create();
   const std::unique_ptr<mvcc::Store> store_ = mvcc::Store::Open({.backend = backend_.get()}).value();
   const auth::Store users_{backend_.get(), &NullLogger()};
-  const Limits limits_;
+  const Limits limits_{};
 };
 
 TEST_F(RangeBodyTest, PausesAndLaterWritesDoNotChangeTheBytes) {
