@@ -24,6 +24,7 @@ kvorum_library(replication
   TESTS
     commit_notices_test.cc
     inbox_test.cc
+    lost_proposals_test.cc
     memory_log_test.cc
     read_rounds_test.cc
     read_witness_test.cc

@@ -18,6 +18,12 @@ void PutMany(Scene& scene, Node& node, int count) {
   for (int i = 0; i < count; ++i) scene.Put(node, "a", std::to_string(i));
 }
 
+/// Three machines, which have been connected for long enough that a removal is allowed.
+void BootWithJoin(Scene& scene) {
+  for (int i = 0; i < 3; ++i) scene.AddWithJoin({});
+  Supervise(scene, scene.nodes(), 10 * kSecond);
+}
+
 /// Waits for what a change of the membership came to.
 absl::Status Change(Scene& scene, absl::FunctionRef<void(member::MembersDone)> change) {
   auto status = std::make_shared<std::optional<absl::Status>>();
@@ -84,6 +90,58 @@ TEST(MembershipScenario, AMemberThatWasRemovedDoesNotComeBackWithARestart) {
     PutMany(scene, scene.Leader(), 20);
     ExpectMembers(scene, first);
   }
+}
+
+TEST(MembershipScenario, AGracefulStopRemovesNobody) {
+  Scene scene;
+  const std::vector<MemberId> ids = IdsOf(scene.nodes());
+  scene.Let(10 * kSecond);  // a removal would be allowed from now on
+  Node& leader = scene.Leader();
+  leader.Terminate();
+  ASSERT_TRUE(scene.Until([&] { return !leader.up() || leader.ended(); }));
+  ASSERT_EQ(scene.Other(leader).member()->cluster().members().size(), ids.size());
+  scene.Restart(leader);
+  ExpectMembers(scene, ids);
+}
+
+TEST(MembershipScenario, AVoterIsNotRemovedJustAfterAnotherHasLostPower) {
+  Scene scene(0);
+  BootWithJoin(scene);
+  Node& leader = scene.Leader();
+  Node& down = scene.Other(leader);
+  const MemberId healthy = scene.Other(leader, &down).id();
+  scene.CutOff(down);
+  down.Kill(/*power_cut=*/true);
+  const absl::Status status = Change(scene, [&](member::MembersDone done) {
+    leader.member()->membership().Remove(healthy, MonotonicTime::max(), std::move(done));
+  });
+  ASSERT_EQ(status.message(), "etcdserver: unhealthy cluster");
+  scene.Put(leader, "k", "v");
+}
+
+TEST(MembershipScenario, ARemovedMachineDoesNotJoinAgainByItself) {
+  Scene scene(0);
+  BootWithJoin(scene);
+  Node& leader = scene.Leader();
+  Node& removed = scene.Other(leader);
+  ASSERT_TRUE(Change(scene, [&](member::MembersDone done) {
+                leader.member()->membership().Remove(removed.id(), MonotonicTime::max(), std::move(done));
+              }).ok());
+  Supervise(scene, scene.nodes(), 20 * kSecond);
+  EXPECT_EQ(leader.member()->cluster().members().size(), 2U);
+  scene.Leave(removed);
+}
+
+TEST(MembershipScenario, ACopyOfADataDirectoryDoesNotStartBesideItsOriginal) {
+  Scene scene(0);
+  scene.ForgetHistory();  // its checkers expect one machine for each member
+  BootWithJoin(scene);
+  Node& original = scene.Other(scene.Leader());
+  Node& copy = scene.AddWithJoin({});
+  copy.PutImage(original.TakeImage());
+  const absl::Status status = copy.Start();
+  EXPECT_NE(status.message().find("is already running at"), std::string_view::npos) << status;
+  scene.Leave(copy);
 }
 
 TEST(MembershipScenario, AVoterThatWasALearnerStaysAVoter) {
