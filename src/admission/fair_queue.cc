@@ -22,7 +22,8 @@ void FairOrder::Remove(uint64_t flow) {
 void FairOrder::ServeNext() {
   Span& span = flows_.at(next());
   // If time jumped to the finish, a newcomer would wait for one request of every flow with the same finish.
-  const double share = (span.finish - span.start) / static_cast<double>(flows_.size());
+  // A share of the remaining time, not of the cost, keeps the pace even while the served flows leave.
+  const double share = (span.finish - now_) / static_cast<double>(flows_.size());
   now_ = std::max(now_, std::clamp(now_ + share, span.start, span.finish));
   span.start = span.finish;
 }
