@@ -14,7 +14,8 @@ class UnappliedChangesTest : public ::testing::Test {
   void Note(RequestKind kind, uint32_t field = 1, uint64_t value = 7) {
     std::string request;
     wire::AppendUint(request, field, value);
-    changes_.Note({.index = raft::Index(++last_), .data = apply::BuildEntry(kind, request, {}, {})});
+    const Bytes data = apply::BuildEntry(kind, request, apply::RequestId(++last_), {});
+    changes_.Note({.index = raft::Index(last_), .data = data});
   }
 
   uint64_t last_ = 0;

@@ -17,7 +17,8 @@ class RangeBodyTest : public ::testing::Test {
   void ChangeAKey(Random& random) {
     const std::string key = fmt::format("k{:03}", random.Below(100));
     if (random.OneIn(1, 5)) return void(store_->Begin()->DeleteRange({key, {}}));
-    const std::string value(random.Below(random.OneIn(1, 10) ? 5000 : 50), 'a' + random.Below(26));
+    const std::string value(random.Below(random.OneIn(1, 10) ? 5000 : 50),
+                            static_cast<char>('a' + random.Below(26)));
     store_->Begin()->Put(key, value, LeaseId(0));
   }
   RangeBody Open(const Request& request) {

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <algorithm>
 #include <string_view>
 
 #include "admission/client.h"
-#include "api/v2/key_request.h"
+#include "api/v2/key_reply.h"
 
 namespace kvorum::api_v2 {
 

@@ -2,6 +2,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
 #include <cstring>
 #include <map>
 #include <memory>
@@ -130,12 +131,12 @@ class Peer {
     auto* body = static_cast<Body*>(source->ptr);
     const size_t n = std::min(size, body->left.size());
     if (n == 0 && !body->end) return NGHTTP2_ERR_DEFERRED;
-    std::memcpy(out, body->left.data(), n);
+    std::copy_n(body->left.begin(), n, out);
     body->left.erase(0, n);
     if (body->left.empty() && body->end) *flags |= NGHTTP2_DATA_FLAG_EOF;
     return static_cast<ssize_t>(n);
   }
-  nghttp2_session* session_;
+  nghttp2_session* session_ = nullptr;
   std::vector<std::unique_ptr<Body>> bodies_;
 };
 

@@ -31,7 +31,7 @@ def renew_on_one_stream(member: cluster.Member) -> list[str]:
         return [json.loads(line)["result"]["TTL"] for line in connection.getresponse().read().splitlines()]
 
 
-def check_storm_of_renewals(members: cluster.Cluster) -> None:
+def check_storm_of_renewals(members: cluster.Cluster, fewer_than: int = 30) -> None:
     leader, follower = members.members
     members.start().move_leader(leader)
     follower.client().call("lease/grant", {"ID": 7, "TTL": 600})
@@ -41,7 +41,7 @@ def check_storm_of_renewals(members: cluster.Cluster) -> None:
         while concurrent.futures.wait([ttls], timeout=0.002).not_done:
             most = max(most, descriptors(follower))
     assert ttls.result() == ["600"] * RENEWALS, set(ttls.result())
-    assert most - before < 30, (before, most)
+    assert most - before < fewer_than, (before, most)
 
 
 def renewals_reach_the_leader_over_few_connections() -> None:
@@ -51,7 +51,8 @@ def renewals_reach_the_leader_over_few_connections() -> None:
 
 def renewals_reach_an_etcd_leader_over_few_connections() -> None:
     with cluster.Cluster(["etcd", "kvorum"]) as members:
-        check_storm_of_renewals(members)
+        # etcd takes one renewal per HTTP/1.1 request, and a follower keeps at most 64 of them in flight.
+        check_storm_of_renewals(members, fewer_than=64 + 10)
 
 
 @contextlib.contextmanager
