@@ -60,8 +60,8 @@ TEST(SimFaults, HarmedFilesAreSeenAtTheStartAndTheirMachinesReplaced) {
   plan.clients = 3;
   plan.snapshot_count = 20;
   plan.snapshot_catchup_entries = 5;
-  plan.flip_every = 2 * kSecond;
-  plan.set_back_every = 3 * kSecond;
+  plan.flip_every = kSecond;
+  plan.set_back_every = 2 * kSecond;
   plan.log_loss_every = 4 * kSecond;
   plan.faulty = 60 * kSecond;
   const Told told(4, plan);
@@ -89,7 +89,7 @@ TEST(SimFaults, FullDisksJumpingClocksAndSlowThreadsBreakNothing) {
   plan.full_every = 2 * kSecond;
   plan.clock_jump_every = 2 * kSecond;
   plan.slow_every = kSecond;
-  plan.snapshot_every = kSecond;
+  plan.snapshot_every = kSecond / 3;
   plan.defragment_every = kSecond / 3;
   const Told told(1, plan);
   EXPECT_GT(told.Times("is full"), 3u);

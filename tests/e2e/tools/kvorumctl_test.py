@@ -132,8 +132,10 @@ def a_doctor_tells_history_from_keys() -> None:
                 count = 0
                 while "OK" in tool.run("put", "k" if has_history else f"k{count}", text=cluster.noise(100_000), status=None):
                     count += 1
-                cluster.wait_until(lambda tool=tool: "of its quota" in tool.run("doctor", status=1), "it is committed")
-                assert ("history fills the quota" in tool.run("doctor", status=1)) == has_history, kind
+                # etcd's bytes in use rise and fall with its commits, so both checks look at the same report.
+                report = cluster.wait_until(lambda tool=tool: "of its quota" in (text := tool.run("doctor", status=1)) and text,
+                                            "it is committed")
+                assert ("history fills the quota" in report) == has_history, (kind, report)
 
 
 def long_lists_come_page_by_page() -> None:
