@@ -153,3 +153,31 @@ tests:
               summary: The database of m1 takes 95% of its quota
               description: At 100% the cluster refuses writes. Compact and defragment it, or raise the quota.
               docs: database-space-exceeded
+
+  - name: a member's own list of problems decides
+    interval: 1m
+    input_series:
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="low-tolerance"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="paused"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="disk-full"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="disk-slow"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="member-lagging"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="overloaded"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="database-full"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="member-hung"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="hash-mismatch"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="history-conflict"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="open-files"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="certificate-expires"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-behind"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="archive-failing"}', values: "3x130" }
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m1", code="flag-differs"}', values: "3x130" }
+      # Autopilot is making room on m2, and its disk is worth only a note.
+      - { series: 'kvorum_problem_severity{job="kvorum", instance="m2", code="disk-slow"}', values: "1x130" }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="kvorum", instance="m2"}', values: "1.9e9x130" }
+      - { series: 'etcd_server_quota_backend_bytes{job="kvorum", instance="m2"}', values: "2e9x130" }
+    promql_expr_test:
+      - expr: count(count by (alertname) (ALERTS{alertstate="firing"} unless ALERTS{instance="m2"}))
+        eval_time: 125m
+        exp_samples: [{ labels: "{}", value: 15 }]
+      - { expr: 'ALERTS{instance="m2"}', eval_time: 125m, exp_samples: [] }

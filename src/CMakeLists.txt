@@ -1,7 +1,7 @@
 # One folder, one library, lower floors first.
 foreach(folder
         base
-        raft backend v2store identity admission http dns lock s3
+        raft backend v2store identity settings admission http dns lock s3
         bbolt wal snap mvcc lease auth cluster grpc
         config discovery tracing replication health apply reads member maintenance archive bootstrap repair peer restore
         api/v2 api/v3 api/admin api/gateway console client

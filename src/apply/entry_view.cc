@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "apply/ability_requests.h"
+#include "apply/control_entry.h"
 #include "apply/request_view.h"
 #include "apply/scan.h"
 #include "base/status.h"

@@ -31,7 +31,7 @@ class Observer {
 
   /// The store has a compaction to run.
   virtual void OnCompaction() {}
-  /// See EncodeDigestRequest.
+  /// See DigestRequest.
   virtual void OnDigestRequest(uint64_t /*index*/) {}
   /// The leader says in the entry at `index` at which time keys of the v2 API end.
   virtual void OnV2Time(raft::Index /*index*/, WallTime /*time*/) {}

@@ -15,11 +15,12 @@ Quota::Quota(int64_t limit_bytes, MemberId local, backend::Backend* backend, con
       is_strict_(std::move(is_strict)) {}
 
 bool Quota::Fits(int64_t cost_bytes) {
-  if (limit_bytes_ < 0 || cost_bytes == 0) return true;
+  const int64_t strict_limit = limit_bytes();
+  if (strict_limit < 0 || cost_bytes == 0) return true;
   const backend::Sizes sizes = backend_->sizes();
-  if (sizes.total_bytes + cost_bytes < limit_bytes_) return true;
+  if (sizes.total_bytes + cost_bytes < strict_limit) return true;
   const int64_t limit = PresentLimit();
-  if (sizes.total_bytes + cost_bytes < limit) return true;
+  if (limit < 0 || sizes.total_bytes + cost_bytes < limit) return true;
   // Free pages are used before the file grows, unless they are too scattered for large values.
   const bool has_free_pages = sizes.in_use_bytes + cost_bytes < limit - limit / 10;
   if (has_free_pages && sizes.total_bytes - limit < limit / 4) return true;

@@ -26,6 +26,8 @@ class Quota {
   /// The proposal that `raise` made has come to its end: the next write that does not fit raises again.
   void RaiseEnded() { raising_.store(false, std::memory_order_release); }
 
+  /// Negative: none.
+  void SetLimit(int64_t limit_bytes) { limit_bytes_.store(limit_bytes, std::memory_order_relaxed); }
   /// Writes fit up to Stretched(limit) meanwhile: for while somebody makes room.
   void Stretch(bool stretches) { stretches_.store(stretches, std::memory_order_relaxed); }
   static int64_t Stretched(int64_t limit_bytes) {
@@ -34,28 +36,29 @@ class Quota {
 
   /// How much more fits for certain, at least 1; 0 without a limit. `may_stretch`: as far as others go along.
   int64_t Room(bool may_stretch) const {
-    if (limit_bytes_ < 0) return 0;
-    const int64_t limit = may_stretch ? PresentLimit() : limit_bytes_;
+    const int64_t limit = may_stretch ? PresentLimit() : limit_bytes();
+    if (limit < 0) return 0;
     return std::max<int64_t>(limit - limit / 10 - backend_->sizes().most_in_use(), 1);
   }
 
   /// Four fifths of what fits.
   bool IsNearlyUsedUp() const {
     const int64_t limit = PresentLimit();
-    return limit_bytes_ >= 0 && backend_->sizes().in_use_bytes > limit - limit / 5;
+    return limit >= 0 && backend_->sizes().in_use_bytes > limit - limit / 5;
   }
 
-  int64_t limit_bytes() const { return limit_bytes_; }
+  int64_t limit_bytes() const { return limit_bytes_.load(std::memory_order_relaxed); }
   /// What a configured limit means.
   static int64_t Effective(int64_t limit_bytes) { return limit_bytes == 0 ? int64_t{2} << 30 : limit_bytes; }
 
  private:
   int64_t PresentLimit() const {
-    return stretches_.load(std::memory_order_relaxed) && !is_strict_() ? Stretched(limit_bytes_)
-                                                                       : limit_bytes_;
+    const int64_t limit = limit_bytes();
+    return limit >= 0 && stretches_.load(std::memory_order_relaxed) && !is_strict_() ? Stretched(limit)
+                                                                                     : limit;
   }
 
-  const int64_t limit_bytes_;
+  std::atomic<int64_t> limit_bytes_;
   const MemberId local_;
   backend::Backend* const backend_;
   const AlarmStore* const alarms_;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "apply/ability_requests.h"
+#include "apply/control_entry.h"
 #include "apply/errors.h"
 #include "base/check.h"
 #include "base/planted_bug.h"
@@ -204,32 +204,29 @@ absl::StatusOr<KvReply> RequestApplier::CheckpointLeases(const EntryView& entry)
   const std::optional<std::vector<lease::Checkpoint>> checkpoints = lease::DecodeCheckpoints(entry.body);
   if (!checkpoints) return Malformed(entry);
   for (const lease::Checkpoint& checkpoint : *checkpoints) state_.lessor().Apply(checkpoint);
-  if (const std::optional<bool> is_paused = ParsePause(entry.body)) {
-    KVORUM_LOG(state_.logger(), kInfo, *is_paused ? "autopilot is paused" : "autopilot is resumed");
-    state_.cluster().SetPaused(*is_paused);
-    state_.observer().OnCluster();
-  }
-  if (const std::optional<uint32_t> voters = ParseVoters(entry.body)) {
-    state_.cluster().SetWantedVoters(*voters);
-    state_.observer().OnCluster();
-  }
-  if (const std::optional<identity::HistoryId> history = ParseHistory(entry.body);
-      history && *history != state_.cluster().history()) {
+  KVORUM_RETURN_IF_ERROR(ApplyControl(ParseControl(entry.body)));
+  return Reply();
+}
+
+absl::Status RequestApplier::ApplyControl(const Control& control) {
+  if (const auto* change = std::get_if<settings::Settings>(&control)) state_.ChangeSettings(*change);
+  if (const auto* history = std::get_if<identity::HistoryId>(&control);
+      history != nullptr && *history != state_.cluster().history()) {
     state_.cluster().SetHistory(*history);
     state_.observer().OnCluster();
   }
-  if (IsDigestRequest(entry.body)) state_.observer().OnDigestRequest(Index());
-  if (const std::optional<Hold> hold = ParseHold(entry.body)) {
+  if (std::holds_alternative<DigestRequest>(control)) state_.observer().OnDigestRequest(Index());
+  if (const auto* hold = std::get_if<Hold>(&control)) {
     state_.holds().Add(hold->revision);
     if (hold->rollback != Hold::Rollback::kNone)
       state_.holds().NoteRollback(hold->revision, hold->rollback == Hold::Rollback::kDone);
   }
-  if (const std::optional<AbilitySwitch> decision = ParseAbilitySwitch(entry.body)) {
+  if (const auto* decision = std::get_if<AbilitySwitch>(&control)) {
     const absl::Status known = cluster::CheckKnown(decision->abilities);
     if (!known.ok()) return absl::InternalError(known.message());
     state_.UseAbilities(decision->abilities, decision->found_at);
   }
-  return Reply();
+  return absl::OkStatus();
 }
 
 // ---- Alarms.
@@ -348,6 +345,10 @@ absl::Status RequestApplier::UpdateAttributes(MemberAttributes said) {
   }
   state_.cluster().UpdateAttributes(said.id, std::move(said.name), std::move(said.client_urls),
                                     Cluster::Persist::kYes, said.is_kvorum);
+  // This cannot wait for the leader, which may run an earlier release.
+  if (!said.abilities.contains(cluster::kPeerEncryption) &&
+      state_.cluster().settings().Number(settings::kPeerEncryption) != 0)
+    state_.ChangeSettings(settings::ChangeOf(settings::kPeerEncryption, {.number = 0, .flag = 0}));
   state_.Announce(said.id, std::move(said.abilities));
   return absl::OkStatus();
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apply/auth_requests.h"
+#include "apply/control_entry.h"
 #include "apply/entry_view.h"
 #include "apply/kv.h"
 #include "apply/request.h"
@@ -32,6 +33,7 @@ class RequestApplier {
   absl::StatusOr<KvReply> GrantLease(const EntryView& entry);
   absl::StatusOr<KvReply> RevokeLease(const EntryView& entry);
   absl::StatusOr<KvReply> CheckpointLeases(const EntryView& entry);
+  absl::Status ApplyControl(const Control& control);
   absl::StatusOr<KvReply> ChangeAlarm(const EntryView& entry);
   absl::StatusOr<KvReply> SetClusterVersion(const EntryView& entry);
   absl::StatusOr<KvReply> SetAttributes(const EntryView& entry);

@@ -1,5 +1,6 @@
 #include <cstdint>
 
+#include "apply/control_entry.h"
 #include "apply/entry_view.h"
 #include "apply/request_view.h"
 #include "base/check.h"
@@ -12,6 +13,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   (void)V2RequestOf(input, ParseEntry(input));
   const std::optional<EntryView> entry = ParseEntry(input);
   const std::string_view body = entry ? entry->body : input;
+  const Control control = ParseControl(body);
+  KVORUM_CHECK(ParseControl(EncodeControl(control)).index() == control.index());
   (void)ParseRangeRequest(body);
   (void)ParseDeleteRangeRequest(body);
   if (const auto put = ParsePutRequest(body)) {

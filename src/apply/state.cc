@@ -139,6 +139,21 @@ void State::UseAbilities(const cluster::Abilities& abilities, uint64_t found_at)
   FollowAbilities(before);
 }
 
+void State::ChangeSettings(const settings::Settings& change) {
+  const settings::Settings before = cluster_.settings();
+  const settings::Settings after = settings::Apply(before, change);
+  if (after == before) return;
+  for (const std::string_view name : settings::kNames) {
+    const settings::Value* const value = after.Find(name);
+    if (value == nullptr || value->number == before.Number(name)) continue;
+    KVORUM_LOG(logger(), kInfo, "a cluster setting has a new value", {"name", name},
+               {"value", settings::Format(name, value->number)},
+               {"source", value->is_by_command ? "command" : "flags"});
+  }
+  cluster_.SetSettings(after);
+  observer_.OnCluster();
+}
+
 void State::FollowAbilities(const cluster::Abilities& before) {
   const cluster::Abilities now = cluster_.abilities_in_use();
   if (now != before) {

@@ -68,6 +68,8 @@ class State {
   void SetConfState(raft::ConfState conf_state);
   // As the cluster's, for the entry that is being applied; the other parts follow.
   void Announce(MemberId id, cluster::Abilities abilities);
+  /// See settings::Apply.
+  void ChangeSettings(const settings::Settings& change);
   void UseAbilities(const cluster::Abilities& abilities, uint64_t found_at);
 
   auth::Store& auth() { return auth_; }

@@ -293,12 +293,14 @@ Family<Histogram>& Registry::NewHistogramFamily(std::string_view name, std::stri
   });
 }
 
-std::string Registry::Text() const {
+std::string Registry::Text(std::span<const std::string_view> names) const {
   // Entries are never removed, and callbacks may use the registry: no lock is held while they run.
   std::vector<std::pair<std::string_view, const Entry*>> entries;
   {
     absl::MutexLock lock(&mutex_);
-    for (const auto& [name, entry] : entries_) entries.emplace_back(name, entry.get());
+    for (const auto& [name, entry] : entries_) {
+      if (names.empty() || std::ranges::count(names, name) > 0) entries.emplace_back(name, entry.get());
+    }
   }
   std::string out;
   for (const auto& [name, entry] : entries) entry->AppendTo(out, name);

@@ -130,7 +130,8 @@ class Registry {
   /// The Prometheus text exposition format 0.0.4 (docs/reference/metrics.md, "Text format"): families sorted
   /// by name, labels sorted within a sample, numbers as Go prints them; a labelled family without members is
   /// left out.
-  std::string Text() const;
+  /// With `names`, only those families.
+  std::string Text(std::span<const std::string_view> names = {}) const;
 
  private:
   struct Entry;

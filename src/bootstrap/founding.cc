@@ -330,7 +330,7 @@ std::optional<Plan> FindPlace(Decision& it) {
     return it.Leave("another machine has the same member ID");
   if (std::optional<Plan> obstacle = JoinOrFound(it)) return obstacle;
   it.record.stage = Record::Stage::kAdmitted;
-  it.record.requires_tls = AllEncrypt(it.record.first_members);
+  it.record.requires_tls = cluster::AllHave(it.record.first_members, cluster::kPeerEncryption);
   return std::nullopt;
 }
 

@@ -62,7 +62,7 @@ void Adopt(const Options& options, const Prepared& prepared, const JoinOptions& 
               .id = MemberId(owner.node_id),
               .cluster = ClusterId(owner.cluster_id),
               .history = record.history.empty() ? HistoryOf(salvage, prepared.origin) : record.history,
-              .requires_tls = AllEncrypt(salvage.members),
+              .requires_tls = cluster::AllHave(salvage.members, cluster::kPeerEncryption),
               .first_members = salvage.members,
               .repair = record.repair,
               .copied_at = record.copied_at};

@@ -52,15 +52,4 @@ void CheckStep(const Record& before, const Record& after) {
   KVORUM_CHECK(after.repair.min_log_end >= before.repair.min_log_end || has_recovered, "the log's end falls");
 }
 
-bool AllEncrypt(const std::vector<cluster::Member>& members) {
-  const auto encrypts = [](const cluster::Member& one) {
-    return one.abilities.contains(cluster::kPeerEncryption);
-  };
-  // To add a member opens no door: one that has never run has not said what it can do.
-  return std::ranges::any_of(members, encrypts) &&
-         std::ranges::all_of(members, [&](const cluster::Member& one) {
-           return encrypts(one) || (one.abilities.empty() && one.client_urls.empty());
-         });
-}
-
 }  // namespace kvorum::bootstrap

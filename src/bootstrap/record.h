@@ -87,7 +87,7 @@ struct Record {
   identity::HistoryId history{};
   bool is_forcing = false;    ///< the log may be that of the next history already
   std::string token{};        ///< see member::Terms
-  bool requires_tls = false;  ///< see cluster::kPeerEncryption
+  bool requires_tls = false;  ///< settings::kPeerEncryption, for the time before the database is open
 
   std::vector<std::string> peer_urls{};  ///< at its last start with --join
 
@@ -112,8 +112,5 @@ struct Record {
 /// Under the same one, the cluster stays, the history stays unless it was forced, only the listed changes of
 /// stage happen, and no bound falls unless a repair has heard of all that exists.
 void CheckStep(const Record& before, const Record& after);
-
-/// Whether each of them speaks TLS by the join secret.
-bool AllEncrypt(const std::vector<cluster::Member>& members);
 
 }  // namespace kvorum::bootstrap

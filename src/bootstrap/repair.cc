@@ -139,7 +139,8 @@ class Repairer {
       record.cluster = known_.cluster;
       record.history = known_.history;
       record.peers = PeersIn(known_, *health);
-      if (AllEncrypt({health->members.begin(), health->members.end()})) record.requires_tls = true;
+      if (cluster::AllHave({health->members.begin(), health->members.end()}, cluster::kPeerEncryption))
+        record.requires_tls = true;
       record.repair = repair_;
     });
   }

@@ -20,8 +20,7 @@ inline constexpr std::string_view kLeaseCountdown = "lease-countdown";
 inline constexpr std::string_view kOwnPromotion = "own-promotion";
 /// Was started with --join. While all members were, the leader changes the membership by itself.
 inline constexpr std::string_view kAutopilot = "autopilot";
-/// Has a join secret and no certificate, and speaks TLS by that secret. While all members do, they speak
-/// nothing else.
+/// Has a join secret and no certificate, and speaks TLS by that secret. See settings::kPeerEncryption.
 /// It is only announced, and not among the known ones: release 0.2 would stop at an entry that switches it
 /// on.
 inline constexpr std::string_view kPeerEncryption = "peer-encryption";

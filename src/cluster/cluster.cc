@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "boost/json/parse.hpp"
 #include "cluster/members_json.h"
+#include "cluster/stored_settings.h"
 #include "fmt/format.h"
 
 namespace kvorum::cluster {
@@ -20,7 +21,6 @@ constexpr std::string_view kDowngradeKey = "downgrade";
 constexpr std::string_view kAbilitiesKey = "kvorumAbilities";
 constexpr std::string_view kRemovedValue = "removed";
 constexpr std::string_view kReplacedValue = "replaced";
-constexpr std::string_view kPausedKey = "kvorumPaused";
 
 std::optional<uint64_t> ParseId(std::string_view text) {
   uint64_t id = 0;
@@ -55,6 +55,13 @@ absl::StatusOr<Downgrade> DowngradeFromJson(std::string_view text) {
 }  // namespace
 
 std::string IdText(uint64_t id) { return fmt::format("{:x}", id); }
+
+bool AllHave(const std::vector<Member>& members, std::string_view ability) {
+  const auto has = [ability](const Member& one) { return one.abilities.contains(ability); };
+  return std::ranges::any_of(members, has) && std::ranges::all_of(members, [&](const Member& one) {
+           return has(one) || (one.abilities.empty() && one.client_urls.empty());
+         });
+}
 
 absl::Status Cluster::Load() {
   std::map<MemberId, Member> members;
@@ -101,22 +108,16 @@ absl::Status Cluster::Load() {
   }
   // A release without abilities that ran on this database has left the record as it was, but not its own.
   for (const auto& [id, member] : members) abilities.in_use = Common(abilities.in_use, member.abilities);
-  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> paused,
-                          view->Get(Bucket::kCluster, kPausedKey));
-  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> voters,
-                          view->Get(Bucket::kCluster, kVotersKey));
+  KVORUM_ASSIGN_OR_RETURN(settings::Settings settings, ReadSettings(*view, id_));
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> history_text,
                           view->Get(Bucket::kCluster, kHistoryKey));
   const std::optional<identity::HistoryId> history =
       history_text ? identity::ParseHistoryId(*history_text) : identity::HistoryId();
   if (!history) return absl::DataLossError("the history ID cannot be read");
-  const std::string own = IdText(id_.value()) + ":";
 
   absl::MutexLock lock(&mutex_);
-  is_paused_.store(paused.has_value());
-  wanted_voters_.store(voters && voters->starts_with(own)
-                           ? static_cast<uint32_t>(ParseId(voters->substr(own.size())).value_or(0))
-                           : 0);
+  is_paused_.store(settings.Number(settings::kPaused) != 0);
+  settings_ = std::move(settings);
   history_ = *history;
   replaced_ = std::move(replaced);
   abilities_ = std::move(abilities);
@@ -250,21 +251,29 @@ void Cluster::SetVersion(std::string version, Persist persist) {
   NoteVersionChange();
 }
 
-void Cluster::SetWantedVoters(uint32_t voters) {
-  backend_->Put(Bucket::kCluster, kVotersKey, Bytes::Copy(IdText(id_.value()) + ":" + IdText(voters)));
-  wanted_voters_.store(voters);
+void Cluster::SetSettings(settings::Settings settings) {
+  WriteSettings(*backend_, id_, settings);
+  // A member that ran etcd has skipped what the others published then. Startup reads these records.
+  if (settings.Number(settings::kPeerEncryption) != 0) {
+    for (Member& member : members()) {
+      if (!member.client_urls.empty() && member.abilities.emplace(kPeerEncryption).second)
+        AddMember(member, Persist::kYes);
+    }
+  }
+  absl::MutexLock lock(&mutex_);
+  is_paused_.store(settings.Number(settings::kPaused) != 0);
+  settings_ = std::move(settings);
+}
+
+settings::Settings Cluster::settings() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return settings_;
 }
 
 void Cluster::SetHistory(identity::HistoryId history) {
   backend_->Put(Bucket::kCluster, kHistoryKey, Bytes::Copy(identity::Encode(history)));
   absl::MutexLock lock(&mutex_);
   history_ = std::move(history);
-}
-
-void Cluster::SetPaused(bool is_paused) {
-  is_paused ? backend_->Put(Bucket::kCluster, kPausedKey, Bytes::Copy("true"))
-            : backend_->Delete(Bucket::kCluster, kPausedKey);
-  is_paused_.store(is_paused);
 }
 
 void Cluster::SetDowngrade(Downgrade downgrade, Persist persist) {

@@ -17,6 +17,7 @@
 #include "cluster/abilities.h"
 #include "identity/history_id.h"
 #include "raft/types.h"
+#include "settings/settings.h"
 
 namespace kvorum::cluster {
 
@@ -40,6 +41,9 @@ struct Member {
   bool votes() const { return role == Role::kVoter; }
   bool operator==(const Member&) const = default;
 };
+
+/// Whether every member has published this capability. A member that has never run is not counted.
+bool AllHave(const std::vector<Member>& members, std::string_view ability);
 
 /// The first 8 bytes, big-endian, of the SHA-1 over the sorted peer URLs, the cluster token, and, for members
 /// added at run time, the time as decimal Unix seconds (docs/reference/apply.md, "Member ids").
@@ -93,6 +97,8 @@ struct Roster {
 std::string ToJson(const raft::ConfState& state);
 absl::StatusOr<raft::ConfState> ConfStateFromJson(std::string_view json);
 
+/// In the cluster bucket: see settings::Encode.
+inline constexpr std::string_view kSettingsKey = "kvorumSettings";
 /// In the cluster bucket: "CLUSTER:NUMBER" in hexadecimal, so that a restored cluster does not inherit it.
 inline constexpr std::string_view kVotersKey = "kvorumVoters";
 
@@ -135,8 +141,7 @@ class Cluster {
   /// on, unless a member was announced since.
   void UseAbilities(const Abilities& abilities, uint64_t found_at);
   void SetVersion(std::string version, Persist persist);
-  void SetPaused(bool is_paused);
-  void SetWantedVoters(uint32_t voters);
+  void SetSettings(settings::Settings settings);
   void SetHistory(identity::HistoryId history);
   void SetDowngrade(Downgrade downgrade, Persist persist);
   /// Puts what came with a snapshot in the place of members, removed members and, where it says one, version;
@@ -155,10 +160,9 @@ class Cluster {
   std::optional<Member> Find(MemberId id) const;
   bool IsRemoved(MemberId id) const;
   bool IsReplaced(MemberId id) const;
-  /// Whether the operator has stopped the automatic steps.
+  settings::Settings settings() const;
+  /// settings::kPaused, without a lock.
   bool is_paused() const { return is_paused_.load(); }
-  /// As health::Profile::voters; 0 until a leader of this cluster has said it.
-  uint32_t wanted_voters() const { return wanted_voters_.load(); }
   /// Without a lock: asked for each request.
   Role local_role() const { return local_role_.load(std::memory_order_acquire); }
   /// "3.7.0"; empty until it is decided.
@@ -194,7 +198,6 @@ class Cluster {
   std::atomic<uint64_t> version_changes_{0};
   std::atomic<uint64_t> changes_{0};
   std::atomic<bool> is_paused_{false};
-  std::atomic<uint32_t> wanted_voters_{0};
 
   mutable absl::Mutex mutex_;
   std::map<MemberId, Member> members_ ABSL_GUARDED_BY(mutex_);
@@ -203,6 +206,7 @@ class Cluster {
   std::string version_ ABSL_GUARDED_BY(mutex_);
   Downgrade downgrade_ ABSL_GUARDED_BY(mutex_);
   AbilityState abilities_ ABSL_GUARDED_BY(mutex_);
+  settings::Settings settings_ ABSL_GUARDED_BY(mutex_);
   identity::HistoryId history_ ABSL_GUARDED_BY(mutex_);
 };
 

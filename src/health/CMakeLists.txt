@@ -2,13 +2,20 @@
 kvorum_library(health COLD
   SRCS
     cluster_health.cc
+    cluster_settings.cc
     health_poller.cc
+    member_problems.cc
+    problems.cc
     report_format.cc
     risks.cc
+    samples.cc
     summary.cc
     verdicts.cc
-  USES base identity
+    vitals.cc
+  USES base identity settings
   LIBS kvorum_proto
   TESTS
     cluster_health_test.cc
-    health_poller_test.cc)
+    cluster_settings_test.cc
+    health_poller_test.cc
+    problems_test.cc)

@@ -12,7 +12,9 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "cluster/cluster.h"
+#include "health/vitals.h"
 #include "identity/history_id.h"
+#include "settings/settings.h"
 
 namespace kvorum::health {
 
@@ -88,12 +90,13 @@ struct Profile {
   uint32_t leader_priority = 1;  ///< 0: an arbiter
   bool is_replica = false;
   uint32_t voters = 0;  ///< the number of voters that the member asks for; 0 without --join
-  static constexpr uint32_t kAsManyAsFit = UINT32_MAX;
+  static constexpr uint32_t kAsManyAsFit = settings::kAsManyAsFit;
   static constexpr uint32_t kDefaultVoters = 3;
   bool maintains_space = false;
   bool are_voters_given = false;
-  bool has_retention = false;  ///< --auto-compaction-retention is set
-  /// Releases up to 0.2 report neither `has_retention` nor Report::unreached, and their compaction ignores
+  int64_t retention = 0;    ///< --auto-compaction-retention, as settings::kRetention
+  int64_t quota_bytes = 0;  ///< --quota-backend-bytes; 0 from releases up to 0.3, which ignore the settings
+  /// Releases up to 0.2 report neither `retention` nor Report::unreached, and their compaction ignores
   /// history holds.
   bool is_after_0_2 = false;
 
@@ -118,7 +121,7 @@ struct Report {
   uint64_t applied_index = 0;
   int64_t database_bytes = 0;
   int64_t database_bytes_in_use = 0;
-  int64_t quota_bytes = 0;
+  int64_t quota_bytes = 0;  ///< the quota that the member enforces
   WallTime started{};
   /// Earlier releases report neither this field nor the following ones.
   std::optional<LogReach> log;
@@ -133,8 +136,7 @@ struct Report {
   std::vector<std::string> activities{};
   /// Only from the leader, which includes itself. A member is missing while it is too early to judge.
   std::map<MemberId, Progress> followers{};
-  std::optional<int64_t> free_disk_bytes{};
-  int64_t wal_growth_bytes = 0;  ///< how much the WAL may still grow on the same disk
+  Disks disks{};
   int64_t compact_revision = 0;
   std::optional<WallTime> history_from{};
   bool awaits_vote = false;  ///< the member may be needed as a voter, and is not ready until promoted
@@ -146,12 +148,17 @@ struct Report {
   std::optional<identity::HistoryId> history{};  ///< missing from releases up to 0.3
   std::vector<std::string> conflicts{};          ///< see maintenance::ConflictReporter
   std::string data_summary{};  ///< only in answers to other members; see member::DescribeData
+  settings::Settings settings{};
+  std::optional<Vitals> vitals{};
+  bool makes_room = false;  ///< only from the leader: its compactions can keep the database within the quota
 
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
   /// Room for a second database, whose file can be twice the size of the bytes in use.
   int64_t database_copy_bytes() const { return 2 * database_bytes_in_use; }
-  /// The free space that the member needs (docs/checklist.md, "Free disk space").
-  int64_t needed_disk_bytes() const { return database_copy_bytes() + wal_growth_bytes; }
+  /// The free space that the data directory needs (docs/checklist.md, "Free disk space").
+  int64_t needed_disk_bytes() const {
+    return database_copy_bytes() + (disks.wal_free_bytes ? 0 : disks.wal_growth_bytes);
+  }
   bool is_sick() const { return !stall.Why().empty() || (log && log->is_refilling); }
 };
 
@@ -208,8 +215,7 @@ struct ClusterHealth {
   std::string version;  ///< empty until it is decided
   cluster::Downgrade downgrade;
   cluster::Abilities abilities_in_use;
-  bool is_paused = false;
-  uint32_t wanted_voters = 0;  ///< as recorded in the Raft log; 0 if not recorded yet
+  settings::Settings settings;  ///< as in the observer's Raft log; see also cluster_settings.h
 
   /// The observer, if it is a member. A member that has just joined is not in `members` yet.
   struct Local {
@@ -232,6 +238,9 @@ struct ClusterHealth {
   size_t quorum() const { return Majority(voters()); }
   bool IsQuorum(Predicate which) const { return CountVoters(which) >= quorum(); }
   bool runs_itself() const { return abilities_in_use.contains(cluster::kAutopilot); }
+  bool is_paused() const { return settings.Number(settings::kPaused) != 0; }
+  /// As Profile::voters; 0 until a leader has recorded the number.
+  uint32_t wanted_voters() const { return static_cast<uint32_t>(settings.Number(settings::kVoters)); }
   /// The leader named by the report with the highest term. Null if there is none, or if it has stepped down.
   const MemberHealth* leader() const;
   /// Like MemberHealth::is_well, with one more condition if the leader reports no progress for the member:

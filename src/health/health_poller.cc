@@ -41,8 +41,9 @@ ClusterHealth HealthPoller::Current() const {
     if (health.local.leading_for && !text.empty()) own.activities.push_back(text);
   }
   own.conflicts = conflicts_;
-  own.free_disk_bytes = free_disk_bytes_;
-  own.wal_growth_bytes = wal_growth_bytes_;
+  own.disks = disks_;
+  own.vitals = vitals_;
+  own.makes_room = health.local.leading_for && makes_room_.load();
   own.profile.is_after_0_2 = true;
   for (const MemberHealth& one : health.members) {
     if (!one.answers && !one.is_outdated && !one.connected_for) own.unreached.push_back(one.id);
@@ -173,10 +174,14 @@ void HealthPoller::SetConflicts(std::vector<std::string> conflicts) {
   conflicts_ = std::move(conflicts);
 }
 
-void HealthPoller::SetFreeDisk(int64_t bytes, int64_t wal_growth_bytes) {
+void HealthPoller::SetDisks(const Disks& disks) {
   absl::MutexLock lock(&mutex_);
-  free_disk_bytes_ = bytes;
-  wal_growth_bytes_ = wal_growth_bytes;
+  disks_ = disks;
+}
+
+void HealthPoller::SetVitals(Vitals vitals) {
+  absl::MutexLock lock(&mutex_);
+  vitals_ = std::move(vitals);
 }
 
 void HealthPoller::Start() {

@@ -61,7 +61,9 @@ class HealthPoller {
   enum class Topic : uint8_t { kMembers, kSpace };
   void SetActivity(Topic topic, std::string text);
   void SetConflicts(std::vector<std::string> conflicts);
-  void SetFreeDisk(int64_t bytes, int64_t wal_growth_bytes);
+  void SetDisks(const Disks& disks);
+  void SetVitals(Vitals vitals);
+  void SetMakesRoom(bool makes_room) { makes_room_.store(makes_room); }
 
  private:
   struct Question {
@@ -97,6 +99,7 @@ class HealthPoller {
   std::function<void()> listener_;
   std::atomic<bool> running_{false};
   std::atomic<bool> wanted_soon_{false};
+  std::atomic<bool> makes_room_{false};
   std::atomic<uint64_t> answer_count_{0};
 
   mutable absl::Mutex mutex_;
@@ -105,8 +108,8 @@ class HealthPoller {
   std::map<MemberId, Note> notes_ ABSL_GUARDED_BY(mutex_);
   std::map<Topic, std::string> activities_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> conflicts_ ABSL_GUARDED_BY(mutex_);
-  std::optional<int64_t> free_disk_bytes_ ABSL_GUARDED_BY(mutex_);
-  int64_t wal_growth_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  Disks disks_ ABSL_GUARDED_BY(mutex_);
+  std::optional<Vitals> vitals_ ABSL_GUARDED_BY(mutex_);
   mutable bool has_been_ready_ ABSL_GUARDED_BY(mutex_) = false;
 
   // Owned by the executor.

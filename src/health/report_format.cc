@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/utf8.h"
+#include "health/problems.h"
 #include "health/summary.h"
 
 namespace kvorum::health {
@@ -57,6 +58,57 @@ Integrity Decode(const kvorumpb::Integrity& encoded) {
           .is_doomed = encoded.is_doomed()};
 }
 
+void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
+  encoded.set_mean_sync(vitals.mean_sync);
+  encoded.set_p99_sync(vitals.p99_sync);
+  encoded.set_mean_commit(vitals.mean_commit);
+  encoded.set_refused_requests(vitals.refused_requests);
+  encoded.set_open_files(vitals.open_files);
+  encoded.set_max_files(vitals.max_files);
+  encoded.set_awaits_repair(vitals.awaits_repair);
+  encoded.set_is_v2_open(vitals.is_v2_open);
+  encoded.set_compresses(vitals.compresses);
+  encoded.set_is_archive_failing(vitals.is_archive_failing);
+  encoded.set_archive_lag(vitals.archive_lag);
+  for (const auto& [kind, seconds_left] : vitals.certificates) {
+    kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
+    added.set_kind(kind);
+    added.set_seconds_left(seconds_left);
+  }
+}
+
+Vitals Decode(const kvorumpb::Vitals& encoded) {
+  Vitals vitals{.mean_sync = encoded.mean_sync(),
+                .p99_sync = encoded.p99_sync(),
+                .mean_commit = encoded.mean_commit(),
+                .refused_requests = encoded.refused_requests(),
+                .open_files = encoded.open_files(),
+                .max_files = encoded.max_files(),
+                .awaits_repair = encoded.awaits_repair(),
+                .is_v2_open = encoded.is_v2_open(),
+                .compresses = encoded.compresses(),
+                .is_archive_failing = encoded.is_archive_failing(),
+                .archive_lag = encoded.archive_lag()};
+  for (const auto& one : encoded.certificates()) vitals.certificates[one.kind()] = one.seconds_left();
+  return vitals;
+}
+
+void Encode(const Disks& disks, kvorumpb::MemberReport& encoded) {
+  if (!disks.free_bytes) return;
+  encoded.mutable_disk()->set_free_bytes(*disks.free_bytes);
+  if (disks.wal_free_bytes) encoded.mutable_wal_disk()->set_free_bytes(*disks.wal_free_bytes);
+  (disks.wal_free_bytes ? encoded.mutable_wal_disk() : encoded.mutable_disk())
+      ->set_wal_growth_bytes(disks.wal_growth_bytes);
+}
+
+Disks DisksOf(const kvorumpb::MemberReport& encoded) {
+  if (!encoded.has_disk()) return {};
+  if (!encoded.has_wal_disk())
+    return {encoded.disk().free_bytes(), std::nullopt, encoded.disk().wal_growth_bytes()};
+  return {encoded.disk().free_bytes(), encoded.wal_disk().free_bytes(),
+          encoded.wal_disk().wal_growth_bytes()};
+}
+
 kvorumpb::Progress Encode(MemberId id, const Progress& progress) {
   kvorumpb::Progress encoded;
   encoded.set_id(id.value());
@@ -83,7 +135,9 @@ void AddReport(const kvorumpb::MemberReport& encoded, MemberHealth& member) {
   if (encoded.has_profile()) member.last_profile = DecodeProfile(encoded.profile());
   if (encoded.has_progress()) member.progress = Decode(encoded.progress());
   if (!encoded.version().empty() || !encoded.api_version().empty())
-    member.versions = Versions{.server = encoded.api_version(), .kvorum = encoded.version()};
+    member.versions = Versions{.server = encoded.api_version(),
+                               .kvorum = encoded.version(),
+                               .abilities = {encoded.abilities().begin(), encoded.abilities().end()}};
 }
 
 }  // namespace
@@ -97,7 +151,9 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_voters(profile.voters);
   encoded.set_maintains_space(profile.maintains_space);
   encoded.set_are_voters_given(profile.are_voters_given);
-  encoded.set_has_retention(profile.has_retention);
+  encoded.set_has_retention(profile.retention != 0);
+  encoded.set_retention(profile.retention);
+  encoded.set_quota_bytes(profile.quota_bytes);
   encoded.set_is_after_0_2(profile.is_after_0_2);
   return encoded;
 }
@@ -110,7 +166,9 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
           .voters = encoded.voters(),
           .maintains_space = encoded.maintains_space(),
           .are_voters_given = encoded.are_voters_given(),
-          .has_retention = encoded.has_retention(),
+          .retention = encoded.has_retention() && encoded.retention() == 0 ? settings::kUnknownRetention
+                                                                           : encoded.retention(),
+          .quota_bytes = encoded.quota_bytes(),
           .is_after_0_2 = encoded.is_after_0_2()};
 }
 
@@ -147,10 +205,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   encoded.set_is_defragmenting(report.is_defragmenting);
   for (const std::string& activity : report.activities) encoded.add_activities(ToUtf8(activity));
   for (const auto& [id, progress] : report.followers) *encoded.add_followers() = Encode(id, progress);
-  if (report.free_disk_bytes) {
-    encoded.mutable_disk()->set_free_bytes(*report.free_disk_bytes);
-    encoded.mutable_disk()->set_wal_growth_bytes(report.wal_growth_bytes);
-  }
+  Encode(report.disks, encoded);
   encoded.set_compact_revision(report.compact_revision);
   if (report.history_from) encoded.set_history_from_unix_seconds(UnixSeconds(*report.history_from));
   encoded.set_awaits_vote(report.awaits_vote);
@@ -165,6 +220,9 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   if (report.history) encoded.set_history(identity::Encode(*report.history));
   for (const std::string& conflict : report.conflicts) encoded.add_conflicts(ToUtf8(conflict));
   encoded.set_data_summary(ToUtf8(report.data_summary));
+  encoded.set_settings(settings::Encode(report.settings));
+  if (report.vitals) Encode(*report.vitals, *encoded.mutable_vitals());
+  encoded.set_makes_room(report.makes_room);
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
   repair.set_count(report.repair.count);
@@ -207,8 +265,7 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .is_defragmenting = encoded.is_defragmenting(),
           .activities = {encoded.activities().begin(), encoded.activities().end()},
           .followers = std::move(followers),
-          .free_disk_bytes = encoded.has_disk() ? std::optional(encoded.disk().free_bytes()) : std::nullopt,
-          .wal_growth_bytes = encoded.disk().wal_growth_bytes(),
+          .disks = DisksOf(encoded),
           .compact_revision = encoded.compact_revision(),
           .history_from = history_from == 0 ? std::nullopt : std::optional(TimeOf(history_from)),
           .awaits_vote = encoded.awaits_vote(),
@@ -218,18 +275,33 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .integrity = Decode(encoded.integrity()),
           .history = identity::ParseHistoryId(encoded.history()),
           .conflicts = {encoded.conflicts().begin(), encoded.conflicts().end()},
-          .data_summary = encoded.data_summary().substr(0, kMaxSummaryBytes)};
+          .data_summary = encoded.data_summary().substr(0, kMaxSummaryBytes),
+          .settings = settings::Decode(encoded.settings()).value_or(settings::Settings()),
+          .vitals = encoded.has_vitals() ? std::optional(Decode(encoded.vitals())) : std::nullopt,
+          .makes_room = encoded.makes_room()};
 }
 
 kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
   kvorumpb::MembersResponse view;
   view.set_quorum(static_cast<int32_t>(health.quorum()));
   view.set_failure_tolerance(health.FailureTolerance());
-  view.set_is_paused(health.is_paused);
+  view.set_is_paused(health.is_paused());
+  view.set_settings(settings::Encode(health.settings));
   view.set_runs_itself(health.runs_itself());
   view.set_service(std::string(NameOf(health.service())));
   view.set_summary(ToUtf8(Summary(health)));
-  for (const Alarm& alarm : health.alarms) view.add_alarms(alarm.name);
+  for (const Alarm& alarm : health.alarms) {
+    view.add_alarms(alarm.name);
+    view.add_alarm_members(alarm.member.value());
+  }
+  for (const Problem& problem : FindProblems(health)) {
+    kvorumpb::Problem& added = *view.add_problems();
+    added.set_code(std::string(NameOf(problem.code)));
+    added.set_severity(std::string(NameOf(problem.severity)));
+    added.set_member(problem.member.value());
+    added.set_what(ToUtf8(problem.what));
+    added.set_remedy(ToUtf8(problem.remedy));
+  }
   for (const MemberHealth& member : health.members) {
     kvorumpb::MemberReport& report = *view.add_members() = EncodeReport(member);
     report.clear_followers();
@@ -237,7 +309,9 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
     report.set_state(std::string(NameOf(StateOf(health, member))));
     if (member.progress) *report.mutable_progress() = Encode(member.id, *member.progress);
     report.set_is_waiting(member.is_waiting);
-    if (member.versions) report.set_api_version(ToUtf8(member.versions->server));
+    if (!member.versions) continue;
+    report.set_api_version(ToUtf8(member.versions->server));
+    for (const std::string& name : member.versions->abilities) report.add_abilities(ToUtf8(name));
   }
   return view;
 }
@@ -247,8 +321,12 @@ ClusterHealth DecodeView(const kvorumpb::MembersResponse& view,
   ClusterHealth health;
   health.local.id = MemberId(list.header().member_id());
   health.local.report.cluster = ClusterId(list.header().cluster_id());
-  health.is_paused = view.is_paused();
-  for (const std::string& name : view.alarms()) health.alarms.push_back({.name = name});
+  health.settings = settings::Decode(view.settings()).value_or(settings::Settings());
+  if (view.is_paused()) health.settings.Set(settings::kPaused, {.number = 1, .is_by_command = true});
+  for (int i = 0; i < view.alarms_size(); ++i) {
+    const MemberId member(i < view.alarm_members_size() ? view.alarm_members(i) : 0);
+    health.alarms.push_back({.member = member, .name = view.alarms(i)});
+  }
   if (view.runs_itself()) health.abilities_in_use.emplace(cluster::kAutopilot);
   for (const etcdserverpb::Member& listed : list.members()) {
     MemberHealth& member = health.members.emplace_back();
@@ -259,6 +337,7 @@ ClusterHealth DecodeView(const kvorumpb::MembersResponse& view,
     member.client_urls = {listed.clienturls().begin(), listed.clienturls().end()};
     const auto report = std::ranges::find(view.members(), listed.id(), &kvorumpb::MemberReport::id);
     if (report != view.members().end()) AddReport(*report, member);
+    if (member.id == health.local.id && member.report) health.local.report.profile = member.report->profile;
   }
   return health;
 }

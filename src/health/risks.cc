@@ -68,7 +68,7 @@ bool KeepsQuorumWithOneMore(const ClusterHealth& health, std::chrono::nanosecond
 std::optional<MemberId> StandInFor(const ClusterHealth& health, MemberId voter) {
   const MemberHealth* const leaver = health.Find(voter);
   const uint32_t wanted =
-      health.wanted_voters == 0 ? health.local.report.profile.voters : health.wanted_voters;
+      health.wanted_voters() == 0 ? health.local.report.profile.voters : health.wanted_voters();
   // An unhealthy voter only raises the quorum, so it is removed before a standby is promoted.
   if (!health.runs_itself() || leaver == nullptr || !leaver->votes() || !leaver->is_well() ||
       health.voters() > ClusterHealth::VotersFor(wanted, health.members.size() - 1) ||

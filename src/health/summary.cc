@@ -19,7 +19,7 @@ std::vector<std::string> Activities(const ClusterHealth& health) {
   for (const Alarm& alarm : health.alarms) {
     if (alarms.insert(alarm.name).second) doing.push_back(fmt::format("the {} alarm is active", alarm.name));
   }
-  if (health.is_paused) doing.emplace_back("autopilot is paused");
+  if (health.is_paused()) doing.emplace_back("autopilot is paused");
   if (const MemberHealth* const leader = health.leader(); leader->report)
     doing.insert(doing.end(), leader->report->activities.begin(), leader->report->activities.end());
   if (!doing.empty() || !health.runs_itself()) return doing;
@@ -126,6 +126,12 @@ std::string DetailOf(const ClusterHealth& health, const MemberHealth& member) {
                : "hash mismatch with another voter";
   }
   return member.report && member.report->awaits_vote ? "not ready until promoted to voter" : "";
+}
+
+std::string LabelIn(const ClusterHealth& health, const MemberHealth& member) {
+  const bool is_shared =
+      member.has_started() && std::ranges::count(health.members, member.name, &MemberHealth::name) > 1;
+  return is_shared ? fmt::format("{} ({:x})", member.name, member.id.value()) : member.label();
 }
 
 std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member) {

@@ -29,6 +29,8 @@ std::string_view NameOf(MemberState state);
 std::string_view Describe(MemberState state);
 /// Explains the member's state, or names another problem of the member. May be empty.
 std::string DetailOf(const ClusterHealth& health, const MemberHealth& member);
+/// MemberHealth::label, with the ID added if another member has the same name.
+std::string LabelIn(const ClusterHealth& health, const MemberHealth& member);
 /// "leader", "voter", "arbiter", "standby", "replica" or "learner".
 std::string_view RoleOf(const ClusterHealth& health, const MemberHealth& member);
 /// "Kvorum 0.2.0" or "etcd 3.7.1"; empty if the release is unknown.

@@ -2,10 +2,27 @@
 
 #include <algorithm>
 
+#include "health/problems.h"
+
 namespace kvorum::health {
 namespace {
 
-bool KnowsLeader(const ClusterHealth& health) { return health.local.report.leader != MemberId(0); }
+constexpr std::string_view kAwaitsVote =
+    "the cluster needs another voter, and this member has not been promoted yet";
+
+/// The local member's serving problems. The functions below only choose among them, and word them.
+class Own {
+ public:
+  explicit Own(const ClusterHealth& health)
+      : stall_(health.local.report.stall), problems_(FindServingProblems(health.local.report, "")) {}
+  bool Has(Code code) const { return Contains(problems_, code); }
+  std::string_view WhyHung() const { return Has(Code::kMemberHung) ? stall_.Why() : ""; }
+  std::string_view WhyStalled() const { return Has(Code::kMemberStalled) ? stall_.Why() : WhyHung(); }
+
+ private:
+  const Stall stall_;
+  const std::vector<Problem> problems_;
+};
 
 }  // namespace
 
@@ -14,35 +31,43 @@ std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string
   for (const Alarm& alarm : health.alarms) {
     if (!excluded_alarms.contains(alarm.name)) return "ALARM " + alarm.name;
   }
-  const std::string_view stuck = serializable ? WhyNotAlive(health) : health.local.report.stall.Why();
+  const Own own(health);
+  const std::string_view stuck = serializable ? own.WhyHung() : own.WhyStalled();
   if (!stuck.empty()) return "STALLED: " + std::string(stuck);
-  // Liveness probes use a serializable read. They must pass, because this member could not start again.
-  if (!serializable && health.local.report.integrity.is_doomed) return "DAMAGED: " + std::string(kDoomed);
-  if (!serializable && health.local.report.integrity.is_disputed)
-    return "DISPUTED: hash mismatch with another voter";
-  return serializable || KnowsLeader(health) ? "" : "RAFT NO LEADER";
+  // Liveness probes use a serializable read. They must pass, because a corrupt member could not start again.
+  if (serializable) return "";
+  if (own.Has(Code::kMemberCorrupt)) return "DAMAGED: " + std::string(kDoomed);
+  if (own.Has(Code::kHashMismatch)) return "DISPUTED: hash mismatch with another voter";
+  return own.Has(Code::kNoLeader) ? "RAFT NO LEADER" : "";
 }
 
-std::string_view WhyNotAlive(const ClusterHealth& health) {
-  const Stall& stall = health.local.report.stall;
-  return stall.degree == Stall::Degree::kHung ? stall.Why() : "";
-}
+std::string_view WhyNotAlive(const ClusterHealth& health) { return Own(health).WhyHung(); }
 
 std::string_view WhyCorrupt(const ClusterHealth& health) {
-  if (health.local.report.integrity.is_doomed) return kDoomed;
+  if (Own(health).Has(Code::kMemberCorrupt)) return kDoomed;
   const bool corrupt = std::ranges::count(health.alarms, "CORRUPT", &Alarm::name) > 0;
   return corrupt ? "alarm activated: CORRUPT" : "";
 }
 
 std::string_view WhyNoVoter(const ClusterHealth& health) {
-  if (health.local.report.awaits_vote)
-    return "the cluster needs another voter, and this member has not been promoted yet";
+  if (Own(health).Has(Code::kMemberNotVoting)) return kAwaitsVote;
   return health.local.serves ? "" : "not supported for learner";
 }
 
 std::string_view WhyNoLinearizableRead(const ClusterHealth& health) {
-  if (!KnowsLeader(health)) return "etcdserver: no leader";
-  return health.local.report.stall.Why();
+  const Own own(health);
+  return own.Has(Code::kNoLeader) ? "etcdserver: no leader" : own.WhyStalled();
+}
+
+std::string WhyNoHealthyEndpoint(const ClusterHealth& health) {
+  const Own own(health);
+  // kvorumctl 0.3 looks for the first words of these texts.
+  if (own.Has(Code::kMemberCorrupt)) return "kvorum: the member is damaged: " + std::string(kDoomed);
+  if (own.Has(Code::kHashMismatch)) return "kvorum: the member is disputed: hash mismatch with another voter";
+  if (const std::string_view why = own.WhyStalled(); !why.empty())
+    return "kvorum: the member is stalled: " + std::string(why);
+  return own.Has(Code::kMemberNotVoting) ? "kvorum: the member is not ready: " + std::string(kAwaitsVote)
+                                         : "";
 }
 
 bool MayBeNeededAsVoter(const ClusterHealth& health) {
@@ -62,7 +87,7 @@ bool MayBeNeededAsVoter(const ClusterHealth& health) {
     return !one.votes() && !one.profile().is_replica && is_there(one);
   };
   const size_t wanted =
-      ClusterHealth::VotersFor(health.wanted_voters == 0 ? own.voters : health.wanted_voters,
+      ClusterHealth::VotersFor(health.wanted_voters() == 0 ? own.voters : health.wanted_voters(),
                                std::ranges::count_if(health.members, is_there));
   return std::ranges::any_of(health.members, is_missing) ||
          health.MayGrow(wanted, std::ranges::count_if(health.members, is_standby));
@@ -83,8 +108,9 @@ std::string WhyNoPause(const ClusterHealth& health) {
 }
 
 std::string_view WhyNotServing(const ClusterHealth& health) {
-  if (const std::string_view stuck = health.local.report.stall.Why(); !stuck.empty()) return stuck;
-  return KnowsLeader(health) || health.local.is_electing ? "" : "no leader";
+  const Own own(health);
+  return own.Has(Code::kNoLeader) && !health.local.is_electing && own.WhyStalled().empty() ? "no leader"
+                                                                                           : own.WhyStalled();
 }
 
 }  // namespace kvorum::health

@@ -9,7 +9,8 @@
 namespace kvorum::health {
 
 // Whether clients should use the local member, as far as that is known without a read. Each Why function
-// returns the reason against, in the wording of its protocol, or an empty string if there is none.
+// returns the problem (FindServingProblems) in the wording of its protocol, or an empty string if there is
+// none.
 
 /// For /health. A serializable probe needs no leader.
 std::string WhyUnhealthy(const ClusterHealth& health, const std::set<std::string>& excluded_alarms,
@@ -22,6 +23,9 @@ std::string_view WhyNotAlive(const ClusterHealth& health);
 std::string_view WhyCorrupt(const ClusterHealth& health);
 std::string_view WhyNoVoter(const ClusterHealth& health);
 std::string_view WhyNoLinearizableRead(const ClusterHealth& health);
+
+/// For `endpoint health`, which gets this text from the Status and the Alarm call.
+std::string WhyNoHealthyEndpoint(const ClusterHealth& health);
 
 /// Whether the local member is a standby under autopilot, in a cluster that may be short of a healthy voter.
 bool MayBeNeededAsVoter(const ClusterHealth& health);

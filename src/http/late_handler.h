@@ -1,10 +1,12 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/synchronization/mutex.h"
 #include "http/handler.h"
@@ -27,6 +29,8 @@ class LateHandler final : public Handler {
     }
     if (set) {
       writer.ReplyError(404, "404 page not found");
+    } else if (Handler* const early = EarlyTarget(request.path)) {
+      return early->Start(request, writer);
     } else {
       const absl::MutexLock lock(&mutex_);
       if (request.path == page_path_ && !page_.empty()) {
@@ -50,12 +54,25 @@ class LateHandler final : public Handler {
     page_path_ = page_path;
     page_ = std::move(page);
   }
+  /// Until Set, `target` answers these paths.
+  void ServeEarly(Handler* target, std::vector<std::string> paths) {
+    const absl::MutexLock lock(&mutex_);
+    early_ = target;
+    early_paths_ = std::move(paths);
+  }
 
  private:
+  Handler* EarlyTarget(std::string_view path) {
+    const absl::MutexLock lock(&mutex_);
+    return std::ranges::count(early_paths_, path) > 0 ? early_ : nullptr;
+  }
+
   absl::Mutex mutex_;
   std::string excuse_ ABSL_GUARDED_BY(mutex_) = "the member is starting";
   std::string page_path_ ABSL_GUARDED_BY(mutex_);
   std::string page_ ABSL_GUARDED_BY(mutex_);
+  Handler* early_ ABSL_GUARDED_BY(mutex_) = nullptr;
+  std::vector<std::string> early_paths_ ABSL_GUARDED_BY(mutex_);
   std::string door_path_;
   Handler* door_ = nullptr;
   bool door_stays_ = false;

@@ -56,16 +56,9 @@ void Actions::EndDowngrade(const cluster::Version& target, Done done) {
                               });
 }
 
-void Actions::UseAbilities(const apply::AbilitySwitch& change, Done done) {
-  member_.writes().ProposeOwn({RequestKind::kLeaseCheckpoint, apply::EncodeAbilitySwitch(change)},
-                              Leader::kThisMember,
-                              [done = std::move(done)](const apply::Result&) mutable { done(); });
-}
-
-void Actions::SetHistory(const identity::HistoryId& history, Done done) {
-  member_.writes().ProposeOwn({RequestKind::kLeaseCheckpoint, apply::EncodeHistory(history)},
-                              Leader::kThisMember,
-                              [done = std::move(done)](const apply::Result&) mutable { done(); });
+void Actions::Command(const apply::Control& control, Done done) {
+  member_.writes().ProposeControl(control, Leader::kThisMember,
+                                  [done = std::move(done)](const apply::Result&) mutable { done(); });
 }
 
 void Actions::Compact(int64_t revision, const Retention& retention,

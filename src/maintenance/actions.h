@@ -20,8 +20,8 @@ class Actions {
 
   void SetVersion(const VersionChange& change, Done done);
   void EndDowngrade(const cluster::Version& target, Done done);
-  void UseAbilities(const apply::AbilitySwitch& change, Done done);
-  void SetHistory(const identity::HistoryId& history, Done done);
+  /// Has no effect if this member is no longer the leader.
+  void Command(const apply::Control& control, Done done);
   /// `compacted` is also true if the revision had already been compacted by another request.
   void Compact(int64_t revision, const Retention& retention, absl::AnyInvocable<void(bool compacted)> done);
   /// Like the overload above, but logs nothing.

@@ -8,30 +8,36 @@ namespace kvorum::maintenance {
 namespace {
 
 constexpr std::chrono::nanoseconds kLongestInterval = std::chrono::hours(1);
-constexpr std::chrono::nanoseconds kShortestStep = std::chrono::milliseconds(1);
 constexpr int kStepsPerInterval = 10;
 
 }  // namespace
 
-AutoCompaction::AutoCompaction(const Retention& retention) : retention_(retention) {
-  if (by_age()) {
-    interval_ = std::min(retention.period, kLongestInterval);
-    step_ = std::max(interval_ / kStepsPerInterval, kShortestStep);
-    samples_kept_ = static_cast<size_t>(retention.period / step_) + 1;
-  } else if (retention.revisions != 0) {
-    step_ = retention.revisions_interval;
-  }
+std::chrono::nanoseconds AutoCompaction::interval() const {
+  return by_age() ? std::min(retention_.period, kLongestInterval) : std::chrono::nanoseconds(0);
 }
 
-void AutoCompaction::Sample(int64_t current_revision) {
-  samples_.push_back(current_revision);
-  if (samples_.size() > samples_kept_) samples_.pop_front();
+bool AutoCompaction::Sample(const Retention& retention, MonotonicTime now, int64_t current_revision) {
+  retention_ = retention;
+  if (!by_age() && retention.revisions == 0) return false;
+  const std::chrono::nanoseconds step =
+      by_age() ? interval() / kStepsPerInterval : retention.revisions_interval;
+  if (samples_.empty() ? !by_age() && now - started_ < step : now - samples_.back().time < step) return false;
+  samples_.push_back({now, current_revision});
+  while (samples_.size() > 1 && now - samples_[1].time >= retention.period) samples_.pop_front();
+  return true;
 }
 
 std::optional<int64_t> AutoCompaction::Decide(MonotonicTime now) const {
-  if (samples_.size() < samples_kept_ || (last_time_ && now - *last_time_ < interval_)) return std::nullopt;
-  int64_t revision = by_age() ? samples_.front() : samples_.back() - retention_.revisions;
-  if (IsPlanted(PlantedBug::kRetentionIgnored)) revision = samples_.back();
+  if (samples_.empty() || (last_time_ && now - *last_time_ < interval())) return std::nullopt;
+  int64_t revision = 0;
+  if (by_age()) {
+    const bool is_sampled = now - samples_.front().time >= retention_.period;
+    revision = is_sampled ? samples_.front().revision
+                          : std::min(stored_(retention_.period).value_or(0), samples_.front().revision);
+  } else if (retention_.revisions != 0) {
+    revision = samples_.back().revision - retention_.revisions;
+  }
+  if (IsPlanted(PlantedBug::kRetentionIgnored)) revision = samples_.back().revision;
   if (revision <= 0 || revision == last_revision_) return std::nullopt;
   return revision;
 }

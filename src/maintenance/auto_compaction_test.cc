@@ -12,13 +12,14 @@ using std::chrono::minutes;
 /// The revision that is compacted to, by the minute.
 using Compactions = std::map<int64_t, int64_t>;
 
+std::optional<int64_t> NoTimes(std::chrono::nanoseconds) { return std::nullopt; }
+
 /// The store is at revision 10 at first, and gains `per_minute`.
 Compactions CompactionsOf(const Retention& retention, int64_t per_minute, minutes duration) {
-  AutoCompaction policy(retention);
+  AutoCompaction policy({}, NoTimes);
   Compactions compactions;
-  policy.Sample(10);
-  for (auto passed = policy.step(); passed <= duration; passed += policy.step()) {
-    policy.Sample(10 + per_minute * (passed / minutes(1)));
+  for (minutes passed(0); passed <= duration; ++passed) {
+    if (!policy.Sample(retention, MonotonicTime(passed), 10 + per_minute * passed.count())) continue;
     const std::optional<int64_t> due = policy.Decide(MonotonicTime(passed));
     if (!due) continue;
     compactions[passed / minutes(1)] = *due;
@@ -46,11 +47,30 @@ TEST(AutoCompaction, KeepsWhatTheRetentionSays) {
   }
 }
 
-TEST(AutoCompaction, IsOffWithoutARetention) { EXPECT_EQ(AutoCompaction({}).step().count(), 0); }
+TEST(AutoCompaction, IsOffWithoutARetention) {
+  EXPECT_FALSE(AutoCompaction({}, NoTimes).Sample({}, MonotonicTime(hours(9)), 100));
+}
+
+TEST(AutoCompaction, GoesByTheStoredTimesUntilItHasRunForAPeriod) {
+  const Retention retention{.period = hours(720)};
+  AutoCompaction policy({}, [&](std::chrono::nanoseconds age) { return age == retention.period ? 40 : 0; });
+  ASSERT_TRUE(policy.Sample(retention, {}, 100));
+  EXPECT_EQ(policy.Decide({}), 40);
+  EXPECT_EQ(policy.Decide(MonotonicTime(retention.period)), 100);
+}
+
+TEST(AutoCompaction, ALongerRetentionTakesEffectAtOnce) {
+  AutoCompaction policy({}, NoTimes);
+  for (minutes passed(0); passed <= minutes(20); ++passed)
+    policy.Sample({.period = minutes(10)}, MonotonicTime(passed), 100 + passed.count());
+  EXPECT_EQ(policy.Decide(MonotonicTime(minutes(20))), 110);
+  policy.Sample({.period = hours(1)}, MonotonicTime(minutes(20)), 120);
+  EXPECT_EQ(policy.Decide(MonotonicTime(minutes(20))), std::nullopt);
+}
 
 TEST(AutoCompaction, StaysDueUntilItHasSucceeded) {
-  AutoCompaction policy({.revisions = 5});
-  policy.Sample(20);
+  AutoCompaction policy({}, NoTimes);
+  ASSERT_TRUE(policy.Sample({.revisions = 5}, MonotonicTime(minutes(5)), 20));
   EXPECT_EQ(policy.Decide({}), 15);
   EXPECT_EQ(policy.Decide({}), 15);
   policy.OnCompacted(15, {});

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "apply/ability_requests.h"
 #include "member/errors.h"
 
 namespace kvorum::maintenance {
@@ -56,14 +55,15 @@ void Autopilot::Run(Scheduler::Done done) {
 
 void Autopilot::Announce(const Step& step, uint64_t term, Scheduler::Done done) {
   const Intent intent{.kind = step.kind, .id = step.member.id, .term = term};
-  member_.writes().ProposeOwn({apply::RequestKind::kLeaseCheckpoint, ""}, member::Leader::kThisMember,
-                              [this, intent, done = std::move(done)](const apply::Result& result) mutable {
-                                if (!result.status.ok()) return done();
-                                executor_.Post([this, intent, done = std::move(done)]() mutable {
-                                  intent_.emplace(intent).written_at = executor_.clock().Now();
-                                  done();
-                                });
-                              });
+  member_.writes().ProposeControl(
+      {}, member::Leader::kThisMember,
+      [this, intent, done = std::move(done)](const apply::Result& result) mutable {
+        if (!result.status.ok()) return done();
+        executor_.Post([this, intent, done = std::move(done)]() mutable {
+          intent_.emplace(intent).written_at = executor_.clock().Now();
+          done();
+        });
+      });
 }
 
 void Autopilot::Carry(const Step& step, uint64_t decided_at, Scheduler::Done done) {
@@ -81,11 +81,6 @@ void Autopilot::Carry(const Step& step, uint64_t decided_at, Scheduler::Done don
       done();
     });
   };
-  if (step.kind == Step::Kind::kSetVoters) {
-    return member_.writes().ProposeOwn(
-        {apply::RequestKind::kLeaseCheckpoint, apply::EncodeVoters(step.voters)}, member::Leader::kThisMember,
-        [end = std::move(end)](const apply::Result& result) mutable { end(result.status); });
-  }
   if (step.kind == Step::Kind::kHandOver) {
     tracker_.Distrust(id);
     return member_.membership().MoveLeader(

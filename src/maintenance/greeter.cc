@@ -57,7 +57,7 @@ Greeting Greeter::Answer(const Greeting& other) {
       own.objection = found->second.why;
   }
   if (const std::string why = WhyManual(health); !why.empty()) own.objection = "autopilot is " + why;
-  if (health.is_paused) own.objection = "autopilot is paused";
+  if (health.is_paused()) own.objection = "autopilot is paused";
   if (own.members.size() >= kMaxMembers) own.objection = "the cluster has the maximum number of members";
   if (other.cluster == own.cluster) executor_.Post([this, other] { OnHint(other); });
   return own;

@@ -5,6 +5,7 @@
 
 #include "base/planted_bug.h"
 #include "base/version.h"
+#include "health/cluster_settings.h"
 #include "health/verdicts.h"
 #include "maintenance/policies.h"
 
@@ -26,12 +27,21 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       ports_(std::move(ports)),
       member_(*ports_.member),
       actions_(&member_, &ports_.executor->clock(), ports_.logger),
+      boot_time_(ports_.executor->clock().WallNow() - ports_.executor->clock().Now().time_since_epoch()),
       scheduler_(ports_.executor, [this] { return member_.status().is_leader; }),
       greeter_(ports_.greeter ? std::make_unique<Greeter>(*ports_.greeter, &member_, ports_.calls,
                                                           ports_.executor, ports_.logger)
                               : nullptr),
       autopilot_(&options_, &member_, greeter_.get(), &scheduler_, ports_.executor, ports_.logger),
-      compaction_(options.retention),
+      space_({.member = &member_,
+              .actions = &actions_,
+              .scheduler = &scheduler_,
+              .calls = ports_.calls,
+              .executor = ports_.executor,
+              .logger = ports_.logger,
+              .metrics = ports_.metrics,
+              .on_compact = ports_.on_compact}),
+      compaction_(ports_.executor->clock().Now(), std::bind_front(&Maintenance::StoredRevision, this)),
       serving_(ports_.logger, ports_.on_serving) {
   const std::chrono::nanoseconds election_timeout = member_.options().election_timeout;
   const auto task = [this](void (Maintenance::*run)(Done), Lane lane = Lane::kUpkeep) {
@@ -41,13 +51,16 @@ Maintenance::Maintenance(const Options& options, Ports ports)
   if (ports_.metrics != nullptr) metrics_.emplace(*ports_.metrics);
   member_.health().OnPolled(
       [this, steer, history = task(&Maintenance::KeepHistory), version = task(&Maintenance::KeepVersion),
-       abilities = task(&Maintenance::KeepAbilities), disarm = task(&Maintenance::DisarmRemoved)] {
+       abilities = task(&Maintenance::KeepAbilities), disarm = task(&Maintenance::DisarmRemoved),
+       settings = task(&Maintenance::KeepSettings)] {
         if (ports_.on_polled) ports_.on_polled();
+        space_.FollowSettings(health());
         history();
         BecomeReady();
         disarm();
         version();
         abilities();
+        settings();
         steer();
       });
   if (greeter_ != nullptr) {
@@ -56,33 +69,23 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       if (member_.status().is_leader) member_.health().PollSoon();
     });
   }
-  // This is needed even without --auto-maintenance, because most other voters may have that flag.
-  if (member_.options().quota_bytes > 0) {
-    space_.emplace(SpaceKeeper::Ports{.member = &member_,
-                                      .actions = &actions_,
-                                      .scheduler = &scheduler_,
-                                      .calls = ports_.calls,
-                                      .executor = ports_.executor,
-                                      .logger = ports_.logger,
-                                      .metrics = ports_.metrics,
-                                      .on_compact = ports_.on_compact});
-  }
   scheduler_.Every(election_timeout, [this] { conflicts_.Tick(); });
   scheduler_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
   scheduler_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
-  scheduler_.Every(compaction_.step(), [this, compact = task(&Maintenance::Compact)] {
-    compaction_.Sample(member_.current_revision());
-    compact();
-  });
-  scheduler_.Every(election_timeout / 4, [this, election_timeout, steer,
-                                          relieve = task(&Maintenance::Relieve, Lane::kRelief)] {
-    const health::ClusterHealth now = health();
-    UpdateServing(now);
-    if (metrics_) metrics_->Update(now);
-    if (space_) space_->Tick(now);
-    steer();
-    if (now.local.report.stall.time >= election_timeout || ShouldResign(now, election_timeout)) relieve();
-  });
+  scheduler_.Every(
+      election_timeout / 4, [this, election_timeout, steer, compact = task(&Maintenance::Compact),
+                             relieve = task(&Maintenance::Relieve, Lane::kRelief)] {
+        const health::ClusterHealth now = health();
+        UpdateServing(now);
+        if (metrics_) metrics_->Update(now);
+        space_.Tick(now);
+        if (const std::optional<int64_t> retention = health::SettingInForce(now, settings::kRetention);
+            retention && compaction_.Sample(options_.retention.With(*retention),
+                                            ports_.executor->clock().Now(), member_.current_revision()))
+          compact();
+        steer();
+        if (now.local.report.stall.time >= election_timeout || ShouldResign(now, election_timeout)) relieve();
+      });
 }
 
 // ---- Start and stop.
@@ -93,7 +96,6 @@ void Maintenance::Start(absl::AnyInvocable<void()> ready) {
 
 void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
   if (stopped_) return;
-  compaction_.Sample(member_.current_revision());
   scheduler_.Start();
   if (greeter_ != nullptr) greeter_->Start();
   member_.Start([this, alarms = InheritedAlarms(), ready = std::move(ready)]() mutable {
@@ -131,7 +133,9 @@ void Maintenance::BecomeReady() {
   // A new single-member cluster sets its version just after starting. Wait, so that no client sees it unset.
   if (member_.cluster().version().empty() && member_.cluster().members().size() == 1) return;
   ready_ = true;
-  UpdateServing(health());
+  const health::ClusterHealth now = health();
+  space_.FollowSettings(now);
+  UpdateServing(now);
   std::exchange(on_ready_, nullptr)();
 }
 
@@ -175,7 +179,7 @@ void Maintenance::KeepHistory(Done done) {
   if (unused_history_ == 0) unused_history_ = ports_.entropy() | 1;
   const std::optional<identity::HistoryId> history =
       DecideHistory(health(), member_.cluster().history(), unused_history_);
-  history ? actions_.SetHistory(*history, std::move(done)) : done();
+  history ? actions_.Command(*history, std::move(done)) : done();
 }
 
 void Maintenance::KeepVersion(Done done) {
@@ -197,7 +201,12 @@ void Maintenance::KeepAbilities(Done done) {
   const health::ClusterHealth now = health();
   const std::optional<apply::AbilitySwitch> change =
       HasOutdatedAnswer(now) ? std::nullopt : DecideAbilities(now);
-  change ? actions_.UseAbilities(*change, std::move(done)) : done();
+  change ? actions_.Command(*change, std::move(done)) : done();
+}
+
+void Maintenance::KeepSettings(Done done) {
+  const std::optional<settings::Settings> change = health::DecideSettings(health());
+  change ? actions_.Command(*change, std::move(done)) : done();
 }
 
 void Maintenance::EndDowngrade(Done done) {
@@ -221,22 +230,32 @@ void Maintenance::EndDowngrade(Done done) {
   });
 }
 
+std::optional<int64_t> Maintenance::StoredRevision(std::chrono::nanoseconds age) const {
+  if (member_.history() == nullptr) return std::nullopt;
+  const Clock& clock = ports_.executor->clock();
+  const WallTime now = std::min(clock.WallNow(), boot_time_ + clock.Now().time_since_epoch());
+  // The times have whole seconds, and the whole second must be old enough.
+  const std::chrono::seconds second = std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()) -
+                                      std::chrono::ceil<std::chrono::seconds>(age) - std::chrono::seconds(1);
+  const absl::StatusOr<int64_t> revision = member_.history()->RevisionAt(second.count(), /*is_alone=*/false);
+  return revision.ok() ? std::optional(*revision) : std::nullopt;
+}
+
 void Maintenance::Compact(Done done) {
-  // Compaction affects all members, so skip retention if most voters want, or may want, to compact by space.
-  if (space_ && ConsentToCompaction(health()) != Consent::kRefused) return done();
   std::optional<int64_t> due = compaction_.Decide(ports_.executor->clock().Now());
   if (const std::optional<int64_t> held = member_.database().held_revision(); held && due > held)
     due = *held > member_.database().compact_revision() ? held : std::nullopt;
-  if (!due) return done();
+  if (due <= member_.database().compact_revision()) return done();
   if (ports_.on_compact) ports_.on_compact(*due);
-  actions_.Compact(*due, options_.retention, [this, due, done = std::move(done)](bool compacted) mutable {
-    // After a failure, the next step tries again.
-    if (!compacted) return done();
-    ports_.executor->Post([this, due, done = std::move(done)]() mutable {
-      compaction_.OnCompacted(*due, ports_.executor->clock().Now());
-      done();
-    });
-  });
+  actions_.Compact(*due, compaction_.retention(),
+                   [this, due, done = std::move(done)](bool compacted) mutable {
+                     // After a failure, the next step tries again.
+                     if (!compacted) return done();
+                     ports_.executor->Post([this, due, done = std::move(done)]() mutable {
+                       compaction_.OnCompacted(*due, ports_.executor->clock().Now());
+                       done();
+                     });
+                   });
 }
 
 void Maintenance::DisarmRemoved(Done done) {

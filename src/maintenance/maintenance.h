@@ -62,6 +62,8 @@ class Maintenance {
   std::vector<health::Alarm> InheritedAlarms() const;
   void DisarmAll(std::vector<health::Alarm> alarms, Done done);
   void BecomeReady();
+  /// See AutoCompaction::StoredRevision.
+  std::optional<int64_t> StoredRevision(std::chrono::nanoseconds age) const;
   void UpdateServing(const health::ClusterHealth& now);
   health::ClusterHealth health() const { return member_.health().Current(); }
 
@@ -69,6 +71,7 @@ class Maintenance {
   void KeepHistory(Done done);
   void KeepVersion(Done done);
   void KeepAbilities(Done done);
+  void KeepSettings(Done done);
   void EndDowngrade(Done done);
   void Compact(Done done);
   void WarnOfReleases(Done done);
@@ -79,13 +82,15 @@ class Maintenance {
   const Ports ports_;
   member::Member& member_;
   Actions actions_;
+  /// The wall clock at monotonic time 0. A later jump of the wall clock must not erase history.
+  const WallTime boot_time_;
 
   // Owned by the executor.
   Scheduler scheduler_;
   const std::unique_ptr<Greeter> greeter_;  // null without --join
   Autopilot autopilot_;
   ConflictReporter conflicts_{&member_, ports_.calls, ports_.executor, ports_.logger};
-  std::optional<SpaceKeeper> space_;
+  SpaceKeeper space_;
   AutoCompaction compaction_;
   ServingStatus serving_;
   std::optional<HealthMetrics> metrics_;

@@ -122,6 +122,7 @@ TEST(Maintenance, ASingleMemberIsReadyOnlyWithItsVersion) {
 TEST(Maintenance, ANewLeaderCompactsByWhatItSawAsAFollower) {
   const Options options{.retention = {.period = seconds(20)}};
   Group group;
+  group.options().profile.retention = options.retention.Encode();
   group.set_starter(Maintained(&options));
   group.Begin(3, seconds(1));
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(group.Put(*group.Leader(), "k", seconds(1)));

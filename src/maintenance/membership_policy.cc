@@ -49,13 +49,12 @@ class MembershipPolicy {
     for (const MemberHealth& one : health_.members) {
       const bool has_failed = !WhyFailed(one).empty();
       there += has_failed ? 0 : 1;
-      wish_ = std::max(wish_, WishOf(one, has_failed));
       if (one.votes() && one.is_well() && !one.profile().is_replica) good_.push_back(&one);
       if (one.votes() && has_failed) failed_.push_back(&one);
       if (one.votes() || one.profile().is_replica || one.profile().voters == 0) continue;
       (TrackOf(one).steady >= now_.options.promote_after ? ready_ : coming_).push_back(&one);
     }
-    wanted_ = health::ClusterHealth::VotersFor(wish_, there);
+    wanted_ = health::ClusterHealth::VotersFor(health_.wanted_voters(), there);
   }
 
   Decision Decide() const {
@@ -66,8 +65,7 @@ class MembershipPolicy {
         return Take(Kind::kReaddress, {.id = one.id, .peer_urls = urls, .name = one.name},
                     fmt::format("its peer URL changed to {}", fmt::join(urls, ",")));
     }
-    if (health_.is_paused) return {};
-    if (wish_ != health_.wanted_voters) return {.step = Step{.kind = Kind::kSetVoters, .voters = wish_}};
+    if (health_.is_paused() || wanted_ == 0) return {};
     for (const auto rule : {&MembershipPolicy::Grow, &MembershipPolicy::Demote, &MembershipPolicy::Swap,
                             &MembershipPolicy::Remove, &MembershipPolicy::Admit}) {
       if (Decision decision = (this->*rule)();
@@ -80,14 +78,9 @@ class MembershipPolicy {
  private:
   const Track& TrackOf(const MemberHealth& one) const { return now_.tracks.at(one.id); }
 
-  /// The number of voters that `one` asks for; the highest request wins. A member that was not given
-  /// --voters, or has not reported yet, never asks for fewer than the current target.
-  uint32_t WishOf(const MemberHealth& one, bool has_failed) const {
-    const auto so_far =
-        health_.wanted_voters != 0 ? health_.wanted_voters : static_cast<uint32_t>(health_.voters());
-    const health::Profile& profile = one.profile();
-    if (profile.voters == 0) return one.votes() && !has_failed ? so_far : 0;
-    return profile.insists_on_voters() ? profile.voters : std::max(profile.voters, so_far);
+  /// The number of healthy voters that `one` cannot reach.
+  size_t CountApart(const MemberHealth& one) const {
+    return std::ranges::count_if(good_, [&](const MemberHealth* voter) { return one.IsApartFrom(*voter); });
   }
 
   /// Whether the member's machine lost its data directory and has rejoined as a new member.
@@ -128,11 +121,12 @@ class MembershipPolicy {
         worst = &one;
     }
     if (worst != nullptr) return DemoteOrHandOver(*worst, reason + ", and this voter is unhealthy");
-    worst = !failed_.empty() ? failed_.front()
-                             : *std::ranges::min_element(good_, {}, [this](const MemberHealth* one) {
-                                 return std::tuple(CostOf(good_, nullptr, one), one->id == health_.local.id,
-                                                   one->profile().leader_priority);
-                               });
+    worst = !failed_.empty()
+                ? failed_.front()
+                : *std::ranges::min_element(good_, {}, [this](const MemberHealth* one) {
+                    return std::tuple(-static_cast<int64_t>(CountApart(*one)), CostOf(good_, nullptr, one),
+                                      one->id == health_.local.id, one->profile().leader_priority);
+                  });
     return DemoteOrHandOver(*worst, reason);
   }
 
@@ -148,12 +142,14 @@ class MembershipPolicy {
   /// REQUIRES: at least one standby is ready
   const MemberHealth& BestStandby() const {
     return **std::ranges::min_element(ready_, {}, [this](const MemberHealth* one) {
-      return std::pair(CostOf(good_, one, nullptr), one->profile().leader_priority == 0);
+      return std::tuple(CountApart(*one), CostOf(good_, one, nullptr), one->profile().leader_priority == 0);
     });
   }
 
   Decision Grow() const {
     if (ready_.empty() || !health_.MayGrow(wanted_, ready_.size())) return {};
+    // After an odd number of voters the quorum grows, and the next leader could not count on this standby.
+    if (health_.voters() % 2 != 0 && CountApart(BestStandby()) > 0) return {};
     return Take(Kind::kPromote, BestStandby(),
                 fmt::format("the number of voters is {} and should be {}", health_.voters(), wanted_));
   }
@@ -169,6 +165,8 @@ class MembershipPolicy {
     if (voters < wanted_ || voters % 2 == 0 || good_.size() < voters) return {};
     const auto cost = CostOf(good_, nullptr, nullptr);
     for (const MemberHealth* standby : ready_) {
+      // This swap is optional, and must not lower the failure tolerance.
+      if (CountApart(*standby) > 0) continue;
       for (const MemberHealth* voter : good_) {
         const auto then = CostOf(good_, standby, voter);
         if (then < cost)
@@ -212,13 +210,14 @@ class MembershipPolicy {
                          one.label(), Seconds(now_.options.replace_after - *TrackOf(one).unwell));
     }
     if (health_.voters() >= wanted_) return "";
+    if (!ready_.empty() && CountApart(BestStandby()) > 0)
+      return fmt::format("waiting for {} to reach all voters", BestStandby().label());
     return fmt::format("waiting for {}: the cluster has {} of {} voters", standby, health_.voters(), wanted_);
   }
 
   const Situation& now_;
   const health::ClusterHealth& health_;
-  uint32_t wish_ = 1;  // the requested number of voters, encoded like health::Profile::voters
-  size_t wanted_ = 1;  // the resulting number of voters for this cluster
+  size_t wanted_ = 0;  // the number of voters; 0 until the leader has recorded the setting
   Members good_;       // voters
   Members failed_;     // voters
   Members ready_;      // standbys
@@ -228,11 +227,6 @@ class MembershipPolicy {
 }  // namespace
 
 std::string Describe(const Step& step) {
-  if (step.kind == Kind::kSetVoters) {
-    return fmt::format("setting the target number of voters: {}", step.voters == health::Profile::kAsManyAsFit
-                                                                      ? "as many as the cluster's size allows"
-                                                                      : fmt::to_string(step.voters));
-  }
   constexpr std::string_view kVerbs[] = {"admitting", "updating the address of",   "promoting", "demoting",
                                          "removing",  "transferring leadership to"};
   return fmt::format("{} {}: {}", kVerbs[static_cast<size_t>(step.kind)], MemberHealth{step.member}.label(),
@@ -285,7 +279,7 @@ std::optional<Step> DecideLeader(const Situation& situation) {
     if (one.votes() && !one.profile().is_replica && is_better && situation.tracks.at(one.id).steady >= quiet)
       best = &one;
   }
-  if (best == nullptr || health.is_paused) return std::nullopt;
+  if (best == nullptr || health.is_paused()) return std::nullopt;
   return Take(Kind::kHandOver, *best,
               fmt::format("its leader priority is {}, and the current leader's is {}",
                           best->profile().leader_priority, own))

@@ -25,11 +25,10 @@ inline constexpr size_t kMaxMembers = 64;
 inline constexpr int kForgetAfter = 12;
 
 struct Step {
-  enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kHandOver, kSetVoters };
+  enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kHandOver };
   Kind kind = Kind::kAdmit;
   cluster::Member member{};  ///< the member as it will be after the step
   std::string reason{};
-  uint32_t voters = 0;  ///< only for kSetVoters
 };
 /// Describes a step for the server log and for `status`: "promoting d: replaces c, which …".
 std::string Describe(const Step& step);

@@ -18,7 +18,7 @@ struct Steered {
     for (char& letter : plain) letter = letter == 'D' ? 'd' : letter == 'l' || letter == 'R' ? 'L' : letter;
     health = health::testing::Picture(plain);
     health.abilities_in_use = cluster::KnownAbilities();
-    health.wanted_voters = voters;
+    health.settings.Set(settings::kVoters, {.number = voters});
     for (size_t i = 0; i < letters.size(); ++i) {
       health::MemberHealth& one = health.members[i];
       one.peer_urls = {"http://" + one.name};
@@ -83,16 +83,19 @@ TEST(MembershipPolicy, Cases) {
     EXPECT_EQ(Steered(one.letters, one.voters, one.zones).Next(), one.next) << one.letters;
 }
 
-TEST(MembershipPolicy, KeepsTheVotersUnlessAllAskForFewer) {
-  Steered cluster("VVVVV", 3);
-  cluster.health.wanted_voters = 0;
-  EXPECT_EQ(cluster.Next(), "setting the target number of voters: 5");
-  cluster.health.wanted_voters = 5;
-  for (health::MemberHealth& one : cluster.health.members) {
-    EXPECT_EQ(cluster.Next(), "");
-    one.report->profile.are_voters_given = true;
-  }
-  EXPECT_EQ(cluster.Next(), "setting the target number of voters: 3");
+TEST(MembershipPolicy, AStandbyThatCannotReachAVoterTakesNoOptionalVote) {
+  const auto next = [](std::string_view letters, uint32_t voters, std::string_view zones) {
+    Steered cluster(letters, voters, zones);
+    std::vector<health::MemberHealth>& members = cluster.health.members;
+    for (size_t i = 3; i < members.size(); ++i) {
+      members[i].report->unreached.push_back(members[2].id);
+      members[2].report->unreached.push_back(members[i].id);
+    }
+    return cluster.Next();
+  };
+  EXPECT_EQ(next("VVVL", 3, "aabc"), "");
+  EXPECT_EQ(next("VVVLL", 5, ""), "waiting for m4 to reach all voters");
+  EXPECT_EQ(next("VVVV", 3, "aaab"), "demoting m3: the number of voters is 4 and should be 3");
 }
 
 TEST(MembershipPolicy, TheOnlyVoterRemovesNobody) {
@@ -107,7 +110,7 @@ TEST(MembershipPolicy, TheOnlyVoterRemovesNobody) {
 TEST(MembershipPolicy, APauseStopsAllButAddresses) {
   Steered cluster("VVDL", 3);
   cluster.applicants.push_back({.id = MemberId(9)});
-  cluster.health.is_paused = true;
+  cluster.health.settings.Set(settings::kPaused, {.number = 1});
   EXPECT_EQ(cluster.Next(), "");
   cluster.health.members[1].report->profile.peer_urls = {"http://new"};
   EXPECT_EQ(cluster.Next(), "updating the address of m2: its peer URL changed to http://new");
@@ -133,7 +136,6 @@ TEST(MembershipPolicy, StepsEndAndNeverLowerTheTolerance) {
       const std::optional<Step> step = DecideMembership(cluster.situation()).step;
       if (!step) break;
       ASSERT_LT(steps, 30) << letters << " " << zones;
-      ASSERT_NE(step->kind, Step::Kind::kSetVoters);
       const int before = cluster.health.FailureTolerance();
       health::MemberHealth& one = cluster.health.members[step->member.id.value() - 1];
       if (step->kind == Step::Kind::kHandOver) cluster.health.local.id = one.id;

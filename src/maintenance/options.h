@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 
@@ -10,11 +11,19 @@ struct Retention {
   std::chrono::nanoseconds period{0};
   int64_t revisions = 0;  ///< used if there is no period
   std::chrono::nanoseconds revisions_interval = std::chrono::minutes(5);
+
+  /// As settings::kRetention.
+  int64_t Encode() const { return period.count() > 0 ? period.count() : -std::max<int64_t>(revisions, 0); }
+  Retention With(int64_t setting) const {
+    return {.period = std::chrono::nanoseconds(std::max<int64_t>(setting, 0)),
+            .revisions = -std::clamp<int64_t>(setting, -INT64_MAX, 0),
+            .revisions_interval = revisions_interval};
+  }
 };
 
 /// An interval of 0 means never.
 struct Options {
-  Retention retention;
+  Retention retention;  ///< this member's flag, which health::Profile::retention reports
   /// How often the leader checks whether a downgrade has completed.
   std::chrono::nanoseconds downgrade_check_time = std::chrono::seconds(5);
 

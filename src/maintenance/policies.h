@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "absl/status/statusor.h"
-#include "apply/ability_requests.h"
+#include "apply/control_entry.h"
 #include "cluster/version.h"
 #include "health/cluster_health.h"
 #include "member/member_versions.h"

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "health/cluster_settings.h"
 
 namespace kvorum::maintenance {
 namespace {
@@ -25,29 +26,41 @@ SpaceKeeper::SpaceKeeper(const Ports& ports) : ports_(ports), member_(*ports.mem
                                            "Size of the live data, without history. Measured on the leader "
                                            "while at least half of the quota is in use; otherwise 0.");
   }
-  const health::Profile& own = member_.options().profile;
-  member_.database().StretchQuota(own.maintains_space && !own.has_retention);
+}
+
+void SpaceKeeper::FollowSettings(const health::ClusterHealth& health) {
+  member::Database& database = member_.database();
+  const int64_t flag = member_.options().quota_bytes;
+  const std::optional<int64_t> quota = health::SettingInForce(health, settings::kQuota);
+  const std::optional<int64_t> maintains = health::SettingInForce(health, settings::kAutoMaintenance);
+  const std::optional<int64_t> retention = health::SettingInForce(health, settings::kRetention);
+  // While a setting is unknown, nothing is compacted, and nothing is refused for lack of a compaction.
+  const bool is_ruled_out = maintains.value_or(member_.options().profile.maintains_space ? 1 : 0) == 0 ||
+                            retention.value_or(0) != 0 || database.IsCompactedByKubernetes();
+  space_.quota = quota.value_or(flag);
+  space_.may_compact = !is_ruled_out && quota && maintains && retention;
+  space_.is_paused = health.is_paused();
+  // Writes may cross the quota while compacting can make room.
+  database.SetQuota(health::FindMemberWithoutSettings(health) == nullptr ? space_.quota : flag,
+                    !is_ruled_out && space_.live < space_.quota);
 }
 
 void SpaceKeeper::Tick(const health::ClusterHealth& health) {
-  member::Database& database = member_.database();
-  const Consent consent =
-      database.IsCompactedByKubernetes() ? Consent::kRefused : ConsentToCompaction(health);
-  space_.may_compact = consent == Consent::kGiven;
-  space_.is_paused = health.is_paused;
-  if (health.local.leading_for && (member_.options().profile.maintains_space || space_.may_compact)) {
+  FollowSettings(health);
+  const health::MemberHealth* const self = health.Find(health.local.id);
+  if (health.local.leading_for && space_.quota > 0 &&
+      (space_.may_compact || (self != nullptr && health::MaintainsSpace(health, *self)))) {
     Lead(health);
   } else {
-    space_ = {.quota = member_.options().quota_bytes};
+    space_ = {.may_compact = false};
     member_.health().SetActivity(health::HealthPoller::Topic::kSpace, "");
   }
-  // Writes may cross the quota while compacting can make room.
-  database.StretchQuota(consent != Consent::kRefused && space_.live < space_.quota);
+  member_.health().SetMakesRoom(space_.may_compact && !space_.is_paused && !space_.held &&
+                                !space_.IsLiveDataLarge());
   if (live_bytes_ != nullptr) live_bytes_->Set(space_.live.value_or(0));
 }
 
 void SpaceKeeper::Lead(const health::ClusterHealth& health) {
-  space_.quota = QuotaOf(health);
   space_.held = member_.database().held_revision();
   space_.in_use = health.local.report.database_bytes_in_use;
   space_.in_use_after = std::min(space_.in_use_after, space_.in_use);
@@ -67,7 +80,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   if (const health::MemberHealth* one = health.Find(defragmenting_);
       one == nullptr || !(one->answers || one->is_well()))
     EndDefragmentation(absl::UnavailableError("the member is unreachable"));
-  if (!health.is_paused) {
+  if (!health.is_paused()) {
     if (const std::optional<int64_t> revision = DecideCompaction(space_);
         revision && IsFree(Lane::kCompacting))
       Compact(*revision);
@@ -105,20 +118,18 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
              "--quota-backend-bytes";
   }
   if (space_.live && space_.IsLiveDataLarge()) {
-    return fmt::format("live data takes {}% of the quota: delete keys, or raise --quota-backend-bytes",
+    return fmt::format("live data takes {}% of the quota: delete keys, or raise quota-backend-bytes",
                        PercentOf(*space_.live, space_.quota));
   }
   const int64_t percent = PercentOf(space_.in_use, space_.quota);
   if (percent < 80 || (space_.may_compact && !space_.held)) return "";
-  std::string_view cause = "Kubernetes controls compaction (the key compact_rev_key exists)";
-  if (space_.may_compact) cause = "a running rollback or export is blocking compaction";
-  if (const Consent consent = ConsentToCompaction(health); consent == Consent::kUndecided) {
-    cause = "the reachable voters disagree on --auto-maintenance or --auto-compaction-retention";
-  } else if (consent == Consent::kRefused) {
-    cause = member_.options().profile.has_retention
-                ? "--auto-compaction-retention controls how much history is kept"
-                : "nothing is compacted: most voters either lack --auto-maintenance or have an "
-                  "--auto-compaction-retention that the leader lacks. Use the same flags on all members";
+  std::string_view cause = "nothing is compacted: most voters lack --auto-maintenance, or have not reported";
+  if (space_.may_compact) {
+    cause = "a running rollback or export is blocking compaction";
+  } else if (member_.database().IsCompactedByKubernetes()) {
+    cause = "Kubernetes controls compaction (the key compact_rev_key exists)";
+  } else if (health::SettingInForce(health, settings::kRetention).value_or(0) != 0) {
+    cause = "--auto-compaction-retention controls how much history is kept";
   }
   return fmt::format("{}% of the quota is in use, and {}", percent, cause);
 }

@@ -31,6 +31,8 @@ class SpaceKeeper {
 
   /// Call this on every member, several times a second.
   void Tick(const health::ClusterHealth& health);
+  /// Makes the member enforce the quota in force. Tick does this, too.
+  void FollowSettings(const health::ClusterHealth& health);
 
  private:
   bool IsFree(Lane lane) const { return ports_.scheduler->IsFree(lane); }

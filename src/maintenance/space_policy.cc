@@ -4,46 +4,24 @@
 
 #include "apply/quota.h"
 #include "base/planted_bug.h"
+#include "health/cluster_settings.h"
 
 namespace kvorum::maintenance {
 namespace {
 
 int64_t Percent(int64_t bytes, int percent) { return bytes / 100 * percent; }
 
-/// Returns the member's report if the member has a quota and either has --auto-maintenance or follows a
-/// majority that does. Otherwise returns null.
-const health::Report* ReportOf(const health::MemberHealth* member, bool do_most_ask = false) {
+/// Returns the member's report if the member has a quota, and either is maintained or lets its database grow
+/// while the leader compacts. Otherwise returns null.
+const health::Report* ReportOf(const health::ClusterHealth& health, const health::MemberHealth* member,
+                               bool leader_compacts = false) {
   if (member == nullptr || !member->report || member->report->quota_bytes <= 0) return nullptr;
-  const health::Profile& profile = member->profile();
-  return profile.maintains_space || (do_most_ask && profile.is_after_0_2) ? &*member->report : nullptr;
+  return health::MaintainsSpace(health, *member) || (leader_compacts && member->profile().is_after_0_2)
+             ? &*member->report
+             : nullptr;
 }
 
 }  // namespace
-
-int64_t QuotaOf(const health::ClusterHealth& health) {
-  std::vector<int64_t> quotas;
-  int64_t most = INT64_MAX;  // above this size, some member raises NOSPACE for the whole cluster
-  for (const health::MemberHealth& one : health.members) {
-    if (!one.report || one.report->quota_bytes <= 0) continue;
-    most = std::min(most, apply::Quota::Stretched(std::min(one.report->quota_bytes, INT64_MAX / 2)));
-    if (one.votes()) quotas.push_back(one.report->quota_bytes);
-  }
-  std::ranges::sort(quotas);
-  return std::min(most, quotas.empty() ? health.local.report.quota_bytes : quotas[quotas.size() / 2]);
-}
-
-Consent ConsentToCompaction(const health::ClusterHealth& health) {
-  const auto allows = [&health](const health::MemberHealth& one) {
-    const health::Profile& told = one.profile();
-    return told.maintains_space && !(told.is_after_0_2 ? told : health.local.report.profile).has_retention;
-  };
-  const auto may_allow = [&allows](const health::MemberHealth& one) {
-    return allows(one) || !(one.report || one.last_profile || one.answers);
-  };
-  if (health.IsQuorum(allows)) return Consent::kGiven;
-  const bool is_open = health.IsQuorum(may_allow) && std::ranges::any_of(health.members, allows);
-  return is_open ? Consent::kUndecided : Consent::kRefused;
-}
 
 std::optional<int64_t> DecideCompaction(const Space& space) {
   const int64_t revisions = space.revision - std::max<int64_t>(space.compacted, 1);
@@ -81,7 +59,7 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
   if (std::ranges::any_of(health.members, is_busy)) return nullptr;
   const health::MemberHealth* chosen = nullptr;
   for (const health::MemberHealth& one : health.members) {
-    const health::Report* const report = ReportOf(&one);
+    const health::Report* const report = ReportOf(health, &one);
     const Defragmented before = last.contains(one.id) ? last.at(one.id) : Defragmented{};
     if (report == nullptr || !one.is_well() || now < before.not_before) continue;
     const int64_t quota = report->quota_bytes;
@@ -102,7 +80,7 @@ std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, con
     // An unreachable member must not block writes for the others. It raises its alarm again if necessary.
     const health::MemberHealth* const owner = health.Find(alarm.member);
     const health::Report* const report = ReportOf(
-        owner != nullptr && owner->answers ? owner : health.Find(health.local.id), space.may_compact);
+        health, owner != nullptr && owner->answers ? owner : health.Find(health.local.id), space.may_compact);
     if (alarm.name != "NOSPACE" || report == nullptr) continue;
     if (space.may_compact && (!space.live || *space.live >= Percent(space.quota, 95))) continue;
     const int64_t limit = space.may_compact && !space.is_paused ? apply::Quota::Stretched(report->quota_bytes)

@@ -11,7 +11,7 @@ namespace kvorum::maintenance {
 // How a leader with --auto-maintenance manages database space (docs/autopilot.md). Sizes are in bytes.
 
 struct Space {
-  int64_t quota = 0;  ///< see QuotaOf
+  int64_t quota = 0;
   int64_t in_use = 0;
   std::optional<int64_t> live{};  ///< without history; measured only when it matters
   int64_t revision = 0;
@@ -27,17 +27,6 @@ struct Space {
   bool NeedsMeasuring() const { return has_alarm || in_use >= quota / 2; }
   bool IsLiveDataLarge() const { return live >= quota / 10 * 7; }
 };
-
-// Compaction affects all members, so the settings of a majority of the voters apply, not one member's.
-int64_t QuotaOf(const health::ClusterHealth& health);
-/// Whether most voters have --auto-maintenance and no retention.
-enum class Consent : uint8_t {
-  kGiven,
-  kRefused,
-  /// Depends on voters that have not reported, so neither space nor retention triggers a compaction.
-  kUndecided,
-};
-Consent ConsentToCompaction(const health::ClusterHealth& health);
 
 /// The revision to compact to.
 std::optional<int64_t> DecideCompaction(const Space& space);

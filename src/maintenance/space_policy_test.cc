@@ -46,39 +46,6 @@ TEST(SpacePolicy, SparesWhatIsHeld) {
   EXPECT_EQ(DecideCompaction(space), std::nullopt);
 }
 
-TEST(SpacePolicy, GoesByTheSettingsOfMostVoters) {
-  health::ClusterHealth health = health::testing::Picture("VVVL");
-  for (health::MemberHealth& one : health.members)
-    one.report = {.quota_bytes = 1000, .profile = {.maintains_space = true}};
-  health.members[0].report->quota_bytes = health.members[3].report->quota_bytes = 10;
-  EXPECT_EQ(QuotaOf(health), 1000);
-  // No more than every member stretches to.
-  health.members[1].report->quota_bytes = health.members[2].report->quota_bytes = int64_t{2} << 30;
-  EXPECT_EQ(QuotaOf(health), 10 + (256 << 20));
-}
-
-TEST(SpacePolicy, TakesNoHistoryOnAGuess) {
-  // The first one asks. a: --auto-maintenance, r: a retention, too; -: neither, 2: release 0.2, ?: silent.
-  const auto consent = [](std::string_view voters) {
-    health::ClusterHealth health = health::testing::Picture(std::string(voters.size(), 'V'));
-    for (size_t i = 0; i < voters.size(); ++i) {
-      health::MemberHealth& one = health.members[i];
-      one.report->profile = {.maintains_space = voters[i] != '-',
-                             .has_retention = voters[i] == 'r',
-                             .is_after_0_2 = voters[i] != '2'};
-      one.answers = voters[i] != '?';
-      if (!one.answers) one.report.reset();
-    }
-    health.local.report = *health.members[0].report;
-    return ConsentToCompaction(health);
-  };
-  for (const char* voters : {"aaa", "aa?", "raa", "-aa", "a22"})
-    EXPECT_EQ(consent(voters), Consent::kGiven) << voters;
-  for (const char* voters : {"arr", "a--", "r22", "r??", "rr?"})
-    EXPECT_EQ(consent(voters), Consent::kRefused) << voters;
-  for (const char* voters : {"ra?", "ar?", "a??"}) EXPECT_EQ(consent(voters), Consent::kUndecided) << voters;
-}
-
 TEST(SpacePolicy, ClearsTheAlarmOfAMemberThatGoesAlongWithTheOthers) {
   health::ClusterHealth health = health::testing::Picture("VVV");
   health.members[1].report = {.quota_bytes = 1000, .profile = {.is_after_0_2 = true}};

@@ -33,8 +33,10 @@ class Database {
   virtual void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t> bytes)> done) = 0;
   /// Whether kube-apiserver compacts this cluster.
   virtual bool IsCompactedByKubernetes() const = 0;
-  /// See apply::Quota::Stretch.
-  virtual void StretchQuota(bool stretches) = 0;
+  /// The quota that this member enforces, in bytes; negative: none. Initially MemberOptions::quota_bytes.
+  virtual int64_t quota_bytes() const = 0;
+  /// For `stretches`, see apply::Quota::Stretch.
+  virtual void SetQuota(int64_t bytes, bool stretches) = 0;
   /// See apply::Quota::Room.
   virtual int64_t Room(bool may_stretch) const = 0;
   /// See apply::HistoryHolds.

@@ -12,7 +12,8 @@ using backend::Bucket;
 bool IsSkipped(Bucket bucket, std::string_view key) {
   // etcd writes none of these, and earlier releases not all.
   if (bucket == Bucket::kCluster)
-    return key.starts_with(apply::kTimesPrefix) || key == cluster::kVotersKey || key == cluster::kHistoryKey;
+    return key.starts_with(apply::kTimesPrefix) || key == cluster::kVotersKey ||
+           key == cluster::kHistoryKey || key == cluster::kSettingsKey;
   return bucket == Bucket::kMeta && (key == "term" || key == "consistent_index" || key == "storageVersion");
 }
 
@@ -31,6 +32,12 @@ absl::StatusOr<uint32_t> HashBackend(backend::Backend& backend) {
 }
 
 }  // namespace
+
+void LocalDatabase::SetQuota(int64_t bytes, bool stretches) {
+  quota_.SetLimit(bytes);
+  quota_.Stretch(stretches);
+  metrics_.quota_bytes.Set(bytes);
+}
 
 void LocalDatabase::Defragment(absl::AnyInvocable<void(absl::Status)> done) {
   ++defragmentations_;

@@ -41,7 +41,8 @@ class LocalDatabase final : public Database {
   bool IsCompactedByKubernetes() const override {
     return store_.CountKeys({.key = "compact_rev_key", .end = ""}) > 0;
   }
-  void StretchQuota(bool stretches) override { quota_.Stretch(stretches); }
+  int64_t quota_bytes() const override { return quota_.limit_bytes(); }
+  void SetQuota(int64_t bytes, bool stretches) override;
   int64_t Room(bool may_stretch) const override { return quota_.Room(may_stretch); }
   std::optional<int64_t> held_revision() const override {
     const std::optional<int64_t> read = holds_.Oldest();

@@ -317,7 +317,7 @@ MemberStatus MemberImpl::status() const {
 void MemberImpl::RequestSnapshot() {
   shared_->wants_snapshot.store(true);
   // A snapshot follows an entry; this one changes nothing.
-  writes().ProposeOwn({apply::RequestKind::kLeaseCheckpoint, ""}, Leader::kAny, [](const apply::Result&) {});
+  writes().ProposeControl({}, Leader::kAny, [](const apply::Result&) {});
 }
 
 Condition MemberImpl::condition() const {
@@ -335,6 +335,8 @@ Condition MemberImpl::condition() const {
 }
 
 void MemberImpl::RaiseNoSpace() {
+  // A member that is catching up may not know the cluster's quota yet.
+  if (!ready_.load()) return state_.quota().RaiseEnded();
   KVORUM_LOG(*ports_.logger, kWarn, "database space exceeded", {"quota-bytes", state_.quota().limit_bytes()},
              {"database-bytes", ports_.backend->sizes().total_bytes});
   std::string request;

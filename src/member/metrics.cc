@@ -15,11 +15,13 @@ double AsDouble(const std::atomic<uint64_t>& value) {
 }  // namespace
 
 Metrics::Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const SharedState> state,
-                 int64_t quota_bytes)
+                 int64_t first_quota_bytes)
     : own_(registry == nullptr ? std::make_unique<metrics::Registry>() : nullptr),
       registry_(registry == nullptr ? *own_ : *registry),
       proposals_failed(registry_.NewCounter("etcd_server_proposals_failed_total",
                                             "The total number of failed proposals seen.")),
+      quota_bytes(registry_.NewGauge("etcd_server_quota_backend_bytes",
+                                     "Current backend storage quota size in bytes.")),
       is_learner(registry_.NewGauge("etcd_server_is_learner",
                                     "Whether or not this member is a learner. 1 if is, 0 otherwise.")),
       auth_revision(
@@ -75,8 +77,7 @@ Metrics::Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const
   registry_.NewGaugeCallback("etcd_server_proposals_applied_total",
                              "The total number of consensus proposals applied.",
                              [state] { return AsDouble(state->applied); });
-  registry_.NewGauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.")
-      .Set(quota_bytes);
+  quota_bytes.Set(first_quota_bytes);
   registry_
       .NewGaugeFamily("etcd_server_id",
                       "Server or member ID in hexadecimal format. 1 for 'server_id' "

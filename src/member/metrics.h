@@ -19,7 +19,7 @@ namespace kvorum::member {
 class Metrics {
  public:
   Metrics(metrics::Registry* registry, MemberId id, std::shared_ptr<const SharedState> state,
-          int64_t quota_bytes);
+          int64_t first_quota_bytes);
 
   void ShowRepair(const health::Repair& repair);
   metrics::Registry* registry() { return &registry_; }
@@ -35,6 +35,7 @@ class Metrics {
 
  public:
   metrics::Counter& proposals_failed;
+  metrics::Gauge& quota_bytes;
   metrics::Gauge& is_learner;
   metrics::Gauge& auth_revision;
   metrics::Counter& slow_apply;

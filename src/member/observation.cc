@@ -49,7 +49,7 @@ health::ClusterHealth::Local ObserveLocal(Member& member, MonotonicTime now) {
                      .applied_index = status.applied_index,
                      .database_bytes = sizes.total_bytes,
                      .database_bytes_in_use = sizes.in_use_bytes,
-                     .quota_bytes = member.options().quota_bytes,
+                     .quota_bytes = member.database().quota_bytes(),
                      .started = status.started,
                      .log = condition.log,
                      .stall = condition.stall,
@@ -79,8 +79,8 @@ health::ClusterHealth Observe(Member& member, const PeerTransport* transport, co
   health::ClusterHealth health;
   health.local = ObserveLocal(member, now);
   health.version = cluster.version();
-  health.is_paused = cluster.is_paused();
-  health.wanted_voters = cluster.wanted_voters();
+  health.settings = health.local.report.settings = cluster.settings();
+  health.local.report.profile.quota_bytes = std::max(member.options().quota_bytes, settings::kUnlimited);
   health.downgrade = cluster.downgrade();
   health.abilities_in_use = cluster.abilities_in_use();
   for (const apply::Alarm& alarm : member.alarms()) {

@@ -135,7 +135,7 @@ class PeerCalls {
   /// Errors besides: Unimplemented from a server that was not started with --join; PermissionDenied if the
   /// two have different secrets.
   virtual void Greet(std::string url, const Greeting& own, MonotonicTime deadline, Done<Greeting> done) = 0;
-  /// Answers when it is done. Only members with --auto-maintenance do it.
+  /// Answers when it is done. Needs auto-maintenance, as a flag of that member or as the setting.
   virtual void Defragment(Urls urls, MonotonicTime deadline, Done<bool> done) = 0;
 };
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "apply/ability_requests.h"
+#include "apply/control_entry.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 

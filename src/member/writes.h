@@ -7,6 +7,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "apply/control_entry.h"
 #include "apply/request.h"
 #include "auth/store.h"
 #include "base/clock.h"
@@ -62,7 +63,11 @@ class Writes {
 
   /// A request of the member itself. It is made as root, and no limit holds it back.
   virtual void ProposeOwn(const apply::Request& request, Leader leader, apply::Done done) = 0;
-  /// The same in the form of releases before 3.6 (apply::BuildLegacyPut).
+  void ProposeControl(const apply::Control& control, Leader leader, apply::Done done) {
+    ProposeOwn({apply::RequestKind::kLeaseCheckpoint, apply::EncodeControl(control)}, leader,
+               std::move(done));
+  }
+  /// Like ProposeOwn, in the form of releases before 3.6 (apply::BuildLegacyPut).
   virtual void ProposeLegacyPut(std::string_view path, std::string_view value, apply::Done done) = 0;
 
   /// `caller` is nobody while authentication is off.

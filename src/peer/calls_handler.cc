@@ -89,8 +89,7 @@ class CallsHandler final : public http::Handler {
     routes_.Add("/leases/internal", {"POST", &CallsHandler::TimeToLive});
     routes_.Add("/downgrade/enabled", {"GET", &CallsHandler::DowngradeEnabled});
     routes_.Add(std::string(health::kReportPath), {"GET", &CallsHandler::Report});
-    if (member->options().profile.maintains_space)
-      routes_.Add(std::string(kDefragmentPath), {"POST", &CallsHandler::Defragment});
+    routes_.Add(std::string(kDefragmentPath), {"POST", &CallsHandler::Defragment});
   }
 
   std::vector<std::string> Routes() const override { return routes_.Patterns(); }
@@ -270,6 +269,9 @@ class CallsHandler final : public http::Handler {
   }
 
   void Defragment(const http::Request& request, const std::string&, const WayBack& back) {
+    if (!member_.options().profile.maintains_space &&
+        member_.cluster().settings().Number(settings::kAutoMaintenance) == 0)
+      return back.Send(Error(404, "404 page not found"));
     if (request.Find("x-etcd-cluster-id") == nullptr) return back.Send(Error(412, "cluster ID mismatch"));
     if (member_.condition().is_defragmenting)
       return back.Send(Error(409, "a defragmentation is already running"));

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "apply/ability_requests.h"
 #include "repair/verdicts.h"
 
 namespace kvorum::repair {
@@ -13,6 +12,8 @@ namespace {
 constexpr int kPatienceFactor = 5;
 /// Frequent compactions must not keep a member from serving for ever.
 constexpr int kMostVoidRounds = 10;
+/// As etcd logs it.
+constexpr std::string_view kCompactionChecked = "finished compaction hash check";
 
 }  // namespace
 
@@ -20,17 +21,25 @@ Comparison::Comparison(const Options& options, const Parts& parts, Outcomes outc
     : parts_(parts),
       member_(*parts.member),
       outcomes_(std::move(outcomes)),
+      raises_alarm_(options.corrupt_check_time.count() > 0 || options.compact_hash_check_time.count() > 0),
       disputed_(parts.metrics->NewGauge(
           "kvorum_server_hash_disputed",
           "Whether this member's hash differs from another voter's, with no majority for either hash.")),
-      make_due_(parts.scheduler->Add(maintenance::Lane::kHashes, std::bind_front(&Comparison::Run, this))) {
+      make_due_(parts.scheduler->Add(maintenance::Lane::kHashes, std::bind_front(&Comparison::Run, this))),
+      checked_compaction_(member_.database().compact_revision()) {
   parts.scheduler->Every(member_.options().election_timeout, [this] { Tick(); });
   parts.scheduler->Every(options.corrupt_check_time, [this] { Want(); });
-  parts.scheduler->Every(options.compact_hash_check_time,
-                         [this, last = member_.database().compact_revision()]() mutable {
-                           const int64_t compacted = member_.database().compact_revision();
-                           if (std::exchange(last, compacted) != compacted) Want();
-                         });
+  parts.scheduler->Every(options.compact_hash_check_time, [this] { CheckCompaction(); });
+}
+
+void Comparison::CheckCompaction() {
+  const int64_t compacted = member_.database().compact_revision();
+  if (std::exchange(checked_compaction_, compacted) != compacted) {
+    checks_compaction_ = true;
+    return Want();
+  }
+  if (member_.status().is_leader && parts_.scheduler->IsFree(maintenance::Lane::kHashes))
+    KVORUM_LOG(*parts_.logger, kInfo, kCompactionChecked, {"number-of-hashes-checked", uint64_t{0}});
 }
 
 void Comparison::AfterScrub() {
@@ -84,23 +93,18 @@ void Comparison::Run(maintenance::Scheduler::Done done) {
 }
 
 void Comparison::Ask() {
-  for (const health::MemberHealth& one : member_.health().Current().members) {
-    if (!one.answers || one.profile().is_after_0_2 || std::exchange(has_warned_, true)) continue;
-    KVORUM_LOG(*parts_.logger, kWarn, "hash checks skip members that run etcd or Kvorum 0.2 or earlier",
-               LogField::Id("remote-member-id", one.id.value()));
-  }
   const auto could_answer = [this](const cluster::Member& one) {
     return one.id != member_.id() && one.is_kvorum;
   };
   round_.is_void = std::ranges::any_of(member_.cluster().members(), could_answer);
   if (!round_.is_void) return End();
-  member_.writes().ProposeOwn({apply::RequestKind::kLeaseCheckpoint, apply::EncodeDigestRequest()},
-                              member::Leader::kAny, [this](const apply::Result& result) {
-                                parts_.executor->Post([this, index = result.status.ok() ? result.index : 0] {
-                                  round_.from_index = index;
-                                  index == 0 ? End() : AwaitOwn();
-                                });
-                              });
+  member_.writes().ProposeControl(
+      apply::DigestRequest(), member::Leader::kAny, [this](const apply::Result& result) {
+        parts_.executor->Post([this, index = result.status.ok() ? result.index : 0] {
+          round_.from_index = index;
+          index == 0 ? End() : AwaitOwn();
+        });
+      });
 }
 
 void Comparison::AwaitOwn() {
@@ -147,9 +151,15 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
   if (verdict.is_backed) dissenters_.clear();
   PublishDispute();
   if (verdict.is_confirmed) outcomes_.on_confirmed(own.index);
-  if (!verdict.is_outvoted) return End();
+  const bool is_stuck = raises_alarm_ && !dissenters_.empty() &&
+                        health.CountVoters([&own](const auto& one) { return !HashAt(one, own.index); }) == 0;
+  if (!verdict.is_outvoted && !is_stuck) return End();
   // It may have been the hashing that went wrong, or a snapshot may have replaced the data since.
   if (!std::exchange(round_.is_second, true)) return Ask();
+  if (!verdict.is_outvoted) {
+    parts_.RaiseCorruptAlarm(MemberId(0));
+    return End();
+  }
   ready_ = nullptr;
   outcomes_.on_outvoted(absl::DataLossError(fmt::format(
       "hash mismatch: this member's data differs from the majority's at log entry {}", own.index)));
@@ -162,6 +172,9 @@ void Comparison::PublishDispute() {
 }
 
 void Comparison::End() {
+  if (std::exchange(checks_compaction_, false))
+    KVORUM_LOG(*parts_.logger, kInfo, kCompactionChecked,
+               {"number-of-hashes-checked", uint64_t{round_.is_void ? 0U : 1U}});
   if (ready_ != nullptr && round_.is_void && ++void_rounds_ == kMostVoidRounds)
     KVORUM_LOG(*parts_.logger, kWarn,
                "no hash check completed; serving data that has not been compared with other members");

@@ -9,8 +9,9 @@
 namespace kvorum::repair {
 
 /// Finds data that is wrong although its checksums are right. A member asks through the log; all hash their
-/// state at that entry (member::Digests), and each judges its own by the others' reports. It raises no alarm,
-/// which would stop the whole cluster. On the scheduler's executor.
+/// state at that entry (member::Digests), and each judges its own by the others' reports. The CORRUPT alarm
+/// stops the whole cluster, so it is raised only with etcd's flags, for a mismatch that no repair resolves.
+/// On the scheduler's executor.
 class Comparison {
  public:
   struct Outcomes {
@@ -30,12 +31,13 @@ class Comparison {
     MonotonicTime began{};
     uint64_t from_index = 0;  ///< an older digest is of another round
     bool is_void = true;      ///< it has asked, and had no result
-    bool is_second = false;   ///< this member was outvoted in the one before
+    bool is_second = false;   ///< the round before has found a mismatch
   };
 
   /// Asks, unless another member has since this one last wanted to.
   void Want();
   void Tick();
+  void CheckCompaction();
   void ReviewDissenters();
   void Run(maintenance::Scheduler::Done done);
   void Ask();
@@ -51,13 +53,15 @@ class Comparison {
   const Parts parts_;
   member::Member& member_;
   const Outcomes outcomes_;
+  const bool raises_alarm_;
   metrics::Gauge& disputed_;
   const std::function<void()> make_due_;
 
   Round round_;
   bool is_wanted_ = false;
   bool was_asked_ = false;  // by another member
-  bool has_warned_ = false;
+  int64_t checked_compaction_;
+  bool checks_compaction_ = false;  // the next round to end does
   absl::AnyInvocable<void()> ready_;
   int void_rounds_ = 0;  // while `ready_` waits
   uint64_t judged_index_ = 0;

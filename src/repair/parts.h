@@ -1,5 +1,9 @@
 #pragma once
 
+#include <algorithm>
+#include <string>
+
+#include "base/wire.h"
 #include "maintenance/scheduler.h"
 #include "member/member.h"
 
@@ -15,6 +19,18 @@ struct Parts {
   Env* env = nullptr;
   Logger* logger = nullptr;
   metrics::Registry* metrics = nullptr;
+  member::PeerCalls* calls = nullptr;
+
+  /// Unless that alarm is active. 0 names no member.
+  void RaiseCorruptAlarm(MemberId corrupt) const {
+    if (std::ranges::count(member->alarms(), apply::Alarm{corrupt, apply::AlarmType::kCorrupt}) > 0) return;
+    std::string request;              // etcdserverpb.AlarmRequest
+    wire::AppendUint(request, 1, 1);  // ACTIVATE
+    wire::AppendUint(request, 2, corrupt.value());
+    wire::AppendUint(request, 3, static_cast<uint64_t>(apply::AlarmType::kCorrupt));
+    member->writes().ProposeOwn({apply::RequestKind::kAlarm, request}, member::Leader::kAny,
+                                [](const apply::Result&) {});
+  }
 
   /// On the executor.
   void Publish(bool health::Integrity::*flag, bool value) const {

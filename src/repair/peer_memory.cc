@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "health/cluster_settings.h"
+
 namespace kvorum::repair {
 
 using bootstrap::Peers;
@@ -61,7 +63,8 @@ void PeerMemory::Update() {
     if (peers.only_voter_since == 0) peers.only_voter_since = member_.condition().log.last_index;
   }
   known_ = {.peers = std::move(peers),
-            .requires_tls = bootstrap::AllEncrypt(member_.cluster().members()),
+            .requires_tls =
+                health::SettingInForce(health, settings::kPeerEncryption).value_or(known_.requires_tls) != 0,
             .history = member_.history_id()};
   TellMember();
   if (!is_writing_.load() && (DiffersFromSaved() || writer_.clock().Now() >= next_save_)) Flush();

@@ -30,6 +30,7 @@ void SelfRepair::Watch(const Parts& parts) {
       options_, parts,
       Comparison::Outcomes{.on_outvoted = std::bind_front(&SelfRepair::ReportLater, this, Cause::kDatabase),
                            .on_confirmed = std::bind_front(&SelfRepair::ConfirmCopy, this)});
+  kv_comparison_ = std::make_unique<KvComparison>(options_, parts);
   files_ = std::make_unique<FileWatch>(options_, parts, layout_, first_snapshot_,
                                        std::bind_front(&SelfRepair::ReportLater, this, Cause::kLog));
   const auto database = [scrub = std::make_shared<backend::Scrub>(parts.backend)](size_t bytes) {
@@ -53,8 +54,11 @@ void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
   peer_memory_->Update();
   if (is_being_repaired_) AwaitRefill(0);
   scrubber_->Start();
-  if (options_.initial_corrupt_check && is_restart_) return comparison_->BeforeServing(std::move(ready));
-  ready();
+  if (!options_.initial_corrupt_check || !is_restart_) return ready();
+  kv_comparison_->BeforeServing([this, ready = std::move(ready)](const absl::Status& status) mutable {
+    if (!parts_.scheduler->is_running()) return;
+    status.ok() ? comparison_->BeforeServing(std::move(ready)) : owner_.on_fatal(status);
+  });
 }
 
 void SelfRepair::Report(Cause cause, const absl::Status& damage, bool can_stop) {

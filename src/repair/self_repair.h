@@ -8,6 +8,7 @@
 #include "bootstrap/repair.h"
 #include "repair/comparison.h"
 #include "repair/file_watch.h"
+#include "repair/kv_comparison.h"
 #include "repair/options.h"
 #include "repair/peer_memory.h"
 
@@ -64,6 +65,7 @@ class SelfRepair {
   Parts parts_;
   std::unique_ptr<PeerMemory> peer_memory_;
   std::unique_ptr<Comparison> comparison_;
+  std::unique_ptr<KvComparison> kv_comparison_;
   std::unique_ptr<FileWatch> files_;
   std::unique_ptr<Scrubber> scrubber_;
 };

@@ -35,6 +35,21 @@ DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Dig
           .is_confirmed = is_backed || health.CountVoters(agrees) == health.voters()};
 }
 
+KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<MemberId, uint32_t>& hashes) {
+  KvVerdict verdict;
+  for (const auto& candidate : hashes) {
+    verdict.outvoted.clear();
+    for (const auto& [id, hash] : hashes) {
+      if (hash != candidate.second) verdict.outvoted.push_back(id);
+    }
+    const auto agrees = [&](const MemberHealth& one) {
+      return hashes.contains(one.id) && hashes.at(one.id) == candidate.second;
+    };
+    if (verdict.outvoted.empty() || health.IsQuorum(agrees)) return verdict;
+  }
+  return {.is_undecided = !hashes.empty()};
+}
+
 Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
   for (MemberHealth& one : health.members) {
     if (one.asked_at >= asked_at) continue;

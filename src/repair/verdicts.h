@@ -1,8 +1,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "health/cluster_health.h"
 
@@ -19,6 +21,13 @@ struct DigestVerdict {
   bool is_confirmed = false;  ///< that, or all voters do
 };
 DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Digest& own);
+
+/// What the hashes of the keys say, as etcd computes them. `hashes` has the members that could be compared.
+struct KvVerdict {
+  std::vector<MemberId> outvoted{};  ///< a quorum agrees on another hash
+  bool is_undecided = false;         ///< the hashes differ, and no quorum agrees on one
+};
+KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<MemberId, uint32_t>& hashes);
 
 /// Whether the observer, which could go on serving, may stop for a repair. It claims the turn in its report,
 /// and only then asks the others. So of two that do this at once, at least one sees the other's claim, or

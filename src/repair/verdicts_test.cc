@@ -78,5 +78,28 @@ TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
   }
 }
 
+TEST(KvVerdict, NeedsAQuorumToBlameAMember) {
+  const auto judge = [](std::string_view letters) {
+    std::map<MemberId, uint32_t> hashes;
+    for (size_t i = 0; i < letters.size(); ++i) {
+      if (letters[i] != '?') hashes[MemberId(i + 1)] = static_cast<uint32_t>(letters[i]);
+    }
+    const KvVerdict verdict =
+        JudgeKvHashes(health::testing::Picture(std::string(letters.size(), 'V')), hashes);
+    std::string text = verdict.is_undecided ? "undecided" : "";
+    for (const MemberId id : verdict.outvoted) text += std::to_string(id.value());
+    return text;
+  };
+  for (const auto& [letters, expected] : {std::pair("aaa", ""),
+                                          {"a??", ""},
+                                          {"baa", "1"},
+                                          {"aab", "3"},
+                                          {"aaabc", "45"},
+                                          {"ab?", "undecided"},
+                                          {"abc", "undecided"},
+                                          {"ab", "undecided"}})
+    EXPECT_EQ(judge(letters), expected) << letters;
+}
+
 }  // namespace
 }  // namespace kvorum::repair

@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "base/status.h"
 #include "bootstrap/record_file.h"
+#include "cluster/stored_settings.h"
 #include "cluster/v2_store_json.h"
 #include "fmt/format.h"
 #include "mvcc/record_format.h"
@@ -114,7 +115,11 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
   }
   Cluster members(members_.front().id, id_, &database);
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
-  members.SetPaused(false);
+  // The restored data may need its quota and its retention.
+  KVORUM_ASSIGN_OR_RETURN(settings::Settings kept, cluster::ReadSettings(view, id_));
+  for (const std::string_view name : {settings::kVoters, settings::kPaused, settings::kPeerEncryption})
+    kept.values.erase(std::string(name));
+  members.SetSettings(std::move(kept));
   // A member that first runs etcd or an older release would otherwise take the old cluster's ID later.
   KVORUM_ASSIGN_OR_RETURN(const auto history, view.Get(Bucket::kCluster, cluster::kHistoryKey));
   if (const std::optional<identity::HistoryId> parent = identity::ParseHistoryId(history.value_or("")))

@@ -238,6 +238,14 @@ void Listeners::StartInner(const Handlers& handlers) {
   for (Group& group : inner_) Start(group);
 }
 
+void Listeners::ServeDiagnostics(const std::string& reason, bool with_status) {
+  client_->ServeEarly(handlers_.client, {"/metrics", "/livez"});
+  grpc_->ServeEarly(with_status ? handlers_.grpc : nullptr,
+                    {"/kvorumpb.Console/Members", "/kvorumpb.Console/Session", "/kvorumpb.Console/Clients",
+                     "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Maintenance/Status"});
+  Excuse(reason, "");
+}
+
 void Listeners::StartClients() {
   grpc_->Set(handlers_.grpc);
   client_->Set(handlers_.client);

@@ -56,6 +56,9 @@ class Listeners {
   void Excuse(const std::string& reason, const std::string& report);
   /// Serves other members and metrics. Called once, after StartPeers.
   void StartInner(const Handlers& handlers);
+  /// Like Excuse, but the client ports also serve /metrics, and the calls of `kvorumctl status` if
+  /// `with_status`. After StartInner, and before StartClients.
+  void ServeDiagnostics(const std::string& reason, bool with_status);
   /// Serves clients. Called once, after StartInner.
   void StartClients();
 

@@ -152,6 +152,7 @@ std::vector<Executor*> Server::QuickExecutors() {
 
 void Server::Start(absl::AnyInvocable<void()> ready) {
   PublishCertificateExpiry(&tls_, &metrics_, platform_.threads().background);
+  vitals_.emplace(&metrics_, &member().health(), platform_.threads().background);
   listeners_.StartInner(apis_->handlers());
   KVORUM_LOG(*host_.logger, kInfo, "now serving peer/client/metrics",
              LogField::Id("local-member-id", member().id().value()),
@@ -165,6 +166,7 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
   // A member that nobody reaches may never become ready.
   platform_.threads().maintenance->PostAfter(member().options().request_timeout(),
                                              [this] { WarnOfPeerUrls(); });
+  platform_.threads().maintenance->Post([this] { AwaitLeader(0); });
   auto serve = [this, ready = std::move(ready)]() mutable {
     WarnOfPeerUrls();
     listeners_.StartClients();
@@ -174,6 +176,24 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
   assembly_->Start([this, serve = std::move(serve)]() mutable {
     root_account_ == nullptr ? serve() : root_account_->Ensure(std::move(serve));
   });
+}
+
+void Server::AwaitLeader(int rounds_without) {
+  constexpr int kRoundsToWait = 3;
+  if (is_closing_.load() || member().status().ready) return;
+  const std::optional<cluster::Member> self = member().cluster().Find(member().id());
+  // Only a member that has served before knows whether authentication is on.
+  const bool is_restart = self && !self->client_urls.empty();
+  const bool has_leader = member().status().leader != MemberId(0);
+  if (is_restart && rounds_without >= kRoundsToWait) {
+    listeners_.ServeDiagnostics(
+        has_leader ? "the member is catching up"
+                   : "the member has restarted, and has no leader: the cluster may have lost quorum",
+        /*with_status=*/!has_leader);
+  }
+  const int rounds = rounds_without >= kRoundsToWait ? rounds_without : has_leader ? 0 : rounds_without + 1;
+  platform_.threads().maintenance->PostAfter(member().options().election_timeout,
+                                             [this, rounds] { AwaitLeader(rounds); });
 }
 
 void Server::WarnOfPeerUrls() {
@@ -191,6 +211,7 @@ void Server::WarnOfPeerUrls() {
 
 void Server::Close() {
   LogClosing("closing etcd server");
+  is_closing_.store(true);
   if (root_account_ != nullptr) root_account_->Stop();
   Await([this](auto done) { assembly_->StopServing(std::move(done)); });
   listeners_.ShutdownClients(kShutdownGrace);

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,7 @@
 #include "server/login.h"
 #include "server/root_account.h"
 #include "server/system_platform.h"
+#include "server/vitals_monitor.h"
 
 namespace kvorum::server {
 
@@ -71,6 +74,9 @@ class Server {
   absl::Status OpenParts();
   /// Waits for other machines, where a repair or --join needs them.
   absl::StatusOr<bootstrap::Prepared> Prepare(const bootstrap::Options& options);
+  /// Runs once per election timeout, until the member is ready. Clients that cannot connect go to another
+  /// member, so the client ports open early only after several rounds without a leader.
+  void AwaitLeader(int rounds_without);
   void WarnOfPeerUrls();
   void LogClosing(std::string_view message) const;
 
@@ -80,6 +86,7 @@ class Server {
   const Host host_;
   health::MemberHealth waiting_;    // what it tells others before a repair
   bool peer_urls_checked_ = false;  // on the maintenance thread
+  std::atomic<bool> is_closing_{false};
 
   // Each may use those before it.
   metrics::Registry metrics_;
@@ -93,6 +100,7 @@ class Server {
   Login login_;
   std::unique_ptr<RootAccount> root_account_;  // null without --root-password-file
   std::unique_ptr<Apis> apis_;
+  std::optional<VitalsMonitor> vitals_;
 };
 
 }  // namespace kvorum::server

@@ -174,6 +174,7 @@ std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config,
 }
 
 uint64_t MapSize(const config::Config& config) {
+  static_assert(4 * settings::kAlwaysMappedQuota == backend::LmdbOptions::kUsualMapBytes);
   const int64_t quota = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);
   if (quota < 0) return kUnlimitedMapBytes;
   // The file may be twice as long as what is counted, and a full one must still be compacted and

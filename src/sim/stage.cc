@@ -59,7 +59,9 @@ Node& Stage::AddMachine(Node::Options options) {
   options.member.compaction_batch_limit = plan_.compaction_batch;
   options.member.lease_checkpoint_interval = std::chrono::seconds(plan_.lease_checkpoint_seconds);
   options.repair.scrub_interval = std::chrono::nanoseconds(plan_.scrub_every);
-  options.maintenance.retention = plan_.retention;
+  options.maintenance.retention = options.member.profile.retention == 0
+                                      ? plan_.retention
+                                      : plan_.retention.With(options.member.profile.retention);
   options.on_compact = [this](Node& node, int64_t revision) {
     Say("{} compacts to revision {} by itself", node.name(), revision);
     auto_compactions_.OnCompact(scheduler_.now(), node.id(), revision, node.running()->current_revision());
@@ -100,7 +102,7 @@ Node& Stage::AddJoiner(std::string url, health::Profile profile, Instant delay) 
   options.member.profile = std::move(profile);
   options.member.abilities = cluster::KnownAbilities();
   options.member.serves_as_learner = true;
-  options.member.quota_bytes = plan_.autopilot.quota_bytes;
+  options.member.quota_bytes = options.member.profile.quota_bytes;
   options.maintenance.replace_after = std::chrono::nanoseconds(plan_.autopilot.replace_after);
   options.maintenance.promote_after = std::chrono::nanoseconds(plan_.autopilot.promote_after);
   Node& node = AddMachine(std::move(options));

@@ -53,6 +53,9 @@ kvorum_cluster_tests(join_releases autopilot/join_releases_test.py NEEDS kvorum_
 kvorum_cluster_tests(history_upgrade autopilot/history_upgrade_test.py NEEDS kvorum_release_0.3 PART etcd)
 kvorum_cluster_tests(voters autopilot/voters_test.py)
 kvorum_cluster_tests(auto_compaction autopilot/auto_compaction_test.py)
+kvorum_cluster_tests(settings autopilot/settings_test.py)
+kvorum_cluster_tests(problems observability/problems_test.py)
+kvorum_cluster_tests(hash_checks storage/hash_checks_test.py)
 kvorum_cluster_tests(status observability/status_test.py)
 kvorum_cluster_tests(v2_access v2_access_test.py BUSY enabled_auth_lets)
 

@@ -75,6 +75,7 @@ constexpr Entry kEntries[] = {
     {"/v3/console/clients", "/kvorumpb.Console/Clients"},
     {"/v3/console/members", "/kvorumpb.Console/Members"},
     {"/v3/console/pause", "/kvorumpb.Console/Pause"},
+    {"/v3/console/settings", "/kvorumpb.Console/Settings"},
     {"/v3/lock/lock", "/v3lockpb.Lock/Lock"},
     {"/v3/lock/unlock", "/v3lockpb.Lock/Unlock"},
     {"/v3/election/campaign", "/v3electionpb.Election/Campaign"},

@@ -26,6 +26,8 @@ kvorum_library(api_v3
     request_stats.cc
     requests.cc
     root_check.cc
+    setting_text.cc
+    settings_service.cc
     snapshot_service.cc
     stream.cc
     txn_check.cc
@@ -47,6 +49,7 @@ kvorum_library(api_v3
     lease_service_test.cc
     maintenance_service_test.cc
     requests_test.cc
+    setting_text_test.cc
     snapshot_service_test.cc
     first_key_test.cc
     user_limits_test.cc

@@ -5,9 +5,7 @@
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
 #include "api/v3/long_read.h"
-#include "apply/ability_requests.h"
 #include "base/version.h"
-#include "health/verdicts.h"
 #include "proto/console.pb.h"
 
 namespace kvorum::api_v3 {
@@ -210,24 +208,6 @@ void Clients(Call call) {
   call.Reply(call.member().current_revision(), call.member().status().term, response.SerializeAsString());
 }
 
-void Pause(Call call) {
-  kvorumpb::PauseRequest request;
-  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
-  member::Member& member = call.member();
-  if (const std::string why = request.pause() ? health::WhyNoPause(member.health().Current()) : "";
-      !why.empty())
-    return call.FailWith(absl::FailedPreconditionError("kvorum: " + why));
-  http::Loop& loop = call.loop();
-  member.writes().ProposeOwn(
-      {apply::RequestKind::kLeaseCheckpoint, apply::EncodePause(request.pause())}, member::Leader::kAny,
-      [call = std::move(call), &loop](apply::Result result) mutable {
-        loop.Post([call = std::move(call), result = std::move(result)]() mutable {
-          result.status.ok() ? call.Reply(result.revision, call.member().status().term, "")
-                             : call.Fail(result.status);
-        });
-      });
-}
-
 }  // namespace
 
 void RegisterConsole(Core* core, grpc::Server* server) {
@@ -238,7 +218,6 @@ void RegisterConsole(Core* core, grpc::Server* server) {
   AddUnary(core, server, "/kvorumpb.Console/Recent", &Recent);
   AddUnary(core, server, "/kvorumpb.Console/Clients", &Clients);
   AddUnary(core, server, "/kvorumpb.Console/Members", &Members);
-  AddUnary(core, server, "/kvorumpb.Console/Pause", &Pause);
 }
 
 }  // namespace kvorum::api_v3

@@ -334,6 +334,7 @@ void Services::Register(grpc::Server* server) {
   RegisterElection(core_.get(), server);
   RegisterHistory(core_.get(), server);
   RegisterConsole(core_.get(), server);
+  RegisterSettings(core_.get(), server);
 }
 
 }  // namespace kvorum::api_v3

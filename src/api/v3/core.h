@@ -151,5 +151,6 @@ void RegisterLock(Core* core, grpc::Server* server);
 void RegisterElection(Core* core, grpc::Server* server);
 void RegisterHistory(Core* core, grpc::Server* server);
 void RegisterConsole(Core* core, grpc::Server* server);
+void RegisterSettings(Core* core, grpc::Server* server);
 
 }  // namespace kvorum::api_v3

@@ -66,6 +66,7 @@ Door DoorOf(std::string_view method) {
       {"/kvorumpb.Console/Clients", {kAdministrators, kNone}},
       {"/kvorumpb.Console/Members", {kUsers, kNone}},
       {"/kvorumpb.Console/Pause", {kAdministrators, kAlways}},
+      {"/kvorumpb.Console/Settings", {kAdministrators, kAlways}},
       {"/v3lockpb.Lock/Lock", {kByRequest, kNone}},
       {"/v3lockpb.Lock/Unlock", {kByRequest, kNone}},
       {"/v3electionpb.Election/Campaign", {kByRequest, kNone}},

@@ -3,7 +3,7 @@
 #include "api/v3/call.h"
 #include "api/v3/core.h"
 #include "api/v3/errors.h"
-#include "apply/ability_requests.h"
+#include "apply/control_entry.h"
 #include "fmt/format.h"
 #include "proto/history.pb.h"
 
@@ -112,9 +112,8 @@ void Hold(Call call) {
     const std::string response = TermsOfHold(held.member()).SerializeAsString();
     held.Reply(held.member().current_revision(), held.member().status().term, response);
   });
-  member.writes().ProposeOwn(
-      {apply::RequestKind::kLeaseCheckpoint,
-       apply::EncodeHold({request.revision(), static_cast<apply::Hold::Rollback>(request.rollback())})},
+  member.writes().ProposeControl(
+      apply::Hold{request.revision(), static_cast<apply::Hold::Rollback>(request.rollback())},
       member::Leader::kAny,
       [answer = std::move(answer)](const apply::Result& result) mutable { answer(result.status); });
 }

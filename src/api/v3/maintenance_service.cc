@@ -5,12 +5,11 @@
 #include "api/v3/errors.h"
 #include "base/version.h"
 #include "cluster/version.h"
+#include "health/verdicts.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::api_v3 {
 namespace {
-
-constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
 
 void ReplyNow(Call call, uint64_t term, const google::protobuf::MessageLite& body) {
   const int64_t revision = call.member().current_revision();
@@ -25,21 +24,10 @@ std::string AlarmText(const apply::Alarm& alarm) {
   return text;
 }
 
-/// Empty unless the member is stalled, doomed or disputed.
-std::string TroubleText(const member::Member& member) {
-  const member::Condition condition = member.condition();
-  if (condition.integrity.is_doomed) return fmt::format("kvorum: the member is damaged: {}", health::kDoomed);
-  if (condition.integrity.is_disputed)
-    return "kvorum: the member is disputed: hash mismatch with another voter";
-  const std::string_view why = condition.stall.Why();
-  return why.empty() ? "" : fmt::format("kvorum: the member is stalled: {}", why);
-}
-
 void Status(Call call) {
   member::Member& member = call.member();
   const member::MemberStatus status = member.status();
   const backend::Sizes sizes = member.database().sizes();
-  const int64_t quota = member.options().quota_bytes;
   etcdserverpb::StatusResponse response;
   response.set_version(std::string(kApiVersion));
   response.set_dbsize(sizes.total_bytes);
@@ -49,11 +37,12 @@ void Status(Call call) {
   response.set_raftappliedindex(status.applied_index);
   if (status.leader == MemberId(0)) response.add_errors("etcdserver: no leader");
   for (const apply::Alarm& alarm : member.alarms()) response.add_errors(AlarmText(alarm));
-  if (const std::string stall = TroubleText(member); !stall.empty()) response.add_errors(stall);
+  if (const std::string why = health::WhyNoHealthyEndpoint(member.health().Current()); !why.empty())
+    response.add_errors(why);
   response.set_dbsizeinuse(sizes.in_use_bytes);
   response.set_islearner(status.role == cluster::Role::kLearner);
   response.set_storageversion(cluster::StorageVersionOf(member.cluster().version()));
-  response.set_dbsizequota(quota == 0 ? kDefaultQuotaBytes : quota);
+  response.set_dbsizequota(member.database().quota_bytes());
   const cluster::Downgrade downgrade = member.cluster().downgrade();
   response.mutable_downgradeinfo()->set_enabled(downgrade.enabled);
   response.mutable_downgradeinfo()->set_targetversion(downgrade.target_version);
@@ -66,9 +55,10 @@ void Alarm(Call call) {
   if (request.action() != etcdserverpb::AlarmRequest::GET) {
     const absl::Status admitted = call.core().gate().Admit(call.info(), Audience::kAdministrators);
     if (!admitted.ok()) return call.Fail(admitted);
-  } else if (const std::string stall = TroubleText(call.member()); !stall.empty()) {
+  } else if (const std::string why = health::WhyNoHealthyEndpoint(call.member().health().Current());
+             !why.empty()) {
     // This call is how `endpoint health` finds out whether a member can write.
-    return call.FailWith(absl::FailedPreconditionError(stall));
+    return call.FailWith(absl::FailedPreconditionError(why));
   }
   request.DiscardUnknownFields();
   const std::string encoded = request.SerializeAsString();

@@ -7,9 +7,11 @@
 
 #include "api/v3/flat_message.h"
 #include "api/v3/requests.h"
+#include "api/v3/setting_text.h"
 #include "apply/request_view.h"
 #include "base/check.h"
 #include "proto/rpc.pb.h"
+#include "settings/settings.h"
 
 namespace {
 
@@ -106,5 +108,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       CheckGenerated<etcdserverpb::WatchRequest>(bytes);
       break;
   }
+  kvorum::api_v3::ParseSettingName(bytes).IgnoreError();
+  for (const std::string_view name : kvorum::settings::kNames)
+    kvorum::api_v3::ParseSetting(name, bytes).IgnoreError();
   return 0;
 }

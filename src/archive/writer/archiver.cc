@@ -103,7 +103,11 @@ absl::Status Archiver::Work() {
   if (state_.position() >= taken) {  // any later entries arrived during this turn
     state_.CatchUp(std::nullopt);
     if (IsBehind()) state_.CatchUp(now);
+  } else if (state_.position() >= milestone_.index && milestone_.index != 0) {
+    // Under constant writes, a member that only reads the archive's head never sees all of its own log there.
+    state_.CatchUp(milestone_.time);
   }
+  if (state_.position() >= milestone_.index) milestone_ = {.index = taken, .time = now};
   return absl::OkStatus();
 }
 

@@ -114,6 +114,12 @@ class Archiver {
   MonotonicTime looked_{};         ///< when the head was last read, or the archive listed
   MonotonicTime next_listing_{};
   uint64_t listed_bytes_ = 0;
+  /// The end of this member's log at some time. Once the archive has that entry, the lag counts from that
+  /// time.
+  struct {
+    uint64_t index = 0;
+    MonotonicTime time{};
+  } milestone_;
 };
 
 }  // namespace kvorum::archive

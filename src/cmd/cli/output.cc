@@ -1,7 +1,6 @@
 #include "cmd/cli/output.h"
 
 #include <algorithm>
-#include <cmath>
 #include <numeric>
 
 #include "absl/strings/ascii.h"
@@ -16,17 +15,6 @@ std::optional<Format> FormatFrom(std::string_view name) {
   if (name == "protobuf") return Format::kProtobuf;
   if (name == "table") return Format::kTable;
   return std::nullopt;
-}
-
-std::string HumanBytes(uint64_t bytes) {
-  if (bytes < 10) return fmt::format("{} B", bytes);
-  constexpr std::string_view kUnits[] = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
-  size_t unit = 0;
-  double value = static_cast<double>(bytes);
-  for (; value >= 1000; value /= 1000) ++unit;
-  value = std::floor(value * 10 + 0.5) / 10;
-  return value < 10 ? fmt::format("{:.1f} {}", value, kUnits[unit])
-                    : fmt::format("{:.0f} {}", value, kUnits[unit]);
 }
 
 namespace {

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/human_bytes.h"
+
 namespace kvorum::cli {
 
 // How results are printed (docs/reference/ctl.md, "Output formats").
@@ -14,8 +16,7 @@ enum class Format : uint8_t { kSimple, kFields, kJson, kProtobuf, kTable };
 /// Nothing for a name that is none.
 std::optional<Format> FormatFrom(std::string_view name);
 
-/// "20 kB", "2.1 GB": powers of 1000.
-std::string HumanBytes(uint64_t bytes);
+using kvorum::HumanBytes;
 
 enum class Border : uint8_t {
   kAscii,  ///< as of etcd's tools up to 3.6

@@ -45,6 +45,7 @@ kvorum_library(cmd_kvorumctl UNSANITIZED COLD
     process.cc
     role_commands.cc
     session.cc
+    settings_command.cc
     snapshot_command.cc
     top_command.cc
     txn_command.cc

@@ -8,6 +8,7 @@
 #include "cmd/cli/terminal.h"
 #include "cmd/kvorumctl/cluster_view.h"
 #include "cmd/kvorumctl/command.h"
+#include "cmd/kvorumctl/findings.h"
 #include "cmd/kvorumctl/http_call.h"
 #include "cmd/kvorumctl/member_table.h"
 #include "config/time_text.h"
@@ -35,8 +36,8 @@ cli::JsonObject JsonOf(const ClusterHealth& health, const MemberHealth& member) 
       .Text("state", health::NameOf(health::StateOf(health, member)))
       .Add("may_stop", health.MayStop(member));
   object.Text("release", health::ReleaseName(member)).Text("detail", health::DetailOf(health, member));
-  if (member.report && member.report->free_disk_bytes)
-    object.Add("free_disk_bytes", *member.report->free_disk_bytes);
+  if (member.report && member.report->disks.free_bytes)
+    object.Add("free_disk_bytes", *member.report->disks.free_bytes);
   return object;
 }
 
@@ -49,14 +50,16 @@ const health::Report* HistoryIn(const ClusterHealth& health) {
 }
 
 /// The lines below the table.
-std::string Remarks(const ClusterHealth& health) {
+std::string Remarks(const ClusterHealth& health, const std::vector<Problem>& problems) {
   std::string text;
   const auto add = [&text](const std::string& line) { text += "\n" + cli::Shown(line); };
-  for (const MemberHealth& member : health.members) {
-    if (const std::string remark = MemberRemark(health, member); !remark.empty()) add(remark);
+  // The summary has these.
+  constexpr Code kSummarized[] = {Code::kQuorumLost, Code::kNoLeader, Code::kLowTolerance, Code::kPaused,
+                                  Code::kHistoryConflict};
+  for (const Problem& problem : problems) {
+    if (std::ranges::count(kSummarized, problem.code) == 0)
+      add(fmt::format("{}: {}", health::NameOf(problem.severity), problem.what));
   }
-  if (const std::vector<std::string> zones = health.ZonesAtRisk(); Works(health) && !zones.empty())
-    add(fmt::format("Losing zone {} would cause quorum loss.", fmt::join(zones, " or ")));
   if (const health::Report* const report = HistoryIn(health)) {
     add(fmt::format("History is available from revision {}{}.",
                     std::max<int64_t>(report->compact_revision, 1),
@@ -73,17 +76,19 @@ absl::Status ShowCluster(Session& session, const ClusterHealth& health) {
   if (table.ends_with('\n')) table.pop_back();
   std::vector<std::string> zones;
   for (const std::string& zone : health.ZonesAtRisk()) AppendJsonString(zones.emplace_back(), zone);
+  const std::vector<Problem> problems = health::FindProblems(health);
   cli::JsonObject object;
   object.Text("summary", health::Summary(health))
       .Add("failure_tolerance", health.FailureTolerance())
       .Add("runs_itself", health.runs_itself())
-      .Add("paused", health.is_paused)
+      .Add("paused", health.is_paused())
       .Raw("members", fmt::format("[{}]", fmt::join(members, ",")))
       .Text("service", health::NameOf(health.service()))
-      .Raw("zones_at_risk", fmt::format("[{}]", fmt::join(zones, ",")));
+      .Raw("zones_at_risk", fmt::format("[{}]", fmt::join(zones, ",")))
+      .Raw("problems", ProblemsJson(problems));
   if (const health::Report* const report = HistoryIn(health))
     object.Add("oldest_revision", std::max<int64_t>(report->compact_revision, 1));
-  session.Say(cli::Shown(health::Summary(health)) + "\n" + table + Remarks(health), object);
+  session.Say(cli::Shown(health::Summary(health)) + "\n" + table + Remarks(health, problems), object);
   return Works(health) ? absl::OkStatus() : cli::ExitWith(cli::kExitError, "");
 }
 

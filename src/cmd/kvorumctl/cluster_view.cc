@@ -86,7 +86,12 @@ std::vector<MaybeView> ViewsAt(Session& session, const cli::Settings& settings,
     const absl::StatusOr<http::ClientResponse> probe =
         CallHttp(OnlyAt(settings, endpoint), "GET", "/version");
     if (!probe.ok()) return absl::CancelledError("");
-    if (probe->status == 503)
+    // A member that has restarted without a quorum has metrics, and a view.
+    const auto has_view = [&] {
+      const absl::StatusOr<Metrics> metrics = ReadMetrics(OnlyAt(settings, endpoint));
+      return metrics.ok() && metrics->Sum("etcd_server_has_leader") == 0;
+    };
+    if (probe->status == 503 && !has_view())
       return cli::ExitWith(cli::kExitError, fmt::format("{} is not serving clients yet", endpoint));
     KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(endpoint));
     return ViewThrough(session, *connection);
@@ -163,12 +168,14 @@ std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
       settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<Glimpse> {
         const cli::Settings there = OnlyAt(settings, endpoint);
         if (const std::string excuse = Excuse(there); !excuse.empty())
-          return Glimpse{.what = fmt::format("{} is not serving clients yet: {}", endpoint, excuse),
+          return Glimpse{.code = health::Code::kMemberStarting,
+                         .what = fmt::format("{} is not serving clients yet: {}", endpoint, excuse),
                          .advice = "Startup continues automatically once the problem above is fixed."};
         const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
         if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
         if (metrics->Sum("etcd_server_has_leader") == 0) {
-          return Glimpse{.what = fmt::format("{} has no leader: the cluster may have lost quorum{}", endpoint,
+          return Glimpse{.code = health::Code::kNoLeader,
+                         .what = fmt::format("{} has no leader: the cluster may have lost quorum{}", endpoint,
                                              MissingPeers(*metrics)),
                          .advice = fmt::format("The other members may still have quorum: pass all members in "
                                                "--endpoints. If no member has a leader: {}",

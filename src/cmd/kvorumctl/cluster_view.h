@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cmd/kvorumctl/session.h"
-#include "health/cluster_health.h"
+#include "health/problems.h"
 
 namespace kvorum::ctl {
 
@@ -20,6 +20,7 @@ absl::StatusOr<ClusterView> ReadView(Session& session);
 
 /// What the endpoints tell without a login, or before they serve.
 struct Glimpse {
+  health::Code code = health::Code::kNotChecked;
   bool works = false;
   std::optional<int> failure_tolerance{};
   std::string what;  ///< "10.0.0.1:2379 has no leader: …"

@@ -59,6 +59,7 @@ std::vector<Command> DoctorCommands();
 std::vector<Command> TopCommands();
 std::vector<Command> ContextCommands();
 std::vector<Command> AutopilotCommands();
+std::vector<Command> SettingsCommands();
 std::vector<Command> PodCommands();
 
 }  // namespace kvorum::ctl

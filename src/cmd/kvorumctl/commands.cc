@@ -176,11 +176,12 @@ const std::vector<Command>& Commands() {
   static const auto& commands = *new std::vector<Command>([] {
     std::vector<Command> all;
     for (std::vector<Command> (*list)() :
-         {&KeyCommands,       &TxnCommands,    &WatchCommands,    &LeaseCommands,       &ListCommands,
-          &EditCommands,      &ExportCommands, &ImportCommands,   &DiffCommands,        &HistoryCommands,
-          &AutopilotCommands, &MemberCommands, &EndpointCommands, &MaintenanceCommands, &SnapshotCommands,
-          &DoctorCommands,    &TopCommands,    &LockCommands,     &UserCommands,        &RoleCommands,
-          &CheckCommands,     &MirrorCommands, &ContextCommands,  &PodCommands,         &OwnCommands}) {
+         {&KeyCommands,       &TxnCommands,      &WatchCommands,  &LeaseCommands,    &ListCommands,
+          &EditCommands,      &ExportCommands,   &ImportCommands, &DiffCommands,     &HistoryCommands,
+          &AutopilotCommands, &SettingsCommands, &MemberCommands, &EndpointCommands, &MaintenanceCommands,
+          &SnapshotCommands,  &DoctorCommands,   &TopCommands,    &LockCommands,     &UserCommands,
+          &RoleCommands,      &CheckCommands,    &MirrorCommands, &ContextCommands,  &PodCommands,
+          &OwnCommands}) {
       std::ranges::move(list(), std::back_inserter(all));
     }
     return all;

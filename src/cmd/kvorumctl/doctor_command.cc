@@ -19,39 +19,39 @@
 namespace kvorum::ctl {
 namespace {
 
-/// From the member's metrics. Members of etcd and of earlier releases show theirs only to who connects.
+/// Members of etcd and of earlier releases show their certificates only to those who connect.
 void AddCertificates(Patient* patient) {
-  static constexpr std::pair<const char*, const char*> kKinds[] = {{"server", "the certificate"},
-                                                                   {"server-ca", "a client CA certificate"},
-                                                                   {"peer", "the peer certificate"},
-                                                                   {"peer-ca", "a peer CA certificate"}};
-  for (const auto& [label, what] : kKinds) {
-    const std::string series =
-        fmt::format(R"(kvorum_certificate_expiry_timestamp_seconds{{certificate="{}"}})", label);
-    const auto end = static_cast<int64_t>(patient->metrics ? patient->metrics->Sum(series) : 0);
-    if (end != 0)
-      patient->certificates.push_back({what, TimeUntil(std::chrono::sys_seconds(std::chrono::seconds(end)))});
-  }
-  if (!patient->certificates.empty() || !patient->error.empty()) return;
+  if (!patient->error.empty() ||
+      (patient->metrics && patient->metrics->Sum("kvorum_certificate_expiry_timestamp_seconds") > 0))
+    return;
   const std::string peer = patient->member.peerurls().empty() ? "" : patient->member.peerurls(0);
-  for (const auto& [url, what] :
-       {std::pair(patient->endpoint, kKinds[0].second), std::pair(peer, kKinds[2].second)}) {
+  for (const auto& [url, kind] : {std::pair(patient->endpoint, "server"), std::pair(peer, "peer")}) {
     if (const http::ExpiryTime end = ServerCertificateEnd(url))
-      patient->certificates.push_back({what, TimeUntil(*end)});
+      patient->certificates[kind] = TimeUntil(*end).count();
   }
 }
 
-std::vector<Finding> ExamineOwnCertificates(const cli::Settings& settings) {
+void ExamineOwnCertificates(const cli::Settings& settings, std::vector<Problem>& problems) {
   const http::Expiry own =
       settings.cluster.tls == nullptr ? http::Expiry() : http::ExpiryOf(*settings.cluster.tls);
-  std::vector<Finding> findings;
-  for (const auto& [end, what, whose] : {std::tuple(own.certificate, "the certificate", "--cert"),
-                                         std::tuple(own.authority, "a CA certificate", "--cacert")}) {
+  for (const auto& [end, kind, whose] :
+       {std::tuple(own.certificate, "server", "--cert"), std::tuple(own.authority, "ca", "--cacert")}) {
     if (!end) continue;
-    if (std::optional<Finding> finding = Examine({what, TimeUntil(*end)}, whose))
-      findings.push_back(*std::move(finding));
+    if (std::optional<Problem> problem = health::JudgeCertificate(kind, TimeUntil(*end).count(), whose))
+      problems.push_back(*std::move(problem));
   }
-  return findings;
+}
+
+/// Members of etcd have no view with the alarms, and releases up to 0.3 do not say whose they are.
+absl::Status ReadAlarms(cli::Connection& connection, health::ClusterHealth& health) {
+  KVORUM_ASSIGN_OR_RETURN(const auto raised,
+                          connection.Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm",
+                                                                       etcdserverpb::AlarmRequest()));
+  health.alarms.clear();
+  for (const etcdserverpb::AlarmMember& alarm : raised.alarms())
+    health.alarms.push_back(
+        {.member = MemberId(alarm.memberid()), .name = etcdserverpb::AlarmType_Name(alarm.alarm())});
+  return absl::OkStatus();
 }
 
 struct KeyCount {
@@ -78,9 +78,14 @@ absl::StatusOr<KeyCount> CountKeys(cli::Connection& connection) {
 }
 
 /// Adds up the keys of now, until it is clear that they are what fills the database.
-std::optional<History> MeasureHistory(cli::Connection& connection, const std::vector<Patient>& patients) {
+std::optional<History> MeasureHistory(cli::Connection& connection, const std::vector<Patient>& patients,
+                                      const std::vector<Problem>& problems) {
   constexpr int64_t kRecordOverhead = 60;
-  const auto full = std::ranges::find_if(patients, &IsNearlyFull);
+  const auto full = std::ranges::find_if(patients, [&problems](const Patient& patient) {
+    return patient.error.empty() && std::ranges::any_of(problems, [&patient](const Problem& one) {
+             return one.code == Code::kDatabaseFull && one.member.value() == patient.member.id();
+           });
+  });
   if (full == patients.end()) return std::nullopt;
   History history{.bytes = full->status.dbsizeinuse(), .revision = full->status.header().revision()};
   etcdserverpb::RangeRequest range = PrefixRange("");
@@ -95,12 +100,13 @@ std::optional<History> MeasureHistory(cli::Connection& connection, const std::ve
   return is_most.ok() && compacted < history.revision ? std::optional(history) : std::nullopt;
 }
 
-void PrintFindings(Session& session, const std::vector<Finding>& findings) {
-  for (const Finding& finding : findings) {
-    static constexpr std::pair<const char*, int> kNames[] = {{"CRITICAL", 31}, {"WARNING", 33}, {"note", 36}};
-    const auto& [name, color] = kNames[static_cast<size_t>(finding.severity)];
+void PrintFindings(Session& session, const std::vector<Problem>& findings) {
+  for (const Problem& finding : findings) {
+    static constexpr std::pair<const char*, int> kNames[] = {{"note", 36}, {"WARNING", 33}, {"CRITICAL", 31}};
+    const auto& [name, color] = kNames[static_cast<size_t>(finding.severity) - 1];
     const std::string head = cli::IsTerminal(1) ? fmt::format("\x1b[{}m{}\x1b[0m", color, name) : name;
-    fmt::print(session.out, "\n{}: {}\n  {}\n", head, cli::Shown(finding.what), cli::Shown(finding.advice));
+    fmt::print(session.out, "\n{}: {}\n  {} [{}]\n", head, cli::Shown(finding.what),
+               cli::Shown(finding.remedy), health::NameOf(finding.code));
   }
 }
 
@@ -123,11 +129,12 @@ void PrintReport(Session& session, const health::ClusterHealth& health,
 }
 
 cli::JsonObject JsonReport(const std::vector<Patient>& patients, const absl::StatusOr<KeyCount>& count,
-                           const std::vector<Finding>& findings) {
+                           const std::vector<Problem>& findings) {
   std::vector<std::string> members;
   for (const Patient& patient : patients) {
     cli::JsonObject member;
     member.Text("name", patient.member.name())
+        .Text("id", fmt::format("{:x}", patient.member.id()))
         .Text("endpoint", patient.endpoint)
         .Add("answers", patient.error.empty());
     if (patient.error.empty()) {
@@ -136,27 +143,16 @@ cli::JsonObject JsonReport(const std::vector<Patient>& patients, const absl::Sta
     }
     members.push_back(member.text());
   }
-  std::vector<std::string> found;
-  found.reserve(findings.size());
-  for (const Finding& finding : findings) {
-    static constexpr const char* kSeverities[] = {"critical", "warning", "note"};
-    const char* const severity = kSeverities[static_cast<size_t>(finding.severity)];
-    found.push_back(cli::JsonObject()
-                        .Text("severity", severity)
-                        .Text("what", finding.what)
-                        .Text("advice", finding.advice)
-                        .text());
-  }
   cli::JsonObject report;
   report.Raw("members", fmt::format("[{}]", absl::StrJoin(members, ",")));
   if (count.ok()) report.Add("keys", count->keys);
-  return report.Raw("findings", fmt::format("[{}]", absl::StrJoin(found, ",")));
+  return report.Raw("findings", ProblemsJson(findings));
 }
 
 /// Where there is no view.
 absl::Status ShowGlimpse(Session& session, const Glimpse& glimpse) {
-  const std::vector<Finding> findings = {
-      {glimpse.works ? Severity::kWarning : Severity::kCritical,
+  const std::vector<Problem> findings = {
+      {glimpse.code, glimpse.works ? Severity::kWarning : Severity::kCritical, MemberId(0),
        glimpse.what + (glimpse.works ? "; nothing else could be checked" : ""), glimpse.advice}};
   session.json()
       ? session.PrintJson(JsonReport({}, absl::UnavailableError(""), findings).Add("healthy", false).text())
@@ -167,7 +163,7 @@ absl::Status ShowGlimpse(Session& session, const Glimpse& glimpse) {
 absl::Status Doctor(Session& session) {
   if (!session.words().empty()) return BadArguments("doctor takes no arguments");
   KVORUM_ASSIGN_OR_RETURN(const cli::Settings* settings, session.Configure());
-  const absl::StatusOr<ClusterView> view = ReadView(session);
+  absl::StatusOr<ClusterView> view = ReadView(session);
   if (!view.ok()) {
     const std::optional<Glimpse> glimpse = ReadGlimpse(*settings);
     return glimpse ? ShowGlimpse(session, *glimpse) : view.status();
@@ -176,25 +172,29 @@ absl::Status Doctor(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(view->endpoint));
   KVORUM_ASSIGN_OR_RETURN(std::vector<Patient> patients, LookAtAll(session, *connection));
   for (Patient& patient : patients) AddCertificates(&patient);
-  std::vector<etcdserverpb::AlarmMember> alarms;
-  const auto raised = works ? connection->Read<etcdserverpb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm",
-                                                                            etcdserverpb::AlarmRequest())
-                            : etcdserverpb::AlarmResponse();
-  if (raised.ok()) alarms.assign(raised->alarms().begin(), raised->alarms().end());
-  const absl::StatusOr<KeyCount> count = CountKeys(*connection);
+  health::ClusterHealth& health = view->health;
+  const health::MemberHealth* const observer = health.Find(health.local.id);
+  const bool has_alarms = observer != nullptr && observer->report && observer->report->vitals;
+  const absl::Status alarms = works && !has_alarms ? ReadAlarms(*connection, health) : absl::OkStatus();
+  const bool serves = observer == nullptr || !observer->report || !observer->report->is_starting;
+  const absl::StatusOr<KeyCount> count =
+      serves ? CountKeys(*connection) : absl::UnavailableError("the member is not serving clients yet");
+  AddUnreported(health, patients);
 
-  std::vector<Finding> findings =
-      Examine(view->health, patients, alarms, MeasureHistory(*connection, patients));
-  if (!raised.ok()) {
+  std::vector<Problem> findings = Examine(health, patients);
+  if (const std::optional<History> history =
+          serves ? MeasureHistory(*connection, patients, findings) : std::nullopt)
+    findings.push_back(ProblemOf(*history));
+  if (!alarms.ok()) {
     findings.push_back(
-        {Severity::kCritical,
-         fmt::format("{} cannot list the alarms: {}", view->endpoint, std::string(raised.status().message())),
+        {Code::kNotChecked, Severity::kCritical, health.local.id,
+         fmt::format("{} cannot list the alarms: {}", view->endpoint, std::string(alarms.message())),
          "Run the command again. If this persists, check that member's server log."});
   }
-  std::ranges::move(ExamineLoads(patients, alarms), std::back_inserter(findings));
-  std::ranges::move(ExamineOwnCertificates(connection->settings()), std::back_inserter(findings));
+  ExamineLoads(patients, findings);
+  ExamineOwnCertificates(connection->settings(), findings);
   if (works) std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));
-  std::ranges::stable_sort(findings, {}, &Finding::severity);
+  health::SortBySeverity(findings);
   const bool ill = !findings.empty() && findings[0].severity != Severity::kNote;
   if (session.json()) {
     session.PrintJson(JsonReport(patients, count, findings).Add("healthy", !ill).text());

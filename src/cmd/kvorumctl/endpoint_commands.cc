@@ -55,11 +55,10 @@ struct Health {
   MemberId answered_by{};
 };
 
-/// Empty unless the member says that it is stalled or damaged.
+/// See health::WhyNoHealthyEndpoint.
 std::string TroubleOf(const etcdserverpb::StatusResponse& status) {
-  const auto found = std::ranges::find_if(status.errors(), [](const std::string& error) {
-    return error.find("is stalled") != std::string::npos || error.find("is damaged") != std::string::npos;
-  });
+  const auto found = std::ranges::find_if(
+      status.errors(), [](const std::string& error) { return error.starts_with("kvorum: "); });
   return found == status.errors().end() ? "" : *found;
 }
 

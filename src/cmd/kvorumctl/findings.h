@@ -1,22 +1,22 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "cmd/kvorumctl/metrics.h"
-#include "health/cluster_health.h"
+#include "health/problems.h"
 #include "proto/console.pb.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl {
 
-struct Certificate {
-  std::string what;           ///< "the peer certificate"
-  std::chrono::seconds left;  ///< negative: it is over
-};
+using health::Code;
+using health::Problem;
+using health::Severity;
 
 /// What is known of a member.
 struct Patient {
@@ -26,7 +26,8 @@ struct Patient {
   bool is_elsewhere = false;  ///< another member answers at its client URL
   etcdserverpb::StatusResponse status{};
   std::optional<Metrics> metrics{};
-  std::vector<Certificate> certificates{};
+  /// As in health::Vitals, from connecting to a member whose metrics have no certificates.
+  std::map<std::string, int64_t> certificates{};
   std::string release{};        ///< of Kvorum; empty for etcd
   std::string archive_error{};  ///< told to administrators only
   /// Errors: PermissionDenied unless an administrator asks; Unimplemented from etcd and older releases.
@@ -42,25 +43,16 @@ struct History {
   int64_t revision = 0;  ///< the current one
 };
 
-enum class Severity : uint8_t { kCritical, kWarning, kNote };
-
-/// Something to be done, in plain words.
-struct Finding {
-  Severity severity;
-  std::string what;
-  std::string advice;
-};
-
-/// The cluster as it looks from here.
+/// The cluster as seen from here, for members that run etcd.
 health::ClusterHealth HealthOf(const std::vector<Patient>& patients);
 
-/// What is wrong with a cluster, the worst first. Who is well is taken from `health` alone.
-std::vector<Finding> Examine(const health::ClusterHealth& health, const std::vector<Patient>& patients,
-                             const std::vector<etcdserverpb::AlarmMember>& alarms,
-                             const std::optional<History>& history = std::nullopt);
-std::optional<Finding> Examine(const Certificate& certificate, std::string_view whose);
+/// Adds to the view what etcd and releases up to 0.3 do not report to their peers.
+void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& patients);
 
-/// Whether it uses most of its quota.
-bool IsNearlyFull(const Patient& patient);
+/// health::FindProblems, and what only a visit to each member's client URL shows. The most severe first.
+std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vector<Patient>& patients);
+Problem ProblemOf(const History& history);
+/// As health::Problem in JSON.
+std::string ProblemsJson(const std::vector<Problem>& problems);
 
 }  // namespace kvorum::ctl

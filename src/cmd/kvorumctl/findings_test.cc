@@ -29,10 +29,11 @@ std::vector<Patient> Healthy(int members) {
   return patients;
 }
 
-std::vector<std::string> Texts(const std::vector<Patient>& patients,
-                               const std::vector<etcdserverpb::AlarmMember>& alarms = {}) {
+std::vector<std::string> Texts(const std::vector<Patient>& patients) {
+  health::ClusterHealth health = HealthOf(patients);
+  AddUnreported(health, patients);
   std::vector<std::string> texts;
-  for (const Finding& finding : Examine(HealthOf(patients), patients, alarms)) texts.push_back(finding.what);
+  for (const Problem& problem : Examine(health, patients)) texts.push_back(problem.what);
   return texts;
 }
 
@@ -43,8 +44,9 @@ TEST(KvorumctlFindings, ComeWorstFirst) {
   patients[0].status.set_version("3.6.0");
   patients[1].status.set_raftappliedindex(1);
   patients[2].error = "connection refused";
-  EXPECT_THAT(Texts(patients), ElementsAre(HasSubstr("c (http://c) is unreachable: connection refused"),
-                                           HasSubstr("b (http://b) is 9999 entries behind"),
+  EXPECT_THAT(Texts(patients), ElementsAre(HasSubstr("tolerates 0 failures"),
+                                           HasSubstr("c is unreachable: connection refused"),
+                                           HasSubstr("b is 9999 entries behind"),
                                            HasSubstr("different versions: etcd 3.6.0 (a), etcd 3.7.1 (b)")));
   patients[1].error = "connection refused";
   EXPECT_THAT(Texts(patients)[0],
@@ -53,14 +55,14 @@ TEST(KvorumctlFindings, ComeWorstFirst) {
 
 TEST(KvorumctlFindings, KnowWhatWearsOut) {
   std::vector<Patient> patients = Healthy(3);
-  patients[0].certificates = {{"the certificate", std::chrono::hours(24 * 20)}};
-  patients[1].certificates = {{"the certificate", -std::chrono::hours(1)}};
+  patients[0].certificates = {{"server", 20 * 86400}};
+  patients[1].certificates = {{"server", -3600}};
   patients[2].status.set_dbsize(1'000'000'000);
   patients[2].status.set_dbsizeinuse(300'000'000);
-  patients[2].status.set_dbsizequota(2'000'000'000);
-  EXPECT_THAT(Texts(patients), ElementsAre(HasSubstr("the certificate of b (http://b) has expired"),
-                                           HasSubstr("expires in 20 days"),
-                                           HasSubstr("takes 1.0 GB, but only 300 MB are in use")));
+  for (Patient& patient : patients) patient.status.set_dbsizequota(2'000'000'000);
+  EXPECT_THAT(Texts(patients),
+              ElementsAre(HasSubstr("the certificate of b has expired"), HasSubstr("expires in 20 days"),
+                          HasSubstr("takes 1.0 GB, but only 300 MB are in use")));
 }
 
 TEST(KvorumctlFindings, JudgeADiskByManyFlushes) {
@@ -74,7 +76,7 @@ TEST(KvorumctlFindings, JudgeADiskByManyFlushes) {
     return Texts(patients);
   };
   EXPECT_THAT(texts_after("20", "19"), IsEmpty()) << "a new member";
-  EXPECT_THAT(texts_after("2000", "1900"), ElementsAre(HasSubstr("the disk of a (http://a) is slow")));
+  EXPECT_THAT(texts_after("2000", "1900"), ElementsAre(HasSubstr("the disk of a is slow")));
 }
 
 TEST(KvorumctlMetrics, SumAndFindQuantiles) {

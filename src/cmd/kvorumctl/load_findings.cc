@@ -47,25 +47,25 @@ std::string ClientList(const std::vector<kvorumpb::Load>& clients,
 bool IsDenied(const Patient& patient) { return absl::IsPermissionDenied(patient.clients.status()); }
 
 /// The metric is public, but does not say when the requests were refused.
-std::optional<Finding> ExamineRefusalCount(const Patient& patient) {
+std::optional<Problem> ExamineRefusalCount(const Patient& patient) {
   const double refused = patient.metrics ? patient.metrics->Sum("kvorum_requests_refused_total") : 0;
   if (refused == 0) return std::nullopt;
-  return Finding{
-      Severity::kNote,
+  return Problem{
+      Code::kOverloaded, Severity::kNote, MemberId(patient.member.id()),
       fmt::format("{} has refused requests because of overload since it started (requests: {:.0f})",
                   NameOf(patient), refused),
       std::string(kAdviceToLogIn)};
 }
 
-std::optional<Finding> ExamineMember(const Patient& patient) {
+std::optional<Problem> ExamineMember(const Patient& patient) {
   if (IsDenied(patient)) return ExamineRefusalCount(patient);
   const Loads loads = MergeLoads({&patient, 1});
   const std::vector<kvorumpb::Load> refused = Heaviest(loads.clients, {Measure::kRefused}, kNamedClients);
   const std::vector<kvorumpb::Load> heaviest =
       Heaviest(loads.clients, {Measure::kMemory, Measure::kBusy}, refused.empty() ? 1 : kNamedClients);
   if (!refused.empty()) {
-    return Finding{
-        Severity::kWarning,
+    return Problem{
+        Code::kOverloaded, Severity::kWarning, MemberId(patient.member.id()),
         fmt::format(
             "{} is overloaded, and has refused requests in the last {:.0f} s. Refused: {}. Heaviest: {}",
             NameOf(patient), loads.seconds, ClientList(refused, &RefusalsText),
@@ -77,24 +77,25 @@ std::optional<Finding> ExamineMember(const Patient& patient) {
   for (const kvorumpb::Load& client : loads.clients) delays_per_second += client.delayed_per_second();
   const bool are_waiting = patient.metrics && patient.metrics->Sum("kvorum_requests_waiting") > 0;
   if (heaviest.empty() || (delays_per_second < kNotableDelaysPerSecond && !are_waiting)) return std::nullopt;
-  return Finding{Severity::kNote,
+  return Problem{Code::kOverloaded, Severity::kNote, MemberId(patient.member.id()),
                  fmt::format("{} is busy, so requests wait for their turn. Heaviest: {}", NameOf(patient),
                              ClientList(heaviest, &WeightText)),
                  "No requests are refused, and light clients are served first. `kvorumctl top` shows the "
                  "current load."};
 }
 
-std::optional<Finding> ExamineWriters(const std::vector<Patient>& patients) {
+std::optional<Problem> ExamineWriters(const std::vector<Patient>& patients) {
   const Loads loads = MergeLoads(patients);
   const std::vector<kvorumpb::Load> writers =
       Heaviest(loads.clients, {Measure::kTotalWritten}, kNamedClients);
   if (writers.empty()) {
     if (std::ranges::none_of(patients, &IsDenied)) return std::nullopt;
-    return Finding{Severity::kNote, "only administrators can see which clients have written most",
+    return Problem{Code::kNotChecked, Severity::kNote, MemberId(0),
+                   "only administrators can see which clients have written most",
                    std::string(kAdviceToLogIn)};
   }
-  return Finding{
-      Severity::kNote,
+  return Problem{
+      Code::kDatabaseFull, Severity::kNote, MemberId(0),
       fmt::format("these clients have written most since the members started: {}",
                   ClientList(writers, &WrittenText)),
       "Check whether these clients store more than they should. The sizes include overwritten and deleted "
@@ -104,18 +105,22 @@ std::optional<Finding> ExamineWriters(const std::vector<Patient>& patients) {
 
 }  // namespace
 
-std::vector<Finding> ExamineLoads(const std::vector<Patient>& patients,
-                                  const std::vector<etcdserverpb::AlarmMember>& alarms) {
-  std::vector<Finding> findings;
+void ExamineLoads(const std::vector<Patient>& patients, std::vector<Problem>& problems) {
   for (const Patient& patient : patients) {
-    if (std::optional<Finding> finding = ExamineMember(patient)) findings.push_back(*std::move(finding));
+    std::optional<Problem> detailed = ExamineMember(patient);
+    if (!detailed) continue;
+    const auto known = std::ranges::find_if(problems, [&](const Problem& one) {
+      return one.code == Code::kOverloaded && one.member == detailed->member;
+    });
+    if (known == problems.end()) {
+      problems.push_back(*std::move(detailed));
+    } else if (detailed->severity >= known->severity) {
+      *known = *std::move(detailed);
+    }
   }
-  const bool is_full =
-      std::ranges::count(alarms, etcdserverpb::NOSPACE, &etcdserverpb::AlarmMember::alarm) > 0;
-  if (is_full || std::ranges::any_of(patients, &IsNearlyFull)) {
-    if (std::optional<Finding> finding = ExamineWriters(patients)) findings.push_back(*std::move(finding));
+  if (health::Contains(problems, Code::kNoSpaceAlarm) || health::Contains(problems, Code::kDatabaseFull)) {
+    if (std::optional<Problem> writers = ExamineWriters(patients)) problems.push_back(*std::move(writers));
   }
-  return findings;
 }
 
 }  // namespace kvorum::ctl

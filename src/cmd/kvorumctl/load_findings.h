@@ -6,9 +6,8 @@
 
 namespace kvorum::ctl {
 
-/// Names the clients that overload a member or fill the quota. Only recent refusals are a warning: a member
-/// that is merely busy gets a note.
-std::vector<Finding> ExamineLoads(const std::vector<Patient>& patients,
-                                  const std::vector<etcdserverpb::AlarmMember>& alarms);
+/// Adds to `problems` the clients that overload a member or fill the quota. Only recent refusals are a
+/// warning: a member that is merely busy gets a note.
+void ExamineLoads(const std::vector<Patient>& patients, std::vector<Problem>& problems);
 
 }  // namespace kvorum::ctl

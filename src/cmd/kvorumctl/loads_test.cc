@@ -40,8 +40,13 @@ std::vector<std::string> Names(const std::vector<Load>& loads) {
 }
 
 auto IsFinding(Severity severity, const std::string& text) {
-  return AllOf(::testing::Field(&Finding::severity, severity),
-               ::testing::Field(&Finding::what, HasSubstr(text)));
+  return AllOf(::testing::Field(&Problem::severity, severity),
+               ::testing::Field(&Problem::what, HasSubstr(text)));
+}
+
+std::vector<Problem> Examined(const std::vector<Patient>& patients, std::vector<Problem> problems = {}) {
+  ExamineLoads(patients, problems);
+  return problems;
 }
 
 TEST(KvorumctlLoads, AddUpOverMembers) {
@@ -93,7 +98,7 @@ TEST(KvorumctlLoads, EscapeNames) {
   const Loads loads = MergeLoads({&patient, 1});
   EXPECT_THAT(LoadsText(loads, 5), HasSubstr(R"(user \x1b[2J\n (\xff/))"));
   EXPECT_THAT(LoadsJson(loads, 5).text(), HasSubstr(R"("prefix_base64":"/y8=")"));
-  EXPECT_THAT(ExamineLoads({patient}, {}), ElementsAre(IsFinding(Severity::kWarning, R"(user \x1b[2J\n)")));
+  EXPECT_THAT(Examined({patient}), ElementsAre(IsFinding(Severity::kWarning, R"(user \x1b[2J\n)")));
 }
 
 TEST(KvorumctlLoads, NeverRoundARateToZero) {
@@ -107,19 +112,19 @@ TEST(KvorumctlLoadFindings, WarnOnlyOfRefusals) {
   patients[0].metrics.emplace("kvorum_requests_refused_total 7\n");  // long ago
   Load& heavy = AddClient(patients[0], "user heavy", 1.5, "jobs/");
   Load& light = AddClient(patients[0], "user light", 0.1, "web/");
-  EXPECT_THAT(ExamineLoads(patients, {}), IsEmpty());
+  EXPECT_THAT(Examined(patients), IsEmpty());
   light.set_delayed_per_second(20);
   EXPECT_THAT(
-      ExamineLoads(patients, {}),
+      Examined(patients),
       ElementsAre(IsFinding(Severity::kNote, "Heaviest: user heavy (150% busy, 0 B of memory, prefix")));
   light.set_refused_per_second(2);
   heavy.set_memory_bytes(30'000'000);
-  EXPECT_THAT(ExamineLoads(patients, {}),
+  EXPECT_THAT(Examined(patients),
               ElementsAre(IsFinding(Severity::kWarning,
                                     "Refused: user light (2.0 per second, prefix web/). Heaviest: user heavy "
                                     "(150% busy, 30 MB of memory, prefix jobs/)")));
   patients[0].clients = absl::PermissionDeniedError("etcdserver: permission denied");
-  EXPECT_THAT(ExamineLoads(patients, {}), ElementsAre(IsFinding(Severity::kNote, "(requests: 7)")));
+  EXPECT_THAT(Examined(patients), ElementsAre(IsFinding(Severity::kNote, "(requests: 7)")));
 }
 
 TEST(KvorumctlLoadFindings, NameTheWritersWhenTheQuotaFills) {
@@ -127,15 +132,11 @@ TEST(KvorumctlLoadFindings, NameTheWritersWhenTheQuotaFills) {
   AddClient(patients[0], "user busy", 1).set_total_written_bytes(500'000);
   for (Patient& patient : patients)
     AddClient(patient, "user gone", 0, "logs/").set_total_written_bytes(400'000);
-  EXPECT_THAT(ExamineLoads(patients, {}), IsEmpty());
-  const auto names_writers =
-      ElementsAre(IsFinding(Severity::kNote, "user gone (800 kB, prefix logs/), user busy (500 kB)"));
-  etcdserverpb::AlarmMember alarm;
-  alarm.set_alarm(etcdserverpb::NOSPACE);
-  EXPECT_THAT(ExamineLoads(patients, {alarm}), names_writers);
-  patients[1].status.set_dbsizequota(1'000'000);
-  patients[1].status.set_dbsizeinuse(900'000);
-  EXPECT_THAT(ExamineLoads(patients, {}), names_writers);
+  EXPECT_THAT(Examined(patients), IsEmpty());
+  const auto names_writers = ElementsAre(
+      ::testing::_, IsFinding(Severity::kNote, "user gone (800 kB, prefix logs/), user busy (500 kB)"));
+  for (const Code code : {Code::kNoSpaceAlarm, Code::kDatabaseFull})
+    EXPECT_THAT(Examined(patients, {{.code = code, .severity = Severity::kWarning}}), names_writers);
 }
 
 }  // namespace

@@ -47,20 +47,11 @@ std::string MemberTable(const health::ClusterHealth& health) {
         {member.name, fmt::format("{:x}", member.id.value()), std::string(health::RoleOf(health, member)),
          member.profile().zone, std::string(IsUnhealthy(state) ? "unhealthy" : health::Describe(state)),
          health.MayStop(member) ? "yes" : "no", health::ReleaseName(member),
-         report ? SizeCell(report->database_bytes) : "", report ? SizeCell(report->free_disk_bytes) : ""});
+         report ? SizeCell(report->database_bytes) : "", report ? SizeCell(report->disks.free_bytes) : ""});
   }
   std::ranges::sort(rows);
   return Table({"name", "id", "role", "zone", "state", "may stop", "release", "database", "free disk"},
                std::move(rows));
-}
-
-std::string MemberRemark(const health::ClusterHealth& health, const health::MemberHealth& member) {
-  const MemberState state = health::StateOf(health, member);
-  const std::string detail = health::DetailOf(health, member);
-  if (detail.empty() && !IsUnhealthy(state)) return "";
-  if (state == MemberState::kHealthy) return fmt::format("{}: {}", member.label(), detail);
-  return fmt::format("{} is {}{}{}", member.label(), health::Describe(state), detail.empty() ? "" : ": ",
-                     detail);
 }
 
 }  // namespace kvorum::ctl

@@ -10,11 +10,12 @@
 namespace kvorum::ctl {
 namespace {
 
-Finding NotChecked(const absl::Status& why) {
+Problem NotChecked(const absl::Status& why) {
   return {
+      .code = Code::kNotChecked,
       .severity = Severity::kNote,
       .what = fmt::format("accounts were not checked for the empty password: {}", std::string(why.message())),
-      .advice = absl::IsDeadlineExceeded(why)
+      .remedy = absl::IsDeadlineExceeded(why)
                     ? "Run the command with a longer --command-timeout, while the cluster has a leader."
                     : "Run the command as a user with the root role, while the cluster has a leader."};
 }
@@ -25,11 +26,11 @@ bool IsRefusal(const absl::Status& status) {
 
 }  // namespace
 
-std::vector<Finding> FindOpenAccounts(cli::Connection& connection) {
+std::vector<Problem> FindOpenAccounts(cli::Connection& connection) {
   const auto users = connection.Read<etcdserverpb::AuthUserListResponse>("/etcdserverpb.Auth/UserList",
                                                                          etcdserverpb::AuthUserListRequest());
   if (!users.ok()) return {NotChecked(users.status())};
-  std::vector<Finding> findings;
+  std::vector<Problem> findings;
   std::vector<std::string> open;
   for (const std::string& name : users->users()) {
     etcdserverpb::AuthenticateRequest login;
@@ -47,9 +48,10 @@ std::vector<Finding> FindOpenAccounts(cli::Connection& connection) {
   }
   if (open.empty()) return findings;
   findings.push_back(
-      {.severity = Severity::kCritical,
+      {.code = Code::kEmptyPassword,
+       .severity = Severity::kCritical,
        .what = fmt::format("anybody can log in with an empty password as: {}", absl::StrJoin(open, ", ")),
-       .advice = "Set a password for each of these users: kvorumctl user passwd NAME"});
+       .remedy = "Set a password for each of these users: kvorumctl user passwd NAME"});
   return findings;
 }
 

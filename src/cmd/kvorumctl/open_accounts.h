@@ -9,6 +9,6 @@ namespace kvorum::ctl {
 
 /// Tries the empty password on each account. Says so where that cannot be done; nothing while authentication
 /// is off.
-std::vector<Finding> FindOpenAccounts(cli::Connection& connection);
+std::vector<Problem> FindOpenAccounts(cli::Connection& connection);
 
 }  // namespace kvorum::ctl

@@ -88,7 +88,7 @@ export class ClusterView {
         : t('The cluster tolerates 0 failures: the next voter failure can stop writes.'),
     ].filter(Boolean).join(language === 'zh' ? '' : ' ');
     this.renderMajority();
-    const notices = [...state.alarms.map(alarmNotice), ...members.flatMap(sicknessNotices), activityNotice(leads)].filter(Boolean);
+    const notices = [...state.alarms.map(alarmNotice), ...state.problems.map(problemNotice), ...members.map(repairNotice), activityNotice(leads)].filter(Boolean);
     fill(this.alarms, ...notices);
     this.alarms.hidden = notices.length === 0;
     if (!document.querySelector('.menu')) fill(this.members, memberTable(members, leads));
@@ -171,16 +171,19 @@ function alarmNotice(alarm) {
       button(t('Clear the alarm'), () => clearAlarm(alarm)))));
 }
 
-/** What is wrong with a member, or was in the last day. */
-function sicknessNotices({ name, report }) {
-  const notice = (title, text) => h('div', { class: 'notice warning', role: 'alert' }, icon('warning'),
-    h('div', {}, h('p', {}, h('strong', {}, title)), h('p', {}, text)));
-  const ago = now() - Number(report?.repair?.unix_seconds ?? 0);
-  return [
-    report?.stall?.why && notice(t('{name} is stalled', { name }), report.stall.why),
-    report?.repair && ago < 24 * 3600 && notice(report.log?.is_refilling ? t('{name} is resyncing', { name })
-      : t('{name} has resynced its data from the other members', { name }), report.repair.reason),
-  ].filter(Boolean);
+const notice = (title, text, lang) => h('div', { class: 'notice warning', role: 'alert', lang }, icon('warning'),
+  h('div', {}, h('p', {}, h('strong', {}, visibleText(title))), h('p', {}, visibleText(text))));
+
+/** Other parts of the page show these problems, in the user's language. */
+const SHOWN_ELSEWHERE = ['quorum-lost', 'no-leader', 'low-tolerance', 'member-unreachable', 'nospace-alarm', 'corrupt-alarm', 'paused', 'v2-open'];
+
+/** The server's texts are in English. */
+const problemNotice = ({ code, what, remedy }) => !SHOWN_ELSEWHERE.includes(code) && notice(what, remedy, 'en');
+
+/** A repair stays visible for a day. */
+function repairNotice({ name, report }) {
+  if (!report?.repair || report.log?.is_refilling || now() - Number(report.repair.unix_seconds ?? 0) >= 24 * 3600) return null;
+  return notice(t('{name} has resynced its data from the other members', { name }), report.repair.reason ?? '');
 }
 
 function compact() {

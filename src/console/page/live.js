@@ -20,6 +20,7 @@ export const state = {
   quorum: 0,
   failureTolerance: 0,
   alarms: [],
+  problems: [], // the warnings and critical problems that the server has found
   reachable: true,
 };
 
@@ -99,6 +100,7 @@ export async function refreshMembers() {
   state.service = reports.service;
   state.quorum = reports.quorum ?? 0;
   state.failureTolerance = reports.failure_tolerance ?? 0;
+  state.problems = (reports.problems ?? []).filter(({ severity }) => severity !== 'note');
   state.isPaused = Boolean(reports.is_paused);
   state.runsItself = Boolean(reports.runs_itself);
   state.alarms = [...(status.errors ?? []).join('\n').matchAll(/memberID:(\d+) alarm:(\w+)/g)]

@@ -73,11 +73,13 @@ addEventListener('beforeunload', (event) => {
 
 // The frame.
 
+const STOPS_WRITES = ['quorum-lost', 'no-leader', 'nospace-alarm', 'corrupt-alarm'];
+
 function renderSummary() {
   const members = state.members ?? [];
   const leads = leader();
   const down = members.filter((member) => member.state === 'silent').length;
-  const health = !leads || hasLostMajority() || state.alarms.length > 0 ? 'bad' : members.some((member) => member.state !== 'well') ? 'warning' : 'good';
+  const health = state.problems.some(({ code }) => STOPS_WRITES.includes(code)) ? 'bad' : state.problems.length > 0 ? 'warning' : 'good';
   const text = members.length === 0 ? '…' : leads ? t('{name} is the leader', { name: leads.name }) : t('No leader');
   const detail = state.alarms.length > 0 ? t('Alarm') : down > 0
     ? t('{up} of {all} members reachable', { up: members.length - down, all: members.length })

@@ -62,8 +62,6 @@ export default {
   'corrupt': '已损坏',
   'resyncing': '正在修复',
   'waiting': '等待中',
-  '{name} is stalled': '{name} 卡住了',
-  '{name} is resyncing': '{name} 正在自我修复',
   '{name} has resynced its data from the other members': '{name} 已用其他成员的数据完成自我修复',
   'The cluster tolerates 0 failures: the next voter failure can stop writes.': '再有一个成员失效，就无法写入。',
   'unreachable': '无响应',

@@ -8,6 +8,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "apply/entry_view.h"
+#include "apply/quota.h"
 #include "backend/memory_backend.h"
 #include "base/thread_executor.h"
 #include "lease/lessor.h"
@@ -143,7 +144,8 @@ class FakeMember final : public Member, Writes, Leases, Membership, Database {
   int64_t compact_revision() const override { return store_->compact_revision(); }
   void MeasureLiveData(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override { done(0); }
   bool IsCompactedByKubernetes() const override { return false; }
-  void StretchQuota(bool) override {}
+  int64_t quota_bytes() const override { return apply::Quota::Effective(options_value.quota_bytes); }
+  void SetQuota(int64_t, bool) override {}
   int64_t Room(bool) const override { return 0; }
   std::optional<int64_t> held_revision() const override { return std::nullopt; }
   void ChangeAsLeader(raft::ConfChangeType, cluster::Member, uint64_t, MembersDone done) override {

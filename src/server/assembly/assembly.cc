@@ -106,8 +106,7 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   ports.history = recorder_.get();
 
   member::MemberOptions member_options = options_.member;
-  const maintenance::Retention& retention = options_.maintenance.retention;
-  member_options.profile.has_retention = retention.period.count() > 0 || retention.revisions > 0;
+  member_options.profile.retention = options_.maintenance.retention.Encode();
   KVORUM_ASSIGN_OR_RETURN(
       member_, member::Member::Create(std::move(member_options), ports, std::move(prepared.start)));
   maintenance_ = std::make_unique<maintenance::Maintenance>(
@@ -130,7 +129,8 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                   .background = threads.background,
                   .env = &platform_.env(),
                   .logger = owner_.logger,
-                  .metrics = owner_.metrics});
+                  .metrics = owner_.metrics,
+                  .calls = network.calls});
   if (bootstrap_.free_bytes) WatchFreeDisk();
   return absl::OkStatus();
 }
@@ -141,10 +141,15 @@ void Assembly::WatchFreeDisk() {
     const uint64_t bytes = bootstrap_.free_bytes();
     if (bytes > INT64_MAX) return;
     const std::string wal_dir = bootstrap::LayoutOf(bootstrap_.data_dir, bootstrap_.wal_dir).wal_dir;
-    const bool has_wal = !bootstrap_.free_log_bytes();
-    const uint64_t growth =
-        has_wal ? wal::RemainingGrowthBytes(platform_.env(), wal_dir, options_.keep_segments) : 0;
-    member_->health().SetFreeDisk(static_cast<int64_t>(bytes), static_cast<int64_t>(growth));
+    health::Disks disks{.free_bytes = static_cast<int64_t>(bytes),
+                        .wal_growth_bytes = static_cast<int64_t>(
+                            wal::RemainingGrowthBytes(platform_.env(), wal_dir, options_.keep_segments))};
+    if (const std::optional<uint64_t> own_disk = bootstrap_.free_log_bytes()) {
+      disks.wal_free_bytes = static_cast<int64_t>(std::min<uint64_t>(*own_disk, INT64_MAX));
+      // A WAL at its full size still creates the next segment before it removes the oldest.
+      disks.wal_growth_bytes = std::max<int64_t>(disks.wal_growth_bytes, wal::kSegmentSizeBytes);
+    }
+    member_->health().SetDisks(disks);
   };
   measure();
   scheduler.Every(

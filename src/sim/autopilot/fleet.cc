@@ -14,25 +14,32 @@ constexpr Instant kOneSecond = 1'000'000'000;
 void Fleet::Build() {
   const Plan::Autopilot& plan = stage_.plan().autopilot;
   Random& chance = scheduler_.chance();
-  // What one member was told about space must not stop the others.
-  const uint64_t odd_one = chance.Below(2 * stage_.plan().members);
-  const bool lacks_flag = chance.OneIn(1, 2);
+  // One member's flags must have no effect.
+  const uint64_t odd_one =
+      stage_.plan().members < 3 ? UINT64_MAX : chance.Below(stage_.plan().members + plan.replicas + 1);
   for (uint64_t i = 0; i < stage_.plan().members + plan.replicas; ++i) {
     // Not among the arguments: compilers evaluate those in different orders.
     const Instant start = scheduler_.Between(0, 4 * kOneSecond);
-    Node& node = stage_.AddJoiner(
-        NewUrl(),
-        {.zone = fmt::format("z{}", chance.Below(plan.zones)),
-         .leader_priority = plan.priorities == 1 ? 1 : static_cast<uint32_t>(chance.Below(plan.priorities)),
-         .is_replica = i >= stage_.plan().members,
-         .voters = plan.voters,
-         .maintains_space = i != odd_one || !lacks_flag,
-         .has_retention = i == odd_one && !lacks_flag},
-        start);
+    health::Profile profile{
+        .zone = fmt::format("z{}", chance.Below(plan.zones)),
+        .leader_priority = plan.priorities == 1 ? 1 : static_cast<uint32_t>(chance.Below(plan.priorities)),
+        .is_replica = i >= stage_.plan().members};
+    SetFlags(profile, i == odd_one);
+    Node& node = stage_.AddJoiner(NewUrl(), std::move(profile), start);
     if (node.profile().is_replica) node.host().SetDistance(plan.replica_distance);
   }
   check_.Begin();
   if (plan.needs_init) InitUntilFounded();
+}
+
+void Fleet::SetFlags(health::Profile& profile, bool are_odd) const {
+  const Plan::Autopilot& plan = stage_.plan().autopilot;
+  const auto differs = [&] { return are_odd && scheduler_.chance().OneIn(1, 2); };
+  profile.voters = differs() ? 1 : plan.voters;
+  profile.are_voters_given = true;
+  profile.maintains_space = !differs();
+  profile.retention = differs() ? kOneSecond : 0;
+  profile.quota_bytes = differs() ? plan.quota_bytes / 16 : plan.quota_bytes;
 }
 
 void Fleet::InitUntilFounded() {
@@ -100,10 +107,9 @@ void Fleet::Lose() {
 void Fleet::Clone() {
   Node& original = stage_.Any();
   if (!original.published() || original.terminating() || check_.IsBanned(original)) return;
-  // Two odd ones could be most of the voters, whose word on space then counts.
+  // Two odd ones could be most of the voters, whose flags then count.
   health::Profile profile = original.profile();
-  profile.maintains_space = true;
-  profile.has_retention = false;
+  SetFlags(profile, /*are_odd=*/false);
   Node& clone = stage_.AddJoiner(NewUrl(), profile, 0);
   clone.PutImage(original.TakeImage());
   stage_.Say("{} has a copy of the files of {}", clone.name(), original.name());

@@ -28,6 +28,8 @@ class Fleet {
   }
 
  private:
+  /// Sets the flags of the cluster settings. Odd ones may differ from the plan.
+  void SetFlags(health::Profile& profile, bool are_odd) const;
   void InitUntilFounded();
   /// Whether Raft survives it.
   bool MayLoseData(const Node& node) const;

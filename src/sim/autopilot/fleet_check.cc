@@ -64,6 +64,14 @@ void FleetCheck::Look() {
     if (const auto ban = banned_.find(node);
         ban != banned_.end() && ban->second != node->id() && removed_.contains(ban->second))
       return Fail("{} was removed by a person, and has joined again", node->name());
+    const Plan& plan = stage_.plan();
+    const settings::Settings recorded = member.cluster().settings();
+    for (const auto& [name, usual] : {std::pair(settings::kQuota, plan.autopilot.quota_bytes),
+                                      {settings::kRetention, plan.retention.Encode()},
+                                      {settings::kAutoMaintenance, 1}}) {
+      if (recorded.Find(name) != nullptr && recorded.Number(name) != usual)
+        return Fail("one member's flag has set {} to {}", name, recorded.Number(name));
+    }
     if (node->published() && member.applied_index() > seen_) {
       seen_ = member.applied_index();
       Follow(member.cluster());
@@ -111,6 +119,8 @@ std::string FleetCheck::Ailments() const {
     Node* const node = MachineOf(member.id);
     if (node == nullptr || !node->published() || node->peer_urls() != member.peer_urls) {
       what += fmt::format(" {} is not where the cluster has it;", member.name);
+    } else if (node->running()->database().quota_bytes() != stage_.plan().autopilot.quota_bytes) {
+      what += fmt::format(" {} does not have the cluster's quota;", member.name);
     } else if (node->running()->database().sizes().in_use_bytes > stage_.plan().autopilot.quota_bytes ||
                !node->running()->alarms().empty()) {
       what += fmt::format(" {} is over its quota;", member.name);

@@ -95,6 +95,15 @@ def alerts_lead_to_a_section() -> None:
     assert named and named <= headings, named - headings
 
 
+def each_problem_code_has_an_entry() -> None:
+    header = (ROOT / "src" / "health" / "problem.h").read_text()
+    codes = re.findall(r'"([a-z0-9-]+)"', header.partition("kCodeNames =")[2].partition(";")[0])
+    page = (ROOT / "docs" / "troubleshooting.md").read_text().partition("## Problem codes")[2].partition("\n## ")[0]
+    assert len(codes) > 30 and re.findall(r"(?m)^\| `([a-z0-9-]+)` \|", page) == codes
+    selected = re.findall(r'code=~?"([^"]+)"', (MONITORING / "alerts.yml").read_text())
+    assert selected and {code for choice in selected for code in choice.split("|")} <= set(codes)
+
+
 def a_cluster_is_watched() -> None:
     with cluster.Cluster(["kvorum"] * 3) as members:
         for member in members.members:
@@ -128,4 +137,4 @@ def a_cluster_is_watched() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([alerts_fire_when_they_should, alerts_lead_to_a_section, a_cluster_is_watched])
+    cluster.run_tests([alerts_fire_when_they_should, alerts_lead_to_a_section, each_problem_code_has_an_entry, a_cluster_is_watched])

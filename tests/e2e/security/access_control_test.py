@@ -89,6 +89,7 @@ METHODS = {
     "kvorumpb.Console/Clients": (ROOT, "console/clients", *EMPTY),
     "kvorumpb.Console/Members": (USERS, "console/members", *EMPTY),
     "kvorumpb.Console/Pause": (ROOT, "console/pause", *EMPTY),
+    "kvorumpb.Console/Settings": (ROOT, "console/settings", *EMPTY),
     "grpc.health.v1.Health/Check": (ANYBODY, "", *EMPTY),
     "grpc.health.v1.Health/List": (ANYBODY, "", *EMPTY),
     "grpc.health.v1.Health/Watch": (ANYBODY, "", *EMPTY),

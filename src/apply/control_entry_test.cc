@@ -1,4 +1,4 @@
-#include "apply/ability_requests.h"
+#include "apply/control_entry.h"
 
 #include "apply/testing/replica.h"
 #include "base/wire.h"
@@ -35,7 +35,7 @@ class AbilityRequests : public ::testing::Test {
   }
   uint64_t applied() { return replica_.state().backend().applied().index; }
   absl::Status Use(const cluster::Abilities& abilities, uint64_t found_at) {
-    const std::string request = EncodeAbilitySwitch({.abilities = abilities, .found_at = found_at});
+    const std::string request = EncodeControl(AbilitySwitch{.abilities = abilities, .found_at = found_at});
     return replica_.Add(RequestKind::kLeaseCheckpoint, request).status();
   }
   cluster::Abilities in_use() { return replica_.state().cluster().abilities_in_use(); }
@@ -80,6 +80,40 @@ TEST_F(AbilityRequests, AMemberThatLacksOneInUseIsRefusedWithTheWayOut) {
 TEST_F(AbilityRequests, ASwitchToAnUnknownOneStopsTheMember) {
   EXPECT_THAT(std::string(Use({"flying"}, applied()).message()),
               HasSubstr("\"flying\", which this release lacks"));
+}
+
+TEST_F(AbilityRequests, TheEntriesOfEarlierReleasesChangeTheSettings) {
+  ASSERT_TRUE(replica_.Add(RequestKind::kLeaseCheckpoint, "\xb8\x06\x01").ok());
+  ASSERT_TRUE(replica_.Add(RequestKind::kLeaseCheckpoint, "\xc0\x06\x05").ok());
+  const settings::Settings quota = settings::ChangeOf(settings::kQuota, {.number = 7, .flag = 2});
+  ASSERT_TRUE(replica_.Add(RequestKind::kLeaseCheckpoint, EncodeControl(quota)).ok());
+  const settings::Settings before = replica_.state().cluster().settings();
+  EXPECT_EQ(before.Number(settings::kPaused), 1);
+  EXPECT_EQ(before.Number(settings::kVoters), 5);
+  EXPECT_EQ(before.Number(settings::kQuota), 7);
+  replica_.Commit();
+  ASSERT_TRUE(replica_.Restart().ok());
+  EXPECT_EQ(replica_.state().cluster().settings(), before);
+
+  // Release 0.3 resumes, and knows only its own record.
+  replica_.state().backend().Delete(backend::Bucket::kCluster, "kvorumPaused");
+  replica_.Commit();
+  ASSERT_TRUE(replica_.Restart().ok());
+  EXPECT_FALSE(replica_.state().cluster().is_paused());
+}
+
+TEST(ControlEntry, HasTheBytesThatEarlierReleasesRead) {
+  const std::pair<Control, std::string> rows[] = {
+      {std::monostate(), ""},
+      {DigestRequest(), "\xd8\x06\x01"},
+      {Hold{9, Hold::Rollback::kDone}, "\xc8\x06\x09\xd0\x06\x02"},
+      {AbilitySwitch{{"x"}, 4}, "\xaa\x06\x01x\xb0\x06\x04"},
+      {settings::ChangeOf(settings::kPaused, {.number = 1}), "\xb8\x06\x01"},
+      {settings::ChangeOf(settings::kVoters, {.number = 5, .flag = 5}), "\xc0\x06\x05"}};
+  for (const auto& [control, start] : rows) {
+    EXPECT_THAT(EncodeControl(control), ::testing::StartsWith(start));
+    EXPECT_TRUE(ParseControl(EncodeControl(control)) == control) << control.index();
+  }
 }
 
 }  // namespace

@@ -1,0 +1,58 @@
+#include "api/v3/setting_text.h"
+
+#include "base/random.h"
+#include "gtest/gtest.h"
+#include "settings/settings.h"
+
+namespace kvorum::api_v3 {
+namespace {
+
+using settings::kPaused;
+using settings::kQuota;
+using settings::kRetention;
+using settings::kVoters;
+
+TEST(SettingText, AcceptsUsualSpellings) {
+  const std::tuple<std::string_view, std::string_view, int64_t> rows[] = {
+      {kQuota, "8589934592", int64_t{8} << 30},
+      {kQuota, " 8 GiB\r\n", int64_t{8} << 30},
+      {kQuota, "8gi", int64_t{8} << 30},
+      {kQuota, "1.5G", 1'500'000'000},
+      {kQuota, "Unlimited", -1},
+      {kRetention, "1H", 3'600'000'000'000},
+      {kRetention, "1000 revisions", -1000},
+      {kRetention, "0", 0},
+      {kVoters, "5", 5},
+      {kPaused, "TRUE", 1}};
+  for (const auto& [name, text, number] : rows)
+    EXPECT_EQ(ParseSetting(name, text).value_or(-2), number) << text;
+  EXPECT_EQ(ParseSettingName("--QUOTA_BACKEND_BYTES").value_or(""), kQuota);
+  EXPECT_FALSE(ParseSettingName("").ok());
+}
+
+TEST(SettingText, RefusesWhatIsUnclear) {
+  const std::pair<std::string_view, std::string_view> rows[] = {
+      {kQuota, ""},        {kQuota, "0"},
+      {kQuota, "8,5GB"},   {kQuota, "1.2.3G"},
+      {kQuota, "-5"},      {kQuota, "99999999999T"},
+      {kQuota, "8Gbit"},   {kRetention, "1000"},
+      {kRetention, "-1h"}, {kRetention, "0revisions"},
+      {kVoters, "16"},     {kVoters, "3x"},
+      {kPaused, "maybe"}};
+  for (const auto& [name, text] : rows) EXPECT_FALSE(ParseSetting(name, text).ok()) << name << " " << text;
+}
+
+TEST(SettingText, ReadsWhatItShows) {
+  Random random(1);
+  for (int i = 0; i < 1000; ++i) {
+    const auto number = static_cast<int64_t>(1 + random.Below(100'000)) *
+                        (random.OneIn(1, 2) ? 1'000'000 : 1 << random.Below(31));
+    for (const auto& [name, value] :
+         {std::pair(kQuota, number), {kRetention, -number}, {kRetention, number / 1000 * 1'000'000}})
+      EXPECT_EQ(ParseSetting(name, settings::Format(name, value)).value_or(-2), value)
+          << settings::Format(name, value);
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::api_v3

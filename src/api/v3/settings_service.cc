@@ -1,0 +1,162 @@
+#include <algorithm>
+
+#include "api/v3/call.h"
+#include "api/v3/core.h"
+#include "api/v3/errors.h"
+#include "api/v3/setting_text.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "fmt/format.h"
+#include "health/cluster_settings.h"
+#include "health/verdicts.h"
+#include "proto/console.pb.h"
+
+namespace kvorum::api_v3 {
+namespace {
+
+using health::ClusterHealth;
+using health::MemberHealth;
+
+std::string WhyReadOnly(const ClusterHealth& health) {
+  const MemberHealth* const old = health::FindMemberWithoutSettings(health);
+  if (old == nullptr) return "";
+  return fmt::format(
+      "{} runs etcd or Kvorum 0.3 or earlier, or has not reported yet. Until all members follow "
+      "the settings, change them with flags",
+      old->label());
+}
+
+std::string WhyNoQuota(const ClusterHealth& health, int64_t quota) {
+  for (const MemberHealth& one : health.members) {
+    const int64_t flag = one.profile().quota_bytes;
+    if (flag >= 0 && (quota < 0 || quota > std::max(flag, settings::kAlwaysMappedQuota))) {
+      return fmt::format(
+          "the memory map of {} is too small: a quota above {} needs --quota-backend-bytes and a rolling "
+          "restart",
+          one.label(), settings::Format(settings::kQuota, settings::kAlwaysMappedQuota));
+    }
+    const bool is_lowered =
+        one.report && quota >= 0 && (one.report->quota_bytes < 0 || quota < one.report->quota_bytes);
+    if (is_lowered && one.report->database_bytes_in_use > quota / 10 * 7) {
+      return fmt::format("{} uses {} bytes, more than 70% of that quota: delete keys and compact first",
+                         one.label(), one.report->database_bytes_in_use);
+    }
+  }
+  return "";
+}
+
+std::string WhyRefused(const ClusterHealth& health, std::string_view name, const settings::Value& value) {
+  if (name == settings::kPaused) return value.number != 0 ? health::WhyNoPause(health) : "";
+  if (std::string why = WhyReadOnly(health); !why.empty()) return why;
+  if (name == settings::kQuota) return WhyNoQuota(health, value.number);
+  if (name == settings::kVoters && !health.runs_itself())
+    return "the number of voters needs --join on all members";
+  if (name == settings::kPeerEncryption && value.number != 0 && health::AgreedFlag(health, name) != 1)
+    return "peer encryption needs a join secret on all members";
+  return "";
+}
+
+absl::StatusOr<settings::Settings> ChangeFor(const ClusterHealth& health,
+                                             const kvorumpb::SettingsRequest& request) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view name, ParseSettingName(request.name()));
+  const settings::Settings now = health::Reconcile(health);
+  settings::Value value = now.Find(name) == nullptr ? settings::Value() : *now.Find(name);
+  value.is_by_command = !request.reset();
+  if (!request.reset()) {
+    KVORUM_ASSIGN_OR_RETURN(value.number, ParseSetting(name, request.value()));
+  } else if (value.flag || name == settings::kPaused) {
+    value.number = value.flag.value_or(0);
+    if (name == settings::kVoters && value.number == 0) value.number = health::Profile::kDefaultVoters;
+  } else {
+    return absl::FailedPreconditionError(fmt::format("kvorum: the members' flags do not agree on {}", name));
+  }
+  if (const std::string why = WhyRefused(health, name, value); !why.empty())
+    return absl::FailedPreconditionError(ToUtf8("kvorum: " + why));
+  return settings::ChangeOf(name, value);
+}
+
+void Describe(const ClusterHealth& health, std::string_view name, const settings::Value* value,
+              kvorumpb::Setting& setting) {
+  setting.set_name(std::string(name));
+  const bool has_own = name != settings::kPaused && name != settings::kVoters;
+  const std::optional<int64_t> number = health::SettingInForce(health, name);
+  setting.set_value(number || !has_own ? settings::Format(name, number.value_or(0)) : "unknown");
+  if (value == nullptr) {
+    setting.set_source(has_own ? "own flag" : "default");
+  } else {
+    const bool is_by_flags = has_own || value->flag.value_or(0) != 0;
+    setting.set_source(value->is_by_command ? "command" : is_by_flags ? "flags" : "default");
+  }
+  const std::optional<int64_t> agreed = value == nullptr ? std::nullopt : value->flag;
+  if (agreed) setting.set_flag(settings::Format(name, *agreed));
+  for (const MemberHealth& one : health.members) {
+    const std::optional<int64_t> flag = health::FlagOf(health, one, name);
+    if (!flag || flag == agreed || (name == settings::kVoters && flag == 0)) continue;
+    kvorumpb::Setting::Deviation& deviation = *setting.add_deviations();
+    deviation.set_id(one.id.value());
+    deviation.set_name(ToUtf8(one.label()));
+    deviation.set_flag(settings::Format(name, *flag));
+  }
+}
+
+/// Polls the other members, and continues on the call's loop.
+void WithFreshView(Call call, absl::AnyInvocable<void(Call, const ClusterHealth&)> then) {
+  member::Member& member = call.member();
+  http::Loop& loop = call.loop();
+  member.health().Poll(member.options().election_timeout, std::nullopt,
+                       [&member, &loop, call = std::move(call), then = std::move(then)]() mutable {
+                         loop.Post([health = member.health().Current(), call = std::move(call),
+                                    then = std::move(then)]() mutable { then(std::move(call), health); });
+                       });
+}
+
+void ReplyWithSettings(Call call, const ClusterHealth& health) {
+  const settings::Settings in_force = health::Reconcile(health);
+  kvorumpb::SettingsResponse response;
+  for (const std::string_view name : settings::kNames)
+    Describe(health, name, in_force.Find(name), *response.add_settings());
+  response.set_why_read_only(ToUtf8(WhyReadOnly(health)));
+  call.Reply(call.member().current_revision(), call.member().status().term, response.SerializeAsString());
+}
+
+void Settings(Call call) {
+  kvorumpb::SettingsRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  if (request.name().empty() && request.value().empty() && !request.reset())
+    return WithFreshView(std::move(call), &ReplyWithSettings);
+  WithFreshView(std::move(call), [request](Call seen, const ClusterHealth& health) {
+    const absl::StatusOr<settings::Settings> change = ChangeFor(health, request);
+    if (!change.ok()) return seen.FailWith(change.status());
+    member::Writes& writes = seen.member().writes();
+    auto answer = AnswerOnLoop<absl::Status>(std::move(seen), [](Call changed, const absl::Status&) {
+      WithFreshView(std::move(changed), &ReplyWithSettings);
+    });
+    writes.ProposeControl(
+        *change, member::Leader::kAny,
+        [answer = std::move(answer)](const apply::Result& result) mutable { answer(result.status); });
+  });
+}
+
+void Pause(Call call) {
+  kvorumpb::PauseRequest request;
+  if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
+  member::Member& member = call.member();
+  const settings::Value value{.number = request.pause() ? 1 : 0, .is_by_command = true};
+  if (const std::string why = WhyRefused(member.health().Current(), settings::kPaused, value); !why.empty())
+    return call.FailWith(absl::FailedPreconditionError("kvorum: " + why));
+  auto answer = AnswerOnLoop<absl::Status>(std::move(call), [](Call changed, const absl::Status&) {
+    changed.Reply(changed.member().current_revision(), changed.member().status().term, "");
+  });
+  member.writes().ProposeControl(
+      settings::ChangeOf(settings::kPaused, value), member::Leader::kAny,
+      [answer = std::move(answer)](const apply::Result& result) mutable { answer(result.status); });
+}
+
+}  // namespace
+
+void RegisterSettings(Core* core, grpc::Server* server) {
+  AddUnary(core, server, "/kvorumpb.Console/Pause", &Pause);
+  AddUnary(core, server, "/kvorumpb.Console/Settings", &Settings);
+}
+
+}  // namespace kvorum::api_v3

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "cluster/abilities.h"
+#include "identity/history_id.h"
+#include "settings/settings.h"
+
+namespace kvorum::apply {
+
+// What Kvorum adds to the Raft log, in fields that etcd and earlier releases ignore (docs/formats.md,
+// "Control entries").
+
+/// Adds the capabilities to a kClusterMemberAttrSet.
+void AppendAbilities(std::string& request, const cluster::Abilities& abilities);
+/// The capabilities in such a request.
+cluster::Abilities ParseAbilities(std::string_view request);
+
+/// The decision to use capabilities, as Cluster::UseAbilities takes it.
+struct AbilitySwitch {
+  cluster::Abilities abilities;
+  uint64_t found_at = 0;
+  bool operator==(const AbilitySwitch&) const = default;
+};
+/// Every member is to hash its state after this entry.
+struct DigestRequest {
+  bool operator==(const DigestRequest&) const = default;
+};
+/// See HistoryHolds.
+struct Hold {
+  enum class Rollback : uint8_t { kNone, kBegun, kDone };
+  int64_t revision = 0;
+  Rollback rollback = Rollback::kNone;
+  bool operator==(const Hold&) const = default;
+};
+
+/// A command for all members. std::monostate does nothing; settings::Settings is a change (settings::Apply).
+using Control =
+    std::variant<std::monostate, AbilitySwitch, settings::Settings, identity::HistoryId, DigestRequest, Hold>;
+
+/// The body of a kLeaseCheckpoint without leases: the one request that every release knows and that does
+/// nothing.
+std::string EncodeControl(const Control& control);
+/// std::monostate for any other kLeaseCheckpoint.
+Control ParseControl(std::string_view request);
+
+}  // namespace kvorum::apply

@@ -1,0 +1,51 @@
+#include "cluster/stored_settings.h"
+
+#include <charconv>
+
+#include "base/status.h"
+#include "cluster/cluster.h"
+
+namespace kvorum::cluster {
+namespace {
+
+constexpr backend::Bucket kBucket = backend::Bucket::kCluster;
+constexpr std::string_view kPausedRecord = "kvorumPaused";
+
+/// 0 if the record is another cluster's.
+uint32_t VotersIn(std::string_view record, ClusterId cluster) {
+  const std::string prefix = IdText(cluster.value()) + ":";
+  uint32_t voters = 0;
+  if (record.starts_with(prefix))
+    std::from_chars(record.data() + prefix.size(), record.data() + record.size(), voters, 16);
+  return voters;
+}
+
+}  // namespace
+
+absl::StatusOr<settings::Settings> ReadSettings(backend::ReadView& view, ClusterId cluster) {
+  KVORUM_ASSIGN_OR_RETURN(const auto encoded, view.Get(kBucket, kSettingsKey));
+  std::optional<settings::Settings> stored = settings::Decode(encoded.value_or(""));
+  if (!stored) return absl::DataLossError("the cluster settings cannot be read");
+  KVORUM_ASSIGN_OR_RETURN(const auto paused, view.Get(kBucket, kPausedRecord));
+  if (paused.has_value() != (stored->Number(settings::kPaused) != 0))
+    stored->Set(settings::kPaused, {.number = paused ? 1 : 0, .is_by_command = true});
+  KVORUM_ASSIGN_OR_RETURN(const auto record, view.Get(kBucket, kVotersKey));
+  const uint32_t voters = VotersIn(record.value_or(""), cluster);
+  if (voters == 0) {
+    stored->values.erase(std::string(settings::kVoters));
+  } else if (voters != stored->Number(settings::kVoters)) {
+    stored->Set(settings::kVoters, {.number = voters});
+  }
+  return *std::move(stored);
+}
+
+void WriteSettings(backend::Backend& backend, ClusterId cluster, const settings::Settings& settings) {
+  backend.Put(kBucket, kSettingsKey, Bytes::Copy(settings::Encode(settings)));
+  settings.Number(settings::kPaused) != 0 ? backend.Put(kBucket, kPausedRecord, Bytes::Copy("true"))
+                                          : backend.Delete(kBucket, kPausedRecord);
+  const auto voters = static_cast<uint64_t>(settings.Number(settings::kVoters));
+  voters != 0 ? backend.Put(kBucket, kVotersKey, Bytes::Copy(IdText(cluster.value()) + ":" + IdText(voters)))
+              : backend.Delete(kBucket, kVotersKey);
+}
+
+}  // namespace kvorum::cluster

@@ -1,0 +1,152 @@
+#include "health/cluster_settings.h"
+
+#include <algorithm>
+
+namespace kvorum::health {
+namespace {
+
+using settings::Settings;
+
+bool IsFresh(const MemberHealth& member) { return member.answers && !member.is_outdated; }
+
+/// The leader may admit a member long before that member starts.
+bool HasRun(const MemberHealth& member) { return !member.client_urls.empty() || member.answers; }
+
+bool MayVote(const ClusterHealth& health, const MemberHealth& member) {
+  return member.votes() || (health.runs_itself() && !member.profile().is_replica);
+}
+
+std::optional<int64_t> OwnFlag(const ClusterHealth& health, std::string_view name) {
+  const Report& own = health.local.report;
+  if (name == settings::kQuota) return own.profile.quota_bytes;
+  if (name == settings::kRetention) return own.profile.retention;
+  if (name == settings::kAutoMaintenance) return own.profile.maintains_space;
+  return std::nullopt;
+}
+
+std::optional<int64_t> AgreedEncryption(const ClusterHealth& health) {
+  bool is_known = !health.members.empty();
+  for (const MemberHealth& one : health.members) {
+    const std::optional<int64_t> flag = FlagOf(health, one, settings::kPeerEncryption);
+    if (flag == 0) return 0;
+    // A record without the capability proves nothing: the observer may have run etcd when it was published.
+    if (!flag && HasRun(one) && !one.abilities.contains(cluster::kPeerEncryption)) is_known = false;
+  }
+  return is_known ? std::optional<int64_t>(1) : std::nullopt;
+}
+
+/// Members that ran etcd or an earlier release have skipped entries, and a new member has not replayed them.
+const Settings& Newest(const ClusterHealth& health) {
+  const Settings* newest = &health.settings;
+  for (const MemberHealth& one : health.members) {
+    if (one.report && one.report->settings.version > newest->version) newest = &one.report->settings;
+  }
+  return *newest;
+}
+
+std::optional<settings::Value> Reconcile(const ClusterHealth& health, std::string_view name) {
+  const settings::Value* const recorded = Newest(health).Find(name);
+  const std::optional<int64_t> flag = AgreedFlag(health, name);
+  const bool is_voters = name == settings::kVoters;
+  if (is_voters && !health.runs_itself())
+    return recorded == nullptr ? std::nullopt : std::optional(*recorded);
+  if (recorded != nullptr && (!flag || flag == recorded->flag)) return *recorded;
+  if (!is_voters || flag.value_or(0) != 0)
+    return flag ? std::optional(settings::Value{.number = *flag, .flag = flag}) : std::nullopt;
+  // Without --voters, a cluster keeps the voters that it has.
+  settings::Value kept{.number =
+                           std::max<int64_t>(Profile::kDefaultVoters, static_cast<int64_t>(health.voters()))};
+  if (recorded != nullptr && (recorded->is_by_command || recorded->number >= Profile::kDefaultVoters))
+    kept = *recorded;
+  kept.flag = flag;
+  return kept;
+}
+
+}  // namespace
+
+std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& member,
+                              std::string_view name) {
+  if (!IsFresh(member) || name == settings::kPaused) return std::nullopt;
+  if (name == settings::kPeerEncryption)
+    return member.versions ? std::optional(member.versions->abilities.contains(cluster::kPeerEncryption))
+                           : std::nullopt;
+  // Without a report, a member of this release could be mistaken for etcd.
+  const bool is_etcd = member.versions && member.versions->kvorum.empty();
+  if (!member.report && !is_etcd) return std::nullopt;
+  const Profile& profile = member.profile();
+  if (name == settings::kAutoMaintenance) return profile.maintains_space;
+  if (name == settings::kVoters) return profile.insists_on_voters() ? profile.voters : 0;
+  const std::optional<int64_t> own = OwnFlag(health, name);
+  if (name == settings::kRetention) {
+    const bool is_untold =
+        !profile.is_after_0_2 || (profile.retention == settings::kUnknownRetention && own != 0);
+    return is_untold ? own : profile.retention;
+  }
+  if (profile.quota_bytes != 0) return profile.quota_bytes;
+  return member.report && member.report->quota_bytes != 0
+             ? std::max(member.report->quota_bytes, settings::kUnlimited)
+             : own;
+}
+
+std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view name) {
+  if (name == settings::kPeerEncryption) return AgreedEncryption(health);
+  const auto count = [&health](ClusterHealth::Predicate which) {
+    return static_cast<size_t>(std::ranges::count_if(
+        health.members, [&](const MemberHealth& one) { return MayVote(health, one) && which(one); }));
+  };
+  const size_t majority = ClusterHealth::Majority(count([](const MemberHealth&) { return true; }));
+  for (const MemberHealth& voter : health.members) {
+    const std::optional<int64_t> flag = voter.votes() ? FlagOf(health, voter, name) : std::nullopt;
+    const auto agrees = [&](const MemberHealth& one) { return FlagOf(health, one, name) == flag; };
+    if (flag && health.IsQuorum(agrees) && count(agrees) >= majority) return flag;
+  }
+  return std::nullopt;
+}
+
+Settings Reconcile(const ClusterHealth& health) {
+  Settings reconciled = Newest(health);
+  for (const std::string_view name : settings::kNames) {
+    if (const std::optional<settings::Value> value = Reconcile(health, name)) reconciled.Set(name, *value);
+  }
+  return reconciled;
+}
+
+std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_view name) {
+  if (const std::optional<settings::Value> value = Reconcile(health, name)) return value->number;
+  const auto is_unknown = [&](const MemberHealth& one) { return !FlagOf(health, one, name); };
+  return health.CountVoters(is_unknown) > 0 ? std::nullopt : OwnFlag(health, name);
+}
+
+const MemberHealth* FindMemberWithoutSettings(const ClusterHealth& health) {
+  // The leader records more than the voters only once it has heard from every member.
+  const bool all_did = Newest(health).Find(settings::kPeerEncryption) != nullptr;
+  const auto found = std::ranges::find_if(health.members, [all_did](const MemberHealth& one) {
+    if (one.report || one.last_profile) return one.profile().quota_bytes == 0;
+    return (one.versions && one.versions->kvorum.empty()) || (HasRun(one) && !all_did);
+  });
+  return found == health.members.end() ? nullptr : &*found;
+}
+
+bool MaintainsSpace(const ClusterHealth& health, const MemberHealth& member) {
+  if (FindMemberWithoutSettings(health) != nullptr) return member.profile().maintains_space;
+  return SettingInForce(health, settings::kAutoMaintenance).value_or(0) != 0;
+}
+
+std::optional<Settings> DecideSettings(const ClusterHealth& health) {
+  if (health.local.report.is_starting) return std::nullopt;
+  Settings wanted = Reconcile(health);
+  if (FindMemberWithoutSettings(health) != nullptr) {
+    const settings::Value* const voters = wanted.Find(settings::kVoters);
+    if (voters == nullptr || voters->number == health.wanted_voters()) return std::nullopt;
+    return settings::ChangeOf(settings::kVoters, *voters);
+  }
+  const auto has_skipped = [&](const MemberHealth& one) {
+    return IsFresh(one) && one.report && !one.report->is_starting &&
+           one.report->applied_index >= one.asked_at_index && one.report->settings != wanted;
+  };
+  if (wanted == health.settings && std::ranges::none_of(health.members, has_skipped)) return std::nullopt;
+  ++wanted.version;
+  return wanted;
+}
+
+}  // namespace kvorum::health

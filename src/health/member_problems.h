@@ -1,0 +1,14 @@
+#pragma once
+
+#include <vector>
+
+#include "health/cluster_health.h"
+#include "health/problem.h"
+
+namespace kvorum::health {
+
+/// The part of FindProblems that is about one member.
+void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
+                       std::vector<Problem>& problems);
+
+}  // namespace kvorum::health

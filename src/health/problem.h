@@ -1,0 +1,81 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+
+namespace kvorum::health {
+
+/// Each has an entry in docs/troubleshooting.md, "Problem codes".
+enum class Code : uint8_t {
+  kQuorumLost,
+  kNoLeader,
+  kLowTolerance,
+  kFewVoters,
+  kZoneAtRisk,
+  kPaused,
+  kMixedVersions,
+  kHistoryConflict,
+  kNoSpaceAlarm,
+  kCorruptAlarm,
+  kFlagDiffers,
+  kPlaintextPeers,
+  kMemberUnreachable,
+  kMembersApart,
+  kMemberLagging,
+  kMemberStarting,
+  kMemberNotVoting,
+  kMemberStalled,
+  kMemberHung,
+  kMemberCorrupt,
+  kHashMismatch,
+  kMemberRepaired,
+  kDatabaseFull,
+  kDatabaseFragmented,
+  kDiskFull,
+  kDiskSlow,
+  kOpenFiles,
+  kOverloaded,
+  kCertificateExpires,
+  kArchiveFailing,
+  kArchiveBehind,
+  kV2Open,
+  // Only `kvorumctl doctor` can find these.
+  kEmptyPassword,
+  kClockSkew,
+  kMemberError,
+  kNotChecked,
+  kArchiveRange,
+};
+/// In the order of Code. Scripts and alert rules compare these names, so they must not change.
+inline constexpr auto kCodeNames = std::to_array<std::string_view>(
+    {"quorum-lost",     "no-leader",         "low-tolerance",      "few-voters",          "zone-at-risk",
+     "paused",          "mixed-versions",    "history-conflict",   "nospace-alarm",       "corrupt-alarm",
+     "flag-differs",    "plaintext-peers",   "member-unreachable", "members-apart",       "member-lagging",
+     "member-starting", "member-not-voting", "member-stalled",     "member-hung",         "member-corrupt",
+     "hash-mismatch",   "member-repaired",   "database-full",      "database-fragmented", "disk-full",
+     "disk-slow",       "open-files",        "overloaded",         "certificate-expires", "archive-failing",
+     "archive-behind",  "v2-open",           "empty-password",     "clock-skew",          "member-error",
+     "not-checked",     "archive-range"});
+static_assert(kCodeNames.size() == static_cast<size_t>(Code::kArchiveRange) + 1);
+constexpr std::string_view NameOf(Code code) { return kCodeNames[static_cast<size_t>(code)]; }
+
+/// The numbers are the values of the metric kvorum_problem_severity. A note needs no action.
+enum class Severity : uint8_t { kNote = 1, kWarning, kCritical };
+constexpr std::string_view NameOf(Severity severity) {
+  return severity == Severity::kCritical ? "critical" : severity == Severity::kWarning ? "warning" : "note";
+}
+
+/// No logic may depend on the two texts.
+struct Problem {
+  Code code;
+  Severity severity;
+  MemberId member;  ///< 0 for the cluster as a whole
+  std::string what;
+  std::string remedy;
+};
+
+}  // namespace kvorum::health

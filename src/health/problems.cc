@@ -1,0 +1,200 @@
+#include "health/problems.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include "fmt/format.h"
+#include "fmt/ranges.h"
+#include "health/cluster_settings.h"
+#include "health/member_problems.h"
+#include "health/summary.h"
+
+namespace kvorum::health {
+namespace {
+
+/// The problems of the cluster as a whole.
+class ClusterProblems {
+ public:
+  ClusterProblems(const ClusterHealth& health, std::vector<Problem>* problems)
+      : health_(health), problems_(*problems) {}
+
+  void Find() {
+    Quorum();
+    Voters();
+    Alarms();
+    if (health_.is_paused()) {
+      Add(Code::kPaused, Severity::kWarning,
+          "autopilot is paused: failed members are not replaced, and no space is reclaimed",
+          "Run `kvorumctl resume`.");
+    }
+    const settings::Settings in_force = Reconcile(health_);
+    for (const std::string_view name :
+         {settings::kQuota, settings::kRetention, settings::kAutoMaintenance, settings::kVoters})
+      Flags(name, in_force.Find(name));
+    Encryption(in_force.Find(settings::kPeerEncryption));
+    Compression();
+    Releases();
+  }
+
+ private:
+  void Quorum() {
+    const ClusterHealth::Service service = health_.service();
+    if (service != ClusterHealth::Service::kWorks) {
+      return Add(service == ClusterHealth::Service::kNoLeader ? Code::kNoLeader : Code::kQuorumLost,
+                 Severity::kCritical, "the cluster " + Trouble(health_), std::string(kAdviceOnMajority));
+    }
+    if (const int tolerance = health_.FailureTolerance(); tolerance < ToleranceOf(health_.voters())) {
+      Add(Code::kLowTolerance, tolerance == 0 ? Severity::kCritical : Severity::kWarning,
+          fmt::format("the cluster has {} voters, but {}", health_.voters(), DescribeTolerance(tolerance)),
+          "Fix the problems of the voters before you stop any other member.");
+    }
+    if (const std::vector<std::string> zones = health_.ZonesAtRisk(); !zones.empty()) {
+      Add(Code::kZoneAtRisk, Severity::kNote,
+          fmt::format("losing zone {} would cause quorum loss", fmt::join(zones, " or ")),
+          "Spread the voters over three zones, with fewer than half of the voters in each zone.");
+    }
+  }
+
+  void Voters() {
+    const size_t voters = health_.voters();
+    const size_t machines = std::ranges::count_if(health_.members, [this](const MemberHealth& one) {
+      return one.votes() || (health_.runs_itself() && !one.profile().is_replica && health_.IsWell(one));
+    });
+    const size_t possible = ClusterHealth::VotersFor(Profile::kAsManyAsFit, machines);
+    const size_t wanted = ClusterHealth::VotersFor(health_.wanted_voters(), machines);
+    if (machines >= possible && possible > std::max(voters, wanted)) {
+      Add(Code::kFewVoters, Severity::kNote,
+          fmt::format("only {} of {} members vote, so the cluster {} at a time", voters, machines,
+                      DescribeTolerance(ToleranceOf(voters))),
+          fmt::format("A standby replaces a failed voter only while there is a quorum. To tolerate more "
+                      "failures, run `kvorumctl settings set voters {}`.",
+                      possible));
+    } else if (voters == 1) {
+      Add(Code::kFewVoters, Severity::kNote,
+          "there is only one voting member: the cluster tolerates 0 failures", "Run three members.");
+    } else if (health_.HasUselessVoter()) {
+      Add(Code::kFewVoters, Severity::kNote,
+          fmt::format("{} voting members tolerate no more failures than {}", voters, voters - 1),
+          health_.runs_itself() ? "If this persists, `kvorumctl status` shows what autopilot is waiting for."
+                                : "Add a member, or remove one.");
+    }
+  }
+
+  void Alarms() {
+    for (const Alarm& alarm : health_.alarms) {
+      const MemberHealth* const owner = health_.Find(alarm.member);
+      const std::string name = owner != nullptr ? LabelIn(health_, *owner)
+                               : alarm.member == MemberId(0)
+                                   ? "a member"
+                                   : fmt::format("member {:x}", alarm.member.value());
+      if (alarm.name != "NOSPACE") {
+        Add(Code::kCorruptAlarm, Severity::kCritical,
+            fmt::format("the data of {} differs from the other members' data ({})", name, alarm.name),
+            "Find the member with wrong data (`kvorumctl endpoint hashkv --cluster`), save a snapshot of a "
+            "healthy member, and replace the corrupt member. Then run `kvorumctl alarm disarm`.",
+            alarm.member);
+        continue;
+      }
+      Add(Code::kNoSpaceAlarm, Severity::kCritical,
+          fmt::format("{} has exceeded its database quota, so writes are refused", name),
+          owner != nullptr && MaintainsSpace(health_, *owner) && !health_.is_paused()
+              ? "Delete keys, or raise the quota: `kvorumctl settings set quota-backend-bytes SIZE`. The "
+                "leader then clears the alarm."
+              : "Delete keys and run `kvorumctl compaction REVISION`, or raise the quota: `kvorumctl "
+                "settings "
+                "set quota-backend-bytes SIZE`. Then run `kvorumctl alarm disarm`.",
+          alarm.member);
+    }
+  }
+
+  void Flags(std::string_view name, const settings::Value* in_force) {
+    const bool is_agreed = in_force != nullptr && in_force->flag;
+    std::optional<int64_t> usual = is_agreed ? in_force->flag : std::nullopt;
+    for (const MemberHealth& one : health_.members) {
+      const std::optional<int64_t> flag = FlagOf(health_, one, name);
+      // Members without --voters accept any number.
+      if (!flag || (name == settings::kVoters && (flag == 0 || !health_.runs_itself()))) continue;
+      if (!usual) usual = flag;
+      if (flag == usual || (in_force != nullptr && flag == in_force->number)) continue;
+      Add(Code::kFlagDiffers, Severity::kWarning,
+          fmt::format("--{} is {} on {}, but {} on {}", name, settings::Format(name, *flag),
+                      LabelIn(health_, one), settings::Format(name, *usual),
+                      is_agreed ? "most members" : "another member"),
+          "Give all members the same flag. A flag takes effect once most members have it; `kvorumctl "
+          "settings` shows the value in force.",
+          one.id);
+    }
+  }
+
+  void Encryption(const settings::Value* in_force) {
+    const auto has_secret = [this](const MemberHealth& one) {
+      return FlagOf(health_, one, settings::kPeerEncryption) == 1;
+    };
+    if (in_force == nullptr || in_force->number != 0 || std::ranges::none_of(health_.members, has_secret))
+      return;
+    Add(Code::kPlaintextPeers, Severity::kWarning,
+        "members with a join secret also accept unencrypted peers, which need no secret",
+        in_force->flag == 1
+            ? "Run `kvorumctl settings reset peer-encryption`."
+            : "Give every member the join secret, and remove --disable-abilities=peer-encryption.");
+  }
+
+  void Compression() {
+    const auto compresses = [](const MemberHealth& one) {
+      return one.report && one.report->vitals && one.report->vitals->compresses;
+    };
+    if (std::ranges::none_of(health_.members, compresses)) return;
+    for (const MemberHealth& one : health_.members) {
+      if (!one.report || !one.report->vitals || compresses(one)) continue;
+      Add(Code::kFlagDiffers, Severity::kWarning,
+          fmt::format("compression is on for some members, but off for {}", LabelIn(health_, one)),
+          "Members without compression reach their quota sooner. Set --compression on all members.", one.id);
+    }
+  }
+
+  void Releases() {
+    std::map<std::string, std::vector<std::string>> names;
+    for (const MemberHealth& member : health_.members) {
+      if (std::string release = ReleaseName(member); !release.empty())
+        names[release].push_back(LabelIn(health_, member));
+    }
+    if (names.size() < 2) return;
+    std::vector<std::string> parts;
+    for (const auto& [release, of] : names)
+      parts.push_back(fmt::format("{} ({})", release, fmt::join(of, ", ")));
+    Add(Code::kMixedVersions, Severity::kNote,
+        fmt::format("the members run different versions: {}", fmt::join(parts, ", ")), "Finish the upgrade.");
+  }
+
+  static int ToleranceOf(size_t voters) {
+    return static_cast<int>(voters) - static_cast<int>(ClusterHealth::Majority(voters));
+  }
+  void Add(Code code, Severity severity, std::string what, std::string remedy,
+           MemberId member = MemberId(0)) {
+    problems_.push_back({code, severity, member, std::move(what), std::move(remedy)});
+  }
+
+  const ClusterHealth& health_;
+  std::vector<Problem>& problems_;
+};
+
+}  // namespace
+
+std::vector<Problem> FindProblems(const ClusterHealth& health) {
+  std::vector<Problem> problems;
+  ClusterProblems(health, &problems).Find();
+  for (const MemberHealth& member : health.members) AddMemberProblems(health, member, problems);
+  SortBySeverity(problems);
+  return problems;
+}
+
+void SortBySeverity(std::vector<Problem>& problems) {
+  std::ranges::stable_sort(problems, std::greater<>(), &Problem::severity);
+}
+
+bool Contains(const std::vector<Problem>& problems, Code code) {
+  return std::ranges::count(problems, code, &Problem::code) > 0;
+}
+
+}  // namespace kvorum::health

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "health/cluster_health.h"
+#include "health/problem.h"
+
+namespace kvorum::health {
+
+/// Everything that is wrong with the cluster, the most severe problem first. `status`, `doctor`, the console,
+/// the metrics and the alert rules show this list.
+std::vector<Problem> FindProblems(const ClusterHealth& health);
+
+/// The part of that list that keeps clients away from one member. The health checks use this part.
+std::vector<Problem> FindServingProblems(const Report& report, std::string_view name);
+
+/// `kind` is a key of Vitals::certificates, or "ca".
+std::optional<Problem> JudgeCertificate(std::string_view kind, int64_t seconds_left, std::string_view whose);
+
+void SortBySeverity(std::vector<Problem>& problems);
+bool Contains(const std::vector<Problem>& problems, Code code);
+
+}  // namespace kvorum::health

@@ -1,0 +1,202 @@
+#include "health/problems.h"
+
+#include <functional>
+#include <set>
+
+#include "fmt/format.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "health/report_format.h"
+#include "health/samples.h"
+#include "health/testing/picture.h"
+
+namespace kvorum::health {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+constexpr int64_t kQuotaBytes = 1'000'000'000;
+
+/// A Picture of members with every feature on, and with nothing wrong.
+ClusterHealth Sound(std::string_view letters) {
+  ClusterHealth health = testing::Picture(letters);
+  health.abilities_in_use.emplace(cluster::kAutopilot);
+  for (MemberHealth& one : health.members) {
+    if (!one.report) continue;
+    one.versions->abilities.emplace(cluster::kPeerEncryption);
+    Report& report = *one.report;
+    report.id = one.id;
+    report.log.emplace();
+    report.quota_bytes = kQuotaBytes;
+    report.profile = {.voters = 3, .maintains_space = true, .quota_bytes = kQuotaBytes, .is_after_0_2 = true};
+    report.disks = {.free_bytes = 9 * kQuotaBytes, .wal_free_bytes = 200, .wal_growth_bytes = 100};
+    report.vitals = {.mean_sync = 0.002,
+                     .open_files = 10,
+                     .max_files = 100,
+                     .compresses = true,
+                     .archive_lag = 12,
+                     .certificates = {{"peer", 90 * 86400}}};
+  }
+  health.local.report = *health.members[0].report;
+  return health;
+}
+
+/// "critical member-unreachable 3".
+std::vector<std::string> Listed(const ClusterHealth& health) {
+  std::vector<std::string> list;
+  for (const Problem& one : FindProblems(health)) {
+    EXPECT_FALSE(one.what.empty() || one.remedy.empty());
+    list.push_back(fmt::format("{} {} {}", NameOf(one.severity), NameOf(one.code), one.member.value()));
+  }
+  return list;
+}
+
+TEST(Problems, AHealthyBusyClusterHasNone) {
+  ClusterHealth health = Sound("VVVL");
+  for (MemberHealth& one : health.members) {
+    // The reports have different ages, and autopilot is about to compact and to defragment.
+    one.report->applied_index = 100'000 * one.id.value();
+    one.report->committed_index = one.report->applied_index + 5000;
+    one.report->database_bytes = kQuotaBytes;
+    one.report->database_bytes_in_use = one.id == MemberId(2) ? kQuotaBytes / 10 : kQuotaBytes;
+  }
+  health.members[0].report->makes_room = true;
+  EXPECT_THAT(Listed(health), IsEmpty());
+}
+
+struct Row {
+  std::string_view letters;
+  std::function<void(ClusterHealth&, Report& second)> provoke;
+  std::vector<std::string> expected;
+};
+
+std::vector<Row> RowsOfCluster() {
+  const auto nothing = [](auto&, auto&) {};
+  return {
+      {"VVd", nothing, {"critical low-tolerance 0", "critical member-unreachable 3"}},
+      {"VVVVd", nothing, {"critical member-unreachable 5", "warning low-tolerance 0"}},
+      {"VVdd",
+       nothing,
+       {"critical quorum-lost 0", "critical member-unreachable 3", "critical member-unreachable 4",
+        "note few-voters 0"}},
+      {"VVVL", [](auto& all, auto&) { all.members[3].answers = false; }, {"warning member-unreachable 4"}},
+      {"VVVLL", nothing, {"note few-voters 0"}},
+      {"VVV",
+       [](auto& all, auto&) {
+         for (auto& one : all.members) one.report->leader = MemberId(0);
+       },
+       {"critical no-leader 0"}},
+      {"VVV",
+       [](auto& all, auto&) {
+         for (auto& one : all.members) one.report->profile.zone = one.name == "m1" ? "a" : "b";
+       },
+       {"note zone-at-risk 0"}},
+      {"VVV",
+       [](auto& all, auto&) { all.settings.Set(settings::kPaused, {.number = 1}); },
+       {"warning paused 0"}},
+      {"VVV", [](auto& all, auto&) { all.members[1].versions->kvorum = "9"; }, {"note mixed-versions 0"}},
+      {"VVV",
+       [](auto& all, auto&) {
+         all.alarms = {{MemberId(2), "NOSPACE"}, {MemberId(0), "CORRUPT"}};
+       },
+       {"critical nospace-alarm 2", "critical corrupt-alarm 0"}},
+      {"VVV",
+       [](auto& all, auto&) { all.members[0].report->profile.quota_bytes = 5; },
+       {"warning flag-differs 1"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->compresses = false; }, {"warning flag-differs 2"}},
+      {"VVV",
+       [](auto& all, auto&) { all.members[1].versions->abilities.clear(); },
+       {"warning plaintext-peers 0"}},
+      {"VVV",
+       [](auto& all, auto& m2) {
+         m2.unreached = {MemberId(3)};
+         all.members[2].report->unreached = {MemberId(2)};
+       },
+       {"critical low-tolerance 0", "warning members-apart 2"}},
+  };
+}
+
+std::vector<Row> RowsOfMember() {
+  const auto stall = [](Stall::Degree degree) {
+    return [degree](auto&, auto& m2) { m2.stall = {Stall::Part::kLog, degree}; };
+  };
+  return {
+      {"VLVV",
+       [](auto& all, auto&) { all.members[1].progress = {.is_heard = true}; },
+       {"warning member-lagging 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.committed_index = 50'000; }, {"warning member-lagging 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.is_starting = true; }, {"warning member-starting 2"}},
+      {"VLVV", [](auto&, auto& m2) { m2.awaits_vote = true; }, {"warning member-not-voting 2"}},
+      {"VLVV", stall(Stall::Degree::kStalled), {"critical member-stalled 2"}},
+      {"VLVV", stall(Stall::Degree::kHung), {"critical member-hung 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.integrity.is_doomed = true; }, {"critical member-corrupt 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->awaits_repair = true; }, {"critical member-corrupt 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.integrity.is_disputed = true; }, {"critical hash-mismatch 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.conflicts = {"conflict"}; }, {"critical history-conflict 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.repair.count = 1; }, {"note member-repaired 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.database_bytes_in_use = kQuotaBytes; }, {"warning database-full 2"}},
+      {"VVV",
+       [](auto& all, auto& m2) {
+         for (auto& one : all.members) one.report->profile.maintains_space = false;
+         m2.database_bytes = kQuotaBytes;
+         m2.database_bytes_in_use = 1000;
+       },
+       {"warning database-fragmented 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.disks.wal_free_bytes = 99; }, {"warning disk-full 2"}},
+      {"VVV",
+       [](auto&, auto& m2) { m2.disks = {.free_bytes = 99, .wal_growth_bytes = 100}; },
+       {"warning disk-full 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->mean_sync = 0.5; }, {"warning disk-slow 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->open_files = 90; }, {"warning open-files 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->refused_requests = 1; }, {"warning overloaded 2"}},
+      {"VVV",
+       [](auto&, auto& m2) { m2.vitals->certificates["peer"] = -1; },
+       {"critical certificate-expires 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->is_archive_failing = true; }, {"warning archive-failing 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->archive_lag = 100; }, {"warning archive-behind 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->is_v2_open = true; }, {"warning v2-open 2"}},
+  };
+}
+
+TEST(Problems, EachAppearsWhenItIsProvokedAndSurvivesTheWire) {
+  std::set<Code> seen;
+  for (const std::vector<Row>& rows : {RowsOfCluster(), RowsOfMember()}) {
+    for (const Row& row : rows) {
+      ClusterHealth health = Sound(row.letters);
+      row.provoke(health, *health.members[1].report);
+      EXPECT_EQ(Listed(health), row.expected);
+      for (const Problem& one : FindProblems(health)) seen.insert(one.code);
+      for (MemberHealth& one : health.members) {
+        if (one.report) one.report = DecodeReport(EncodeReport(one));
+      }
+      EXPECT_EQ(Listed(health), row.expected);
+    }
+  }
+  EXPECT_EQ(seen.size(), static_cast<size_t>(Code::kEmptyPassword));
+}
+
+TEST(Problems, NameTheRoleAndTellEqualNamesApart) {
+  ClusterHealth health = Sound("VVVL");
+  MemberHealth& gone = health.members[3];
+  gone.name = "m2";
+  gone.answers = false;
+  gone.error = "connection refused";
+  gone.report->profile.is_replica = true;
+  EXPECT_THAT(
+      FindProblems(health),
+      ElementsAre(::testing::Field(&Problem::what, "the replica m2 (4) is unreachable: connection refused")));
+}
+
+TEST(Vitals, JudgeOnlyTheRecentPast) {
+  const auto syncs = [](int count, double seconds) {
+    return Samples(
+        fmt::format("{0}_count {1}\n{0}_sum {2}\n", "etcd_disk_wal_fsync_duration_seconds", count, seconds));
+  };
+  const Samples before = syncs(100'000, 100);
+  EXPECT_EQ(ReadVitals(syncs(100'010, 105), &before, {}).mean_sync, 0.5);
+  EXPECT_EQ(ReadVitals(syncs(100'001, 105), &before, {}).mean_sync, 0) << "one slow sync";
+}
+
+}  // namespace
+}  // namespace kvorum::health

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+
+namespace kvorum::health {
+
+class Samples;
+
+/// The free space on a member's disks.
+struct Disks {
+  std::optional<int64_t> free_bytes{};      ///< for the data directory
+  std::optional<int64_t> wal_free_bytes{};  ///< only if the WAL has a disk of its own
+  int64_t wal_growth_bytes = 0;             ///< the free space that the WAL needs
+};
+
+/// Measurements of a member's machine and process. All of them are public metrics, too.
+struct Vitals {
+  // In seconds, of the recent past. 0 if there were too few to judge.
+  double mean_sync = 0;
+  double p99_sync = 0;
+  double mean_commit = 0;
+  double refused_requests = 0;  ///< in the recent past
+  double open_files = 0;
+  double max_files = 0;
+  bool awaits_repair = false;
+  bool is_v2_open = false;
+  bool compresses = false;
+  bool is_archive_failing = false;
+  double archive_lag = 0;  ///< in seconds
+  /// The seconds until each certificate expires: "server", "server-ca", "peer" and "peer-ca".
+  std::map<std::string, int64_t> certificates{};
+};
+
+/// The metric families that ReadVitals needs.
+std::span<const std::string_view> VitalMetrics();
+/// The recent past is the time since `before`. Without that, latencies are averages since the member started,
+/// and no refusal counts as recent.
+Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time);
+
+}  // namespace kvorum::health

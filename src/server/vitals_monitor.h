@@ -1,0 +1,46 @@
+#pragma once
+
+#include <deque>
+
+#include "base/executor.h"
+#include "base/metrics.h"
+#include "base/periodic.h"
+#include "health/health_poller.h"
+#include "health/samples.h"
+
+namespace kvorum::server {
+
+/// Keeps the health::Vitals in this member's report up to date, from the member's own metrics.
+class VitalsMonitor {
+ public:
+  /// Borrows everything, and starts at once. `executor` must have stopped before the monitor is destroyed.
+  VitalsMonitor(const metrics::Registry* metrics, health::HealthPoller* health, Executor* executor)
+      : metrics_(*metrics),
+        health_(*health),
+        executor_(*executor),
+        timer_(executor, kInterval, [this] { Measure(); }) {
+    executor_.Post([this] {
+      Measure();
+      timer_.Start();
+    });
+  }
+
+ private:
+  static constexpr std::chrono::seconds kInterval{2};
+  static constexpr size_t kIntervalsOfRecentPast = 10;
+
+  void Measure() {
+    past_.emplace_back(metrics_.Text(health::VitalMetrics()));
+    if (past_.size() > kIntervalsOfRecentPast + 1) past_.pop_front();
+    health_.SetVitals(health::ReadVitals(past_.back(), &past_.front(), executor_.clock().WallNow()));
+  }
+
+  const metrics::Registry& metrics_;
+  health::HealthPoller& health_;
+  Executor& executor_;
+  // Owned by the executor.
+  Periodic timer_;
+  std::deque<health::Samples> past_;  // oldest first
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,4 @@
+kvorum_library(settings COLD
+  SRCS settings.cc
+  USES base
+  TESTS settings_test.cc)

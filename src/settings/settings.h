@@ -1,0 +1,69 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace kvorum::settings {
+
+// The names of the settings. Each value is one number.
+
+/// In bytes, or kUnlimited.
+inline constexpr std::string_view kQuota = "quota-backend-bytes";
+/// Positive: a period in nanoseconds. Negative: a number of revisions. 0: no retention.
+inline constexpr std::string_view kRetention = "auto-compaction-retention";
+inline constexpr std::string_view kAutoMaintenance = "auto-maintenance";
+/// A number of voters, or kAsManyAsFit. As a flag, 0 means that --voters was not given.
+inline constexpr std::string_view kVoters = "voters";
+inline constexpr std::string_view kPaused = "paused";
+/// Whether members refuse peers that do not encrypt with the join secret.
+inline constexpr std::string_view kPeerEncryption = "peer-encryption";
+inline constexpr std::array kNames = {kQuota,  kRetention, kAutoMaintenance,
+                                      kVoters, kPaused,    kPeerEncryption};
+
+inline constexpr int64_t kUnlimited = -1;
+inline constexpr int64_t kAsManyAsFit = UINT32_MAX;
+/// The retention of a member of release 0.3, which reports only that it has one.
+inline constexpr int64_t kUnknownRetention = INT64_MAX;
+/// The memory map of every member has room for this quota. A larger map needs the flag, and a restart.
+inline constexpr int64_t kAlwaysMappedQuota = int64_t{16} << 30;
+
+struct Value {
+  int64_t number = 0;
+  bool is_by_command = false;  ///< an administrator has set the number; otherwise it came from the flags
+  /// What the members' flags last agreed on. The flags overrule a command only when they agree on another
+  /// value.
+  std::optional<int64_t> flag{};
+  bool operator==(const Value&) const = default;
+};
+
+struct Settings {
+  uint64_t version = 0;  ///< rises with each change
+  /// Names from later releases are kept, and have no effect.
+  std::map<std::string, Value, std::less<>> values{};
+
+  const Value* Find(std::string_view name) const;
+  /// 0 if the setting has no value.
+  int64_t Number(std::string_view name) const;
+  void Set(std::string_view name, const Value& value) { values[std::string(name)] = value; }
+  bool operator==(const Settings&) const = default;
+};
+
+/// One Raft log entry. With version 0, the entry sets the values that it lists. Otherwise it replaces all
+/// settings, unless they have reached that version already: the leader cannot undo a concurrent command.
+Settings Apply(const Settings& before, const Settings& change);
+/// The change that sets one value.
+Settings ChangeOf(std::string_view name, const Value& value);
+
+/// See docs/formats.md, "Cluster settings".
+std::string Encode(const Settings& settings);
+std::optional<Settings> Decode(std::string_view encoded);
+
+/// The number as `kvorumctl settings` shows and accepts it: "2GiB", "1h0m0s", "1000 revisions", "on".
+std::string Format(std::string_view name, int64_t number);
+
+}  // namespace kvorum::settings

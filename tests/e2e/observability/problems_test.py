@@ -1,0 +1,86 @@
+"""The list of problems in `status`, `doctor`, `endpoint health` and the metrics. src/health/problems_test.cc provokes every code."""
+
+import json
+import re
+import sys
+import time
+import urllib.request
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parents[1] / "support"), str(HERE.parent / "autopilot")]
+from autopilot_test import Fleet, wipe, writing
+from calls import metric, request
+from join_test import with_secret
+
+import cluster
+from cluster import wait_until
+
+# The test machine's disk may really be slow.
+OF_SPEED = "disk-slow"
+
+
+def found_by(tool, command):
+    said = tool.run(command, "-w", "json", status=None)
+    report = json.loads(said.splitlines()[0]) if said.startswith("{") else {"problems": [{"code": said, "severity": "critical"}]}
+    return {one["code"] for one in report.get("problems", report.get("findings")) if one["severity"] != "note"} - {OF_SPEED}
+
+
+def exported_by(member):
+    with urllib.request.urlopen(f"http://{member.endpoint}/metrics", timeout=cluster.PATIENCE) as response:
+        text = response.read().decode()
+    return set(re.findall(r'kvorum_problem_severity\{code="([^"]+)"\} [23]', text)) - {OF_SPEED}
+
+
+def a_busy_cluster_with_every_feature_has_no_problem():
+    with Fleet(flags=["--compression", "--corrupt-check-time=2s", "--auto-compaction-retention=5s", "--unsafe-no-fsync"]) as fleet:
+        for member in fleet.members:
+            member.flags += [f"--archive={fleet.folder}/archive", f"--wal-dir={fleet.folder}/wal-{member.name}"]
+        with_secret(fleet).boot()
+        tool = fleet.tool()
+
+        def found():
+            return found_by(tool, "doctor").union(found_by(tool, "status"), *map(exported_by, fleet.members))
+
+        wait_until(lambda: not found(), "the cluster has settled")
+        with writing(fleet.leader(), []):
+            began = time.monotonic()
+
+            def is_archived():
+                assert not found()
+                lag = max(metric(member, "kvorum_archive_lag_seconds") for member in fleet.members)
+                return lag < time.monotonic() - began - 5
+
+            wait_until(is_archived, "the followers see the archive advance, although writes never pause")
+
+
+def a_member_that_restarts_without_quorum_says_what_is_missing():
+    with Fleet() as fleet:
+        first, second, third = fleet.boot().members
+        for member in fleet.members:
+            member.kill()
+        fleet.boot(first, wait=False)
+        tool = fleet.tool(first)
+        wait_until(lambda: found_by(tool, "status") == {"quorum-lost", "member-unreachable", "member-starting"}, "status answers")
+        assert {f"{second.name} is unreachable", f"{third.name} is unreachable"} <= set(
+            re.findall(r"\w+ is unreachable", tool.run("doctor", status=1)))
+        assert exported_by(first) == {"quorum-lost", "member-starting"}
+        assert [request(first.client_port, "GET", path)[0] for path in ("/livez", "/readyz", "/health")] == [200, 503, 503]
+        assert request(first.client_port, "POST", "/v3/kv/range", '{"key": "aw==", "serializable": true}')[0] == 503
+        fleet.boot(second)
+        wait_until(lambda: "OK" in tool.run("put", "k", "v", status=None), "the member serves")
+
+
+def a_reinstalled_member_is_unhealthy_until_it_votes():
+    with Fleet(flags=["--promote-after=3s"]) as fleet:
+        fleet.boot().says("tolerates 1 failure")
+        victim = fleet.followers()[0]
+        wipe(victim)
+        fleet.boot(victim)
+        wait_until(lambda: " is healthy" in fleet.tool(victim).run("endpoint", "health", status=None), "it is healthy")
+        assert not victim.status().get("isLearner")
+
+
+if __name__ == "__main__":
+    cluster.run_tests([a_busy_cluster_with_every_feature_has_no_problem, a_member_that_restarts_without_quorum_says_what_is_missing,
+                       a_reinstalled_member_is_unhealthy_until_it_votes])

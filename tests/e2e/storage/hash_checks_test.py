@@ -1,0 +1,78 @@
+"""etcd's flags for corruption checks, where no repair resolves the mismatch."""
+
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+from storage_helpers import QUICK, ctl
+
+import cluster
+from cluster import wait_until
+
+
+def started_with_a_key(members):
+    members.start()
+    members.members[0].client().put("key", "right-value")
+    members.check_same()
+    return members.members
+
+
+def falsify(member):
+    """Stops a member of etcd, whose values have no checksums, and changes the value."""
+    member.terminate()
+    database = Path(member.directory, "member/snap/db")
+    assert b"right-value" in database.read_bytes()
+    database.write_bytes(database.read_bytes().replace(b"right-value", b"wrong-value"))
+
+
+def start_as_kvorum(member, *flags):
+    member.terminate()
+    member.kind, member.program, member.flags = "kvorum", cluster.KVORUM, [*member.flags, *flags]
+    member.start()
+
+
+def the_initial_check_compares_with_etcd():
+    with cluster.Cluster(["etcd"] * 3, QUICK) as members:
+        _, right, wrong = started_with_a_key(members)
+        start_as_kvorum(right, "--feature-gates=InitialCorruptCheck=true")
+        members.wait_ready()
+        right.terminate()
+        right.start()
+        members.wait_ready()
+        assert "finished peer corruption check" in right.log()
+        falsify(wrong)
+        start_as_kvorum(wrong, "--feature-gates=InitialCorruptCheck=true")
+        assert wrong.wait() == 1
+        assert "found data inconsistency with peers" in wrong.log()
+
+
+def a_leader_raises_the_alarm_for_a_member_of_etcd():
+    with cluster.Cluster(["etcd"] * 3, QUICK) as members:
+        leader, _, wrong = started_with_a_key(members)
+        start_as_kvorum(leader, "--corrupt-check-time=1s")
+        members.wait_ready()
+        members.move_leader(leader)
+        wait_until(lambda: "finished peer corruption check" in leader.log(), "a check has run")
+        assert "CORRUPT" not in ctl(leader, "alarm", "list").stdout
+        wrong_id = wrong.id()
+        falsify(wrong)
+        wrong.start()
+        wait_until(lambda: f"memberID:{wrong_id} alarm:CORRUPT" in ctl(leader, "alarm", "list").stdout, "the alarm is raised")
+
+
+def a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction():
+    with cluster.Cluster(["etcd"] * 2, QUICK) as members:
+        right, wrong = started_with_a_key(members)
+        falsify(wrong)
+        for member in (right, wrong):
+            start_as_kvorum(member, "--feature-gates=CompactHashCheck=true", "--compact-hash-check-time=1s")
+        members.wait_ready()
+        wait_until(lambda: "finished compaction hash check" in right.log() + wrong.log(), "the leader logs each check")
+        assert ctl(right, "compaction", "2").returncode == 0
+        wait_until(lambda: "alarm:CORRUPT" in str(right.status().get("errors")), "the alarm is raised")
+
+
+if __name__ == "__main__":
+    cluster.run_tests([the_initial_check_compares_with_etcd, a_leader_raises_the_alarm_for_a_member_of_etcd,
+                       a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction])
