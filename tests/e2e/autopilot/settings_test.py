@@ -63,7 +63,7 @@ def a_command_holds_until_most_flags_change():
         await_quota(fleet, 80_000_000)
         restart(fleet, third, "--quota-backend-bytes=80000000")
         tool.run("settings", "set", "quota", "1GiB")
-        assert re.search(r"quota-backend-bytes +80MB +flags", tool.run("settings", "reset", "quota"))
+        assert re.search(r"quota-backend-bytes\W+80MB\W+flags", tool.run("settings", "reset", "quota"))
         await_quota(fleet, 80_000_000)
         wait_until(lambda: problems(fleet) == [], "nothing is reported")
 
