@@ -102,6 +102,20 @@ TEST_F(AbilityRequests, TheEntriesOfEarlierReleasesChangeTheSettings) {
   EXPECT_FALSE(replica_.state().cluster().is_paused());
 }
 
+TEST_F(AbilityRequests, PeerEncryptionThatEndedUnderAnEarlierReleaseIsForgotten) {
+  cluster::Cluster& members = replica_.state().cluster();
+  members.UpdateAttributes(MemberId(kOther), "other", {"http://other"}, cluster::Cluster::Persist::kYes);
+  members.SetSettings(settings::ChangeOf(settings::kPeerEncryption, {.number = 1, .flag = 1}));
+  const auto is_on_after_restart = [this] {
+    replica_.Commit();
+    EXPECT_TRUE(replica_.Restart().ok());
+    return replica_.state().cluster().settings().Number(settings::kPeerEncryption) != 0;
+  };
+  EXPECT_TRUE(is_on_after_restart());
+  replica_.state().cluster().Announce(MemberId(kOther), {}, applied());
+  EXPECT_FALSE(is_on_after_restart());
+}
+
 TEST(ControlEntry, HasTheBytesThatEarlierReleasesRead) {
   const std::pair<Control, std::string> rows[] = {
       {std::monostate(), ""},

@@ -15,6 +15,7 @@ enum class StatusTag : uint8_t {
   kForgotten,    ///< a member's log is shorter than it once was
   kConflict,     ///< a member's committed entries differ from the leader's
   kWaiting,      ///< a start is to be tried again
+  kMismatch,     ///< a member's keys differ from another member's
 };
 
 inline std::string PayloadName(StatusTag tag) { return absl::StrCat("kvorum/", static_cast<int>(tag)); }

@@ -109,6 +109,12 @@ absl::Status Cluster::Load() {
   // A release without abilities that ran on this database has left the record as it was, but not its own.
   for (const auto& [id, member] : members) abilities.in_use = Common(abilities.in_use, member.abilities);
   KVORUM_ASSIGN_OR_RETURN(settings::Settings settings, ReadSettings(*view, id_));
+  // SetSettings has put the capability into each record, so an earlier release has seen a member give it up.
+  const auto is_plain = [](const auto& one) {
+    return !one.second.client_urls.empty() && !one.second.abilities.contains(kPeerEncryption);
+  };
+  if (settings.Number(settings::kPeerEncryption) != 0 && std::ranges::any_of(members, is_plain))
+    settings.values.erase(std::string(settings::kPeerEncryption));
   KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> history_text,
                           view->Get(Bucket::kCluster, kHistoryKey));
   const std::optional<identity::HistoryId> history =

@@ -96,7 +96,7 @@ FlagSection MemberSection() {
            "members or on none."},
           {"quota-backend-bytes", Kind::kInt, "0", "quota-backend-bytes", &Config::quota_backend_bytes,
            "Maximum size of the database in bytes. Beyond it, an alarm is raised and writes are refused (0: "
-           "2 GiB; negative: no limit)."},
+           "2 GiB; negative: no limit). A cluster setting: most members need the same value."},
           {"backend-bbolt-freelist-type", Kind::kString, "", "backend-bbolt-freelist-type",
            &Config::backend_bbolt_freelist_type,
            "'array' or 'map'. Accepted for compatibility with etcd, but has no effect.", true, "|array|map"},
@@ -149,7 +149,8 @@ FlagSection AutopilotSection() {
            "Allow any machine that can reach the peer port to join."},
           {"voters", Kind::kUint, "3", "voters", &Config::voters,
            "Number of voters, with --join (0: 3, 5 or 7, depending on the number of members). The other "
-           "members are standbys. Without this flag, a cluster that has more voters keeps them."},
+           "members are standbys. Without this flag, a cluster that has more voters keeps them. A cluster "
+           "setting: most members need the same value."},
           {"replace-after", Kind::kDuration, "5m0s", "replace-after", &Config::replace_after,
            "How long a voter must be unhealthy before a standby replaces it, with --join."},
           {"promote-after", Kind::kDuration, "10s", "promote-after", &Config::promote_after,
@@ -174,7 +175,7 @@ FlagSection AutopilotSection() {
                  "'member' or 'replica'. A replica serves all requests, but never votes."),
           {"auto-maintenance", Kind::kBool, "false", "auto-maintenance", &Config::auto_maintenance,
            "Compact, defragment and clear the NOSPACE alarm as needed to stay within the quota. On by "
-           "default with --join."},
+           "default with --join. A cluster setting: most members need the same value."},
       }};
 }
 
@@ -199,7 +200,7 @@ FlagSection ClusteringSection() {
           {"auto-compaction-retention", Kind::kString, "0", "auto-compaction-retention",
            &Config::auto_compaction_retention,
            "How much history to keep: hours, a duration, or a number of revisions in 'revision' mode (0: "
-           "all)."},
+           "all). A cluster setting: most members need the same value."},
           Choice("auto-compaction-mode", "periodic", &Config::auto_compaction_mode, "",
                  "What --auto-compaction-retention means: 'periodic' for a time, 'revision' for a number of "
                  "revisions."),

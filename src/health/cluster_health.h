@@ -149,6 +149,7 @@ struct Report {
   std::vector<std::string> conflicts{};          ///< see maintenance::ConflictReporter
   std::string data_summary{};  ///< only in answers to other members; see member::DescribeData
   settings::Settings settings{};
+  WallTime clock{};  ///< when the report was made, to the second; 0 from releases up to 0.3
   std::optional<Vitals> vitals{};
   bool makes_room = false;  ///< only from the leader: its compactions can keep the database within the quota
 
@@ -276,6 +277,9 @@ struct ClusterHealth {
   std::vector<std::string> ZonesAtRisk() const;
   /// Whether the cluster would tolerate as many failures with one voter fewer.
   bool HasUselessVoter() const { return voters() > 0 && voters() % 2 == 0; }
+
+  /// A time that the clocks of a quorum have reached, so one fast clock cannot advance it. 0 if unknown.
+  WallTime QuorumClock() const;
 
   /// The number of entries that some member knows to be committed and `member` has not applied.
   /// REQUIRES: `member` has a report

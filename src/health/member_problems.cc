@@ -46,7 +46,8 @@ class MemberProblems {
     if (!report.vitals) return;
     Latency(*report.vitals);
     Process(*report.vitals);
-    Archive(*report.vitals);
+    // A member looks at the archive only once it serves.
+    if (!report.is_starting) Archive(*report.vitals);
   }
 
  private:
@@ -142,9 +143,8 @@ class MemberProblems {
         static_cast<double>(in_use) > kFullShare * static_cast<double>(report.quota_bytes)) {
       Add(Code::kDatabaseFull, Severity::kWarning,
           fmt::format("{} uses {} of its quota of {}", name_, Size(in_use), Size(report.quota_bytes)),
-          "Delete keys and compact, or raise the quota: `kvorumctl settings set quota-backend-bytes SIZE`. "
-          "When "
-          "the quota is exceeded, writes are refused.");
+          fmt::format("Delete keys and compact, or {}. When the quota is exceeded, writes are refused.",
+                      HowToRaiseQuota(health_)));
     }
     if (report.database_bytes > kFragmentedBytes && in_use > 0 && in_use < report.database_bytes / 2 &&
         !MaintainsSpace(health_, member_)) {
@@ -239,6 +239,12 @@ class MemberProblems {
 void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
                        std::vector<Problem>& problems) {
   MemberProblems(health, member, &problems).Find();
+}
+
+std::string_view HowToRaiseQuota(const ClusterHealth& health) {
+  return FindMemberWithoutSettings(health) == nullptr
+             ? "run `kvorumctl settings set quota-backend-bytes SIZE`"
+             : "raise --quota-backend-bytes on all members";
 }
 
 std::vector<Problem> FindServingProblems(const Report& report, std::string_view name) {

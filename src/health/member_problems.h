@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string_view>
 #include <vector>
 
 #include "health/cluster_health.h"
@@ -10,5 +11,8 @@ namespace kvorum::health {
 /// The part of FindProblems that is about one member.
 void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
                        std::vector<Problem>& problems);
+
+/// Completes "Delete keys, or ...".
+std::string_view HowToRaiseQuota(const ClusterHealth& health);
 
 }  // namespace kvorum::health

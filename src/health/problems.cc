@@ -65,7 +65,7 @@ class ClusterProblems {
     const size_t wanted = ClusterHealth::VotersFor(health_.wanted_voters(), machines);
     if (machines >= possible && possible > std::max(voters, wanted)) {
       Add(Code::kFewVoters, Severity::kNote,
-          fmt::format("only {} of {} members vote, so the cluster {} at a time", voters, machines,
+          fmt::format("only {} of {} members vote, so the cluster {}", voters, machines,
                       DescribeTolerance(ToleranceOf(voters))),
           fmt::format("A standby replaces a failed voter only while there is a quorum. To tolerate more "
                       "failures, run `kvorumctl settings set voters {}`.",
@@ -96,19 +96,27 @@ class ClusterProblems {
             alarm.member);
         continue;
       }
+      const bool is_cleared = owner != nullptr && MaintainsSpace(health_, *owner) && !health_.is_paused();
       Add(Code::kNoSpaceAlarm, Severity::kCritical,
           fmt::format("{} has exceeded its database quota, so writes are refused", name),
-          owner != nullptr && MaintainsSpace(health_, *owner) && !health_.is_paused()
-              ? "Delete keys, or raise the quota: `kvorumctl settings set quota-backend-bytes SIZE`. The "
-                "leader then clears the alarm."
-              : "Delete keys and run `kvorumctl compaction REVISION`, or raise the quota: `kvorumctl "
-                "settings "
-                "set quota-backend-bytes SIZE`. Then run `kvorumctl alarm disarm`.",
+          is_cleared
+              ? fmt::format("Delete keys, or {}. The leader then clears the alarm.", HowToRaiseQuota(health_))
+              : fmt::format("Delete keys and run `kvorumctl compaction REVISION`, or {}. Then run `kvorumctl "
+                            "alarm disarm`.",
+                            HowToRaiseQuota(health_)),
           alarm.member);
     }
   }
 
   void Flags(std::string_view name, const settings::Value* in_force) {
+    if (const MemberHealth* const old = FindMemberWithoutSettings(health_);
+        old != nullptr && name != settings::kVoters && in_force != nullptr && in_force->is_by_command &&
+        in_force->number != in_force->flag) {
+      Add(Code::kFlagDiffers, Severity::kWarning,
+          fmt::format("{} is {} by command, but {} runs etcd or an earlier release, and follows its own flag",
+                      name, settings::Format(name, in_force->number), LabelIn(health_, *old)),
+          fmt::format("Upgrade that member, or restart the members with this value in --{}.", name), old->id);
+    }
     const bool is_agreed = in_force != nullptr && in_force->flag;
     std::optional<int64_t> usual = is_agreed ? in_force->flag : std::nullopt;
     for (const MemberHealth& one : health_.members) {

@@ -104,6 +104,12 @@ std::vector<Row> RowsOfCluster() {
       {"VVV",
        [](auto& all, auto&) { all.members[0].report->profile.quota_bytes = 5; },
        {"warning flag-differs 1"}},
+      {"VVV",
+       [](auto& all, auto& m2) {
+         m2.profile.quota_bytes = 0;
+         all.settings.Set(settings::kRetention, {.number = 5, .is_by_command = true, .flag = 0});
+       },
+       {"warning flag-differs 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->compresses = false; }, {"warning flag-differs 2"}},
       {"VVV",
        [](auto& all, auto&) { all.members[1].versions->abilities.clear(); },

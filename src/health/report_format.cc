@@ -222,6 +222,7 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   encoded.set_data_summary(ToUtf8(report.data_summary));
   encoded.set_settings(settings::Encode(report.settings));
   if (report.vitals) Encode(*report.vitals, *encoded.mutable_vitals());
+  encoded.set_clock_unix_seconds(UnixSeconds(report.clock));
   encoded.set_makes_room(report.makes_room);
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
@@ -277,6 +278,7 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .conflicts = {encoded.conflicts().begin(), encoded.conflicts().end()},
           .data_summary = encoded.data_summary().substr(0, kMaxSummaryBytes),
           .settings = settings::Decode(encoded.settings()).value_or(settings::Settings()),
+          .clock = TimeOf(encoded.clock_unix_seconds()),
           .vitals = encoded.has_vitals() ? std::optional(Decode(encoded.vitals())) : std::nullopt,
           .makes_room = encoded.makes_room()};
 }

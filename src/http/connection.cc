@@ -160,6 +160,10 @@ bool Connection::Detect(std::string_view* data, MonotonicTime now) {
   if (data->substr(0, n) != http2::kPreface.substr(0, n)) {
     session_ = NewHttp1Session(this, options_, now);
   } else if (n == http2::kPreface.size()) {
+    if (options_.refuses_http2 != nullptr && options_.refuses_http2->load()) {
+      Close();
+      return false;
+    }
     session_ = NewHttp2Session(this, options_, now);
   } else {
     if (first_bytes_.empty()) first_bytes_ = *data;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -54,6 +55,9 @@ struct ServerOptions {
   /// Bounds the connections that the server accepts; servers may share one limit. A client for whom there is
   /// no room waits for up to a second, and is then disconnected. Null: no limit.
   std::shared_ptr<ConnectionLimit> connection_limit = nullptr;
+  /// While this is true, a new connection that begins HTTP/2 is closed, so that gRPC clients take the server
+  /// for down. See also TlsContext::PreferHttp1. May be null.
+  std::shared_ptr<const std::atomic<bool>> refuses_http2 = nullptr;
   bool reuse_port = false;     ///< SO_REUSEPORT
   bool reuse_address = false;  ///< changes nothing: SO_REUSEADDR is always set, as Go's listeners do
 };

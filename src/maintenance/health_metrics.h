@@ -41,8 +41,9 @@ class HealthMetrics {
     conflicts_.Set(std::ssize(own.conflicts));
     std::vector<int64_t> severities(problems_.size());
     for (const health::Problem& problem : health::FindProblems(health)) {
-      // Each member exports its own problems, so that an alert names the right instance.
-      if (problem.member != health.local.id && health.Find(problem.member) != nullptr) continue;
+      // Each member exports its own problems if it can, so that an alert names the right instance.
+      const bool is_of_another = problem.member != health.local.id && health.Find(problem.member) != nullptr;
+      if (is_of_another && problem.code != health::Code::kMemberUnreachable) continue;
       int64_t& severity = severities[static_cast<size_t>(problem.code)];
       severity = std::max(severity, static_cast<int64_t>(problem.severity));
     }

@@ -232,8 +232,8 @@ void Maintenance::EndDowngrade(Done done) {
 
 std::optional<int64_t> Maintenance::StoredRevision(std::chrono::nanoseconds age) const {
   if (member_.history() == nullptr) return std::nullopt;
-  const Clock& clock = ports_.executor->clock();
-  const WallTime now = std::min(clock.WallNow(), boot_time_ + clock.Now().time_since_epoch());
+  const WallTime now =
+      std::min(health().QuorumClock(), boot_time_ + ports_.executor->clock().Now().time_since_epoch());
   // The times have whole seconds, and the whole second must be old enough.
   const std::chrono::seconds second = std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()) -
                                       std::chrono::ceil<std::chrono::seconds>(age) - std::chrono::seconds(1);

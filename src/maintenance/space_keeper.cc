@@ -30,19 +30,17 @@ SpaceKeeper::SpaceKeeper(const Ports& ports) : ports_(ports), member_(*ports.mem
 
 void SpaceKeeper::FollowSettings(const health::ClusterHealth& health) {
   member::Database& database = member_.database();
-  const int64_t flag = member_.options().quota_bytes;
   const std::optional<int64_t> quota = health::SettingInForce(health, settings::kQuota);
   const std::optional<int64_t> maintains = health::SettingInForce(health, settings::kAutoMaintenance);
   const std::optional<int64_t> retention = health::SettingInForce(health, settings::kRetention);
   // While a setting is unknown, nothing is compacted, and nothing is refused for lack of a compaction.
   const bool is_ruled_out = maintains.value_or(member_.options().profile.maintains_space ? 1 : 0) == 0 ||
                             retention.value_or(0) != 0 || database.IsCompactedByKubernetes();
-  space_.quota = quota.value_or(flag);
+  space_.quota = quota.value_or(database.quota_bytes());
   space_.may_compact = !is_ruled_out && quota && maintains && retention;
   space_.is_paused = health.is_paused();
   // Writes may cross the quota while compacting can make room.
-  database.SetQuota(health::FindMemberWithoutSettings(health) == nullptr ? space_.quota : flag,
-                    !is_ruled_out && space_.live < space_.quota);
+  database.SetQuota(space_.quota, !is_ruled_out && space_.live < space_.quota);
 }
 
 void SpaceKeeper::Tick(const health::ClusterHealth& health) {

@@ -151,7 +151,7 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
   if (verdict.is_backed) dissenters_.clear();
   PublishDispute();
   if (verdict.is_confirmed) outcomes_.on_confirmed(own.index);
-  const bool is_stuck = raises_alarm_ && !dissenters_.empty() &&
+  const bool is_stuck = raises_alarm_ && member_.status().is_leader && !dissenters_.empty() &&
                         health.CountVoters([&own](const auto& one) { return !HashAt(one, own.index); }) == 0;
   if (!verdict.is_outvoted && !is_stuck) return End();
   // It may have been the hashing that went wrong, or a snapshot may have replaced the data since.

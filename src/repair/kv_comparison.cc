@@ -46,7 +46,7 @@ void KvComparison::BeforeServing(absl::AnyInvocable<void(absl::Status)> done) {
               (!is_outvoted || RepairsItself(member_.health().Current(), member_.id())))
             return done(absl::OkStatus());
           done(Tagged(
-              StatusTag::kConflict,
+              StatusTag::kMismatch,
               absl::FailedPreconditionError(fmt::format(
                   "{:x} found data inconsistency with peers: this member's keys differ from another "
                   "member's. "

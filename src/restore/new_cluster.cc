@@ -119,6 +119,10 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
   KVORUM_ASSIGN_OR_RETURN(settings::Settings kept, cluster::ReadSettings(view, id_));
   for (const std::string_view name : {settings::kVoters, settings::kPaused, settings::kPeerEncryption})
     kept.values.erase(std::string(name));
+  // Otherwise the restored members could not turn the retention off, because their flags would be unchanged.
+  if (const settings::Value* retention = kept.Find(settings::kRetention);
+      retention != nullptr && retention->flag.value_or(0) == 0)
+    kept.values.erase(std::string(settings::kRetention));
   members.SetSettings(std::move(kept));
   // A member that first runs etcd or an older release would otherwise take the old cluster's ID later.
   KVORUM_ASSIGN_OR_RETURN(const auto history, view.Get(Bucket::kCluster, cluster::kHistoryKey));

@@ -134,6 +134,7 @@ Listeners::Group Listeners::MakeGroup(const std::vector<config::Url>& urls, std:
   } else if (!peer) {
     if (traffic != "grpc") options.handler = client_.get();
     options.admission = admission_;
+    options.refuses_http2 = refuses_grpc_;
     options.connection_limit = client_limit_;
     options.max_handshakes = limits_.handshakes;
   }
@@ -216,8 +217,9 @@ void Listeners::StartPeers(Joining* joining) {
 }
 
 void Listeners::Excuse(const std::string& reason, const std::string& report) {
+  RefuseGrpc(true);
   peer_->Excuse(reason, health::kReportPath, report);
-  for (http::LateHandler* handler : {grpc_.get(), client_.get(), metrics_.get()})
+  for (http::LateHandler* handler : {client_.get(), metrics_.get()})
     handler->Excuse(reason, "/livez", "ok\n");
   for (std::vector<Group>* groups : {&inner_, &clients_}) {
     for (Group& group : *groups) group.Accept();
@@ -238,17 +240,20 @@ void Listeners::StartInner(const Handlers& handlers) {
   for (Group& group : inner_) Start(group);
 }
 
-void Listeners::ServeDiagnostics(const std::string& reason, bool with_status) {
+void Listeners::RefuseGrpc(bool refuses) {
+  refuses_grpc_->store(refuses);
+  if (tls_.clients.server != nullptr) tls_.clients.server->PreferHttp1(refuses);
+}
+
+void Listeners::ServeDiagnostics(const std::string& reason) {
   client_->ServeEarly(handlers_.client, {"/metrics", "/livez"});
-  grpc_->ServeEarly(with_status ? handlers_.grpc : nullptr,
-                    {"/kvorumpb.Console/Members", "/kvorumpb.Console/Session", "/kvorumpb.Console/Clients",
-                     "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Maintenance/Status"});
   Excuse(reason, "");
 }
 
 void Listeners::StartClients() {
   grpc_->Set(handlers_.grpc);
   client_->Set(handlers_.client);
+  RefuseGrpc(false);
   for (Group& group : clients_) Start(group);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -52,13 +53,13 @@ class Listeners {
   /// one's start. Called once, after Bind. `joining` is borrowed.
   void StartPeers(Joining* joining = nullptr);
   /// Until there is something to answer with, all ports answer 503 with `reason`, so that nobody waits for a
-  /// repair; /livez is fine, and other members get `report`, unless it is empty. Before StartInner.
+  /// repair; /livez is fine, and other members get `report`, unless it is empty. gRPC clients cannot connect,
+  /// because they would fail their writes here instead of choosing another member. Before StartClients.
   void Excuse(const std::string& reason, const std::string& report);
   /// Serves other members and metrics. Called once, after StartPeers.
   void StartInner(const Handlers& handlers);
-  /// Like Excuse, but the client ports also serve /metrics, and the calls of `kvorumctl status` if
-  /// `with_status`. After StartInner, and before StartClients.
-  void ServeDiagnostics(const std::string& reason, bool with_status);
+  /// Like Excuse, but the client ports also serve /metrics. After StartInner.
+  void ServeDiagnostics(const std::string& reason);
   /// Serves clients. Called once, after StartInner.
   void StartClients();
 
@@ -74,6 +75,7 @@ class Listeners {
   void Start(Group& group);
   static void Shutdown(std::vector<Group>& groups, std::chrono::nanoseconds grace);
 
+  void RefuseGrpc(bool refuses);
   void LogPeerTls() const;
   void LogClientTls() const;
 
@@ -84,6 +86,7 @@ class Listeners {
   const ConnectionLimits limits_;
   const std::shared_ptr<http::ConnectionLimit> client_limit_;  // shared with the client ports' servers
   const std::shared_ptr<admission::Admission> admission_;      // shared with the clients' connections
+  const std::shared_ptr<std::atomic<bool>> refuses_grpc_ = std::make_shared<std::atomic<bool>>();
   Logger* const logger_;
   std::unique_ptr<http::LateHandler> grpc_;
   std::unique_ptr<http::LateHandler> client_;

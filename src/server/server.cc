@@ -166,7 +166,9 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
   // A member that nobody reaches may never become ready.
   platform_.threads().maintenance->PostAfter(member().options().request_timeout(),
                                              [this] { WarnOfPeerUrls(); });
-  platform_.threads().maintenance->Post([this] { AwaitLeader(0); });
+  // The clients of a new cluster wait for their connection, as with etcd.
+  if (const auto self = member().cluster().Find(member().id()); self && !self->client_urls.empty())
+    platform_.threads().maintenance->Post([this] { AwaitLeader(0); });
   auto serve = [this, ready = std::move(ready)]() mutable {
     WarnOfPeerUrls();
     listeners_.StartClients();
@@ -181,16 +183,9 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
 void Server::AwaitLeader(int rounds_without) {
   constexpr int kRoundsToWait = 3;
   if (is_closing_.load() || member().status().ready) return;
-  const std::optional<cluster::Member> self = member().cluster().Find(member().id());
-  // Only a member that has served before knows whether authentication is on.
-  const bool is_restart = self && !self->client_urls.empty();
   const bool has_leader = member().status().leader != MemberId(0);
-  if (is_restart && rounds_without >= kRoundsToWait) {
-    listeners_.ServeDiagnostics(
-        has_leader ? "the member is catching up"
-                   : "the member has restarted, and has no leader: the cluster may have lost quorum",
-        /*with_status=*/!has_leader);
-  }
+  if (rounds_without >= kRoundsToWait)
+    listeners_.ServeDiagnostics(has_leader ? "the member is catching up" : "the member has no leader yet");
   const int rounds = rounds_without >= kRoundsToWait ? rounds_without : has_leader ? 0 : rounds_without + 1;
   platform_.threads().maintenance->PostAfter(member().options().election_timeout,
                                              [this, rounds] { AwaitLeader(rounds); });

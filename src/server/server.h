@@ -74,8 +74,8 @@ class Server {
   absl::Status OpenParts();
   /// Waits for other machines, where a repair or --join needs them.
   absl::StatusOr<bootstrap::Prepared> Prepare(const bootstrap::Options& options);
-  /// Runs once per election timeout, until the member is ready. Clients that cannot connect go to another
-  /// member, so the client ports open early only after several rounds without a leader.
+  /// Runs once per election timeout, until the member is ready. After several rounds without a leader, the
+  /// client ports tell operators why the member does not serve.
   void AwaitLeader(int rounds_without);
   void WarnOfPeerUrls();
   void LogClosing(std::string_view message) const;

@@ -27,19 +27,27 @@ std::string WhyReadOnly(const ClusterHealth& health) {
 }
 
 std::string WhyNoQuota(const ClusterHealth& health, int64_t quota) {
+  const int64_t before = health.local.report.quota_bytes;
+  const bool is_lowered = quota >= 0 && (before < 0 || quota < before);
   for (const MemberHealth& one : health.members) {
-    const int64_t flag = one.profile().quota_bytes;
-    if (flag >= 0 && (quota < 0 || quota > std::max(flag, settings::kAlwaysMappedQuota))) {
+    const bool is_large = quota < 0 || quota > settings::kAlwaysMappedQuota;
+    if (!one.report) {
+      if (!one.client_urls.empty() && (is_lowered || is_large))
+        return fmt::format("{} is unreachable, and that quota may not fit its database", one.label());
+      continue;
+    }
+    if (const int64_t flag = one.profile().quota_bytes;
+        is_large && flag >= 0 && (quota < 0 || quota > flag)) {
       return fmt::format(
           "the memory map of {} is too small: a quota above {} needs --quota-backend-bytes and a rolling "
           "restart",
           one.label(), settings::Format(settings::kQuota, settings::kAlwaysMappedQuota));
     }
-    const bool is_lowered =
-        one.report && quota >= 0 && (one.report->quota_bytes < 0 || quota < one.report->quota_bytes);
-    if (is_lowered && one.report->database_bytes_in_use > quota / 10 * 7) {
-      return fmt::format("{} uses {} bytes, more than 70% of that quota: delete keys and compact first",
-                         one.label(), one.report->database_bytes_in_use);
+    if (is_lowered && one.report->database_bytes > quota / 10 * 7) {
+      return fmt::format(
+          "the database of {} takes {} bytes, more than 70% of that quota: delete keys, compact and "
+          "defragment first",
+          one.label(), one.report->database_bytes);
     }
   }
   return "";
@@ -52,7 +60,7 @@ std::string WhyRefused(const ClusterHealth& health, std::string_view name, const
   if (name == settings::kVoters && !health.runs_itself())
     return "the number of voters needs --join on all members";
   if (name == settings::kPeerEncryption && value.number != 0 && health::AgreedFlag(health, name) != 1)
-    return "peer encryption needs a join secret on all members";
+    return "all members need a join secret, and none may have --disable-abilities=peer-encryption";
   return "";
 }
 

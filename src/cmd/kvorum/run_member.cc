@@ -181,7 +181,10 @@ class MemberProcess {
 
   /// Nothing that was not acknowledged may be from now on, so the process ends at once.
   [[noreturn]] void DieOf(const absl::Status& failure) {
-    KVORUM_LOG(logger_, kFatal, HasTag(failure, StatusTag::kConflict) ? "history conflict" : "storage failed",
+    KVORUM_LOG(logger_, kFatal,
+               HasTag(failure, StatusTag::kConflict)   ? "history conflict"
+               : HasTag(failure, StatusTag::kMismatch) ? "hash mismatch"
+                                                       : "storage failed",
                {"error", std::string(failure.message())});
     _exit(kExitFailure);
   }

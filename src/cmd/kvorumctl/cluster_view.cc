@@ -86,12 +86,7 @@ std::vector<MaybeView> ViewsAt(Session& session, const cli::Settings& settings,
     const absl::StatusOr<http::ClientResponse> probe =
         CallHttp(OnlyAt(settings, endpoint), "GET", "/version");
     if (!probe.ok()) return absl::CancelledError("");
-    // A member that has restarted without a quorum has metrics, and a view.
-    const auto has_view = [&] {
-      const absl::StatusOr<Metrics> metrics = ReadMetrics(OnlyAt(settings, endpoint));
-      return metrics.ok() && metrics->Sum("etcd_server_has_leader") == 0;
-    };
-    if (probe->status == 503 && !has_view())
+    if (probe->status == 503)
       return cli::ExitWith(cli::kExitError, fmt::format("{} is not serving clients yet", endpoint));
     KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(endpoint));
     return ViewThrough(session, *connection);
@@ -167,14 +162,18 @@ std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
   const auto glimpses = AskEach<std::optional<Glimpse>>(
       settings.cluster.endpoints, [&](const std::string& endpoint) -> std::optional<Glimpse> {
         const cli::Settings there = OnlyAt(settings, endpoint);
-        if (const std::string excuse = Excuse(there); !excuse.empty())
+        const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
+        const bool lacks_leader = metrics.ok() && metrics->Has("etcd_server_has_leader") &&
+                                  metrics->Sum("etcd_server_has_leader") == 0;
+        if (const std::string excuse = lacks_leader ? "" : Excuse(there); !excuse.empty())
           return Glimpse{.code = health::Code::kMemberStarting,
                          .what = fmt::format("{} is not serving clients yet: {}", endpoint, excuse),
                          .advice = "Startup continues automatically once the problem above is fixed."};
-        const absl::StatusOr<Metrics> metrics = ReadMetrics(there);
         if (!metrics.ok() || !metrics->Has("etcd_server_has_leader")) return std::nullopt;
-        if (metrics->Sum("etcd_server_has_leader") == 0) {
-          return Glimpse{.code = health::Code::kNoLeader,
+        if (lacks_leader) {
+          return Glimpse{.code = metrics->Sum(R"(kvorum_problem_severity{code="no-leader"})") > 0
+                                     ? health::Code::kNoLeader
+                                     : health::Code::kQuorumLost,
                          .what = fmt::format("{} has no leader: the cluster may have lost quorum{}", endpoint,
                                              MissingPeers(*metrics)),
                          .advice = fmt::format("The other members may still have quorum: pass all members in "

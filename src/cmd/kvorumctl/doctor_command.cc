@@ -176,14 +176,11 @@ absl::Status Doctor(Session& session) {
   const health::MemberHealth* const observer = health.Find(health.local.id);
   const bool has_alarms = observer != nullptr && observer->report && observer->report->vitals;
   const absl::Status alarms = works && !has_alarms ? ReadAlarms(*connection, health) : absl::OkStatus();
-  const bool serves = observer == nullptr || !observer->report || !observer->report->is_starting;
-  const absl::StatusOr<KeyCount> count =
-      serves ? CountKeys(*connection) : absl::UnavailableError("the member is not serving clients yet");
+  const absl::StatusOr<KeyCount> count = CountKeys(*connection);
   AddUnreported(health, patients);
 
   std::vector<Problem> findings = Examine(health, patients);
-  if (const std::optional<History> history =
-          serves ? MeasureHistory(*connection, patients, findings) : std::nullopt)
+  if (const std::optional<History> history = MeasureHistory(*connection, patients, findings))
     findings.push_back(ProblemOf(*history));
   if (!alarms.ok()) {
     findings.push_back(

@@ -66,10 +66,16 @@ absl::Status Settings(Session& session) {
   }
   if (!words.empty() && (request.name().empty() || !IsUtf8(request.name() + request.value())))
     return BadArguments("settings takes no arguments, or `set NAME VALUE`, or `reset NAME`");
+  KVORUM_ASSIGN_OR_RETURN(cli::Connection * connection, session.Connect());
   // A change can be repeated like a read.
-  KVORUM_ASSIGN_OR_RETURN(const auto response,
-                          session.Read<kvorumpb::SettingsResponse>("/kvorumpb.Console/Settings", request));
-  session.Say(TableOf(response), JsonOf(response));
+  const auto response = connection->cluster()->Await<kvorumpb::SettingsResponse>(
+      "/kvorumpb.Console/Settings", request,
+      connection->OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes));
+  if (absl::IsUnimplemented(response.status()))
+    return cli::ExitWith(cli::kExitError,
+                         "this member runs etcd or Kvorum 0.3 or earlier, which have only flags");
+  if (!response.ok()) return connection->Explain(response.status());
+  session.Say(TableOf(*response), JsonOf(*response));
   return absl::OkStatus();
 }
 

@@ -164,11 +164,11 @@ bool IsRevokedByItsIssuer(X509* authority, const std::vector<CrlPtr>& lists) {
 /// format.
 int ChooseProtocol(SSL*, const unsigned char** chosen, unsigned char* chosen_size,
                    const unsigned char* offered, unsigned int offered_size, void* argument) {
-  const auto* ours = static_cast<const std::string*>(argument);
+  const std::string_view ours = static_cast<const SslContext*>(argument)->protocols();
   unsigned char* found = nullptr;
   const int result =
-      SSL_select_next_proto(&found, chosen_size, reinterpret_cast<const unsigned char*>(ours->data()),
-                            static_cast<unsigned>(ours->size()), offered, offered_size);
+      SSL_select_next_proto(&found, chosen_size, reinterpret_cast<const unsigned char*>(ours.data()),
+                            static_cast<unsigned>(ours.size()), offered, offered_size);
   *chosen = found;
   return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
@@ -284,7 +284,7 @@ absl::StatusOr<SslContext::Loaded> SslContext::Load() const {
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (server ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
   }
   if (server) {
-    SSL_CTX_set_alpn_select_cb(context, &ChooseProtocol, const_cast<std::string*>(&protocols_));
+    SSL_CTX_set_alpn_select_cb(context, &ChooseProtocol, const_cast<SslContext*>(this));
   }
   return loaded;
 }

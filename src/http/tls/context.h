@@ -49,6 +49,11 @@ class SslContext final : public TlsContext {
   Side side() const { return side_; }
   Expiry expiry() const { return Current().expiry; }
 
+  /// ALPN in its wire format, by preference.
+  std::string_view protocols() const {
+    return prefers_http1() ? std::string_view("\x08http/1.1\x02h2") : protocols_;
+  }
+
  private:
   /// What was made from the files at one time; shared by its connections.
   struct Loaded {

@@ -59,9 +59,16 @@ class TlsContext {
   static std::shared_ptr<const TlsContext> SystemClient();
   virtual ~TlsContext() = default;
 
+  /// While this is on, a server chooses HTTP/1.1 for clients that offer both that and HTTP/2.
+  void PreferHttp1(bool prefers) const { prefers_http1_.store(prefers); }
+  bool prefers_http1() const { return prefers_http1_.load(); }
+
   /// See TlsOptions::secrets.
   virtual bool has_secret() const = 0;
   virtual bool allows_plain() const = 0;
+
+ private:
+  mutable std::atomic<bool> prefers_http1_{false};
 };
 
 /// `stream` as it is, until `context` ceases to allow that: then it breaks.

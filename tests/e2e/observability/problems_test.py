@@ -10,7 +10,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1] / "support"), str(HERE.parent / "autopilot")]
 from autopilot_test import Fleet, wipe, writing
-from calls import metric, request
+from calls import metric, request, secure
 from join_test import with_secret
 
 import cluster
@@ -57,18 +57,34 @@ def a_busy_cluster_with_every_feature_has_no_problem():
 def a_member_that_restarts_without_quorum_says_what_is_missing():
     with Fleet() as fleet:
         first, second, third = fleet.boot().members
+        ids = [f"{member.id():x}" for member in (second, third)]
+        secure(first)
         for member in fleet.members:
             member.kill()
         fleet.boot(first, wait=False)
         tool = fleet.tool(first)
-        wait_until(lambda: found_by(tool, "status") == {"quorum-lost", "member-unreachable", "member-starting"}, "status answers")
-        assert {f"{second.name} is unreachable", f"{third.name} is unreachable"} <= set(
-            re.findall(r"\w+ is unreachable", tool.run("doctor", status=1)))
-        assert exported_by(first) == {"quorum-lost", "member-starting"}
+        wait_until(lambda: found_by(tool, "doctor") == {"quorum-lost"}, "doctor answers")
+        said = tool.run("status", status=1)
+        assert "lost quorum" in said and all(missing in said for missing in ids), said
+        assert exported_by(first) == {"quorum-lost", "member-unreachable", "member-starting"}
         assert [request(first.client_port, "GET", path)[0] for path in ("/livez", "/readyz", "/health")] == [200, 503, 503]
         assert request(first.client_port, "POST", "/v3/kv/range", '{"key": "aw==", "serializable": true}')[0] == 503
-        fleet.boot(second)
-        wait_until(lambda: "OK" in tool.run("put", "k", "v", status=None), "the member serves")
+        fleet.boot(second, wait=False)
+        wait_until(lambda: "OK" in tool.run("put", "k", "v", "--user=root:root", status=None), "the member serves")
+
+
+def clients_avoid_a_restarted_member_that_cannot_rejoin():
+    with Fleet() as fleet:
+        lost = with_secret(fleet).boot().members[0]
+        lost.terminate()
+        Path(fleet.folder, "other").write_text("a secret that the others do not have", encoding="ascii")
+        lost.flags.append(f"--join-secret-file={fleet.folder}/other")
+        fleet.boot(lost, wait=False)
+        wait_until(lambda: found_by(fleet.tool(lost), "doctor") == {"quorum-lost"}, "its client port is open")
+        fleet.wait_ready(fleet.members[1:])
+        for _ in range(15):
+            fleet.etcdctl("put", "k", "v")
+            fleet.tool().run("put", "k", "v")
 
 
 def a_reinstalled_member_is_unhealthy_until_it_votes():
@@ -83,4 +99,4 @@ def a_reinstalled_member_is_unhealthy_until_it_votes():
 
 if __name__ == "__main__":
     cluster.run_tests([a_busy_cluster_with_every_feature_has_no_problem, a_member_that_restarts_without_quorum_says_what_is_missing,
-                       a_reinstalled_member_is_unhealthy_until_it_votes])
+                       clients_avoid_a_restarted_member_that_cannot_rejoin, a_reinstalled_member_is_unhealthy_until_it_votes])
