@@ -33,7 +33,8 @@ std::string WhyNoQuota(const ClusterHealth& health, int64_t quota) {
     const bool is_large = quota < 0 || quota > settings::kAlwaysMappedQuota;
     if (!one.report) {
       if (!one.client_urls.empty() && (is_lowered || is_large))
-        return fmt::format("{} is unreachable, and that quota may not fit its database", one.label());
+        return fmt::format("{} is unreachable, so its database and its memory map cannot be checked",
+                           one.label());
       continue;
     }
     if (const int64_t flag = one.profile().quota_bytes;

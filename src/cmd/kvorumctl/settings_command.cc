@@ -72,8 +72,9 @@ absl::Status Settings(Session& session) {
       "/kvorumpb.Console/Settings", request,
       connection->OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes));
   if (absl::IsUnimplemented(response.status()))
-    return cli::ExitWith(cli::kExitError,
-                         "this member runs etcd or Kvorum 0.3 or earlier, which have only flags");
+    return cli::ExitWith(
+        cli::kExitError,
+        "the member that answered runs etcd or Kvorum 0.3 or earlier, which have only flags");
   if (!response.ok()) return connection->Explain(response.status());
   session.Say(TableOf(*response), JsonOf(*response));
   return absl::OkStatus();
