@@ -68,6 +68,8 @@ void Disk::Detach(bool torn, bool power_cut) {
 void Disk::Wipe() {
   KVORUM_CHECK(wal_ == nullptr, "a disk is taken from a running process");
   env_.RemoveTree("/data").IgnoreError();
+  // A power cut would bring the files back, but not the databases, which are kept in memory.
+  env_.SyncDirectory("/").IgnoreError();
   wal_dir_.clear();
   databases_.clear();
 }
