@@ -25,12 +25,17 @@ std::optional<int64_t> OwnFlag(const ClusterHealth& health, std::string_view nam
 }
 
 std::optional<int64_t> AgreedEncryption(const ClusterHealth& health) {
+  // Only fresh answers change a recorded value. Otherwise each change, which makes all answers outdated,
+  // could bring the old value back.
+  const bool is_recorded = health.settings.Find(settings::kPeerEncryption) != nullptr;
   bool is_known = !health.members.empty();
   for (const MemberHealth& one : health.members) {
     const std::optional<int64_t> flag = FlagOf(health, one, settings::kPeerEncryption);
     if (flag == 0) return 0;
-    // A record without the capability proves nothing: the observer may have run etcd when it was published.
-    if (!flag && HasRun(one) && !one.abilities.contains(cluster::kPeerEncryption)) is_known = false;
+    // A missing capability proves nothing: the observer may have run etcd when it was published.
+    const cluster::Abilities& last_known = one.versions ? one.versions->abilities : one.abilities;
+    if (!flag && HasRun(one) && (is_recorded || !last_known.contains(cluster::kPeerEncryption)))
+      is_known = false;
   }
   return is_known ? std::optional<int64_t>(1) : std::nullopt;
 }
@@ -112,7 +117,12 @@ Settings Reconcile(const ClusterHealth& health) {
 }
 
 std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_view name) {
-  if (const std::optional<settings::Value> value = Reconcile(health, name)) return value->number;
+  if (const std::optional<settings::Value> value = Reconcile(health, name)) {
+    // In a mixed cluster, nobody records that the last member has got the secret.
+    const bool may_be_stale = name == settings::kPeerEncryption && value->flag == 0 &&
+                              !AgreedFlag(health, name) && FindMemberWithoutSettings(health) != nullptr;
+    return may_be_stale ? std::nullopt : std::optional(value->number);
+  }
   const auto is_unknown = [&](const MemberHealth& one) { return !FlagOf(health, one, name); };
   return health.CountVoters(is_unknown) > 0 ? std::nullopt : OwnFlag(health, name);
 }

@@ -126,6 +126,20 @@ TEST(ClusterSettings, EncryptionNeedsEveryMemberAndSurvivesTheirSilence) {
   EXPECT_EQ(SettingInForce(health, kPeerEncryption), 1);
 }
 
+TEST(ClusterSettings, AStaleMemberRecordDoesNotTurnEncryptionOnAgain) {
+  ClusterHealth health = WithFlags("VVV", "222");
+  for (MemberHealth& one : health.members) {
+    one.abilities.emplace(cluster::kPeerEncryption);
+    if (one.name != "m3") one.versions->abilities = one.abilities;
+  }
+  ASSERT_TRUE(Decide(health));
+  health.members[2].is_outdated = true;
+  EXPECT_FALSE(Decide(health));
+  health.members[2].versions.reset();
+  EXPECT_FALSE(Decide(health));
+  EXPECT_EQ(SettingInForce(health, kPeerEncryption), 0);
+}
+
 TEST(ClusterSettings, NoChangeOfVotersCanUndoAnAgreement) {
   for (uint64_t seed = 0; seed < 2000; ++seed) {
     Random random(seed);

@@ -132,9 +132,17 @@ void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& pa
     if (member == health.members.end() || !member->answers || !patient.error.empty()) continue;
     if (!member->report) member->report = ReportOf(patient);
     std::optional<health::Vitals>& vitals = member->report->vitals;
-    if (vitals) continue;
-    vitals = patient.metrics ? health::ReadVitals(*patient.metrics, nullptr, SystemClock().WallNow())
-                             : health::Vitals();
+    const std::optional<health::Vitals> reported = vitals;
+    if (patient.metrics || !vitals)
+      vitals = patient.metrics ? health::ReadVitals(*patient.metrics, nullptr, SystemClock().WallNow())
+                               : health::Vitals();
+    // The metrics are newer than the report, but only the member knows its recent past.
+    if (reported) {
+      vitals->mean_sync = reported->mean_sync;
+      vitals->p99_sync = reported->p99_sync;
+      vitals->mean_commit = reported->mean_commit;
+      vitals->refused_requests = reported->refused_requests;
+    }
     vitals->certificates.insert(patient.certificates.begin(), patient.certificates.end());
   }
 }

@@ -46,7 +46,8 @@ struct History {
 /// The cluster as seen from here, for members that run etcd.
 health::ClusterHealth HealthOf(const std::vector<Patient>& patients);
 
-/// Adds to the view what etcd and releases up to 0.3 do not report to their peers.
+/// Adds to the view what etcd and releases up to 0.3 do not report to their peers, and the newest
+/// measurements.
 void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& patients);
 
 /// health::FindProblems, and what only a visit to each member's client URL shows. The most severe first.

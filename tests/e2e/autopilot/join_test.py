@@ -253,6 +253,10 @@ def a_commit_that_no_voter_has_is_not_waited_for():
             restore(fleet, member)
             fleet.boot(member, wait=False)
             logs(member, "now serving peer")
+            # With a leader, a and b would note how far the old log of c reaches, and later refuse its restored log.
+            if member is a:
+                a.signal(signal.SIGSTOP)
+        a.signal(signal.SIGCONT)
         fleet.wait_ready()
         assert [member.client().get("k") for member in fleet.members] == [None] * 3
 

@@ -28,7 +28,7 @@ def all_say_the_same_of_a_frozen_voter():
             tool = fleet.tool(asked)
             wait_until(lambda tool=tool: "tolerates 0 failures" in tool.run("status"), "the status knows")
             assert re.search(rf"{frozen.name} +[│|] .* unreachable", tool.run("status"))
-            assert f"{frozen.name} (http://{frozen.endpoint}) is unreachable" in tool.run("doctor", status=1)
+            assert f"{frozen.name} is unreachable" in tool.run("doctor", status=1)
             assert f"{frozen.endpoint} is unhealthy" in tool.run("endpoint", "health", "--cluster", status=1)
             shown = asked.client().call("console/members", {})
             assert shown["service"] == "works" and sorted(one["state"] for one in shown["members"]) == ["silent", "well", "well"]

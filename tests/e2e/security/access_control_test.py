@@ -139,6 +139,7 @@ PAGES = {
         "/downgrade/enabled": ("/downgrade/enabled", READ),
         "/kvorum/leases": ("/kvorum/leases", {"POST": ANYBODY}),
         "/kvorum/report": ("/kvorum/report", ANY_VERB),
+        "/kvorum/defragment": ("/kvorum/defragment", {}),  # without auto-maintenance
         "/raft": ("/raft", {"POST": NOBODY}),
         "/raft/snapshot": ("/raft/snapshot", {"POST": NOBODY}),
         "/raft/stream/*": ("/raft/stream/message/7", {"GET": NOBODY}),

@@ -51,7 +51,8 @@ def a_forced_member_and_its_old_cluster_both_report_the_conflict():
             for command in ("status", "doctor"):
                 wait_until(lambda member=member, command=command, pattern=pattern: re.search(pattern, " ".join(ctl(member, command).stdout.split())),
                            f"{command} has the facts")
-            assert gauge(member, CONFLICTS) > 0 and "history conflict" in member.log() and ctl(member, "doctor").returncode != 0
+            wait_until(lambda member=member: gauge(member, CONFLICTS) > 0 and "history conflict" in member.log(), "the metric follows")
+            assert ctl(member, "doctor").returncode != 0
         assert [member.client().get("k") for member in members.members] == [None, "today", "today"]
         assert not any(was_repaired(member) for member in members.members)
 

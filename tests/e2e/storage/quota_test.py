@@ -30,11 +30,10 @@ def alarms(member):
 
 def an_alarm_goes_with_its_member():
     with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, "--strict-reconfig-check=false"]) as members:
-        small = members.members[2]
-        small.flags.append("--quota-backend-bytes=2000000")
-        members.start()
-        use_up_quota(small)
-        members.remove(small)
+        full = members.start().members[2]
+        call(full, "maintenance/alarm", {"action": "ACTIVATE", "memberID": str(full.id()), "alarm": "NOSPACE"})
+        assert "space exceeded" in refusal(members.members[0], "kv/put", {"key": text64("k")})
+        members.remove(full)
         members.wait_ready()
         wait_until(lambda: not alarms(members.leader()), "the alarm is gone")
         members.leader().client().put("k", "v")

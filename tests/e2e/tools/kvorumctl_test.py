@@ -115,12 +115,12 @@ def a_doctor_sees_the_certificates_of_peers_and_authorities() -> None:
         shown = [f"--endpoints=https://{members.members[0].endpoint}", *members.ctl_flags()]
         tool = Tool(members.members, members.folder)
         said = tool.run("doctor", *shown, status=1)
-        assert len(re.findall(r"the peer certificate of m[12] .* expires in [23] days", said)) == 2, said
+        assert len(re.findall(r"the peer certificate of m[12] expires in [23] days", said)) == 2, said
         with open(members.authority.file, "a", encoding="ascii") as file:
             file.write(subprocess.check_output(
                 ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "/dev/null", "-subj", "/CN=old",
                  "-days", "2"], text=True, stderr=subprocess.DEVNULL))
-        cluster.wait_until(lambda: re.search(r"a peer CA certificate of m1 .* expires in [12] days",
+        cluster.wait_until(lambda: re.search(r"a peer CA certificate of m1 expires in [12] days",
                                              tool.run("doctor", *shown, status=1)), "a changed file is seen")
         assert "a CA certificate of --cacert expires" in tool.run("doctor", *shown, status=1)
 
