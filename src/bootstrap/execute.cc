@@ -175,7 +175,12 @@ absl::Status CreateLog(const Options& options, Prepared& prepared) {
                                .cluster_id = prepared.start.cluster_id.value()};
   KVORUM_ASSIGN_OR_RETURN(const bool has_old_files,
                           options.wal.env->Exists(fmt::format("{}/{}", directory, kDamagedDirectory)));
-  KVORUM_ASSIGN_OR_RETURN(prepared.wal, prepared.is_being_repaired || has_old_files
+  // The operator's own directory may be a mount point, or hold other programs' files.
+  bool is_operators = false;
+  if (!options.wal_dir.empty()) {
+    KVORUM_ASSIGN_OR_RETURN(is_operators, options.wal.env->Exists(directory));
+  }
+  KVORUM_ASSIGN_OR_RETURN(prepared.wal, prepared.is_being_repaired || has_old_files || is_operators
                                             ? wal::Wal::CreateInside(directory, metadata, options.wal)
                                             : wal::Wal::Create(directory, metadata, options.wal));
   return absl::OkStatus();
