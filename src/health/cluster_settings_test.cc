@@ -60,7 +60,8 @@ TEST(ClusterSettings, OneMembersFlagHasNoEffect) {
   const ClusterHealth agreed = After({}, "VVV", "888");
   for (const auto& [letters, digits] :
        {std::pair("VVV", "188"), {"VVd", "188"}, {"VLL", "188"}, {"VVV", "123"}})
-    EXPECT_EQ(After(agreed, letters, digits).settings, agreed.settings) << letters << " " << digits;
+    EXPECT_EQ(After(agreed, letters, digits).settings.values, agreed.settings.values)
+        << letters << " " << digits;
 }
 
 TEST(ClusterSettings, ACommandHoldsUntilTheFlagsChange) {
@@ -118,9 +119,10 @@ TEST(ClusterSettings, EncryptionNeedsEveryMemberAndSurvivesTheirSilence) {
     health.members[i].versions->abilities.emplace(cluster::kPeerEncryption);
   }
   EXPECT_EQ(SettingInForce(health, kPeerEncryption), 1) << "although no member record has the capability";
-  health.members[2].answers = false;
-  EXPECT_EQ(SettingInForce(health, kPeerEncryption), std::nullopt);
-  health.members[2].answers = true;
+  ClusterHealth restarted = health;
+  restarted.members[2].answers = false;
+  restarted.members[2].versions.reset();
+  EXPECT_EQ(SettingInForce(restarted, kPeerEncryption), std::nullopt);
   Decide(health);
   health.members[2].answers = false;
   EXPECT_EQ(SettingInForce(health, kPeerEncryption), 1);

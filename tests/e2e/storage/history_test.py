@@ -29,6 +29,11 @@ def await_history(members):
     return history_of(members[0])
 
 
+def ended_in_conflict(member):
+    """Other threads may log a line after the fatal one."""
+    return any('"level":"fatal"' in line and "history conflict" in line for line in member.log().splitlines())
+
+
 def was_repaired(member):
     return bool(list(Path(member.directory).rglob("damaged")))
 
@@ -118,7 +123,7 @@ def restore_in_turn(restore_one, source_name):
         shutil.rmtree(late.directory)
         restore_one(members, late, members.folder + "/db")
         late.start()
-        assert late.wait() == 1 and "history conflict" in cluster.tail(late.log_path, 1) and not was_repaired(late)
+        assert late.wait() == 1 and ended_in_conflict(late) and not was_repaired(late)
         assert first.client().get("k") == "after the restore"
 
 

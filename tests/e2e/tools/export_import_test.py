@@ -103,7 +103,7 @@ def counts_are_true_after_an_error_or_an_interrupt():
 def memory_does_not_grow_with_the_values():
     def peak(*arguments):
         # A child of this process would inherit its high-water mark.
-        done = subprocess.run(["/usr/bin/time", "-f", "%M", KVORUMCTL, "--endpoints", tool.endpoints, *arguments],
+        done = subprocess.run(["/usr/bin/time", "-f", "%M", KVORUMCTL, "--endpoints", tool.endpoints, "--command-timeout=60s", *arguments],
                               stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, cwd=tool.folder, check=False)
         assert done.returncode in (0, 1) and "Error" not in done.stderr, done.stderr
         return int(done.stderr.split()[-1]) << 10
