@@ -30,13 +30,12 @@ function(kvorum_report_variables test result)
   endif()
 endfunction()
 
-# kvorum_add_test(NAME COMMAND … [TIMEOUT seconds] [WAITS | ALONE | IDLE] [PART name] [PROVIDES fixture] [NEEDS fixture…]
+# kvorum_add_test(NAME COMMAND … [TIMEOUT seconds] [WAITS | ALONE] [PART name] [PROVIDES fixture] [NEEDS fixture…]
 #                 [ENVIRONMENT NAME=value…] [COST seconds])
 # One that WAITS has real processes with timeouts, and leaves the processor idle most of the time. Any other gets a core,
-# and if it runs ALONE all of them. An IDLE one runs beside all others, and gets only the processor time that they leave.
-# With a PART it runs only in that part of `scripts/test --all`. The COSTly begin first.
+# and if it runs ALONE all of them. With a PART it runs only in that part of `scripts/test --all`. The COSTly begin first.
 function(kvorum_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "WAITS;ALONE;IDLE" "TIMEOUT;PART;PROVIDES;COST" "COMMAND;NEEDS;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "WAITS;ALONE" "TIMEOUT;PART;PROVIDES;COST" "COMMAND;NEEDS;ENVIRONMENT")
   kvorum_runs_as_quick(${name} is_quick)
   if(NOT is_quick AND NOT KVORUM_ALL_TESTS)
     return()
@@ -55,10 +54,6 @@ function(kvorum_add_test name)
     list(APPEND labels waits)
     kvorum_report_variables(${name} variables)
     list(APPEND arg_ENVIRONMENT ${variables})
-  endif()
-  if(arg_IDLE)
-    list(APPEND labels idle)
-    list(PREPEND arg_COMMAND chrt --idle 0)
   endif()
   if(arg_PART)
     list(APPEND labels part=${arg_PART})

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import collections
-import copy
 import dataclasses
 import json
 import pathlib
-import shutil
 import subprocess
 from xml.etree import ElementTree
 
@@ -23,7 +21,6 @@ class Test:
     part: str  # empty for the tests that CI runs
     is_google_test: bool = False
     is_quick: bool = False
-    uses_idle_time: bool = False
 
 
 class Suite:
@@ -35,14 +32,6 @@ class Suite:
         directory.mkdir(parents=True, exist_ok=True)
         (directory / "CTestTestfile.cmake").write_text("".join(f'subdirs("{build / folder}")\n' for build in builds), encoding="utf-8")
         self.tests = self.listed()
-
-    def beside(self) -> Suite:
-        """The same tests for a second ctest that runs at the same time, and reads no reports of sanitizers."""
-        other = copy.copy(self)
-        other.directory, other.builds = self.directory.with_name(self.directory.name + "-idle"), []
-        other.directory.mkdir(exist_ok=True)
-        shutil.copy(self.directory / "CTestTestfile.cmake", other.directory)
-        return other
 
     def listed(self) -> list[Test]:
         """In the order by which -I counts them: without the fixtures that ctest adds."""
@@ -56,7 +45,7 @@ class Suite:
             labels: list[str] = next((one["value"] for one in test.get("properties", []) if one["name"] == "LABELS"), [])
             part = next((label.removeprefix("part=") for label in labels if label.startswith("part=")), "")
             is_google_test = any("--gtest_" in word for word in test.get("command", []))
-            tests.append(Test(test["name"], "waits" in labels, part, is_google_test, "quick" in labels, "idle" in labels))
+            tests.append(Test(test["name"], "waits" in labels, part, is_google_test, "quick" in labels))
         if twice := [name for name, count in collections.Counter(test.name for test in tests).items() if count > 1]:
             raise ValueError(f"two tests are called {twice[0]}")
         return tests

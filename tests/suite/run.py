@@ -12,7 +12,6 @@
 from __future__ import annotations
 
 import argparse
-import concurrent.futures
 import dataclasses
 import os
 import pathlib
@@ -111,18 +110,8 @@ class Run:
         if self.only_lists:
             print(*(test.name for test in chosen), sep="\n")
             return
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            idle = [test for test in chosen if test.uses_idle_time]
-            beside = pool.submit(suite.beside().run, idle, 1) if idle else None
-            self.run_in_turn(name, suite, [test for test in chosen if not test.uses_idle_time], part.waiting_per_core)
-            if beside:
-                begin = time.monotonic()
-                self.summary.add(name, beside.result())
-                self.summary.steps.append((f"{name}: the rest of the tests in idle time", time.monotonic() - begin))
-
-    def run_in_turn(self, name: str, suite: ctest.Suite, chosen: list[ctest.Test], waiting_per_core: int) -> None:
         # A test that waits for an election fails when others take the processor from its members.
-        for kind, waits, jobs in (("compute", False, CORES), ("wait", True, CORES * waiting_per_core)):
+        for kind, waits, jobs in (("compute", False, CORES), ("wait", True, CORES * part.waiting_per_core)):
             if tests := [test for test in chosen if test.waits == waits]:
                 print(f"== {name}: tests that {kind}: {len(tests)}", flush=True)
                 begin = time.monotonic()

@@ -27,11 +27,11 @@ def program(version: str = "0.1") -> str:
         if path.exists():
             return str(path)
         with tempfile.TemporaryDirectory(prefix="kvorum-release-") as source:
-            # Without optimisation and debug information, the build takes a quarter of the time.
+            # -O1 without debug information compiles in about half the time of a release build.
             for command in (["git", "clone", "--quiet", "--no-checkout", str(ROOT), "."],
                             ["git", "checkout", "--quiet", COMMITS[version]],
                             ["cmake", "-S.", "-Bbuild", "-GNinja", "-DCMAKE_BUILD_TYPE=None", "-DKVORUM_UNITY=ON",
-                             "-DCMAKE_CXX_FLAGS=-O0 -DNDEBUG -w", "-DKVORUM_TESTS=OFF"],
+                             "-DCMAKE_CXX_FLAGS=-O1 -DNDEBUG -w", "-DKVORUM_TESTS=OFF"],
                             ["ninja", "-Cbuild", f"-j{len(os.sched_getaffinity(0))}", "kvorum"]):
                 done = subprocess.run(command, cwd=source, capture_output=True, text=True, check=False)
                 if done.returncode != 0:
