@@ -82,7 +82,7 @@ TEST(KvVerdict, NeedsAQuorumToBlameAMember) {
   const auto judge = [](std::string_view letters) {
     std::map<MemberId, uint32_t> hashes;
     for (size_t i = 0; i < letters.size(); ++i) {
-      if (letters[i] != '?') hashes[MemberId(i + 1)] = static_cast<uint32_t>(letters[i]);
+      if (letters[i] != '?') hashes[MemberId(i + 1)] = static_cast<unsigned char>(letters[i]);
     }
     const KvVerdict verdict =
         JudgeKvHashes(health::testing::Picture(std::string(letters.size(), 'V')), hashes);
