@@ -66,7 +66,8 @@ def a_member_that_restarts_without_quorum_says_what_is_missing():
         wait_until(lambda: found_by(tool, "doctor") == {"quorum-lost"}, "doctor answers")
         said = tool.run("status", status=1)
         assert "lost quorum" in said and all(missing in said for missing in ids), said
-        wait_until(lambda: exported_by(first) == {"quorum-lost", "member-unreachable", "member-starting", "v2-open"}, "the metrics agree")
+        # The member may or may not know that authentication was committed.
+        wait_until(lambda: exported_by(first) - {"v2-open"} == {"quorum-lost", "member-unreachable", "member-starting"}, "the metrics agree")
         assert [request(first.client_port, "GET", path)[0] for path in ("/livez", "/readyz", "/health")] == [200, 503, 503]
         assert request(first.client_port, "POST", "/v3/kv/range", '{"key": "aw==", "serializable": true}')[0] == 503
         fleet.boot(second, wait=False)
