@@ -28,6 +28,7 @@ sys.dont_write_bytecode = True
 sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests/support"))
 
 import backups
+import cgroups
 import etcd_tool
 import report
 from harness import BIN, Server, bench_command, fail, kvorum_bench
@@ -50,16 +51,11 @@ Figures = dict[str, float]
 @contextlib.contextmanager
 def limited(server: Server, gigabytes: float) -> Iterator[None]:
     """Each start of the server is in a control group of its own, version 1 or 2. The server is stopped in the end."""
-    root = "/sys/fs/cgroup/memory" if os.path.isdir("/sys/fs/cgroup/memory") else "/sys/fs/cgroup"
-    group = f"{root}/kvorum-bench-{server.port}"
-    name = "memory.limit_in_bytes" if root.endswith("memory") else "memory.max"
     with contextlib.ExitStack() as ends:
         if os.geteuid() == 0:
-            os.mkdir(group)
-            ends.callback(os.rmdir, group)
-            with open(f"{group}/{name}", "w", encoding="ascii") as out:
-                out.write(str(int(gigabytes * (1 << 30))))
-            server.launcher = ["sh", "-c", f'echo $$ > {group}/cgroup.procs && exec "$@"', "sh"]
+            group = ends.enter_context(cgroups.temporary(str(server.port)))
+            group.limit_memory(int(gigabytes * (1 << 30)))
+            server.launcher = group.launcher()
         else:
             print("not root: memory is not limited", file=sys.stderr)
         try:

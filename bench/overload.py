@@ -2,7 +2,7 @@
 """Runs storms of requests against three members with limited resources, and measures the harm to a well-behaved client.
 
 Prints a Markdown table. Progress and the first error messages of each storm go to standard error. The limits on memory
-and CPU time need root and control groups of version 1. docs/benchmarks.md, "Overload" describes the method.
+and CPU time need root and control groups. docs/benchmarks.md, "Overload" describes the method.
 """
 
 from __future__ import annotations
@@ -16,8 +16,9 @@ sys.dont_write_bytecode = True
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests/support"))  # first, because this folder also has a cluster.py
 
+import cgroups
 import etcd_release
-from resource_limits import Limits, can_create_control_groups
+from resource_limits import Limits
 from storms import STORMS, ClientError, Outcome, Settings, run_storms
 
 SERVERS = {"kvorum": "Kvorum", "etcd": "etcd"}
@@ -67,9 +68,9 @@ def parse_options() -> argparse.Namespace:
 def main() -> None:
     options = parse_options()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that members and control groups are removed
-    limits = Limits(options.memory_mebibytes << 20, options.cpus, options.descriptors, can_create_control_groups())
+    limits = Limits(options.memory_mebibytes << 20, options.cpus, options.descriptors, cgroups.are_available())
     if not limits.uses_control_groups:
-        print("Memory and CPU time are not limited: that needs root and control groups of version 1.", file=sys.stderr)
+        print("Memory and CPU time are not limited: that needs root and control groups.", file=sys.stderr)
     settings = Settings(limits, options.data_megabytes, options.seconds, flags=tuple(options.flag))
     runs = [(storm, storm.usual_size * scale) for storm in STORMS if storm.name in options.storms for scale in sorted(set(options.scales))]
     rows: dict[tuple[int, int], list[str]] = {}

@@ -15,3 +15,5 @@ add_library(kvorum_byte_counter MODULE byte_counter.cc)
 set_target_properties(kvorum_byte_counter PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 target_compile_options(kvorum_byte_counter PRIVATE -fno-builtin)  # or its memmove would become its memcpy
 target_link_libraries(kvorum_byte_counter PRIVATE ${CMAKE_DL_LIBS})
+
+kvorum_cluster_tests(cgroups cgroups_test.py PART overload)

@@ -14,10 +14,11 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+import cgroups
 import containers
 import etcd_release
 from containers import HOST, run
-from node import Node, control_groups
+from node import PARENT_GROUP_VARIABLE, Node
 
 import cluster
 
@@ -37,7 +38,8 @@ def with_nodes(test: Callable[[Path], None]) -> None:
     if "KVORUM_TEST_FOLDER" in os.environ:
         containers.isolated(test)
         return
-    with control_groups():
+    with cgroups.temporary("nodes") as group:
+        os.environ[PARENT_GROUP_VARIABLE] = group.name
         containers.isolated(test)
 
 

@@ -1,11 +1,10 @@
 """Nodes of Kubernetes with a real kubelet, containerd and runc, for a test that `containers.isolated` runs.
 
-Each node has its own processes, mounts and control groups, below those of the test. The kernel's settings are read-only for it.
+Each node has its own processes, mounts and control groups. The kernel's settings are read-only for it.
 """
 
 from __future__ import annotations
 
-import contextlib
 import hashlib
 import io
 import json
@@ -14,9 +13,10 @@ import pathlib
 import shlex
 import subprocess
 import tarfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
+import cgroups
 from containers import HOST, run
 
 import cluster
@@ -27,49 +27,7 @@ PAUSE = "localhost/pause:1"
 KERNEL_SETTINGS = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1,
                    "kernel/keys/root_maxkeys": 1000000, "kernel/keys/root_maxbytes": 25000000}
 OWN_FOLDERS = ("/var/lib/kubelet", "/var/lib/containerd", "/var/lib/cni", "/var/log", "/etc/cni/net.d")
-
-
-def own_groups() -> dict[str, pathlib.Path]:
-    """The folders of this process's control groups of version 1, by their controllers."""
-    lines = (line.split(":", 2) for line in pathlib.Path("/proc/self/cgroup").read_text(encoding="ascii").splitlines())
-    return {names: pathlib.Path("/sys/fs/cgroup", names.removeprefix("name="), path[1:]) for _, names, path in lines if names}
-
-
-def make_groups(name: str) -> list[pathlib.Path]:
-    """New ones below those of this process, so that its limits hold for them."""
-    groups = [parent / name for parent in own_groups().values()]
-    for group in groups:
-        group.mkdir()
-        if (group / "cpuset.cpus").exists():
-            for setting in ("cpuset.cpus", "cpuset.mems"):
-                (group / setting).write_bytes((group.parent / setting).read_bytes())
-    return groups
-
-
-@contextlib.contextmanager
-def control_groups() -> Iterator[None]:
-    """What this process starts meanwhile may make groups; they are removed at the end."""
-    parents = own_groups()
-    cluster.skip_unless("memory" in parents and os.access(parents["memory"], os.W_OK), "nodes need control groups of version 1")
-    groups = make_groups(f"kvorum-test-{os.getpid()}")
-
-    def enter(folders: Sequence[pathlib.Path]) -> None:
-        for folder in folders:
-            (folder / "cgroup.procs").write_text(str(os.getpid()), encoding="ascii")
-
-    def remove() -> bool:
-        for group in groups:
-            for folder, _, _ in os.walk(group, topdown=False):
-                with contextlib.suppress(OSError):
-                    os.rmdir(folder)
-        return not any(group.exists() for group in groups)
-
-    try:
-        enter(groups)
-        yield
-    finally:
-        enter(list(parents.values()))
-        cluster.wait_until(remove, "the control groups are removed")
+PARENT_GROUP_VARIABLE = "KVORUM_TEST_CONTROL_GROUP"  # set by `kubernetes.with_nodes`
 
 
 def make_image(path: pathlib.Path, name: str, files: dict[str, str], entry_point: Sequence[str] = ()) -> pathlib.Path:
@@ -116,7 +74,7 @@ class Node:
         for inside in OWN_FOLDERS:
             (self.folder / inside[1:]).mkdir(parents=True)
         self.socket = f"/run/{self.name}/containerd.sock"
-        self.groups = make_groups(self.name)
+        self.group = cgroups.Group(f"{os.environ[PARENT_GROUP_VARIABLE]}/{self.name}")
         self.kubelet = [*kubelet, f"--config={self.folder}/kubelet.json", f"--node-ip={HOST}"]
         self.configure(number, settings)
         self.start()
@@ -147,10 +105,7 @@ class Node:
             "syncFrequency": "10s", "fileCheckFrequency": "2s"} | settings))
 
     def start(self) -> None:
-        script = [f"hostname {self.name}", "mount -t tmpfs tmpfs /sys/fs/cgroup"]
-        for names in own_groups():
-            place = "/sys/fs/cgroup/" + names.removeprefix("name=")
-            script += [f"mkdir {place}", f"mount -t cgroup -o {names.replace('name=', 'none,name=')} cgroup {place}"]
+        script = [f"hostname {self.name}"]
         for inside in OWN_FOLDERS:
             script += [f"mkdir -p {inside}", f"mount --bind {self.folder}{inside} {inside}"]
         for inside in ("/run/containerd", "/run/netns"):
@@ -161,10 +116,8 @@ class Node:
             script += [f"echo {value} > {file}", f"mount --bind {file} /proc/sys/{name}"]
         script += ["mount --make-rshared /", f"containerd --config {self.folder}/containerd.toml &",
                    f"until ctr --address {self.socket} version; do :; done", shlex.join(self.kubelet)]
-        enter = "".join(f"echo $$ > {group}/cgroup.procs; " for group in self.groups)
-        namespaces = "unshare --mount --uts --ipc --cgroup --pid --fork --kill-child --mount-proc"
         with open(self.folder.with_suffix(".log"), "ab") as log:
-            subprocess.Popen(["sh", "-ec", f'{enter} exec {namespaces} sh -ec "$0"', "\n".join(script)], stdout=log, stderr=log)
+            subprocess.Popen([*self.group.container_launcher(), "sh", "-ec", "\n".join(script)], stdout=log, stderr=log)
         cluster.wait_until(lambda: run("ctr", "--address", self.socket, "version", check=False), f"containerd runs on {self.name}")
 
     def ctr(self, *words: str | pathlib.Path) -> str:

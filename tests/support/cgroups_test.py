@@ -1,0 +1,40 @@
+"""The kernel enforces the limits that other tests rely on, with this machine's version of control groups."""
+
+import re
+import signal
+import subprocess
+import sys
+
+import cgroups
+
+import cluster
+
+
+def allocate(group, mebibytes):
+    return subprocess.run([sys.executable, "-c", f"b'x' * ({mebibytes} << 20)"], preexec_fn=group.enter, check=False).returncode
+
+
+def memory_is_limited():
+    with cgroups.temporary("memory") as group:
+        group.limit_memory(64 << 20)
+        assert (allocate(group, 8), allocate(group, 128)) == (0, -signal.SIGKILL)
+
+
+def cpu_time_is_limited():
+    with cgroups.temporary("cpu") as group, subprocess.Popen([*group.launcher(), "sh", "-c", "while :; do :; done"]) as busy:
+        try:
+            group.limit_cpus(0.05)
+            cluster.wait_until(lambda: re.search("nr_throttled [1-9]", group.file("cpu.stat").read_text()), "the loop is throttled")
+        finally:
+            busy.kill()
+
+
+def a_node_can_limit_its_own_processes():
+    with cgroups.temporary("nodes") as nodes:
+        node = cgroups.Group(f"{nodes.name}/node")
+        subprocess.run([*node.container_launcher(), sys.executable, "-B", __file__, "memory_is_limited", "cpu_time_is_limited"], check=True)
+    assert not any(folder.exists() for folder in nodes.folders.values())
+
+
+if __name__ == "__main__":
+    cluster.run_tests([memory_is_limited, cpu_time_is_limited, a_node_can_limit_its_own_processes])
