@@ -85,6 +85,15 @@ TEST_F(AdmissionTest, TheNumberOfAccountsIsBounded) {
   EXPECT_TRUE(admission_->Read().accounts.empty());
 }
 
+TEST_F(AdmissionTest, AGaugeCountsTheRequestsThatWait) {
+  metrics::Registry registry;
+  testing::ManualExecutor executor(&clock_);
+  Admission admission({.write_window = 1, .clock = &clock_, .metrics = &registry});
+  const Turnstile::Ticket first = admission.writes().Charge(1, clock_.Now());
+  const Turnstile::Place second = admission.writes().Wait({}, 1, executor, [](Turnstile::Ticket) {});
+  EXPECT_NE(registry.Text().find("\nkvorum_requests_waiting 1\n"), std::string::npos);
+}
+
 TEST_F(AdmissionTest, SamplingLosesNoUsage) {
   const auto client = Connect("apiserver");
   for (int i = 0; i < 1001; ++i) {

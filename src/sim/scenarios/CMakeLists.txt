@@ -2,6 +2,7 @@ kvorum_library(sim_scenarios
   SRCS scene.cc
   USES sim archive restore
   TESTS
+    admission_scenario_test.cc
     archive_scenario_test.cc
     backup_scenario_test.cc
     clock_scenario_test.cc

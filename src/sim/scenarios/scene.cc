@@ -9,6 +9,7 @@
 #include "member/inspect.h"
 #include "sim/check/member_checker.h"
 #include "sim/check/raft_checker.h"
+#include "sim/clients/wire.h"
 #include "sim/truth.h"
 
 namespace kvorum::sim {
@@ -23,6 +24,7 @@ std::string UrlOf(size_t i) { return fmt::format("http://m{}:2380", i); }
 }  // namespace
 
 Scene::Scene(Options options) : options_(std::move(options)) {
+  if (options_.serves_apis) wire_ = std::make_unique<Wire>(&network_);
   std::map<std::string, std::vector<std::string>> cluster;
   for (size_t i = 1; i <= options_.members; ++i) cluster[fmt::format("m{}", i)] = {UrlOf(i)};
   for (size_t i = 1; i <= options_.members; ++i) {
@@ -32,6 +34,7 @@ Scene::Scene(Options options) : options_(std::move(options)) {
                        .member = options_.member,
                        .repair = options_.repair,
                        .disk = options_.disk,
+                       .wire = wire_.get(),
                        .vault = options_.vault};
     if (i == 1) node.wrap_database = options_.wrap_first_database;
     present_.push_back(nodes_.emplace_back(std::make_unique<Node>(&network_, &tap_, std::move(node))).get());
@@ -43,6 +46,7 @@ Scene::Scene(Options options) : options_(std::move(options)) {
 }
 
 Scene::~Scene() {
+  if (wire_ != nullptr) wire_->Close();
   for (auto& node : nodes_) node->Kill(false);
   if (!checks_history_) return;
   for (const Violations& found : {CheckRaft(history_), CheckMembers(history_)}) {

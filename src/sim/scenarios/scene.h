@@ -30,7 +30,8 @@ class Scene {
     DiskManner disk;
     /// Node::Options::wrap_database of the first machine.
     std::function<std::unique_ptr<backend::Backend>(backend::MemoryBackend*)> wrap_first_database;
-    Vault* vault = nullptr;  ///< the members keep an archive there; borrowed
+    Vault* vault = nullptr;    ///< the members keep an archive there; borrowed
+    bool serves_apis = false;  ///< the first members have client ports, which Node::wire() reaches
   };
   using Answer = absl::StatusOr<Operation::Response>;
 
@@ -99,6 +100,7 @@ class Scene {
   History history_;
   Recorder recorder_{&history_};
   Network network_{&scheduler_, {}};
+  std::unique_ptr<Wire> wire_;
   Tap tap_{&scheduler_, {}, &recorder_};
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Node*> present_;

@@ -1,12 +1,10 @@
 """What one client sees of a member's memory budget and fair queues."""
 
-import concurrent.futures
 import contextlib
 import http.client
 import json
 import os
 import selectors
-import signal
 import socket
 import sys
 
@@ -109,30 +107,7 @@ def a_request_larger_than_the_budget_still_works():
         assert len(deleted["prev_kvs"]) == 4
 
 
-def writes_that_wait_for_their_turn_all_complete():
-    with Cluster(["kvorum"] * 3, flags=["--election-timeout=10000"]) as running, concurrent.futures.ThreadPoolExecutor(30) as threads:
-        leader = running.start().leader()
-        followers = running.followers()
-        for batch in range(100):
-            call(leader, "kv/txn", {"success": [{"request_put": {"key": text64(f"many/{batch}/{key}")}} for key in range(128)]})
-
-        def put(key):
-            """The unused branch makes each request fill the window. Large values could arrive more slowly than their charges lapse."""
-            request = {"success": [{"request_put": {"key": text64(key), "value": text64("v" * VALUE_BYTES)}}],
-                       "failure": [{"request_delete_range": {"key": text64("many/"), "range_end": text64("many0")}}]}
-            return leader.client().call("kv/txn", request, cluster.PATIENCE)["header"]["revision"]
-
-        for follower in followers:
-            follower.signal(signal.SIGSTOP)
-        puts = [threads.submit(put, f"large/{number}") for number in range(30)]
-        wait_until(lambda: metric(leader, "kvorum_requests_waiting") > 0, "writes wait")
-        for follower in followers:
-            follower.signal(signal.SIGCONT)
-        assert len({one.result() for one in puts}) == len(puts)
-        assert metric(leader, "kvorum_requests_refused_total") == 0
-
-
 if __name__ == "__main__":
     cluster.run_tests([a_slow_reader_gets_the_revision_that_it_asked_for, a_compaction_fails_a_slow_reader_cleanly,
                        the_client_that_holds_the_memory_is_refused_and_no_other, watchers_of_the_gateway_stay_within_the_budget,
-                       a_request_larger_than_the_budget_still_works, writes_that_wait_for_their_turn_all_complete])
+                       a_request_larger_than_the_budget_still_works])
