@@ -35,8 +35,7 @@ Server::Kind Subject() {
 
 class V2Difference : public testing::Test {
  protected:
-  // Elections are soon over, so that the servers start at once.
-  const std::vector<std::string> flags_{"--enable-v2", "--heartbeat-interval=20", "--election-timeout=200"};
+  const std::vector<std::string> flags_{"--enable-v2"};
   const Server reference_{Server::Kind::kEtcd, flags_};
   const Server subject_{Subject(), flags_};
   Player player_{&reference_, &subject_};

@@ -28,6 +28,8 @@ from running import Running  # pylint: disable=wrong-import-position
 daemons.add_to_path()
 
 PATIENCE = 60
+# For tests that do not wait for election timeouts: a busy machine must not cause an election or make a member look stalled.
+STABLE_LEADER = ["--election-timeout=3000"]
 KVORUM = os.environ.get("KVORUM_PROGRAM") or os.path.join(
     os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "release", "bin", "kvorum")
 ETCD_RELEASE = os.environ.get("KVORUM_TEST_ETCD_RELEASE")

@@ -11,7 +11,7 @@ from calls import call, fields, metric, start_grpc
 import cluster
 from cluster import text64, wait_until
 
-QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--bcrypt-cost=4"]
+FLAGS = [*cluster.STABLE_LEADER, "--bcrypt-cost=4"]
 COUNTDOWN = 'kvorum_ability_in_use{name="lease-countdown"}'
 
 
@@ -20,7 +20,7 @@ def time_left(member, lease):
 
 
 def a_lease_that_nobody_renews_ends_while_leaders_move():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         members.start()
         call(members.leader(), "lease/grant", {"ID": 7, "TTL": 5})
 
@@ -32,7 +32,7 @@ def a_lease_that_nobody_renews_ends_while_leaders_move():
 
 
 def a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal():
-    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
         member = members.start().members[0]
         wait_until(lambda: metric(member, COUNTDOWN) == 1, "countdowns are in use")
         call(member, "lease/grant", {"ID": 7, "TTL": 600})

@@ -13,7 +13,7 @@ from calls import call, fields, login, metric, refusal, secure, start_grpc
 import cluster
 from cluster import text64, wait_until
 
-QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--bcrypt-cost=4"]
+FLAGS = [*cluster.STABLE_LEADER, "--bcrypt-cost=4"]
 KEY = text64("k")
 
 
@@ -27,7 +27,7 @@ def lock(member, lease, token=None):
 
 
 def an_abandoned_call_leaves_the_lock_to_its_retry():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         members.start()
         leader, frozen = members.leader(), members.followers()[0]
         for lease in (1, 2):
@@ -47,7 +47,7 @@ def an_abandoned_call_leaves_the_lock_to_its_retry():
 
 
 def a_caller_who_has_gone_leaves_the_queue():
-    with cluster.Cluster(["kvorum"], flags=QUICK) as members, concurrent.futures.ThreadPoolExecutor(1) as pool:
+    with cluster.Cluster(["kvorum"], flags=FLAGS) as members, concurrent.futures.ThreadPoolExecutor(1) as pool:
         member = members.start().members[0]
         for lease in (1, 2, 3):
             call(member, "lease/grant", {"ID": lease, "TTL": 600})
@@ -69,7 +69,7 @@ def a_caller_who_has_gone_leaves_the_queue():
 
 
 def callers_who_leave_during_an_outage_do_not_win():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         members.start()
         leader, followers = members.leader(), members.followers()
         for lease in (1, 2, 3):
@@ -90,7 +90,7 @@ def callers_who_leave_during_an_outage_do_not_win():
 
 
 def an_observer_who_is_shut_out_is_told_why():
-    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
         member = members.start().members[0]
         call(member, "lease/grant", {"ID": 1, "TTL": 600})
         won = call(member, "election/campaign", {"name": text64("ann/job"), "lease": 1})

@@ -54,7 +54,7 @@ class Contender(threading.Thread):
 
 
 def one_holds_it_at_a_time() -> None:
-    with cluster.Cluster(["kvorum"] * 3, flags=["--heartbeat-interval=50", "--election-timeout=300"]) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         members.start()
         stop = threading.Event()
         contenders = [Contender(number, members, stop) for number in range(6)]

@@ -12,7 +12,7 @@ from calls import call, metric, refusal, request
 import cluster
 from cluster import text64, wait_until
 
-QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--bcrypt-cost=4"]
+FLAGS = [*cluster.STABLE_LEADER, "--bcrypt-cost=4"]
 KEY = text64("k")
 
 
@@ -22,7 +22,7 @@ def a_member_that_is_cut_off_answers_only_about_itself():
                  ("election/leader", {"name": KEY})]
     optional = [("kv/range", {"key": KEY}), ("history/changes", {"key": KEY}), ("console/session", {}),
                 ("console/level", {}), ("console/search", {"text": KEY}), ("console/recent", {})]
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK, proxied=True) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS, proxied=True) as members:
         members.start()
         alone = members.followers()[0]
         members.proxies.cut_off(alone)
@@ -52,7 +52,7 @@ class Forbidding(http.server.BaseHTTPRequestHandler):
 
 
 def a_wrong_address_ends_nobody_and_is_named():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members, cluster.Cluster(["kvorum"]) as foreign, \
+    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members, cluster.Cluster(["kvorum"]) as foreign, \
             http.server.ThreadingHTTPServer(("127.0.0.1", 0), Forbidding) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         members.start()

@@ -19,7 +19,8 @@ from tool import Process, Tool, alone
 import cluster
 from cluster import wait_until
 
-QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--promote-after=500ms"]
+# The election timeout is the default, because autopilot waits for multiples of it.
+QUICK = ["--promote-after=500ms"]
 
 
 class Fleet(cluster.Cluster):

@@ -15,7 +15,6 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, metric
 from storage_helpers import (
-    QUICK,
     REPAIRS,
     await_repair,
     ctl,
@@ -49,7 +48,7 @@ def damage(member, pattern, text):
 
 
 def damage_in_any_file_is_found_and_repaired_in_the_same_process():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, *SCRUB, "--snapshot-count=20"]) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB, "--snapshot-count=20"]) as members:
         members.start()
         sick = members.leader()
         keys = fill(sick)
@@ -69,7 +68,7 @@ def damage_in_any_file_is_found_and_repaired_in_the_same_process():
 
 
 def a_database_that_is_cut_off_under_a_member_is_repaired():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, *SCRUB]) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
         members.start()
         sick = members.followers()[0]
         keys = fill(sick)
@@ -79,7 +78,7 @@ def a_database_that_is_cut_off_under_a_member_is_repaired():
 
 
 def a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_others():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, *SCRUB]) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
         sick = members.start().members[0]
         keys = fill(sick)
         for count, pattern in enumerate(("backend/data.mdb", "wal/*.wal"), 1):
@@ -94,7 +93,7 @@ def a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_ot
 
 
 def a_repair_does_not_force_a_new_cluster_again():
-    with cluster.Cluster(["kvorum"], flags=[*QUICK, *SCRUB, "--strict-reconfig-check=false"]) as members:
+    with cluster.Cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, *SCRUB, "--strict-reconfig-check=false"]) as members:
         first = members.start().members[0]
         keys = fill(first)
         first.terminate()
@@ -120,7 +119,7 @@ def a_single_member_that_is_damaged_stops_and_names_the_restore():
 
 
 def a_member_with_a_damaged_log_serves_until_it_can_be_repaired():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, *SCRUB]) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
         sick, _, down = members.members
         # The log is behind a link, named with a slash at its end.
         fast_disk = Path(members.folder, "fast")
@@ -156,7 +155,7 @@ def a_single_member_with_a_damaged_log_is_restored_from_its_database():
 
 
 def a_damaged_note_of_a_repair_costs_no_files():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         member = members.start().members[0]
         keys = fill(member)
         member.terminate()
@@ -180,7 +179,7 @@ def small_disk(member, megabytes):
 
 
 def without_room_for_both_a_member_erases_only_after_a_proof():
-    flags = [*QUICK, "--scrub-interval=0"]
+    flags = [*cluster.STABLE_LEADER, "--scrub-interval=0"]
     with cluster.Cluster(["kvorum"] * 3, flags=flags) as members, small_disk(members.members[1], 150):
         leader, small, down = members.start().members
         members.move_leader(leader)
@@ -220,8 +219,8 @@ def loses_all_files(flags, harm_database):
 
 
 def a_member_whose_files_are_all_damaged_still_finds_the_others():
-    loses_all_files([*QUICK, *SCRUB], lambda sick: damage(sick, "backend/data.mdb", b"peerURLs"))
-    loses_all_files(QUICK, lambda sick: os.truncate(file_of(sick, "backend/data.mdb"), 8192))
+    loses_all_files([*cluster.STABLE_LEADER, *SCRUB], lambda sick: damage(sick, "backend/data.mdb", b"peerURLs"))
+    loses_all_files(cluster.STABLE_LEADER, lambda sick: os.truncate(file_of(sick, "backend/data.mdb"), 8192))
 
 
 class LoadOnDamage(cluster.Load):
@@ -262,7 +261,7 @@ def start_unaided(member, members, harmed):
 
 
 def a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         sick = members.start().members[0]
         keys = fill(sick)
         sick.terminate()
@@ -276,7 +275,7 @@ def a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
 
 def flipped_bits_give_no_wrong_answer_and_lose_nothing():
     chance = random.Random(os.environ.get("KVORUM_TEST_SEED", "1"))
-    flags = [*QUICK, *SCRUB, "--snapshot-count=200", "--snapshot-catchup-entries=50"]
+    flags = [*cluster.STABLE_LEADER, *SCRUB, "--snapshot-count=200", "--snapshot-catchup-entries=50"]
     with cluster.Cluster(["kvorum"] * 3, flags=flags) as members:
         sick = members.start().members[0]
         keys = fill(sick, 200)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, fields, grpc, metric
-from storage_helpers import QUICK, ctl, fill, page
+from storage_helpers import ctl, fill, page
 
 import cluster
 from cluster import LOST, Refused, wait_until
@@ -30,7 +30,7 @@ def hanging(member):
 
 
 def a_leader_whose_disk_hangs_hands_over_and_says_why():
-    with can_hang(cluster.Cluster(["kvorum"] * 3, flags=QUICK)) as members:
+    with can_hang(cluster.Cluster(["kvorum"] * 3)) as members:
         members.start()
         sick, other = members.leader(), members.followers()[0]
         call(other, "lease/grant", {"ID": 7, "TTL": 2})
@@ -59,7 +59,7 @@ def a_leader_whose_disk_hangs_hands_over_and_says_why():
 
 
 def a_member_whose_disk_hangs_can_be_stopped():
-    with can_hang(cluster.Cluster(["kvorum"] * 3, flags=QUICK)) as members:
+    with can_hang(cluster.Cluster(["kvorum"] * 3)) as members:
         sick, other = members.start().followers()
         with hanging(sick):
             other.client().put("k", "v")
@@ -71,7 +71,7 @@ def a_member_whose_disk_hangs_can_be_stopped():
 
 
 def a_follower_whose_disk_hangs_renews_leases_and_answers():
-    with can_hang(cluster.Cluster(["kvorum"] * 3, flags=QUICK)) as members:
+    with can_hang(cluster.Cluster(["kvorum"] * 3)) as members:
         members.start()
         sick = members.followers()[0]
         fill(sick)
@@ -85,7 +85,7 @@ def a_follower_whose_disk_hangs_renews_leases_and_answers():
 
 
 def the_watchdog_hears_why_a_member_hangs():
-    with can_hang(cluster.Cluster(["kvorum"], flags=QUICK)) as members, \
+    with can_hang(cluster.Cluster(["kvorum"])) as members, \
             socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         member = members.members[0]
         manager.bind(members.folder + "/notify")

@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-from storage_helpers import QUICK, ctl
+from storage_helpers import ctl
 
 import cluster
 from cluster import wait_until
@@ -33,7 +33,7 @@ def start_as_kvorum(member, *flags):
 
 
 def the_initial_check_compares_with_etcd():
-    with cluster.Cluster(["etcd"] * 3, QUICK) as members:
+    with cluster.Cluster(["etcd"] * 3, cluster.STABLE_LEADER) as members:
         _, right, wrong = started_with_a_key(members)
         start_as_kvorum(right, "--feature-gates=InitialCorruptCheck=true")
         members.wait_ready()
@@ -48,7 +48,7 @@ def the_initial_check_compares_with_etcd():
 
 
 def a_leader_raises_the_alarm_for_a_member_of_etcd():
-    with cluster.Cluster(["etcd"] * 3, QUICK) as members:
+    with cluster.Cluster(["etcd"] * 3, cluster.STABLE_LEADER) as members:
         leader, _, wrong = started_with_a_key(members)
         start_as_kvorum(leader, "--corrupt-check-time=1s")
         members.wait_ready()
@@ -62,7 +62,7 @@ def a_leader_raises_the_alarm_for_a_member_of_etcd():
 
 
 def a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction():
-    with cluster.Cluster(["etcd"] * 2, QUICK) as members:
+    with cluster.Cluster(["etcd"] * 2, cluster.STABLE_LEADER) as members:
         right, wrong = started_with_a_key(members)
         falsify(wrong)
         for member in (right, wrong):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call
-from storage_helpers import QUICK, await_repair, ctl, fill, gauge, restore
+from storage_helpers import await_repair, ctl, fill, gauge, restore
 
 import cluster
 from cluster import wait_until
@@ -39,7 +39,7 @@ def was_repaired(member):
 
 
 def a_forced_member_and_its_old_cluster_both_report_the_conflict():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         forced, *others = members.start().members
         original = await_history(members.members)[0]
         forced.terminate()
@@ -70,7 +70,7 @@ def a_forced_member_and_its_old_cluster_both_report_the_conflict():
 
 
 def members_that_ran_without_their_disks_get_their_data_back():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         keys = fill(members.start().members[0], 10)
         await_history(members.members)
         for member in members.members:
@@ -96,7 +96,7 @@ def restore_with_etcdctl(members, member, source):
 
 
 def restore_in_turn(restore_one, source_name):
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         first, second, late = members.start().members
         original = await_history(members.members)[0]
         first.client().put("k", "saved")
@@ -136,7 +136,7 @@ def a_snapshot_is_restored_by_etcdctl_on_one_member_after_another():
 
 
 def a_copied_directory_does_not_start_beside_its_original():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         _, original, emptied = members.start().members
         await_history(members.members)
         for member in (emptied, original):
@@ -155,7 +155,7 @@ def a_copied_directory_does_not_start_beside_its_original():
 
 
 def the_directory_that_a_moved_member_left_behind_is_not_resynced():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         first, _, old = members.start().members
         await_history(members.members)
         own = old.id()

@@ -10,14 +10,14 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import refusal, request
-from storage_helpers import QUICK, await_repair, ctl, file_of, fill, page, restore
+from storage_helpers import await_repair, ctl, file_of, fill, page, restore
 
 import cluster
 from cluster import LOST, text64, wait_until
 
 
 def a_missing_snapshot_file_loses_no_v2_key():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, "--enable-v2", "--snapshot-count=10"]) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, "--enable-v2", "--snapshot-count=10"]) as members:
         sick = members.start().members[0]
         wait_until(lambda: request(sick.client_port, "PUT", "/v2/keys/k?value=v")[0] < 300, "a v2 key is written")
         fill(sick)
@@ -75,7 +75,7 @@ def a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
 
 def a_member_from_the_tarball_restarts_to_repair_itself():
     """The tarball starts the program through a dynamic loader."""
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         member, libraries = members.members[0], Path(members.folder, "lib/kvorum")
         libraries.mkdir(parents=True)
         (libraries / "kvorum").symlink_to(os.path.abspath(cluster.KVORUM))
@@ -90,7 +90,7 @@ def a_member_from_the_tarball_restarts_to_repair_itself():
 
 
 def a_single_voter_without_its_files_takes_no_write_through_a_learner():
-    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"], flags=cluster.STABLE_LEADER) as members:
         voter = members.start().members[0]
         replica = members.add("kvorum", learner=True)
         wait_until(replica.status, "it has joined")
@@ -126,7 +126,7 @@ def a_single_member_outlives_its_snapshot_files():
 
 
 def members_that_started_without_their_logs_go_on_when_these_are_back():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         keys = fill(members.start().members[0])
         for member in members.members:
             member.kill()

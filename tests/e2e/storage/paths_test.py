@@ -17,7 +17,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import metric
 from certificates import Authority
-from storage_helpers import BIN, QUICK, await_repair, ctl
+from storage_helpers import BIN, await_repair, ctl
 
 import cluster
 from cluster import wait_until
@@ -96,7 +96,7 @@ def in_own_mounts(name):
 
 @contextlib.contextmanager
 def mounting(count, *flags):
-    with cluster.Cluster(["kvorum"] * count, [*QUICK, *flags]) as members:
+    with cluster.Cluster(["kvorum"] * count, [*cluster.STABLE_LEADER, *flags]) as members:
         try:
             yield members
         finally:
@@ -156,7 +156,7 @@ def a_member_touches_only_its_own_files():
 
 def nested_and_equal_directories_work():
     for data, wal, archive in (("a", "a", "a"), ("a/data", "a", "a/data/archive"), ("a", "a/member/log", "a/member/log/archive")):
-        with cluster.Cluster(["kvorum"] * 3, QUICK) as members:
+        with cluster.Cluster(["kvorum"] * 3, cluster.STABLE_LEADER) as members:
             member = members.members[0]
             member.directory = f"{members.folder}/{data}"
             member.flags.append(f"--wal-dir={members.folder}/{wal}")

@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, refusal
-from storage_helpers import QUICK, ctl, restore
+from storage_helpers import ctl, restore
 
 import cluster
 from cluster import Refused, text64, wait_until
@@ -29,7 +29,7 @@ def alarms(member):
 
 
 def an_alarm_goes_with_its_member():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, "--strict-reconfig-check=false"]) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, "--strict-reconfig-check=false"]) as members:
         full = members.start().members[2]
         call(full, "maintenance/alarm", {"action": "ACTIVATE", "memberID": str(full.id()), "alarm": "NOSPACE"})
         assert "space exceeded" in refusal(members.members[0], "kv/put", {"key": text64("k")})

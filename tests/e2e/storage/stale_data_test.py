@@ -9,7 +9,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, request
-from storage_helpers import QUICK, await_repair, ctl, fill, page, restore
+from storage_helpers import await_repair, ctl, fill, page, restore
 
 import cluster
 from cluster import LOST, wait_until
@@ -17,7 +17,7 @@ from cluster import LOST, wait_until
 
 def a_member_that_has_forgotten_waits_for_the_one_with_the_write():
     for how in ("empty", "old"):
-        with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members, tempfile.TemporaryDirectory() as image:
+        with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members, tempfile.TemporaryDirectory() as image:
             members.start()
             leader, (forgetful, behind) = members.leader(), members.followers()
             forgetful.terminate()
@@ -55,7 +55,7 @@ def a_member_that_has_forgotten_waits_for_the_one_with_the_write():
 
 
 def an_empty_member_that_is_started_as_new_says_what_to_do():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         members.start()
         member = members.followers()[0]
         keys = fill(member)
@@ -69,7 +69,7 @@ def an_empty_member_that_is_started_as_new_says_what_to_do():
 
 
 def an_old_image_of_the_only_voter_names_the_other_leader():
-    with cluster.Cluster(["kvorum"], flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"], flags=cluster.STABLE_LEADER) as members:
         (first,) = members.start().members
         first.terminate()
         shutil.copytree(first.directory, members.folder + "/image")
@@ -100,7 +100,7 @@ def an_old_image_of_the_only_voter_names_the_other_leader():
 
 
 def an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
-    with cluster.Cluster(["kvorum"], flags=[*QUICK, "--snapshot-count=10", "--snapshot-catchup-entries=5"]) as members:
+    with cluster.Cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, "--snapshot-count=10", "--snapshot-catchup-entries=5"]) as members:
         (first,) = members.start().members
         second = members.add("kvorum", learner=True)
         promote = ("member", "promote", f"{second.id():x}")
@@ -138,7 +138,7 @@ def a_member_among_etcds_ends_and_says_what_to_do():
 
 
 def a_member_that_was_left_out_of_a_restore_is_ignored():
-    with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
+    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         *restored, old = members.start().members
         old.client().put("k", "saved")
         assert ctl(old, "snapshot", "save", members.folder + "/db").returncode == 0

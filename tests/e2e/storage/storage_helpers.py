@@ -11,7 +11,6 @@ from calls import metric, request
 import cluster
 from cluster import LOST, wait_until
 
-QUICK = ["--heartbeat-interval=50", "--election-timeout=500"]
 REPAIRS = "kvorum_server_repairs_total"
 BIN = Path(cluster.KVORUM).parent
 
