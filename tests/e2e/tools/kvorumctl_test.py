@@ -131,7 +131,8 @@ def a_doctor_tells_history_from_keys() -> None:
         for has_history in (True, False):
             with alone(kind, "--quota-backend-bytes=4000000") as tool:
                 count = 0
-                while "OK" in tool.run("put", "k" if has_history else f"k{count}", text=cluster.noise(100_000), status=None):
+                # With larger values, etcd's free pages can take so much of the quota that the database does not count as full.
+                while "OK" in tool.run("put", "k" if has_history else f"k{count}", text=cluster.noise(20_000), status=None):
                     count += 1
                 # etcd's bytes in use rise and fall with its commits, so both checks look at the same report.
                 report = cluster.wait_until(lambda tool=tool: "of its quota" in (text := tool.run("doctor", status=1)) and text,
