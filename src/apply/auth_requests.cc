@@ -46,7 +46,7 @@ std::optional<bool> NoPassword(std::string_view options) {
 }
 
 absl::StatusOr<std::string> GetUser(const auth::Store& store, const EntryView& entry, std::string_view name) {
-  const absl::Status admin = store.CheckAdmin(entry.username);
+  absl::Status admin = store.CheckAdmin(entry.username);
   if (!admin.ok() && name != entry.username) return admin;
   const std::optional<auth::User> user = store.FindUser(name);
   if (!user) return auth::UserNotFoundError();
@@ -54,7 +54,7 @@ absl::StatusOr<std::string> GetUser(const auth::Store& store, const EntryView& e
 }
 
 absl::StatusOr<std::string> GetRole(const auth::Store& store, const EntryView& entry, std::string_view name) {
-  const absl::Status admin = store.CheckAdmin(entry.username);
+  absl::Status admin = store.CheckAdmin(entry.username);
   if (!admin.ok()) {
     const std::optional<auth::User> user = store.FindUser(entry.username);
     if (!user || std::find(user->roles.begin(), user->roles.end(), name) == user->roles.end()) return admin;

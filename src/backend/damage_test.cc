@@ -65,7 +65,7 @@ class DamageTest : public ::testing::Test {
   }
   absl::StatusOr<Records> Scan() {
     Records found;
-    const absl::Status status = backend_->NewReadView()->Scan(
+    absl::Status status = backend_->NewReadView()->Scan(
         Bucket::kLease, "", "", [&](auto key, auto value) { return found.emplace(key, value).second; });
     if (!status.ok()) return status;
     return found;

@@ -25,12 +25,11 @@ class Scrub {
     for (; bucket_ < kBucketCount; ++bucket_) {
       const auto bucket = static_cast<Bucket>(bucket_);
       const std::string from = std::exchange(next_key_, {});
-      const absl::Status status =
-          view->ScanStored(bucket, from, [&](std::string_view key, std::string_view value) {
-            if (read >= bytes) next_key_ = key;
-            read += key.size() + (bucket == Bucket::kKey ? view->PlainSize(value) : value.size());
-            return next_key_.empty();
-          });
+      absl::Status status = view->ScanStored(bucket, from, [&](std::string_view key, std::string_view value) {
+        if (read >= bytes) next_key_ = key;
+        read += key.size() + (bucket == Bucket::kKey ? view->PlainSize(value) : value.size());
+        return next_key_.empty();
+      });
       if (!status.ok()) return status;
       if (!next_key_.empty()) return true;
     }

@@ -31,7 +31,7 @@ class InMemory final : public DatabaseMaker {
     return absl::UnimplementedError("");
   }
   Made OfView(const Order& order, std::unique_ptr<backend::ReadView> view) override {
-    const std::shared_ptr<backend::Backend> database = backend::MemoryBackend::Create();
+    std::shared_ptr<backend::Backend> database = backend::MemoryBackend::Create();
     database->BeginEntry();
     for (size_t i = 0; i < backend::kBucketCount; ++i) {
       const auto bucket = static_cast<Bucket>(i);

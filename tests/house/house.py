@@ -9,6 +9,7 @@ import pathlib
 import re
 import sys
 
+import checkout
 import references
 
 CODE = (".cc", ".h")
@@ -202,12 +203,13 @@ def include_rule(floors):
 
 def check_readmes(root):
     """Every folder with a target says what it is."""
-    for target in sorted(root.glob("src/**/CMakeLists.txt")):
+    files = set(checkout.files(root))
+    for target in sorted(files.intersection(root.glob("src/**/CMakeLists.txt"))):
         folder = target.parent.relative_to(root)
         if str(folder) == "src":
             continue
         readme = target.parent / "README.md"
-        if not readme.exists():
+        if readme not in files:
             yield f"{folder}:1: a folder without README.md is banned, use one of up to {MAX_README_LINES} lines"
         elif readme.read_text().count("\n") > MAX_README_LINES:
             yield f"{folder}/README.md:{MAX_README_LINES}: a README over {MAX_README_LINES} lines is banned, use docs/"
@@ -226,19 +228,19 @@ def check_registered(root):
 
 def check_portable_names(root):
     """Git cannot check such a file out on Windows."""
-    for folder in ("src", "include", "tests", "bench", "examples", "docs", "packaging"):
-        for path in sorted((root / folder).rglob("*")):
-            if re.search(r'[<>:"|?*\\]|[. ]$', path.name):
-                yield f"{path.relative_to(root)}:1: a name that Windows refuses is banned, use letters, digits and -_."
+    for path in checkout.files(root):
+        if re.search(r'[<>:"|?*\\]|[. ](/|$)', str(path.relative_to(root))):
+            yield f"{path.relative_to(root)}:1: a name that Windows refuses is banned, use letters, digits and -_."
 
 
 def sources(root):
-    yield from sorted(root.glob("*.md"))
-    for folder in ("src", "include", "tests", "bench", "examples", "cmake", "proto", "docs", "scripts"):
-        for path in sorted((root / folder).rglob("*")):
-            known = path.suffix in (".cc", ".h", ".proto", ".py", ".md", ".cmake", ".txt", ".sh", "")
-            if known and "corpus" not in str(path.parent) and path.is_file():
-                yield path
+    folders = ("src", "include", "tests", "bench", "examples", "cmake", "proto", "docs", "scripts")
+    for path in checkout.files(root):
+        inside = path.relative_to(root)
+        known = path.suffix in (".cc", ".h", ".proto", ".py", ".md", ".cmake", ".txt", ".sh", "")
+        is_top_page = path.parent == root and path.suffix == ".md"
+        if is_top_page or (known and inside.parts[0] in folders and "corpus" not in str(inside.parent)):
+            yield path
 
 
 def check_text(path, text, rules):

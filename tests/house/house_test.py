@@ -1,6 +1,7 @@
 """Tests of the rules of the house: each refuses what it is for, and nothing else."""
 
 import pathlib
+import subprocess
 import tempfile
 import unittest
 
@@ -142,6 +143,38 @@ class Registered(unittest.TestCase):
                 (folder / file).touch()
             found = [line.partition(":")[0] for line in house.check_registered(pathlib.Path(name))]
             self.assertEqual(found, ["src/a/a_fuzzer.cc", "src/a/named_test.cc"])
+
+
+class Untracked(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = pathlib.Path(folder.name)
+        self.write({".gitignore": "/data/\n", "cmake/Floors.cmake": "", "README.md": "`data/member`\n", "data/db": ""})
+
+    def write(self, files):
+        for path, text in files.items():
+            (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / path).write_text(text)
+
+    def track_everything(self):
+        subprocess.run("git init && git add .", shell=True, cwd=self.root, check=True, capture_output=True)
+
+    def test_a_source_archive_may_have_ignored_files(self):
+        self.assertEqual(house.check_repository(self.root), [])
+
+    def test_only_tracked_files_are_checked(self):
+        self.track_everything()
+        self.write({"notes.md": "blank \n", "docs/a?": "", "tests/a_test.py": "", "src/a/CMakeLists.txt": ""})
+        self.assertEqual(house.check_repository(self.root), [])
+        self.track_everything()
+        self.assertEqual(len(house.check_repository(self.root)), 4)
+
+    def test_a_link_to_an_untracked_file_is_broken(self):
+        self.write({"README.md": "[notes](notes.md)\n"})
+        self.track_everything()
+        self.write({"notes.md": ""})
+        self.assertEqual(house.check_repository(self.root), ["README.md:1: the link to notes.md leads nowhere"])
 
 
 class References(unittest.TestCase):

@@ -42,7 +42,9 @@ class Lint(unittest.TestCase):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)
         (self.root / name).write_text(text, encoding="utf-8")
 
-    def findings(self):
+    def findings(self, *, adds_files=True):
+        if adds_files:
+            subprocess.run(["git", "add", "."], cwd=self.root, check=True)
         done = subprocess.run([self.root / "scripts/lint"], capture_output=True, text=True, check=False,
                               env=os.environ | {"XDG_CACHE_HOME": str(self.cache), "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": ""})
         self.assertIn(done.returncode, (0, 1), done)
@@ -61,6 +63,7 @@ class Lint(unittest.TestCase):
 
     def test_a_header_is_checked_that_no_new_file_includes(self):
         self.write("src/alone.h", BAD)
+        self.assertEqual(self.findings(adds_files=False), "")
         self.assertIn("src/alone.h:1:8: error", self.findings())
         self.write("src/below/other.cc", '#include "../alone.h"\n')
         self.assertIn("alone.h:1:8: error", self.findings())

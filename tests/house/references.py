@@ -12,9 +12,10 @@ import pathlib
 import re
 from collections.abc import Callable, Iterator
 
+import checkout
+
 Problem = tuple[int, str]
 EXAMPLES = "tests/house/house_test.py"  # names what does not exist
-NOT_OURS = {".git", "build", "node_modules"}
 SUFFIXES = r"(?:h|cc|py|proto|cmake|md)"
 FENCE = re.compile(r"^ *(```|~~~)")
 HEADING = re.compile(r"^#{1,6} +(.*?)#* *$")
@@ -50,13 +51,10 @@ class Tree:
 
     def __init__(self, root: pathlib.Path) -> None:
         self.root = root
-        self.names: set[str] = set()
-        tops = []
-        for folder, below, files in os.walk(root):
-            below[:] = [name for name in below if name not in NOT_OURS]
-            self.names.update(files)
-            if pathlib.Path(folder) == root:
-                tops = list(below)
+        files = [path.relative_to(root) for path in checkout.files(root)]
+        self.names = {path.name for path in files}
+        self.paths = {root / one for path in files for one in (path, *path.parents)}
+        tops = {path.parts[0] for path in files if len(path.parts) > 1}
         folders = "|".join(sorted(map(re.escape, tops)))
         self.path = re.compile(rf"(?<![\w./$~{{<-])((?:{folders})/[\w./{{}},*-]*[\w/*}}])")
 
@@ -65,7 +63,7 @@ class Tree:
         braces = re.search(r"\{([^{}]*)\}", path)
         if braces:
             return all(self.exists(path[:braces.start()] + part + path[braces.end():]) for part in braces.group(1).split(","))
-        return any(self.root.glob(path)) if "*" in path else (self.root / path).exists()
+        return not self.paths.isdisjoint(self.root.glob(path) if "*" in path else [self.root / os.path.normpath(path)])
 
     @functools.cache  # noqa: B019
     def headings(self, page: str) -> list[str]:

@@ -42,6 +42,9 @@ class Scripts(unittest.TestCase):
         self.assertNotEqual(self.script("format", "--check").returncode, 0)
         self.assertEqual(self.script("format").returncode, 0)
         self.assertEqual(self.script("format", "--check").returncode, 0)
+        subprocess.run("git init && git add .", shell=True, cwd=self.root, check=True, capture_output=True)
+        (self.root / "src/untracked.cc").write_text("int   a;\n", encoding="ascii")
+        self.assertEqual(self.script("format", "--check").returncode, 0)
 
 
 if __name__ == "__main__":

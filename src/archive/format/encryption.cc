@@ -167,8 +167,7 @@ absl::StatusOr<std::string> Decrypt(std::span<const std::string> keys, std::stri
         "{} is not encrypted: if that is expected, read the archive without --archive-key-file", name));
   }
   const std::string_view head = object.substr(0, kHeadBytes);
-  const absl::Status damaged =
-      absl::DataLossError("an archive object is corrupt, or was modified or renamed");
+  absl::Status damaged = absl::DataLossError("an archive object is corrupt, or was modified or renamed");
   if (object.size() < kHeadBytes + kTagBytes || head != WithSum(head.substr(0, kHeadBytes - kSumBytes)))
     return damaged;
   const std::string id(head.substr(kEncryptedMagic.size(), kIdBytes));

@@ -24,7 +24,7 @@ absl::StatusOr<Pairs> Read(std::string_view text, size_t step = 3, const PairOpt
   const auto read = [&]() -> absl::StatusOr<std::string_view> {
     return std::exchange(text, text.substr(std::min(step, text.size()))).substr(0, step);
   };
-  const absl::Status status = ReadPairs(read, options, [&](Pair pair, int64_t) {
+  absl::Status status = ReadPairs(read, options, [&](Pair pair, int64_t) {
     pairs.push_back(std::move(pair));
     return absl::OkStatus();
   });

@@ -285,7 +285,7 @@ absl::StatusOr<Settings> ReadSettings(const Arguments& arguments, const Environm
   settings.write_out = values.Text("write-out");
   settings.hex = values.IsOn("hex");
   if (values.IsOn("debug")) cluster.logger = &logger;
-  const absl::Status user = SetUser(values, &cluster);
+  absl::Status user = SetUser(values, &cluster);
   values.WarnOfOthers();
   if (!user.ok()) return user;
   return settings;

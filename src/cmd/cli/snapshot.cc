@@ -159,7 +159,7 @@ absl::StatusOr<std::string> Save(Connection& connection, const std::string& path
   KVORUM_LOG(logger, kInfo, "fetching snapshot", {"endpoint", endpoint});
   const auto download = std::make_shared<Download>();
   download->receiver = std::make_unique<Receiver>(std::move(file));
-  const absl::Status received = Receive(connection, download);
+  absl::Status received = Receive(connection, download);
   const Receiver& receiver = *download->receiver;
   if (!received.ok()) {
     env.RemoveFile(part).IgnoreError();

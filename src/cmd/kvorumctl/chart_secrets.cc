@@ -282,8 +282,8 @@ class CertificatePass {
   absl::StatusOr<std::string> RenewIfDue(const LeafSecret& leaf, const std::string& signer,
                                          KubernetesSecret& secret) {
     const std::string terms = secret.Annotation(kTermsAnnotation);
-    const std::string old_purpose = terms.substr(std::min(terms.find(';'), terms.size()));
-    const std::string purpose = fmt::format("; {} days; {}", wanted_.days, WithCommas(leaf.hosts));
+    std::string old_purpose = terms.substr(std::min(terms.find(';'), terms.size()));
+    std::string purpose = fmt::format("; {} days; {}", wanted_.days, WithCommas(leaf.hosts));
     const CaNumbers numbers = leaf.numbers();
     const bool is_usable = !numbers.empty() && numbers.front() == signer && !secret.Data("tls.crt").empty() &&
                            !secret.Data("tls.key").empty();

@@ -80,7 +80,7 @@ absl::StatusOr<std::string> NewPassword(Session& session, const std::string& use
     if (password.ok()) return password;
     return BadArguments(fmt::format("failed to ask password: {}", std::string(password.status().message())));
   };
-  KVORUM_ASSIGN_OR_RETURN(const std::string password, ask(fmt::format("Password of {}: ", user)));
+  KVORUM_ASSIGN_OR_RETURN(std::string password, ask(fmt::format("Password of {}: ", user)));
   if (password.empty()) return BadArguments("empty password");
   KVORUM_ASSIGN_OR_RETURN(const std::string again,
                           ask(fmt::format("Type password of {} again for confirmation: ", user)));

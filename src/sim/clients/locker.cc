@@ -43,8 +43,8 @@ class Locker::Calls final : public lock::KeyCalls {
                                .granted_invoked = scheduler_.now(),
                                .renewals = {}});
     Send<etcdserverpb::LeaseGrantResponse>(
-        std::move(done), [at, request, history = &history_, scheduler = &scheduler_](member::Member& member,
-                                                                                     auto answer) mutable {
+        std::move(done), [at, request, history = &history_, scheduler = &scheduler_](
+                             member::Member& member, const auto& answer) mutable {
           member.writes().Propose({apply::RequestKind::kLeaseGrant, request.SerializeAsString()},
                                   IdentityAt(member, "root"), MonotonicTime::max(),
                                   [=](const apply::Result& result) mutable {
@@ -153,7 +153,7 @@ class Locker::Calls final : public lock::KeyCalls {
       }
       done(std::move(response));
     };
-    Send<Response>(std::move(noted), [node = &node_, request](member::Member&, auto answer) {
+    Send<Response>(std::move(noted), [node = &node_, request](member::Member&, const auto& answer) {
       Ask(*node, request, [answer](absl::StatusOr<Operation::Response> response) {
         if (!response.ok()) return answer(response.status());
         answer(std::get<Response>(*std::move(response)));
