@@ -116,6 +116,7 @@ kvorum_cluster_tests(compression_releases storage/compression_releases_test.py N
 # Data directories of earlier releases.
 kvorum_cluster_tests(data_formats storage/data_formats_test.py)
 kvorum_cluster_tests(release_0_3_files storage/release_0_3_files_test.py)
+kvorum_cluster_tests(release_0_4_files storage/release_0_4_files_test.py)
 
 # TLS of members.
 kvorum_cluster_tests(tls tls_test.py SANITIZED BUSY cluster_lives)

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-COMMITS = {"0.1": "eb7a725", "0.2": "49bd350", "0.3": "1b16e33"}
+COMMITS = {"0.1": "eb7a725", "0.2": "49bd350", "0.3": "1b16e33", "0.4": "2d48838"}
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
