@@ -62,12 +62,13 @@ function(kvorum_make_groups)
 endfunction()
 cmake_language(DEFER CALL kvorum_make_groups)
 
-# kvorum_library(NAME SRCS… USES folders… LIBS system libraries… TESTS foo_test.cc… TEST_LIBS … [UNSANITIZED] [COLD])
+# kvorum_library(NAME SRCS… USES folders… LIBS system libraries… TESTS foo_test.cc… TEST_LIBS … [UNSANITIZED] [SLOW] [COLD])
 # The library of one folder of src/ (target kvorum_NAME), and one program with the tests beside it (NAME_test). Where it is
 # UNSANITIZED, the build with the address sanitizer leaves out the tests, and the library too unless something else needs it.
+# SLOW tests need an optimised library, so CI runs them in the release build.
 # COLD is what no request of a client passes: with -O1 it is compiled in two thirds of the time.
 function(kvorum_library name)
-  cmake_parse_arguments(ARG "UNSANITIZED;COLD" "" "SRCS;USES;LIBS;TESTS;TEST_LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "UNSANITIZED;SLOW;COLD" "" "SRCS;USES;LIBS;TESTS;TEST_LIBS" ${ARGN})
   foreach(use ${ARG_USES})
     if(NOT use IN_LIST KVORUM_USES_${name})
       message(FATAL_ERROR "src/${name} may not use src/${use}: see cmake/Floors.cmake")
@@ -97,7 +98,9 @@ function(kvorum_library name)
     set_target_properties(kvorum_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
   set(kind UNIT)
-  if(ARG_UNSANITIZED)
+  if(ARG_SLOW)
+    set(kind)
+  elseif(ARG_UNSANITIZED)
     set(kind UNSANITIZED)
     if(NOT KVORUM_HAS_UNSANITIZED_TESTS)
       set_target_properties(kvorum_${name} PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -2,13 +2,14 @@
 
 include(QuickTests)
 
-# CI shares the tests between two builds: that with the address sanitizer has the unit tests and what is
-# SANITIZED, the release build, without KVORUM_UNIT_TESTS, has the rest and the quick tier. Any other build has them all.
-set(KVORUM_HAS_SANITIZED_TESTS ${KVORUM_UNIT_TESTS})
+# CI builds the unit tests with sanitizers, so its release build leaves them out (KVORUM_UNIT_TESTS). Builds with the address
+# sanitizer leave out the tests that are UNSANITIZED.
 set(KVORUM_HAS_UNSANITIZED_TESTS ON)
 if(KVORUM_SANITIZE MATCHES "address")
   set(KVORUM_HAS_UNSANITIZED_TESTS OFF)
 endif()
+
+add_custom_target(unit_tests)  # what the tests of the part `unit` need
 
 # Sets `result` to whether this build runs `name` as a part of the quick tier. Builds with sanitizers have no such tier.
 function(kvorum_runs_as_quick name result)
@@ -33,7 +34,7 @@ endfunction()
 # kvorum_add_test(NAME COMMAND … [TIMEOUT seconds] [WAITS | ALONE] [PART name] [PROVIDES fixture] [NEEDS fixture…]
 #                 [ENVIRONMENT NAME=value…] [COST seconds])
 # One that WAITS has real processes with timeouts, and leaves the processor idle most of the time. Any other gets a core,
-# and if it runs ALONE all of them. With a PART it runs only in that part of `scripts/test --all`. The COSTly begin first.
+# and if it runs ALONE all of them. PART is a label by which tests/suite/tiers.py selects the test. The COSTly begin first.
 function(kvorum_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "WAITS;ALONE" "TIMEOUT;PART;PROVIDES;COST" "COMMAND;NEEDS;ENVIRONMENT")
   kvorum_runs_as_quick(${name} is_quick)
@@ -68,11 +69,11 @@ function(kvorum_add_test name)
   endif()
 endfunction()
 
-# kvorum_test(NAME SRCS… LIBS… [WAITS] [UNIT] [UNSANITIZED]): a GoogleTest program, each of its tests known to ctest. With
-# sanitizers a process takes longer to start than most tests take: there ctest knows the program in four shards, which try
-# fewer cases of each rule.
+# kvorum_test(NAME SRCS… LIBS… [WAITS] [UNIT] [UNSANITIZED] [PART name]): a GoogleTest program, each of its tests known to ctest.
+# With sanitizers a process takes longer to start than most tests take: there ctest knows the program in four shards, which try
+# fewer cases of each rule. A program with a PART is also sharded, because gtest_discover_tests cannot set a second label.
 function(kvorum_test name)
-  cmake_parse_arguments(ARG "UNIT;UNSANITIZED;WAITS" "" "SRCS;LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "UNIT;UNSANITIZED;WAITS" "PART" "SRCS;LIBS" ${ARGN})
   add_executable(${name} ${ARG_SRCS})
   target_precompile_headers(${name} REUSE_FROM kvorum_test_pch)
   target_link_libraries(${name} PRIVATE ${ARG_LIBS} kvorum_test_pch GTest::gtest_main)
@@ -82,7 +83,7 @@ function(kvorum_test name)
   set(waits)
   if(is_quick)
     set(label LABELS quick)
-  elseif(NOT KVORUM_ALL_TESTS OR (ARG_UNIT AND NOT KVORUM_HAS_SANITIZED_TESTS)
+  elseif(NOT KVORUM_ALL_TESTS OR (ARG_UNIT AND NOT KVORUM_UNIT_TESTS)
          OR (ARG_UNSANITIZED AND NOT KVORUM_HAS_UNSANITIZED_TESTS))
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     return()
@@ -90,28 +91,36 @@ function(kvorum_test name)
     set(label LABELS waits)
     set(waits WAITS)
   endif()
-  if(NOT KVORUM_SANITIZE)
+  set(part ${ARG_PART})
+  if(ARG_UNIT)
+    set(part unit)
+    add_dependencies(unit_tests ${name})
+  endif()
+  set(cases "")
+  if(KVORUM_SANITIZE)
+    set(cases " max_success=50")
+  elseif(NOT ARG_PART)
     gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES
                          PROPERTIES TIMEOUT 300 ENVIRONMENT RC_PARAMS=seed=2379 ${label})
     return()
   endif()
   foreach(shard 0 1 2 3)
-    kvorum_add_test(${name}.${shard} ${waits} TIMEOUT 300
+    kvorum_add_test(${name}.${shard} ${waits} TIMEOUT 600 PART ${part}
       COMMAND ${name} --gtest_output=xml:${PROJECT_BINARY_DIR}/shards/${name}.${shard}.xml
-      ENVIRONMENT GTEST_TOTAL_SHARDS=4 GTEST_SHARD_INDEX=${shard} "RC_PARAMS=seed=2379 max_success=50")
+      ENVIRONMENT GTEST_TOTAL_SHARDS=4 GTEST_SHARD_INDEX=${shard} "RC_PARAMS=seed=2379${cases}")
   endforeach()
 endfunction()
 
-# kvorum_cluster_tests(PREFIX script [SANITIZED] [UNSANITIZED regex] [BOTH regex] [BUSY regex] [ETCD minor] [PART name]
-#                      [NEEDS fixture…] [EXCEPT test…] [TIMEOUT seconds])
+# kvorum_cluster_tests(PREFIX script [SANITIZED] [UNSANITIZED regex] [BUSY regex] [ETCD minor] [PART name] [NEEDS fixture…]
+#                      [LONG regex] [IN_CI regex] [ONLY test…] [EXCEPT test…] [TIMEOUT seconds])
 # A Python script over tests/support/cluster.py. Each of its tests, the functions without arguments, is known to ctest as
 # PREFIX.name. They run with Debian's etcd, or with a release that tests/support/etcd_release.py makes.
 #
-# Most look at what is said, not at how, and are the release build's. Those of a SANITIZED script are the other build's,
-# except the ones whose names match UNSANITIZED, or BOTH, and both builds run the quick ones. They wait, except the BUSY
-# ones, which keep a core at work.
+# The tests of a SANITIZED script also run with the address sanitizer, unless their names match UNSANITIZED. All tests wait,
+# except the BUSY ones, which keep a core at work. The LONG ones run in the part `features` instead of in CI, and those IN_CI
+# run there although the script has a PART.
 function(kvorum_cluster_tests prefix script)
-  cmake_parse_arguments(arg "SANITIZED" "ETCD;TIMEOUT;UNSANITIZED;BOTH;BUSY;PART" "EXCEPT;NEEDS" ${ARGN})
+  cmake_parse_arguments(arg "SANITIZED" "ETCD;TIMEOUT;UNSANITIZED;BUSY;LONG;IN_CI;PART" "ONLY;EXCEPT;NEEDS" ${ARGN})
   cmake_path(ABSOLUTE_PATH script NORMALIZE)
   if(arg_ETCD)
     list(APPEND arg_NEEDS etcd_${arg_ETCD})
@@ -120,20 +129,12 @@ function(kvorum_cluster_tests prefix script)
   file(STRINGS ${script} names REGEX "^def [a-z0-9_]+\\(\\)( -> None)?:")
   list(TRANSFORM names REPLACE "^def ([a-z0-9_]+).*" "\\1")
   list(REMOVE_ITEM names ${arg_EXCEPT} "")
+  if(arg_ONLY)
+    set(names ${arg_ONLY})
+  endif()
   foreach(name ${names})
     set(test ${prefix}.${name})
-    kvorum_is_quick(${test} is_quick)
-    if(NOT arg_SANITIZED OR (arg_UNSANITIZED AND name MATCHES "${arg_UNSANITIZED}"))
-      set(is_here ${KVORUM_HAS_UNSANITIZED_TESTS})
-    elseif(is_quick OR (arg_BOTH AND name MATCHES "${arg_BOTH}"))
-      set(is_here ON)
-      if(KVORUM_SANITIZE)
-        string(APPEND test .sanitized)
-      endif()
-    else()
-      set(is_here ${KVORUM_HAS_SANITIZED_TESTS})
-    endif()
-    if(NOT is_here)
+    if(NOT KVORUM_HAS_UNSANITIZED_TESTS AND (NOT arg_SANITIZED OR (arg_UNSANITIZED AND name MATCHES "${arg_UNSANITIZED}")))
       continue()
     endif()
     set(waits WAITS)
@@ -142,14 +143,20 @@ function(kvorum_cluster_tests prefix script)
       set(waits)
       kvorum_report_variables(${test} variables)
     endif()
-    kvorum_add_test(${test} ${waits} TIMEOUT ${arg_TIMEOUT} PART ${arg_PART} NEEDS ${arg_NEEDS}
+    set(part ${arg_PART})
+    if(arg_LONG AND name MATCHES "${arg_LONG}")
+      set(part features)
+    elseif(arg_IN_CI AND name MATCHES "${arg_IN_CI}")
+      set(part)
+    endif()
+    kvorum_add_test(${test} ${waits} TIMEOUT ${arg_TIMEOUT} PART ${part} NEEDS ${arg_NEEDS}
       COMMAND python3 -B ${script} ${name}
       ENVIRONMENT KVORUM_TEST_ETCD_RELEASE=${arg_ETCD} KVORUM_SANITIZED=${KVORUM_SANITIZE} ${variables})
   endforeach()
 endfunction()
 
 # kvorum_fuzzer(NAME SRCS… LIBS… CORPUS folder): a libFuzzer program, which sees what its inputs reach in LIBS and in base,
-# and tests that run its corpus and then look further: for a few seconds from a fixed seed, and among the sweeps from a new one.
+# and a test that runs its corpus and then searches from a new seed.
 function(kvorum_fuzzer name)
   if(NOT KVORUM_FUZZERS)
     return()
@@ -168,6 +175,5 @@ function(kvorum_fuzzer name)
   # libFuzzer's own status for a find is 77, which means "skipped" here.
   set(fuzz ${name} -timeout=10 -rss_limit_mb=2048 -print_final_stats=0 -error_exitcode=1
            ${PROJECT_BINARY_DIR}/fuzz/${name} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_CORPUS})
-  kvorum_add_test(fuzz.${name} COMMAND ${fuzz} -seed=1 -max_total_time=3)
-  kvorum_add_test(fuzz.${name}.longer COMMAND ${fuzz} -max_total_time=10 PART sweeps)
+  kvorum_add_test(fuzz.${name} COMMAND ${fuzz} -max_total_time=30 PART fuzzers)
 endfunction()

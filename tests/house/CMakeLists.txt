@@ -3,11 +3,11 @@ if(KVORUM_SANITIZE)
 endif()
 
 # The rules of the house, their own tests, and the shell scripts.
-kvorum_add_test(house.rules_of_rules COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/house_test.py)
-kvorum_add_test(house.rules COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/house.py ${CMAKE_SOURCE_DIR})
-kvorum_add_test(house.lint COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint ALONE TIMEOUT 2400 COST 600)
-kvorum_add_test(house.lint_sees_every_change COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
-kvorum_add_test(house.format COMMAND ${CMAKE_SOURCE_DIR}/scripts/format --check)
-kvorum_add_test(house.shell
-  COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && grep -lE '^#!.*/(ba)?sh' scripts/* .ci/* | xargs shellcheck -x")
-kvorum_add_test(house.scripts COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py)
+kvorum_add_test(house.rules_of_rules PART checks COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/house_test.py)
+kvorum_add_test(house.rules PART checks COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/house.py ${CMAKE_SOURCE_DIR})
+kvorum_add_test(house.lint PART lint COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint ALONE TIMEOUT 2400)
+kvorum_add_test(house.lint_sees_every_change PART checks COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
+kvorum_add_test(house.format PART checks COMMAND ${CMAKE_SOURCE_DIR}/scripts/format --check)
+kvorum_add_test(house.shell PART checks
+  COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && git grep -lE '^#!.*/(ba)?sh' scripts .ci | xargs shellcheck -x")
+kvorum_add_test(house.scripts PART checks COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py)

@@ -1,4 +1,4 @@
-"""The Dockerfile, compose.yaml and the GitHub workflow, as far as they can be tried without a Docker engine or GitHub.
+"""The Dockerfile, compose.yaml and the GitHub workflows, as far as they can be tried without a Docker engine or GitHub.
 
 buildah builds the image, on a base image that is made here. Docker Compose resolves its file, and the members that it
 describes run in namespaces.
@@ -100,9 +100,9 @@ def both_images_have_the_same_contents_and_settings():
     assert last_stage("Dockerfile") == last_stage("packaging/Containerfile")
 
 
-def the_workflow_is_valid():
-    run(tool("actionlint"), ROOT / ".github/workflows/ci.yaml")
+def the_workflows_are_valid():
+    run(tool("actionlint"), *ROOT.glob(".github/workflows/*.yaml"))
 
 
 if __name__ == "__main__":
-    cluster.run_tests([the_image_builds_and_runs_clusters, both_images_have_the_same_contents_and_settings, the_workflow_is_valid])
+    cluster.run_tests([the_image_builds_and_runs_clusters, both_images_have_the_same_contents_and_settings, the_workflows_are_valid])

@@ -57,7 +57,7 @@ def run_the_tests(system):
     assert objects, "scripts/run has left no build"
     assert built == [path.stat().st_mtime_ns for path in objects], "scripts/test has compiled the server again"
     refusal = as_user(system, "! scripts/test --ci")
-    assert all(need in refusal for need in ("nothing was installed", "root", "Go", "npm", "micromamba", "history")), refusal
+    assert all(need in refusal for need in ("nothing was installed", "root", "Go", "history")), refusal
 
 
 def install_the_packages(system):

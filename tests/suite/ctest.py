@@ -1,4 +1,4 @@
-"""Asks ctest which tests some builds have, lets it run a choice of them, and reads what became of each."""
+"""Asks ctest which tests a build has, lets it run a choice of them, and reads what became of each."""
 
 from __future__ import annotations
 
@@ -18,19 +18,19 @@ REPORT_LINES = 80
 class Test:
     name: str
     waits: bool
-    part: str  # empty for the tests that CI runs
+    part: str  # may be empty
     is_google_test: bool = False
     is_quick: bool = False
 
 
 class Suite:
-    def __init__(self, directory: pathlib.Path, builds: list[pathlib.Path], folder: str, arguments: list[str]) -> None:
-        """The tests of `folder` in these builds that ctest's `arguments` choose. `directory` gets ctest's files.
+    def __init__(self, directory: pathlib.Path, build: pathlib.Path, folders: tuple[str, ...], arguments: list[str]) -> None:
+        """The tests of `folders` in this build that ctest's `arguments` choose. `directory` gets ctest's files.
 
         Errors: ValueError where ctest cannot list them, or two have one name."""
-        self.directory, self.builds, self.arguments = directory, builds, arguments
+        self.directory, self.build, self.arguments = directory, build, arguments
         directory.mkdir(parents=True, exist_ok=True)
-        (directory / "CTestTestfile.cmake").write_text("".join(f'subdirs("{build / folder}")\n' for build in builds), encoding="utf-8")
+        (directory / "CTestTestfile.cmake").write_text("".join(f'subdirs("{build / folder}")\n' for folder in folders), encoding="utf-8")
         self.tests = self.listed()
 
     def listed(self) -> list[Test]:
@@ -62,7 +62,7 @@ class Suite:
         return [self.result_of(test, cases.get(test.name)) for test in tests]
 
     def files(self, pattern: str) -> list[pathlib.Path]:
-        return [path for build in self.builds for path in sorted(build.glob(pattern))]
+        return sorted(self.build.glob(pattern))
 
     def result_of(self, test: Test, case: ElementTree.Element | None) -> Result:
         name = test.name

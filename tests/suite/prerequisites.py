@@ -7,10 +7,13 @@ import pathlib
 import platform
 import shutil
 import subprocess
+import sys
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(CHECKOUT / "tests/support"))
+import cgroups
 
 
 class Prerequisite(NamedTuple):
@@ -35,11 +38,12 @@ DEBIAN_12 = Prerequisite("Debian 12, for its etcd 3.4 and LLVM 14; the container
 ROOT_USER = Prerequisite("root, to mount small disks and create networks", lambda: os.geteuid() == 0)
 NAMESPACES = Prerequisite("the right to create mount and network namespaces; start a container with --privileged",
                           lambda: os.geteuid() != 0 or succeeds("unshare", "--mount", "--net", "true"))  # else ROOT_USER says it
-OLD_CONTROL_GROUPS = Prerequisite("control groups of version 1, for the Kubernetes nodes and for memory limits", pathlib.Path("/sys/fs/cgroup/memory").is_dir)
+CONTROL_GROUPS = Prerequisite("writable control groups of version 1 or 2, for the Kubernetes nodes and for memory limits",
+                              lambda: os.geteuid() != 0 or cgroups.are_available())
 GO = Prerequisite("a current Go (https://go.dev/dl), to build releases of etcd", lambda: shutil.which("go") or shutil.which("/usr/local/go/bin/go"))
 NPM = Prerequisite("Node.js with npm, for etcd's Node client", lambda: shutil.which("node") and shutil.which("npm"))
 MICROMAMBA = Prerequisite("micromamba, to install programs from conda-forge", lambda: shutil.which("micromamba"))
-HISTORY = Prerequisite("a git checkout of this user with the whole history (git fetch --unshallow), to build earlier releases",
+HISTORY = Prerequisite("a git checkout of this user with the whole history (git fetch --unshallow), for the lint and to build earlier releases",
                        lambda: succeeds("git", "cat-file", "-e", "23b5a82^{commit}"))
 
 

@@ -1,30 +1,32 @@
 """Installs what is missing, builds, and runs tests. The time of each is kept in build/test/times.tsv.
 
     scripts/test                  the quick tier: unit tests of the core, the simulator, and real clusters under kill -9
-    scripts/test --ci             the rest of what CI runs; with the quick tier, it checks every promise at least once
+    scripts/test --ci             the rest of what CI runs; stops after the first stage that fails
+    scripts/test --ci STAGE...    these stages alone
     scripts/test --all            both of these, and then every part that is listed below
-    scripts/test --all PART...    these parts alone
+    scripts/test --all PART...    these parts alone; `containers`, `machines` and `tsan` stand for all parts that begin so
     scripts/test src/FOLDER...    the unit tests of these folders, built with clang and without optimisation
-    scripts/test tests/FOLDER...  the tests of these folders that CI runs; it needs what --ci needs
-    scripts/test --release-only   all that the release build can run of CI's tests, with that build
+    scripts/test tests/FOLDER...  the tests of these folders that CI or the part `features` runs
+    scripts/test --release-only   the tests of CI and of the parts `features` and `clients`, all with the release build
 """
 
 from __future__ import annotations
 
 import argparse
-import dataclasses
 import os
 import pathlib
 import signal
 import subprocess
 import sys
+import textwrap
 import time
 
 import ctest
 import lists
 import prerequisites
+import tiers
 from results import Result, Summary
-from tiers import CI, FOLDER_OF_TESTS, PARTS, QUICK, RELEASE_ONLY, UNIT_TESTS, Part
+from tiers import LABELS, PARTS, QUICK, RELEASE_ONLY, STAGES, Part
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/support"))
@@ -83,24 +85,20 @@ class Run:
             raise Failure(f"{name} has failed")
         self.summary.steps.append((name, time.monotonic() - begin))
 
-    def build(self, preset: str, *targets: str) -> None:
+    def build(self, name: str, preset: str, *targets: str) -> None:
         # In the environment, because some tests call scripts that build.
         os.environ["KVORUM_UNIT_TESTS"] = "OFF" if preset == "release" and self.shares_tests else "ON"
         if (preset, *targets) not in self.built:
-            self.step(f"building {preset}", ROOT / "scripts/build", preset, *targets)
+            self.step(f"{name}: building {preset}", ROOT / "scripts/build", preset, *targets)
             self.built.add((preset, *targets))
 
-    def test(self, name: str, part: Part, folder: str = "") -> None:
-        builds = [ROOT / "build" / preset for preset in part.presets]
-        suite = ctest.Suite(ROOT / "build/test" / name, builds, folder, self.ctest_arguments)
-        labels = {part.label for part in PARTS.values()} | {""}
-        if strays := [test.name for test in suite.tests if test.part not in labels]:
+    def test(self, name: str, part: Part) -> None:
+        suite = ctest.Suite(ROOT / "build/test" / name, ROOT / "build" / part.preset, part.folders, self.ctest_arguments)
+        if strays := [test.name for test in suite.tests if test.part not in LABELS]:
             raise Failure(f"no part runs {', '.join(strays)}")
         left_out = lists.read(ROOT / "tests/suite" / part.left_out) if part.left_out else {}
         chosen = []
-        for test in suite.tests:
-            if test.part != part.label or part.quick not in (None, test.is_quick):
-                continue
+        for test in filter(part.has, suite.tests):
             if reason := lists.reason_for(test.name, left_out):
                 self.summary.add(name, [Result(test.name, "left out", note=reason)])
             else:
@@ -120,41 +118,34 @@ class Run:
                 self.summary.add(name, suite.run(tests, jobs))
                 self.summary.steps.append((f"{name}: tests that {kind}", time.monotonic() - begin))
 
-    def part(self, name: str, part: Part, folder: str = "") -> None:
-        """One that cannot be built fails, and the others still run."""
+    def part(self, name: str, part: Part) -> None:
+        """A part that cannot be built counts as a failed test."""
         try:
             if part.foreign_preset:
-                self.build(part.foreign_preset)
-            for preset in part.presets:
-                self.build(preset, *part.targets)
-            self.test(name, part, folder)
+                self.build(name, part.foreign_preset)
+            self.build(name, part.preset, *part.targets)
+            self.test(name, part)
         except Failure as failure:
             print(failure)
             self.summary.add(name, [Result("(the whole part)", "failed", note="it could not be built or listed")])
 
 
-def part_of(folder: pathlib.Path) -> Part:
-    return dataclasses.replace(UNIT_TESTS, targets=(f"{folder}/all",)) if folder.parts[0] == "src" else FOLDER_OF_TESTS
-
-
-def choose(given: argparse.Namespace) -> list[tuple[str, Part, str]]:
-    """What to run: for each part its name, the part, and the folder that it is limited to."""
+def choose(given: argparse.Namespace) -> dict[str, Part]:
     if given.release_only:
-        return [("release", RELEASE_ONLY, "")]
+        return {"release": RELEASE_ONLY}
     if given.ci:
-        return [("ci", CI, "")]
+        return tiers.named(STAGES, given.names)
     if given.all:
-        first = [] if given.names else [("quick", QUICK, ""), ("ci", CI, "")]
-        return first + [(name, PARTS[name], "") for name in given.names or PARTS]
-    return [(str(folder), part_of(folder), str(folder)) for folder in map(folder_named, given.names)] or [("quick", QUICK, "")]
+        return tiers.named(PARTS, given.names) if given.names else {"quick": QUICK} | STAGES | PARTS
+    return {str(folder): tiers.of_folder(str(folder)) for folder in map(folder_named, given.names)} or {"quick": QUICK}
 
 
 def not_run(names: list[str]) -> str:
-    """Names the tiers that were left out; empty if there are none."""
-    lines = [f"  {command:20}{tier.purpose}" for name, command, tier in (("quick", "scripts/test", QUICK), ("ci", "scripts/test --ci", CI))
-             if name not in names]
-    if parts := [name for name in PARTS if name not in names]:
-        lines.append(f"  {'scripts/test --all':20}the parts {', '.join(parts)}")
+    """Names what was left out; empty if everything ran."""
+    lines = [] if "quick" in names else [f"  {'scripts/test':20}{QUICK.purpose}"]
+    for command, kind, table in (("scripts/test --ci", "stages", STAGES), ("scripts/test --all", "parts", PARTS)):
+        if rest := [name for name in table if name not in names]:
+            lines.append(textwrap.fill(f"  {command:20}the {kind} {', '.join(rest)}", 120, subsequent_indent=" " * 22, break_on_hyphens=False))
     return "\n".join(["", "Not run:", *lines]) if lines else ""
 
 
@@ -168,10 +159,11 @@ def folder_named(name: str) -> pathlib.Path:
 
 
 def main() -> int:
-    parts = "parts:\n" + "".join(f"  {name:12}{part.purpose}\n" for name, part in PARTS.items())
+    parts = "\n".join(f"{title}:\n" + "".join(f"  {name:23}{part.purpose}\n" for name, part in table.items())
+                      for title, table in (("stages", STAGES), ("parts", PARTS)))
     parser = argparse.ArgumentParser("scripts/test", description=__doc__, epilog=parts, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("names", nargs="*", metavar="FOLDER|PART", help=argparse.SUPPRESS)
+    parser.add_argument("names", nargs="*", metavar="FOLDER|STAGE|PART", help=argparse.SUPPRESS)
     for mode in ("--ci", "--all", "--release-only"):
         parser.add_argument(mode, action="store_true", help=argparse.SUPPRESS)
     for option, purpose in CTEST_OPTIONS.items():
@@ -179,10 +171,8 @@ def main() -> int:
     parser.add_argument("-V", action="store_true", help="print what the tests print")
     parser.add_argument("-N", action="store_true", help="name the tests, and run none")
     given = parser.parse_intermixed_args()
-    if (given.release_only or given.ci) and given.release_only + given.ci + given.all + len(given.names) > 1:
-        parser.error("--ci and --release-only go with no other tier, folder or part")
-    if given.all and (unknown := [name for name in given.names if name not in PARTS]):
-        parser.error(f"there is no part {unknown[0]}, only {', '.join(PARTS)}")
+    if given.release_only + given.ci + given.all > 1 or (given.release_only and given.names):
+        parser.error("give only one of --ci, --all and --release-only, and no name with --release-only")
     chosen = choose(given)
     options = [word for option in CTEST_OPTIONS if (value := getattr(given, option)) is not None for word in (option, value)]
 
@@ -191,14 +181,18 @@ def main() -> int:
     os.environ.setdefault("ASAN_OPTIONS", "abort_on_error=1")
     os.environ.setdefault("UBSAN_OPTIONS", "print_stacktrace=1")
     run = Run(options + ["-V"] * given.V, only_lists=given.N, shares_tests=not given.release_only)
-    run.install([part for _, part, _ in chosen])
-    for name, part, folder in chosen:
-        run.part(name, part, folder)
+    run.install(list(chosen.values()))
+    started = []
+    for name, part in chosen.items():
+        started.append(name)
+        run.part(name, part)
+        if given.ci and run.summary.counts()["failed"]:
+            break
     if given.N:
         return 1 if run.summary.counts()["failed"] else 0
     run.summary.write_times(ROOT / "build/test/times.tsv")
     print(run.summary.text())
-    print(not_run([name for name, _, _ in chosen]))
+    print(not_run(started))
     return 0 if run.summary.is_good() else 1
 
 

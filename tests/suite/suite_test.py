@@ -3,6 +3,7 @@
 import contextlib
 import io
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -11,7 +12,10 @@ import unittest
 
 import ctest
 import lists
+import tiers
 from results import Summary
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 class Judging(unittest.TestCase):
@@ -28,7 +32,7 @@ class Judging(unittest.TestCase):
 
     def suite(self, *arguments):
         (self.build / "CTestTestfile.cmake").write_text(self.text, encoding="utf-8")
-        return ctest.Suite(self.build.with_name("test"), [self.build], "", list(arguments))
+        return ctest.Suite(self.build.with_name("test"), self.build, (".",), list(arguments))
 
     def summary(self, *arguments, may_skip=None):
         suite, summary = self.suite(*arguments), Summary(may_skip or {})
@@ -113,6 +117,21 @@ class Judging(unittest.TestCase):
         self.assertRaisesRegex(ValueError, "list.txt:2: a.c needs a reason", lists.read, path)
 
 
+class Parts(unittest.TestCase):
+    def test_each_test_is_in_one_shard(self):
+        shards = tiers.named(tiers.PARTS, ["tsan"]).values()
+        self.assertEqual({sum(shard.has(ctest.Test(f"test{number}", False, "")) for shard in shards) for number in range(100)}, {1})
+
+    def test_each_part_has_a_scheduled_job(self):
+        workflow = (ROOT / ".github/workflows/all.yaml").read_text(encoding="utf-8")
+        self.assertEqual(re.findall(r"^ +- ([\w-]+)$", workflow, re.MULTILINE), list(tiers.PARTS))
+
+    def test_the_test_map_lists_each_stage_and_part(self):
+        first_cells = re.findall(r"^\|[^|]*", (ROOT / "tests/README.md").read_text(encoding="utf-8"), re.MULTILINE)
+        for name in tiers.STAGES | tiers.PARTS:
+            self.assertIn(f"`{name}`", "".join(first_cells))
+
+
 class Folders(unittest.TestCase):
     """scripts/test itself, in a small project whose programs are copied in place of being compiled."""
 
@@ -121,7 +140,8 @@ class Folders(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.root = pathlib.Path(folder.name)
         shutil.copytree(pathlib.Path(__file__).parent, self.root / "tests/suite")
-        self.write("tests/support/daemons.py", (pathlib.Path(__file__).parents[1] / "support/daemons.py").read_text(encoding="utf-8"))
+        for name in ("tests/support/daemons.py", "tests/support/cgroups.py", ".ci/run"):
+            self.write(name, (ROOT / name).read_text(encoding="utf-8"))
         self.write("scripts/install", "#!/bin/sh\n")
         self.write("scripts/build", '#!/bin/sh\ncd "${0%/*}/.." && cmake -GNinja -S . -B "build/$1" && ninja -C "build/$1" "$2"\n')
         self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(small NONE)\nenable_testing()\n"
@@ -149,12 +169,30 @@ class Folders(unittest.TestCase):
 
     def test_prerequisites_are_checked_before_anything_is_installed(self):
         self.write("scripts/install", '#!/bin/sh\ntouch "${0%/*}/installed"\n')
-        done = subprocess.run([sys.executable, "-B", self.root / "tests/suite/run.py", "--ci"], capture_output=True, text=True,
+        done = subprocess.run([sys.executable, "-B", self.root / "tests/suite/run.py", "--all"], capture_output=True, text=True,
                               env={"PATH": "/nowhere"}, check=False)
         self.assertEqual(done.returncode, 1)
         for need in ("npm", "micromamba", "history"):
             self.assertIn(need, done.stderr)
         self.assertFalse((self.root / "scripts/installed").exists())
+
+    def test_ci_runs_the_quick_tier_and_each_stage_until_one_fails(self):
+        def run_ci(verdict):
+            self.write("scripts/test", f'#!/bin/sh\necho "${{*:-quick}}"\n{verdict}\n')
+            done = subprocess.run([self.root / ".ci/run"], capture_output=True, text=True, check=False)
+            return done.returncode, done.stdout.replace("--ci", "").split()
+
+        stages = list(tiers.STAGES)
+        self.assertEqual(run_ci("true"), (0, [*stages[:2], "quick", *stages[2:]]))
+        self.assertEqual(run_ci("[ $# -gt 0 ]"), (1, [*stages[:2], "quick"]))
+
+    def test_no_stage_starts_after_one_has_failed(self):
+        with open(self.root / "tests/suite/tiers.py", "a", encoding="utf-8") as file:
+            file.write('STAGES = PARTS = {name: of_folder(f"src/{name}") for name in ("one", "two")}\n')
+        self.write("src/one/source", "false")
+        for mode, continues in (("--ci", False), ("--all", True)):
+            self.assertFalse(self.passes(mode, "one", "two"))
+            self.assertEqual((self.root / "build/quick/src/two/program").exists(), continues)
 
     def test_what_has_no_tests_does_not_pass(self):
         for arguments in (["one", "none"], ["one", "missing"], ["one", "-R", "other"], ["--all", "missing"],

@@ -1,23 +1,23 @@
-"""The tiers of scripts/test and the parts of --all: what each builds, needs and runs."""
+"""The quick tier, the stages of CI and the parts of --all: what each builds, needs and runs."""
 
 from __future__ import annotations
 
 import dataclasses
+import zlib
 
+from ctest import Test
 from prerequisites import (
     APT,
+    CONTROL_GROUPS,
     DEBIAN_12,
     GO,
     HISTORY,
     MICROMAMBA,
     NAMESPACES,
     NPM,
-    OLD_CONTROL_GROUPS,
     ROOT_USER,
     Prerequisite,
 )
-
-CI_NEEDS = (DEBIAN_12, ROOT_USER, NAMESPACES, GO, NPM, MICROMAMBA, HISTORY)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -25,37 +25,100 @@ class Part:
     """Tests that are built and run together."""
 
     purpose: str
-    presets: tuple[str, ...]  # whose tests these are
-    label: str = ""  # their PART in cmake/Tests.cmake
+    labels: tuple[str, ...]  # the PARTs of its tests (cmake/Tests.cmake); "" selects the tests without a PART
+    preset: str = "release"
+    folders: tuple[str, ...] = (".",)  # where CMake defines the tests
     quick: bool | None = None  # only the tests of the quick tier, or only the others; None for both
-    targets: tuple[str, ...] = ()  # what to build of the presets; empty for everything
+    shard: tuple[int, int] = (0, 1)  # its index, and the number of parts that share the tests
+    targets: tuple[str, ...] = ()  # what to build; empty for everything
     installs: tuple[str, ...] = ("--ci",)  # arguments of scripts/install
-    needs: tuple[Prerequisite, ...] = ()  # what scripts/install cannot provide
-    foreign_preset: str = ""  # a build that they look at
+    needs: tuple[Prerequisite, ...] = (DEBIAN_12,)  # what scripts/install cannot provide
+    foreign_preset: str = ""  # another build that the tests examine
     left_out: str = ""  # a file beside this one with tests that cannot run here
     waiting_per_core: int = 3  # how many tests that wait may run at once
 
+    def has(self, test: Test) -> bool:
+        index, count = self.shard
+        return test.part in self.labels and self.quick in (None, test.is_quick) and zlib.crc32(test.name.encode()) % count == index
 
-QUICK = Part("unit tests of the core, the simulator, and real clusters under kill -9", ("release",), quick=True,
-             targets=("quick_tests",), installs=("--test",))
-CI = Part("sanitizers, fuzzers, lint, clients and members of etcd, the commands of the manual", ("asan", "release"), quick=False,
-          needs=CI_NEEDS)
-RELEASE_ONLY = Part("", ("release",), needs=CI_NEEDS)
-FOLDER_OF_TESTS = Part("", ("asan", "release"), needs=CI_NEEDS)
-UNIT_TESTS = Part("", ("quick",), installs=("--build",))
+
+def labelled(label: str, purpose: str, **options) -> dict[str, Part]:
+    """A part that is named after the label of its tests."""
+    return {label: Part(purpose, (label,), **options)}
+
+
+PROCESS_NEEDS = (DEBIAN_12, ROOT_USER, NAMESPACES, GO)
+NO_BUILD = ("git_revision",)  # the smallest target
+FUNCTIONAL = ("", "unit", "features", "clients")  # the tests that are worth repeating with another build
+WITH_CLIENTS = {"installs": ("--clients",), "needs": (*PROCESS_NEEDS, NPM, MICROMAMBA, HISTORY)}
+IN_CONTAINERS = {"installs": ("--containers",), "needs": (*PROCESS_NEEDS, CONTROL_GROUPS, MICROMAMBA, HISTORY)}
+ON_MACHINES = {"targets": NO_BUILD, "installs": ("--machines",), "needs": (APT, ROOT_USER, NAMESPACES, MICROMAMBA, HISTORY)}
+TSAN_SHARDS = 3
+
+QUICK = Part("unit tests of the core, the simulator, and real clusters under kill -9", ("",), quick=True, targets=("quick_tests",),
+             installs=("--test",), needs=())
+RELEASE_ONLY = Part("", FUNCTIONAL, **WITH_CLIENTS)
+UNIT_TESTS = Part("", ("", "unit"), "quick", installs=("--build",), needs=())
+
+# The cheapest stages come first. .ci/run repeats this order.
+STAGES = {
+    **labelled("checks", "formatting, layering, links and the scripts", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY)),
+    **labelled("lint", "clang-tidy, ruff and mypy", targets=NO_BUILD, needs=(DEBIAN_12, HISTORY)),
+    "simulator": Part("the simulator's scenarios, the explorer, and the unit tests that run without sanitizers", ("",), folders=("src",),
+                      quick=False, targets=("src/all",)),
+    "processes": Part("real processes: durability, access control, restores, stored releases, clusters with etcd 3.7", ("",),
+                      folders=("tests", "bench"), quick=False, needs=PROCESS_NEEDS),
+    **labelled("unit", "the unit tests, with the address and undefined-behaviour sanitizers", preset="unit", targets=("unit_tests",)),
+}
 
 PARTS = {
-    "etcd": Part("clusters with etcd 3.5, 3.6 and 3.8, and with Kvorum 0.2 and 0.3", ("release",), "etcd", needs=(DEBIAN_12, GO, HISTORY)),
-    "containers": Part("packages under systemd, the images, kubeadm and the Helm chart", ("release",), "containers",
-                       installs=("--containers",), needs=(DEBIAN_12, ROOT_USER, NAMESPACES, OLD_CONTROL_GROUPS, GO, MICROMAMBA, HISTORY)),
-    "machines": Part("the README's commands on bare Debian 12 and 13, the newest libraries, the Dockerfile", ("release",), "machines",
-                     targets=("git_revision",), installs=("--machines",), needs=(APT, ROOT_USER, NAMESPACES, MICROMAMBA, HISTORY)),
-    "seeds": Part("new seeds, for the simulator and for real processes under faults", ("release",), "seeds", installs=("--test",)),
-    "sweeps": Part("longer runs of the fuzzers, of fixed seeds and of flipped bits", ("asan", "release"), "sweeps", needs=(DEBIAN_12,)),
-    "files": Part("the whole sweep: every file operation fails in turn", ("release",), "files", needs=(DEBIAN_12,)),
-    "overload": Part("storms of requests against members that are limited to 512 MiB", ("release",), "overload", targets=("kvorum",),
-                     needs=(DEBIAN_12, ROOT_USER, OLD_CONTROL_GROUPS, GO)),
-    "tsan": Part("the tests of CI under ThreadSanitizer", ("tsan",), needs=CI_NEEDS, left_out="not_under_tsan.txt", waiting_per_core=2),
-    "arm64": Part("the build for arm64, in an emulator", ("release",), "arm64", installs=("--ci", "--arm64"), needs=(DEBIAN_12,),
-                  foreign_preset="arm64"),
+    **labelled("features", "the process tests that take too long for CI", needs=PROCESS_NEEDS),
+    **labelled("clients", "other people's programs: client libraries, a browser, shells, S3, Prometheus", **WITH_CLIENTS),
+    **labelled("etcd", "clusters with etcd 3.4, 3.5, 3.6 and 3.8", needs=(DEBIAN_12, GO)),
+    **labelled("releases", "clusters with earlier releases, which are built from git", needs=(DEBIAN_12, GO, HISTORY)),
+    **labelled("planted", "each injected bug is detected", preset="planted", folders=("tests/planted",), targets=("hunters",),
+               installs=("--build",), needs=()),
+    "sanitizers": Part("real processes, the simulator and the unit tests, optimised and with sanitizers", (*FUNCTIONAL, "sanitizers"), "asan",
+                       needs=PROCESS_NEEDS),
+    **labelled("fuzzers", "each fuzzer, from a new seed", preset="asan"),
+    **labelled("seeds", "new seeds, for the simulator and for real processes under faults", installs=("--test",), needs=()),
+    **labelled("sweeps", "more fixed seeds, more flipped bits and a deeper explorer search"),
+    **labelled("files", "a large, new sample of the sweeps, in which file operations fail"),
+    **labelled("overload", "storms of requests against members that are limited to 512 MiB", targets=("kvorum",),
+               needs=(DEBIAN_12, ROOT_USER, CONTROL_GROUPS, GO)),
+    **labelled("containers-packages", "the packages under systemd, the images, and machines that lose power", **IN_CONTAINERS),
+    **labelled("containers-kubeadm", "Kvorum in place of kubeadm's etcd", **IN_CONTAINERS),
+    **labelled("containers-helm", "the Helm chart: values, installation and secrets", **IN_CONTAINERS),
+    **labelled("containers-operations", "the Helm chart under an operator's actions", **IN_CONTAINERS),
+    **labelled("containers-upgrades", "the Helm chart, upgraded from earlier releases", **IN_CONTAINERS),
+    **labelled("machines-debian-12", "the README's commands on a bare Debian 12", **ON_MACHINES),
+    **labelled("machines-debian-13", "the README's commands on a bare Debian 13", **ON_MACHINES),
+    **labelled("machines-libraries", "the newest compiler and libraries", **ON_MACHINES),
+    **labelled("machines-docker", "the Dockerfile, compose.yaml and the workflows", **ON_MACHINES),
+    **{f"tsan-{index + 1}": Part("a share of the unit and process tests under ThreadSanitizer", FUNCTIONAL, "tsan", shard=(index, TSAN_SHARDS),
+                                 left_out="not_under_tsan.txt", waiting_per_core=2, **WITH_CLIENTS) for index in range(TSAN_SHARDS)},
+    **labelled("arm64", "the build for arm64, in an emulator", installs=("--containers", "--arm64"), foreign_preset="arm64"),
 }
+LABELS = {label for part in (STAGES | PARTS).values() for label in part.labels}
+
+
+def named(parts: dict[str, Part], names: list[str]) -> dict[str, Part]:
+    """All parts if there are no names. A name such as `tsan` stands for every `tsan-…`. Errors: ValueError for an unknown name."""
+    chosen = {}
+    for name in names:
+        group = {key: part for key, part in parts.items() if f"{key}-".startswith(f"{name}-")}
+        if not group:
+            raise ValueError(f"there is no {name}, only {', '.join(parts)}")
+        chosen |= group
+    return chosen or parts
+
+
+def of_folder(folder: str) -> Part:
+    """`folder` is relative to the root of the checkout."""
+    if folder.partition("/")[0] == "src" or folder == "tests/scenarios":
+        return dataclasses.replace(UNIT_TESTS, folders=(folder,), targets=(f"{folder}/all",))
+    if folder in ("tests/house", "tests/suite"):
+        return dataclasses.replace(STAGES["lint"], labels=("checks", "lint"), folders=(folder,))
+    if folder == "tests/planted":
+        return PARTS["planted"]
+    return Part("", ("", "checks", "features"), folders=(folder,), needs=PROCESS_NEEDS)

@@ -157,7 +157,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", default=["*"], help="beginnings of names, such as 'repair/*/full'")
     parser.add_argument("--sample", type=int, help="so many runs of each procedure, state and setup")
-    parser.add_argument("--seed", type=int, default=1, help="of the sample")
+    parser.add_argument("--seed", type=int, help="of the sample; by default, each run draws a new sample")
     parser.add_argument("--jobs", type=int, default=3 * len(os.sched_getaffinity(0)))
     given = parser.parse_args()
     sizes = {name: procedure.sizes for name, procedure in PROCEDURES.items()} | {name: state[1] for name, state in AT_REST.items()}

@@ -1,4 +1,4 @@
-kvorum_library(sim_scenarios
+kvorum_library(sim_scenarios SLOW
   SRCS scene.cc
   USES sim archive restore
   TESTS

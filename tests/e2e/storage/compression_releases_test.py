@@ -1,4 +1,4 @@
-"""Compression in clusters with Kvorum 0.3 and the newest etcd."""
+"""Compression together with earlier releases and with etcd."""
 
 import subprocess
 import sys
@@ -7,19 +7,104 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import etcd_release
 import kvorum_release
+from calls import metric
 from compression_test import (
     KVORUMUTL,
     QUICK,
     await_compressed_wal,
     check_content,
-    check_refusal,
     fill,
     restart,
+    size,
     wal_growth,
 )
 from tool import Tool
 
 import cluster
+
+
+def files_of(member):
+    return {path: path.read_bytes() for path in Path(member.directory).rglob("*") if path.is_file() and path.suffix != ".tmp"}
+
+
+def check_refusal(members, member, released):
+    """`member` is stopped, and has compressed entries in its WAL."""
+    before = files_of(member)
+    member.program = released
+    member.start(members.initial_cluster())
+    assert member.wait() == 1 and 'database format \\"kvorum-backend 3' in member.log(), member.log()
+    after = files_of(member)
+    assert after == before, [path for path in after | before if after.get(path) != before.get(path)]
+
+
+def a_compressed_wal_is_converted_for_the_release_and_for_etcd():
+    released = kvorum_release.program()
+    with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4", "--backend-batch-interval=1h"]) as members:
+        (member,) = members.start().members
+        Tool([member], members.folder).run("settings", "set", "compression", "on")
+        await_compressed_wal(members, member)
+        member.kill()
+        check_refusal(members, member, released)
+        subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--to=kvorum-0.3"], check=True)
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression=false"], check=True)
+        restart(members, member, released)
+        check_content(member)
+        member.terminate()
+
+        restart(members, member)
+        Tool([member], members.folder).run("settings", "set", "compression", "on")
+        await_compressed_wal(members, member)
+        member.terminate()
+        subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--to=etcd-3.4"], check=True)
+        member.kind, member.flags = "etcd", []
+        restart(members, member, cluster.ETCD)
+        check_content(member)
+
+
+def a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release():
+    with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
+        (member,) = members.start().members
+        await_compressed_wal(members, member)
+        member.terminate()
+        Path(member.directory, "member/backend/data.mdb").unlink()
+        restart(members, member, extra=["--compression=false"])
+        check_content(member)
+        member.terminate()
+        check_refusal(members, member, kvorum_release.program())
+
+
+def there_is_a_way_back_to_the_release_and_to_etcd():
+    released = kvorum_release.program()
+    with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4"]) as members:
+        (member,) = members.members
+        restart(members, member, released)
+        written = fill(member)
+        member.terminate()
+        restart(members, member, extra=["--compression"])
+        assert size(member) > written
+        Tool([member], members.folder).run("defrag")
+        assert size(member) < written / 3
+        member.terminate()
+
+        restart(members, member)
+        Tool([member], members.folder).run("defrag")
+        assert size(member) < written / 3 and metric(member, "kvorum_database_compresses") == 1
+        member.terminate()
+        assert subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression", "false"], check=False).returncode == 1
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory], check=True)
+        member.program = released
+        member.start(members.initial_cluster())
+        assert member.wait() == 1 and 'database format \\"kvorum-backend 2' in member.log()
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression=false"], check=True)
+        restart(members, member, released)
+        check_content(member)
+        member.terminate()
+
+        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression"], check=True)
+        subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--target-version=3.4"], check=True)
+        member.kind, member.flags = "etcd", []
+        restart(members, member, cluster.ETCD)
+        check_content(member)
 
 
 def an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch():
@@ -85,5 +170,7 @@ def etcd_stops_at_a_compressed_entry_and_loses_nothing():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch,
+    cluster.run_tests([a_compressed_wal_is_converted_for_the_release_and_for_etcd,
+                       a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release, there_is_a_way_back_to_the_release_and_to_etcd,
+                       an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch,
                        etcd_joins_a_compressing_cluster_and_takes_over_a_member, etcd_stops_at_a_compressed_entry_and_loses_nothing])

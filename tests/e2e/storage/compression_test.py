@@ -11,7 +11,6 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-import kvorum_release
 from calls import call, metric, request
 from tool import Tool
 
@@ -172,56 +171,6 @@ def a_large_compressed_database_is_not_converted_unasked():
         assert "too large to convert" in member.log() and not Path(member.directory, "member/snap/db").exists()
 
 
-def files_of(member):
-    return {path: path.read_bytes() for path in Path(member.directory).rglob("*") if path.is_file() and path.suffix != ".tmp"}
-
-
-def check_refusal(members, member, released):
-    """`member` is stopped, and has compressed entries in its WAL."""
-    before = files_of(member)
-    member.program = released
-    member.start(members.initial_cluster())
-    assert member.wait() == 1 and 'database format \\"kvorum-backend 3' in member.log(), member.log()
-    after = files_of(member)
-    assert after == before, [path for path in after | before if after.get(path) != before.get(path)]
-
-
-def a_compressed_wal_is_converted_for_the_release_and_for_etcd():
-    released = kvorum_release.program()
-    with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4", "--backend-batch-interval=1h"]) as members:
-        (member,) = members.start().members
-        Tool([member], members.folder).run("settings", "set", "compression", "on")
-        await_compressed_wal(members, member)
-        member.kill()
-        check_refusal(members, member, released)
-        subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--to=kvorum-0.3"], check=True)
-        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression=false"], check=True)
-        restart(members, member, released)
-        check_content(member)
-        member.terminate()
-
-        restart(members, member)
-        Tool([member], members.folder).run("settings", "set", "compression", "on")
-        await_compressed_wal(members, member)
-        member.terminate()
-        subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--to=etcd-3.4"], check=True)
-        member.kind, member.flags = "etcd", []
-        restart(members, member, cluster.ETCD)
-        check_content(member)
-
-
-def a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release():
-    with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
-        (member,) = members.start().members
-        await_compressed_wal(members, member)
-        member.terminate()
-        Path(member.directory, "member/backend/data.mdb").unlink()
-        restart(members, member, extra=["--compression=false"])
-        check_content(member)
-        member.terminate()
-        check_refusal(members, member, kvorum_release.program())
-
-
 def the_tools_warn_if_the_plain_data_exceeds_the_quota():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
         (member,) = members.start().members
@@ -341,40 +290,6 @@ def what_archive_version_3_stored_is_restored():
         assert exported(f"{members.folder}/archive") == {f"pod/{key:03}": value_of(key, 0) for key in range(6)}
 
 
-def there_is_a_way_back_to_the_release_and_to_etcd():
-    released = kvorum_release.program()
-    with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4"]) as members:
-        (member,) = members.members
-        restart(members, member, released)
-        written = fill(member)
-        member.terminate()
-        restart(members, member, extra=["--compression"])
-        assert size(member) > written
-        Tool([member], members.folder).run("defrag")
-        assert size(member) < written / 3
-        member.terminate()
-
-        restart(members, member)
-        Tool([member], members.folder).run("defrag")
-        assert size(member) < written / 3 and metric(member, "kvorum_database_compresses") == 1
-        member.terminate()
-        assert subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression", "false"], check=False).returncode == 1
-        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory], check=True)
-        member.program = released
-        member.start(members.initial_cluster())
-        assert member.wait() == 1 and 'database format \\"kvorum-backend 2' in member.log()
-        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression=false"], check=True)
-        restart(members, member, released)
-        check_content(member)
-        member.terminate()
-
-        subprocess.run([KVORUMUTL, "defrag", "--data-dir", member.directory, "--compression"], check=True)
-        subprocess.run([KVORUMUTL, "migrate", "--data-dir", member.directory, "--target-version=3.4"], check=True)
-        member.kind, member.flags = "etcd", []
-        restart(members, member, cluster.ETCD)
-        check_content(member)
-
-
 def it_outlasts_a_snapshot_and_a_repair_without_the_flag():
     # Such a cluster is bootstrapped without the setting.
     with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, "--compression", "--cluster-version-limit=3.4"]) as members:
@@ -429,10 +344,8 @@ if __name__ == "__main__":
     cluster.run_tests([every_way_of_reading_gives_plain_bytes, members_with_and_without_it_agree,
                        a_member_that_is_behind_gets_it_compressed, compressing_what_fills_the_quota_clears_the_alarm,
                        an_archive_goes_on_with_it, what_archive_version_3_stored_is_restored,
-                       there_is_a_way_back_to_the_release_and_to_etcd, it_outlasts_a_snapshot_and_a_repair_without_the_flag,
+                       it_outlasts_a_snapshot_and_a_repair_without_the_flag,
                        memory_is_bounded_by_plain_sizes, a_new_cluster_compresses_everything_until_it_is_turned_off,
                        the_operator_turns_it_on_without_a_restart, a_defragmentation_removes_deleted_values_from_the_dictionaries,
-                       a_compressed_wal_is_converted_for_the_release_and_for_etcd,
-                       a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release,
                        the_tools_warn_if_the_plain_data_exceeds_the_quota, a_v2_backup_leaves_compressed_entries_out,
                        a_large_compressed_database_is_not_converted_unasked, a_restore_and_a_reset_keep_the_database_small])

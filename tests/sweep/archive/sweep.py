@@ -79,7 +79,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", default=["*"], help="beginnings of names, such as 'rest/*/missing'")
     parser.add_argument("--sample", type=int, help="so many runs of each subject and place")
-    parser.add_argument("--seed", type=int, default=1, help="of the sample")
+    parser.add_argument("--seed", type=int, help="of the sample; by default, each run draws a new sample")
     parser.add_argument("--jobs", type=int, default=8 * len(os.sched_getaffinity(0)))
     given = parser.parse_args()
     pairs = [pair for pair in SUBJECTS if is_named(pair, given.patterns)]
