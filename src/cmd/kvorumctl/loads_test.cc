@@ -8,7 +8,6 @@
 namespace kvorum::ctl {
 namespace {
 
-using kvorumpb::Load;
 using ::testing::AllOf;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
@@ -24,18 +23,19 @@ Patient Member(const std::string& name,
   return patient;
 }
 
-Load& AddClient(Patient& patient, const std::string& name, double busy, const std::string& prefix = "") {
-  Load& client = *patient.clients->add_clients();
+kvorumpb::Load& AddClient(Patient& patient, const std::string& name, double busy,
+                          const std::string& prefix = "") {
+  kvorumpb::Load& client = *patient.clients->add_clients();
   client.set_name(name);
   client.set_busy(busy);
   client.set_prefix(prefix);
   return client;
 }
 
-std::vector<std::string> Names(const std::vector<Load>& loads) {
+std::vector<std::string> Names(const std::vector<kvorumpb::Load>& loads) {
   std::vector<std::string> names;
   names.reserve(loads.size());
-  for (const Load& load : loads) names.push_back(load.name());
+  for (const kvorumpb::Load& load : loads) names.push_back(load.name());
   return names;
 }
 
@@ -55,7 +55,7 @@ TEST(KvorumctlLoads, AddUpOverMembers) {
   AddClient(patients[0], "user spread", 0.25, "minor/").set_connections(1);
   AddClient(patients[1], "user spread", 0.5, "major/").set_connections(2);
   const Loads loads = MergeLoads(patients);
-  const std::vector<Load> heaviest = Heaviest(loads.clients, {Measure::kBusy}, 5);
+  const std::vector<kvorumpb::Load> heaviest = Heaviest(loads.clients, {Measure::kBusy}, 5);
   ASSERT_THAT(Names(heaviest), ElementsAre("user spread", "user local"));
   EXPECT_EQ(heaviest[0].busy(), 0.75);
   EXPECT_EQ(heaviest[0].connections(), 3);
@@ -110,8 +110,8 @@ TEST(KvorumctlLoads, NeverRoundARateToZero) {
 TEST(KvorumctlLoadFindings, WarnOnlyOfRefusals) {
   std::vector<Patient> patients = {Member("a")};
   patients[0].metrics.emplace("kvorum_requests_refused_total 7\n");  // long ago
-  Load& heavy = AddClient(patients[0], "user heavy", 1.5, "jobs/");
-  Load& light = AddClient(patients[0], "user light", 0.1, "web/");
+  kvorumpb::Load& heavy = AddClient(patients[0], "user heavy", 1.5, "jobs/");
+  kvorumpb::Load& light = AddClient(patients[0], "user light", 0.1, "web/");
   EXPECT_THAT(Examined(patients), IsEmpty());
   light.set_delayed_per_second(20);
   EXPECT_THAT(
