@@ -23,13 +23,13 @@ kvorum_test(interop_test WAITS UNSANITIZED
 add_dependencies(interop_test kvorum kvorumutl)
 
 # The environment of a process: streams, descriptors, directories, CPUs and systemd's sandbox.
-kvorum_cluster_tests(process_environment deployment/process_environment_test.py PART features)
+kvorum_cluster_tests(process_environment deployment/process_environment_test.py)
 kvorum_cluster_tests(systemd_service deployment/systemd_service_test.py PART features)
 
 kvorum_cluster_tests(http api/http_test.py SANITIZED)
 
 kvorum_cluster_tests(admission overload/admission_test.py SANITIZED)
-kvorum_cluster_tests(disk_reads storage/disk_reads_test.py SANITIZED PART features)
+kvorum_cluster_tests(disk_reads storage/disk_reads_test.py SANITIZED PART features IN_CI damaged)
 kvorum_cluster_tests(bad_requests api/bad_requests_test.py BUSY returns_too_much LONG returns_too_much)
 kvorum_cluster_tests(discovery discovery_test.py PART features)
 kvorum_cluster_tests(cluster cluster_test.py SANITIZED BUSY come_and_go)
@@ -38,10 +38,11 @@ kvorum_cluster_tests(disk_stall storage/disk_stall_test.py)
 kvorum_cluster_tests(missing_files storage/missing_files_test.py)
 kvorum_cluster_tests(stale_data storage/stale_data_test.py)
 kvorum_cluster_tests(history storage/history_test.py)
-kvorum_cluster_tests(byte_limits storage/byte_limits_test.py BUSY . PART features)
+kvorum_cluster_tests(byte_limits storage/byte_limits_test.py BUSY . PART features IN_CI is_replayed)
 kvorum_cluster_tests(quota storage/quota_test.py)
 kvorum_cluster_tests(startup_advice storage/startup_advice_test.py)
-kvorum_cluster_tests(autopilot autopilot/autopilot_test.py BUSY fills_the_quota PART features IN_CI ^only_those_with)
+kvorum_cluster_tests(autopilot autopilot/autopilot_test.py BUSY fills_the_quota PART features
+                     IN_CI "^only_those_with|with_a_backup|^an_archive|emptied_in_turn")
 kvorum_cluster_tests(join autopilot/join_test.py)
 if(KVORUM_HAS_UNSANITIZED_TESTS)
   foreach(release 0.1 0.2 0.3)
@@ -68,14 +69,15 @@ if(TEST v2_clients.node_etcd)
   set_tests_properties(v2_clients.node_etcd v2_clients.node_etcd_against_etcd PROPERTIES
                        RESOURCE_LOCK npm)  # both install what is missing
 endif()
-kvorum_cluster_tests(grpc_proxy grpc_proxy_test.py SANITIZED UNSANITIZED etcd BUSY while_members_die PART features IN_CI acknowledged)
+kvorum_cluster_tests(grpc_proxy grpc_proxy_test.py SANITIZED UNSANITIZED etcd BUSY while_members_die
+                     PART features IN_CI "acknowledged|namespaces_are_apart")
 kvorum_cluster_tests(proxy proxy_test.py SANITIZED UNSANITIZED etcd BUSY "under_load|survive_members|connections_of_kvorum"
-                     PART features IN_CI survive_members)
+                     PART features IN_CI "survive_members|read_only")
 kvorum_cluster_tests(v2_abuse v2_abuse_test.py SANITIZED PART features)
 kvorum_cluster_tests(v2_backup v2_backup_test.py)
 
 # Ways to a cluster: DNS, proxies.
-kvorum_cluster_tests(gateway gateway_test.py SANITIZED BUSY while_members_die PART features IN_CI acknowledged)
+kvorum_cluster_tests(gateway gateway_test.py SANITIZED BUSY while_members_die PART features IN_CI "acknowledged|not_trusted")
 kvorum_cluster_tests(dns dns_test.py PART features)
 
 kvorum_cluster_tests(archive backup/archive_test.py BUSY kills_leave_no_gap EXCEPT a_bucket_is_an_archive)
@@ -88,12 +90,12 @@ kvorum_cluster_tests(salvage storage/salvage_test.py)
 kvorum_cluster_tests(proxy_namespace api/proxy_namespace_test.py SANITIZED UNSANITIZED "^extensions_|^a_proxy_")
 kvorum_cluster_tests(archive_timeline backup/archive_timeline_test.py)
 kvorum_cluster_tests(revision_time backup/revision_time_test.py)
-kvorum_cluster_tests(rollback backup/rollback_test.py BUSY rollback LONG an_interrupted_undo)
-kvorum_cluster_tests(s3 backup/s3_test.py PART features)
+kvorum_cluster_tests(rollback backup/rollback_test.py BUSY rollback)
+kvorum_cluster_tests(s3 backup/s3_test.py)
 kvorum_cluster_tests(s3_settings backup/s3_settings_test.py BUSY . PART clients)
 
 kvorum_cluster_tests(kvorumctl tools/kvorumctl_test.py PART features)
-kvorum_cluster_tests(heaviest_clients tools/heaviest_clients_test.py PART features)
+kvorum_cluster_tests(heaviest_clients tools/heaviest_clients_test.py PART features IN_CI only_administrators)
 kvorum_cluster_tests(export_import tools/export_import_test.py PART features)
 kvorum_cluster_tests(shells tools/shells_test.py PART clients)
 
@@ -113,7 +115,9 @@ kvorum_cluster_tests(control_traffic api/control_traffic_test.py SANITIZED)
 kvorum_cluster_tests(peer_failures api/peer_failures_test.py SANITIZED)
 
 kvorum_cluster_tests(compression storage/compression_test.py BUSY ^memory LONG "^memory|^a_large")
-kvorum_cluster_tests(compression_releases storage/compression_releases_test.py
+set(only_with_etcd etcd_joins_a_compressing_cluster_and_takes_over_a_member)
+kvorum_cluster_tests(compression_releases storage/compression_releases_test.py ONLY ${only_with_etcd} NEEDS etcd_3.7)
+kvorum_cluster_tests(compression_releases storage/compression_releases_test.py EXCEPT ${only_with_etcd}
                      NEEDS kvorum_release_0.1 kvorum_release_0.3 etcd_3.6 etcd_3.7 PART releases)
 
 # Data directories of earlier releases.
@@ -125,13 +129,13 @@ kvorum_cluster_tests(release_0_4_files storage/release_0_4_files_test.py)
 kvorum_cluster_tests(tls tls_test.py SANITIZED BUSY cluster_lives)
 kvorum_cluster_tests(tls_ways tls_ways_test.py)
 
-# What the documentation says works: every page with commands that are marked to be run. Where they
-# change the system itself (sudo, systemctl), deployment/install_test.py gives them one of their own.
+# What the documentation says works: every page with commands that are marked to be run. Two pages
+# change the system itself (sudo, systemctl), so deployment/install_test.py gives them a system of their own.
 file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
+list(FILTER pages INCLUDE REGEX "/[A-Za-z0-9_-]+\\.md$")  # no lock files or copies of an editor
 foreach(page ${pages})
   file(STRINGS ${page} marks REGEX "^<!-- run")
-  file(STRINGS ${page} for_root REGEX "^(sudo|systemctl) [^`]*$")
-  if(marks AND NOT for_root AND KVORUM_HAS_UNSANITIZED_TESTS)
+  if(marks AND NOT page MATCHES "/(install|migration)\\.md$" AND KVORUM_HAS_UNSANITIZED_TESTS)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
     get_filename_component(name ${page} NAME_WE)
     kvorum_add_test(${name}.commands_of_the_documentation WAITS
@@ -140,7 +144,7 @@ foreach(page ${pages})
 endforeach()
 
 kvorum_cluster_tests(tracing observability/tracing_test.py BUSY its_stages PART clients)
-kvorum_cluster_tests(monitoring observability/monitoring_test.py PART clients)
+kvorum_cluster_tests(monitoring observability/monitoring_test.py PART clients IN_CI "lead_to_a_section|has_an_entry")
 
 if(KVORUM_SANITIZE)
   return()  # nobody installs those builds

@@ -39,7 +39,7 @@ with_etcd(3.8 next_etcd_test.py PART etcd)
 
 kvorum_cluster_tests(user_clients user_clients_test.py ETCD 3.7 PART clients)
 kvorum_cluster_tests(tls_chains ../e2e/security/tls_chains_test.py ETCD 3.7)
-kvorum_cluster_tests(long_running_calls ../e2e/library/long_running_calls_test.py ETCD 3.7 PART features)
+kvorum_cluster_tests(long_running_calls ../e2e/library/long_running_calls_test.py ETCD 3.7 PART features IN_CI a_restore)
 
 # kvorumutl and kvorumctl beside etcd's tools, the latter with a test for each script.
 set(build_tool ALONE TIMEOUT 900 COMMAND python3 -B ${support}/etcd_release.py 3.7)

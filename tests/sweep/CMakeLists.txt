@@ -5,9 +5,9 @@ endif()
 add_library(kvorum_sweep_shim MODULE shim.cc)
 set_target_properties(kvorum_sweep_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 
-# CI runs a small, fixed sample with the default compression. The part `files` draws a new sample each time.
+# CI runs a small, fixed sample. The part `files` draws a new sample each time.
 set(sweep python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sweep.py)
-kvorum_add_test(sweep.sample COMMAND ${sweep} --sample 2 --seed 1 */*wc ALONE TIMEOUT 900)
+kvorum_add_test(sweep.sample COMMAND ${sweep} --sample 1 --seed 1 ALONE TIMEOUT 900)
 kvorum_add_test(sweep.large_sample COMMAND ${sweep} --sample 50 PART files ALONE TIMEOUT 5400)
 
 set(sweep python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/archive/sweep.py)

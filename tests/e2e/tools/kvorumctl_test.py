@@ -1,5 +1,6 @@
 """What kvorumctl has beyond etcdctl, on real members: for people at a terminal, and for many keys at once."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -130,10 +131,11 @@ def a_doctor_tells_history_from_keys() -> None:
     for kind in ("kvorum", "etcd"):
         for has_history in (True, False):
             with alone(kind, "--quota-backend-bytes=4000000") as tool:
-                count = 0
+                client = tool.members[0].client()
                 # With larger values, etcd's free pages can take so much of the quota that the database does not count as full.
-                while "OK" in tool.run("put", "k" if has_history else f"k{count}", text=cluster.noise(20_000), status=None):
-                    count += 1
+                with contextlib.suppress(cluster.Refused):
+                    for count in range(10_000):
+                        client.put("k" if has_history else f"k{count}", cluster.noise(20_000))
                 # etcd's bytes in use rise and fall with its commits, so both checks look at the same report.
                 report = cluster.wait_until(lambda tool=tool: "of its quota" in (text := tool.run("doctor", status=1)) and text,
                                             "it is committed")
