@@ -155,7 +155,7 @@ def folder_named(name: str) -> pathlib.Path:
         for folder in (path.resolve(), path.resolve().parent) if path.is_dir() else ():
             if ROOT in folder.parents and (folder / "CMakeLists.txt").exists():
                 return folder.relative_to(ROOT)
-    raise Failure(f"{name} is no folder with tests")
+    raise Failure(f"{name} is no folder with tests; a stage needs --ci, and a part needs --all (see --help)")
 
 
 def main() -> int:
@@ -170,6 +170,7 @@ def main() -> int:
         parser.add_argument(option, dest=option, metavar="VALUE", help=purpose)
     parser.add_argument("-V", action="store_true", help="print what the tests print")
     parser.add_argument("-N", action="store_true", help="name the tests, and run none")
+    parser.add_argument("--prepare", action="store_true", help="only check the prerequisites and install the packages")
     given = parser.parse_intermixed_args()
     if given.release_only + given.ci + given.all > 1 or (given.release_only and given.names):
         parser.error("give only one of --ci, --all and --release-only, and no name with --release-only")
@@ -182,6 +183,8 @@ def main() -> int:
     os.environ.setdefault("UBSAN_OPTIONS", "print_stacktrace=1")
     run = Run(options + ["-V"] * given.V, only_lists=given.N, shares_tests=not given.release_only)
     run.install(list(chosen.values()))
+    if given.prepare:
+        return 0
     started = []
     for name, part in chosen.items():
         started.append(name)

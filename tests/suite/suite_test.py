@@ -183,8 +183,8 @@ class Folders(unittest.TestCase):
             return done.returncode, done.stdout.replace("--ci", "").split()
 
         stages = list(tiers.STAGES)
-        self.assertEqual(run_ci("true"), (0, [*stages[:2], "quick", *stages[2:]]))
-        self.assertEqual(run_ci("[ $# -gt 0 ]"), (1, [*stages[:2], "quick"]))
+        self.assertEqual(run_ci("true"), (0, ["--prepare", *stages[:2], "quick", *stages[2:]]))
+        self.assertEqual(run_ci("[ $# -gt 0 ]"), (1, ["--prepare", *stages[:2], "quick"]))
 
     def test_no_stage_starts_after_one_has_failed(self):
         with open(self.root / "tests/suite/tiers.py", "a", encoding="utf-8") as file:

@@ -108,7 +108,7 @@ def named(parts: dict[str, Part], names: list[str]) -> dict[str, Part]:
     for name in names:
         group = {key: part for key, part in parts.items() if f"{key}-".startswith(f"{name}-")}
         if not group:
-            raise ValueError(f"there is no {name}, only {', '.join(parts)}")
+            raise ValueError(f"there is no {name}, only {', '.join(parts)} (see --help)")
         chosen |= group
     return chosen or parts
 
@@ -119,6 +119,8 @@ def of_folder(folder: str) -> Part:
         return dataclasses.replace(UNIT_TESTS, folders=(folder,), targets=(f"{folder}/all",))
     if folder in ("tests/house", "tests/suite"):
         return dataclasses.replace(STAGES["lint"], labels=("checks", "lint"), folders=(folder,))
-    if folder == "tests/planted":
-        return PARTS["planted"]
+    if folder in ("tests/planted", "tests/arm64"):
+        return PARTS[folder.removeprefix("tests/")]
+    if folder == "tests/machines":
+        raise ValueError("scripts/test --all machines runs these tests")
     return Part("", ("", "checks", "features"), folders=(folder,), needs=PROCESS_NEEDS)

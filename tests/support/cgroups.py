@@ -19,11 +19,12 @@ CPU_PERIOD_MICROSECONDS = 100_000
 REMOVAL_TIMEOUT_SECONDS = 60
 
 # Version 2: passes on the controllers of the group in the working directory. Its processes first move into a child, unless the
-# group is the machine's root, which has no cgroup.type. Some of the processes may have exited by then.
+# group is the machine's root, which has no cgroup.type. The processes may exit or fork meanwhile.
 DELEGATE = """
-if [ -e cgroup.type ]; then
+for attempt in 1 2 3 4 5; do
+  [ -e cgroup.type ] || break
   for process in $(cat cgroup.procs); do mkdir -p init; echo $process > init/cgroup.procs || :; done 2> /dev/null
-fi
+done
 sed 's/[^ ]\\+/+&/g' cgroup.controllers > cgroup.subtree_control
 """
 
