@@ -118,7 +118,8 @@ elect -l nobody-leads --command-timeout=1s
 
 
 def ctl(member: cluster.Member, *arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(["timeout", "5", "etcdctl", f"--endpoints={member.endpoint}", *arguments], text=True,
+    seconds = 5 if "nobody-leads" in arguments else cluster.PATIENCE  # that command never ends by itself
+    return subprocess.run(["timeout", str(seconds), "etcdctl", f"--endpoints={member.endpoint}", *cluster.LONG_TIMEOUTS, *arguments], text=True,
                           env=dict(os.environ, ETCDCTL_API="3"), stdin=subprocess.DEVNULL, capture_output=True, check=False)
 
 

@@ -30,6 +30,8 @@ daemons.add_to_path()
 PATIENCE = 60
 # For tests that do not wait for election timeouts: a busy machine must not cause an election or make a member look stalled.
 STABLE_LEADER = ["--election-timeout=3000"]
+# For commands that must succeed. The default dial timeout of 2 s includes the login, and so a sync of the WAL.
+LONG_TIMEOUTS = ["--dial-timeout=30s", "--command-timeout=30s"]
 KVORUM = os.environ.get("KVORUM_PROGRAM") or os.path.join(
     os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "release", "bin", "kvorum")
 ETCD_RELEASE = os.environ.get("KVORUM_TEST_ETCD_RELEASE")
@@ -367,7 +369,7 @@ class Cluster:
     def etcdctl(self, *arguments, members=None, check=True, timeout=PATIENCE):
         """Standard output of Debian's etcdctl, API version 3."""
         result = subprocess.run(["etcdctl", *self.etcdctl_flags, "--endpoints", self.endpoints(members),
-                                 *arguments],
+                                 *(LONG_TIMEOUTS if check else ()), *arguments],
                                 env=dict(os.environ, ETCDCTL_API="3"), capture_output=True, text=True,
                                 timeout=timeout, check=False)
         if check and result.returncode != 0:
