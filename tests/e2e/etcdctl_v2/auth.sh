@@ -1,4 +1,6 @@
 # Users, roles, permissions.
+# On a busy machine, checking a password can take longer than the default timeout of 2 s.
+etcdctl() { command etcdctl --timeout 30s --total-timeout 30s "$@"; }
 run etcdctl auth enable
 run etcdctl auth disable
 run etcdctl user list
