@@ -18,6 +18,7 @@ jobs:
           - clients
           - etcd
           - releases
+          - recovery
           - planted
           - sanitizers
           - fuzzers

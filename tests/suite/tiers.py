@@ -76,6 +76,7 @@ PARTS = {
     **labelled("clients", "other people's programs: client libraries, a browser, shells, S3, Prometheus", **WITH_CLIENTS),
     **labelled("etcd", "clusters with etcd 3.4, 3.5, 3.6 and 3.8", needs=(DEBIAN_12, GO)),
     **labelled("releases", "clusters with earlier releases, which are built from git", needs=(DEBIAN_12, GO, HISTORY)),
+    **labelled("recovery", "failures and operators' mistakes, on etcd and on Kvorum", installs=("--recovery",), needs=PROCESS_NEEDS),
     **labelled("planted", "each injected bug is detected", preset="planted", folders=("tests/planted",), targets=("hunters",),
                installs=("--build",), needs=()),
     "sanitizers": Part("real processes, the simulator and the unit tests, optimised and with sanitizers", (*FUNCTIONAL, "sanitizers"), "asan",

@@ -1,0 +1,77 @@
+"""Runs each event on etcd and on Kvorum, in each set-up. Kvorum must not end worse than etcd, and its remedy must work."""
+
+import dataclasses
+import functools
+
+import events
+from deployment import Deployment
+
+import cluster
+
+SETUPS = ("static", "grown", "join")
+TOOLS = ("etcdutl", "kvorumutl")
+
+
+@dataclasses.dataclass
+class Row:
+    event: object
+    arguments: tuple = ()
+    runs: int = 1  # of Kvorum; more for an event whose result depends on timing
+    has_quorum: bool = True  # a quorum of the members has the data, so Kvorum must serve whatever etcd does
+
+
+TABLE = {
+    "first_directory_lost": Row(events.lost_directory, (0,), runs=3),
+    "last_directory_lost": Row(events.lost_directory, (2,)),
+    "wal_lost": Row(events.lost_files, ("wal",)),
+    "snap_lost": Row(events.lost_files, ("snap",)),
+    "data_dir_flag_missing": Row(events.missing_data_dir_flag),
+    "force_flag_left_at_a_restart": Row(events.leftover_force_flag, (1,)),
+    "force_flag_left_at_a_power_loss": Row(events.leftover_force_flag, (3,), runs=2),
+    "peer_port_blocked": Row(events.blocked_peer_port),
+    **{f"{tool}_beside_the_cluster": Row(events.restore_beside_the_cluster, (tool,)) for tool in TOOLS},
+    **{f"{tool}_into_old_directories": Row(events.restore_into_old_directories, (tool,)) for tool in TOOLS},
+    **{f"{tool}_on_{count}_of_3": Row(events.restore_after_total_loss, (tool, count), has_quorum=count > 1)
+       for tool in TOOLS for count in (1, 2, 3)},
+}
+
+
+def deployment(kind, setup, row):
+    return Deployment(kind, setup, proxied=row.event is events.blocked_peer_port)
+
+
+def compare(setup, row):
+    with deployment("etcd", "static" if setup == "join" else setup, row) as site:
+        site.deploy()
+        next(row.event(site, *row.arguments))
+        reference = site.settle()
+        print("etcd:", reference, flush=True)
+    for _ in range(row.runs):
+        check_kvorum(setup, row, must_serve=row.has_quorum or reference.is_good())
+
+
+def check_kvorum(setup, row, must_serve):
+    with deployment("kvorum", setup, row) as site:
+        site.deploy()
+        steps = row.event(site, *row.arguments)
+        next(steps)
+        outcome = site.settle()
+        print("Kvorum:", outcome, flush=True)
+        assert not outcome.is_split, outcome
+        if must_serve:
+            assert outcome.is_good(), outcome
+            lost = site.lost_writes(outcome.serving[0])
+            assert not lost, f"{len(lost)} acknowledged writes are lost"
+        if len(outcome.serving) < 3:
+            next(steps, None)
+        cluster.wait_until(lambda: (seen := site.observe()).is_good() and len(seen.serving) == 3, "all members serve the data after the remedy")
+
+
+def named(name, *call):
+    test = functools.partial(*call)
+    test.__name__ = name
+    return test
+
+
+if __name__ == "__main__":
+    cluster.run_tests([named(f"{setup}_{name}", compare, setup, row) for setup in SETUPS for name, row in TABLE.items()])

@@ -1,0 +1,116 @@
+"""Failures and operators' mistakes. Each event is a generator: the steps before `yield` run on etcd and on Kvorum, and the steps after
+`yield` are the remedy that Kvorum's messages give."""
+
+import shutil
+from pathlib import Path
+
+FORCE = "--force-new-cluster"
+
+
+def resync(site, *members):
+    site.erase(*members)
+    for member in members:
+        site.configure(member, "existing")
+    site.enable(*members)
+
+
+def lost_directory(site, index):
+    member = site.members[index]
+    site.erase(member)
+    site.enable(member)
+    yield
+    resync(site, member)
+
+
+def lost_files(site, directory):
+    member = site.members[0]
+    site.disable(member)
+    shutil.rmtree(Path(member.directory, "member", directory))
+    site.enable(member)
+    yield
+    resync(site, member)
+
+
+def missing_data_dir_flag(site):
+    member = site.members[0]
+    site.disable(member)
+    original, member.directory = member.directory, member.directory + ".default"
+    site.enable(member)
+    yield
+    site.disable(member)
+    member.directory = original
+    site.enable(member)
+
+
+def restore_beside_the_cluster(site, tool):
+    """With the member's usual --initial-cluster."""
+    member = site.members[0]
+    site.erase(member)
+    site.restore(member, tool, members=[member] if site.setup == "grown" else None)
+    site.enable(member)
+    yield
+    resync(site, member)
+
+
+def restore_after_total_loss(site, tool, count):
+    """The other members start empty."""
+    site.erase(*site.members)
+    site.accept_data_loss()
+    for member in site.members[:count]:
+        site.restore(member, tool)
+    site.enable(*site.members)
+    yield
+    empty = site.members[count:]
+    if len(empty) == 1:
+        resync(site, *empty)
+        return
+    site.erase(*empty)
+    for member in empty:
+        site.restore(member, tool)
+    site.enable(*empty)
+
+
+def restore_into_old_directories(site, tool):
+    """Only the subdirectories that the tool has written are replaced."""
+    site.disable(*site.members)
+    site.accept_data_loss()
+    for member in site.members:
+        site.restore(member, tool, member.directory + ".new")
+        if member is site.members[-1]:  # a new machine
+            shutil.rmtree(member.directory)
+        for new in filter(Path.is_dir, list(Path(member.directory + ".new/member").iterdir())):
+            old = Path(member.directory, "member", new.name)
+            shutil.rmtree(old, ignore_errors=True)
+            shutil.copytree(new, old)
+    site.enable(*site.members)
+    yield
+
+
+def leftover_force_flag(site, restarted):
+    """The cluster has recovered from a quorum loss, and the survivor's configuration still has the flag."""
+    survivor, *lost = site.members
+    site.erase(*lost)
+    site.disable(survivor)
+    site.accept_data_loss()
+    site.members = [survivor]
+    site.configured[survivor].append(FORCE)
+    site.enable(survivor)
+    site.await_all()
+    for member in lost:
+        site.members.append(member)
+        site.add_again(member)
+        site.await_all()
+    site.settle()
+    site.disable(*site.members[:restarted])
+    site.enable(*site.members)
+    yield
+    site.configured[survivor].remove(FORCE)
+
+
+def blocked_peer_port(site):
+    member = site.members[0]
+    site.disable(member)
+    site.proxies.close_port(member)
+    site.enable(member)
+    yield
+    site.proxies.heal()

@@ -1,0 +1,92 @@
+"""Patroni keeps its PostgreSQL primary while the member that Patroni uses restarts behind a blocked peer port."""
+
+import contextlib
+import json
+import os
+import signal
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
+import daemons
+from calls import request
+from python_packages import python_with
+from tool import Process
+
+import cluster
+from cluster import wait_until
+
+PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.5"
+IS_LEADER = "the leader with the lock"
+TTL_SECONDS = 20  # the least that Patroni accepts
+
+
+def link_postgres_programs(folder):
+    programs = list(daemons.FOLDER.glob("postgresql*/usr/lib/postgresql/*/bin/*"))
+    assert programs, "PostgreSQL is missing: run scripts/install --recovery"
+    for program in programs:
+        Path(folder, program.name).symlink_to(program)
+
+
+@contextlib.contextmanager
+def running_patroni(api, members):
+    python = python_with(PATRONI)
+    with tempfile.TemporaryDirectory() as folder:
+        link_postgres_programs(folder)
+        rest, postgres = (f"127.0.0.1:{cluster.free_port()}" for _ in range(2))
+        Path(folder, "patroni.yml").write_text(json.dumps({
+            "scope": "shop", "name": "primary", api: {"hosts": [member.endpoint for member in members]},
+            "restapi": {"listen": rest, "connect_address": rest},
+            "bootstrap": {"dcs": {"ttl": TTL_SECONDS, "loop_wait": 2, "retry_timeout": 9}, "initdb": ["no-sync", {"locale": "C"}]},
+            "postgresql": {"listen": postgres, "connect_address": postgres, "data_dir": f"{folder}/data", "pgpass": f"{folder}/pgpass",
+                           "bin_dir": folder, "parameters": {"unix_socket_directories": folder},
+                           "authentication": {role: {"username": role, "password": "secret"} for role in ("superuser", "replication")}},
+            "watchdog": {"mode": "off"}}))
+        # PostgreSQL does not run as root. The PID namespace ends PostgreSQL together with Patroni.
+        isolated = ["unshare", "--map-user=nobody", "--map-group=nogroup", "--pid", "--mount-proc", "--kill-child"]
+        with Process([*isolated, python, "-m", "patroni", "patroni.yml"], folder) as patroni:
+            try:
+                yield patroni
+            finally:
+                print(patroni.said()[-5000:])
+
+
+def restart_blocked(members, member, patroni):
+    if members.leader() is member:
+        members.move_leader(members.followers()[0])
+    # Patroni must not notice the restart itself, as when a restart falls between two of its requests.
+    os.killpg(patroni.process.pid, signal.SIGSTOP)
+    member.kill()
+    members.proxies.close_port(member)
+    member.start()
+
+    def waits_for_leader():
+        with contextlib.suppress(*cluster.LOST):
+            return request(member.client_port, "GET", "/readyz")[0] == 503
+
+    wait_until(waits_for_leader, f"{member.name} waits for a leader")
+    os.killpg(patroni.process.pid, signal.SIGCONT)
+
+
+def keeps_its_primary(api):
+    with cluster.Cluster(["kvorum"] * 3, proxied=True) as members, running_patroni(api, members.start().members) as patroni:
+        patroni.wait_for(IS_LEADER, 2)
+        for member in members.members:  # one of them is Patroni's choice
+            restart_blocked(members, member, patroni)
+            patroni.wait_for(IS_LEADER, patroni.said().count(IS_LEADER) + 3)
+            members.proxies.heal()
+            members.wait_ready()
+        assert "demot" not in patroni.said().lower()
+
+
+def with_the_v3_api():
+    keeps_its_primary("etcd3")
+
+
+def with_the_v2_api():
+    keeps_its_primary("etcd")
+
+
+if __name__ == "__main__":
+    cluster.run_tests([with_the_v3_api, with_the_v2_api])
