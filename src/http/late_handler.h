@@ -16,6 +16,11 @@ namespace kvorum::http {
 /// Stands for a handler that is made after the ports were bound: 503 until it is set.
 class LateHandler final : public Handler {
  public:
+  /// Responds in place of the plain 503.
+  using Refuse = void (*)(const Request& request, ResponseWriter& writer, const std::string& reason);
+  LateHandler() = default;
+  explicit LateHandler(Refuse refuse) : refuse_(refuse) {}
+
   void Set(Handler* target) {
     target_.store(target, std::memory_order_relaxed);
     set_.store(true, std::memory_order_release);
@@ -35,6 +40,8 @@ class LateHandler final : public Handler {
       const absl::MutexLock lock(&mutex_);
       if (request.path == page_path_ && !page_.empty()) {
         writer.Reply(200, {}, page_);
+      } else if (refuse_ != nullptr) {
+        refuse_(request, writer, excuse_);
       } else {
         writer.ReplyError(503, excuse_);
       }
@@ -67,6 +74,7 @@ class LateHandler final : public Handler {
     return std::ranges::count(early_paths_, path) > 0 ? early_ : nullptr;
   }
 
+  const Refuse refuse_ = nullptr;
   absl::Mutex mutex_;
   std::string excuse_ ABSL_GUARDED_BY(mutex_) = "the member is starting";
   std::string page_path_ ABSL_GUARDED_BY(mutex_);

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <thread>
 
+#include "api/gateway/transcoder.h"
 #include "base/status.h"
 #include "http/client/client.h"
 #include "http/connection_limit.h"
+#include "http/not_serving.h"
 #include "peer/peer_handler.h"
 #include "server/settings.h"
 
@@ -28,6 +30,21 @@ constexpr std::chrono::seconds kMetricsIdleAfter(1);
 bool ServesClientsWithTls(const config::Config& config) {
   return std::ranges::any_of(config.listen_client_urls, &config::Url::IsSecure) ||
          std::ranges::any_of(config.listen_client_http_urls, &config::Url::IsSecure);
+}
+
+/// Clients of the JSON gateway try another member after the gRPC code Unavailable, but some v2 clients do so
+/// only if the connection fails. Closing the connection lets a load balancer choose again.
+void SendClientElsewhere(const http::Request& request, http::ResponseWriter& writer,
+                         const std::string& reason) {
+  if (request.path.starts_with("/v2") && request.Find(http::kNotServingHeader) == nullptr)
+    return writer.Abort(http::kHttp2Cancel);
+  const bool is_json = request.path.starts_with("/v3");
+  writer.Reply(503,
+               {{"content-type", is_json ? "application/json" : "text/plain; charset=utf-8"},
+                {"x-content-type-options", "nosniff"},
+                {"connection", "close"},
+                {std::string(http::kNotServingHeader), "1"}},
+               is_json ? api_gateway::ErrorJson(absl::UnavailableError(reason)) : reason + "\n");
 }
 
 /// Warns of what is set and has no meaning for a URL.
@@ -100,7 +117,7 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
       admission_(std::move(admission)),
       logger_(logger),
       grpc_(std::make_unique<http::LateHandler>()),
-      client_(std::make_unique<http::LateHandler>()),
+      client_(std::make_unique<http::LateHandler>(&SendClientElsewhere)),
       metrics_(std::make_unique<http::LateHandler>()),
       peer_(std::make_unique<http::LateHandler>()) {}
 

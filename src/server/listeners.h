@@ -53,8 +53,9 @@ class Listeners {
   /// one's start. Called once, after Bind. `joining` is borrowed.
   void StartPeers(Joining* joining = nullptr);
   /// Until there is something to answer with, all ports answer 503 with `reason`, so that nobody waits for a
-  /// repair; /livez is fine, and other members get `report`, unless it is empty. gRPC clients cannot connect,
-  /// because they would fail their writes here instead of choosing another member. Before StartClients.
+  /// repair; /livez is fine, and other members get `report`, unless it is empty. gRPC and v2 clients get no
+  /// response, because they would fail their writes here instead of choosing another member. Before
+  /// StartClients.
   void Excuse(const std::string& reason, const std::string& report);
   /// Serves other members and metrics. Called once, after StartPeers.
   void StartInner(const Handlers& handlers);

@@ -115,6 +115,8 @@ class Exchange {
   /// as fast as it comes. What was read before still comes. Nothing once it ended.
   virtual void Pause() = 0;
   virtual void Resume() = 0;
+  /// False if the request has not been sent, or the server has refused it unread. Also valid after the end.
+  virtual bool may_be_executed() const = 0;
 };
 
 /// Sends requests from one loop, over HTTP/1.1 where they do not say that it may be HTTP/2, and keeps

@@ -127,6 +127,7 @@ void ClientExchange::FailToDial(const absl::Status& status) {
 
 void ClientExchange::Attach(std::shared_ptr<ExchangeConnection> connection) {
   connection_ = std::move(connection);
+  ++attempts_;
   connection_->Begin(shared_from_this());
 }
 
@@ -196,6 +197,7 @@ void ClientExchange::OnBroken(const absl::Status& status, bool reused, bool unto
 }
 
 void ClientExchange::OnDisplaced(bool dial) {
+  if (!options_.pipelined) --attempts_;
   connection_.reset();
   if (ended()) return;
   blocked_since_.reset();

@@ -67,6 +67,7 @@ class ClientExchange final : public Exchange, public std::enable_shared_from_thi
   void Cancel() override;
   void Pause() override;
   void Resume() override;
+  bool may_be_executed() const override { return attempts_ > 0; }
   void Fail(const absl::Status& status);
 
   // What the connection tells.
@@ -125,6 +126,7 @@ class ClientExchange final : public Exchange, public std::enable_shared_from_thi
   std::shared_ptr<Dialer> dialer_;                  // while dialling
   std::shared_ptr<ProxyTunnel> tunnel_;             // behind the proxy, likewise
   std::shared_ptr<ExchangeConnection> connection_;  // null before and after
+  int attempts_ = 0;                                // that the server may have executed
   bool repeated_ = false;
   bool paused_ = false;
 

@@ -1,9 +1,11 @@
 #include "proxy/http/forwarding.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/admin/exchange.h"
 #include "fmt/format.h"
+#include "http/not_serving.h"
 #include "proxy/http/headers.h"
 
 namespace kvorum::proxy_http {
@@ -43,6 +45,17 @@ bool IsPlainWrite(const http::Request& request, size_t body_bytes) {
   return !MayBeLong(request.query);
 }
 
+/// Whether executing the request twice does no harm. The JSON gateway takes reads by POST, too.
+bool IsRepeatable(const http::Request& request) {
+  constexpr std::string_view kCalls[] = {
+      "/kv/range",     "/watch",       "/lease/keepalive",    "/lease/timetolive",
+      "/lease/leases", "/member/list", "/maintenance/status", "/auth/authenticate"};
+  if (request.method == "GET" || request.method == "HEAD" || request.method == "OPTIONS") return true;
+  return request.path.starts_with("/v3") && std::ranges::any_of(kCalls, [&request](std::string_view call) {
+           return request.path.ends_with(call);
+         });
+}
+
 /// A watch may end between any two of its events, and its client asks again.
 bool IsWatch(const http::Request& request) {
   if (request.path.starts_with("/v3") && request.path.ends_with("/watch")) return true;
@@ -69,6 +82,7 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
         begin_(writer.loop().clock().Now()),
         endpoints_(shared.director->endpoints()),
         writer_(&writer) {
+    exchange_options_.repeat = IsRepeatable(request);
     exchange_options_.pipelined = body_.empty() && IsPlainRead(request);
     exchange_options_.multiplexed = IsPlainWrite(request, body_.size());
   }
@@ -106,6 +120,10 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
 
   void OnHead(http::ClientResponse head) override {
     if (writer_ == nullptr) return;
+    if (head.Find(http::kNotServingHeader) != nullptr) {
+      std::exchange(exchange_, nullptr)->Cancel();
+      return OnFailed(absl::UnavailableError("the member does not serve yet"), /*may_be_executed=*/false);
+    }
     shared_.metrics->OnHandled(request_->method, head.status, writer_->loop().clock().Now() - begin_);
     has_length_ = head.Find("content-length") != nullptr;
     head_sent_ = true;
@@ -122,10 +140,11 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
   }
 
   void OnEnd(absl::Status status) override {
+    const bool may_be_executed = exchange_ == nullptr || exchange_->may_be_executed();
     exchange_.reset();
     Release();
     if (writer_ == nullptr) return;
-    if (!head_sent_) return OnFailed(status);
+    if (!head_sent_) return OnFailed(status, may_be_executed);
     http::ResponseWriter& writer = *std::exchange(writer_, nullptr);
     if (status.ok()) return writer.End();
     KVORUM_LOG(*shared_.logger, kWarn, "failed to forward a response", {"path", request_->path},
@@ -149,13 +168,14 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
                                   .headers = ForwardedHeaders(*request_),
                                   .body = body_,
                                   .host = std::string(request_->authority)};
+    onward.headers.emplace_back(http::kNotServingHeader, "1");
     onward.url += request_->path;
     if (!request_->query.empty()) onward.url.append("?").append(request_->query);
     exchange_ = client_.Open(std::move(onward), exchange_options_, shared_from_this());
   }
 
   /// No answer came from this endpoint.
-  void OnFailed(const absl::Status& status) {
+  void OnFailed(const absl::Status& status, bool may_be_executed) {
     if (absl::IsInvalidArgument(status)) return Refuse(400, std::string(status.message()));
     if (absl::IsCancelled(status)) return Refuse(503, "the proxy is stopping");
     const std::shared_ptr<Endpoint>& endpoint = (*endpoints_)[next_++];
@@ -163,6 +183,8 @@ class Forwarding final : public http::ResponseSink, public std::enable_shared_fr
                {"error", std::string(status.message())});
     shared_.metrics->OnDropped(request_->method, "failed_sending_request");
     shared_.director->MarkFailed(endpoint);
+    if (may_be_executed && !exchange_options_.repeat)
+      return Refuse(502, "the member did not respond, and may have executed the request");
     TryNext();
   }
 

@@ -212,8 +212,7 @@ class ReverseProxyImpl final : public ReverseProxy {
     shared_.logger = options.logger;
     shared_.exchange = {.write_timeout = options.write_timeout,
                         .response_timeout = options.read_timeout,
-                        .read_timeout = options.read_timeout,
-                        .repeat = true};
+                        .read_timeout = options.read_timeout};
     shared_.max_body_bytes = options.max_body_bytes;
     shared_.max_kept_bytes = options.max_kept_bytes;
     shared_.max_exchanges = options.max_exchanges;

@@ -69,6 +69,13 @@ class FakeMember final : public http::Handler {
     ++requests;
     if (request.protocol == http::Protocol::kHttp2) ++shared;
     ++by_connection[std::string(request.remote)];
+    if (request.query == "break") {
+      return http::CollectBody(writer, 99, [&writer](std::string) { writer.Abort(http::kHttp2Cancel); });
+    }
+    if (request.query == "starting") {
+      writer.Reply(503, {{"kvorum-not-serving", "1"}}, "the member is starting");
+      return http::CollectBody(writer, 99, [](std::string) {});
+    }
     if (request.path == "/hold") {
       held = &writer;
       return std::make_unique<Holding>(this);
@@ -317,6 +324,30 @@ TEST_F(ReverseProxyTest, WritesOutliveAMemberThatTheyShareAConnectionTo) {
   FakeMember& used = *fakes_[fakes_[0]->shared > 0 ? 0 : 1];
   used.Die();
   for (int i = 0; i < 10; ++i) EXPECT_EQ(Call({.method = "PUT", .url = "/v2/keys/a"}).status, 200);
+}
+
+TEST_F(ReverseProxyTest, NeverResendsAWriteThatMayHaveBeenExecuted) {
+  StartWith(4);
+  int sent = 0;
+  for (const std::string path : {"/v2/keys/kv/range", "/v3/kv/txn", "/v2/members"}) {
+    ASSERT_EQ(Call({.method = "POST", .url = path}).status, 200);  // the next request reuses a connection
+    EXPECT_THAT(Call({.method = "POST", .url = path + "?break"}).body, HasSubstr("may have executed"));
+    int received = 0;
+    for (const auto& fake : fakes_) received += fake->requests;
+    EXPECT_EQ(received, sent += 2) << path;
+  }
+}
+
+TEST_F(ReverseProxyTest, ResendsAReadOfTheJsonGateway) {
+  StartWith(2);
+  EXPECT_EQ(Call({.method = "POST", .url = "/v3/kv/range?break"}).status, 502);
+  for (const auto& fake : fakes_) EXPECT_GE(fake->requests, 1);
+}
+
+TEST_F(ReverseProxyTest, ResendsAWriteThatAStartingMemberHasRefused) {
+  StartWith(2);
+  EXPECT_EQ(Call({.method = "PUT", .url = "/v2/keys/a?starting"}).status, 502);
+  for (const auto& fake : fakes_) EXPECT_EQ(fake->requests, 1);
 }
 
 TEST_F(ReverseProxyTest, SaysThatNobodyAnswers) {

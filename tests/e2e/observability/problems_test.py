@@ -1,5 +1,6 @@
 """The list of problems in `status`, `doctor`, `endpoint health` and the metrics. src/health/problems_test.cc provokes every code."""
 
+import contextlib
 import json
 import re
 import sys
@@ -86,6 +87,10 @@ def clients_avoid_a_restarted_member_that_cannot_rejoin():
         for _ in range(15):
             fleet.etcdctl("put", "k", "v")
             fleet.tool().run("put", "k", "v")
+        status, body = request(lost.client_port, "POST", "/v3/kv/put", '{"key": "aw=="}')
+        assert (status, json.loads(body)["code"]) == (503, 14)
+        with contextlib.suppress(ConnectionError):
+            raise AssertionError(f"a v2 client gets {request(lost.client_port, 'PUT', '/v2/keys/k')}, and may stay with this member")
 
 
 def a_reinstalled_member_is_unhealthy_until_it_votes():
