@@ -39,6 +39,13 @@ TEST(SpacePolicy, GoesOnWhenTheNewestRevisionHasAllTheHistory) {
   EXPECT_EQ(DecideCompaction(space), std::nullopt);
 }
 
+TEST(SpacePolicy, KeepsTheHistoryWhileTheLiveDataExceedsTheQuota) {
+  Space space{.quota = 1000, .in_use = 3000, .live = 1001, .revision = 100, .has_alarm = true};
+  EXPECT_EQ(DecideCompaction(space), std::nullopt);
+  space.live = 900;
+  EXPECT_TRUE(DecideCompaction(space));
+}
+
 TEST(SpacePolicy, SparesWhatIsHeld) {
   Space space{.quota = 1000, .in_use = 700, .live = 100, .revision = 1001, .held = 100};
   EXPECT_EQ(DecideCompaction(space), 100);
