@@ -3,6 +3,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "archive/format/catalog.h"
 #include "archive/format/condition.h"
 #include "base/status.h"
 #include "config/time_text.h"
@@ -74,9 +75,21 @@ absl::Status RestoreByFlags(const config::Config& config, const Ports& ports, co
   return Restore(options, ports);
 }
 
+/// The flag may be left over from an earlier restore, after which the cluster has archived newer data.
+void WarnOfUnusedArchive(const config::Config& config, const Ports& ports) {
+  if (config.archive.empty() || config.archive == config.restore_from) return;
+  const auto target = ports.open_archive(config.archive, config.archive_key_file, &ports.env);
+  if (!target.ok() || !archive::FindCluster(**target).value_or(std::nullopt)) return;
+  KVORUM_LOG(ports.logger, kWarn,
+             "--archive holds an earlier cluster, whose data may be newer than that of --restore-from. To "
+             "restore that data instead, stop all machines, move their data directories away, and set "
+             "--restore-from to the archive");
+}
+
 }  // namespace
 
 absl::Status RestoreAtStart(const config::Config& config, const Ports& ports, const bootstrap::Place& place) {
+  WarnOfUnusedArchive(config, ports);
   absl::Status status = RestoreByFlags(config, ports, place);
   if (status.ok()) return status;
   constexpr absl::string_view kKeyAdvice =
