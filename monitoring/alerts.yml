@@ -237,7 +237,7 @@ groups:
           docs: the-archive-is-behind
 
       - alert: KvorumProblem
-        expr: kvorum_problem_severity{code=~"flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|v2-open"} >= 2
+        expr: kvorum_problem_severity{code=~"flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|v2-open|files-kept"} >= 2
         for: 1h
         labels: { severity: warning, source: problems }
         annotations:

@@ -175,7 +175,10 @@ absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepar
     record.id = prepared.start.id;
     record.cluster = prepared.start.cluster_id;
     record.history = prepared.start.history;
-    if (is_forced) record.is_forcing = false;
+    if (is_forced) {
+      record.is_forcing = false;
+      record.yielded_to = {};
+    }
     if (!options.join) return;
     record.peer_urls = options.join->self.profile.peer_urls;
     if (prepared.greeting && prepared.greeting->terms) record.token = prepared.greeting->terms->token;

@@ -40,6 +40,22 @@ identity::StoredHistory ReadUse(const std::vector<cluster::Member>& members, Mem
           .has_served = own != members.end() && HasServed(*own)};
 }
 
+absl::StatusOr<bool> HasKeys(backend::Backend& backend) {
+  bool has_keys = false;
+  const auto take_first = [&has_keys](std::string_view, std::string_view) {
+    has_keys = true;
+    return false;
+  };
+  KVORUM_RETURN_IF_ERROR(backend.NewReadView()->Scan(backend::Bucket::kKey, "", "", take_first));
+  return has_keys;
+}
+
+/// A member that bootstraps alone has nobody to agree with.
+identity::HistoryId FirstHistory(const Options& options, size_t initial_members) {
+  if (initial_members == 1 && options.entropy) return {.value = options.entropy() | 1};
+  return {.is_new = true};
+}
+
 }  // namespace
 
 identity::HistoryId HistoryOf(const Salvage& salvage, const std::string& origin) {
@@ -56,9 +72,14 @@ absl::Status IdentifyDirectory(const Options& options, backend::Backend& backend
   KVORUM_RETURN_IF_ERROR(cluster.Load());
   KVORUM_RETURN_IF_ERROR(CheckOwner(options, cluster));
   const raft::MemoryStorage& log = *prepared.start.log;
-  identity::StoredHistory stored =
-      ReadUse(cluster.members(), cluster.local(), log.GetTerm(log.LastIndex()).value_or(raft::Term()));
+  const raft::Term last_term = log.GetTerm(log.LastIndex()).value_or(raft::Term());
+  identity::StoredHistory stored = ReadUse(cluster.members(), cluster.local(), last_term);
+  if (last_term == raft::Term(1)) {
+    KVORUM_ASSIGN_OR_RETURN(stored.has_restored_keys, HasKeys(backend));
+  }
   stored.recorded = prepared.record->Get().history;
+  if (const size_t initial = prepared.start.bootstrap_members.size(); initial > 0 && stored.recorded.empty())
+    stored.recorded = FirstHistory(options, initial);
   stored.replicated = cluster.history();
   stored.origin = prepared.origin;
   stored.is_unused = stored.is_unused && !prepared.is_being_repaired;

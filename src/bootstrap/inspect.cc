@@ -7,6 +7,7 @@
 #include "bootstrap/identify.h"
 #include "bootstrap/record_file.h"
 #include "bootstrap/salvage.h"
+#include "bootstrap/set_aside.h"
 #include "fmt/format.h"
 
 namespace kvorum::bootstrap {
@@ -47,6 +48,27 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
         fmt::format("the data directory {} belongs to a proxy", layout.data_dir));
   }
   return absl::OkStatus();
+}
+
+/// An operator who replaces only `snap` and `wal`, which are all that etcd has, leaves the other files of the
+/// earlier history behind. The identity file is reset last, so that a crash repeats these steps.
+absl::Status ForgetHistoryBeforeRestore(const Options& options, Prepared& prepared) {
+  const Record record = prepared.record->Get();
+  if (!record.peers && !record.history.is_committed()) return absl::OkStatus();
+  const Layout& layout = prepared.layout;
+  KVORUM_ASSIGN_OR_RETURN(const Restorer restorer, FindUnusedRestore(layout, options.wal));
+  if (restorer == Restorer::kNone) return absl::OkStatus();
+  KVORUM_LOG(*options.wal.logger, kInfo, "the data was restored; ignoring the files of the earlier history",
+             {"earlier-history", identity::Describe(record.history)});
+  Env& env = *options.wal.env;
+  if (restorer == Restorer::kEtcd) KVORUM_RETURN_IF_ERROR(SetDatabaseAside(env, layout));
+  if (restorer == Restorer::kEtcd || prepared.origin == record.history.source) {
+    prepared.origin.clear();
+    KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.member_dir + "/origin"));
+  }
+  KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.member_dir + "/moments"));
+  KVORUM_RETURN_IF_ERROR(env.SyncDirectory(layout.member_dir));
+  return prepared.record->Update([](Record& changed) { changed = {}; });
 }
 
 /// A member that has not had --join so far is at home where it is. Its log tells who it is, unless the record
@@ -108,6 +130,7 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   }
   KVORUM_ASSIGN_OR_RETURN(prepared.record, RecordFile::Open(options));
   KVORUM_ASSIGN_OR_RETURN(prepared.origin, ReadOrigin(env, layout.member_dir));
+  KVORUM_RETURN_IF_ERROR(ForgetHistoryBeforeRestore(options, prepared));
   LocalState local{
       .record = prepared.record->Get(), .record_path = prepared.record->path(), .wal_dir = layout.wal_dir};
   KVORUM_ASSIGN_OR_RETURN(local.has_log, wal::Exists(env, layout.wal_dir));

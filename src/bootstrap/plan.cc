@@ -5,11 +5,8 @@
 
 #include "base/planted_bug.h"
 #include "bootstrap/decision.h"
+#include "bootstrap/rivals.h"
 #include "fmt/format.h"
-
-// Two processes must never run under one ID. A data directory that starts at another address has moved,
-// unless the original answers. A copy that starts while the original is down or cut off takes its place: the
-// original is refused later, or one of the two stops when they meet (identity/claims.h).
 
 namespace kvorum::bootstrap {
 namespace {
@@ -38,19 +35,6 @@ Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
   return it.Wait(fmt::format("for a leader of cluster {:x} before joining as a new member: {}",
                              it.record.cluster.value(), why),
                  std::move(advice));
-}
-
-std::optional<Plan> RefuseTwin(const Decision& it) {
-  const Greeting* const twin =
-      it.heard.Find([&it](const Greeting& one) { return it.own.IsDisplacedBy(one); });
-  const std::string& url = twin == nullptr ? it.heard.twin_url : twin->url();
-  if (url.empty() || IsPlanted(PlantedBug::kCloneTrusted)) return std::nullopt;
-  return it.Do(Action::kRefuse,
-               fmt::format("member {:x} is already running at {}: either one data directory is a clone of "
-                           "the other, or both machines were first started with the same flags",
-                           it.record.id.value(), url),
-               "Either machine may have the newer data. Keep the one that you need, and move the other's "
-               "data directory away");
 }
 
 /// A copy of a machine that advertises the original's address can reach the cluster, and would take the
@@ -118,7 +102,7 @@ std::optional<Plan> Return(Decision& it) {
   const Standing standing = it.WorstStanding();
   if (standing >= Standing::kReplaced) it.record.stage = Stage::kRemoved;
   if (it.HasRun()) it.record.stage = std::max(it.record.stage, Stage::kMember);
-  if (std::optional<Plan> refusal = RefuseTwin(it)) return refusal;
+  if (std::optional<Plan> refusal = CheckRivals(it)) return refusal;
   if (standing == Standing::kRemoved)
     return IsPlanted(PlantedBug::kRemovedReturns) ? it.Leave("") : it.Do(Action::kStayOut);
   if (std::optional<Plan> wait = AwaitOwnAddress(it)) return wait;
@@ -137,44 +121,9 @@ std::optional<Plan> Return(Decision& it) {
   return it.local.has_log ? HoldBackOnlyVoter(it) : std::nullopt;
 }
 
-/// A running member whose cluster could go on without this one.
-const Greeting* FindRival(const Decision& it) {
-  const auto runs = [&it](MemberId id) {
-    return it.heard.Find([&](const Greeting& one) {
-      return one.id == id && one.cluster == it.own.cluster && one.stage == Greeting::Stage::kRunning;
-    });
-  };
-  return it.heard.Find([&](const Greeting& one) {
-    const auto voters = static_cast<size_t>(std::ranges::count_if(one.members, &cluster::Member::votes));
-    const auto running =
-        static_cast<size_t>(std::ranges::count_if(one.members, [&](const cluster::Member& member) {
-          return member.votes() && runs(member.id) != nullptr;
-        }));
-    return one.cluster == it.own.cluster &&
-           (one.leader == one.id || running >= health::ClusterHealth::Majority(voters));
-  });
-}
-
 /// The operator's word counts, and the bounds of a repair belong to the cluster that is left behind.
 Plan Force(Decision& it) {
   const Repair& repair = it.record.repair;
-  if (std::optional<Plan> refusal = RefuseTwin(it)) return *std::move(refusal);
-  if (const Greeting* const rival = FindRival(it)) {
-    return it.Do(
-        Action::kRefuse,
-        fmt::format(
-            "--force-new-cluster would cause split brain: {} is running, and its cluster still has quorum",
-            rival->url()),
-        "Start without --force-new-cluster, or stop the other members first");
-  }
-  if (const Greeting* const newer = WhoHasRemovedIt(it)) {
-    return it.Do(
-        Action::kRefuse,
-        fmt::format(
-            "--force-new-cluster would discard newer data: {} has recorded the removal of this member",
-            newer->url()),
-        "Use --force-new-cluster on that member instead, or stop that member first");
-  }
   if (repair.is_guess) {
     return it.Do(
         Action::kRefuse,
@@ -194,6 +143,15 @@ Plan Force(Decision& it) {
     return it.Do(Action::kRefuse,
                  "--force-new-cluster needs an existing member's data, but this data directory has no WAL",
                  "Use another member");
+  if (std::optional<Plan> refusal = CheckRivals(it)) return *std::move(refusal);
+  if (const Greeting* const newer = WhoHasRemovedIt(it)) {
+    return it.Do(
+        Action::kRefuse,
+        fmt::format(
+            "--force-new-cluster would discard newer data: {} has recorded the removal of this member",
+            newer->url()),
+        "Use --force-new-cluster on that member instead, or stop that member first");
+  }
   it.record.repair = {};
   return it.Do(Action::kForce);
 }
@@ -298,6 +256,16 @@ Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& he
   return own;
 }
 
+std::string DescribeYielding(MemberId leader) {
+  return fmt::format(
+      "history conflict: this member has run as a cluster of one, but member {:x} leads a cluster with the "
+      "same ID that includes this member. This member does not serve, and keeps its files. To rejoin that "
+      "cluster, move the data directory away, and start with --initial-cluster-state=existing and all "
+      "members in --initial-cluster. To continue with this member's data instead, stop the other members, "
+      "and start once with --force-new-cluster",
+      leader.value());
+}
+
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
   Decision it{.local = local,
               .flags = flags,
@@ -324,11 +292,13 @@ Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
   if (flags.force_new_cluster && !record.owes_restore &&
       (flags.uses_join || local.has_log || record.repair.stage != Repair::Stage::kNone))
     return Force(it);
+  if (record.yielded_to != MemberId(0) && local.has_log)
+    return it.Do(Action::kRefuse, DescribeYielding(record.yielded_to));
   if (flags.uses_join && record.id != MemberId(0)) {
     if (std::optional<Plan> plan = record.stage == Stage::kEmpty ? FindPlace(it) : Return(it))
       return *std::move(plan);
   }
-  if (std::optional<Plan> refusal = flags.uses_join ? std::nullopt : RefuseTwin(it))
+  if (std::optional<Plan> refusal = flags.uses_join ? std::nullopt : CheckRivals(it))
     return *std::move(refusal);
   if (record.stage == Stage::kRemoved && local.has_log) return it.Do(Action::kStayOut);
   if (record.repair.stage == Repair::Stage::kRefilling) return it.Do(Action::kRefill);

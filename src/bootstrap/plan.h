@@ -46,6 +46,7 @@ struct JoinList {
 struct Flags {
   bool force_new_cluster = false;
   bool uses_join = false;
+  std::vector<std::string> peer_urls{};  ///< --initial-advertise-peer-urls
   // With --join.
   member::Greeting self{};  ///< the part that does not come from the record
   JoinList list{};
@@ -64,8 +65,11 @@ struct Heard {
   std::vector<member::Greeting> calls{};  ///< of members, since the process began
   /// It has been answering for so long that members which the list does not name would have called.
   bool has_listened = true;
-  /// Without --join: the peer URL at which another process runs as this member; empty if there is none.
-  std::string twin_url{};
+  /// The process has waited for so long that machines which were started at the same time would run.
+  bool has_waited_long = true;
+  /// What was found at the addresses of WhomToProbe (rivals.h), which need not know the join handshake. A
+  /// process that is starting gives no ID, and is listed under the ID that the identity file has for it.
+  std::vector<member::Greeting> probed{};
   /// Asked only before a founding. May be null.
   std::function<absl::StatusOr<std::optional<ClusterId>>()> find_archived = nullptr;
 
@@ -100,6 +104,8 @@ struct Plan {
 /// Those who have not been greeted yet, as far as they are known by now.
 std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard);
 member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
+/// Why a member with Record::yielded_to does not serve, and what an operator can do.
+std::string DescribeYielding(MemberId leader);
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard);
 
 }  // namespace kvorum::bootstrap

@@ -61,6 +61,8 @@ struct Repair {
   /// It was found before the last repair was done, so the files that were set aside then are the better ones.
   bool interrupts = false;
   bool is_guess = false;  ///< the record was damaged, so nobody knows whether a repair was under way
+  /// The files pass their own checks, and have only lost a hash comparison.
+  bool is_mismatch = false;
 
   // From kDecided on: see recovery.h.
   raft::Term term{};
@@ -100,6 +102,9 @@ struct Record {
   /// The index of the last database that came from another member, until the rest have confirmed it
   /// (repair/verdicts.h).
   uint64_t copied_at = 0;
+  /// The leader that this member has yielded to (identity::YieldsTo); 0 if there is none.
+  MemberId yielded_to{};
+  health::RevisionAges revision_ages{};
 
   /// It is empty, and has met a cluster at an address of --join or was its member. It joins no other cluster.
   bool waits_for_cluster() const {

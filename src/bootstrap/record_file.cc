@@ -96,6 +96,7 @@ void Encode(const Repair& repair, kvorumpb::RecordedRepair& out) {
   out.set_reason(repair.last.reason);
   out.set_interrupts(repair.interrupts);
   out.set_is_guess(repair.is_guess);
+  out.set_is_mismatch(repair.is_mismatch);
   out.set_term(repair.term.value());
   out.set_min_log_end_term(repair.min_log_end.term.value());
   out.set_min_log_end_index(repair.min_log_end.index.value());
@@ -119,6 +120,7 @@ std::optional<Repair> Decode(const kvorumpb::RecordedRepair& in) {
                .reason = in.reason()},
       .interrupts = in.interrupts(),
       .is_guess = in.is_guess(),
+      .is_mismatch = in.is_mismatch(),
       .term = raft::Term(in.term()),
       .min_log_end = {.term = raft::Term(in.min_log_end_term()),
                       .index = raft::Index(in.min_log_end_index())},
@@ -159,6 +161,12 @@ std::string EncodeRecord(const Record& record) {
   if (record.peers) Encode(*record.peers, *out.mutable_peers());
   if (record.repair != Repair()) Encode(record.repair, *out.mutable_repair());
   out.set_copied_at(record.copied_at);
+  out.set_yielded_to(record.yielded_to.value());
+  for (const health::RevisionAge& one : record.revision_ages) {
+    kvorumpb::Record::RevisionAge& added = *out.add_revision_ages();
+    added.set_revision(one.revision);
+    added.set_nanoseconds(one.age.count());
+  }
   return Seal(out.SerializeAsString());
 }
 
@@ -179,7 +187,10 @@ std::optional<Record> DecodeRecord(std::string_view content) {
                 .proposal = ClusterId(in->proposal()),
                 .owes_restore = in->owes_restore(),
                 .repair = *repair,
-                .copied_at = in->copied_at()};
+                .copied_at = in->copied_at(),
+                .yielded_to = MemberId(in->yielded_to())};
+  for (const kvorumpb::Record::RevisionAge& one : in->revision_ages())
+    record.revision_ages.push_back({one.revision(), std::chrono::nanoseconds(one.nanoseconds())});
   if (in->has_peers()) record.peers = Decode(in->peers());
   for (const std::string& json : in->first_members()) {
     record.first_members.push_back(cluster::MemberFromJson(json).value_or(cluster::Member()));

@@ -72,6 +72,7 @@ class Repairer {
     switch (JudgeSecondLook(repair_, state, has_waited)) {
       case SecondLook::kRepair:
         if (state != FileState::kAbsent && state != FileState::kDamaged) return true;
+        repair_.is_mismatch = false;
         if (std::exchange(repair_.evidence, Evidence::kInFiles) == Evidence::kReported)
           KVORUM_RETURN_IF_ERROR(Save());
         return true;
@@ -112,6 +113,7 @@ class Repairer {
     if (!verdict->keeps_files) {
       if (!repair_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
       repair_.erases = options_.free_bytes && !HasRoomForBoth(MeasureRoom(), *health);
+      if (repair_.is_mismatch) KVORUM_RETURN_IF_ERROR(AwaitRoomForIntactFiles(own));
       if (repair_.erases && !IsCopyProved(*health))
         return Wait(own,
                     "the disk has no room for both the old and the new files, and no other member has "
@@ -145,7 +147,25 @@ class Repairer {
     });
   }
 
+  /// Only an operator discards intact data.
+  absl::Status AwaitRoomForIntactFiles(const std::optional<OwnLog>& own) const {
+    absl::Status room = AwaitRemovalOfMismatchedFiles(env_, layout_);
+    if (room.ok() && repair_.erases) {
+      room = WaitingError(
+          "for disk space: this member's files are intact, and the disk has no room to keep them during the "
+          "resync. Free disk space, or stop the member, move its data directory away, and start the member "
+          "with --initial-cluster-state=existing");
+    }
+    if (!room.ok()) ReportWaiting(own);
+    return room;
+  }
+
   absl::Status Wait(const std::optional<OwnLog>& own, absl::string_view why) const {
+    ReportWaiting(own);
+    return WaitingError(absl::StrCat("for other members before starting the repair: ", why));
+  }
+
+  void ReportWaiting(const std::optional<OwnLog>& own) const {
     const Bounds bounds = own.value_or(OwnLog()).bounds;
     const health::LogReach reach{.last_term = bounds.min_log_end.term.value(),
                                  .last_index = bounds.min_log_end.index.value(),
@@ -158,7 +178,6 @@ class Repairer {
                            .id = known_.id,
                            .history = known_.history});
     }
-    return WaitingError(absl::StrCat("for other members before starting the repair: ", why));
   }
 
   /// Finds out who the member and its peers are, and what its log says.
@@ -277,8 +296,8 @@ class Repairer {
   }
 
   absl::Status MakeRoom() {
-    KVORUM_RETURN_IF_ERROR(
-        SetAside(env_, layout_, repair_.interrupts ? OldFiles::kRemoved : OldFiles::kKept));
+    const OldFiles kept = repair_.is_mismatch ? OldFiles::kMismatched : OldFiles::kKept;
+    KVORUM_RETURN_IF_ERROR(SetAside(env_, layout_, repair_.interrupts ? OldFiles::kRemoved : kept));
     if (!repair_.erases) return absl::OkStatus();
     KVORUM_LOG(*options_.wal.logger, kWarn,
                "deleting the old data files, because the disk has no room to keep them during the repair");
@@ -332,7 +351,10 @@ absl::Status NoteDamage(const Options& options, RecordFile& record, Repair::Caus
   return record.Update([&](Record& changed) {
     Repair& repair = changed.repair;
     if (repair.stage == Stage::kFound && !replication::IsForgotten(damage)) return;
-    if (repair.stage != Stage::kFound) repair.interrupts = repair.is_under_way();
+    if (repair.stage != Stage::kFound) {
+      repair.interrupts = repair.is_under_way();
+      repair.is_mismatch = !repair.interrupts && HasTag(damage, StatusTag::kMismatch);
+    }
     repair.stage = Stage::kFound;
     repair.cause = cause;
     repair.evidence = EvidenceOf(damage);
@@ -343,6 +365,14 @@ absl::Status NoteDamage(const Options& options, RecordFile& record, Repair::Caus
 
 absl::Status AdvanceRepair(const Options& options, RecordFile& record, ClusterMap others, bool has_waited) {
   return Repairer(options, &record, std::move(others)).Run(has_waited);
+}
+
+absl::Status AwaitRemovalOfMismatchedFiles(Env& env, const Layout& layout) {
+  KVORUM_ASSIGN_OR_RETURN(const bool has_files, HasMismatchedFiles(env, layout));
+  if (!has_files) return absl::OkStatus();
+  return WaitingError(
+      "for an operator, because the files of an earlier hash mismatch are still there. Move the directories "
+      "damaged/mismatch out of the directories backend, snap and wal");
 }
 
 absl::Status WaitingError(std::string_view what) {

@@ -18,6 +18,9 @@ absl::Status NoteDamage(const Options& options, RecordFile& record, Repair::Caus
 /// IsWaiting; FailedPrecondition if the member cannot be repaired, with what the operator can do.
 absl::Status AdvanceRepair(const Options& options, RecordFile& record, ClusterMap others, bool has_waited);
 
+/// A member keeps one set of OldFiles::kMismatched. Errors: one for which IsWaiting, while that set exists.
+absl::Status AwaitRemovalOfMismatchedFiles(Env& env, const Layout& layout);
+
 /// The start may be possible later. The text is "waiting " and `what`.
 absl::Status WaitingError(std::string_view what);
 bool IsWaiting(const absl::Status& status);

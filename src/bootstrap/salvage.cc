@@ -91,4 +91,27 @@ Salvage ReadSalvage(const Layout& layout, const wal::Options& options) {
   return salvage;
 }
 
+absl::StatusOr<Restorer> FindUnusedRestore(const Layout& layout, const wal::Options& options) {
+  absl::StatusOr<std::vector<std::string>> names = options.env->ListDirectory(layout.snap_dir);
+  if (absl::IsNotFound(names.status())) return Restorer::kNone;
+  if (!names.ok()) return names.status();
+  if (std::ranges::count(*names, snap::kEtcdDatabaseName) > 0) {
+    // etcd's tools write a WAL that ends in term 1, which has no leader.
+    const auto log = ReadDatabaseAndLog(layout, options).log;
+    return log && log->first == raft::Term(1) ? Restorer::kEtcd : Restorer::kNone;
+  }
+  // Kvorum's tools write one snapshot file, at which the WAL ends.
+  const auto none_has_served = [](const std::vector<cluster::Member>& members) {
+    return !members.empty() &&
+           std::ranges::all_of(members, [](const cluster::Member& one) { return one.client_urls.empty(); });
+  };
+  std::erase_if(*names, [](const std::string& name) { return !name.ends_with(".snap"); });
+  if (names->size() != 1 || !none_has_served(MembersInSnapshots(layout, *options.env)) ||
+      !none_has_served(ReadDatabase(layout, *options.env).members))
+    return Restorer::kNone;
+  const auto log = ReadDatabaseAndLog(layout, options).log;
+  return log && snap::FileName(log->first, log->second.index) == names->front() ? Restorer::kKvorum
+                                                                                : Restorer::kNone;
+}
+
 }  // namespace kvorum::bootstrap

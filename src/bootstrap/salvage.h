@@ -23,4 +23,9 @@ struct Salvage {
 
 Salvage ReadSalvage(const Layout& layout, const wal::Options& options);
 
+enum class Restorer : uint8_t { kNone, kEtcd, kKvorum };
+/// Whose tool has restored the WAL and the database, provided that no member has used them since. Errors: of
+/// listing the snapshot directory.
+absl::StatusOr<Restorer> FindUnusedRestore(const Layout& layout, const wal::Options& options);
+
 }  // namespace kvorum::bootstrap

@@ -1,5 +1,6 @@
 #include "bootstrap/set_aside.h"
 
+#include <algorithm>
 #include <array>
 
 #include "backend/backend_format.h"
@@ -18,6 +19,7 @@ struct Directory {
   bool (*is_own)(std::string_view name);
 
   Directory Aside() const { return {fmt::format("{}/{}", path, kDamagedDirectory), is_own}; }
+  std::string MismatchPath() const { return Aside().path + "/mismatch"; }
 };
 
 std::array<Directory, 3> Directories(const Layout& layout) {
@@ -45,11 +47,28 @@ absl::Status Empty(Env& env, const Directory& directory, const std::string& dest
 
 absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files) {
   for (const Directory& directory : Directories(layout)) {
-    const std::string aside = directory.Aside().path;
+    const std::string aside =
+        old_files == OldFiles::kMismatched ? directory.MismatchPath() : directory.Aside().path;
     KVORUM_RETURN_IF_ERROR(env.CreateDirectories(aside));
-    KVORUM_RETURN_IF_ERROR(Empty(env, directory, old_files == OldFiles::kKept ? aside : ""));
+    KVORUM_RETURN_IF_ERROR(Empty(env, directory, old_files == OldFiles::kRemoved ? "" : aside));
   }
   return absl::OkStatus();
+}
+
+absl::Status SetDatabaseAside(Env& env, const Layout& layout) {
+  const Directory directory = Directories(layout).front();
+  KVORUM_RETURN_IF_ERROR(env.CreateDirectories(directory.Aside().path));
+  return Empty(env, directory, directory.Aside().path);
+}
+
+absl::StatusOr<bool> HasMismatchedFiles(Env& env, const Layout& layout) {
+  for (const Directory& directory : Directories(layout)) {
+    const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(directory.MismatchPath());
+    if (absl::IsNotFound(names.status())) continue;
+    KVORUM_RETURN_IF_ERROR(names.status());
+    if (std::ranges::any_of(*names, directory.is_own)) return true;
+  }
+  return false;
 }
 
 absl::StatusOr<bool> HasAside(Env& env, const Layout& layout) {

@@ -9,11 +9,18 @@ namespace kvorum::bootstrap {
 // A member that begins again keeps its old database, snapshots and log for a look, in kDamagedDirectory of
 // each. These steps can be repeated after a crash.
 
-enum class OldFiles : uint8_t { kKept, kRemoved };
+enum class OldFiles : uint8_t {
+  kKept,  ///< until the next repair
+  kRemoved,
+  kMismatched,  ///< intact, but outvoted in a hash comparison: kept until an operator removes them
+};
 /// Empties the three directories, but for what was set aside before.
 absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files);
+absl::Status SetDatabaseAside(Env& env, const Layout& layout);
+/// Leaves OldFiles::kMismatched alone.
 absl::Status RemoveAside(Env& env, const Layout& layout);
 absl::StatusOr<bool> HasAside(Env& env, const Layout& layout);
+absl::StatusOr<bool> HasMismatchedFiles(Env& env, const Layout& layout);
 
 // These remove only files with Kvorum's names, and keep the directories, which may be mount points.
 absl::Status RemoveLog(Env& env, const Layout& layout);

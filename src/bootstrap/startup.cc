@@ -9,9 +9,9 @@
 #include "bootstrap/execute.h"
 #include "bootstrap/greetings.h"
 #include "bootstrap/inspect.h"
+#include "bootstrap/probe.h"
 #include "bootstrap/record_file.h"
 #include "bootstrap/repair.h"
-#include "bootstrap/repair_plan.h"
 #include "bootstrap/set_aside.h"
 
 namespace kvorum::bootstrap {
@@ -19,16 +19,23 @@ namespace {
 
 using Action = Plan::Action;
 
+/// See Heard::has_waited_long.
+constexpr int kLongWaitTimeouts = 30;
+/// TCP repeats a lost connection request after this time.
+constexpr std::chrono::nanoseconds kConnectRetry = std::chrono::seconds(1);
+
 /// Inspect, decide and execute, once.
 class Step {
  public:
   /// `has_noted_damage` lasts over steps: damage that a repair does not find would be noted without end.
-  Step(const Options& options, bool has_waited, bool* has_noted_damage)
+  Step(const Options& options, std::chrono::nanoseconds waited, bool* has_noted_damage)
       : options_(options),
         has_noted_damage_(*has_noted_damage),
         join_(options.join ? &*options.join : nullptr),
-        flags_{.force_new_cluster = options.force_new_cluster, .uses_join = join_ != nullptr},
-        heard_{.has_listened = has_waited} {}
+        flags_{.force_new_cluster = options.force_new_cluster,
+               .uses_join = join_ != nullptr,
+               .peer_urls = options.advertise_peer_urls},
+        waited_(waited) {}
 
   /// Nothing if another one is to follow at once.
   absl::StatusOr<std::optional<Prepared>> Take() {
@@ -37,7 +44,10 @@ class Step {
       return prepared_.record != nullptr && prepared_.record->Get().peers ? OnDamage(local.status())
                                                                           : local.status();
     local_ = *std::move(local);
-    join_ != nullptr ? Greet() : LookForTwin();
+    heard_.has_listened = waited_ > ListeningTime();
+    heard_.has_waited_long = waited_ > kLongWaitTimeouts * options_.election_timeout;
+    if (join_ != nullptr) Greet();
+    heard_.probed = Probe(options_, local_.record, WhomToProbe(local_, flags_));
     const Plan plan = Decide(local_, flags_, heard_);
     KVORUM_RETURN_IF_ERROR(Save(plan));
     const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
@@ -86,6 +96,13 @@ class Step {
   }
 
  private:
+  /// Members call a missing machine once per election timeout.
+  std::chrono::nanoseconds ListeningTime() const {
+    const std::chrono::nanoseconds timeout = options_.election_timeout;
+    const bool may_bootstrap = join_ != nullptr && local_.record.stage == Record::Stage::kEmpty;
+    return timeout + (may_bootstrap ? std::max(timeout, kConnectRetry) : timeout);
+  }
+
   absl::StatusOr<std::optional<Prepared>> OnDamage(const absl::Status& error) {
     if (!CallsForRepair(error) || options_.force_new_cluster || std::exchange(has_noted_damage_, true))
       return error;
@@ -146,20 +163,6 @@ class Step {
     heard_.calls = join_->greetings->calls();
   }
 
-  /// Without --join, a member that starts at another address asks at its old one. A forced start does not,
-  /// because it begins a new history, and is etcd's way to read a copy beside a running cluster.
-  void LookForTwin() {
-    const Record& record = local_.record;
-    const std::vector<std::string> urls = record.peers.value_or(Peers()).own_urls;
-    if (urls.empty() || std::ranges::is_permutation(urls, options_.advertise_peer_urls) || !local_.has_log ||
-        options_.force_new_cluster || options_.calls == nullptr)
-      return;
-    const auto answers = std::make_shared<Answers<health::Report>>(1, options_);
-    options_.calls->Report(urls, options_.wal.clock->Now() + options_.ask_timeout,
-                           answers->Taker(0, answers));
-    if (IsTwin(record, answers->All().front())) heard_.twin_url = urls.front();
-  }
-
   member::Greeting Publish() {
     member::Greeting own = GreetingOf(local_, flags_, heard_);
     prepared_.greeting = own;
@@ -170,11 +173,16 @@ class Step {
   absl::Status Save(const Plan& plan) {
     Env& env = *options_.wal.env;
     const Record before = prepared_.record->Get();
-    if (plan.record.stage == Record::Stage::kLeaving && before.stage != Record::Stage::kLeaving)
+    const bool is_mismatch = before.repair.is_mismatch && before.repair.stage <= Repair::Stage::kDecided;
+    if (plan.record.stage == Record::Stage::kLeaving && before.stage != Record::Stage::kLeaving) {
+      if (is_mismatch && before.repair.stage == Repair::Stage::kFound)
+        KVORUM_RETURN_IF_ERROR(AwaitRemovalOfMismatchedFiles(env, prepared_.layout));
       KVORUM_RETURN_IF_ERROR(RemoveAside(env, prepared_.layout));
+    }
     if (plan.action == Action::kRenew && before.stage == Record::Stage::kLeaving &&
         (local_.has_log || local_.has_database))
-      KVORUM_RETURN_IF_ERROR(SetAside(env, prepared_.layout, OldFiles::kKept));
+      KVORUM_RETURN_IF_ERROR(
+          SetAside(env, prepared_.layout, is_mismatch ? OldFiles::kMismatched : OldFiles::kKept));
     if (plan.record != before)
       KVORUM_RETURN_IF_ERROR(prepared_.record->Update([&plan](Record& record) { record = plan.record; }));
     local_.record = plan.record;
@@ -196,6 +204,7 @@ class Step {
   bool& has_noted_damage_;
   const JoinOptions* const join_;
   Flags flags_;
+  const std::chrono::nanoseconds waited_;
   Heard heard_;
   LocalState local_;
   Prepared prepared_;
@@ -208,8 +217,7 @@ absl::StatusOr<Prepared> Start(const Options& options, Rest rest) {
   const MonotonicTime began = options.wal.clock->Now();
   for (bool has_noted_damage = false;;) {
     const std::chrono::nanoseconds waited = options.wal.clock->Now() - began;
-    absl::StatusOr<std::optional<Prepared>> taken =
-        Step(options, waited > 2 * timeout, &has_noted_damage).Take();
+    absl::StatusOr<std::optional<Prepared>> taken = Step(options, waited, &has_noted_damage).Take();
     if (taken.ok()) {
       if (std::optional<Prepared>& prepared = *taken) return *std::move(prepared);
       continue;

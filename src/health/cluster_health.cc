@@ -142,17 +142,6 @@ std::vector<std::string> ClusterHealth::ZonesAtRisk() const {
   return at_risk;
 }
 
-WallTime ClusterHealth::QuorumClock() const {
-  WallTime reached{};
-  for (const MemberHealth& one : members) {
-    const auto has_reached = [&one](const MemberHealth& other) {
-      return other.report && other.report->clock >= one.report->clock;
-    };
-    if (one.report && IsQuorum(has_reached)) reached = std::max(reached, one.report->clock);
-  }
-  return reached;
-}
-
 uint64_t ClusterHealth::EntriesBehind(const MemberHealth& member) const {
   uint64_t committed = member.report->applied_index;
   for (const MemberHealth& other : members) {

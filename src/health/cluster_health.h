@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "cluster/cluster.h"
+#include "health/revision_ages.h"
 #include "health/vitals.h"
 #include "identity/history_id.h"
 #include "settings/settings.h"
@@ -152,6 +153,7 @@ struct Report {
   WallTime clock{};  ///< when the report was made, to the second; 0 from releases up to 0.3
   std::optional<Vitals> vitals{};
   bool makes_room = false;  ///< only from the leader: its compactions can keep the database within the quota
+  RevisionAges revision_ages{};  ///< only with a retention by age
 
   bool IsOfHistory(const identity::HistoryId& id) const { return !history || identity::Match(*history, id); }
   /// Room for a second database, whose file can be twice the size of the bytes in use.
@@ -277,9 +279,6 @@ struct ClusterHealth {
   std::vector<std::string> ZonesAtRisk() const;
   /// Whether the cluster would tolerate as many failures with one voter fewer.
   bool HasUselessVoter() const { return voters() > 0 && voters() % 2 == 0; }
-
-  /// A time that the clocks of a quorum have reached, so one fast clock cannot advance it. 0 if unknown.
-  WallTime QuorumClock() const;
 
   /// The number of entries that some member knows to be committed and `member` has not applied.
   /// REQUIRES: `member` has a report

@@ -196,14 +196,5 @@ TEST(ClusterHealth, FollowersThatCannotReachEachOtherNeedTheirLeader) {
   EXPECT_EQ(DetailOf(health, health.members[1]), "cannot reach m3");
 }
 
-TEST(ClusterHealth, OneFastClockDoesNotAdvanceTheQuorumsClock) {
-  ClusterHealth health = testing::Picture("VVVL");
-  const WallTime now(std::chrono::hours(1000));
-  health.members[0].report->clock = health.members[3].report->clock = now + std::chrono::hours(8);
-  EXPECT_EQ(health.QuorumClock(), WallTime());
-  health.members[1].report->clock = now;
-  EXPECT_EQ(health.QuorumClock(), now);
-}
-
 }  // namespace
 }  // namespace kvorum::health

@@ -40,6 +40,7 @@ ClusterHealth HealthPoller::Current() const {
   for (const auto& [topic, text] : activities_) {
     if (health.local.leading_for && !text.empty()) own.activities.push_back(text);
   }
+  own.revision_ages = revision_ages_;
   own.conflicts = conflicts_;
   own.disks = disks_;
   own.vitals = vitals_;
@@ -167,6 +168,11 @@ void HealthPoller::Look(absl::AnyInvocable<void(ClusterHealth)> done) {
 void HealthPoller::SetActivity(Topic topic, std::string text) {
   absl::MutexLock lock(&mutex_);
   activities_[topic] = std::move(text);
+}
+
+void HealthPoller::SetRevisionAges(RevisionAges ages) {
+  absl::MutexLock lock(&mutex_);
+  revision_ages_ = std::move(ages);
 }
 
 void HealthPoller::SetConflicts(std::vector<std::string> conflicts) {

@@ -60,6 +60,7 @@ class HealthPoller {
   /// Sets one of Report::activities, which are reported while this member leads. An empty text clears it.
   enum class Topic : uint8_t { kMembers, kSpace };
   void SetActivity(Topic topic, std::string text);
+  void SetRevisionAges(RevisionAges ages);
   void SetConflicts(std::vector<std::string> conflicts);
   void SetDisks(const Disks& disks);
   void SetVitals(Vitals vitals);
@@ -107,6 +108,7 @@ class HealthPoller {
   uint64_t changed_at_ ABSL_GUARDED_BY(mutex_) = 0;  // the last poll before the last OnChange
   std::map<MemberId, Note> notes_ ABSL_GUARDED_BY(mutex_);
   std::map<Topic, std::string> activities_ ABSL_GUARDED_BY(mutex_);
+  RevisionAges revision_ages_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> conflicts_ ABSL_GUARDED_BY(mutex_);
   Disks disks_ ABSL_GUARDED_BY(mutex_);
   std::optional<Vitals> vitals_ ABSL_GUARDED_BY(mutex_);

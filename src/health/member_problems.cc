@@ -128,6 +128,12 @@ class MemberProblems {
           fmt::format("{} has a corrupt file, and cannot repair itself yet", name_),
           "Do not restart the member. The server log says what the repair is waiting for.");
     }
+    if (report.vitals && report.vitals->keeps_mismatched_files) {
+      Add(Code::kFilesKept, Severity::kWarning,
+          fmt::format("{} has resynced after a hash mismatch, and keeps its earlier, intact files", name_),
+          "Check that the cluster has the data that you expect. Then delete the directories damaged/mismatch "
+          "in the member's directories backend, snap and wal.");
+    }
     if (report.repair.count > 0) {
       Add(Code::kMemberRepaired, Severity::kNote,
           fmt::format("{} has repaired corrupt or lost data (repairs: {})", name_, report.repair.count),

@@ -66,6 +66,7 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_open_files(vitals.open_files);
   encoded.set_max_files(vitals.max_files);
   encoded.set_awaits_repair(vitals.awaits_repair);
+  encoded.set_keeps_mismatched_files(vitals.keeps_mismatched_files);
   encoded.set_is_v2_open(vitals.is_v2_open);
   encoded.set_compresses(vitals.compresses);
   encoded.set_is_archive_failing(vitals.is_archive_failing);
@@ -85,6 +86,7 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .open_files = encoded.open_files(),
                 .max_files = encoded.max_files(),
                 .awaits_repair = encoded.awaits_repair(),
+                .keeps_mismatched_files = encoded.keeps_mismatched_files(),
                 .is_v2_open = encoded.is_v2_open(),
                 .compresses = encoded.compresses(),
                 .is_archive_failing = encoded.is_archive_failing(),
@@ -224,6 +226,11 @@ kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
   if (report.vitals) Encode(*report.vitals, *encoded.mutable_vitals());
   encoded.set_clock_unix_seconds(UnixSeconds(report.clock));
   encoded.set_makes_room(report.makes_room);
+  for (const RevisionAge& one : report.revision_ages) {
+    kvorumpb::RevisionAge& added = *encoded.add_revision_ages();
+    added.set_revision(one.revision);
+    added.set_nanoseconds(one.age.count());
+  }
   if (report.repair.count == 0) return encoded;
   kvorumpb::Repair& repair = *encoded.mutable_repair();
   repair.set_count(report.repair.count);
@@ -245,6 +252,9 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
   for (const uint64_t id : encoded.unreached()) unreached.emplace_back(id);
   std::vector<Digest> digests;
   for (const kvorumpb::Digest& one : encoded.digests()) digests.push_back({one.index(), one.hash()});
+  RevisionAges revision_ages;
+  for (const kvorumpb::RevisionAge& one : encoded.revision_ages())
+    revision_ages.push_back({one.revision(), std::chrono::nanoseconds(one.nanoseconds())});
   const int64_t history_from = encoded.history_from_unix_seconds();
   return {.leader = MemberId(encoded.leader()),
           .term = encoded.term(),
@@ -280,7 +290,8 @@ Report DecodeReport(const kvorumpb::MemberReport& encoded) {
           .settings = settings::Decode(encoded.settings()).value_or(settings::Settings()),
           .clock = TimeOf(encoded.clock_unix_seconds()),
           .vitals = encoded.has_vitals() ? std::optional(Decode(encoded.vitals())) : std::nullopt,
-          .makes_room = encoded.makes_room()};
+          .makes_room = encoded.makes_room(),
+          .revision_ages = std::move(revision_ages)};
 }
 
 kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {

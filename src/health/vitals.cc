@@ -12,6 +12,7 @@ constexpr std::string_view kRefused = "kvorum_requests_refused_total";
 constexpr std::string_view kOpenFiles = "process_open_fds";
 constexpr std::string_view kMaxFiles = "process_max_fds";
 constexpr std::string_view kAwaitsRepair = "kvorum_server_awaits_repair";
+constexpr std::string_view kKeepsFiles = "kvorum_server_keeps_mismatched_files";
 constexpr std::string_view kV2Open = "kvorum_v2_open";
 constexpr std::string_view kCompresses = "kvorum_database_compresses";
 constexpr std::string_view kArchiveFailing = "kvorum_archive_failing";
@@ -19,7 +20,7 @@ constexpr std::string_view kArchiveLag = "kvorum_archive_lag_seconds";
 constexpr std::string_view kExpiry = "kvorum_certificate_expiry_timestamp_seconds";
 constexpr std::string_view kAll[] = {kSyncs,          kCommits,      kRefused, kOpenFiles,
                                      kMaxFiles,       kAwaitsRepair, kV2Open,  kCompresses,
-                                     kArchiveFailing, kArchiveLag,   kExpiry};
+                                     kArchiveFailing, kArchiveLag,   kExpiry,  kKeepsFiles};
 
 // With fewer observations, a single slow one would decide.
 constexpr double kEnoughForMean = 5;
@@ -44,6 +45,7 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
                 .open_files = now.Sum(kOpenFiles),
                 .max_files = now.Sum(kMaxFiles),
                 .awaits_repair = now.Sum(kAwaitsRepair) > 0,
+                .keeps_mismatched_files = now.Sum(kKeepsFiles) > 0,
                 .is_v2_open = now.Sum(kV2Open) > 0,
                 .compresses = now.Sum(kCompresses) > 0,
                 .is_archive_failing = now.Sum(kArchiveFailing) > 0,

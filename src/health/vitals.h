@@ -31,6 +31,7 @@ struct Vitals {
   double open_files = 0;
   double max_files = 0;
   bool awaits_repair = false;
+  bool keeps_mismatched_files = false;
   bool is_v2_open = false;
   bool compresses = false;
   bool is_archive_failing = false;

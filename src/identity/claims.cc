@@ -25,4 +25,10 @@ Reaction Judge(Claim claim, const Position& position) {
   return Reaction::kReport;
 }
 
+bool YieldsTo(const HistoryId& own, const HistoryId& leader) {
+  // A forced start is the operator's decision, and a drill on a copy must not stop the original.
+  const bool leads_copy = own.is_committed() && leader.parent == own.value;
+  return !own.is_forced() && !leads_copy;
+}
+
 }  // namespace kvorum::identity

@@ -2,6 +2,8 @@
 
 #include <cstdint>
 
+#include "identity/history_id.h"
+
 namespace kvorum::identity {
 
 /// What a machine of the same history says about a running member. The claim is evidence for one decision,
@@ -32,5 +34,9 @@ enum class Reaction : uint8_t {
 };
 
 Reaction Judge(Claim claim, const Position& position);
+
+/// Whether a member that has never had a peer stops serving when a leader of the same cluster ID counts that
+/// member as a follower. The member was then the first of that leader's cluster, and has lost its data.
+bool YieldsTo(const HistoryId& own, const HistoryId& leader);
 
 }  // namespace kvorum::identity

@@ -41,5 +41,15 @@ TEST(Claims, ARestoreIsNotUndone) {
   EXPECT_EQ(Judge(Claim::kLogWasLonger, {.is_in_quorum = true, .is_restored = true}), Reaction::kReport);
 }
 
+TEST(Claims, AnEmptyStartYieldsExceptToItsOwnCopy) {
+  EXPECT_TRUE(YieldsTo({.value = 2}, {.value = 1}));
+  EXPECT_TRUE(YieldsTo({.value = 2}, {}));
+  EXPECT_TRUE(YieldsTo({.value = 3}, {.value = 2, .parent = 1}));
+  EXPECT_TRUE(YieldsTo({.parent = 1, .source = "revision 5"}, {.value = 1}));
+  EXPECT_FALSE(YieldsTo({.value = 1}, {.value = 2, .parent = 1}));
+  EXPECT_FALSE(YieldsTo({.value = 1}, {.value = 2, .parent = 1, .source = "revision 5"}));
+  EXPECT_FALSE(YieldsTo({.value = 3, .parent = 2}, {.value = 1}));
+}
+
 }  // namespace
 }  // namespace kvorum::identity

@@ -10,6 +10,8 @@ namespace kvorum::identity {
 namespace {
 
 constexpr size_t kMaxSourceBytes = 200;
+/// Release 0.4 reads this text as an empty ID.
+constexpr std::string_view kNewText = "0/00/";
 
 /// Removes a hexadecimal number and the slash behind it from the start of `text`.
 std::optional<uint64_t> TakeNumber(std::string_view& text) {
@@ -24,6 +26,7 @@ std::optional<uint64_t> TakeNumber(std::string_view& text) {
 
 bool Match(const HistoryId& a, const HistoryId& b) {
   if (a.empty() || b.empty() || IsPlanted(PlantedBug::kHistoryIgnored)) return true;
+  if (a.is_new || b.is_new) return a.source.empty() && b.source.empty();
   if (a.is_committed() && b.is_committed()) return a.value == b.value;
   if (a.source.empty() || b.source.empty() || a.parent != b.parent) return false;
   return a.source == b.source || a.source == kUnnamedSource || b.source == kUnnamedSource;
@@ -38,8 +41,8 @@ HistoryId HistoryAtStart(const StoredHistory& stored) {
   const HistoryId& replicated = stored.replicated;
   if (stored.recorded.is_committed()) return stored.recorded;
   // Only a restore creates a database that has a past, but no member that has served.
-  if (stored.is_unused && !(stored.origin.empty() && replicated.empty())) {
-    const std::string unnamed = replicated.is_committed() ? std::string(kUnnamedSource) : replicated.source;
+  if (stored.is_unused && (stored.has_restored_keys || !stored.origin.empty() || !replicated.empty())) {
+    const std::string unnamed = replicated.is_pending() ? replicated.source : std::string(kUnnamedSource);
     return {.parent = replicated.is_committed() ? replicated.value : replicated.parent,
             .source = stored.origin.empty() ? unnamed : stored.origin};
   }
@@ -47,10 +50,12 @@ HistoryId HistoryAtStart(const StoredHistory& stored) {
 }
 
 std::string Encode(const HistoryId& id) {
+  if (id.is_new) return std::string(kNewText);
   return fmt::format("{:x}/{:x}/{}", id.value, id.parent, id.source);
 }
 
 std::optional<HistoryId> ParseHistoryId(std::string_view text) {
+  if (text == kNewText) return HistoryId{.is_new = true};
   const std::optional<uint64_t> value = TakeNumber(text);
   const std::optional<uint64_t> parent = TakeNumber(text);
   const auto is_printable = [](char c) { return c >= ' ' && c <= '~'; };

@@ -19,6 +19,10 @@ TEST(HistoryId, MatchesOnlyItsOwnHistory) {
   const std::vector<Row> rows = {
       {"0/0/", "a/0/", true, "a peer without an ID gets etcd's rules"},
       {"0/0/", "0/a/revision 5", true, "also beside a restored member"},
+      {"0/00/", "0/00/", true, "two initial members"},
+      {"0/00/", "a/0/", true, "a late initial member"},
+      {"0/00/", "0/a/revision 5", false, "an empty bootstrap and a restored member"},
+      {"0/00/", "b/0/a snapshot", false, "an empty bootstrap and a restored cluster"},
       {"a/0/", "a/0/", true, "one cluster"},
       {"a/0/", "b/0/", false, "two bootstraps with the same flags"},
       {"a/0/", "b/a/", false, "a forced start and its parent"},
@@ -63,6 +67,8 @@ TEST(HistoryId, FollowsFromTheDataDirectory) {
       {{.replicated = Id("a/0/"), .is_unused = true}, "0/a/a snapshot", "restored by etcd's tools"},
       {{.origin = "revision 5", .is_unused = true}, "0/0/revision 5", "restored from etcd's snapshot"},
       {{.replicated = Id("0/a/revision 5"), .is_unused = true}, "0/a/revision 5", "restored and restarted"},
+      {{.is_unused = true, .has_restored_keys = true}, "0/0/a snapshot", "etcd's snapshot and etcd's tools"},
+      {{.recorded = Id("0/00/"), .is_unused = true}, "0/00/", "an initial member that has restarted"},
       {{.origin = "revision 5", .has_served = true}, "0/0/", "restored by an older release"},
   };
   for (const Row& row : rows) EXPECT_EQ(Encode(HistoryAtStart(row.stored)), row.expected) << row.why;

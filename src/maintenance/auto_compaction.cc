@@ -1,6 +1,7 @@
 #include "maintenance/auto_compaction.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/planted_bug.h"
 
@@ -9,6 +10,9 @@ namespace {
 
 constexpr std::chrono::nanoseconds kLongestInterval = std::chrono::hours(1);
 constexpr int kStepsPerInterval = 10;
+constexpr int kAgesPerPeriod = 32;
+/// Keeps the arithmetic on times from overflowing.
+constexpr std::chrono::nanoseconds kMaxAge = std::chrono::years(100);
 
 }  // namespace
 
@@ -18,26 +22,61 @@ std::chrono::nanoseconds AutoCompaction::interval() const {
 
 bool AutoCompaction::Sample(const Retention& retention, MonotonicTime now, int64_t current_revision) {
   retention_ = retention;
+  if (!by_age()) applied_by_.clear();
   if (!by_age() && retention.revisions == 0) return false;
   const std::chrono::nanoseconds step =
       by_age() ? interval() / kStepsPerInterval : retention.revisions_interval;
-  if (samples_.empty() ? !by_age() && now - started_ < step : now - samples_.back().time < step) return false;
-  samples_.push_back({now, current_revision});
-  while (samples_.size() > 1 && now - samples_[1].time >= retention.period) samples_.pop_front();
+  if ((sampled_at_ || !by_age()) && now - sampled_at_.value_or(started_) < step) return false;
+  sampled_at_ = now;
+  sampled_revision_ = current_revision;
+  if (by_age()) Add(current_revision, now);
+  DropExpired(now);
   return true;
 }
 
+void AutoCompaction::Add(int64_t revision, MonotonicTime time) {
+  // A sample also speaks for all earlier revisions.
+  const auto later = applied_by_.lower_bound(revision);
+  if (later != applied_by_.end() && later->second <= time) return;
+  const auto added = applied_by_.insert_or_assign(later, revision, time);
+  while (added != applied_by_.begin() && std::prev(added)->second >= time)
+    applied_by_.erase(std::prev(added));
+}
+
+void AutoCompaction::DropExpired(MonotonicTime now) {
+  while (by_age() && applied_by_.size() > 1 &&
+         now - std::next(applied_by_.begin())->second >= retention_.period)
+    applied_by_.erase(applied_by_.begin());
+}
+
+health::RevisionAges AutoCompaction::Ages(MonotonicTime now) const {
+  // Until the first Sample, the period is unknown, and all learned ages are kept.
+  const std::chrono::nanoseconds max_age = by_age() ? retention_.period : kMaxAge;
+  health::RevisionAges ages;
+  for (const auto& [revision, time] : applied_by_) {
+    const std::chrono::nanoseconds age = std::min(now - time, max_age);
+    if (ages.size() < 2 || ages.back().age - age >= retention_.period / kAgesPerPeriod)
+      ages.push_back({.revision = revision, .age = age});
+  }
+  return ages;
+}
+
+void AutoCompaction::Learn(const health::RevisionAges& ages, MonotonicTime now, int64_t current_revision) {
+  // After a forced start, the revisions that this member had not applied are used again.
+  for (const health::RevisionAge& one : ages)
+    Add(std::min(one.revision, current_revision), now - std::clamp(one.age, {}, kMaxAge));
+}
+
 std::optional<int64_t> AutoCompaction::Decide(MonotonicTime now) const {
-  if (samples_.empty() || (last_time_ && now - *last_time_ < interval())) return std::nullopt;
+  if (last_time_ && now - *last_time_ < interval()) return std::nullopt;
   int64_t revision = 0;
   if (by_age()) {
-    const bool is_sampled = now - samples_.front().time >= retention_.period;
-    revision = is_sampled ? samples_.front().revision
-                          : std::min(stored_(retention_.period).value_or(0), samples_.front().revision);
+    const auto oldest = applied_by_.begin();
+    if (oldest != applied_by_.end() && now - oldest->second >= retention_.period) revision = oldest->first;
   } else if (retention_.revisions != 0) {
-    revision = samples_.back().revision - retention_.revisions;
+    revision = sampled_revision_ - retention_.revisions;
   }
-  if (IsPlanted(PlantedBug::kRetentionIgnored)) revision = samples_.back().revision;
+  if (IsPlanted(PlantedBug::kRetentionIgnored)) revision = sampled_revision_;
   if (revision <= 0 || revision == last_revision_) return std::nullopt;
   return revision;
 }

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "base/random.h"
 #include "gtest/gtest.h"
 
 namespace kvorum::maintenance {
@@ -12,11 +13,9 @@ using std::chrono::minutes;
 /// The revision that is compacted to, by the minute.
 using Compactions = std::map<int64_t, int64_t>;
 
-std::optional<int64_t> NoTimes(std::chrono::nanoseconds) { return std::nullopt; }
-
 /// The store is at revision 10 at first, and gains `per_minute`.
 Compactions CompactionsOf(const Retention& retention, int64_t per_minute, minutes duration) {
-  AutoCompaction policy({}, NoTimes);
+  AutoCompaction policy(MonotonicTime{});
   Compactions compactions;
   for (minutes passed(0); passed <= duration; ++passed) {
     if (!policy.Sample(retention, MonotonicTime(passed), 10 + per_minute * passed.count())) continue;
@@ -48,19 +47,41 @@ TEST(AutoCompaction, KeepsWhatTheRetentionSays) {
 }
 
 TEST(AutoCompaction, IsOffWithoutARetention) {
-  EXPECT_FALSE(AutoCompaction({}, NoTimes).Sample({}, MonotonicTime(hours(9)), 100));
+  EXPECT_FALSE(AutoCompaction(MonotonicTime{}).Sample({}, MonotonicTime(hours(9)), 100));
 }
 
-TEST(AutoCompaction, GoesByTheStoredTimesUntilItHasRunForAPeriod) {
-  const Retention retention{.period = hours(720)};
-  AutoCompaction policy({}, [&](std::chrono::nanoseconds age) { return age == retention.period ? 40 : 0; });
-  ASSERT_TRUE(policy.Sample(retention, {}, 100));
+/// One revision a minute. Each process begins with the ages of the one before, and with a clock of its own.
+TEST(AutoCompaction, AgesOutliveProcessesAndAreNeverTooHigh) {
+  constexpr int64_t kPeriod = 3200;
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    Random random(seed);
+    health::RevisionAges ages;
+    for (int64_t revision = 1; revision < 4 * kPeriod;) {
+      MonotonicTime now(minutes(random.Below(100'000)));
+      AutoCompaction policy(now);
+      policy.Learn(ages, now, revision);
+      ASSERT_EQ(policy.Ages(now), ages) << seed;
+      for (uint64_t left = random.Below(100 * seed); left > 0; --left, ++revision, now += minutes(1)) {
+        if (!policy.Sample({.period = minutes(kPeriod)}, now, revision)) continue;
+        const int64_t kept = revision - policy.Decide(now).value_or(0);
+        ASSERT_GE(kept, std::min(revision, kPeriod)) << seed;
+        ASSERT_LE(kept, kPeriod + kPeriod / 10) << seed;
+      }
+      ages = policy.Ages(now);
+      ASSERT_LE(ages.size(), 34U) << seed;
+    }
+  }
+}
+
+TEST(AutoCompaction, ALearnedAgeDoesNotApplyToRevisionsThatAreStillToCome) {
+  AutoCompaction policy(MonotonicTime{});
+  policy.Learn({{.revision = 90, .age = hours(2)}}, {}, 40);
+  ASSERT_TRUE(policy.Sample({.period = hours(1)}, {}, 100));
   EXPECT_EQ(policy.Decide({}), 40);
-  EXPECT_EQ(policy.Decide(MonotonicTime(retention.period)), 100);
 }
 
 TEST(AutoCompaction, ALongerRetentionTakesEffectAtOnce) {
-  AutoCompaction policy({}, NoTimes);
+  AutoCompaction policy(MonotonicTime{});
   for (minutes passed(0); passed <= minutes(20); ++passed)
     policy.Sample({.period = minutes(10)}, MonotonicTime(passed), 100 + passed.count());
   EXPECT_EQ(policy.Decide(MonotonicTime(minutes(20))), 110);
@@ -69,7 +90,7 @@ TEST(AutoCompaction, ALongerRetentionTakesEffectAtOnce) {
 }
 
 TEST(AutoCompaction, StaysDueUntilItHasSucceeded) {
-  AutoCompaction policy({}, NoTimes);
+  AutoCompaction policy(MonotonicTime{});
   ASSERT_TRUE(policy.Sample({.revisions = 5}, MonotonicTime(minutes(5)), 20));
   EXPECT_EQ(policy.Decide({}), 15);
   EXPECT_EQ(policy.Decide({}), 15);

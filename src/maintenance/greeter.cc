@@ -80,6 +80,8 @@ void Greeter::OnHint(const Greeting& other) {
 
 void Greeter::LookAround() {
   hinted_.clear();
+  // A call that hangs must not delay the next one, because an empty machine listens only briefly.
+  asked_.clear();
   {
     const absl::MutexLock lock(&mutex_);
     std::erase_if(unreached_, [this](const auto& one) { return one.second.until < executor_.clock().Now(); });

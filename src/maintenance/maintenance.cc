@@ -27,7 +27,6 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       ports_(std::move(ports)),
       member_(*ports_.member),
       actions_(&member_, &ports_.executor->clock(), ports_.logger),
-      boot_time_(ports_.executor->clock().WallNow() - ports_.executor->clock().Now().time_since_epoch()),
       scheduler_(ports_.executor, [this] { return member_.status().is_leader; }),
       greeter_(ports_.greeter ? std::make_unique<Greeter>(*ports_.greeter, &member_, ports_.calls,
                                                           ports_.executor, ports_.logger)
@@ -41,13 +40,15 @@ Maintenance::Maintenance(const Options& options, Ports ports)
               .logger = ports_.logger,
               .metrics = ports_.metrics,
               .on_compact = ports_.on_compact}),
-      compaction_(ports_.executor->clock().Now(), std::bind_front(&Maintenance::StoredRevision, this)),
+      compaction_(ports_.executor->clock().Now()),
       serving_(ports_.logger, ports_.on_serving) {
   const std::chrono::nanoseconds election_timeout = member_.options().election_timeout;
   const auto task = [this](void (Maintenance::*run)(Done), Lane lane = Lane::kUpkeep) {
     return scheduler_.Add(lane, std::bind_front(run, this));
   };
   const auto steer = scheduler_.Add(Lane::kMembers, std::bind_front(&Autopilot::Run, &autopilot_));
+  compaction_.Learn(ports_.revision_ages, ports_.executor->clock().Now(), member_.current_revision());
+  PublishAges();
   if (ports_.metrics != nullptr) metrics_.emplace(*ports_.metrics);
   member_.health().OnPolled(
       [this, steer, history = task(&Maintenance::KeepHistory), version = task(&Maintenance::KeepVersion),
@@ -79,10 +80,8 @@ Maintenance::Maintenance(const Options& options, Ports ports)
         UpdateServing(now);
         if (metrics_) metrics_->Update(now);
         space_.Tick(now);
-        if (const std::optional<int64_t> retention = health::SettingInForce(now, settings::kRetention);
-            retention && compaction_.Sample(options_.retention.With(*retention),
-                                            ports_.executor->clock().Now(), member_.current_revision()))
-          compact();
+        if (SampleRevision(now)) compact();
+        PublishAges();
         steer();
         if (now.local.report.stall.time >= election_timeout || ShouldResign(now, election_timeout)) relieve();
       });
@@ -145,6 +144,7 @@ void Maintenance::Stop(absl::AnyInvocable<void()> done) {
     scheduler_.Stop();
     if (greeter_ != nullptr) greeter_->Stop();
     serving_.Set(false);
+    PublishAges();
     done();
   });
 }
@@ -169,6 +169,22 @@ void Maintenance::SetDefragmenting(bool under_way) {
 void Maintenance::UpdateServing(const health::ClusterHealth& now) {
   if (!ready_ || stopped_) return;
   serving_.Update(defragmenting_ ? "the database is being defragmented" : health::WhyNotServing(now));
+}
+
+bool Maintenance::SampleRevision(const health::ClusterHealth& health) {
+  const std::optional<int64_t> retention = health::SettingInForce(health, settings::kRetention);
+  // The revision is read before the clock, so that the revision is at least as old as its sample.
+  const int64_t revision = member_.current_revision();
+  const MonotonicTime now = ports_.executor->clock().Now();
+  for (const health::MemberHealth& one : health.members) {
+    if (one.report && one.id != member_.id() && retention > 0 && ready_)
+      compaction_.Learn(one.report->revision_ages, now, revision);
+  }
+  return retention && compaction_.Sample(options_.retention.With(*retention), now, revision);
+}
+
+void Maintenance::PublishAges() {
+  member_.health().SetRevisionAges(compaction_.Ages(ports_.executor->clock().Now()));
 }
 
 // ---- On the leader.
@@ -228,17 +244,6 @@ void Maintenance::EndDowngrade(Done done) {
     }
     done();
   });
-}
-
-std::optional<int64_t> Maintenance::StoredRevision(std::chrono::nanoseconds age) const {
-  if (member_.history() == nullptr) return std::nullopt;
-  const WallTime now =
-      std::min(health().QuorumClock(), boot_time_ + ports_.executor->clock().Now().time_since_epoch());
-  // The times have whole seconds, and the whole second must be old enough.
-  const std::chrono::seconds second = std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()) -
-                                      std::chrono::ceil<std::chrono::seconds>(age) - std::chrono::seconds(1);
-  const absl::StatusOr<int64_t> revision = member_.history()->RevisionAt(second.count(), /*is_alone=*/false);
-  return revision.ok() ? std::optional(*revision) : std::nullopt;
 }
 
 void Maintenance::Compact(Done done) {

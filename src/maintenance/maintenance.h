@@ -36,6 +36,7 @@ class Maintenance {
     metrics::Registry* metrics = nullptr;              ///< may be null
     std::optional<Greeter::Options> greeter{};         ///< with --join
     std::function<uint64_t()> entropy = nullptr;       ///< for a history ID; null: the cluster gets none
+    health::RevisionAges revision_ages{};              ///< as the previous process has saved them
   };
   Maintenance(const Options& options, Ports ports);
 
@@ -62,8 +63,9 @@ class Maintenance {
   std::vector<health::Alarm> InheritedAlarms() const;
   void DisarmAll(std::vector<health::Alarm> alarms, Done done);
   void BecomeReady();
-  /// See AutoCompaction::StoredRevision.
-  std::optional<int64_t> StoredRevision(std::chrono::nanoseconds age) const;
+  /// Returns whether a compaction may be due.
+  bool SampleRevision(const health::ClusterHealth& health);
+  void PublishAges();
   void UpdateServing(const health::ClusterHealth& now);
   health::ClusterHealth health() const { return member_.health().Current(); }
 
@@ -82,8 +84,6 @@ class Maintenance {
   const Ports ports_;
   member::Member& member_;
   Actions actions_;
-  /// The wall clock at monotonic time 0. A later jump of the wall clock must not erase history.
-  const WallTime boot_time_;
 
   // Owned by the executor.
   Scheduler scheduler_;

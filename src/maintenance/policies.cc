@@ -98,7 +98,8 @@ std::optional<identity::HistoryId> DecideHistory(const health::ClusterHealth& he
     }
   }
   if (history.is_committed() ? history == replicated && !is_lacking : is_unknown) return std::nullopt;
-  if (!history.is_committed()) history.value = unused_id;
+  if (!history.is_committed())
+    history = {.value = unused_id, .parent = history.parent, .source = history.source};
   return history;
 }
 

@@ -7,6 +7,7 @@
 #include "base/version.h"
 #include "base/wire.h"
 #include "member/observation.h"
+#include "raft/raft.h"
 #include "replication/recent_entries.h"
 
 namespace kvorum::member {
@@ -170,8 +171,10 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
     setup.founders.push_back(
         {.id = raft::NodeId(founder.id.value()), .context = Bytes::Copy(cluster::ToJson(founder))});
   }
-  const auto on_conflict = [this](raft::NodeId other, std::string evidence) {
-    peer_gate_->OnConflict({.other = MemberId(other.value()), .evidence = std::move(evidence)});
+  const auto on_conflict = [this](const raft::Message& message, std::string evidence) {
+    Conflict conflict{.other = MemberId(message.from.value()), .evidence = std::move(evidence)};
+    if (raft::IsFromLeader(message.type)) conflict.leader_history.emplace();
+    peer_gate_->OnConflict(std::move(conflict));
   };
   KVORUM_ASSIGN_OR_RETURN(loop_, replication::RaftLoop::Create(setup, std::move(recent.log), options_,
                                                                {.executor = ports_.raft_executor,

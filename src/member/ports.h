@@ -61,6 +61,8 @@ struct Conflict {
   MemberId other;
   std::string url{};  ///< one of its peer URLs; empty if unknown
   std::string evidence{};
+  /// Set if the other member has sent a leader's message to this member. Empty if the histories match.
+  std::optional<identity::HistoryId> leader_history{};
 };
 inline constexpr std::string_view kOtherHistory = "the history IDs differ";
 inline constexpr std::string_view kClaimsRemoval = "the other member says that this member was removed";

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "peer/peer_handler.h"
 #include "peer/prober.h"
+#include "raft/raft.h"
 
 namespace kvorum::peer {
 
@@ -152,10 +153,12 @@ void TransportCore::SetHistory(const identity::HistoryId& history) {
     loop().Post([self = shared_from_this(), peer = peer] { peer->DisconnectIfForeign(); });
 }
 
-void TransportCore::OnOtherHistory(const Sender& sender) {
+void TransportCore::OnOtherHistory(const Sender& sender, const raft::Message* message) {
   member::Conflict conflict{.other = MemberId(sender.id.value_or(0)),
                             .url = sender.peer_urls.empty() ? "" : sender.peer_urls.front(),
                             .evidence = std::string(member::kOtherHistory)};
+  if (message != nullptr && raft::IsFromLeader(message->type) && message->to == local())
+    conflict.leader_history = sender.history;
   loop().Post([self = shared_from_this(), conflict = std::move(conflict)]() mutable {
     if (self->receiver_ != nullptr) self->receiver_->OnConflict(std::move(conflict));
   });

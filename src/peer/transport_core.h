@@ -60,8 +60,8 @@ class TransportCore final : public Hub, public std::enable_shared_from_this<Tran
   void AnswerSnapshot(raft::Message message, std::shared_ptr<Answer> answer);
   void OnStreamClosed(raft::NodeId from, std::shared_ptr<const StreamWriter> stream, bool lost_messages);
 
-  /// A request was refused because its sender belongs to another history.
-  void OnOtherHistory(const Sender& sender);
+  /// A request was refused because its sender belongs to another history. `message` may be null.
+  void OnOtherHistory(const Sender& sender, const raft::Message* message);
   /// At most once a second: a peer that is refused asks again and again.
   bool MayLogRefusal();
   /// Writes databases that are received.

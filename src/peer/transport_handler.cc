@@ -66,6 +66,10 @@ class MessageSink final : public http::RequestSink {
       return ReplyPlain(*answer_, 400, core_->identity().cluster_header(),
                         "error unmarshalling raft message");
     }
+    if (!core_->identity().Accepts(sender.history)) {
+      core_->OnOtherHistory(sender, &*message);
+      return ReplyPlain(*answer_, 412, core_->identity().stream_headers(), kHistoryMismatch);
+    }
     core_->metrics().received_bytes.With({cluster::IdText(message->from.value())}).Add(body.size());
     core_->AnswerMessage(std::move(sender), *std::move(message), answer_);
   }
@@ -128,8 +132,9 @@ bool TransportHandler::Refuse(const http::Request& request, http::ResponseWriter
   }
   const absl::Status status = core_->identity().Check(request);
   if (status.ok()) {
-    if (core_->identity().Accepts(HistoryIn(request))) return false;
-    core_->OnOtherHistory(SenderOf(request));
+    // MessageSink refuses a single message, whose type shows whether the other history has a leader.
+    if (request.path == "/raft" || core_->identity().Accepts(HistoryIn(request))) return false;
+    core_->OnOtherHistory(SenderOf(request), nullptr);
     Refused(writer, 412, core_->identity().stream_headers(), kHistoryMismatch);
     return true;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/status_tag.h"
 #include "repair/verdicts.h"
 
 namespace kvorum::repair {
@@ -161,8 +162,10 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
     return End();
   }
   ready_ = nullptr;
-  outcomes_.on_outvoted(absl::DataLossError(fmt::format(
-      "hash mismatch: this member's data differs from the majority's at log entry {}", own.index)));
+  outcomes_.on_outvoted(Tagged(
+      StatusTag::kMismatch,
+      absl::DataLossError(fmt::format(
+          "hash mismatch: this member's data differs from the majority's at log entry {}", own.index))));
   End();
 }
 

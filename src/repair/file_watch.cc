@@ -6,6 +6,7 @@
 
 #include "base/file_state.h"
 #include "base/status.h"
+#include "bootstrap/set_aside.h"
 #include "repair/verdicts.h"
 #include "wal/segments.h"
 
@@ -24,6 +25,9 @@ FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layo
       awaits_repair_(parts.metrics->NewGauge(
           "kvorum_server_awaits_repair",
           "Whether a data file is corrupt or missing while the member keeps running.")),
+      keeps_files_(parts.metrics->NewGauge(
+          "kvorum_server_keeps_mismatched_files",
+          "Whether the member keeps intact files that lost a hash comparison, for an operator to examine.")),
       take_turn_(parts.scheduler->Add(Lane::kRepair, std::bind_front(&FileWatch::TakeTurn, this))),
       log_(parts.env, layout_.wal_dir, [this] { return NeededLog(); }),
       snapshots_(parts.env, layout_.snap_dir, &NullLogger(), nullptr),
@@ -39,6 +43,8 @@ FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layo
 }
 
 absl::Status FileWatch::CheckNames() {
+  if (const absl::StatusOr<bool> keeps = bootstrap::HasMismatchedFiles(*parts_.env, layout_); keeps.ok())
+    keeps_files_.Set(*keeps ? 1 : 0);
   KVORUM_RETURN_IF_ERROR(parts_.backend->FindFile());
   KVORUM_ASSIGN_OR_RETURN(const auto segments, wal::ListSegments(*parts_.env, layout_.wal_dir, NullLogger()));
   const std::string path = wal::PathOf(layout_.wal_dir, segments.back().name);

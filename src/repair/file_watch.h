@@ -50,6 +50,7 @@ class FileWatch {
   const bootstrap::Layout layout_;
   const std::function<void(const absl::Status&)> on_turn_;
   metrics::Gauge& awaits_repair_;
+  metrics::Gauge& keeps_files_;
   const std::function<void()> take_turn_;
 
   // Owned by the background thread.

@@ -19,7 +19,8 @@ PeerMemory::PeerMemory(const Parts& parts, bootstrap::RecordFile* record,
       backend_(*parts.backend),
       known_{.peers = record->Get().peers,
              .requires_tls = record->Get().requires_tls,
-             .history = record->Get().history},
+             .history = record->Get().history,
+             .revision_ages = record->Get().revision_ages},
       saved_(known_) {
   TellMember();
 }
@@ -65,7 +66,8 @@ void PeerMemory::Update() {
   known_ = {.peers = std::move(peers),
             .requires_tls =
                 health::SettingInForce(health, settings::kPeerEncryption).value_or(known_.requires_tls) != 0,
-            .history = member_.history_id()};
+            .history = member_.history_id(),
+            .revision_ages = health.local.report.revision_ages};
   TellMember();
   if (!is_writing_.load() && (DiffersFromSaved() || writer_.clock().Now() >= next_save_)) Flush();
 }
@@ -75,6 +77,7 @@ bool PeerMemory::DiffersFromSaved() const {
     if (known.peers) {
       for (auto& [id, peer] : known.peers->others) peer.acked_index = std::min<uint64_t>(peer.acked_index, 1);
     }
+    known.revision_ages.clear();
     return known;
   };
   const absl::MutexLock lock(&mutex_);
@@ -98,6 +101,7 @@ void PeerMemory::Save() {
     record.peers = saved_.peers;
     record.requires_tls = saved_.requires_tls;
     record.history = saved_.history;
+    record.revision_ages = saved_.revision_ages;
   });
   if (!saved.ok())
     KVORUM_LOG(logger_, kWarn, "failed to save the list of peers", {"error", std::string(saved.message())});

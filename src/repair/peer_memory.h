@@ -31,13 +31,14 @@ class PeerMemory {
     std::optional<bootstrap::Peers> peers;
     bool requires_tls = false;
     identity::HistoryId history{};
+    health::RevisionAges revision_ages{};
     bool operator==(const Known&) const = default;
   };
 
   /// 0 if it is void.
   uint64_t OnlyVoterSince(const bootstrap::Peers& peers) const;
   void TellMember();
-  /// In more than acked indexes that have risen.
+  /// In more than acked indexes and ages that have risen.
   bool DiffersFromSaved() const;
 
   member::Member& member_;

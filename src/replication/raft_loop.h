@@ -45,8 +45,9 @@ class RaftLoop {
     metrics::Registry* metrics = nullptr;
     StageTimes* stage_times = nullptr;           ///< may be null
     std::function<void(absl::Status)> on_fatal;  ///< see Fail; may be null
-    /// Another member has made a claim that is only reported (identity/claims.h). May be null.
-    std::function<void(raft::NodeId other, std::string evidence)> on_conflict = nullptr;
+    /// Another member has made a claim that this member reports or stops for (identity/claims.h). May be
+    /// null.
+    std::function<void(const raft::Message& message, std::string evidence)> on_conflict = nullptr;
   };
   static absl::StatusOr<std::unique_ptr<RaftLoop>> Create(const Core::Setup& setup,
                                                           std::unique_ptr<raft::MemoryStorage> log,
@@ -132,7 +133,7 @@ class RaftLoop {
   void Turn();
   void Consume(Inbox::Batch& batch);
   void Step(raft::Message&& message);
-  void OnClaim(LogClaim claim, raft::Message&& message);
+  void OnClaim(const LogClaim& claim, raft::Message&& message);
   void HandleReady();
   void OnSoftStateChange(const raft::SoftState& before);
   void PublishState();

@@ -20,6 +20,7 @@ namespace {
 
 /// How long running requests may take at a stop. Streams that never end are closed then.
 constexpr std::chrono::seconds kShutdownGrace(1);
+constexpr int kHeartbeatsToListen = 3;
 
 /// Calls `begin(done)`, and waits until `done` was called.
 void Await(absl::FunctionRef<void(absl::AnyInvocable<void()>)> begin) {
@@ -167,16 +168,26 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
   platform_.threads().maintenance->PostAfter(member().options().request_timeout(),
                                              [this] { WarnOfPeerUrls(); });
   // The clients of a new cluster wait for their connection, as with etcd.
-  if (const auto self = member().cluster().Find(member().id()); self && !self->client_urls.empty())
-    platform_.threads().maintenance->Post([this] { AwaitLeader(0); });
+  const std::optional<cluster::Member> self = member().cluster().Find(member().id());
+  const bool has_served = self && !self->client_urls.empty();
+  if (has_served) platform_.threads().maintenance->Post([this] { AwaitLeader(0); });
   auto serve = [this, ready = std::move(ready)]() mutable {
     WarnOfPeerUrls();
     listeners_.StartClients();
     apis_->Start();
     ready();
   };
-  assembly_->Start([this, serve = std::move(serve)]() mutable {
-    root_account_ == nullptr ? serve() : root_account_->Ensure(std::move(serve));
+  assembly_->Start([this, has_served, serve = std::move(serve)]() mutable {
+    // If the first member of a grown cluster has lost its data, the leader's heartbeats stop that member
+    // (identity::YieldsTo) before clients see an empty store.
+    const bool listens = !has_served && config_.peer_urls_given && joining_ == nullptr &&
+                         member().cluster().members().size() == 1;
+    platform_.threads().maintenance->PostAfter(
+        (listens ? kHeartbeatsToListen : 0) * member().options().heartbeat_interval,
+        [this, serve = std::move(serve)]() mutable {
+          if (is_closing_.load()) return;
+          root_account_ == nullptr ? serve() : root_account_->Ensure(std::move(serve));
+        });
   });
 }
 

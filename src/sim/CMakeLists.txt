@@ -9,6 +9,7 @@ kvorum_library(sim UNSANITIZED
     net/endpoints.cc
     executor.cc
     faults.cc
+    mistakes/forks.cc
     runtime/fiber.cc
     autopilot/fleet.cc
     autopilot/fleet_check.cc

@@ -279,6 +279,11 @@ void Admin::Wish() {
   }
 }
 
+void Admin::Grow() {
+  if (finishing_ || !std::exchange(settled_, false)) return;
+  orders_.push_back({.kind = Order::Kind::kAddLearner, .id = MemberId(0), .url = NewUrl()});
+}
+
 void Admin::MoveLeader() {
   Node& to = stage_.Any();
   Node* const leader = Leader();

@@ -20,6 +20,8 @@ class Admin {
   void Begin();
   /// Wants a change of the membership, which one chance says; but for while another is under way.
   void Wish();
+  /// Wants one more member, which joins as a learner, unless another change is under way.
+  void Grow();
   /// Asks the leader to give way to another voter.
   void MoveLeader();
   /// Ends what is under way, and wants nothing more.

@@ -73,6 +73,7 @@ void Faults::Begin() {
   Recurring(plan.terminate_every, [this] { Terminate(); });
   Recurring(plan.ability_every, [this] { ChangeAbilities(); });
   Recurring(plan.autopilot.fault_every, [this] { fleet_.Strike(); });
+  Recurring(plan.fork_every, [this] { stage_.present().size() < 3 ? admin_.Grow() : forks_.Begin(); });
 }
 
 void Faults::Pause() {
@@ -221,6 +222,7 @@ void Faults::End() {
   stage_.Say("the faults end");
   progress_.End();
   outages_.End();
+  forks_.End();
   status_.End();
   admin_.Finish();
   stage_.network().HealAll();

@@ -7,6 +7,7 @@
 #include "sim/autopilot/outages.h"
 #include "sim/autopilot/status_check.h"
 #include "sim/disk_faults.h"
+#include "sim/mistakes/forks.h"
 #include "sim/monitors/progress_check.h"
 #include "sim/stage.h"
 #include "sim/storage/odd_entries.h"
@@ -54,6 +55,7 @@ class Faults {
   Upgrades& upgrades_;
   DiskFaults disks_;
   Upkeep upkeep_;
+  Forks forks_{&stage_, &admin_};
   ProgressCheck progress_{&stage_, &disks_};
   StatusCheck status_{&stage_};
   Outages outages_{&stage_, &fleet_, &progress_, &status_};

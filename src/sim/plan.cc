@@ -79,6 +79,27 @@ Plan WithOutages(const Plan& usual, Random& random) {
   return plan;
 }
 
+/// The fault model has one mistake at a time, so no disk is lost.
+Plan WithForks(const Plan& usual, Random& random) {
+  Plan plan{.members = random.OneIn(1, 2) ? 1 : usual.members,
+            .clients = std::min<uint64_t>(usual.clients, 4),
+            .watchers = usual.watchers / 2,
+            .leasers = usual.leasers / 2,
+            .workload = usual.workload,
+            .disk = usual.disk,
+            .apis = usual.apis,
+            .snapshot_count = usual.snapshot_count,
+            .snapshot_catchup_entries = usual.snapshot_catchup_entries,
+            .faulty = 80 * kSecond,
+            .kill_every = 4 * usual.kill_every,
+            .power_cut_every = 4 * usual.power_cut_every,
+            .cut_every = 2 * usual.cut_every,
+            .transfer_every = usual.transfer_every,
+            .fork_every = kSecond};
+  plan.workload.think = std::max(plan.workload.think, 20 * kMillisecond);
+  return plan;
+}
+
 }  // namespace
 
 Plan Plan::Draw(uint64_t seed) {
@@ -185,6 +206,7 @@ Plan Plan::Draw(uint64_t seed) {
   plan.overloaded = seed % 4 == 1;
   if (seed % 5 == 4) return RunsItself(plan, random);
   if (seed % 10 == 7) return WithOutages(plan, random);
+  if (seed % 20 == 13) return WithForks(plan, random);
   if (plan.members == 1 || !chance(5)) return plan;
 
   // One kind at a time, so that the sick are a minority.
@@ -219,7 +241,8 @@ std::string Plan::Text() const {
       "archive={} away={}ms reuse={}ms damage={}ms ability={}ms checkpoint={}s hash_check={}ms pieces={}+{} "
       "terminate={}ms retention={}ms/{} pending={} keep={}ms inspect={}ms empty={}ms old_image={}ms rot={}ms "
       "hang={}ms scrub={}ms sickness_only={} voters={} replicas={} zones={} priorities={} init={} "
-      "replace={}ms outages={} apis={} reset={}ms window={} lookup_fails=1/{} memory={} overloaded={}",
+      "replace={}ms outages={} apis={} reset={}ms window={} lookup_fails=1/{} memory={} overloaded={} "
+      "fork={}ms",
       members, clients, watchers, leasers, v2_clients, v2_watchers, v2_workload.longest_ttl, workload.keys,
       ms(workload.think), workload.stay, snapshot_count, snapshot_catchup_entries, compaction_batch, pre_vote,
       clock_drift, disk.max_sync / 1000, disk.stall_one_in, ms(network.max_delay), messages.lost_one_in,
@@ -234,7 +257,7 @@ std::string Plan::Text() const {
       ms(inspect_every), ms(empty_every), ms(old_image_every), ms(rot_every), ms(hang_every), ms(scrub_every),
       sickness_only, autopilot.voters, autopilot.replicas, autopilot.zones, autopilot.priorities,
       autopilot.needs_init, ms(autopilot.replace_after), autopilot.has_outages, apis, ms(reset_every),
-      network.window, network.lookup_fails_one_in, memory.bytes(), overloaded);
+      network.window, network.lookup_fails_one_in, memory.bytes(), overloaded, ms(fork_every));
 }
 
 }  // namespace kvorum::sim

@@ -89,6 +89,8 @@ namespace kvorum::sim {
 // - One voter of such a cluster may fail for good in any way, and the standby with it. Reads and writes go
 //   on, and the cluster is at full strength again while the fault lasts, also if a person removes another
 //   voter just then. A member that may be stopped can be, also while followers cannot reach each other.
+// - An operator may force a new cluster, or start the first member empty, beside the running cluster. The
+//   cluster is not affected.
 // - No member calls another one well that has been down for seconds.
 // - Messages and files are not forged: whoever can write a correct checksum is no fault but an attack.
 //
@@ -155,6 +157,7 @@ struct Plan {
   Instant archive_keep = 0;     ///< 0: for ever
   Instant inspect_every = 0;    ///< an operator asks for leases and hashes
   Instant terminate_every = 0;
+  Instant fork_every = 0;  ///< see Forks; a cluster of one grows to three first
   maintenance::Retention retention;
   Instant hash_check_every = 0;  ///< members compare their hashes, also at each start
   int64_t lease_checkpoint_seconds = 300;

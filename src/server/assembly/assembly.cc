@@ -8,6 +8,7 @@
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "health/summary.h"
+#include "identity/claims.h"
 #include "member/observation.h"
 #include "member/writes.h"
 #include "replication/errors.h"
@@ -23,6 +24,7 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
   bootstrap_ = bootstrap;
   bootstrap_.calls = nullptr;  // they were for the start
   record_ = prepared.record;
+  bootstraps_alone_ = prepared.start.bootstrap_members.size() == 1;
   repair_ = std::make_unique<repair::SelfRepair>(
       options_.repair, &bootstrap_, prepared, repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage});
   platform_.Hold(std::move(prepared.lock));
@@ -46,6 +48,21 @@ void Assembly::OnFatal(absl::Status status) {
   if (!absl::IsDataLoss(status)) return owner_.on_fatal(std::move(status));
   repair_->Report(replication::IsForgotten(status) ? Cause::kLog : Cause::kDatabase, status,
                   /*can_stop=*/false);
+}
+
+void Assembly::OnConflict(member::Conflict conflict) {
+  // A member that is still replaying its Raft log has a membership of the past.
+  const cluster::Cluster& cluster = member_->cluster();
+  const bool yields = conflict.leader_history && (bootstraps_alone_ || member_->status().ready) &&
+                      cluster.members().size() <= 1 && cluster.removed().empty() &&
+                      identity::YieldsTo(member_->history_id(), *conflict.leader_history);
+  if (!yields) return maintenance_->NoteConflict(std::move(conflict));
+  // This write blocks the Raft thread, which must not acknowledge anything more.
+  absl::Status status =
+      record_->Update([&conflict](bootstrap::Record& record) { record.yielded_to = conflict.other; });
+  status.Update(Tagged(StatusTag::kConflict,
+                       absl::FailedPreconditionError(bootstrap::DescribeYielding(conflict.other))));
+  owner_.on_fatal(std::move(status));
 }
 
 absl::Status Assembly::NoteRemoved() {
@@ -73,20 +90,19 @@ std::optional<maintenance::Greeter::Options> Assembly::GreeterOptions(const boot
 
 absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   const Platform::Threads threads = platform_.threads();
-  member::Ports ports{
-      .clock = &threads.raft->clock(),
-      .raft_executor = threads.raft,
-      .apply_executor = threads.apply,
-      .background_executor = threads.background,
-      .maintenance_executor = threads.maintenance,
-      .random = &platform_.raft_random(),
-      .logger = owner_.logger,
-      .metrics = owner_.metrics,
-      .stage_times = owner_.stage_times,
-      .on_fatal = std::bind_front(&Assembly::OnFatal, this),
-      .on_removed = [this] { OnRemoved(); },
-      .on_copy = [this](uint64_t index) { return repair_->NoteCopy(index); },
-      .on_conflict = [this](member::Conflict conflict) { maintenance_->NoteConflict(std::move(conflict)); }};
+  member::Ports ports{.clock = &threads.raft->clock(),
+                      .raft_executor = threads.raft,
+                      .apply_executor = threads.apply,
+                      .background_executor = threads.background,
+                      .maintenance_executor = threads.maintenance,
+                      .random = &platform_.raft_random(),
+                      .logger = owner_.logger,
+                      .metrics = owner_.metrics,
+                      .stage_times = owner_.stage_times,
+                      .on_fatal = std::bind_front(&Assembly::OnFatal, this),
+                      .on_removed = [this] { OnRemoved(); },
+                      .on_copy = [this](uint64_t index) { return repair_->NoteCopy(index); },
+                      .on_conflict = std::bind_front(&Assembly::OnConflict, this)};
   const absl::StatusOr<backend::Backend*> backend =
       platform_.OpenBackend(prepared, {.on_damage =
                                            [this](const absl::Status& damage) {
@@ -124,7 +140,8 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                                       .is_being_repaired = prepared.is_being_repaired,
                                       .metrics = owner_.metrics,
                                       .greeter = GreeterOptions(prepared),
-                                      .entropy = bootstrap_.entropy});
+                                      .entropy = bootstrap_.entropy,
+                                      .revision_ages = record_->Get().revision_ages});
   repair_->Watch({.member = member_.get(),
                   .backend = ports.backend,
                   .scheduler = &maintenance_->scheduler(),

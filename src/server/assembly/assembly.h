@@ -74,6 +74,7 @@ class Assembly {
  private:
   absl::Status OpenParts(bootstrap::Prepared prepared);
   void OnFatal(absl::Status status);
+  void OnConflict(member::Conflict conflict);
   void OnRemoved();
   std::optional<maintenance::Greeter::Options> GreeterOptions(const bootstrap::Prepared& prepared);
   absl::Status NoteRemoved();
@@ -86,6 +87,7 @@ class Assembly {
   const Owner owner_;
   std::atomic<bool> removed_{false};
   // Constant after Open.
+  bool bootstraps_alone_ = false;
   bootstrap::Options bootstrap_;
   std::shared_ptr<bootstrap::RecordFile> record_;
 

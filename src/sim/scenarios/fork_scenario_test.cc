@@ -212,6 +212,32 @@ TEST(ForkScenario, AMemberWithOtherCommittedEntriesStopsAndLeavesTheQuorumAlone)
   }
 }
 
+TEST(ForkScenario, AnEmptyStartYieldsAndRemembersThatUntilItIsForced) {
+  Scene scene(1);
+  scene.ForgetHistory();
+  Node& first = scene.node(0);
+  Node& second = scene.Join();
+  Node& third = scene.Join();
+  scene.Put(first, "k", "true");
+  first.Kill(false);
+  first.Wipe();
+  scene.CutOff(first);
+  scene.Start(first);
+  scene.Put(first, "k", "stray");
+  scene.network().HealAll();
+  ASSERT_TRUE(scene.Until([&first] { return first.ended(); }));
+  EXPECT_EQ(scene.Get(second, "k"), "true");
+
+  for (Node* node : {&first, &second, &third}) node->Kill(/*power_cut=*/true);
+  EXPECT_EQ(first.Start().message().find("history conflict"), 0U);
+  first.SetForceNewCluster(true);
+  scene.Start(first);
+  first.SetForceNewCluster(false);
+  scene.Restart(first);
+  Supervise(scene, scene.nodes(), 10 * kSecond);
+  EXPECT_EQ(scene.Get(first, "k"), "stray");
+}
+
 TEST(ForkScenario, ANewMemberCatchesUpThroughTheParentHistory) {
   Scene scene(1);
   Node& first = scene.node(0);

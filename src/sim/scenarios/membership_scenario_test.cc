@@ -222,7 +222,13 @@ TEST(MembershipScenario, NoClusterIsForcedWhoseDatabaseIsAheadOfItsLog) {
   scene.Let(kSecond);
   behind.PutDatabase(leader.CopyDatabase());
   behind.SetForceNewCluster(true);
-  const absl::Status refused = behind.Start();
+  scene.CutOff(behind);
+  absl::Status refused = behind.Start();
+  while (bootstrap::IsWaiting(refused)) {
+    scene.Let(kSecond);
+    refused = behind.Start();
+  }
+  scene.network().HealAll();
   EXPECT_EQ(refused.code(), absl::StatusCode::kDataLoss) << refused;
   behind.SetForceNewCluster(false);
   behind.PutDatabase(std::move(own));

@@ -81,9 +81,15 @@ TEST(RepairScenario, AnOldImageThatHasLedAloneKeepsItsDataUntilAPersonDecides) {
     old.scene.Let(pause);
     old.first->Resume();
     Supervise(old.scene, old.scene.nodes(), 20 * kSecond);
-    EXPECT_EQ(old.scene.Get(*old.first, "k", /*serializable=*/true), "apart") << pause;
-    for (Node* node : old.scene.nodes()) EXPECT_TRUE(ReportsConflict(*node)) << pause << node->name();
+    ASSERT_FALSE(old.first->up()) << pause;
+    EXPECT_EQ(old.first->Start().message().find("history conflict"), 0U) << pause;
+    old.scene.CutOff(*old.first);
+    old.first->SetForceNewCluster(true);
+    old.scene.Start(*old.first);
+    EXPECT_EQ(old.scene.Get(*old.first, "k"), "apart") << pause;
+    old.first->SetForceNewCluster(false);
     old.first->Kill(false);
+    old.scene.network().HealAll();
     old.first->Wipe();
     Supervise(old.scene, old.scene.nodes(), 20 * kSecond);
     EXPECT_EQ(old.scene.Get(*old.first, "k"), "true") << pause;
@@ -104,7 +110,7 @@ TEST(RepairScenario, AnOldImageThatHasLedAloneAcknowledgesNothing) {
     old.first->Resume();
     old.scene.Let(3 * kSecond);
     EXPECT_EQ(leader.member()->status().committed_index, committed) << uses_join;
-    EXPECT_FALSE(old.first->ended());
+    EXPECT_FALSE(old.first->is_damaged());
   }
 }
 

@@ -190,8 +190,8 @@ void Scene::Restart(Node& node, bool power_cut) {
 
 void Scene::Start(Node& node) {
   absl::Status status = node.Start();
-  // With --join, the only voter listens for other members first.
-  for (int attempt = 0; attempt < 30 && absl::IsUnavailable(status); ++attempt) {
+  // With --join, the only voter listens for other members first. A forced start waits for them.
+  for (int attempt = 0; attempt < 400 && absl::IsUnavailable(status); ++attempt) {
     Let(100 * kMillisecond);
     status = node.Start();
   }

@@ -14,7 +14,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, metric
-from storage_helpers import (
+from storage_helpers import (, small_disk
     REPAIRS,
     await_repair,
     ctl,
@@ -166,16 +166,6 @@ def a_damaged_note_of_a_repair_costs_no_files():
         await_repair(member)
         assert member.client().prefix("fixed/") == keys
         assert b"value010" in file_of(member, "backend/damaged/data.mdb").read_bytes()
-
-
-@contextlib.contextmanager
-def small_disk(member, megabytes):
-    os.mkdir(member.directory)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m,mode=700", "disk", member.directory], check=True)
-    try:
-        yield
-    finally:
-        subprocess.run(["umount", "--lazy", member.directory], check=True)
 
 
 def without_room_for_both_a_member_erases_only_after_a_proof():

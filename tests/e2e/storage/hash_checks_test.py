@@ -1,11 +1,13 @@
-"""etcd's flags for corruption checks, where no repair resolves the mismatch."""
+"""etcd's flags for corruption checks, and hash mismatches that need an operator."""
 
 import os
+import shutil
+import subprocess
 import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-from storage_helpers import ctl
+from storage_helpers import await_repair, ctl, file_of, small_disk
 
 import cluster
 from cluster import wait_until
@@ -73,6 +75,28 @@ def a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction():
         wait_until(lambda: "alarm:CORRUPT" in str(right.status().get("errors")), "the alarm is raised")
 
 
+def outvoted_files_are_kept_until_an_operator_removes_them():
+    with cluster.Cluster(["etcd"] * 3, cluster.STABLE_LEADER) as members, small_disk(members.members[2], 280):
+        right, _, wrong = started_with_a_key(members)
+        falsify(wrong)
+        for member in members.members:
+            start_as_kvorum(member, "--scrub-interval=1s")
+        wait_until(lambda: "waiting for disk space" in wrong.log(), "the member waits instead of erasing its files")
+        subprocess.run(["mount", "-o", "remount,size=2g", wrong.directory], check=True)
+        await_repair(wrong)
+        assert wrong.client().get("key") == "right-value"
+
+        wrong.terminate()
+        file_of(wrong, "backend/data.mdb").write_bytes(b"corrupt" * 10_000)
+        wrong.start()
+        await_repair(wrong, 2)
+        assert b"wrong-value" in file_of(wrong, "backend/damaged/mismatch/data.mdb").read_bytes()
+        wait_until(lambda: "files-kept" in ctl(right, "doctor").stdout, "doctor reports the files")
+        for directory in list(Path(wrong.directory).glob("member/*/damaged/mismatch")):
+            shutil.rmtree(directory)
+        wait_until(lambda: "member-repaired" in (said := ctl(right, "doctor").stdout) and "files-kept" not in said, "the problem has gone")
+
+
 if __name__ == "__main__":
     cluster.run_tests([the_initial_check_compares_with_etcd, a_leader_raises_the_alarm_for_a_member_of_etcd,
-                       a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction])
+                       a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction, outvoted_files_are_kept_until_an_operator_removes_them])

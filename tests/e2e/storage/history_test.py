@@ -46,7 +46,14 @@ def a_forced_member_and_its_old_cluster_both_report_the_conflict():
         members.wait_ready(others)
         others[0].client().put("k", "today")
         forced.start(extra=["--force-new-cluster"])
+        assert forced.wait() == 1 and "would cause split brain" in forced.log()
+        for member in others:
+            member.terminate()
+        forced.start(extra=["--force-new-cluster"])
         members.wait_ready([forced])
+        for member in others:
+            member.start()
+        members.wait_ready()
         fill(forced)
         assert history_of(forced)[1] == original
         facts = rf"history {original}, members \[m., m., m.\], revision 2, key count 1, last write 20\d\d-"

@@ -1,5 +1,6 @@
 """Helpers that the storage tests share: they fill a member, corrupt its files and wait for the repair."""
 
+import contextlib
 import os
 import subprocess
 import sys
@@ -54,3 +55,13 @@ def restore(members, member, source):
     subprocess.run([BIN / "kvorumutl", "snapshot", "restore", source, "--name", member.name, "--data-dir",
                     member.directory, "--initial-cluster", members.initial_cluster(),
                     "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
+
+
+@contextlib.contextmanager
+def small_disk(member, megabytes):
+    os.mkdir(member.directory)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m,mode=700", "disk", member.directory], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", member.directory], check=True)

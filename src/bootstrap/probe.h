@@ -1,0 +1,14 @@
+#pragma once
+
+#include <vector>
+
+#include "bootstrap/bootstrap.h"
+#include "bootstrap/rivals.h"
+
+namespace kvorum::bootstrap {
+
+/// Collects Heard::probed, with requests that every release and etcd answer. Another member that has lost its
+/// data is left out. Blocks for at most Options::ask_timeout.
+std::vector<member::Greeting> Probe(const Options& options, const Record& record, const Addresses& addresses);
+
+}  // namespace kvorum::bootstrap

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "bootstrap/decision.h"
+
+namespace kvorum::bootstrap {
+
+// The check that a start competes with no running process. A rival is another process with this member's ID
+// or, for a forced start, a quorum of the other members. Both functions are pure.
+
+/// Peer URLs by the member that was last known there.
+using Addresses = std::map<MemberId, std::vector<std::string>>;
+/// Empty for an ordinary restart.
+Addresses WhomToProbe(const LocalState& local, const Flags& flags);
+
+/// A refusal or a wait; nothing if the start may go on.
+std::optional<Plan> CheckRivals(const Decision& decision);
+
+}  // namespace kvorum::bootstrap
