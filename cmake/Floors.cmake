@@ -59,7 +59,7 @@ set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 # floor 4
 set(KVORUM_USES_server_assembly "base;settings;identity;raft;wal;snap;backend;health;apply;replication;member;maintenance;archive;bootstrap;repair")
 set(KVORUM_USES_server
-    "base;settings;admission;config;wal;snap;backend;auth;health;http;grpc;tracing;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
+    "base;settings;admission;config;wal;snap;backend;auth;cluster;health;http;grpc;tracing;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
 
 # floor 5
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")

@@ -14,7 +14,8 @@ Quota::Quota(int64_t limit_bytes, MemberId local, backend::Backend* backend, con
       raise_(std::move(raise)),
       is_strict_(std::move(is_strict)) {}
 
-bool Quota::Fits(int64_t cost_bytes) {
+bool Quota::Fits(PlainBytes cost) {
+  const int64_t cost_bytes = IfUncompressed(cost).value();
   const int64_t strict_limit = limit_bytes();
   if (strict_limit < 0 || cost_bytes == 0) return true;
   const backend::Sizes sizes = backend_->sizes();

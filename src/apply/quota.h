@@ -20,9 +20,9 @@ class Quota {
       int64_t limit_bytes, MemberId local, backend::Backend* backend, const AlarmStore* alarms,
       std::function<void()> raise, std::function<bool()> is_strict = [] { return false; });
 
-  /// Whether a write of `cost_bytes` fits; raises the alarm where not. A write that costs nothing fits
+  /// Whether a write of `cost` fits; raises the alarm where not. A write that costs nothing fits
   /// always.
-  bool Fits(int64_t cost_bytes);
+  bool Fits(PlainBytes cost);
   /// The proposal that `raise` made has come to its end: the next write that does not fit raises again.
   void RaiseEnded() { raising_.store(false, std::memory_order_release); }
 

@@ -142,7 +142,7 @@ absl::StatusOr<KvReply> RequestApplier::Put(const EntryView& entry, Want want) {
   KVORUM_RETURN_IF_ERROR(permissions_.CheckPut(entry, *request));
   // The write that crosses the quota is applied like any other, for that must not depend on this member's
   // file; it raises the alarm.
-  state_.quota().Fits(QuotaCost(*request));
+  state_.quota().Fits(PlainBytes(QuotaCost(*request)));
   return ApplyPut(state_.store(), state_.leases(), *request, want);
 }
 
@@ -159,7 +159,7 @@ absl::StatusOr<KvReply> RequestApplier::Txn(const EntryView& entry, Want want) {
   const int64_t cost = QuotaCost(*request);
   if (cost > 0 && state_.alarms().Any(AlarmType::kNoSpace)) return NoSpaceError();
   KVORUM_RETURN_IF_ERROR(permissions_.CheckTxn(entry, *request));
-  state_.quota().Fits(cost);
+  state_.quota().Fits(PlainBytes(cost));
   return ApplyTxn(state_.store(), state_.leases(), *request, want);
 }
 
@@ -175,7 +175,7 @@ absl::StatusOr<KvReply> RequestApplier::Compact(const EntryView& entry) {
 absl::StatusOr<KvReply> RequestApplier::GrantLease(const EntryView& entry) {
   KVORUM_ASSIGN_OR_RETURN(const auto request, Decode<etcdserverpb::LeaseGrantRequest>(entry));
   if (state_.alarms().Any(AlarmType::kNoSpace)) return NoSpaceError();
-  state_.quota().Fits(kLeaseGrantQuotaCost);
+  state_.quota().Fits(PlainBytes(kLeaseGrantQuotaCost));
   KVORUM_ASSIGN_OR_RETURN(const int64_t ttl, state_.lessor().Grant(LeaseId(request.id()), request.ttl()));
   std::string body;
   wire::AppendUint(body, 2, static_cast<uint64_t>(request.id()));

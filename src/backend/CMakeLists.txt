@@ -10,6 +10,7 @@ kvorum_library(backend
     database_builder.cc
     database_file.cc
     dictionaries.cc
+    dictionary_plan.cc
     file_check.cc
     file_compression.cc
     live_pages.cc
@@ -20,6 +21,7 @@ kvorum_library(backend
     memory_backend.cc
     offered_values.cc
     online_copy.cc
+    page_parity.cc
     record_stream.cc
     records.cc
     rewriter.cc

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "backend/cold_values.h"
+#include "base/byte_sizes.h"
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/record_room.h"
@@ -133,8 +134,10 @@ struct AppliedPosition {
 
 struct NewestDictionary {
   compression::SharedDictionary dictionary;
-  size_t number = 0;  ///< also how many the database has
-  uint64_t file = 0;  ///< changes with each defragmentation and replacement
+  size_t number = 0;        ///< also how many the database has
+  uint64_t file = 0;        ///< changes with each defragmentation and replacement
+  uint64_t min_epoch = 0;   ///< the database takes no dictionary with a lower epoch
+  uint64_t next_epoch = 0;  ///< of a dictionary of values that are written from now on
 };
 
 /// The embedded database. Writes go to a buffer in memory and return; a committer moves them to disk every
@@ -197,6 +200,8 @@ class Backend {
   virtual bool has_compressed_records() const { return false; }
   /// For the records that are written from now on. Without a value: as when the database was opened.
   virtual void SetCompression(std::optional<bool> /*is_on*/) {}
+  /// A defragmentation fails rather than grow the database beyond `quota`. Not positive: no limit.
+  virtual void SetQuota(StoredBytes /*quota*/) {}
   virtual NewestDictionary newest_dictionary() const { return {}; }
   /// Whether the file's format version says that the WAL may have compressed entries. Earlier releases refuse
   /// such a file. The mark survives Defragment and Replace.
@@ -208,8 +213,8 @@ class Backend {
 
   /// Rewrites the file without its free pages while reads and writes go on; none of them waits longer than
   /// for the final swap. `done` runs on another thread. Errors: FailedPrecondition while one is running,
-  /// ResourceExhausted where the disk has no room for a second file, DataLoss where a record is damaged; the
-  /// database goes on as it was.
+  /// ResourceExhausted where the disk has no room for a second file or the copy would outgrow the quota,
+  /// DataLoss where a record is damaged; the database goes on as it was.
   virtual void Defragment(absl::AnyInvocable<void(absl::Status)> done) = 0;
 
   /// Puts `content` in the place of everything, and `position` in the place of the applied position: the

@@ -28,6 +28,12 @@ inline constexpr std::string_view kCompressedWalFormatValue = "kvorum-backend 3"
 /// In the same table, from version 2 on: one byte that counts the dictionaries, and each under its number.
 inline constexpr std::string_view kDictionaryCountKey = "dictionaries";
 inline constexpr std::string_view kDictionaryPrefix = "dictionary/";
+/// Under the same numbers: see page_parity.h. Releases up to 0.4 write no parity.
+inline constexpr std::string_view kParityPrefix = "dictionary-parity/";
+/// See NewestDictionary::min_epoch; 8 bytes, big-endian.
+inline constexpr std::string_view kMinEpochKey = "dictionary-epoch";
+/// Of Bucket::kMeta, written by mvcc/. Like a key of Bucket::kKey, the value begins with a revision.
+inline constexpr std::string_view kCompactedKey = "finishedCompactRev";
 
 /// The record in the same table that tells the HalfPages (records.h) as of one transaction: its number,
 /// `count` and `peak`, each 8 bytes big-endian. Where another transaction was the last one, a program that
@@ -68,6 +74,7 @@ inline uint64_t DecodeBigEndian64(std::string_view in) {
   for (const char c : in) v = v << 8 | static_cast<uint8_t>(c);
   return v;
 }
+inline uint64_t LeadingRevision(std::string_view bytes) { return DecodeBigEndian64(bytes.substr(0, 8)); }
 inline Bytes BigEndian64(uint64_t v) {
   return Bytes::Build(8, [v](char* out) { EncodeBigEndian64(v, out); });
 }

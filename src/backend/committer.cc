@@ -202,10 +202,11 @@ void Committer::MirrorTo(std::shared_ptr<OnlineCopy> copy) {
   }).IgnoreError();
 }
 
-absl::Status Committer::TakeCopy() {
-  return BetweenCommits([this] {
+absl::Status Committer::TakeCopy(absl::FunctionRef<absl::Status(LmdbEnv&)> approve) {
+  return BetweenCommits([&] {
     const std::shared_ptr<OnlineCopy> copy = std::exchange(copy_, nullptr);
     KVORUM_RETURN_IF_ERROR(copy->mirror_status());
+    KVORUM_RETURN_IF_ERROR(approve(*copy->target()));
     KVORUM_RETURN_IF_ERROR(MoveIntoPlace(*copy->target()));
     retired_envs_.push_back(backlog_.SwitchFile(copy->target()));
     UpdateSizes(*copy->target());

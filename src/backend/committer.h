@@ -40,7 +40,7 @@ class Committer {
   /// Has all further commits repeated in `copy`, or in none.
   void MirrorTo(std::shared_ptr<OnlineCopy> copy);
   /// Goes on with the copy. REQUIRES: it is complete
-  absl::Status TakeCopy();
+  absl::Status TakeCopy(absl::FunctionRef<absl::Status(LmdbEnv&)> approve);
   /// See Backlog::SwitchContent.
   absl::Status TakeReplacement(std::shared_ptr<LmdbEnv> env, AppliedPosition position);
 

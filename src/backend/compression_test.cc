@@ -1,7 +1,9 @@
+#include <fstream>
 #include <future>
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
 
 #include "absl/strings/escaping.h"
 #include "backend/backend_format.h"
@@ -11,7 +13,9 @@
 #include "backend/lmdb_backend.h"
 #include "backend/memory_backend.h"
 #include "backend/record_stream.h"
+#include "backend/salvaged_file.h"
 #include "backend/scrub.h"
+#include "base/await_status.h"
 #include "base/crc32c.h"
 #include "base/env.h"
 #include "base/random.h"
@@ -160,6 +164,73 @@ TEST_F(CompressedDatabase, KeepsOfferedFramesWhileItHasRoomForTheirDictionaries)
     const Located stored = view->Locate(Bucket::kKey, fmt::format("{:08}", i)).value().value_or(Located());
     const CompressedRecord record = CompressedRecord::Parse(stored.value).value_or(CompressedRecord());
     EXPECT_TRUE(record.frame == frames[i] && record.dictionary == i + 1) << i;
+  }
+}
+
+TEST_F(CompressedDatabase, MakesRoomWhenItIsFullOfDictionaries) {
+  for (uint64_t i = 0; i <= Dictionaries::kMost; ++i) PutOffered(i);
+  const uint64_t file = backend_->newest_dictionary().file;
+  for (uint64_t index = written_.size(); backend_->newest_dictionary().file == file;
+       std::this_thread::yield()) {
+    backend_->BeginEntry();
+    backend_->EndEntry({.index = ++index, .term = 1});
+  }
+  EXPECT_LT(backend_->newest_dictionary().number, 2U);
+  ExpectAllIn(*backend_->NewReadView());
+}
+
+TEST_F(CompressedDatabase, AdaptsToANewWorkloadAsQuicklyAsToTheFirst) {
+  const auto bytes_for = [this](uint64_t workload, int megabytes) {
+    const int64_t before = backend_->sizes().in_use_bytes;
+    const std::string common = compression::testing::Text(workload, 8 << 10);
+    for (int i = 0; i < megabytes * 128; ++i) Put(common + Noise(300));
+    EXPECT_EQ(AwaitStatus([this](auto done) { backend_->Commit(done); }), absl::OkStatus());
+    return backend_->sizes().in_use_bytes - before;
+  };
+  bytes_for(1, 18);
+  bytes_for(2, 3);
+  EXPECT_LT(bytes_for(2, 1), (1 << 20) / 10);
+  const size_t dictionaries = backend_->newest_dictionary().number;
+  bytes_for(1, 3);
+  EXPECT_LT(bytes_for(1, 1), (1 << 20) / 10);
+  EXPECT_EQ(backend_->newest_dictionary().number, dictionaries) << "the first dictionary is used again";
+}
+
+TEST_F(CompressedDatabase, ADictionaryFromBeforeACompactionDoesNotReturn) {
+  PutOffered(1);
+  backend_->Put(Bucket::kMeta, kCompactedKey, BigEndian64(5));
+  Defragment();
+  for (int start = 0; start < 2; ++start) {
+    PutOffered(1);
+    Reopen(true);
+    EXPECT_EQ(backend_->newest_dictionary().number, 0U);
+  }
+  ExpectAllIn(*backend_->NewReadView());
+}
+
+TEST_F(CompressedDatabase, ADefragmentationDoesNotOutgrowTheQuota) {
+  Put(std::string(1 << 20, 'v'));
+  Reopen(false);
+  backend_->SetQuota(StoredBytes(1 << 20));
+  EXPECT_TRUE(absl::IsResourceExhausted(AwaitStatus([this](auto done) { backend_->Defragment(done); })));
+  EXPECT_LT(backend_->sizes().total_bytes, 1 << 20);
+  backend_->SetQuota(StoredBytes(2 << 20));
+  Defragment();
+  ExpectAllIn(*backend_->NewReadView());
+}
+
+TEST_F(CompressedDatabase, NoPageOfADictionaryIsIndispensable) {
+  for (int i = 0; i < 150; ++i) Put(Object(8 << 10));
+  Reopen(true);
+  const std::string content(backend_->newest_dictionary().dictionary->content());
+  backend_.reset();
+  const std::string intact = File();
+  const size_t begin = intact.find(content);
+  ASSERT_NE(begin, std::string::npos);
+  for (size_t at = begin / kPageBytes * kPageBytes; at < begin + content.size() + kChecksumBytes;
+       at += kPageBytes) {
+    std::ofstream(path(), std::ios::binary) << std::string(intact).replace(at, kPageBytes, Noise(kPageBytes));
+    EXPECT_FALSE(SalvageFile(path()).value().has_lost_dictionary) << at - begin;
   }
 }
 

@@ -13,13 +13,35 @@ std::string_view Compressor::Compress(std::string_view record, const compression
       return *stored;
   }
   if (compression::LooksRandom(field)) return record;
-  const NewestDictionary newest = dictionaries_.newest();
-  if (!frames_ || frames_->dictionary() != newest.dictionary) frames_.emplace(newest.dictionary);
+  if (frames_ == nullptr || known_dictionaries_ != dictionaries_.size())
+    Use(dictionaries_.newest().dictionary);
   // Less than a third would not be worth the time that each read takes for it.
   const Bytes frame = frames_->Compress(field, field.size() - record.size() / 3);
-  if (const auto samples = sampler_.Add(field, frame.size(), newest.number))
-    dictionaries_.NumberFor(compression::Train(*samples));
-  return frame.is_null() ? record : Combine(record, field, frame.view(), newest.dictionary).value_or(record);
+  const std::string_view stored =
+      frame.is_null() ? record : Combine(record, field, frame.view(), frames_->dictionary()).value_or(record);
+  if (!is_pinned_) Sample(field, frame.size());
+  return stored;
+}
+
+void Compressor::Pin(const compression::SharedDictionary& dictionary) {
+  is_pinned_ = true;
+  Use(dictionary);
+}
+
+void Compressor::Use(const compression::SharedDictionary& dictionary) {
+  known_dictionaries_ = dictionaries_.size();
+  if (frames_ != nullptr && frames_->dictionary() == dictionary) return;
+  frames_ = std::make_unique<const compression::FrameCompressor>(dictionary);
+  sampler_.Restart();
+}
+
+void Compressor::Sample(std::string_view field, size_t frame_bytes) {
+  const std::optional<compression::Samples> samples =
+      sampler_.Add(field, frame_bytes, dictionaries_.newest().next_epoch);
+  if (!samples) return;
+  const compression::SharedDictionary chosen =
+      compression::ChooseDictionary(*samples, frames_->dictionary(), dictionaries_.all());
+  if (dictionaries_.NumberFor(chosen)) Use(chosen);
 }
 
 std::optional<std::string_view> Compressor::Combine(std::string_view record, std::string_view field,

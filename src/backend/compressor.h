@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,7 +16,7 @@
 namespace kvorum::backend {
 
 /// Makes the compressed records of Bucket::kKey for one file. A value that comes with a frame keeps that
-/// frame. Any other value is compressed here, with the newest dictionary, and helps to train the next one.
+/// frame. Any other value is compressed here, and helps to choose the next dictionary.
 /// Results are valid until the next call. Not thread-safe.
 class Compressor {
  public:
@@ -28,18 +29,25 @@ class Compressor {
 
   /// What is to be stored for `record`: itself, unless compressing pays. `offered`, if any, is its value.
   std::string_view Compress(std::string_view record, const compression::CompressedValue* offered = nullptr);
-  /// What is to be stored for a record of another file. Nothing if there is no room for `dictionary`.
+  /// What is to be stored for a record of another file. Nothing if this file refuses `dictionary`.
   std::optional<std::string_view> Adopt(CompressedRecord record,
                                         const compression::SharedDictionary& dictionary);
+  /// Compresses with `dictionary`, without sampling, until Unpin.
+  void Pin(const compression::SharedDictionary& dictionary);
+  void Unpin() { is_pinned_ = false; }
 
  private:
+  void Use(const compression::SharedDictionary& dictionary);
+  void Sample(std::string_view field, size_t frame_bytes);
   std::optional<std::string_view> Combine(std::string_view record, std::string_view field,
                                           std::string_view frame,
                                           const compression::SharedDictionary& dictionary);
 
   Dictionaries& dictionaries_;
   compression::Sampler sampler_;
-  std::optional<compression::FrameCompressor> frames_;  // made when it is first needed
+  std::unique_ptr<const compression::FrameCompressor> frames_;  // made when it is first needed
+  size_t known_dictionaries_ = 0;                               // when `frames_` was chosen
+  bool is_pinned_ = false;
   std::string stored_;
 };
 

@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,6 +23,9 @@ class DatabaseBuilder {
   ~DatabaseBuilder();
   DatabaseBuilder(const DatabaseBuilder&) = delete;
   DatabaseBuilder& operator=(const DatabaseBuilder&) = delete;
+
+  /// REQUIRES: nothing was put yet
+  void Follow(DictionaryPlan plan) { env_->compression().Follow(std::move(plan)); }
 
   /// Records that tell the applied position are left out. REQUIRES: nothing of `bucket` at or above `key` was
   /// put before

@@ -23,7 +23,11 @@ std::optional<uint8_t> Dictionaries::NumberFor(const compression::SharedDictiona
   for (size_t number = size(); number > 0; --number) {
     if (all_[number - 1] == dictionary) return number;
   }
-  if (size() == kMost) return std::nullopt;
+  if (dictionary->epoch() < min_epoch_) return std::nullopt;
+  if (size() == kMost) {
+    has_overflowed_ = true;
+    return std::nullopt;
+  }
   Append(dictionary);
   return size();
 }

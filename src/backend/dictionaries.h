@@ -1,9 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -26,11 +28,26 @@ class Dictionaries {
   }
   NewestDictionary newest() const {
     const size_t number = size();
-    return {.dictionary = at(number), .number = number, .file = file_};
+    return {.dictionary = at(number),
+            .number = number,
+            .file = file_,
+            .min_epoch = min_epoch_,
+            .next_epoch = next_epoch_};
+  }
+  std::span<const compression::SharedDictionary> all() const { return {all_.data(), size()}; }
+  /// Whether a dictionary was refused for lack of room, which only a defragmentation makes.
+  bool has_overflowed() const { return has_overflowed_.load(std::memory_order_relaxed); }
+
+  /// The file has none of the values that a compaction to `epoch` has removed, and must never get them back.
+  void SetMinEpoch(uint64_t epoch) { min_epoch_ = next_epoch_ = epoch; }
+  /// A record of this revision is being written.
+  void OnRevision(uint64_t revision) {
+    next_epoch_.store(std::max(revision, min_epoch_.load()), std::memory_order_relaxed);
   }
   /// False if Zstandard does not take it. REQUIRES: size() < kMost
   bool Add(std::string_view content);
-  /// The number of `dictionary`, which is added if it is new. Nothing if there is no room for that.
+  /// The number of `dictionary`, which is added if it is new. Nothing if there is no room for that, or
+  /// the epoch is too low.
   std::optional<uint8_t> NumberFor(const compression::SharedDictionary& dictionary);
 
   /// The record that `stored` stands for: itself if it is not compressed, else in `buffer`. Errors: DataLoss.
@@ -44,6 +61,9 @@ class Dictionaries {
   const uint64_t file_ = ++files_;
   std::array<compression::SharedDictionary, kMost> all_;
   std::atomic<size_t> size_{0};
+  std::atomic<uint64_t> min_epoch_{0};
+  std::atomic<uint64_t> next_epoch_{0};
+  std::atomic<bool> has_overflowed_{false};
 };
 
 }  // namespace kvorum::backend

@@ -1,7 +1,10 @@
 #include "backend/file_compression.h"
 
+#include <utility>
+
 #include "absl/functional/function_ref.h"
 #include "backend/backend_format.h"
+#include "backend/page_parity.h"
 #include "base/status.h"
 #include "fmt/format.h"
 
@@ -9,6 +12,7 @@ namespace kvorum::backend {
 namespace {
 
 std::string DictionaryKey(size_t number) { return fmt::format("{}{:02}", kDictionaryPrefix, number); }
+std::string ParityKey(size_t number) { return fmt::format("{}{:02}", kParityPrefix, number); }
 
 /// Whether the file is of the version with compression. `take` gets each dictionary, and says whether it is
 /// one.
@@ -36,6 +40,13 @@ absl::Status PutMainRecord(const Table& keys, std::string_view name, std::string
   return rc == 0 ? absl::OkStatus() : LmdbError(rc, "write to", keys.path);
 }
 
+absl::Status PutCheckedMainRecord(const Table& keys, std::string_view name, std::string_view content) {
+  HalfPages uncounted;
+  Table main = MainTableOf(keys);
+  main.half_pages = &uncounted;
+  return PutRecord(main, name, content, Place::kAnywhere);
+}
+
 }  // namespace
 
 absl::Status FileCompression::Load(const Table& keys) {
@@ -43,6 +54,32 @@ absl::Status FileCompression::Load(const Table& keys) {
   KVORUM_ASSIGN_OR_RETURN(is_used_, ReadDictionaries(keys, add));
   written_dictionaries_ = dictionaries_.size();
   marks_wal_ = MainRecord(keys.txn, kFormatKey) == kCompressedWalFormatValue;
+  while (!MainRecord(keys.txn, ParityKey(written_parities_ + 1)).empty()) ++written_parities_;
+  KVORUM_ASSIGN_OR_RETURN(const auto epoch, GetRecord(MainTableOf(keys), kMinEpochKey));
+  dictionaries_.SetMinEpoch(DecodeBigEndian64(epoch.value_or("")));
+  return absl::OkStatus();
+}
+
+void FileCompression::Follow(DictionaryPlan plan) {
+  plan_ = std::move(plan);
+  dictionaries_.SetMinEpoch(plan_.min_epoch);
+  if (plan_.sections.empty()) return;
+  // The last section's dictionary becomes the newest, which later writes use.
+  const compression::SharedDictionary& last = plan_.sections.back().dictionary;
+  for (const DictionaryPlan::Section& section : plan_.sections) {
+    if (section.dictionary != last) dictionaries_.NumberFor(section.dictionary);
+  }
+  dictionaries_.NumberFor(last);
+}
+
+absl::Status FileCompression::BeforeCommit(const Table& keys) {
+  if (const uint64_t epoch = std::exchange(plan_.min_epoch, 0); epoch != 0)
+    KVORUM_RETURN_IF_ERROR(PutCheckedMainRecord(keys, kMinEpochKey, BigEndian64(epoch).view()));
+  while (written_parities_ < written_dictionaries_) {
+    const size_t number = ++written_parities_;
+    KVORUM_RETURN_IF_ERROR(PutCheckedMainRecord(
+        keys, ParityKey(number), PageParity(DictionaryKey(number), dictionaries_.at(number)->content())));
+  }
   return absl::OkStatus();
 }
 
@@ -52,13 +89,10 @@ absl::Status FileCompression::WriteFormat(const Table& keys) {
   KVORUM_RETURN_IF_ERROR(
       PutMainRecord(keys, kFormatKey, marks_wal() ? kCompressedWalFormatValue : kCompressedFormatValue));
   KVORUM_RETURN_IF_ERROR(PutMainRecord(keys, kDictionaryCountKey, std::string(1, static_cast<char>(count))));
-  HalfPages uncounted;
-  Table main = MainTableOf(keys);
-  main.half_pages = &uncounted;
   while (written_dictionaries_ < count) {
     const size_t number = ++written_dictionaries_;
     KVORUM_RETURN_IF_ERROR(
-        PutRecord(main, DictionaryKey(number), dictionaries_.at(number)->content(), Place::kAnywhere));
+        PutCheckedMainRecord(keys, DictionaryKey(number), dictionaries_.at(number)->content()));
   }
   return absl::OkStatus();
 }
@@ -74,14 +108,21 @@ absl::StatusOr<std::string_view> FileCompression::Prepare(const Table& keys, std
   return stored;
 }
 
-absl::StatusOr<std::string_view> FileCompression::Compress(const Table& keys, std::string_view record,
+absl::StatusOr<std::string_view> FileCompression::Compress(const Table& keys, std::string_view key,
+                                                           std::string_view record,
                                                            const compression::CompressedValue* offered) {
   if (!is_on_) return record;
+  dictionaries_.OnRevision(LeadingRevision(key));
+  auto& sections = plan_.sections;
+  while (!sections.empty() && sections.front().last_key < key) sections.pop_front();
+  sections.empty() ? compressor_.Unpin() : compressor_.Pin(sections.front().dictionary);
   return Prepare(keys, compressor_.Compress(record, offered));
 }
 
-absl::StatusOr<std::string_view> FileCompression::Adopt(const Table& keys, const CompressedRecord& record,
+absl::StatusOr<std::string_view> FileCompression::Adopt(const Table& keys, std::string_view key,
+                                                        const CompressedRecord& record,
                                                         const compression::SharedDictionary& dictionary) {
+  dictionaries_.OnRevision(LeadingRevision(key));
   if (const auto stored = compressor_.Adopt(record, dictionary)) return Prepare(keys, *stored);
   KVORUM_ASSIGN_OR_RETURN(const std::string_view plain, record.Decompress(dictionary.get(), plain_));
   return Prepare(keys, compressor_.Compress(plain));

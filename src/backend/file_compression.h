@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "backend/compressor.h"
 #include "backend/dictionaries.h"
+#include "backend/dictionary_plan.h"
 #include "backend/records.h"
 
 namespace kvorum::backend {
@@ -21,6 +22,10 @@ class FileCompression {
   absl::Status Load(const Table& keys);
   /// Whether records are compressed from now on. For the thread that writes.
   void Turn(bool is_on) { is_on_ = is_on; }
+  /// For a new file, before its first record.
+  void Follow(DictionaryPlan plan);
+  /// Writes the epoch and the parities that the file lacks. Call this before each commit.
+  absl::Status BeforeCommit(const Table& keys);
   /// Whether any record may be compressed.
   bool is_used() const { return is_used_.load(std::memory_order_acquire); }
   const Dictionaries& dictionaries() const { return dictionaries_; }
@@ -29,10 +34,11 @@ class FileCompression {
   absl::Status MarkWal(const Table& keys, bool is_marked);
 
   /// What is to be stored for `record`, as Compressor::Compress. Valid until the next call.
-  absl::StatusOr<std::string_view> Compress(const Table& keys, std::string_view record,
+  absl::StatusOr<std::string_view> Compress(const Table& keys, std::string_view key, std::string_view record,
                                             const compression::CompressedValue* offered);
   /// The same for a record of another file, which stays compressed in any case.
-  absl::StatusOr<std::string_view> Adopt(const Table& keys, const CompressedRecord& record,
+  absl::StatusOr<std::string_view> Adopt(const Table& keys, std::string_view key,
+                                         const CompressedRecord& record,
                                          const compression::SharedDictionary& dictionary);
   /// As Dictionaries::Decompress. REQUIRES: the checksum of `stored` fits
   absl::StatusOr<std::string_view> Decompress(const Table& keys, std::string_view key,
@@ -52,6 +58,8 @@ class FileCompression {
   // Of the thread that writes.
   Compressor compressor_{&dictionaries_};
   size_t written_dictionaries_ = 0;
+  size_t written_parities_ = 0;
+  DictionaryPlan plan_;  // what is not written yet
   bool is_on_ = false;
   std::string plain_;
 };

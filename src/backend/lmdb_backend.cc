@@ -9,6 +9,7 @@
 #include "backend/backend_format.h"
 #include "backend/backlog.h"
 #include "backend/committer.h"
+#include "backend/compression_choice.h"
 #include "backend/rewriter.h"
 #include "base/env.h"
 #include "base/status.h"
@@ -41,7 +42,10 @@ class LmdbBackend final : public Backend {
   }
 
   void BeginEntry() override { backlog_.BeginEntry(); }
-  void EndEntry(AppliedPosition position) override { backlog_.EndEntry(position); }
+  void EndEntry(AppliedPosition position) override {
+    backlog_.EndEntry(position);
+    if (position.index % kEntriesPerDictionaryCheck == 0) MakeRoomForDictionaries();
+  }
   void Put(Bucket bucket, std::string_view key, Bytes value) override {
     backlog_.Put(bucket, key, std::move(value));
   }
@@ -67,9 +71,11 @@ class LmdbBackend final : public Backend {
   bool compresses() const override { return backlog_.compresses(); }
   bool has_compressed_records() const override { return backlog_.env()->compression().is_used(); }
   void SetCompression(std::optional<bool> is_on) override {
-    backlog_.SetCompression(is_on.value_or(options_.compression == true || has_compressed_records()));
+    backlog_.SetCompression(ShouldCompress(
+        {.setting = is_on, .was_compressed = options_.compression == true || has_compressed_records()}));
     compresses_.Set(compresses() ? 1 : 0);
   }
+  void SetQuota(StoredBytes quota) override { rewriter_.SetQuota(quota); }
   NewestDictionary newest_dictionary() const override {
     return backlog_.env()->compression().dictionaries().newest();
   }
@@ -87,6 +93,19 @@ class LmdbBackend final : public Backend {
   }
 
  private:
+  static constexpr uint64_t kEntriesPerDictionaryCheck = 256;
+
+  /// After many changes of the workload, a file is full of old dictionaries. The rewriter logs the outcome.
+  void MakeRoomForDictionaries() {
+    if (options_.durable_at_close || !backlog_.env()->compression().dictionaries().has_overflowed() ||
+        !compresses() || SystemClock().Now() < next_dictionary_renewal_)
+      return;
+    next_dictionary_renewal_ = SystemClock().Now() + std::chrono::hours(1);
+    KVORUM_LOG(*options_.logger, kInfo, "the database has no room for another compression dictionary");
+    rewriter_.Defragment([](const absl::Status&) {});
+  }
+
+  MonotonicTime next_dictionary_renewal_ = MonotonicTime::min();  // of the writer
   metrics::Registry own_metrics_;
   const LmdbOptions options_;
   metrics::Gauge& compresses_ = options_.metrics->NewGauge(
@@ -160,7 +179,8 @@ absl::StatusOr<std::unique_ptr<Backend>> OpenLmdbBackend(LmdbOptions options) {
   KVORUM_ASSIGN_OR_RETURN(
       auto env, LmdbEnv::Open(directory, options.map_size_bytes,
                               options.durable_at_close ? Durability::kOnSync : Durability::kEachCommit));
-  const bool compresses = options.compression.value_or(env->compression().is_used());
+  const bool compresses =
+      ShouldCompress({.requested = options.compression, .was_compressed = env->compression().is_used()});
   options.compression = compresses;
   if (options.lock_in_memory) KVORUM_RETURN_IF_ERROR(env->LockInMemory());
   KVORUM_ASSIGN_OR_RETURN(const AppliedPosition applied, env->ReadPosition());

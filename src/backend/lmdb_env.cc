@@ -322,6 +322,10 @@ absl::StatusOr<MDB_txn*> LmdbEnv::BeginWrite() {
 }
 
 absl::Status LmdbEnv::CommitWrite(MDB_txn* txn) {
+  if (absl::Status written = compression_.BeforeCommit(TableOf(txn, Bucket::kKey)); !written.ok()) {
+    mdb_txn_abort(txn);
+    return written;
+  }
   half_pages_.peak = std::max(half_pages_.peak, half_pages_.count + 2 * SummaryPages(txn));
   std::array<char, kHalfPagesBytes> record;
   const size_t id = mdb_txn_id(txn);

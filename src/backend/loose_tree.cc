@@ -25,6 +25,13 @@ uint32_t Syndrome(std::string_view key, std::string_view stored) {
 
 void Flip(char& byte, size_t bit) { byte = static_cast<char>(static_cast<uint8_t>(byte) ^ (1U << bit)); }
 
+/// The lowest key of the child whose offset stands at `at` in a branch page; empty if that is malformed.
+std::string_view SeparatorAt(std::string_view page, size_t at) {
+  const size_t offset = Load<uint16_t>(page, at).value_or(0);
+  const std::optional<lmdb::NodeHead> head = Load<lmdb::NodeHead>(page, offset);
+  return head && offset >= sizeof(lmdb::PageHead) ? page.substr(offset + sizeof(*head), head->key_bytes) : "";
+}
+
 }  // namespace
 
 bool HasValidChecksum(std::string_view key, std::string_view stored) {
@@ -65,8 +72,19 @@ std::optional<std::string> LooseTrees::Read(uint64_t offset, size_t bytes) const
   return content;
 }
 
+std::string LooseTrees::ReadPadded(uint64_t offset, size_t bytes) const {
+  std::string content;
+  if (offset > file_bytes_ || bytes > file_bytes_ - offset) return content;
+  while (content.size() < bytes) {
+    const uint64_t at = offset + content.size();
+    const size_t piece = std::min<size_t>(bytes - content.size(), page_bytes_ - at % page_bytes_);
+    content += Read(at, piece).value_or(std::string(piece, '\0'));
+  }
+  return content;
+}
+
 void LooseTrees::Walk(const lmdb::Tree& tree, absl::FunctionRef<void(const Node*)> visit) {
-  if (tree.root != lmdb::kNoPage) WalkPage(tree.root, 0, visit);
+  if (tree.root != lmdb::kNoPage) WalkPage(tree.root, 0, {}, visit);
 }
 
 void LooseTrees::ExcludeFreePages(const lmdb::Tree& free_pages) {
@@ -88,26 +106,35 @@ void LooseTrees::WalkOrphans(uint64_t last_page, absl::FunctionRef<void(const No
        ++number) {
     if (taken_.contains(number)) continue;
     const auto head = Load<lmdb::PageHead>(Read(number * page_bytes_, sizeof(lmdb::PageHead)).value_or(""));
-    if (head && head->number == number && head->flags == lmdb::kLeafPage) WalkPage(number, 0, visit);
+    if (head && head->number == number && head->flags == lmdb::kLeafPage) WalkPage(number, 0, {}, visit);
   }
 }
 
-void LooseTrees::WalkPage(uint64_t number, int depth, absl::FunctionRef<void(const Node*)> visit) {
+void LooseTrees::WalkPage(uint64_t number, int depth, Range range,
+                          absl::FunctionRef<void(const Node*)> visit) {
   const bool is_new = depth < kMaxDepth && number < file_bytes_ / page_bytes_ && taken_.insert(number).second;
   const std::string page = is_new ? Read(number * page_bytes_, page_bytes_).value_or("") : "";
   const lmdb::PageHead head = Load<lmdb::PageHead>(page).value_or(lmdb::PageHead{});
   const bool is_branch = head.flags == lmdb::kBranchPage;
   // The records of a leaf have checksums, so one wrong field of its header does no harm.
   const bool is_leaf = head.flags == lmdb::kLeafPage || (!is_branch && head.number == number && number > 1);
-  if (page.empty() || !(is_branch || is_leaf)) return visit(nullptr);
+  // A misdirected write has put another page here, whose records have valid checksums too.
+  const bool is_misplaced =
+      head.number != number && head.number > 1 && head.number < file_bytes_ / page_bytes_;
+  if (page.empty() || is_misplaced || !(is_branch || is_leaf)) return visit(nullptr);
   const size_t end = std::min<size_t>(head.offsets_end, page.size());
   for (size_t at = sizeof(head); at < end; at += 2) {
     const size_t offset = Load<uint16_t>(page, at).value_or(0);
     const std::optional<lmdb::NodeHead> child = Load<lmdb::NodeHead>(page, offset);
     if (is_branch && child && offset >= sizeof(head)) {
-      WalkPage(child->child(), depth + 1, visit);
+      WalkPage(child->child(), depth + 1,
+               {.from = at == sizeof(head) ? range.from : SeparatorAt(page, at),
+                .to = at + 2 < end ? SeparatorAt(page, at + 2) : range.to},
+               visit);
     } else {
-      const std::optional<Node> node = is_leaf ? NodeAt(page, number, offset) : std::nullopt;
+      std::optional<Node> node = is_leaf ? NodeAt(page, number, offset) : std::nullopt;
+      if (node)
+        node->is_out_of_range = node->key < range.from || (!range.to.empty() && node->key >= range.to);
       visit(node ? &*node : nullptr);
     }
   }

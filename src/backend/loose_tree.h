@@ -25,6 +25,8 @@ class LooseTrees {
     uint16_t flags = 0;
     uint64_t value_offset = 0;  ///< in the file
     uint32_t value_bytes = 0;
+    /// The key is outside of the range that the branch pages give the leaf, as after a lost write of a page.
+    bool is_out_of_range = false;
   };
   /// Visits the nodes of the leaves in order, and null for each node or page that cannot be read.
   void Walk(const lmdb::Tree& tree, absl::FunctionRef<void(const Node*)> visit);
@@ -33,11 +35,17 @@ class LooseTrees {
   /// Visits the nodes of the leaves up to `last_page` that no Walk has reached, as after the loss of a branch
   /// page. Visits nothing unless ExcludeFreePages has read the whole list.
   void WalkOrphans(uint64_t last_page, absl::FunctionRef<void(const Node*)> visit);
+  /// As Read, but unreadable pages count as zeros. Empty if the bytes are outside of the file.
+  std::string ReadPadded(uint64_t offset, size_t bytes) const;
   /// Null if the bytes cannot be read.
   std::optional<std::string> Read(uint64_t offset, size_t bytes) const;
 
  private:
-  void WalkPage(uint64_t number, int depth, absl::FunctionRef<void(const Node*)> visit);
+  struct Range {
+    std::string_view from;
+    std::string_view to;  ///< empty: no limit
+  };
+  void WalkPage(uint64_t number, int depth, Range range, absl::FunctionRef<void(const Node*)> visit);
   std::optional<Node> NodeAt(std::string_view page, uint64_t number, size_t offset) const;
 
   const int descriptor_;

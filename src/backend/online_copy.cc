@@ -35,7 +35,7 @@ absl::StatusOr<std::shared_ptr<OnlineCopy>> OnlineCopy::Start(std::shared_ptr<Lm
   return std::shared_ptr<OnlineCopy>(new OnlineCopy(std::move(source), std::move(target)));
 }
 
-absl::Status OnlineCopy::Run() {
+absl::Status OnlineCopy::Run(uint64_t spare_bytes) {
   for (;;) {
     if (cancelled_.load(std::memory_order_relaxed)) return absl::CancelledError("defragmentation cancelled");
     {
@@ -44,7 +44,7 @@ absl::Status OnlineCopy::Run() {
       if (bucket_ == kBucketCount) break;
       KVORUM_RETURN_IF_ERROR(Step());
     }
-    KVORUM_RETURN_IF_ERROR(CheckRoom());
+    KVORUM_RETURN_IF_ERROR(CheckRoom(spare_bytes));
     // Whoever syncs another file meanwhile, such as the log, may have to wait for what is being written here:
     // the file system orders new data before its journal. So never much at a time.
     KVORUM_RETURN_IF_ERROR(target_->WriteOut(WaitFor::kAll));
@@ -52,13 +52,12 @@ absl::Status OnlineCopy::Run() {
   return target_->Sync();
 }
 
-absl::Status OnlineCopy::CheckRoom() const {
-  constexpr uint64_t kLeastSpareBytes = 64 << 20;
+absl::Status OnlineCopy::CheckRoom(uint64_t spare_bytes) const {
   if (!source_->compression().is_used()) return absl::OkStatus();
   // How large the records become is not known before, and the copy must leave room for commits.
   std::error_code error;
   const uint64_t available = std::filesystem::space(target_->data_path(), error).available;
-  if (error || available >= kLeastSpareBytes) return absl::OkStatus();
+  if (error || available >= spare_bytes) return absl::OkStatus();
   return absl::ResourceExhaustedError(target_->data_path() + ": the disk has no room for the copy");
 }
 

@@ -52,8 +52,9 @@ class OnlineCopy {
                                                            std::string directory, uint64_t map_size_bytes);
 
   /// Copies everything; afterwards the copy follows the source. DataLoss where a record is damaged, Cancelled
-  /// after Cancel. On the copier's thread.
-  absl::Status Run();
+  /// after Cancel, ResourceExhausted where less than `spare_bytes` would be left on the disk. On the copier's
+  /// thread.
+  absl::Status Run(uint64_t spare_bytes);
   /// Any thread.
   void Cancel() { cancelled_.store(true, std::memory_order_relaxed); }
 
@@ -71,7 +72,7 @@ class OnlineCopy {
       : source_(std::move(source)), target_(std::move(target)) {}
 
   /// Copies a step's worth; the bytes copied.
-  absl::Status CheckRoom() const;
+  absl::Status CheckRoom(uint64_t spare_bytes) const;
   absl::Status Step() ABSL_EXCLUSIVE_LOCKS_REQUIRED(turn_);
   absl::Status Mirror(const std::vector<std::shared_ptr<WriteBuffer>>& buffers)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(turn_);

@@ -241,7 +241,7 @@ absl::Status PutRecord(const Table& table, std::string_view key, std::string_vie
   if (table.bucket == Bucket::kKey) {
     if (place == Place::kAnywhere) KVORUM_RETURN_IF_ERROR(DeleteSummary(table, key));
     if (value.size() >= Compressor::kLeastBytes) {
-      KVORUM_ASSIGN_OR_RETURN(value, table.compression->Compress(table, value, offered));
+      KVORUM_ASSIGN_OR_RETURN(value, table.compression->Compress(table, key, value, offered));
     }
     KVORUM_RETURN_IF_ERROR(PutSummary(table, key, value));
   }
@@ -251,7 +251,8 @@ absl::Status PutRecord(const Table& table, std::string_view key, std::string_vie
 absl::Status AppendCompressedRecord(const Table& table, std::string_view key, const CompressedRecord& record,
                                     const compression::SharedDictionary& dictionary) {
   if (key.size() > kMaxPlainKeyBytes) return DamagedRecord(table, key, "a compressed record with a long key");
-  KVORUM_ASSIGN_OR_RETURN(const std::string_view stored, table.compression->Adopt(table, record, dictionary));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view stored,
+                          table.compression->Adopt(table, key, record, dictionary));
   KVORUM_RETURN_IF_ERROR(PutSummary(table, key, stored));
   return PutStored(table, key, stored, MDB_APPEND);
 }

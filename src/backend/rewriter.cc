@@ -128,30 +128,62 @@ void Rewriter::Defragment(Done done) {
   });
 }
 
-absl::Status Rewriter::CheckRoomForCopy() const {
+absl::StatusOr<uint64_t> Rewriter::CheckRoomForCopy() const {
   constexpr uint64_t kLeastSpareBytes = 2 << 20;
   // A copy that fills the disk would make the next commit fail, which is final.
   std::error_code error;
   const std::filesystem::space_info space = std::filesystem::space(options_.directory, error);
   const Sizes database = committer_.sizes();
   // Half pages, which are not counted, at most double what is in use.
-  const auto live = static_cast<uint64_t>(database.in_use_bytes +
-                                          std::min(database.uncounted_bytes, database.in_use_bytes));
+  auto live = static_cast<uint64_t>(database.in_use_bytes +
+                                    std::min(database.uncounted_bytes, database.in_use_bytes));
+  // The old dictionaries are not copied.
+  const std::shared_ptr<LmdbEnv> env = backlog_.env();
+  for (const compression::SharedDictionary& dictionary : env->compression().dictionaries().all())
+    live -= std::min<uint64_t>(live, dictionary->content().size());
   // The rest is for what is written meanwhile; the copy of a small database is soon done.
   const uint64_t needed = live + std::min(live / 8 + kLeastSpareBytes, options_.buffer_limit_bytes);
-  if (error || space.available >= needed) return absl::OkStatus();
+  if (error || space.available >= needed) return needed - live;
   return absl::ResourceExhaustedError(
       fmt::format("defragment {}: {} bytes are free on the disk, {} are needed", options_.directory,
                   space.available, needed));
 }
 
+absl::Status Rewriter::CheckQuota(LmdbEnv& copy) const {
+  const StoredBytes quota = quota_.load();
+  if (quota <= StoredBytes(0) || !backlog_.env()->compression().is_used()) return absl::OkStatus();
+  KVORUM_ASSIGN_OR_RETURN(const Sizes before, backlog_.env()->ReadSizes());
+  KVORUM_ASSIGN_OR_RETURN(const Sizes after, copy.ReadSizes());
+  const bool did_fit = StoredBytes(before.in_use_bytes) < quota;
+  if (StoredBytes(after.total_bytes) < quota || (!did_fit && after.in_use_bytes <= before.total_bytes))
+    return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      fmt::format("defragment {}: the database would grow to {} bytes, which exceeds the quota of {}, and "
+                  "was left as it is. Raise the quota{}",
+                  options_.directory, after.total_bytes, quota,
+                  backlog_.compresses() ? "" : ", or turn compression on again"));
+}
+
+absl::StatusOr<DictionaryPlan> Rewriter::PlanDictionaries(ReadView* content) {
+  DictionaryPlanner planner(backlog_.compresses());
+  for (bool has_more = true; has_more;) {
+    // A long-lived view would keep the database from reusing its free pages.
+    KVORUM_ASSIGN_OR_RETURN(has_more, planner.Step(content != nullptr ? *content : *backlog_.NewReadView()));
+    const absl::MutexLock lock(&mutex_);
+    KVORUM_RETURN_IF_ERROR(MayRewrite());
+  }
+  return planner.Finish();
+}
+
 absl::Status Rewriter::RunDefragment() {
-  KVORUM_RETURN_IF_ERROR(CheckRoomForCopy());
+  KVORUM_ASSIGN_OR_RETURN(const uint64_t spare_bytes, CheckRoomForCopy());
+  KVORUM_ASSIGN_OR_RETURN(DictionaryPlan plan, PlanDictionaries(nullptr));
   KVORUM_ASSIGN_OR_RETURN(const std::string directory, MakeDirectoryForNewDatabase());
   const absl::Cleanup remove = [&] { PosixEnv().RemoveTree(directory).IgnoreError(); };
   KVORUM_ASSIGN_OR_RETURN(const auto copy,
                           OnlineCopy::Start(backlog_.env(), directory, options_.map_size_bytes));
   copy->target()->compression().Turn(backlog_.compresses());
+  copy->target()->compression().Follow(std::move(plan));
   {
     const absl::MutexLock lock(&mutex_);
     copy_ = copy.get();
@@ -159,12 +191,12 @@ absl::Status Rewriter::RunDefragment() {
   }
   // A commit that has begun without the copy ends before the first step sees anything.
   committer_.MirrorTo(copy);
-  absl::Status copied = copy->Run();
+  absl::Status copied = copy->Run(spare_bytes);
   {
     const absl::MutexLock lock(&mutex_);
     copy_ = nullptr;
   }
-  if (copied.ok()) return committer_.TakeCopy();
+  if (copied.ok()) return committer_.TakeCopy([this](LmdbEnv& target) { return CheckQuota(target); });
   committer_.MirrorTo(nullptr);
   return copied;
 }
@@ -217,6 +249,8 @@ absl::StatusOr<std::shared_ptr<LmdbEnv>> Rewriter::Copy(ReadView& content, Appli
   KVORUM_ASSIGN_OR_RETURN(const auto builder,
                           DatabaseBuilder::Create(directory, options_.map_size_bytes,
                                                   options_.replace_step_bytes, backlog_.compresses()));
+  KVORUM_ASSIGN_OR_RETURN(DictionaryPlan plan, PlanDictionaries(&content));
+  builder->Follow(std::move(plan));
   const auto may_go_on = [this] {
     absl::MutexLock lock(&mutex_);
     return MayRewrite();

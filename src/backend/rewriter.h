@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -20,6 +21,7 @@ class Rewriter {
   Rewriter(const LmdbOptions* options, Backlog* backlog, Committer* committer);
 
   // As in Backend.
+  void SetQuota(StoredBytes quota) { quota_.store(quota); }
   void Defragment(Done done) ABSL_LOCKS_EXCLUDED(mutex_);
   void Replace(std::unique_ptr<ReadView> content, AppliedPosition position, Done done)
       ABSL_LOCKS_EXCLUDED(mutex_);
@@ -37,7 +39,11 @@ class Rewriter {
   void Post(absl::AnyInvocable<void()> rewrite) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   /// An empty one.
   absl::StatusOr<std::string> MakeDirectoryForNewDatabase() const;
-  absl::Status CheckRoomForCopy() const;
+  /// Returns how many bytes the copy must leave free on the disk.
+  absl::StatusOr<uint64_t> CheckRoomForCopy() const;
+  absl::Status CheckQuota(LmdbEnv& copy) const;
+  /// For a copy of `content`; null stands for the database itself.
+  absl::StatusOr<DictionaryPlan> PlanDictionaries(ReadView* content) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status RunDefragment() ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status RunReplace(ReadView& content, AppliedPosition position) ABSL_LOCKS_EXCLUDED(mutex_);
   /// A new database with `content`, in `directory`.
@@ -49,6 +55,7 @@ class Rewriter {
   Committer& committer_;
   metrics::Histogram& defragment_duration_;
   metrics::Gauge& defragment_in_flight_;
+  std::atomic<StoredBytes> quota_{StoredBytes(0)};
 
   mutable absl::Mutex mutex_;  // taken before the backlog's
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;

@@ -14,6 +14,7 @@
 #include "backend/compressed_record.h"
 #include "backend/dictionaries.h"
 #include "backend/loose_tree.h"
+#include "backend/page_parity.h"
 #include "backend/records.h"
 #include "base/env.h"
 #include "base/status.h"
@@ -164,6 +165,16 @@ class SalvagedView final : public ReadView {
     return stored;
   }
 
+  std::optional<std::string> ReadWithParity(const std::string& name, const std::string& parity_name) const {
+    const auto found = main_.find(name);
+    if (found == main_.end() || found->second.bytes > compression::Dictionary::kMaxBytes + kChecksumBytes)
+      return std::nullopt;
+    std::string stored = trees_->ReadPadded(found->second.offset, found->second.bytes);
+    if (!RestoreOnePage(name, CheckedMainRecord(parity_name).value_or(""), stored)) return std::nullopt;
+    stored.resize(stored.size() - kChecksumBytes);
+    return stored;
+  }
+
   absl::Status LoadDictionaries(SalvagedFile& file) {
     const std::string format = MainRecord(kFormatKey);
     const std::string_view name = kFormatValue.substr(0, kFormatValue.size() - 1);
@@ -172,7 +183,9 @@ class SalvagedView final : public ReadView {
           fmt::format("{}: the database format \"{}\" is too new", path_, format));
     for (size_t number = 1; number <= Dictionaries::kMost; ++number) {
       const std::string record = fmt::format("{}{:02}", kDictionaryPrefix, number);
-      const auto content = CheckedMainRecord(record);
+      std::optional<std::string> content =
+          ReadWithParity(record, fmt::format("{}{:02}", kParityPrefix, number));
+      if (!content) content = CheckedMainRecord(record);
       if (!content && main_.contains(record)) file.has_lost_dictionary = true;
       has_dictionary_.at(number) = content && dictionaries_.Add(*content);
       if (!has_dictionary_.at(number)) dictionaries_.Add("keeps the numbers of the later dictionaries");
@@ -186,6 +199,7 @@ class SalvagedView final : public ReadView {
     std::vector<Hole> holes;
     size_t open_holes = 0;  // these still lack their upper bound
     uint64_t intact = 0;
+    bool may_be_stale = false;
     trees_->Walk(tree, [&](const Node* node) {
       Hole hole{.bucket = bucket, .after = table.empty() ? "" : table.back().key};
       if (node == nullptr || !Take(*node, hole, file)) {
@@ -197,6 +211,7 @@ class SalvagedView final : public ReadView {
         return;
       }
       ++intact;
+      may_be_stale = may_be_stale || (node->is_out_of_range && node->key == table.back().key);
       for (; open_holes > 0; --open_holes) holes[holes.size() - open_holes].before = table.back().key;
     });
     // A wrong pointer can lead to a node or a page twice, or out of order.
@@ -219,10 +234,14 @@ class SalvagedView final : public ReadView {
     const auto unknown =
         static_cast<uint64_t>(std::ranges::count(holes, Hole::Remains::kNone, &Hole::remains));
     const bool has_count = tree.entries > 0 || tree.root == lmdb::kNoPage;  // else the record was zeroed
-    if (has_count && intact == tree.entries) return;
-    if (has_count && intact + holes.size() - unknown == tree.entries) {
+    if (!is_ordered || may_be_stale) {
+      // The records of a stale page can make up the count.
+      holes.push_back({.bucket = bucket});
+    } else if (has_count && intact == tree.entries) {
+      return;
+    } else if (has_count && intact + holes.size() - unknown == tree.entries) {
       std::erase_if(holes, [](const Hole& hole) { return hole.remains == Hole::Remains::kNone; });
-    } else if (unknown == 0 || !is_ordered) {
+    } else if (unknown == 0) {
       holes.push_back({.bucket = bucket});
     }
     file.holes.insert(file.holes.end(), holes.begin(), holes.end());
@@ -236,7 +255,9 @@ class SalvagedView final : public ReadView {
     const bool is_intact = HasValidChecksum(key, stored);
     const bool is_usable = is_intact || CorrectOneBit(key, stored);
     // A misdirected write can put the leaf of another table here.
-    if (is_usable && bucket == Bucket::kKey && !LooksLikeRevision(key)) return false;
+    if (is_usable && (bucket == Bucket::kKey) != LooksLikeRevision(key)) return false;
+    // A page whose last write was lost has older records.
+    if (is_intact && node.is_out_of_range && key <= hole.after) return false;
     stored.resize(stored.size() - std::min(stored.size(), kChecksumBytes));
     const auto compressed = bucket == Bucket::kKey ? CompressedRecord::Parse(stored) : std::nullopt;
     const bool lacks_dictionary =

@@ -6,6 +6,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/status.h"
 #include "bootstrap/record_file.h"
+#include "cluster/stored_settings.h"
 #include "fmt/format.h"
 
 namespace kvorum::bootstrap {
@@ -86,6 +87,9 @@ absl::Status IdentifyDirectory(const Options& options, backend::Backend& backend
   const identity::HistoryId& history = prepared.start.history = identity::HistoryAtStart(stored);
   if (!history.is_pending() || !stored.is_unused || history == stored.replicated) return absl::OkStatus();
   cluster.SetHistory(history);
+  // etcd's tools copy all settings.
+  if (settings::Settings kept = cluster::KeptByRestore(cluster.settings()); kept != cluster.settings())
+    cluster.SetSettings(std::move(kept));
   return CommitAndWait(backend);
 }
 

@@ -11,6 +11,7 @@
 #include "bootstrap/follow.h"
 #include "bootstrap/received_database.h"
 #include "cluster/cluster.h"
+#include "cluster/stored_settings.h"
 #include "cluster/v2_store_json.h"
 #include "cluster/version.h"
 #include "fmt/format.h"
@@ -85,6 +86,8 @@ class Importer {
     std::optional<Cluster> members;
     if (from_etcd) KVORUM_RETURN_IF_ERROR(ReadMembers(source, &members));
 
+    KVORUM_ASSIGN_OR_RETURN(const bool is_own_export, IsRestoredFromKvorum(source));
+    KVORUM_RETURN_IF_ERROR(ChooseCompression(source, is_own_export));
     KVORUM_LOG(logger_, kInfo, "importing a database", {"path", source.path},
                {"applied-index", source.position.index}, {"snapshot-index", snapshot_index_.value()});
     KVORUM_RETURN_IF_ERROR(WaitFor([&](absl::AnyInvocable<void(absl::Status)> done) {
@@ -93,10 +96,42 @@ class Importer {
     if (members) KVORUM_RETURN_IF_ERROR(WriteMembers(*members));
     if (!from_etcd) return absl::OkStatus();
     KVORUM_RETURN_IF_ERROR(DropLogClock());
-    return SetAside("imported etcd's database; the file is no longer needed");
+    return is_own_export ? RemoveOwnExport()
+                         : SetAside("imported etcd's database; the file is no longer needed");
   }
 
  private:
+  /// etcd's tools have made the file from a snapshot of Kvorum, and etcd has not run on it.
+  absl::StatusOr<bool> IsRestoredFromKvorum(const Source& source) const {
+    KVORUM_ASSIGN_OR_RETURN(const auto settings, source.view->Get(Bucket::kCluster, cluster::kSettingsKey));
+    return settings.has_value() && log_.GetTerm(log_.LastIndex()).value_or(raft::Term()) == raft::Term(1);
+  }
+
+  absl::Status ChooseCompression(const Source& source, bool is_restore) {
+    KVORUM_ASSIGN_OR_RETURN(backend::CompressionChoice choice, cluster::ReadCompressionChoice(*source.view));
+    choice.was_compressed = choice.was_compressed || backend_.compresses();
+    if (is_restore)
+      choice.source_bytes = PlainBytes(static_cast<int64_t>(files_.FileSize(source.path).value_or(0)));
+    backend_.SetCompression(backend::ShouldCompress(choice));
+    return absl::OkStatus();
+  }
+
+  /// The file is a plain copy of all values, which no later compaction would reach.
+  absl::Status RemoveOwnExport() {
+    const std::string& directory = prepared_.layout.snap_dir;
+    const std::string imported = fmt::format("{}/{}", directory, snap::kImportedDatabaseName);
+    KVORUM_RETURN_IF_ERROR(files_.RemoveTree(imported));
+    KVORUM_ASSIGN_OR_RETURN(const raft::Snapshot snapshot, log_.GetSnapshot());
+    // The name tells later starts that etcd, and no loss, has left the WAL without a snapshot file.
+    if (snapshot_index_ > Index(0) && snapshot.data.empty()) {
+      KVORUM_RETURN_IF_ERROR(files_.OpenForWriting(imported, Env::Create::kTruncate).status());
+      KVORUM_RETURN_IF_ERROR(files_.SyncDirectory(directory));
+    }
+    KVORUM_RETURN_IF_ERROR(files_.RemoveFile(etcd_path_));
+    KVORUM_LOG(logger_, kInfo, "removed etcd's database, which has no newer data", {"path", etcd_path_});
+    return files_.SyncDirectory(directory);
+  }
+
   /// What `etcdctl backup --with-v3` leaves where it looked for a database of etcd, beside one of our own.
   absl::Status RemoveEmptyFile() {
     KVORUM_ASSIGN_OR_RETURN(const bool exists, files_.Exists(etcd_path_));
@@ -132,6 +167,7 @@ class Importer {
       KVORUM_RETURN_IF_ERROR(WriteMembers(*members));
       KVORUM_RETURN_IF_ERROR(DropLogClock());
     }
+    if (of_etcd.position.index == backend_.applied().index) return RemoveOwnExport();
     return SetAside("etcd's database has no newer data; the file is no longer needed");
   }
 

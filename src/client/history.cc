@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "base/byte_sizes.h"
 #include "base/record_room.h"
 #include "base/status.h"
 #include "client/changes.h"
@@ -193,13 +194,14 @@ absl::StatusOr<int64_t> ForEachDifference(const Client::Impl& impl, const KeyRan
 absl::Status CheckRoom(const Client::Impl& impl, const KeyRange& keys, int64_t revision, int64_t as_of,
                        const kvorumpb::HoldResponse& terms) {
   if (terms.room_bytes() == 0 || terms.room_bytes() > terms.database_bytes_in_use()) return absl::OkStatus();
-  int64_t bytes = 0;
+  PlainBytes bytes;
   KVORUM_RETURN_IF_ERROR(ForEachDifference(impl, keys, revision, as_of, [&bytes](const Difference& one) {
-                           bytes += one.bytes();
+                           bytes = bytes + one.bytes();
                            return absl::OkStatus();
                          }).status());
   // A few keys are worth a try, also in the last tenth of the quota.
-  if (bytes <= std::max<int64_t>(terms.room_bytes(), kMaxBytes)) return absl::OkStatus();
+  if (IfUncompressed(bytes) <= StoredBytes(std::max<int64_t>(terms.room_bytes(), kMaxBytes)))
+    return absl::OkStatus();
   return absl::ResourceExhaustedError(
       fmt::format("this rollback would write {} bytes, and the database has room for {}; nothing was "
                   "changed. Save the keys with `export --rev {}`, or raise --quota-backend-bytes",

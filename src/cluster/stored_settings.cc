@@ -48,4 +48,31 @@ void WriteSettings(backend::Backend& backend, ClusterId cluster, const settings:
               : backend.Delete(kBucket, kVotersKey);
 }
 
+settings::Settings KeptByRestore(settings::Settings kept) {
+  // The restored data may need its quota and its retention.
+  for (const std::string_view name :
+       {settings::kVoters, settings::kPaused, settings::kPeerEncryption, settings::kArchive})
+    kept.values.erase(std::string(name));
+  // Otherwise the restored members could not turn the retention off, because their flags would be unchanged.
+  if (const settings::Value* retention = kept.Find(settings::kRetention);
+      retention != nullptr && retention->flag.value_or(0) == 0)
+    kept.values.erase(std::string(settings::kRetention));
+  return kept;
+}
+
+absl::StatusOr<backend::CompressionChoice> ReadCompressionChoice(backend::ReadView& view) {
+  KVORUM_ASSIGN_OR_RETURN(const settings::Settings stored, ReadSettings(view, ClusterId(0)));
+  return backend::CompressionChoice{.setting = settings::CompressionOf(stored),
+                                    .was_compressed = view.is_compressed_file(),
+                                    .quota = StoredBytes(stored.Number(settings::kQuota))};
+}
+
+absl::Status FollowStoredSettings(backend::Backend& backend) {
+  KVORUM_ASSIGN_OR_RETURN(const backend::CompressionChoice stored,
+                          ReadCompressionChoice(*backend.NewReadView()));
+  backend.SetCompression(stored.setting);
+  backend.SetQuota(stored.quota);
+  return absl::OkStatus();
+}
+
 }  // namespace kvorum::cluster

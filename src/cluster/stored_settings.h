@@ -2,6 +2,7 @@
 
 #include "absl/status/statusor.h"
 #include "backend/backend.h"
+#include "backend/compression_choice.h"
 #include "base/ids.h"
 #include "settings/settings.h"
 
@@ -14,5 +15,12 @@ namespace kvorum::cluster {
 /// Errors: DataLoss.
 absl::StatusOr<settings::Settings> ReadSettings(backend::ReadView& view, ClusterId cluster);
 void WriteSettings(backend::Backend& backend, ClusterId cluster, const settings::Settings& settings);
+
+/// The settings of a backup that a restored cluster keeps, whichever tool has restored it.
+settings::Settings KeptByRestore(settings::Settings kept);
+/// The compression setting and the quota that the database records. Errors: DataLoss.
+absl::StatusOr<backend::CompressionChoice> ReadCompressionChoice(backend::ReadView& view);
+/// Puts those two into effect, for a defragmentation while no member runs.
+absl::Status FollowStoredSettings(backend::Backend& backend);
 
 }  // namespace kvorum::cluster

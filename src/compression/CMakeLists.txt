@@ -1,5 +1,5 @@
 kvorum_library(compression
-  SRCS dictionary.cc entry_codec.cc frame_compressor.cc sampler.cc
+  SRCS dictionary.cc entry_codec.cc frame_compressor.cc sampler.cc training.cc
   USES base
   LIBS zstd
   TESTS entry_codec_test.cc)

@@ -4,8 +4,24 @@
 
 #include "absl/synchronization/mutex.h"
 #include "base/check.h"
+#include "base/hex.h"
+#include "fmt/format.h"
 
 namespace kvorum::compression {
+namespace {
+
+constexpr std::string_view kEpochLabel = "kvorum-epoch:";
+constexpr size_t kTrailerBytes = kEpochLabel.size() + 16;
+
+}  // namespace
+
+std::string Dictionary::EpochTrailer(uint64_t epoch) { return fmt::format("{}{:016x}", kEpochLabel, epoch); }
+
+uint64_t Dictionary::epoch() const {
+  if (content_.size() < kTrailerBytes) return 0;
+  const std::string_view trailer = content().substr(content_.size() - kTrailerBytes);
+  return trailer.starts_with(kEpochLabel) ? ParseHex(trailer.substr(kEpochLabel.size())).value_or(0) : 0;
+}
 
 Dictionary::Dictionary(std::string_view content)
     : content_(content), prepared_(ZSTD_createDDict(content.data(), content.size())) {}

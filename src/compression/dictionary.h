@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -24,6 +25,11 @@ class Dictionary {
   static SharedDictionary Of(std::string_view content);
 
   std::string_view content() const { return content_; }
+  /// A dictionary contains verbatim values. A compaction up to this revision removes none of those values
+  /// from the store. 0 for the dictionaries of releases up to 0.4.
+  uint64_t epoch() const;
+  /// What to append to a dictionary's content to give it an epoch.
+  static std::string EpochTrailer(uint64_t epoch);
 
  private:
   friend bool Decompress(const Dictionary* dictionary, std::string_view frame, std::span<char> out);

@@ -3,11 +3,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
-#include <vector>
 
-#include "compression/dictionary.h"
+#include "base/random.h"
+#include "compression/training.h"
 
 namespace kvorum::compression {
 
@@ -15,34 +14,39 @@ namespace kvorum::compression {
 inline constexpr size_t kMaxDictionaries = 32;
 inline constexpr uint64_t kUsualFirstBytes = 1 << 20;
 
-struct Samples {
-  std::string bytes;
-  std::vector<size_t> sizes;
-};
-
-/// Takes tens of milliseconds. Null if a dictionary would not halve such values.
-SharedDictionary Train(const Samples& samples);
-
-/// Collects samples for the next dictionary. Each dictionary waits for twice as many bytes as the one before,
-/// so there are never many. Not thread-safe.
+/// Samples the values that are being written, and decides when to choose the dictionary again. The interval
+/// doubles while nothing changes, and starts over when the compression ratio falls. Not thread-safe.
 class Sampler {
  public:
-  /// The first dictionary is due after `first_bytes` of values.
+  /// The first interval has `first_bytes` of values.
   explicit Sampler(uint64_t first_bytes) : first_bytes_(first_bytes) {}
 
-  /// `frame_bytes` is the compressed size of `value`, or 0. The database has `dictionaries` by now. Returns
-  /// the samples when a new dictionary is due.
-  std::optional<Samples> Add(std::string_view value, size_t frame_bytes, size_t dictionaries);
-  /// Discards the samples, and starts a new interval.
-  void Reset();
+  /// `frame_bytes` is the compressed size of `value`, or 0. `epoch` is that of a dictionary which contains
+  /// this value and later ones. Returns the samples at the end of an interval.
+  std::optional<Samples> Add(std::string_view value, size_t frame_bytes, uint64_t epoch);
+  /// Discards the samples and the ratio, because another dictionary or another database is in use.
+  void Restart();
 
  private:
+  /// Judges blocks of `first_bytes_`.
+  bool HasRatioFallen(size_t plain_bytes, size_t stored_bytes);
+
+  struct Interval {
+    Samples samples{};
+    uint64_t seen_bytes = 0;
+    double worst_ratio = 0;
+  };
+  struct Block {
+    uint64_t plain_bytes = 0;
+    uint64_t stored_bytes = 0;
+  };
+
   const uint64_t first_bytes_;
-  size_t dictionaries_ = 0;
-  // Since the last dictionary.
-  size_t attempts_ = 0;
-  uint64_t seen_bytes_ = 0;
-  Samples samples_;
+  Random random_{1};
+  size_t doublings_ = 0;
+  Interval interval_;
+  Block block_;
+  double usual_ratio_ = 0;  // stored per plain bytes, in the worst recent block; 0 if unknown
 };
 
 }  // namespace kvorum::compression

@@ -134,6 +134,13 @@ class MemberProblems {
           "Check that the cluster has the data that you expect. Then delete the directories damaged/mismatch "
           "in the member's directories backend, snap and wal.");
     }
+    if (report.vitals && report.vitals->keeps_imported_database) {
+      Add(Code::kImportKept, Severity::kNote,
+          fmt::format("{} keeps the database that it has imported from etcd, with a plain copy of all values "
+                      "of that time",
+                      name_),
+          "Once you have a backup, empty the file member/snap/db.etcd-imported with `truncate -s 0`.");
+    }
     if (report.repair.count > 0) {
       Add(Code::kMemberRepaired, Severity::kNote,
           fmt::format("{} has repaired corrupt or lost data (repairs: {})", name_, report.repair.count),

@@ -34,6 +34,7 @@ enum class Code : uint8_t {
   kHashMismatch,
   kMemberRepaired,
   kFilesKept,
+  kImportKept,
   kDatabaseFull,
   kDatabaseFragmented,
   kDiskFull,
@@ -53,19 +54,26 @@ enum class Code : uint8_t {
 };
 /// In the order of Code. Scripts and alert rules compare these names, so they must not change.
 inline constexpr auto kCodeNames =
-    std::to_array<std::string_view>({"quorum-lost",         "no-leader",         "low-tolerance",
-                                     "few-voters",          "zone-at-risk",      "paused",
-                                     "mixed-versions",      "history-conflict",  "nospace-alarm",
-                                     "corrupt-alarm",       "flag-differs",      "plaintext-peers",
-                                     "member-unreachable",  "members-apart",     "member-lagging",
-                                     "member-starting",     "member-not-voting", "member-stalled",
-                                     "member-hung",         "member-corrupt",    "hash-mismatch",
-                                     "member-repaired",     "files-kept",        "database-full",
-                                     "database-fragmented", "disk-full",         "disk-slow",
-                                     "open-files",          "overloaded",        "certificate-expires",
-                                     "archive-failing",     "archive-behind",    "v2-open",
-                                     "empty-password",      "clock-skew",        "member-error",
-                                     "not-checked",         "archive-range"});
+    std::to_array<std::string_view>({"quorum-lost",         "no-leader",
+                                     "low-tolerance",       "few-voters",
+                                     "zone-at-risk",        "paused",
+                                     "mixed-versions",      "history-conflict",
+                                     "nospace-alarm",       "corrupt-alarm",
+                                     "flag-differs",        "plaintext-peers",
+                                     "member-unreachable",  "members-apart",
+                                     "member-lagging",      "member-starting",
+                                     "member-not-voting",   "member-stalled",
+                                     "member-hung",         "member-corrupt",
+                                     "hash-mismatch",       "member-repaired",
+                                     "files-kept",          "import-kept",
+                                     "database-full",       "database-fragmented",
+                                     "disk-full",           "disk-slow",
+                                     "open-files",          "overloaded",
+                                     "certificate-expires", "archive-failing",
+                                     "archive-behind",      "v2-open",
+                                     "empty-password",      "clock-skew",
+                                     "member-error",        "not-checked",
+                                     "archive-range"});
 static_assert(kCodeNames.size() == static_cast<size_t>(Code::kArchiveRange) + 1);
 constexpr std::string_view NameOf(Code code) { return kCodeNames[static_cast<size_t>(code)]; }
 

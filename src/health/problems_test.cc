@@ -141,6 +141,7 @@ std::vector<Row> RowsOfMember() {
       {"VVV", [](auto&, auto& m2) { m2.integrity.is_disputed = true; }, {"critical hash-mismatch 2"}},
       {"VVV", [](auto&, auto& m2) { m2.conflicts = {"conflict"}; }, {"critical history-conflict 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->keeps_mismatched_files = true; }, {"warning files-kept 2"}},
+      {"VVV", [](auto&, auto& m2) { m2.vitals->keeps_imported_database = true; }, {"note import-kept 2"}},
       {"VVV", [](auto&, auto& m2) { m2.repair.count = 1; }, {"note member-repaired 2"}},
       {"VVV", [](auto&, auto& m2) { m2.database_bytes_in_use = kQuotaBytes; }, {"warning database-full 2"}},
       {"VVV",

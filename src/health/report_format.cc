@@ -67,6 +67,7 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_max_files(vitals.max_files);
   encoded.set_awaits_repair(vitals.awaits_repair);
   encoded.set_keeps_mismatched_files(vitals.keeps_mismatched_files);
+  encoded.set_keeps_imported_database(vitals.keeps_imported_database);
   encoded.set_is_v2_open(vitals.is_v2_open);
   encoded.set_compresses(vitals.compresses);
   encoded.set_is_archive_failing(vitals.is_archive_failing);
@@ -87,6 +88,7 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .max_files = encoded.max_files(),
                 .awaits_repair = encoded.awaits_repair(),
                 .keeps_mismatched_files = encoded.keeps_mismatched_files(),
+                .keeps_imported_database = encoded.keeps_imported_database(),
                 .is_v2_open = encoded.is_v2_open(),
                 .compresses = encoded.compresses(),
                 .is_archive_failing = encoded.is_archive_failing(),

@@ -13,14 +13,15 @@ constexpr std::string_view kOpenFiles = "process_open_fds";
 constexpr std::string_view kMaxFiles = "process_max_fds";
 constexpr std::string_view kAwaitsRepair = "kvorum_server_awaits_repair";
 constexpr std::string_view kKeepsFiles = "kvorum_server_keeps_mismatched_files";
+constexpr std::string_view kImportedBytes = "kvorum_server_imported_database_bytes";
 constexpr std::string_view kV2Open = "kvorum_v2_open";
 constexpr std::string_view kCompresses = "kvorum_database_compresses";
 constexpr std::string_view kArchiveFailing = "kvorum_archive_failing";
 constexpr std::string_view kArchiveLag = "kvorum_archive_lag_seconds";
 constexpr std::string_view kExpiry = "kvorum_certificate_expiry_timestamp_seconds";
-constexpr std::string_view kAll[] = {kSyncs,          kCommits,      kRefused, kOpenFiles,
-                                     kMaxFiles,       kAwaitsRepair, kV2Open,  kCompresses,
-                                     kArchiveFailing, kArchiveLag,   kExpiry,  kKeepsFiles};
+constexpr std::string_view kAll[] = {kSyncs,        kCommits,    kRefused,      kOpenFiles,      kMaxFiles,
+                                     kAwaitsRepair, kV2Open,     kCompresses,   kArchiveFailing, kArchiveLag,
+                                     kExpiry,       kKeepsFiles, kImportedBytes};
 
 // With fewer observations, a single slow one would decide.
 constexpr double kEnoughForMean = 5;
@@ -46,6 +47,7 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
                 .max_files = now.Sum(kMaxFiles),
                 .awaits_repair = now.Sum(kAwaitsRepair) > 0,
                 .keeps_mismatched_files = now.Sum(kKeepsFiles) > 0,
+                .keeps_imported_database = now.Sum(kImportedBytes) > 0,
                 .is_v2_open = now.Sum(kV2Open) > 0,
                 .compresses = now.Sum(kCompresses) > 0,
                 .is_archive_failing = now.Sum(kArchiveFailing) > 0,

@@ -32,6 +32,7 @@ struct Vitals {
   double max_files = 0;
   bool awaits_repair = false;
   bool keeps_mismatched_files = false;
+  bool keeps_imported_database = false;
   bool is_v2_open = false;
   bool compresses = false;
   bool is_archive_failing = false;

@@ -35,15 +35,21 @@ absl::StatusOr<uint32_t> HashBackend(backend::Backend& backend) {
 
 void LocalDatabase::SetQuota(int64_t bytes, bool stretches) {
   quota_.SetLimit(bytes);
+  backend_.SetQuota(StoredBytes(bytes));
   quota_.Stretch(stretches);
   metrics_.quota_bytes.Set(bytes);
 }
 
 void LocalDatabase::Defragment(absl::AnyInvocable<void(absl::Status)> done) {
+  if (stopped_.load()) return done(StoppedError());
   ++defragmentations_;
-  backend_.Defragment([this, done = std::move(done)](absl::Status status) mutable {
+  auto end = [this, done = std::move(done)](absl::Status status) mutable {
     --defragmentations_;
     done(std::move(status));
+  };
+  // Values that a running compaction is about to remove must not get into the new file.
+  WaitCompacted(store_.compact_revision(), [this, end = std::move(end)](const absl::Status& status) mutable {
+    status.ok() ? backend_.Defragment(std::move(end)) : end(status);
   });
 }
 

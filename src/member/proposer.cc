@@ -100,7 +100,7 @@ void Proposer::AwaitOverdue(apply::RequestId id, std::chrono::nanoseconds patien
 }
 
 absl::Status Proposer::CheckQuota(int64_t cost_bytes) {
-  return state_.quota().Fits(cost_bytes) ? absl::OkStatus() : apply::NoSpaceError();
+  return state_.quota().Fits(PlainBytes(cost_bytes)) ? absl::OkStatus() : apply::NoSpaceError();
 }
 
 void Proposer::Refuse(absl::Status why, apply::Done done) {

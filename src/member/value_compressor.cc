@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "apply/entry_view.h"
 
@@ -37,30 +38,40 @@ ValueCompressor::Frames ValueCompressor::CurrentFrames() {
   const absl::MutexLock lock(&mutex_);
   const backend::NewestDictionary before = std::exchange(stored_, backend_.newest_dictionary());
   // A defragmentation has to rid the member of deleted values, and the samples may contain such values.
-  if (stored_.file != before.file) {
-    sampler_.Reset();
-    frames_ = nullptr;
-  }
-  if (frames_ == nullptr ||
-      (stored_.dictionary != before.dictionary && stored_.dictionary != frames_->dictionary()))
+  if (frames_ == nullptr || stored_.file != before.file ||
+      (stored_.dictionary != before.dictionary && stored_.dictionary != frames_->dictionary())) {
+    sampler_.Restart();
     frames_ = std::make_shared<const compression::FrameCompressor>(stored_.dictionary);
+  }
   return frames_;
 }
 
 void ValueCompressor::Sample(std::string_view field, size_t frame_bytes) {
   absl::ReleasableMutexLock lock(&mutex_);
-  std::optional<compression::Samples> samples = sampler_.Add(field, frame_bytes, stored_.number);
-  const uint64_t file = stored_.file;
+  if (is_training_) return;
+  std::optional<compression::Samples> samples = sampler_.Add(field, frame_bytes, stored_.next_epoch);
+  if (!samples) return;
+  is_training_ = true;
+  Frames current = frames_;
   lock.Release();
-  if (samples) background_.Post([this, file, samples = *std::move(samples)] { Train(samples, file); });
+  background_.Post(
+      [this, current = std::move(current), samples = *std::move(samples)] { Train(samples, current); });
 }
 
-void ValueCompressor::Train(const compression::Samples& samples, uint64_t file) {
-  compression::SharedDictionary dictionary = compression::Train(samples);
-  if (dictionary == nullptr) return;
-  Frames frames = std::make_shared<const compression::FrameCompressor>(std::move(dictionary));
+void ValueCompressor::Train(const compression::Samples& samples, const Frames& current) {
+  std::vector<compression::SharedDictionary> stored;
+  for (const auto view = backend_.NewReadView(); auto dictionary = view->dictionary(stored.size() + 1);)
+    stored.push_back(std::move(dictionary));
+  compression::SharedDictionary chosen =
+      compression::ChooseDictionary(samples, current->dictionary(), stored);
+  Frames frames = chosen == current->dictionary()
+                      ? current
+                      : std::make_shared<const compression::FrameCompressor>(std::move(chosen));
   const absl::MutexLock lock(&mutex_);
-  if (file == stored_.file) frames_.swap(frames);
+  is_training_ = false;
+  if (frames == current || frames_ != current) return;
+  frames_.swap(frames);
+  sampler_.Restart();
 }
 
 }  // namespace kvorum::member

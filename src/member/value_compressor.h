@@ -14,13 +14,13 @@ namespace kvorum::member {
 
 /// Compresses the values of the writes that this member receives from clients.
 ///
-/// The compressor uses the newest dictionary of the member's database, until it has trained a newer one. That
-/// dictionary travels with the first entry that uses it, and so becomes the newest in every member's
+/// The compressor uses the newest dictionary of the member's database, until its samples show a better one. A
+/// new dictionary travels with the first entry that uses it, and so becomes the newest in every member's
 /// database. Members therefore share dictionaries without having to agree on them. Thread-safe.
 class ValueCompressor {
  public:
   /// Borrows both. Dictionaries are trained on `background`.
-  ValueCompressor(const backend::Backend* backend, Executor* background, uint64_t first_dictionary_bytes)
+  ValueCompressor(backend::Backend* backend, Executor* background, uint64_t first_dictionary_bytes)
       : backend_(*backend), background_(*background), sampler_(first_dictionary_bytes) {}
 
   /// Null if the database does not compress, or no value of `entry` is worth it.
@@ -31,15 +31,16 @@ class ValueCompressor {
 
   Frames CurrentFrames() ABSL_LOCKS_EXCLUDED(mutex_);
   void Sample(std::string_view field, size_t frame_bytes) ABSL_LOCKS_EXCLUDED(mutex_);
-  void Train(const compression::Samples& samples, uint64_t file) ABSL_LOCKS_EXCLUDED(mutex_);
+  void Train(const compression::Samples& samples, const Frames& current) ABSL_LOCKS_EXCLUDED(mutex_);
 
-  const backend::Backend& backend_;
+  backend::Backend& backend_;
   Executor& background_;
 
   absl::Mutex mutex_;
   backend::NewestDictionary stored_ ABSL_GUARDED_BY(mutex_);  // as last seen
   Frames frames_ ABSL_GUARDED_BY(mutex_);                     // made when it is first needed
   compression::Sampler sampler_ ABSL_GUARDED_BY(mutex_);
+  bool is_training_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::member

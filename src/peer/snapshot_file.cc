@@ -93,8 +93,11 @@ class ReceivedRecords final : public ReceivedDatabase {
 
 class DatabaseFile final : public RecordSink {
  public:
-  DatabaseFile(SnapshotPlace place, uint64_t map_size_bytes, bool compression)
-      : draft_(std::move(place)), map_size_bytes_(map_size_bytes), compression_(compression) {}
+  DatabaseFile(SnapshotPlace place, uint64_t map_size_bytes, bool compression, uint64_t min_epoch)
+      : draft_(std::move(place)),
+        map_size_bytes_(map_size_bytes),
+        compression_(compression),
+        min_epoch_(min_epoch) {}
 
   absl::Status Put(backend::Bucket bucket, std::string_view key, std::string_view value) override {
     if (builder_ == nullptr) KVORUM_RETURN_IF_ERROR(Begin());
@@ -121,12 +124,14 @@ class DatabaseFile final : public RecordSink {
     KVORUM_ASSIGN_OR_RETURN(
         builder_, backend::DatabaseBuilder::Create(draft_.path, map_size_bytes_, kStepBytes, compression_,
                                                    backend::Readers::kNone));
+    builder_->Follow({.min_epoch = min_epoch_});
     return absl::OkStatus();
   }
 
   const Draft draft_;
   const uint64_t map_size_bytes_;
   const bool compression_;
+  const uint64_t min_epoch_;
   std::unique_ptr<backend::DatabaseBuilder> builder_;  // null before the first Put and after Finish
 };
 
@@ -147,8 +152,9 @@ std::unique_ptr<ReceivedDatabase> ReceiveRecords(std::unique_ptr<RecordSink> sin
   return std::make_unique<ReceivedRecords>(std::move(sink));
 }
 
-std::unique_ptr<RecordSink> NewDatabaseFile(SnapshotPlace place, uint64_t map_size_bytes, bool compression) {
-  return std::make_unique<DatabaseFile>(std::move(place), map_size_bytes, compression);
+std::unique_ptr<RecordSink> NewDatabaseFile(SnapshotPlace place, uint64_t map_size_bytes, bool compression,
+                                            uint64_t min_epoch) {
+  return std::make_unique<DatabaseFile>(std::move(place), map_size_bytes, compression, min_epoch);
 }
 
 }  // namespace kvorum::peer

@@ -46,6 +46,7 @@ std::unique_ptr<ReceivedDatabase> ReceiveFile(SnapshotPlace place);
 /// One that comes as records, from members of Kvorum.
 std::unique_ptr<ReceivedDatabase> ReceiveRecords(std::unique_ptr<RecordSink> sink);
 /// Makes a database that the member takes into use as it is.
-std::unique_ptr<RecordSink> NewDatabaseFile(SnapshotPlace place, uint64_t map_size_bytes, bool compression);
+std::unique_ptr<RecordSink> NewDatabaseFile(SnapshotPlace place, uint64_t map_size_bytes, bool compression,
+                                            uint64_t min_epoch);
 
 }  // namespace kvorum::peer

@@ -74,7 +74,8 @@ class SnapshotSink::Upload final : public std::enable_shared_from_this<Upload> {
     if (form == DatabaseForm::kFile) return ReceiveFile(place);
     return ReceiveRecords(options.new_database
                               ? options.new_database(place.position)
-                              : NewDatabaseFile(place, options.map_size_bytes, options.stores_compressed()));
+                              : NewDatabaseFile(place, options.map_size_bytes, options.stores_compressed(),
+                                                options.min_dictionary_epoch()));
   }
 
   void WritePiece() {

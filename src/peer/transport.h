@@ -33,6 +33,8 @@ struct TransportOptions {
   uint64_t map_size_bytes = backend::LmdbOptions().map_size_bytes;  ///< how large these may be
   /// Whether the plain records of a received database are compressed. Any thread.
   std::function<bool()> stores_compressed = [] { return false; };
+  /// See backend::NewestDictionary::min_epoch, which a received database inherits. Any thread.
+  std::function<uint64_t()> min_dictionary_epoch = [] { return uint64_t{0}; };
   MemoryBudget memory{};  ///< limits the messages that wait for a stream
   Env* env = nullptr;     ///< borrowed, as all that follow
   /// Its connections: one loop of their own, so that no client's request stands before a heartbeat.

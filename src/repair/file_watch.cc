@@ -28,23 +28,33 @@ FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layo
       keeps_files_(parts.metrics->NewGauge(
           "kvorum_server_keeps_mismatched_files",
           "Whether the member keeps intact files that lost a hash comparison, for an operator to examine.")),
+      imported_bytes_(parts.metrics->NewGauge(
+          "kvorum_server_imported_database_bytes",
+          "Size of etcd's database file, which the member has imported and no longer needs.")),
       take_turn_(parts.scheduler->Add(Lane::kRepair, std::bind_front(&FileWatch::TakeTurn, this))),
       log_(parts.env, layout_.wal_dir, [this] { return NeededLog(); }),
       snapshots_(parts.env, layout_.snap_dir, &NullLogger(), nullptr),
       snapshot_(snapshot) {
   CheckNames().IgnoreError();  // to know the open segment
+  MeasureKeptFiles();
   parts.scheduler->Every(std::chrono::seconds(2),
                          parts.scheduler->Add(Lane::kFileNames, [this](Scheduler::Done done) {
                            parts_.background->Post([this, done = std::move(done)]() mutable {
                              Record(kNames, CheckNames());
+                             MeasureKeptFiles();
                              done();
                            });
                          }));
 }
 
-absl::Status FileWatch::CheckNames() {
+void FileWatch::MeasureKeptFiles() {
   if (const absl::StatusOr<bool> keeps = bootstrap::HasMismatchedFiles(*parts_.env, layout_); keeps.ok())
     keeps_files_.Set(*keeps ? 1 : 0);
+  const std::string imported = fmt::format("{}/{}", layout_.snap_dir, snap::kImportedDatabaseName);
+  imported_bytes_.Set(static_cast<int64_t>(parts_.env->FileSize(imported).value_or(0)));
+}
+
+absl::Status FileWatch::CheckNames() {
   KVORUM_RETURN_IF_ERROR(parts_.backend->FindFile());
   KVORUM_ASSIGN_OR_RETURN(const auto segments, wal::ListSegments(*parts_.env, layout_.wal_dir, NullLogger()));
   const std::string path = wal::PathOf(layout_.wal_dir, segments.back().name);

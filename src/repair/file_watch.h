@@ -36,6 +36,7 @@ class FileWatch {
 
   // On the background thread.
   absl::Status CheckNames();
+  void MeasureKeptFiles();
   absl::Status CheckSnapshot();
   absl::StatusOr<wal::Scrub::Needed> NeededLog();
   void Record(Check check, absl::Status read);
@@ -51,6 +52,7 @@ class FileWatch {
   const std::function<void(const absl::Status&)> on_turn_;
   metrics::Gauge& awaits_repair_;
   metrics::Gauge& keeps_files_;
+  metrics::Gauge& imported_bytes_;
   const std::function<void()> take_turn_;
 
   // Owned by the background thread.

@@ -81,28 +81,31 @@ NewCluster::NewCluster(const RestoreOptions* options, const Ports* ports, std::o
   }
 }
 
-namespace {
-
-/// The source may have turned compression on after its base backup, and need it to fit into the quota.
-absl::Status CompressIfSet(backend::Backend& database, Logger& logger) {
-  KVORUM_ASSIGN_OR_RETURN(const settings::Settings restored,
-                          cluster::ReadSettings(*database.NewReadView(), ClusterId(0)));
-  if (database.compresses()) return absl::OkStatus();
-  if (settings::CompressionOf(restored) != true) {
-    const int64_t quota_bytes = restored.Number(settings::kQuota);
-    if (quota_bytes > 0 && database.sizes().total_bytes >= quota_bytes) {
-      KVORUM_LOG(logger, kWarn,
-                 "the restored database exceeds the quota, so writes will be refused; restore with "
-                 "--compression, or raise --quota-backend-bytes",
-                 {"database-bytes", database.sizes().total_bytes}, {"quota-bytes", quota_bytes});
-    }
-    return absl::OkStatus();
+absl::Status NewCluster::Compress(backend::Backend& database) const {
+  KVORUM_RETURN_IF_ERROR(AwaitStatus([&database](auto done) { database.Commit(done); }));
+  KVORUM_ASSIGN_OR_RETURN(backend::CompressionChoice choice,
+                          cluster::ReadCompressionChoice(*database.NewReadView()));
+  choice.requested = options_.compression;
+  choice.was_compressed = database.compresses();
+  if (!choice.was_compressed) choice.source_bytes = PlainBytes(database.sizes().total_bytes);
+  // Only after a replay are the setting and the whole data known, which the dictionaries are trained on.
+  if (rebuilt_ && backend::ShouldCompress(choice)) {
+    database.SetCompression(true);
+    database.SetQuota(choice.quota);
+    // Without room for the copy, the database is merely larger than necessary.
+    const absl::Status copied = AwaitStatus([&database](auto done) { database.Defragment(done); });
+    if (!absl::IsResourceExhausted(copied)) KVORUM_RETURN_IF_ERROR(copied);
   }
-  database.SetCompression(true);
-  return AwaitStatus([&database](auto done) { database.Defragment(done); });
+  if (const StoredBytes bytes(database.sizes().total_bytes);
+      choice.quota > StoredBytes(0) && bytes >= choice.quota) {
+    KVORUM_LOG(logger_, kWarn,
+               fmt::format("the restored database exceeds the quota, so writes will be refused; {}raise "
+                           "--quota-backend-bytes",
+                           database.compresses() ? "" : "restore with --compression, or "),
+               {"database-bytes", bytes.value()}, {"quota-bytes", choice.quota.value()});
+  }
+  return absl::OkStatus();
 }
-
-}  // namespace
 
 absl::Status NewCluster::Adapt(backend::Backend& database) {
   std::unique_ptr<backend::ReadView> view = database.NewReadView();
@@ -115,7 +118,7 @@ absl::Status NewCluster::Adapt(backend::Backend& database) {
   if (reset.ok()) MoveRevision(database, revision);
   database.EndEntry(position_);
   view.reset();
-  return reset.ok() && !options_.compression ? CompressIfSet(database, logger_) : reset;
+  return reset.ok() ? Compress(database) : reset;
 }
 
 /// Computes the origin, which identifies the restored point. It ignores older history, so that members whose
@@ -144,15 +147,8 @@ absl::Status NewCluster::Reset(backend::Backend& database, backend::ReadView& vi
   }
   Cluster members(members_.front().id, id_, &database);
   for (const cluster::Member& member : members_) members.AddMember(member, Cluster::Persist::kYes);
-  // The restored data may need its quota and its retention.
   KVORUM_ASSIGN_OR_RETURN(settings::Settings kept, cluster::ReadSettings(view, id_));
-  for (const std::string_view name :
-       {settings::kVoters, settings::kPaused, settings::kPeerEncryption, settings::kArchive})
-    kept.values.erase(std::string(name));
-  // Otherwise the restored members could not turn the retention off, because their flags would be unchanged.
-  if (const settings::Value* retention = kept.Find(settings::kRetention);
-      retention != nullptr && retention->flag.value_or(0) == 0)
-    kept.values.erase(std::string(settings::kRetention));
+  kept = cluster::KeptByRestore(std::move(kept));
   if (options_.compression && options_.compression != settings::CompressionOf(kept))
     kept.values.erase(std::string(settings::kCompression));
   members.SetSettings(std::move(kept));

@@ -27,6 +27,7 @@ class NewCluster {
   absl::Status WriteFiles(const std::string& name, const bootstrap::Layout& layout) const;
 
  private:
+  absl::Status Compress(backend::Backend& database) const;
   absl::Status NameOrigin(backend::ReadView& view, int64_t revision);
   absl::Status Reset(backend::Backend& database, backend::ReadView& view, int64_t revision) const;
   /// A salvage that has lost keys always moves the revision, so that clients drop what they remember.

@@ -8,6 +8,7 @@
 #include "absl/time/clock.h"
 #include "apply/revision_times.h"
 #include "archive/moments.h"
+#include "backend/compression_choice.h"
 #include "backend/database_file.h"
 #include "base/hex.h"
 #include "base/status.h"
@@ -55,7 +56,8 @@ class Rebuilder {
     return {.directory = directory_,
             .position = position,
             .bytes = bytes,
-            .compression = wanted_.compression.value_or(was_compressed),
+            .compression =
+                backend::ShouldCompress({.requested = wanted_.compression, .was_compressed = was_compressed}),
             .logger = &logger_};
   }
 

@@ -15,7 +15,6 @@
 #include "cluster/stored_settings.h"
 #include "fmt/format.h"
 #include "restore/new_cluster.h"
-#include "settings/settings.h"
 #include "wal/wal.h"
 
 namespace kvorum::restore {
@@ -246,10 +245,10 @@ class Restorer {
     KVORUM_ASSIGN_OR_RETURN(Stored file, OpenFile(options_.source.place, ports_));
     if (!file.view->file().empty() && file.position.index == 0)
       return absl::FailedPreconditionError(fmt::format("{} is an empty database", options_.source.place));
-    // A snapshot file is plain, but its data may need compression to fit into the quota.
-    KVORUM_ASSIGN_OR_RETURN(const settings::Settings source, cluster::ReadSettings(*file.view, ClusterId(0)));
-    const bool compression = options_.compression.value_or(
-        settings::CompressionOf(source).value_or(file.view->is_compressed_file()));
+    KVORUM_ASSIGN_OR_RETURN(backend::CompressionChoice choice, cluster::ReadCompressionChoice(*file.view));
+    choice.requested = options_.compression;
+    if (!choice.was_compressed) choice.source_bytes = PlainBytes(static_cast<int64_t>(file.file_bytes));
+    const bool compression = backend::ShouldCompress(choice);
     NewCluster& cluster = cluster_.emplace(&options_, &ports_, std::nullopt);
     KVORUM_ASSIGN_OR_RETURN(const auto database, ports_.databases.OfView({.directory = layout_.backend_dir,
                                                                           .position = cluster.position(),

@@ -67,6 +67,24 @@ absl::StatusOr<size_t> CountKeys(backend::ReadView& view) {
   return keys.size();
 }
 
+/// A stale page can fit into the tree. But a compaction leaves at most one record of each key, and no
+/// revision is missing after the compacted one.
+absl::StatusOr<bool> HasImpossibleHistory(backend::ReadView& view, int64_t compacted) {
+  KVORUM_ASSIGN_OR_RETURN(const int64_t scheduled, RevisionUnder(view, mvcc::kScheduledCompactKey));
+  int64_t reached = std::max({compacted, scheduled, int64_t{1}});
+  std::set<std::string> compacted_keys;
+  bool is_impossible = false;
+  KVORUM_RETURN_IF_ERROR(ForEachRecord(view, 0, [&](std::string_view stored_key, const mvcc::Record& record) {
+    const int64_t revision = RevisionIn(stored_key);
+    // A restore moves the revision with a record that has no key.
+    if (!record.key.empty() &&
+        (revision > reached + 1 || (revision < compacted && !compacted_keys.emplace(record.key).second)))
+      is_impossible = true;
+    reached = std::max(reached, revision);
+  }));
+  return is_impossible;
+}
+
 std::string Describe(const Hole& hole) {
   const std::string_view table = backend::BucketName(hole.bucket);
   if (hole.remains == Hole::Remains::kNone) return fmt::format("records of the table \"{}\" are lost", table);
@@ -126,6 +144,8 @@ absl::Status Salvage::AssessKeys(backend::ReadView& view) {
   std::vector<Hole> holes;
   std::ranges::copy_if(holes_, std::back_inserter(holes),
                        [](const Hole& hole) { return hole.bucket == Bucket::kKey; });
+  KVORUM_ASSIGN_OR_RETURN(const bool has_stale_page, HasImpossibleHistory(view, compacted_));
+  if (has_stale_page && holes.empty()) holes.push_back({.bucket = Bucket::kKey});
   auto hole = holes.begin();
   KVORUM_RETURN_IF_ERROR(ForEachRecord(view, 0, [&](std::string_view stored_key, const mvcc::Record& record) {
     for (; hole != holes.end() && !hole->before.empty() && hole->before <= stored_key; ++hole)

@@ -2,6 +2,7 @@
 
 #include <fstream>
 #include <map>
+#include <set>
 #include <string>
 
 #include "backend/lmdb_backend.h"
@@ -85,6 +86,48 @@ class SalvageTest : public ::testing::TestWithParam<bool> {
     file_ = PosixEnv().ReadFile(temp_.path() + "/data.mdb").value_or("");
   }
 
+  /// Makes a new `file_`, in which all keys were rewritten and compacted several times, so that pages were
+  /// reused. Returns the earlier states of that file.
+  std::vector<std::string> RewriteAllKeys(size_t size_variation) {
+    constexpr int64_t kKeys = 96;
+    constexpr int64_t kRounds = 7;
+    const kvorum::testing::TempDirectory directory;
+    const auto database =
+        backend::OpenLmdbBackend({.directory = directory.path(), .compression = GetParam()}).value();
+    current_.clear();
+    std::vector<std::string> files;
+    int64_t revision = 1;
+    const auto commit = [&] {
+      database->EndEntry({.index = files.size() + 1, .term = 1});
+      EXPECT_TRUE(AwaitStatus([&](auto done) { database->Commit(done); }).ok());
+      files.push_back(PosixEnv().ReadFile(directory.path() + "/data.mdb").value_or(""));
+    };
+    for (int64_t round = 1; round <= kRounds; ++round) {
+      database->BeginEntry();
+      cluster::Cluster(MemberId(1), ClusterId(1), database.get())
+          .AddMember({.id = MemberId(1), .peer_urls = {"http://a"}}, cluster::Cluster::Persist::kYes);
+      for (int64_t i = 0; i < kKeys; ++i) {
+        const std::string key = fmt::format("key{:02}", i);
+        current_[key] =
+            fmt::format("<{:04}>", ++revision) + std::string(200 + random_.Below(size_variation), 'v');
+        database->Put(Bucket::kKey, mvcc::RevisionKey({.main = revision}).view(),
+                      mvcc::EncodeRecord({key, 2 + i, revision, round, current_[key], LeaseId(0)}));
+      }
+      commit();
+      database->BeginEntry();
+      if (round > 1 && round < kRounds) {
+        for (int64_t old = revision - 2 * kKeys + 1; old <= revision - kKeys; ++old)
+          database->Delete(Bucket::kKey, mvcc::RevisionKey({.main = old}).view());
+        database->Put(Bucket::kMeta, mvcc::kFinishedCompactKey,
+                      Bytes::Copy(mvcc::RevisionKey({.main = revision}).view()));
+      }
+      database->Put(Bucket::kMeta, "other", Bytes::Copy("record"));
+      commit();
+    }
+    file_ = files.back();
+    return files;
+  }
+
   struct Salvaged {
     Keys keys;
     Losses losses;
@@ -148,6 +191,29 @@ TEST_P(SalvageTest, NeverGivesAnOldValueAsTheCurrentOne) {
   }
   EXPECT_GT(complete, 450);
   EXPECT_GT(partial, 10);
+}
+
+TEST_P(SalvageTest, NeverTrustsAStaleOrMisplacedPage) {
+  constexpr size_t kPage = backend::kPageBytes;
+  for (const size_t size_variation : {1U, 100U}) {
+    const std::vector<std::string> earlier_files = RewriteAllKeys(size_variation);
+    int partial = 0;
+    for (size_t at = 2 * kPage; at < file_.size() && !HasFailure(); at += kPage) {
+      std::set<std::string> pages = {file_.substr(random_.Below(file_.size() / kPage) * kPage, kPage)};
+      for (const std::string& earlier : earlier_files) {
+        if (at < earlier.size()) pages.insert(earlier.substr(at, kPage));
+      }
+      pages.erase(file_.substr(at, kPage));
+      for (const std::string& page : pages) {
+        SCOPED_TRACE(fmt::format("page {}, sizes vary by {}", at / kPage, size_variation));
+        const absl::StatusOr<Salvaged> result = Run(std::string(file_).replace(at, kPage, page));
+        if (!result.ok()) continue;
+        CheckTruthful(*result);
+        partial += result->NamesLoss() ? 1 : 0;
+      }
+    }
+    EXPECT_GT(partial, 5);
+  }
 }
 
 TEST_P(SalvageTest, NamesTheKeyOfACorruptValue) {

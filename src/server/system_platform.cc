@@ -6,6 +6,7 @@
 #include "backend/lmdb_backend.h"
 #include "base/await_status.h"
 #include "base/status.h"
+#include "cluster/stored_settings.h"
 #include "peer/calls.h"
 #include "server/settings.h"
 
@@ -76,6 +77,7 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
 
 absl::Status SystemPlatform::DefragmentAtStart() {
   if (config_.bootstrap_defrag_threshold_megabytes == 0) return absl::OkStatus();
+  KVORUM_RETURN_IF_ERROR(cluster::FollowStoredSettings(*backend_));
   const backend::Sizes sizes = backend_->sizes();
   const int64_t freeable = sizes.total_bytes - sizes.in_use_bytes;
   const uint64_t threshold = std::min(config_.bootstrap_defrag_threshold_megabytes, kMaxMegabytes) << 20;
@@ -118,6 +120,9 @@ Platform::Network SystemPlatform::OpenNetwork(const bootstrap::Prepared& prepare
   options.snap_dir = prepared.layout.snap_dir;
   options.map_size_bytes = MapSize(config_);
   options.stores_compressed = [backend = backend_.get()] { return backend->compresses(); };
+  options.min_dictionary_epoch = [backend = backend_.get()] {
+    return backend->newest_dictionary().min_epoch;
+  };
   options.memory = BudgetOf(config_);
   options.env = &PosixEnv();
   options.loop = parts_.peer_loop;

@@ -115,6 +115,14 @@ kvorum_cluster_tests(control_traffic api/control_traffic_test.py SANITIZED)
 kvorum_cluster_tests(peer_failures api/peer_failures_test.py SANITIZED)
 
 kvorum_cluster_tests(compression storage/compression_test.py BUSY ^memory LONG "^memory|^a_large")
+foreach(seed RANGE 1 12)
+  set(part sweeps)
+  if(seed EQUAL 1)
+    set(part "")
+  endif()
+  kvorum_add_test(compression_property.seed_${seed} PART ${part} NEEDS etcdutl_3.7 TIMEOUT 600 ENVIRONMENT KVORUM_TEST_SEED=${seed}
+                  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/storage/compression_property_test.py)
+endforeach()
 set(only_with_etcd etcd_joins_a_compressing_cluster_and_takes_over_a_member)
 kvorum_cluster_tests(compression_releases storage/compression_releases_test.py ONLY ${only_with_etcd} NEEDS etcd_3.7)
 kvorum_cluster_tests(compression_releases storage/compression_releases_test.py EXCEPT ${only_with_etcd}

@@ -83,7 +83,7 @@ PARTS = {
                        needs=PROCESS_NEEDS),
     **labelled("fuzzers", "each fuzzer, from a new seed", preset="asan"),
     **labelled("seeds", "new seeds, for the simulator and for real processes under faults", installs=("--test",), needs=()),
-    **labelled("sweeps", "more fixed seeds, more flipped bits and a deeper explorer search"),
+    **labelled("sweeps", "more fixed seeds, more flipped bits and a deeper explorer search", needs=(DEBIAN_12, GO)),
     **labelled("files", "a large, new sample of the sweeps, in which file operations fail"),
     **labelled("overload", "storms of requests against members that are limited to 512 MiB", targets=("kvorum",),
                needs=(DEBIAN_12, ROOT_USER, CONTROL_GROUPS, GO)),

@@ -19,7 +19,6 @@
 #include "cluster/stored_settings.h"
 #include "cmd/kvorumutl/file_owner.h"
 #include "fmt/format.h"
-#include "settings/settings.h"
 #include "snap/snapshotter.h"
 
 namespace kvorum::utl {
@@ -46,9 +45,7 @@ absl::Status DefragmentOurs(const std::string& directory, uint64_t bytes, std::o
                                                            2 * backend::CompressedRecord::kMaxRatio * bytes),
                                 .compression = compression,
                                 .logger = &logger}));
-  KVORUM_ASSIGN_OR_RETURN(const settings::Settings stored,
-                          cluster::ReadSettings(*database->NewReadView(), ClusterId(0)));
-  if (!compression) database->SetCompression(settings::CompressionOf(stored));
+  if (!compression) KVORUM_RETURN_IF_ERROR(cluster::FollowStoredSettings(*database));
   absl::Status status = AwaitStatus([&](auto done) { database->Defragment(done); });
   status.Update(database->Close());
   return status;
