@@ -25,8 +25,8 @@ uint32_t Syndrome(std::string_view key, std::string_view stored) {
 
 void Flip(char& byte, size_t bit) { byte = static_cast<char>(static_cast<uint8_t>(byte) ^ (1U << bit)); }
 
-/// The lowest key of the child whose offset stands at `at` in a branch page; empty if that is malformed.
-std::string_view SeparatorAt(std::string_view page, size_t at) {
+/// The key of the node whose offset stands at `at`; empty if that is malformed.
+std::string_view KeyAt(std::string_view page, size_t at) {
   const size_t offset = Load<uint16_t>(page, at).value_or(0);
   const std::optional<lmdb::NodeHead> head = Load<lmdb::NodeHead>(page, offset);
   return head && offset >= sizeof(lmdb::PageHead) ? page.substr(offset + sizeof(*head), head->key_bytes) : "";
@@ -120,21 +120,23 @@ void LooseTrees::WalkPage(uint64_t number, int depth, Range range,
   const bool is_leaf = head.flags == lmdb::kLeafPage || (!is_branch && head.number == number && number > 1);
   // A misdirected write has put another page here, whose records have valid checksums too.
   const bool is_misplaced =
-      head.number != number && head.number > 1 && head.number < file_bytes_ / page_bytes_;
+      std::popcount(head.number ^ number) > 1 && head.number > 1 && head.number < file_bytes_ / page_bytes_;
   if (page.empty() || is_misplaced || !(is_branch || is_leaf)) return visit(nullptr);
   const size_t end = std::min<size_t>(head.offsets_end, page.size());
+  // A corrupt key in a branch page usually gives an impossible range, or one that excludes only some records.
+  const bool is_below_range =
+      end > sizeof(head) && KeyAt(page, end - 2) < range.from && (range.to.empty() || range.from < range.to);
   for (size_t at = sizeof(head); at < end; at += 2) {
     const size_t offset = Load<uint16_t>(page, at).value_or(0);
     const std::optional<lmdb::NodeHead> child = Load<lmdb::NodeHead>(page, offset);
     if (is_branch && child && offset >= sizeof(head)) {
       WalkPage(child->child(), depth + 1,
-               {.from = at == sizeof(head) ? range.from : SeparatorAt(page, at),
-                .to = at + 2 < end ? SeparatorAt(page, at + 2) : range.to},
+               {.from = at == sizeof(head) ? range.from : KeyAt(page, at),
+                .to = at + 2 < end ? KeyAt(page, at + 2) : range.to},
                visit);
     } else {
       std::optional<Node> node = is_leaf ? NodeAt(page, number, offset) : std::nullopt;
-      if (node)
-        node->is_out_of_range = node->key < range.from || (!range.to.empty() && node->key >= range.to);
+      if (node) node->is_out_of_range = is_below_range && node->key < range.from;
       visit(node ? &*node : nullptr);
     }
   }

@@ -1,5 +1,6 @@
 #include "backend/online_copy.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -57,7 +58,9 @@ absl::Status OnlineCopy::CheckRoom(uint64_t spare_bytes) const {
   // How large the records become is not known before, and the copy must leave room for commits.
   std::error_code error;
   const uint64_t available = std::filesystem::space(target_->data_path(), error).available;
-  if (error || available >= spare_bytes) return absl::OkStatus();
+  const uint64_t copied = std::filesystem::file_size(target_->data_path(), error);
+  if (error || available >= std::max(spare_bytes, std::min<uint64_t>(copied / 8, 64 << 20)))
+    return absl::OkStatus();
   return absl::ResourceExhaustedError(target_->data_path() + ": the disk has no room for the copy");
 }
 

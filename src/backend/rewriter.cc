@@ -154,7 +154,9 @@ absl::Status Rewriter::CheckQuota(LmdbEnv& copy) const {
   if (quota <= StoredBytes(0) || !backlog_.env()->compression().is_used()) return absl::OkStatus();
   KVORUM_ASSIGN_OR_RETURN(const Sizes before, backlog_.env()->ReadSizes());
   KVORUM_ASSIGN_OR_RETURN(const Sizes after, copy.ReadSizes());
-  const bool did_fit = StoredBytes(before.in_use_bytes) < quota;
+  // As in apply::Quota, a larger file accepts writes while enough of its pages are free.
+  const bool did_fit = StoredBytes(before.total_bytes) < quota ||
+                       StoredBytes(before.in_use_bytes) < quota - quota.value() / 10;
   if (StoredBytes(after.total_bytes) < quota || (!did_fit && after.in_use_bytes <= before.total_bytes))
     return absl::OkStatus();
   return absl::ResourceExhaustedError(

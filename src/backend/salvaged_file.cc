@@ -199,7 +199,6 @@ class SalvagedView final : public ReadView {
     std::vector<Hole> holes;
     size_t open_holes = 0;  // these still lack their upper bound
     uint64_t intact = 0;
-    bool may_be_stale = false;
     trees_->Walk(tree, [&](const Node* node) {
       Hole hole{.bucket = bucket, .after = table.empty() ? "" : table.back().key};
       if (node == nullptr || !Take(*node, hole, file)) {
@@ -211,7 +210,6 @@ class SalvagedView final : public ReadView {
         return;
       }
       ++intact;
-      may_be_stale = may_be_stale || (node->is_out_of_range && node->key == table.back().key);
       for (; open_holes > 0; --open_holes) holes[holes.size() - open_holes].before = table.back().key;
     });
     // A wrong pointer can lead to a node or a page twice, or out of order.
@@ -234,7 +232,7 @@ class SalvagedView final : public ReadView {
     const auto unknown =
         static_cast<uint64_t>(std::ranges::count(holes, Hole::Remains::kNone, &Hole::remains));
     const bool has_count = tree.entries > 0 || tree.root == lmdb::kNoPage;  // else the record was zeroed
-    if (!is_ordered || may_be_stale) {
+    if (!is_ordered) {
       // The records of a stale page can make up the count.
       holes.push_back({.bucket = bucket});
     } else if (has_count && intact == tree.entries) {
@@ -257,7 +255,7 @@ class SalvagedView final : public ReadView {
     // A misdirected write can put the leaf of another table here.
     if (is_usable && (bucket == Bucket::kKey) != LooksLikeRevision(key)) return false;
     // A page whose last write was lost has older records.
-    if (is_intact && node.is_out_of_range && key <= hole.after) return false;
+    if (is_intact && node.is_out_of_range) return false;
     stored.resize(stored.size() - std::min(stored.size(), kChecksumBytes));
     const auto compressed = bucket == Bucket::kKey ? CompressedRecord::Parse(stored) : std::nullopt;
     const bool lacks_dictionary =

@@ -49,7 +49,7 @@ std::optional<Samples> Sampler::Add(std::string_view value, size_t frame_bytes, 
     samples.values.emplace_back(sample);
   if ((interval_.seen_bytes += sample.size()) < due_bytes) return std::nullopt;
   // A workload that alternates between good and bad blocks must not start the intervals over each time.
-  if (doublings_ == kMaxDoublings) usual_ratio_ = interval_.worst_ratio;
+  if (doublings_ >= kDoublingsToFullSize) usual_ratio_ = interval_.worst_ratio;
   doublings_ = std::min(doublings_ + 1, kMaxDoublings);
   samples.expected_bytes = PlainBytes(kIntervalsToPay * static_cast<int64_t>(due_bytes));
   return std::exchange(interval_, {}).samples;

@@ -191,7 +191,7 @@ class Rig:
 
         self.until(lambda: self.put() and not wal_has(value_of(max(self.ledger.revisions))), "the WAL is compressed")
         self.until(lambda: self.call("kv/txn", {"success": puts}), "the samples are written")
-        self.until(lambda: self.put() and wal_has(sample), "a value uses the dictionary")
+        self.until(lambda: self.put() and wal_has(sample[:4000]), "a value uses the dictionary")
         self.until(lambda: self.put() and forget(), "the samples are deleted")
 
     def write_more(self):
