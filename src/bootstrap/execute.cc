@@ -178,6 +178,7 @@ absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepar
     if (is_forced) {
       record.is_forcing = false;
       record.yielded_to = {};
+      record.yielded_to_url.clear();
     }
     if (!options.join) return;
     record.peer_urls = options.join->self.profile.peer_urls;

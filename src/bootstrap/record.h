@@ -104,6 +104,7 @@ struct Record {
   uint64_t copied_at = 0;
   /// The leader that this member has yielded to (identity::YieldsTo); 0 if there is none.
   MemberId yielded_to{};
+  std::string yielded_to_url{};  ///< empty if unknown
   health::RevisionAges revision_ages{};
 
   /// It is empty, and has met a cluster at an address of --join or was its member. It joins no other cluster.

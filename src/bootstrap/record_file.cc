@@ -162,6 +162,7 @@ std::string EncodeRecord(const Record& record) {
   if (record.repair != Repair()) Encode(record.repair, *out.mutable_repair());
   out.set_copied_at(record.copied_at);
   out.set_yielded_to(record.yielded_to.value());
+  out.set_yielded_to_url(record.yielded_to_url);
   for (const health::RevisionAge& one : record.revision_ages) {
     kvorumpb::Record::RevisionAge& added = *out.add_revision_ages();
     added.set_revision(one.revision);
@@ -188,7 +189,8 @@ std::optional<Record> DecodeRecord(std::string_view content) {
                 .owes_restore = in->owes_restore(),
                 .repair = *repair,
                 .copied_at = in->copied_at(),
-                .yielded_to = MemberId(in->yielded_to())};
+                .yielded_to = MemberId(in->yielded_to()),
+                .yielded_to_url = in->yielded_to_url()};
   for (const kvorumpb::Record::RevisionAge& one : in->revision_ages())
     record.revision_ages.push_back({one.revision(), std::chrono::nanoseconds(one.nanoseconds())});
   if (in->has_peers()) record.peers = Decode(in->peers());

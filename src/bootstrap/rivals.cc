@@ -56,7 +56,7 @@ bool IsStarting(const Decision& decision, MemberId id) {
 /// a copy would attract the machines that want to join.
 bool IsSeparateCopy(const Decision& decision) {
   const Record& record = decision.record;
-  if (decision.flags.uses_join) return false;
+  if (decision.flags.uses_join || record.yielded_to != MemberId(0)) return false;
   if (!record.peers || IsRunning(decision, record.id)) return true;
   // After the first start, the flag may be missing or outdated. The old address then leads to this process.
   return !AdvertisesRememberedUrls(*record.peers, decision.flags) && !IsStarting(decision, record.id);
@@ -80,8 +80,14 @@ bool MayGetQuorumSoon(const Decision& decision) {
 }
 
 std::optional<Plan> CheckOtherQuorum(const Decision& decision) {
+  // A supervisor repeats a refused start, and a leftover flag must not succeed as soon as one member reboots.
+  const Record& record = decision.record;
+  const bool may_be_leftover = record.history.is_forced() || record.yielded_to != MemberId(0);
   const Greeting* rival = FindProcess(decision, [&](const Greeting& one) {
-    return IsQuorum(one.members, [&](MemberId id) { return IsRunning(decision, id); });
+    const bool expects_all = may_be_leftover && one.Find(record.id) != nullptr &&
+                             (decision.own.Heeds(one) || one.id == record.yielded_to);
+    return IsQuorum(one.members,
+                    [&](MemberId id) { return expects_all ? id != record.id : IsRunning(decision, id); });
   });
   // A leader that has lost its quorum steps down within two election timeouts.
   const Greeting* const leader =
@@ -90,9 +96,9 @@ std::optional<Plan> CheckOtherQuorum(const Decision& decision) {
   if (rival != nullptr) {
     return decision.Do(
         Plan::Action::kRefuse,
-        fmt::format(
-            "--force-new-cluster would cause split brain: {} is running, and its cluster still has quorum",
-            rival->url()),
+        fmt::format("--force-new-cluster would cause split brain: {} is running, and its cluster can go on "
+                    "without this member",
+                    rival->url()),
         "Start without --force-new-cluster. To force a new cluster on purpose, stop the other members first. "
         "To examine a copy, start the copy without --join, and with other peer URLs");
   }
@@ -104,6 +110,8 @@ std::optional<Plan> CheckOtherQuorum(const Decision& decision) {
 
 Addresses WhomToProbe(const LocalState& local, const Flags& flags) {
   const std::optional<Peers>& peers = local.record.peers;
+  if (const std::string& url = local.record.yielded_to_url; flags.force_new_cluster && !url.empty())
+    return {{local.record.yielded_to, {url}}};
   if (!peers || !local.has_log) return {};
   Addresses addresses;
   if (flags.force_new_cluster) {

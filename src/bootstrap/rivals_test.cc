@@ -49,6 +49,7 @@ TEST(Rivals, AForcedStartIsRefusedBesideAQuorum) {
   EXPECT_EQ(ActionOf({.found = "SRR", .waited = 0}), Plan::Action::kRefuse);
   EXPECT_EQ(ActionOf({.found = "SL-"}), Plan::Action::kRefuse);
   EXPECT_EQ(ActionOf({.found = "SRR", .has_moved = true}), Plan::Action::kRefuse);
+  EXPECT_EQ(ActionOf({.found = "SR-", .waited = 30, .was_forced = true}), Plan::Action::kRefuse);
   for (const std::string_view found : {"S--", "SR-", "SCC", "SRR--", "SR"})
     EXPECT_EQ(ActionOf({.found = found}), Plan::Action::kForce) << found;
 }

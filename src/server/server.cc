@@ -20,7 +20,6 @@ namespace {
 
 /// How long running requests may take at a stop. Streams that never end are closed then.
 constexpr std::chrono::seconds kShutdownGrace(1);
-constexpr int kHeartbeatsToListen = 3;
 
 /// Calls `begin(done)`, and waits until `done` was called.
 void Await(absl::FunctionRef<void(absl::AnyInvocable<void()>)> begin) {
@@ -177,18 +176,26 @@ void Server::Start(absl::AnyInvocable<void()> ready) {
     apis_->Start();
     ready();
   };
-  assembly_->Start([this, has_served, serve = std::move(serve)]() mutable {
-    // If the first member of a grown cluster has lost its data, the leader's heartbeats stop that member
-    // (identity::YieldsTo) before clients see an empty store.
-    const bool listens = !has_served && config_.peer_urls_given && joining_ == nullptr &&
-                         member().cluster().members().size() == 1;
-    platform_.threads().maintenance->PostAfter(
-        (listens ? kHeartbeatsToListen : 0) * member().options().heartbeat_interval,
-        [this, serve = std::move(serve)]() mutable {
-          if (is_closing_.load()) return;
-          root_account_ == nullptr ? serve() : root_account_->Ensure(std::move(serve));
-        });
+  auto secure = [this, serve = std::move(serve)]() mutable {
+    root_account_ == nullptr ? serve() : root_account_->Ensure(std::move(serve));
+  };
+  assembly_->Start([this, has_served, secure = std::move(secure)]() mutable {
+    const bool may_have_lost_data = !has_served && config_.peer_urls_given && joining_ == nullptr &&
+                                    member().cluster().members().size() == 1;
+    may_have_lost_data ? ListenForOldCluster(SystemClock().Now(), std::move(secure)) : secure();
   });
+}
+
+void Server::ListenForOldCluster(MonotonicTime since, absl::AnyInvocable<void()> then) {
+  if (is_closing_.load()) return;
+  const member::MemberOptions& options = member().options();
+  // Members that have made contact may still have to elect a leader.
+  const std::chrono::nanoseconds span =
+      assembly_->has_met_conflict() ? 5 * options.election_timeout : 3 * options.heartbeat_interval;
+  if (SystemClock().Now() - since >= span) return then();
+  platform_.threads().maintenance->PostAfter(
+      options.heartbeat_interval,
+      [this, since, then = std::move(then)]() mutable { ListenForOldCluster(since, std::move(then)); });
 }
 
 void Server::AwaitLeader(int rounds_without) {

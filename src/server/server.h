@@ -77,6 +77,9 @@ class Server {
   /// Runs once per election timeout, until the member is ready. After several rounds without a leader, the
   /// client ports tell operators why the member does not serve.
   void AwaitLeader(int rounds_without);
+  /// Delays the first start of a single member. If that member was the first of a grown cluster, and has lost
+  /// its data, the leader stops the member (identity::YieldsTo) before clients see an empty store.
+  void ListenForOldCluster(MonotonicTime since, absl::AnyInvocable<void()> then);
   void WarnOfPeerUrls();
   void LogClosing(std::string_view message) const;
 

@@ -51,6 +51,7 @@ void Assembly::OnFatal(absl::Status status) {
 }
 
 void Assembly::OnConflict(member::Conflict conflict) {
+  has_met_conflict_.store(true);
   // A member that is still replaying its Raft log has a membership of the past.
   const cluster::Cluster& cluster = member_->cluster();
   const bool yields = conflict.leader_history && (bootstraps_alone_ || member_->status().ready) &&
@@ -58,8 +59,10 @@ void Assembly::OnConflict(member::Conflict conflict) {
                       identity::YieldsTo(member_->history_id(), *conflict.leader_history);
   if (!yields) return maintenance_->NoteConflict(std::move(conflict));
   // This write blocks the Raft thread, which must not acknowledge anything more.
-  absl::Status status =
-      record_->Update([&conflict](bootstrap::Record& record) { record.yielded_to = conflict.other; });
+  absl::Status status = record_->Update([&conflict](bootstrap::Record& record) {
+    record.yielded_to = conflict.other;
+    record.yielded_to_url = conflict.url;
+  });
   status.Update(Tagged(StatusTag::kConflict,
                        absl::FailedPreconditionError(bootstrap::DescribeYielding(conflict.other))));
   owner_.on_fatal(std::move(status));

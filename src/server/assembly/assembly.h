@@ -69,6 +69,7 @@ class Assembly {
   maintenance::Maintenance& maintenance() { return *maintenance_; }
   /// The member was removed from its cluster.
   bool removed() const { return removed_.load(); }
+  bool has_met_conflict() const { return has_met_conflict_.load(); }
   repair::SelfRepair& self_repair() { return *repair_; }
 
  private:
@@ -86,6 +87,7 @@ class Assembly {
   Platform& platform_;
   const Owner owner_;
   std::atomic<bool> removed_{false};
+  std::atomic<bool> has_met_conflict_{false};
   // Constant after Open.
   bool bootstraps_alone_ = false;
   bootstrap::Options bootstrap_;

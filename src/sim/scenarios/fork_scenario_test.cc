@@ -228,7 +228,11 @@ TEST(ForkScenario, AnEmptyStartYieldsAndRemembersThatUntilItIsForced) {
   ASSERT_TRUE(scene.Until([&first] { return first.ended(); }));
   EXPECT_EQ(scene.Get(second, "k"), "true");
 
-  for (Node* node : {&first, &second, &third}) node->Kill(/*power_cut=*/true);
+  first.Kill(/*power_cut=*/true);
+  first.SetForceNewCluster(true);
+  EXPECT_TRUE(absl::IsFailedPrecondition(first.Start()));
+  first.SetForceNewCluster(false);
+  for (Node* node : {&second, &third}) node->Kill(false);
   EXPECT_EQ(first.Start().message().find("history conflict"), 0U);
   first.SetForceNewCluster(true);
   scene.Start(first);

@@ -14,7 +14,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, metric
-from storage_helpers import (, small_disk
+from storage_helpers import (
     REPAIRS,
     await_repair,
     ctl,
@@ -23,6 +23,7 @@ from storage_helpers import (, small_disk
     gauge,
     page,
     restore,
+    small_disk,
 )
 
 import cluster
