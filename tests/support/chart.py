@@ -12,6 +12,7 @@ import subprocess
 import threading
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 from containers import run
 from kubernetes import program
@@ -170,7 +171,9 @@ class RenderedRelease(Release):
     def sync(self, values):
         print("sync", *values, flush=True)
         self.manifests = run(program("helm"), "template", "kvorum", self.chart, *(f"--set={value}" for value in values), KUBECONFIG="/dev/null")
-        run(program("kubectl"), "apply", "--prune", "--selector=app.kubernetes.io/instance=kvorum", "--filename=-", text=self.manifests)
+        manual = (Path(__file__).resolve().parents[2] / "docs/helm.md").read_text(encoding="utf-8")
+        flags = manual.split("kubectl apply --namespace NAMESPACE")[1].split("```")[0]
+        run("bash", "-c", f"{program('kubectl')} apply {flags}", text=self.manifests)
         self.history.append(values)
         return ""
 

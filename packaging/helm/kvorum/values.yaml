@@ -70,10 +70,11 @@ service:
 serviceAccount:
   annotations: {}  # for a role that may use the bucket
 
+# A member budgets half of its memory limit. Without a limit, see "Memory" in docs/helm.md.
 resources:
   requests:
     cpu: 100m
-    memory: 256Mi
+    memory: 512Mi
 oneMemberPerNode: true  # turn it off to try three members on a single node
 nodeSelector: {}
 affinity: {}

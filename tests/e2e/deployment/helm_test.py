@@ -54,6 +54,7 @@ def a_new_user_follows_the_notes_and_the_refusals():
             assert release.uids() == before and not release.upgrade(*larger, "tls.extraNames={etcd.example.com,192.0.2.7}")
             release.settles()
             assert {claim["spec"]["resources"]["requests"]["storage"] for claim in release.kubernetes.items("persistentvolumeclaims")} == {"32Gi"}
+            assert all("Prune=false" in json.dumps(claim) for claim in release.kubernetes.items("persistentvolumeclaims"))
             address = release.pods()["kvorum-0"]["status"]["podIP"]
             for name in ("etcd.example.com", "192.0.2.7"):
                 wait_until(lambda name=name: run("curl", "-fsS", "--cacert", folder / "ca.crt", "--connect-to", f"::{address}:",
@@ -137,6 +138,36 @@ def a_failed_install_and_a_failed_upgrade_are_corrected():
     with_nodes(test)
 
 
+def a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot():
+    def test(folder):
+        release = release_on(folder, "oneMemberPerNode=false", "members=5")
+        assert not release.upgrade("clusterDomain=wrong.example")
+        wait_until(lambda: release.secret("kvorum-tls"), "there are certificates for the wrong names")
+        release.uninstall()
+        assert not release.upgrade() and release.settles() == 5
+        assert not release.upgrade("service.annotations.a=b")
+        assert "--memory-budget-bytes=268435456" in json.dumps(release.group())
+        assert release.ctl("put", "key", "kept")
+        shell("mkdir -m 755 backups; kubectl exec kvorum-0 -- kvorumctl snapshot save - > backups/backup.db; chmod a+r backups/backup.db")
+
+        release.set_password("changed")
+        for apply_on_server in ("true", "false"):
+            assert not helm("rollback", "kvorum", f"--server-side={apply_on_server}")
+            assert release.secret("kvorum-root")["password"] == "changed"
+
+        emptied = [f"kvorum-{number}" for number in range(3)]
+        release.lose_volumes(*emptied)
+        wait_until(lambda: all("waiting" in release.kubernetes.logs(pod) for pod in emptied), "the empty majority waits")
+        assert all(release.ctl("get", "key", pod=pod) is None for pod in emptied)
+
+        release.uninstall()
+        kubectl("delete", "pvc", "--all")
+        assert not release.upgrade("members=3", "restore.from=/archive/backup.db", f"archive.volume.hostPath.path={folder}/backups")
+        assert release.settles() == 3 and release.ctl("get", "key") == "key\nkept\n"
+
+    with_nodes(test)
+
+
 def copy_to_namespace(release, namespace):
     """The objects and volumes, as a backup tool restores them into another namespace."""
     kubectl("create", "namespace", namespace)
@@ -182,5 +213,6 @@ def a_copy_in_another_namespace_stays_a_copy():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_new_user_follows_the_notes_and_the_refusals, no_set_of_empty_pods_founds_a_second_cluster,
+    cluster.run_tests([a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot,
+                       a_new_user_follows_the_notes_and_the_refusals, no_set_of_empty_pods_founds_a_second_cluster,
                        a_failed_install_and_a_failed_upgrade_are_corrected, a_copy_in_another_namespace_stays_a_copy])

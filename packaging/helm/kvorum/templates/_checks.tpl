@@ -30,12 +30,14 @@
 {{- end }}
 {{- $labels := printf "app.kubernetes.io/name=%s,app.kubernetes.io/instance=%s" (include "kvorum.appName" .root) .root.Release.Name }}
 {{- $grow := printf "kubectl --namespace %s get pvc -l %s -o name | xargs kubectl --namespace %s patch -p '{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'" $namespace $labels $namespace $size }}
+{{- /* Argo CD may prune a claim that has the release's labels while its StatefulSet is missing. */}}
+{{- $orphan := printf "kubectl --namespace %s annotate pvc -l %s --overwrite argocd.argoproj.io/sync-options=Prune=false,Delete=false\n  kubectl --namespace %s delete statefulset %s --cascade=orphan" $namespace $labels $namespace $name }}
 {{- range dig "spec" "volumeClaimTemplates" list .live }}
   {{- if ne (dig "spec" "storageClassName" "" .) $.root.Values.storage.className }}
-    {{- fail (printf "Kubernetes does not let Helm change storage.className. Run `kubectl --namespace %s delete statefulset %s --cascade=orphan`, and upgrade again. Existing claims keep their class: delete each Pending claim with its pod, and replace the volumes that have data one at a time" $namespace $name) }}
+    {{- fail (printf "Kubernetes does not let Helm change storage.className. Run these commands, and upgrade again:\n  %s\nExisting claims keep their class: delete each Pending claim with its pod, and replace the volumes that have data one at a time" $orphan) }}
   {{- end }}
   {{- if ne (include "kvorum.bytes" .spec.resources.requests.storage) (include "kvorum.bytes" $size) }}
-    {{- fail (printf "Kubernetes does not let Helm change storage.size. Run these commands, which stop no pod, and upgrade again:\n  %s\n  kubectl --namespace %s delete statefulset %s --cascade=orphan" $grow $namespace $name) }}
+    {{- fail (printf "Kubernetes does not let Helm change storage.size. Run these commands, which stop no pod, and upgrade again:\n  %s\n  %s" $grow $orphan) }}
   {{- end }}
 {{- end }}
 {{- range until (int .root.Values.members) }}

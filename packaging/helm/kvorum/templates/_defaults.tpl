@@ -7,3 +7,12 @@
 {{- $_ := merge .Values.tls (dict "days" 3650 "extraNames" list "authorities" list) }}
 {{- $_ := merge .Values.service (dict "type" "ClusterIP" "annotations" dict) }}
 {{- end }}
+
+{{/* Not empty if a pod without a memory limit budgets half of its memory request. That is so for releases that were
+     installed with this rule. Rendered manifests cannot tell, and must not lower the budget of an existing release. */}}
+{{- define "kvorum.budgetsRequest" }}
+{{- $name := include "kvorum.name" . }}
+{{- $marked := lookup "v1" "Secret" .Release.Namespace (print $name "-members") | dig "metadata" "annotations" "kvorum/budgets-request" "" }}
+{{- $new := and .Release.IsInstall (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "") }}
+{{- if or $marked $new }}true{{ end }}
+{{- end }}

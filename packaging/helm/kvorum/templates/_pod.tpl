@@ -38,6 +38,12 @@ spec:
         - --name=$(POD)
         - --data-dir=/var/lib/kvorum/data
         - --quota-backend-bytes={{ .Values.quota }}
+        {{- $resources := .Values.resources | default dict }}
+        {{- $request := get ($resources.requests | default dict) "memory" }}
+        {{- $isChosen := or (get ($resources.limits | default dict) "memory") .Values.extraEnvFrom (toJson .Values.extraEnv | contains "MEMORY_BUDGET") }}
+        {{- if and $request (not $isChosen) (include "kvorum.budgetsRequest" .) }}
+        - --memory-budget-bytes={{ divf (toJson $request | include "kvorum.bytes") 2 | int64 | max 33554432 }}
+        {{- end }}
         - --join={{ join "," $join }}
         - --voters=$(VOTERS)
         - --promote-after=2s

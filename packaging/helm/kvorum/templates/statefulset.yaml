@@ -17,7 +17,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-members
-  {{ include "kvorum.metadata" (list . dict) }}
+  {{ include "kvorum.metadata" (list . (dict "kvorum/budgets-request" (include "kvorum.budgetsRequest" .))) }}
 data:
   {{- range until 7 }}
   pod-{{ . }}: {{ printf "%s-%d" $name (min . (sub (len $join) 1)) | b64enc }}
