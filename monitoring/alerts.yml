@@ -32,14 +32,17 @@ groups:
           description: "All pods of the cluster are missing or Pending. If you removed the cluster, this alert resolves after six hours."
           docs: there-is-no-leader
 
+      # Learners, standbys and replicas do not count. A member that sees a quorum knows better than Prometheus.
       - alert: KvorumMajorityLost
         expr: >
-          sum by (job) (up{job=~".*(kvorum|etcd).*"}) <= count by (job) (up{job=~".*(kvorum|etcd).*"}) / 2
+          sum by (job) (up{job=~".*(kvorum|etcd).*"} unless on (job, instance) last_over_time(etcd_server_is_learner[1d]) == 1)
+          <= count by (job) (up unless on (job, instance) last_over_time(etcd_server_is_learner[1d]) == 1) / 2
+          unless on (job) kvorum_cluster_failure_tolerance >= 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Only {{ $value }} members of {{ $labels.job }} are reachable"
-          description: "At least half of the members are down. Without quorum, writes fail. Restart the failed members."
+          summary: "Only {{ $value }} voters of {{ $labels.job }} are reachable"
+          description: "At least half of the voters are down. Without quorum, writes fail. Restart the failed members."
           docs: there-is-no-leader
 
       - alert: KvorumNoLeader
@@ -214,7 +217,7 @@ groups:
         for: 10m
         labels: { severity: warning, source: problems }
         annotations:
-          summary: "A certificate of {{ $labels.instance }} expires within 30 days"
+          summary: "A certificate of {{ $labels.instance }} expires soon"
           description: "After that, connections fail. Replace the file; the member needs no restart."
           docs: a-certificate-expires
 
@@ -237,7 +240,7 @@ groups:
           docs: the-archive-is-behind
 
       - alert: KvorumProblem
-        expr: kvorum_problem_severity{code=~"flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|v2-open|files-kept"} >= 2
+        expr: kvorum_problem_severity{code=~"few-voters|flag-differs|plaintext-peers|members-apart|member-starting|member-not-voting|database-fragmented|v2-open|files-kept"} >= 2
         for: 1h
         labels: { severity: warning, source: problems }
         annotations:

@@ -61,6 +61,22 @@ tests:
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="KvorumMemberDown", instance="m3"}', value: 1 }]
 
+  - name: replicas neither cost nor save the quorum
+    interval: 1m
+    input_series:
+      - { series: 'up{job="kvorum", instance="voter"}', values: "1x9 0x10" }
+      - { series: 'up{job="kvorum", instance="r1"}', values: "1 0x8 1x10" }
+      - { series: 'up{job="kvorum", instance="r2"}', values: "1 0x8 1x10" }
+      - { series: 'etcd_server_is_learner{job="kvorum", instance="r1"}', values: "1 stale" }
+      - { series: 'etcd_server_is_learner{job="kvorum", instance="r2"}', values: "1 stale" }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvorumMajorityLost"})
+        eval_time: 8m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="KvorumMajorityLost"})
+        eval_time: 15m
+        exp_samples: [{ labels: "{}", value: 1 }]
+
   - name: two members of three are down, and the third knows no leader
     interval: 1m
     input_series:
