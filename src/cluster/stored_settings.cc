@@ -57,6 +57,9 @@ settings::Settings KeptByRestore(settings::Settings kept) {
   if (const settings::Value* retention = kept.Find(settings::kRetention);
       retention != nullptr && retention->flag.value_or(0) == 0)
     kept.values.erase(std::string(settings::kRetention));
+  // For the same reason, an absent flag has to overrule this one command.
+  if (const auto retention = kept.values.find(settings::kRetention); retention != kept.values.end())
+    retention->second.is_by_command = false;
   return kept;
 }
 

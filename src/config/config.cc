@@ -396,6 +396,10 @@ absl::Status Build(const CommandLine& command_line, const Sources& sources, Load
     return Invalid("--distributed-tracing-sampling-rate must be 0 to 1000000");
   KVORUM_RETURN_IF_ERROR(SettleV2(given("enable-v2"), &config));
   config.voters_given = given("voters");
+  if (config.quota_backend_bytes == 0) config.absent_settings.emplace_back("quota-backend-bytes");
+  for (const char* name : {"auto-compaction-retention", "auto-maintenance"}) {
+    if (!given(name)) config.absent_settings.emplace_back(name);
+  }
   config.compression_given = given("compression");
   config.console_given = given("console");
   config.leave_for_etcd_given = given("leave-for-etcd");

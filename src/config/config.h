@@ -67,6 +67,7 @@ struct Config {
   bool join_trust_network = false;
   uint64_t voters = 0;
   bool voters_given = false;
+  std::vector<std::string> absent_settings;  ///< the other flags of cluster settings that were not given
   Duration replace_after{};
   Duration promote_after{};
   std::string zone;

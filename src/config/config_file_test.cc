@@ -50,7 +50,7 @@ TEST(ConfigFile, TakesDurationsAndSizesWithUnits) {
     EXPECT_EQ(Only("quota-backend-bytes: " + text), Value(int64_t{8} << 30)) << text;
   }
   EXPECT_EQ(Only("archive-keep-bytes: 1.5TB"), Value(uint64_t{1'500'000'000'000}));
-  for (const std::string text : {"8G", "GiB", "-1GB", "infGB", "nanGB", "99999999999TB", "8GiB 1"}) {
+  for (const std::string text : {"8Gbit", "GiB", "-1GB", "infGB", "nanGB", "99999999999TB", "8GiB 1"}) {
     EXPECT_THAT(ErrorOf("archive-keep-bytes: " + text), HasSubstr("archive-keep-bytes")) << text;
   }
   EXPECT_THAT(ErrorOf("archive-keep: '30'"), HasSubstr("(line 1)"));

@@ -8,6 +8,7 @@
 #include "config/auth_token.h"
 #include "config/config.h"
 #include "config/go_text.h"
+#include "config/quantities.h"
 
 namespace kvorum::config {
 namespace {
@@ -280,7 +281,10 @@ absl::StatusOr<Retention> AutoCompaction(const Config& config) {
     retention.period = std::min<Duration>(std::chrono::hours(count), kLongestDuration);
     return retention;
   }
-  const std::optional<Duration> period = ParseDuration(text);
+  const std::optional<int64_t> number = ParseRetention(text);
+  if (number && *number < 0) return Retention{.revisions = -*number};
+  // etcd also takes a negative time.
+  const std::optional<Duration> period = number ? Duration(*number) : ParseDuration(text);
   if (!period.has_value()) {
     return Invalid(fmt::format("error parsing CompactionRetention: time: invalid duration {}", Quoted(text)));
   }

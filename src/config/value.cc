@@ -7,6 +7,7 @@
 #include "base/status.h"
 #include "config/flag_table.h"
 #include "config/go_text.h"
+#include "config/quantities.h"
 
 namespace kvorum::config {
 namespace {
@@ -17,19 +18,8 @@ absl::Status NumberStatus(NumberError error) {
 
 /// "8GiB" or "1.5 MB" in digits. Any other text stays as it is.
 std::string InBytes(std::string_view text) {
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number, std::chars_format::fixed);
-  const std::string unit = absl::AsciiStrToLower(absl::StripAsciiWhitespace(std::string(end, text.end())));
-  if (error != std::errc() || number < 0) return std::string(text);
-  double decimal = number;
-  double binary = number;
-  for (const std::string prefix : {"k", "m", "g", "t"}) {
-    decimal *= 1000;
-    binary *= 1024;
-    if (unit == prefix + "b") return fmt::format("{:.0f}", decimal);
-    if (unit == prefix + "ib" || unit == prefix + "i") return fmt::format("{:.0f}", binary);
-  }
-  return std::string(text);
+  const std::optional<int64_t> bytes = ParseSize(text);
+  return bytes ? fmt::to_string(*bytes) : std::string(text);
 }
 
 absl::StatusOr<Value> ParseNumber(Kind kind, std::string_view text) {

@@ -100,6 +100,7 @@ struct Profile {
   /// Releases up to 0.2 report neither `retention` nor Report::unreached, and their compaction ignores
   /// history holds.
   bool is_after_0_2 = false;
+  std::vector<std::string> absent_flags{};  ///< the settings whose value here is only the default
 
   /// Whether --voters was set. Release 0.2 does not report that, so any non-default value counts as set.
   bool insists_on_voters() const { return are_voters_given || voters != kDefaultVoters; }

@@ -56,7 +56,16 @@ std::optional<settings::Value> Reconcile(const ClusterHealth& health, std::strin
   const bool is_voters = name == settings::kVoters;
   if (is_voters && !health.runs_itself())
     return recorded == nullptr ? std::nullopt : std::optional(*recorded);
-  if (recorded != nullptr && (!flag || flag == recorded->flag)) return *recorded;
+  const bool has_lapsed = recorded != nullptr && !recorded->is_by_command && OwnFlag(health, name) &&
+                          !RemainingFlag(health, name, recorded);
+  if (recorded != nullptr && !has_lapsed && (!flag || flag == recorded->flag)) return *recorded;
+  const auto has_only_the_default = [&](const MemberHealth& one) {
+    return MayVote(health, one) && FlagOf(health, one, name) == flag &&
+           std::ranges::count(one.profile().absent_flags, name) > 0;
+  };
+  if (recorded != nullptr && recorded->is_by_command &&
+      std::ranges::any_of(health.members, has_only_the_default))
+    return settings::Value{.number = recorded->number, .is_by_command = true, .flag = flag};
   if (!is_voters || flag.value_or(0) != 0)
     return flag ? std::optional(settings::Value{.number = *flag, .flag = flag}) : std::nullopt;
   // Without --voters, a cluster keeps the voters that it has.
@@ -113,9 +122,21 @@ std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view 
   return std::nullopt;
 }
 
+std::optional<int64_t> RemainingFlag(const ClusterHealth& health, std::string_view name,
+                                     const settings::Value* value) {
+  if (value == nullptr) return std::nullopt;
+  const auto may_have_it = [&](const MemberHealth& one) {
+    const std::optional<int64_t> flag = FlagOf(health, one, name);
+    return MayVote(health, one) && (flag ? flag == value->flag : HasRun(one) || one.votes());
+  };
+  return health.members.empty() || std::ranges::any_of(health.members, may_have_it) ? value->flag
+                                                                                    : std::nullopt;
+}
+
 Settings Reconcile(const ClusterHealth& health) {
   Settings reconciled = Newest(health);
   for (const std::string_view name : settings::kNames) {
+    reconciled.values.erase(std::string(name));
     if (const std::optional<settings::Value> value = Reconcile(health, name)) reconciled.Set(name, *value);
   }
   return reconciled;

@@ -20,10 +20,15 @@ std::optional<int64_t> FlagOf(const ClusterHealth& health, const MemberHealth& m
 /// no promotion or demotion can change the result. Peer encryption is on only if every member can encrypt.
 std::optional<int64_t> AgreedFlag(const ClusterHealth& health, std::string_view name);
 
-/// The newest recorded settings, updated where the flags now agree on something else than before.
+/// The flag that the members last agreed on, unless no voter or standby has it any more. `value` may be null.
+std::optional<int64_t> RemainingFlag(const ClusterHealth& health, std::string_view name,
+                                     const settings::Value* value);
+
+/// The newest recorded settings, updated where the flags now agree on something else than before. Absent
+/// flags never overrule a command, and a value from flags lapses with the last such flag.
 settings::Settings Reconcile(const ClusterHealth& health);
 
-/// The value from Reconcile. Where the flags have never agreed, the observer's own flag counts, as in etcd.
+/// The value from Reconcile. Where the flags do not agree, the observer's own flag counts, as in etcd.
 /// Null while the outcome depends on members that have not reported.
 std::optional<int64_t> SettingInForce(const ClusterHealth& health, std::string_view name);
 

@@ -59,7 +59,7 @@ TEST(ClusterSettings, OneMembersFlagHasNoEffect) {
   }
   const ClusterHealth agreed = After({}, "VVV", "888");
   for (const auto& [letters, digits] :
-       {std::pair("VVV", "188"), {"VVd", "188"}, {"VLL", "188"}, {"VVV", "123"}})
+       {std::pair("VVV", "188"), {"VVd", "188"}, {"VLL", "188"}, {"VVV", "128"}, {"VVd", "123"}})
     EXPECT_EQ(After(agreed, letters, digits).settings.values, agreed.settings.values)
         << letters << " " << digits;
 }
@@ -71,6 +71,41 @@ TEST(ClusterSettings, ACommandHoldsUntilTheFlagsChange) {
   for (const char* digits : {"222", "422"})
     EXPECT_EQ(After(health, "VVV", digits).settings.Number(kQuota), 9) << digits;
   EXPECT_EQ(*After(health, "VVV", "442").settings.Find(kQuota), (settings::Value{.number = 4, .flag = 4}));
+}
+
+// The flag 2 stands for an absent flag, and 9 for what a command sets.
+TEST(ClusterSettings, CommandsAndRollingRestartsNeverSurprise) {
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    Random random(seed);
+    std::string flags = "444";
+    ClusterHealth health = After({}, "VVV", flags);
+    char agreed = '4';
+    bool is_commanded = false;
+    for (int step = 0; step < 40; ++step) {
+      if (random.OneIn(1, 8)) {
+        settings::Value& value = health.settings.values[std::string(kQuota)];
+        value = {.number = 9, .is_by_command = true, .flag = value.flag};
+        is_commanded = true;
+      }
+      flags[random.Below(3)] = "2456"[random.Below(4)];
+      const settings::Settings recorded = health.settings;
+      health = WithFlags("VVV", flags);
+      health.settings = recorded;
+      for (MemberHealth& one : health.members) {
+        if (one.report->profile.quota_bytes == 2) one.report->profile.absent_flags = {std::string(kQuota)};
+      }
+      Decide(health);
+      ASSERT_FALSE(Decide(health));
+
+      for (const char flag : flags) {
+        if (std::ranges::count(flags, flag) > 1 && std::exchange(agreed, flag) != flag && flag != '2')
+          is_commanded = false;
+      }
+      if (!is_commanded && flags.find(agreed) == std::string::npos) agreed = 0;
+      ASSERT_EQ(SettingInForce(health, kQuota), is_commanded ? 9 : (agreed != 0 ? agreed : flags[0]) - '0')
+          << seed << " " << flags;
+    }
+  }
 }
 
 TEST(ClusterSettings, OutdatedReportsChangeNothing) {

@@ -92,8 +92,7 @@ class MemberProblems {
   void Replication() {
     if (!member_.votes() && !member_.profile().is_replica && !health_.runs_itself()) {
       Add(Code::kMemberNotVoting, Severity::kNote, fmt::format("{} is a learner and does not vote", name_),
-          fmt::format("Once the learner has caught up, run `kvorumctl member promote {:x}`.",
-                      member_.id.value()));
+          "Let the learner catch up.", {fmt::format("kvorumctl member promote {:x}", member_.id.value())});
     }
     if (!member_.report) return;
     // Reports are of different ages. If the leader reports the progress, only the member's own backlog is
@@ -156,15 +155,14 @@ class MemberProblems {
         static_cast<double>(in_use) > kFullShare * static_cast<double>(report.quota_bytes)) {
       Add(Code::kDatabaseFull, Severity::kWarning,
           fmt::format("{} uses {} of its quota of {}", name_, Size(in_use), Size(report.quota_bytes)),
-          fmt::format("Delete keys and compact, or {}. When the quota is exceeded, writes are refused.",
-                      HowToRaiseQuota(health_)));
+          HowToMakeRoom(health_), {kCompactCommand, kDefragCommand});
     }
     if (report.database_bytes > kFragmentedBytes && in_use > 0 && in_use < report.database_bytes / 2 &&
         !MaintainsSpace(health_, member_)) {
       Add(Code::kDatabaseFragmented, Severity::kWarning,
           fmt::format("the database of {} takes {}, but only {} are in use", name_,
                       Size(report.database_bytes), Size(in_use)),
-          "Run `kvorumctl defrag --cluster`.");
+          "", {kDefragCommand});
     }
   }
 
@@ -210,6 +208,14 @@ class MemberProblems {
                       vitals.refused_requests),
           "`kvorumctl top`, run by a user with the root role, shows the heaviest clients.");
     }
+    if (vitals.refused_connections > 0) {
+      Add(Code::kOverloaded, Severity::kWarning,
+          fmt::format(
+              "{} is at its connection limit, and has just closed client connections (connections: {:.0f})",
+              name_, vitals.refused_connections),
+          "Stop the client that leaks connections, which the server log names, or raise the member's memory "
+          "limit and file descriptor limit.");
+    }
     if (vitals.is_v2_open) {
       Add(Code::kV2Open, Severity::kWarning,
           fmt::format(
@@ -218,8 +224,8 @@ class MemberProblems {
           "Start the member with --enable-v2=false, or enable the v2 API's own authentication and restrict "
           "the guest role.");
     }
-    for (const auto& [kind, seconds_left] : vitals.certificates) {
-      if (std::optional<Problem> problem = JudgeCertificate(kind, seconds_left, name_))
+    for (const auto& [kind, certificate] : vitals.certificates) {
+      if (std::optional<Problem> problem = JudgeCertificate(kind, certificate, name_))
         Add(problem->code, problem->severity, std::move(problem->what), std::move(problem->remedy));
     }
   }
@@ -237,8 +243,10 @@ class MemberProblems {
     }
   }
 
-  void Add(Code code, Severity severity, std::string what, std::string remedy) {
-    problems_.push_back({code, severity, member_.id, std::move(what), std::move(remedy)});
+  void Add(Code code, Severity severity, std::string what, std::string remedy,
+           std::vector<std::string> commands = {}) {
+    problems_.push_back(
+        {code, severity, member_.id, std::move(what), std::move(remedy), std::move(commands)});
   }
 
   const ClusterHealth& health_;
@@ -254,10 +262,13 @@ void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
   MemberProblems(health, member, &problems).Find();
 }
 
-std::string_view HowToRaiseQuota(const ClusterHealth& health) {
-  return FindMemberWithoutSettings(health) == nullptr
-             ? "run `kvorumctl settings set quota-backend-bytes SIZE`"
-             : "raise --quota-backend-bytes on all members";
+std::string HowToMakeRoom(const ClusterHealth& health) {
+  return fmt::format(
+      "Delete the keys that you do not need. A compaction discards all old revisions; to keep them, skip the "
+      "compaction and {}.",
+      FindMemberWithoutSettings(health) == nullptr
+          ? "raise the quota with `kvorumctl settings set quota-backend-bytes SIZE`"
+          : "raise --quota-backend-bytes on all members");
 }
 
 std::vector<Problem> FindServingProblems(const Report& report, std::string_view name) {
@@ -283,7 +294,7 @@ std::vector<Problem> FindServingProblems(const Report& report, std::string_view 
         "the others one at a time, without removing them: see \"Repair\" in the manual.");
   }
   if (report.leader == MemberId(0))
-    add(Code::kNoLeader, Severity::kCritical, "has no leader", kAdviceOnMajority);
+    add(Code::kNoLeader, Severity::kCritical, "has no leader", AdviceOn(ClusterHealth::Service::kNoLeader));
   if (report.awaits_vote) {
     add(Code::kMemberNotVoting, Severity::kWarning, "is not ready until promoted to voter",
         "Do not stop another member yet. `kvorumctl status` shows what autopilot is waiting for.");
@@ -291,8 +302,12 @@ std::vector<Problem> FindServingProblems(const Report& report, std::string_view 
   return problems;
 }
 
-std::optional<Problem> JudgeCertificate(std::string_view kind, int64_t seconds_left, std::string_view whose) {
-  if (seconds_left > 30 * kDay) return std::nullopt;
+std::optional<Problem> JudgeCertificate(std::string_view kind, const Vitals::Certificate& certificate,
+                                        std::string_view whose) {
+  const int64_t seconds_left = certificate.seconds_left;
+  // Automatic renewals are due when a third of the lifetime is left.
+  const int64_t lifetime = certificate.lifetime_seconds > 0 ? certificate.lifetime_seconds : INT64_MAX;
+  if (seconds_left > std::min(30 * kDay, lifetime / 4)) return std::nullopt;
   const std::string_view what = kind == "server-ca" ? "a client CA certificate"
                                 : kind == "peer"    ? "the peer certificate"
                                 : kind == "peer-ca" ? "a peer CA certificate"
@@ -302,8 +317,8 @@ std::optional<Problem> JudgeCertificate(std::string_view kind, int64_t seconds_l
                            : seconds_left < kDay ? "expires within a day"
                                                  : fmt::format("expires in {} days", seconds_left / kDay);
   return Problem{Code::kCertificateExpires,
-                 seconds_left < 7 * kDay ? Severity::kCritical : Severity::kWarning, MemberId(0),
-                 fmt::format("{} of {} {}", what, whose, when),
+                 seconds_left < std::min(7 * kDay, lifetime / 10) ? Severity::kCritical : Severity::kWarning,
+                 MemberId(0), fmt::format("{} of {} {}", what, whose, when),
                  "Replace the certificate file. Kvorum members reload certificates without a restart."};
 }
 

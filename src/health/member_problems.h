@@ -12,7 +12,10 @@ namespace kvorum::health {
 void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
                        std::vector<Problem>& problems);
 
-/// Completes "Delete keys, or ...".
-std::string_view HowToRaiseQuota(const ClusterHealth& health);
+/// The remedy for a full database, before these commands. They work whoever compacts the cluster otherwise.
+std::string HowToMakeRoom(const ClusterHealth& health);
+inline constexpr const char* kCompactCommand =
+    "kvorumctl compaction current --physical --command-timeout=10m";
+inline constexpr const char* kDefragCommand = "kvorumctl defrag --cluster --command-timeout=10m";
 
 }  // namespace kvorum::health

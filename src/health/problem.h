@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include <vector>
 #include "base/ids.h"
 
 namespace kvorum::health {
@@ -89,7 +90,12 @@ struct Problem {
   Severity severity;
   MemberId member;  ///< 0 for the cluster as a whole
   std::string what;
-  std::string remedy;
+  std::string remedy;  ///< what a person has to do or decide; may be empty
+  /// To be run after that, in this order and exactly as written. remedies_test.py runs them.
+  std::vector<std::string> commands{};
+
+  /// The remedy and its commands, in one text.
+  std::string Advice() const;
 };
 
 }  // namespace kvorum::health

@@ -25,8 +25,8 @@ class ClusterProblems {
     Alarms();
     if (health_.is_paused()) {
       Add(Code::kPaused, Severity::kWarning,
-          "autopilot is paused: failed members are not replaced, and no space is reclaimed",
-          "Run `kvorumctl resume`.");
+          "autopilot is paused: failed members are not replaced, and no space is reclaimed", "")
+          .commands = {"kvorumctl resume"};
     }
     const settings::Settings in_force = Reconcile(health_);
     for (const std::string_view name :
@@ -41,8 +41,9 @@ class ClusterProblems {
   void Quorum() {
     const ClusterHealth::Service service = health_.service();
     if (service != ClusterHealth::Service::kWorks) {
-      return Add(service == ClusterHealth::Service::kNoLeader ? Code::kNoLeader : Code::kQuorumLost,
-                 Severity::kCritical, "the cluster " + Trouble(health_), std::string(kAdviceOnMajority));
+      Add(service == ClusterHealth::Service::kNoLeader ? Code::kNoLeader : Code::kQuorumLost,
+          Severity::kCritical, "the cluster " + Trouble(health_), AdviceOn(service));
+      return;
     }
     if (const int tolerance = health_.FailureTolerance(); tolerance < ToleranceOf(health_.voters())) {
       Add(Code::kLowTolerance, tolerance == 0 ? Severity::kCritical : Severity::kWarning,
@@ -67,12 +68,18 @@ class ClusterProblems {
       Add(Code::kFewVoters, Severity::kNote,
           fmt::format("only {} of {} members vote, so the cluster {}", voters, machines,
                       DescribeTolerance(ToleranceOf(voters))),
-          fmt::format("A standby replaces a failed voter only while there is a quorum. To tolerate more "
-                      "failures, run `kvorumctl settings set voters {}`.",
-                      possible));
+          "A standby replaces a failed voter only while there is a quorum. Decide whether the cluster should "
+          "tolerate more failures.")
+          .commands = {fmt::format("kvorumctl settings set voters {}", possible)};
     } else if (voters == 1) {
       Add(Code::kFewVoters, Severity::kNote,
           "there is only one voting member: the cluster tolerates 0 failures", "Run three members.");
+    } else if (health_.HasUselessVoter() && health_.runs_itself() && voters < wanted) {
+      Add(Code::kFewVoters, Severity::kWarning,
+          fmt::format("the cluster wants {} voters, but has {}, and so {}", wanted, voters,
+                      DescribeTolerance(ToleranceOf(voters))),
+          "Start another machine with --join. If one is running, `kvorumctl status` shows what autopilot is "
+          "waiting for.");
     } else if (health_.HasUselessVoter()) {
       Add(Code::kFewVoters, Severity::kNote,
           fmt::format("{} voting members tolerate no more failures than {}", voters, voters - 1),
@@ -92,19 +99,15 @@ class ClusterProblems {
         Add(Code::kCorruptAlarm, Severity::kCritical,
             fmt::format("the data of {} differs from the other members' data ({})", name, alarm.name),
             "Find the member with wrong data (`kvorumctl endpoint hashkv --cluster`), save a snapshot of a "
-            "healthy member, and replace the corrupt member. Then run `kvorumctl alarm disarm`.",
-            alarm.member);
+            "healthy member, and replace the corrupt member.",
+            alarm.member)
+            .commands = {"kvorumctl alarm disarm"};
         continue;
       }
-      const bool is_cleared = owner != nullptr && MaintainsSpace(health_, *owner) && !health_.is_paused();
       Add(Code::kNoSpaceAlarm, Severity::kCritical,
           fmt::format("{} has exceeded its database quota, so writes are refused", name),
-          is_cleared
-              ? fmt::format("Delete keys, or {}. The leader then clears the alarm.", HowToRaiseQuota(health_))
-              : fmt::format("Delete keys and run `kvorumctl compaction REVISION`, or {}. Then run `kvorumctl "
-                            "alarm disarm`.",
-                            HowToRaiseQuota(health_)),
-          alarm.member);
+          HowToMakeRoom(health_), alarm.member)
+          .commands = {kCompactCommand, kDefragCommand, "kvorumctl alarm disarm"};
     }
   }
 
@@ -117,8 +120,8 @@ class ClusterProblems {
                       name, settings::Format(name, in_force->number), LabelIn(health_, *old)),
           fmt::format("Upgrade that member, or restart the members with this value in --{}.", name), old->id);
     }
-    const bool is_agreed = in_force != nullptr && in_force->flag;
-    std::optional<int64_t> usual = is_agreed ? in_force->flag : std::nullopt;
+    std::optional<int64_t> usual = RemainingFlag(health_, name, in_force);
+    const bool is_agreed = usual.has_value();
     for (const MemberHealth& one : health_.members) {
       const std::optional<int64_t> flag = FlagOf(health_, one, name);
       // Members without --voters accept any number.
@@ -141,11 +144,13 @@ class ClusterProblems {
     };
     if (in_force == nullptr || in_force->number != 0 || std::ranges::none_of(health_.members, has_secret))
       return;
-    Add(Code::kPlaintextPeers, Severity::kWarning,
-        "members with a join secret also accept unencrypted peers, which need no secret",
-        in_force->flag == 1
-            ? "Run `kvorumctl settings reset peer-encryption`."
-            : "Give every member the join secret, and remove --disable-abilities=peer-encryption.");
+    Problem& problem =
+        Add(Code::kPlaintextPeers, Severity::kWarning,
+            "members with a join secret also accept unencrypted peers, which need no secret",
+            in_force->flag == 1
+                ? ""
+                : "Give every member the join secret, and remove --disable-abilities=peer-encryption.");
+    if (in_force->flag == 1) problem.commands = {"kvorumctl settings reset peer-encryption"};
   }
 
   void Compression() {
@@ -180,9 +185,9 @@ class ClusterProblems {
   static int ToleranceOf(size_t voters) {
     return static_cast<int>(voters) - static_cast<int>(ClusterHealth::Majority(voters));
   }
-  void Add(Code code, Severity severity, std::string what, std::string remedy,
-           MemberId member = MemberId(0)) {
-    problems_.push_back({code, severity, member, std::move(what), std::move(remedy)});
+  Problem& Add(Code code, Severity severity, std::string what, std::string remedy,
+               MemberId member = MemberId(0)) {
+    return problems_.emplace_back(Problem{code, severity, member, std::move(what), std::move(remedy)});
   }
 
   const ClusterHealth& health_;
@@ -190,6 +195,12 @@ class ClusterProblems {
 };
 
 }  // namespace
+
+std::string Problem::Advice() const {
+  if (commands.empty()) return remedy;
+  return fmt::format("{}{} `{}`.", remedy, remedy.empty() ? "Run" : " Then run",
+                     fmt::join(commands, "`, then `"));
+}
 
 std::vector<Problem> FindProblems(const ClusterHealth& health) {
   std::vector<Problem> problems;

@@ -36,7 +36,7 @@ ClusterHealth Sound(std::string_view letters) {
                      .max_files = 100,
                      .compresses = true,
                      .archive_lag = 12,
-                     .certificates = {{"peer", 90 * 86400}}};
+                     .certificates = {{"peer", {90 * 86400}}}};
   }
   health.local.report = *health.members[0].report;
   return health;
@@ -46,7 +46,7 @@ ClusterHealth Sound(std::string_view letters) {
 std::vector<std::string> Listed(const ClusterHealth& health) {
   std::vector<std::string> list;
   for (const Problem& one : FindProblems(health)) {
-    EXPECT_FALSE(one.what.empty() || one.remedy.empty());
+    EXPECT_FALSE(one.what.empty() || one.Advice().empty());
     list.push_back(fmt::format("{} {} {}", NameOf(one.severity), NameOf(one.code), one.member.value()));
   }
   return list;
@@ -159,7 +159,7 @@ std::vector<Row> RowsOfMember() {
       {"VVV", [](auto&, auto& m2) { m2.vitals->open_files = 90; }, {"warning open-files 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->refused_requests = 1; }, {"warning overloaded 2"}},
       {"VVV",
-       [](auto&, auto& m2) { m2.vitals->certificates["peer"] = -1; },
+       [](auto&, auto& m2) { m2.vitals->certificates["peer"] = {-1}; },
        {"critical certificate-expires 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->is_archive_failing = true; }, {"warning archive-failing 2"}},
       {"VVV", [](auto&, auto& m2) { m2.vitals->archive_lag = 100; }, {"warning archive-behind 2"}},
@@ -194,6 +194,30 @@ TEST(Problems, NameTheRoleAndTellEqualNamesApart) {
   EXPECT_THAT(
       FindProblems(health),
       ElementsAre(::testing::Field(&Problem::what, "the replica m2 (4) is unreachable: connection refused")));
+}
+
+TEST(Problems, ACertificatesUrgencyDependsOnItsLifetime) {
+  const auto judge = [](int64_t hours_left, int64_t days) {
+    const auto problem = JudgeCertificate("server", {hours_left * 3600, days * 86400}, "m1");
+    return problem ? NameOf(problem->severity) : "";
+  };
+  EXPECT_EQ(judge(143, 6), "");
+  EXPECT_EQ(judge(30, 6), "warning");
+  EXPECT_EQ(judge(10, 6), "critical");
+  EXPECT_EQ(judge(143, 365), "critical");
+  EXPECT_EQ(judge(143, 0), "critical");
+}
+
+TEST(Vitals, RareSyncsAreJudgedOverALongerTimeAndThenForgotten) {
+  VitalsHistory history;
+  for (int second = 0; second < 4000; second += 2) {
+    const int syncs = std::min(second / 60, 30);
+    const Samples now(fmt::format("{0}_count {1}\n{0}_sum {2}\n", "etcd_disk_wal_fsync_duration_seconds",
+                                  syncs, 1.5 * syncs));
+    EXPECT_EQ(history.Add(now, MonotonicTime(std::chrono::seconds(second)), {}).mean_sync,
+              second >= 300 && second < 3360 ? 1.5 : 0)
+        << second;
+  }
 }
 
 TEST(Vitals, JudgeOnlyTheRecentPast) {

@@ -63,6 +63,7 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_p99_sync(vitals.p99_sync);
   encoded.set_mean_commit(vitals.mean_commit);
   encoded.set_refused_requests(vitals.refused_requests);
+  encoded.set_refused_connections(vitals.refused_connections);
   encoded.set_open_files(vitals.open_files);
   encoded.set_max_files(vitals.max_files);
   encoded.set_awaits_repair(vitals.awaits_repair);
@@ -72,10 +73,11 @@ void Encode(const Vitals& vitals, kvorumpb::Vitals& encoded) {
   encoded.set_compresses(vitals.compresses);
   encoded.set_is_archive_failing(vitals.is_archive_failing);
   encoded.set_archive_lag(vitals.archive_lag);
-  for (const auto& [kind, seconds_left] : vitals.certificates) {
+  for (const auto& [kind, certificate] : vitals.certificates) {
     kvorumpb::Vitals::Certificate& added = *encoded.add_certificates();
     added.set_kind(kind);
-    added.set_seconds_left(seconds_left);
+    added.set_seconds_left(certificate.seconds_left);
+    added.set_lifetime_seconds(certificate.lifetime_seconds);
   }
 }
 
@@ -84,6 +86,7 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .p99_sync = encoded.p99_sync(),
                 .mean_commit = encoded.mean_commit(),
                 .refused_requests = encoded.refused_requests(),
+                .refused_connections = encoded.refused_connections(),
                 .open_files = encoded.open_files(),
                 .max_files = encoded.max_files(),
                 .awaits_repair = encoded.awaits_repair(),
@@ -93,7 +96,8 @@ Vitals Decode(const kvorumpb::Vitals& encoded) {
                 .compresses = encoded.compresses(),
                 .is_archive_failing = encoded.is_archive_failing(),
                 .archive_lag = encoded.archive_lag()};
-  for (const auto& one : encoded.certificates()) vitals.certificates[one.kind()] = one.seconds_left();
+  for (const auto& one : encoded.certificates())
+    vitals.certificates[one.kind()] = {one.seconds_left(), one.lifetime_seconds()};
   return vitals;
 }
 
@@ -159,6 +163,7 @@ kvorumpb::Profile EncodeProfile(const Profile& profile) {
   encoded.set_retention(profile.retention);
   encoded.set_quota_bytes(profile.quota_bytes);
   encoded.set_is_after_0_2(profile.is_after_0_2);
+  for (const std::string& name : profile.absent_flags) encoded.add_absent_flags(name);
   return encoded;
 }
 
@@ -173,7 +178,8 @@ Profile DecodeProfile(const kvorumpb::Profile& encoded) {
           .retention = encoded.has_retention() && encoded.retention() == 0 ? settings::kUnknownRetention
                                                                            : encoded.retention(),
           .quota_bytes = encoded.quota_bytes(),
-          .is_after_0_2 = encoded.is_after_0_2()};
+          .is_after_0_2 = encoded.is_after_0_2(),
+          .absent_flags = {encoded.absent_flags().begin(), encoded.absent_flags().end()}};
 }
 
 kvorumpb::MemberReport EncodeReport(const MemberHealth& member) {
@@ -315,7 +321,7 @@ kvorumpb::MembersResponse EncodeView(const ClusterHealth& health) {
     added.set_severity(std::string(NameOf(problem.severity)));
     added.set_member(problem.member.value());
     added.set_what(ToUtf8(problem.what));
-    added.set_remedy(ToUtf8(problem.remedy));
+    added.set_remedy(ToUtf8(problem.Advice()));
   }
   for (const MemberHealth& member : health.members) {
     kvorumpb::MemberReport& report = *view.add_members() = EncodeReport(member);

@@ -36,7 +36,7 @@ std::string DescribeService(const ClusterHealth& health) {
   const Service service = health.service();
   if (service == Service::kNoLeader) return "The cluster has no leader.";
   if (service != Service::kWorks)
-    return fmt::format("The cluster {}. {}", Trouble(health), kAdviceOnMajority);
+    return fmt::format("The cluster {}. {}", Trouble(health), AdviceOn(service));
   const std::vector<std::string> doing = Activities(health);
   return fmt::format("The cluster {}{}{}.", DescribeTolerance(health.FailureTolerance()),
                      doing.empty() ? "" : "; ", fmt::join(doing, "; "));
@@ -166,6 +166,17 @@ std::string Trouble(const ClusterHealth& health) {
       "may have lost quorum: as seen from {}, {}. The unreachable members may still have quorum among "
       "themselves",
       observer == nullptr ? "the queried member" : observer->label(), list);
+}
+
+std::string AdviceOn(Service service) {
+  if (service == Service::kNoLeader)
+    return "Wait for the election. If that fails, check the network between the members.";
+  return fmt::format(
+      "Restart the failed members with their existing data directories, and check the network between the "
+      "members. Only if {}, see \"Disaster recovery\" in the manual (--force-new-cluster).",
+      service == Service::kDown
+          ? "a quorum of voters cannot be brought back"
+          : "you have confirmed that the other voters' machines or data are gone for good");
 }
 
 std::string DescribeTolerance(int failures) {

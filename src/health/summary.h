@@ -44,10 +44,8 @@ inline constexpr std::string_view kAdviceOnConflict =
     "Both sides keep their data. Choose the side to keep, as \"Resolve a split brain\" in the manual "
     "describes.";
 
-inline constexpr std::string_view kAdviceOnMajority =
-    "Restart the failed members with their existing data directories, and check the network between the "
-    "members. Only if a quorum of voters cannot be brought back, see \"Disaster recovery\" in the manual "
-    "(--force-new-cluster).";
+/// What to do about a cluster that does not work.
+std::string AdviceOn(ClusterHealth::Service service);
 /// Completes "The cluster ...": "tolerates 1 failure". REQUIRES: failures >= 0
 std::string DescribeTolerance(int failures);
 /// The failure tolerance and autopilot's activity, or else what is wrong and what to do.

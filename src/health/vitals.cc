@@ -1,5 +1,6 @@
 #include "health/vitals.h"
 
+#include <algorithm>
 #include "fmt/format.h"
 #include "health/samples.h"
 
@@ -19,9 +20,12 @@ constexpr std::string_view kCompresses = "kvorum_database_compresses";
 constexpr std::string_view kArchiveFailing = "kvorum_archive_failing";
 constexpr std::string_view kArchiveLag = "kvorum_archive_lag_seconds";
 constexpr std::string_view kExpiry = "kvorum_certificate_expiry_timestamp_seconds";
-constexpr std::string_view kAll[] = {kSyncs,        kCommits,    kRefused,      kOpenFiles,      kMaxFiles,
-                                     kAwaitsRepair, kV2Open,     kCompresses,   kArchiveFailing, kArchiveLag,
-                                     kExpiry,       kKeepsFiles, kImportedBytes};
+constexpr std::string_view kLifetime = "kvorum_certificate_lifetime_seconds";
+constexpr std::string_view kRefusedConnections = "kvorum_connections_refused_total";
+constexpr std::string_view kAll[] = {kLifetime, kRefusedConnections, kSyncs,          kCommits,
+                                     kRefused,  kOpenFiles,          kMaxFiles,       kAwaitsRepair,
+                                     kV2Open,   kCompresses,         kArchiveFailing, kArchiveLag,
+                                     kExpiry,   kKeepsFiles,         kImportedBytes};
 
 // With fewer observations, a single slow one would decide.
 constexpr double kEnoughForMean = 5;
@@ -43,6 +47,7 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
   Vitals vitals{.mean_sync = mean(kSyncs),
                 .mean_commit = mean(kCommits),
                 .refused_requests = before == nullptr ? 0 : recent(kRefused, ""),
+                .refused_connections = before == nullptr ? 0 : recent(kRefusedConnections, ""),
                 .open_files = now.Sum(kOpenFiles),
                 .max_files = now.Sum(kMaxFiles),
                 .awaits_repair = now.Sum(kAwaitsRepair) > 0,
@@ -57,9 +62,35 @@ Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time) {
     vitals.p99_sync = now.Quantile(std::string(kSyncs), 0.99, before).value_or(0) / 2;
   const int64_t seconds = std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
   for (const std::string& kind : now.LabelsOf(kExpiry, "certificate")) {
-    const double expiry = now.Sum(fmt::format(R"({}{{certificate="{}"}})", kExpiry, kind));
-    vitals.certificates[kind] = static_cast<int64_t>(expiry) - seconds;
+    const auto read = [&](std::string_view name) {
+      return static_cast<int64_t>(now.Sum(fmt::format(R"({}{{certificate="{}"}})", name, kind)));
+    };
+    vitals.certificates[kind] = {.seconds_left = read(kExpiry) - seconds,
+                                 .lifetime_seconds = read(kLifetime)};
   }
+  return vitals;
+}
+
+Vitals VitalsHistory::Add(const Samples& now, MonotonicTime time, WallTime wall_time) {
+  constexpr std::chrono::seconds kRecentPast(20);
+  constexpr std::chrono::minutes kLongestPast(30);
+  const auto since = [&now](const Past::value_type& before, std::string_view name) {
+    const std::string count = fmt::format("{}_count", name);
+    return now.Sum(count) - before.second.Sum(count);
+  };
+  recent_.emplace_back(time, now);
+  while (recent_.front().first < time - kRecentPast) recent_.pop_front();
+  if (with_writes_.empty() || since(with_writes_.back(), kSyncs) + since(with_writes_.back(), kCommits) > 0)
+    with_writes_.emplace_back(time, now);
+  for (; with_writes_.size() > 1; with_writes_.pop_front()) {
+    const Past::value_type& next = with_writes_[1];
+    const bool is_enough = std::min(since(next, kSyncs), since(next, kCommits)) >= kEnoughForMean;
+    if (time - next.first < (is_enough ? kRecentPast : kLongestPast)) break;
+  }
+  Vitals vitals = ReadVitals(now, &recent_.front().second, wall_time);
+  const Vitals longer = ReadVitals(now, &with_writes_.front().second, wall_time);
+  if (vitals.mean_sync == 0) vitals.mean_sync = longer.mean_sync;
+  if (vitals.mean_commit == 0) vitals.mean_commit = longer.mean_commit;
   return vitals;
 }
 

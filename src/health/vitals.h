@@ -8,11 +8,11 @@
 #include <string>
 #include <string_view>
 
+#include <deque>
 #include "base/clock.h"
+#include "health/samples.h"
 
 namespace kvorum::health {
-
-class Samples;
 
 /// The free space on a member's disks.
 struct Disks {
@@ -28,6 +28,7 @@ struct Vitals {
   double p99_sync = 0;
   double mean_commit = 0;
   double refused_requests = 0;  ///< in the recent past
+  double refused_connections = 0;
   double open_files = 0;
   double max_files = 0;
   bool awaits_repair = false;
@@ -37,8 +38,12 @@ struct Vitals {
   bool compresses = false;
   bool is_archive_failing = false;
   double archive_lag = 0;  ///< in seconds
-  /// The seconds until each certificate expires: "server", "server-ca", "peer" and "peer-ca".
-  std::map<std::string, int64_t> certificates{};
+  struct Certificate {
+    int64_t seconds_left = 0;
+    int64_t lifetime_seconds = 0;  ///< 0 if unknown
+  };
+  /// By kind: "server", "server-ca", "peer" and "peer-ca".
+  std::map<std::string, Certificate> certificates{};
 };
 
 /// The metric families that ReadVitals needs.
@@ -46,5 +51,18 @@ std::span<const std::string_view> VitalMetrics();
 /// The recent past is the time since `before`. Without that, latencies are averages since the member started,
 /// and no refusal counts as recent.
 Vitals ReadVitals(const Samples& now, const Samples* before, WallTime time);
+
+/// Gives a member's Vitals from its metrics at intervals. The recent past is 20 seconds. For latencies, it
+/// reaches back until there are enough samples, up to half an hour.
+class VitalsHistory {
+ public:
+  Vitals Add(const Samples& now, MonotonicTime time, WallTime wall_time);
+
+ private:
+  using Past = std::deque<std::pair<MonotonicTime, Samples>>;  // oldest first
+
+  Past recent_;
+  Past with_writes_;
+};
 
 }  // namespace kvorum::health

@@ -83,17 +83,19 @@ class MembershipPolicy {
     return std::ranges::count_if(good_, [&](const MemberHealth* voter) { return one.IsApartFrom(*voter); });
   }
 
-  /// Whether the member's machine lost its data directory and has rejoined as a new member.
+  /// Whether the member's machine lost its data directory and has rejoined as a new member. A voter at
+  /// another voter's address has only moved there.
   bool IsSuperseded(const MemberHealth& one) const {
     return TrackOf(one).silent && std::ranges::any_of(health_.members, [&one](const MemberHealth& other) {
-             return other.report && other.name == one.name && other.profile().peer_urls == one.peer_urls;
+             return other.report && !(one.votes() && other.votes()) && other.name == one.name &&
+                    other.profile().peer_urls == one.peer_urls;
            });
   }
 
   std::string WhyFailed(const MemberHealth& voter) const {
     const Track& track = TrackOf(voter);
     if (voter.profile().is_replica) return "is now a replica";
-    if (IsSuperseded(voter)) return "has lost its data";
+    if (IsSuperseded(voter)) return "is unreachable, and a standby has its name and address";
     if (!track.unwell || *track.unwell < now_.options.replace_after) return "";
     return fmt::format("has been {} for {} s", track.silent ? "unreachable" : "unhealthy",
                        Seconds(*track.unwell));

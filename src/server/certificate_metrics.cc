@@ -12,9 +12,13 @@ void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics,
   metrics::Family<metrics::Gauge>& family = metrics->NewGaugeFamily(
       "kvorum_certificate_expiry_timestamp_seconds",
       "Earliest expiry time among the certificates of a chain, or among the trusted CAs.", {"certificate"});
+  metrics::Family<metrics::Gauge>& lifetimes = metrics->NewGaugeFamily(
+      "kvorum_certificate_lifetime_seconds",
+      "The whole validity period of the certificate that expires first.", {"certificate"});
   bool has_any = false;
   const auto publish = [&](const std::string& name, http::ExpiryTime end) {
-    if (end) family.With({name}).Set(end->time_since_epoch().count());
+    if (end) lifetimes.With({name}).Set(end->lifetime.count());
+    if (end) family.With({name}).Set(end->end.time_since_epoch().count());
     has_any = has_any || end;
   };
   for (const auto& [name, side] : {std::pair("server", &tls->clients), std::pair("peer", &tls->peers)}) {

@@ -49,7 +49,8 @@ member::MemberOptions MemberOptions(const config::Config& config) {
                      .is_replica = config.role == "replica",
                      .voters = VotersOf(config),
                      .maintains_space = config.auto_maintenance,
-                     .are_voters_given = config.voters_given};
+                     .are_voters_given = config.voters_given,
+                     .absent_flags = config.absent_settings};
   std::ranges::sort(options.profile.peer_urls);
   options.serves_as_learner = options.profile.is_replica || !config.join.empty();
   // Converting a compressed WAL at each stop would drop the segments that the archive still needs.
@@ -172,11 +173,11 @@ std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config,
   metrics->NewGaugeCallback("kvorum_memory_budget_bytes",
                             "The memory budget for connections, requests and queues.",
                             [budget] { return static_cast<double>(budget.bytes()); });
-  return std::make_shared<admission::Admission>(
-      admission::Options{.memory_bytes = static_cast<int64_t>(budget.client_bytes()),
-                         .threads = static_cast<int64_t>(io_threads),
-                         .logger = logger,
-                         .metrics = metrics});
+  return std::make_shared<admission::Admission>(admission::Options{
+      .memory_bytes = static_cast<int64_t>(budget.client_bytes()),
+      .threads = static_cast<int64_t>(io_threads),
+      .logger = logger,
+      .metrics = metrics});
 }
 
 uint64_t MapSize(const config::Config& config) {

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <deque>
-
 #include "base/executor.h"
 #include "base/metrics.h"
 #include "base/periodic.h"
@@ -27,12 +25,10 @@ class VitalsMonitor {
 
  private:
   static constexpr std::chrono::seconds kInterval{2};
-  static constexpr size_t kIntervalsOfRecentPast = 10;
 
   void Measure() {
-    past_.emplace_back(metrics_.Text(health::VitalMetrics()));
-    if (past_.size() > kIntervalsOfRecentPast + 1) past_.pop_front();
-    health_.SetVitals(health::ReadVitals(past_.back(), &past_.front(), executor_.clock().WallNow()));
+    const health::Samples now(metrics_.Text(health::VitalMetrics()));
+    health_.SetVitals(history_.Add(now, executor_.clock().Now(), executor_.clock().WallNow()));
   }
 
   const metrics::Registry& metrics_;
@@ -40,7 +36,7 @@ class VitalsMonitor {
   Executor& executor_;
   // Owned by the executor.
   Periodic timer_;
-  std::deque<health::Samples> past_;  // oldest first
+  health::VitalsHistory history_;
 };
 
 }  // namespace kvorum::server

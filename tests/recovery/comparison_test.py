@@ -1,7 +1,6 @@
 """Runs each event on etcd and on Kvorum, in each set-up. Kvorum must not end worse than etcd, and its remedy must work."""
 
 import dataclasses
-import functools
 
 import events
 from deployment import Deployment
@@ -67,11 +66,5 @@ def check_kvorum(setup, row, must_serve):
         cluster.wait_until(lambda: (seen := site.observe()).is_good() and len(seen.serving) == 3, "all members serve the data after the remedy")
 
 
-def named(name, *call):
-    test = functools.partial(*call)
-    test.__name__ = name
-    return test
-
-
 if __name__ == "__main__":
-    cluster.run_tests([named(f"{setup}_{name}", compare, setup, row) for setup in SETUPS for name, row in TABLE.items()])
+    cluster.run_tests([cluster.named(f"{setup}_{name}", compare, setup, row) for setup in SETUPS for name, row in TABLE.items()])

@@ -34,7 +34,7 @@ class Authority:
         assert result.returncode == 0, f"openssl {' '.join(arguments)}: {result.stderr}"
         return result.stdout
 
-    def make(self, name, names="", cn=None, days=5, until=None):
+    def make(self, name, names="", cn=None, days=5, until=None, age_days=0):
         """`name`.pem and `name`.key, for `names` ("DNS:localhost,IP:127.0.0.1"). Their paths. The files of that name
         are replaced at once, as who rotates certificates should. `until`: its end in seconds since 1970."""
         cn = name if cn is None else cn
@@ -44,6 +44,7 @@ class Authority:
                      new + ".key", "-out", new + ".csr", "-subj", subject,
                      *(["-addext", f"subjectAltName={names}"] if names else []))
         self.openssl("ca", "-batch", "-notext", "-config", self.config, "-in", new + ".csr", "-out", new + ".pem",
+                     "-startdate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() - age_days * 86400)),
                      *(["-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(until))] if until else ["-days", str(days)]))
         cert, key = self.path(name + ".pem"), self.path(name + ".key")
         os.replace(new + ".pem", cert)

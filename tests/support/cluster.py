@@ -772,6 +772,15 @@ class Proxies:
         return False  # a connection that lost time is gone, as one over a real gap would be
 
 
+def named(name, function, *arguments):
+    """A test for one row of a table."""
+    def test():
+        function(*arguments)
+
+    test.__name__ = name
+    return test
+
+
 def run_tests(tests):
     """The tests that the command line names, or all; `--list` names them."""
     if sys.argv[1:] == ["--list"]:

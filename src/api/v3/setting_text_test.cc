@@ -38,7 +38,7 @@ TEST(SettingText, RefusesWhatIsUnclear) {
       {kQuota, "8Gbit"},   {kRetention, "1000"},
       {kRetention, "-1h"}, {kRetention, "0revisions"},
       {kVoters, "16"},     {kVoters, "3x"},
-      {kPaused, "maybe"}};
+      {kPaused, "maybe"},  {kRetention, "6M"}};
   for (const auto& [name, text] : rows) EXPECT_FALSE(ParseSetting(name, text).ok()) << name << " " << text;
 }
 

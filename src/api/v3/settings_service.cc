@@ -86,19 +86,34 @@ absl::StatusOr<settings::Settings> ChangeFor(const ClusterHealth& health,
   return settings::ChangeOf(name, value);
 }
 
+/// What this member does, where the recorded value has no effect.
+std::optional<int64_t> OverridingValue(const ClusterHealth& health, std::string_view name) {
+  const health::Report& own = health.local.report;
+  if (name == settings::kVoters && !health.runs_itself()) return 0;
+  if (name == settings::kAutoMaintenance && health::FindMemberWithoutSettings(health) != nullptr)
+    return own.profile.maintains_space;
+  const bool compresses_alone =
+      !settings::CompressionOf(health.settings) && own.vitals && own.vitals->compresses;
+  return name == settings::kCompression && compresses_alone ? std::optional<int64_t>(1) : std::nullopt;
+}
+
 void Describe(const ClusterHealth& health, std::string_view name, const settings::Value* value,
               kvorumpb::Setting& setting) {
   setting.set_name(std::string(name));
-  const bool has_own = settings::HasFlag(name) && name != settings::kVoters;
-  const std::optional<int64_t> number = health::SettingInForce(health, name);
+  const std::optional<int64_t> own = OverridingValue(health, name);
+  if (own) value = nullptr;
+  const bool has_own = (settings::HasFlag(name) || own) && name != settings::kVoters;
+  const std::optional<int64_t> number = own ? own : health::SettingInForce(health, name);
   setting.set_value(number || !has_own ? settings::Format(name, number.value_or(0)) : "unknown");
   if (value == nullptr) {
     setting.set_source(has_own ? "own flag" : "default");
   } else {
     const bool is_by_flags = has_own || value->flag.value_or(0) != 0 || name == settings::kArchive;
-    setting.set_source(value->is_by_command ? "command" : is_by_flags ? "flags" : "default");
+    setting.set_source(value->is_by_command || (has_own && value->flag != value->number) ? "command"
+                       : is_by_flags                                                     ? "flags"
+                                                                                         : "default");
   }
-  const std::optional<int64_t> agreed = value == nullptr ? std::nullopt : value->flag;
+  const std::optional<int64_t> agreed = health::RemainingFlag(health, name, value);
   if (agreed) setting.set_flag(settings::Format(name, *agreed));
   for (const MemberHealth& one : health.members) {
     const std::optional<int64_t> flag = health::FlagOf(health, one, name);

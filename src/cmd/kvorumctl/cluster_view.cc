@@ -185,7 +185,7 @@ std::optional<Glimpse> ReadGlimpse(const cli::Settings& settings) {
                                              MissingPeers(*metrics)),
                          .advice = fmt::format("The other members may still have quorum: pass all members in "
                                                "--endpoints. If no member has a leader: {}",
-                                               health::kAdviceOnMajority)};
+                                               health::AdviceOn(health::ClusterHealth::Service::kUnknown))};
         }
         const auto tolerance = metrics->Has("kvorum_cluster_failure_tolerance")
                                    ? static_cast<int>(metrics->Sum("kvorum_cluster_failure_tolerance"))

@@ -27,7 +27,7 @@ void AddCertificates(Patient* patient) {
   const std::string peer = patient->member.peerurls().empty() ? "" : patient->member.peerurls(0);
   for (const auto& [url, kind] : {std::pair(patient->endpoint, "server"), std::pair(peer, "peer")}) {
     if (const http::ExpiryTime end = ServerCertificateEnd(url))
-      patient->certificates[kind] = TimeUntil(*end).count();
+      patient->certificates[kind] = {TimeUntil(end->end).count(), end->lifetime.count()};
   }
 }
 
@@ -37,9 +37,23 @@ void ExamineOwnCertificates(const cli::Settings& settings, std::vector<Problem>&
   for (const auto& [end, kind, whose] :
        {std::tuple(own.certificate, "server", "--cert"), std::tuple(own.authority, "ca", "--cacert")}) {
     if (!end) continue;
-    if (std::optional<Problem> problem = health::JudgeCertificate(kind, TimeUntil(*end).count(), whose))
+    if (std::optional<Problem> problem =
+            health::JudgeCertificate(kind, {TimeUntil(end->end).count(), end->lifetime.count()}, whose))
       problems.push_back(*std::move(problem));
   }
+}
+
+void NoteUnmeasuredDisks(const health::ClusterHealth& health, std::vector<Problem>& problems) {
+  std::vector<std::string> names;
+  for (const health::MemberHealth& one : health.members) {
+    if (one.report && one.report->vitals && one.report->vitals->mean_sync == 0) names.push_back(one.label());
+  }
+  if (names.empty()) return;
+  problems.push_back(
+      {Code::kNotChecked, Severity::kNote, MemberId(0),
+       fmt::format("the disk latency of {} is unknown, because there were too few recent WAL syncs",
+                   absl::StrJoin(names, ", ")),
+       "Run `kvorumctl doctor` again after five writes."});
 }
 
 /// Members of etcd have no view with the alarms, and releases up to 0.3 do not say whose they are.
@@ -106,7 +120,7 @@ void PrintFindings(Session& session, const std::vector<Problem>& findings) {
     const auto& [name, color] = kNames[static_cast<size_t>(finding.severity) - 1];
     const std::string head = cli::IsTerminal(1) ? fmt::format("\x1b[{}m{}\x1b[0m", color, name) : name;
     fmt::print(session.out, "\n{}: {}\n  {} [{}]\n", head, cli::Shown(finding.what),
-               cli::Shown(finding.remedy), health::NameOf(finding.code));
+               cli::Shown(finding.Advice()), health::NameOf(finding.code));
   }
 }
 
@@ -189,6 +203,7 @@ absl::Status Doctor(Session& session) {
          fmt::format("{} cannot list the alarms: {}", view->endpoint, std::string(alarms.message())),
          "Run the command again. If this persists, check that member's server log."});
   }
+  if (works) NoteUnmeasuredDisks(health, findings);
   ExamineLoads(patients, findings);
   ExamineOwnCertificates(connection->settings(), findings);
   if (works) std::ranges::move(FindOpenAccounts(*connection), std::back_inserter(findings));

@@ -142,6 +142,7 @@ void AddUnreported(health::ClusterHealth& health, const std::vector<Patient>& pa
       vitals->p99_sync = reported->p99_sync;
       vitals->mean_commit = reported->mean_commit;
       vitals->refused_requests = reported->refused_requests;
+      vitals->refused_connections = reported->refused_connections;
     }
     vitals->certificates.insert(patient.certificates.begin(), patient.certificates.end());
   }
@@ -166,12 +167,13 @@ std::vector<Problem> Examine(const health::ClusterHealth& health, const std::vec
 }
 
 Problem ProblemOf(const History& history) {
-  return {Code::kDatabaseFull, Severity::kWarning, MemberId(0),
+  return {Code::kDatabaseFull,
+          Severity::kWarning,
+          MemberId(0),
           fmt::format("history fills the quota: about {} are old versions of keys",
                       cli::HumanBytes(static_cast<uint64_t>(history.bytes))),
-          fmt::format("Deleting keys will not help. Run `kvorumctl compaction {}`, and set "
-                      "--auto-compaction-retention to compact regularly.",
-                      history.revision)};
+          "Deleting keys will not help. Set --auto-compaction-retention to compact regularly.",
+          {fmt::format("kvorumctl compaction {}", history.revision)}};
 }
 
 std::string ProblemsJson(const std::vector<Problem>& problems) {
@@ -180,9 +182,12 @@ std::string ProblemsJson(const std::vector<Problem>& problems) {
     cli::JsonObject object;
     object.Text("severity", health::NameOf(problem.severity))
         .Text("what", problem.what)
-        .Text("advice", problem.remedy)
+        .Text("advice", problem.Advice())
         .Text("code", health::NameOf(problem.code));
     if (problem.member != MemberId(0)) object.Text("member", fmt::format("{:x}", problem.member.value()));
+    // Commands have no character that JSON escapes.
+    if (!problem.commands.empty())
+      object.Raw("commands", fmt::format(R"(["{}"])", absl::StrJoin(problem.commands, R"(",")")));
     list.push_back(object.text());
   }
   return fmt::format("[{}]", absl::StrJoin(list, ","));

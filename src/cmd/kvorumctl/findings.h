@@ -27,7 +27,7 @@ struct Patient {
   etcdserverpb::StatusResponse status{};
   std::optional<Metrics> metrics{};
   /// As in health::Vitals, from connecting to a member whose metrics have no certificates.
-  std::map<std::string, int64_t> certificates{};
+  std::map<std::string, health::Vitals::Certificate> certificates{};
   std::string release{};        ///< of Kvorum; empty for etcd
   std::string archive_error{};  ///< told to administrators only
   /// Errors: PermissionDenied unless an administrator asks; Unimplemented from etcd and older releases.

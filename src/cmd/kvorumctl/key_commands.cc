@@ -174,14 +174,23 @@ absl::Status Compact(Session& session) {
   const std::string& text = session.words()[0];
   int64_t revision = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), revision);
-  if (error != std::errc() || end != text.data() + text.size()) {
+  if (text == "current") {
+    etcdserverpb::RangeRequest range;
+    range.set_key(text);
+    range.set_count_only(true);
+    KVORUM_ASSIGN_OR_RETURN(const auto now,
+                            session.Read<etcdserverpb::RangeResponse>("/etcdserverpb.KV/Range", range));
+    revision = now.header().revision();
+  } else if (error != std::errc() || end != text.data() + text.size()) {
     return cli::ExitWith(cli::kExitError,
                          fmt::format("strconv.ParseInt: parsing {}: invalid syntax", Quoted(text)));
   }
   request.set_revision(revision);
   request.set_physical(session.IsOn("physical"));
-  KVORUM_RETURN_IF_ERROR(
-      session.Write<etcdserverpb::CompactionResponse>("/etcdserverpb.KV/Compact", request).status());
+  const absl::Status status =
+      session.Write<etcdserverpb::CompactionResponse>("/etcdserverpb.KV/Compact", request).status();
+  // The current revision is never a future one, so this code means that it is compacted already.
+  if (text != "current" || !absl::IsOutOfRange(status)) KVORUM_RETURN_IF_ERROR(status);
   session.out << "compacted revision " << revision << '\n';
   return absl::OkStatus();
 }
@@ -215,7 +224,7 @@ std::vector<Command> KeyCommands() {
        .flags = DeleteFlags(),
        .run = &Delete},
       {.name = "compaction",
-       .usage = "REVISION",
+       .usage = "REVISION|current",
        .summary = "Deletes the history before a revision",
        .example = "compaction 1000",
        .group = Group::kKeys,

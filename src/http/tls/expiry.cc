@@ -12,7 +12,10 @@ namespace {
 ExpiryTime NotAfter(const X509* certificate) {
   std::tm end{};
   if (certificate == nullptr || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) return {};
-  return std::chrono::sys_seconds(std::chrono::seconds(timegm(&end)));
+  std::tm begin = end;
+  ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin);
+  return Validity{.end = std::chrono::sys_seconds(std::chrono::seconds(timegm(&end))),
+                  .lifetime = std::chrono::seconds(timegm(&end) - timegm(&begin))};
 }
 
 }  // namespace

@@ -9,8 +9,13 @@
 
 namespace kvorum::http {
 
-/// Seconds since 1970. Certificates may end in the year 9999, which nanoseconds do not reach.
-using ExpiryTime = std::optional<std::chrono::sys_seconds>;
+struct Validity {
+  /// Seconds since 1970. Certificates may end in the year 9999, which nanoseconds do not reach.
+  std::chrono::sys_seconds end;
+  std::chrono::seconds lifetime;
+  auto operator<=>(const Validity&) const = default;
+};
+using ExpiryTime = std::optional<Validity>;
 
 /// When the first of some certificates expires. Nothing if there is none.
 struct Expiry {

@@ -1,0 +1,473 @@
+"""Provokes each problem code, follows the advice of `kvorumctl doctor`, and checks that the problem has gone and that writes work.
+
+A row provokes the problem and yields. It then does what the advice asks of a person. The printed commands run after that.
+"""
+
+import base64
+import contextlib
+import json
+import os
+import re
+import resource
+import shlex
+import shutil
+import socket
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parents[1] / "support"), str(HERE.parent / "autopilot"), str(HERE.parent / "storage")]
+from autopilot_test import Fleet, wipe
+from bucket import Bucket
+from calls import call, login, secure
+from certificates import Authority
+from hash_checks_test import falsify, start_as_kvorum, started_with_a_key
+from join_test import with_secret
+from storage_helpers import await_repair, small_disk
+from tool import KVORUMCTL
+
+import cluster
+from cluster import STABLE_LEADER, text64, wait_until
+
+ROWS = {}
+QUOTA = "--quota-backend-bytes=8000000"
+A_FAILED_VOTER = "low-tolerance member-unreachable member-lagging member-starting"
+NO_SERVICE = f"quorum-lost no-leader {A_FAILED_VOTER}"
+
+
+class Site(contextlib.ExitStack):
+    """A cluster, and an operator's shell."""
+
+    def __init__(self):
+        super().__init__()
+        self.cluster, self.launcher, self.flags, self.asked = None, [], [], None
+
+    def make(self, kinds, *flags, proxied=False):
+        """k: Kvorum; e: etcd; j: Kvorum with --join."""
+        self.cluster = self.enter_context(Fleet(len(kinds), flags) if "j" in kinds else
+                                          cluster.Cluster([{"k": "kvorum", "e": "etcd"}[kind] for kind in kinds], flags, proxied))
+        return self.cluster.members
+
+    def start(self, kinds="", *flags, **options):
+        if kinds:
+            self.make(kinds, *flags, **options)
+        return (self.cluster.boot() if isinstance(self.cluster, Fleet) else self.cluster.start()).members
+
+    def restart(self, member, *flags):
+        member.kill()
+        member.flags += flags
+        self.cluster.boot(member, wait=False) if isinstance(self.cluster, Fleet) else member.start(self.cluster.initial_cluster(), "existing")
+
+    def run(self, *words, text=""):
+        endpoints = self.cluster.endpoints(self.asked or [member for member in self.cluster.members if member.alive()])
+        return subprocess.run([*self.launcher, KVORUMCTL, "--endpoints", endpoints, *self.flags, *words], input=text, capture_output=True, text=True, check=False)
+
+    def do(self, *words, text=""):
+        wait_until(lambda: self.run(*words, text=text).returncode == 0, " ".join(words))
+
+    def findings(self):
+        said = self.run("doctor", "-w", "json").stdout
+        found = json.loads(said)["findings"] if said else None
+        print([(one["code"], one["what"]) for one in found or []], flush=True)
+        return found
+
+    def fill(self, values):
+        with contextlib.suppress(cluster.Refused):
+            for number in range(values):
+                call(self.cluster.members[0], "kv/put", {"key": text64(f"data/{number}"), "value": base64.b64encode(os.urandom(500_000)).decode()})
+
+    def write(self):
+        for _ in range(12):
+            self.cluster.leader().client().put("k", "v", timeout=cluster.PATIENCE)
+
+    def repeat(self, action):
+        """Until the returned event is set."""
+        stop = threading.Event()
+
+        def loop():
+            while not stop.wait(0.05):
+                with contextlib.suppress(cluster.Refused, *cluster.LOST):
+                    action()
+
+        threading.Thread(target=loop, daemon=True).start()
+        self.callback(stop.set)
+        return stop
+
+
+def row(code, *arguments, name="", also="", stays=False):
+    """`also`: the other warnings that the cause explains. `stays`: a note that needs no action."""
+    def add(steps):
+        ROWS[f"{code} {name}".strip().replace("-", "_").replace(" ", "_")] = (code, steps, arguments, also, stays)
+        return steps
+
+    return add
+
+
+def check(code, steps, arguments, also, stays):
+    with Site() as site:
+        running = steps(site, *arguments)
+        next(running)
+
+        def others_in(found):
+            # The test machine's disk may really be slow.
+            return {one["code"] for one in found if one["severity"] != "note"} - {"disk-slow", code}
+
+        def reported():
+            found = site.findings() or []
+            return others_in(found) <= set(also.split()) and next((one for one in found if one["code"] == code), None)
+
+        def has_gone():
+            found = site.findings()
+            return found is not None and not others_in(found) and (stays or (code, problem["severity"]) not in {(one["code"], one["severity"]) for one in found})
+
+        problem = wait_until(reported, f"doctor reports {code}, and nothing that contradicts it", 3 * cluster.PATIENCE)
+        next(running, None)
+        for command in problem.get("commands", []):
+            assert f"`{command}`" in problem["advice"]
+            done = site.run(*shlex.split(command)[1:])
+            assert done.returncode == 0, f"{command}: {done.stderr}"
+        wait_until(has_gone, "the problem has gone", 2 * cluster.PATIENCE)
+        for _ in range(2):
+            done = site.run("put", "after", text=cluster.noise(500_000))
+            assert done.returncode == 0, done.stderr
+
+
+@row("nospace-alarm", "k", name="alone", also="database-full")
+@row("nospace-alarm", "kkk", "busy", name="busy", also="database-full")
+@row("nospace-alarm", "kke", name="with etcd", also="database-full flag-differs")
+@row("nospace-alarm", "jjjj", name="with autopilot", also="database-full")
+@row("nospace-alarm", "j", "--auto-compaction-retention=24h", name="with a retention", also="database-full")
+@row("nospace-alarm", "j", "kubernetes", name="with Kubernetes", also="database-full")
+@row("database-full", "k", "nearly")
+def full_database(site, kinds, variant=""):
+    first = site.start(kinds, QUOTA, *([variant] if variant.startswith("--") else []))[0]
+    if variant == "kubernetes":
+        site.do("compaction", str(first.client().put("compact_rev_key", "1")))
+    if variant == "busy":
+        site.repeat(lambda: first.client().put("busy", "v"))
+    filling = None if variant == "nearly" else site.repeat(lambda: first.client().put("more", "v"))
+    site.fill(14 if variant == "nearly" else 100)
+    yield
+    if filling:
+        filling.set()
+    site.do("del", "--prefix", "data/")
+
+
+@row("database-fragmented")
+def deleted_data(site):
+    site.start("k")
+    site.fill(220)
+    site.do("del", "--prefix", "data/")
+    site.do("compaction", "current", "--physical")
+    site.write()
+    yield
+
+
+@row("quorum-lost", "kkk", 2, also=NO_SERVICE)
+@row("low-tolerance", "jjj", 1, also=A_FAILED_VOTER)
+@row("member-unreachable", "kkk", 1, also=A_FAILED_VOTER)
+@row("member-unreachable", "eee", 1, name="of etcd", also=A_FAILED_VOTER)
+def stopped_members(site, kinds, count):
+    stopped = site.start(kinds)[:count]
+    for member in stopped:
+        member.kill()
+    yield
+    for member in stopped:
+        site.restart(member)
+
+
+@row("no-leader", also=NO_SERVICE)
+def a_long_election(site):
+    for member in site.start("kkk"):
+        member.kill()
+    for member in site.cluster.members:
+        site.restart(member, "--election-timeout=20000", "--initial-election-tick-advance=false")
+    yield
+
+
+@row("member-starting", also=NO_SERVICE)
+def a_bootstrap_that_waits(site):
+    first, *others = site.make("jjj")
+    site.restart(first)
+    yield
+    for member in others:
+        site.restart(member)
+
+
+@row("member-lagging", "kkk", also=f"{A_FAILED_VOTER} members-apart")
+@row("member-error", "eee", also=A_FAILED_VOTER)
+def a_partition(site, kinds):
+    site.start(kinds, proxied=True)
+    site.asked = [site.cluster.leader()]
+    site.cluster.proxies.cut_off(site.cluster.followers()[0])
+    yield
+    site.cluster.proxies.heal()
+
+
+@row("members-apart", also="low-tolerance")
+def a_broken_link(site):
+    site.start("kkk", *STABLE_LEADER, proxied=True)
+    a, b = (member.name for member in site.cluster.followers())
+    site.cluster.proxies.blocked |= {(a, b), (b, a)}
+    yield
+    site.cluster.proxies.heal()
+
+
+@row("few-voters", name="with standbys")
+def five_machines(site):
+    site.start("jjjjj")
+    wait_until(lambda: "only 3 of 5" in site.run("doctor").stdout, "all have joined")
+    yield
+
+
+@row("few-voters", name="after a removal")
+def a_missing_voter(site):
+    gone = site.start("jjj")[2]
+    site.cluster.settles()
+    gone.kill()
+    site.do("member", "remove", gone.name)
+    wait_until(lambda: "WARNING: the cluster wants 3 voters" in site.run("doctor").stdout, "the problem is no mere note")
+    yield
+    site.cluster.grow()
+
+
+@row("zone-at-risk")
+def two_zones(site):
+    for member, zone in zip(site.make("jjj"), "aab", strict=True):
+        member.flags.append(f"--zone={zone}")
+    first = site.start()[0]
+    yield
+    site.restart(first, "--zone=c")
+
+
+@row("paused")
+def a_pause(site):
+    site.start("j")
+    site.do("pause")
+    yield
+
+
+@row("mixed-versions", also="flag-differs")
+def an_unfinished_upgrade(site):
+    last = site.start("kke")[2]
+    yield
+    start_as_kvorum(last)
+
+
+@row("import-kept")
+def an_import(site):
+    (member,) = site.start("e")
+    start_as_kvorum(member)
+    yield
+    os.truncate(Path(member.directory, "member/snap/db.etcd-imported"), 0)
+
+
+@row("history-conflict", also=f"{A_FAILED_VOTER} members-apart")
+def a_forced_start_beside_the_cluster(site):
+    forced, *site.asked = site.start("kkk")
+    for member in site.cluster.members:
+        member.kill()
+    forced.start(extra=["--force-new-cluster"])
+    site.cluster.wait_ready([forced])
+    for member in site.asked:
+        site.restart(member)
+    yield
+    wipe(forced)
+    site.restart(forced)
+
+
+@row("corrupt-alarm", "--corrupt-check-time=1s", also="hash-mismatch")
+@row("hash-mismatch", "--scrub-interval=1s")
+def two_members_that_differ(site, flag):
+    site.make("ee", *STABLE_LEADER)
+    right, wrong = started_with_a_key(site.cluster)
+    falsify(wrong)
+    for member in (right, wrong):
+        start_as_kvorum(member, flag)
+    yield
+    site.cluster.move_leader(right)
+    wipe(wrong)
+    site.restart(wrong)
+    wait_until(lambda: "the repair of this member is complete" in wrong.log(), "the member has resynced")
+
+
+@row("files-kept")
+@row("member-repaired", also="files-kept", stays=True)
+def an_outvoted_member(site):
+    site.make("eee", *STABLE_LEADER)
+    wrong = started_with_a_key(site.cluster)[2]
+    falsify(wrong)
+    for member in site.cluster.members:
+        start_as_kvorum(member, "--scrub-interval=1s")
+    await_repair(wrong)
+    yield
+    for directory in list(Path(wrong.directory).glob("member/*/damaged/mismatch")):
+        shutil.rmtree(directory)
+
+
+@row("member-corrupt")
+def the_only_wal_is_deleted(site):
+    (member,) = site.start("k", "--scrub-interval=1s")
+    member.client().put("key", "kept")
+    shutil.rmtree(Path(member.directory, "member/wal"))
+    yield
+    site.do("snapshot", "save", f"{site.cluster.folder}/backup.db")
+    wipe(member)
+    member.start(extra=[f"--restore-from={site.cluster.folder}/backup.db"])
+    site.cluster.wait_ready()
+    assert member.client().get("key") == "kept"
+
+
+@row("flag-differs")
+def a_forgotten_flag(site):
+    odd = site.start("kkk", QUOTA)[2]
+    site.restart(odd, "--quota-backend-bytes=0")
+    yield
+    site.restart(odd, QUOTA)
+
+
+@row("plaintext-peers")
+def encryption_turned_off(site):
+    site.make("jjj")
+    with_secret(site.cluster).boot()
+    site.do("settings", "set", "peer-encryption", "off")
+    yield
+
+
+@row("member-not-voting")
+def a_learner(site):
+    site.asked = list(site.start("kk"))
+    site.cluster.add("kvorum", learner=True)
+    yield
+
+
+@row("member-stalled", also=A_FAILED_VOTER)
+@row("member-hung", also=A_FAILED_VOTER)
+def a_hanging_disk(site):
+    first, _, last = site.make("kkk")
+    hang = Path(site.cluster.folder, "hang")
+    last.sync_milliseconds, last.environment = 1, {"KVORUM_HANG_FILE": str(hang)}
+    site.start()
+    site.cluster.move_leader(first)
+    site.asked = [first]
+    hang.touch()
+    site.write()
+    yield
+    hang.unlink()
+
+
+@row("disk-slow")
+def a_slow_disk(site):
+    (member,) = site.make("k")
+    member.sync_milliseconds = 200
+    site.start()
+    site.write()
+    yield
+    member.sync_milliseconds = 0
+    site.restart(member)
+    site.write()
+
+
+@row("not-checked")
+def an_idle_cluster(site):
+    site.restart(site.start("k")[0])
+    yield
+    site.write()
+
+
+@row("disk-full")
+def a_small_disk(site):
+    (member,) = site.make("k")
+    site.enter_context(small_disk(member, 200))
+    site.start()
+    yield
+    subprocess.run(["mount", "-o", "remount,size=2g", member.directory], check=True)
+
+
+@row("open-files", also="overloaded")
+@row("overloaded", also="open-files")
+def leaked_connections(site):
+    (member,) = site.make("k")
+    member.preexec = lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (900, 900))
+    site.start()
+    with contextlib.ExitStack() as leaked:
+        for number in range(800):
+            source = (f"127.1.{number // 250}.{number % 250 + 1}", 0)
+            leaked.enter_context(socket.create_connection(("127.0.0.1", member.client_port), cluster.PATIENCE, source)).send(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
+        yield
+
+
+@row("certificate-expires")
+def an_old_certificate(site):
+    (member,) = site.make("k")
+    authority = Authority(site.cluster.folder)
+    certificate, key = authority.make("peer", "IP:127.0.0.1", days=6, age_days=360)
+    member.peer_scheme = "https"
+    member.flags += [f"--peer-cert-file={certificate}", f"--peer-key-file={key}"]
+    site.start()
+    yield
+    authority.make("peer", "IP:127.0.0.1", days=6)
+
+
+def archiving(site):
+    bucket = site.enter_context(contextlib.closing(Bucket()))
+    site.make("k", "--archive=s3://bucket/archive")[0].environment = bucket.variables()
+    site.start()
+    site.write()
+    wait_until(lambda: "archive-range" in site.run("doctor").stdout, "the archive has a base backup")
+    return bucket
+
+
+@row("archive-range", stays=True)
+def a_working_archive(site):
+    archiving(site)
+    yield
+
+
+@row("archive-failing", 0)
+@row("archive-behind", 25)
+def a_bad_bucket(site, delay_seconds):
+    bucket, fixed = archiving(site), threading.Event()
+    answer = bucket.answer
+    bucket.answer = lambda request: answer(request) if fixed.wait(delay_seconds) or delay_seconds else (403, b"")
+    site.repeat(site.write)
+    yield
+    fixed.set()
+
+
+@row("v2-open")
+def authentication_without_v2(site):
+    (member,) = site.start("k", "--enable-v2", "--bcrypt-cost=4")
+    secure(member)
+    site.flags = ["--user=root:root"]
+    yield
+    site.restart(member, "--enable-v2=false")
+
+
+@row("empty-password")
+def a_user_without_a_password(site):
+    (member,) = site.start("e", "--bcrypt-cost=4")
+    secure(member)
+    call(member, "auth/user/add", {"name": "open", "password": ""}, login(member, "root"))
+    site.flags = ["--user=root:root"]
+    yield
+    site.do("user", "passwd", "open", "--interactive=false", text="secret\n")
+
+
+@row("clock-skew")
+def a_wrong_clock(site):
+    site.start("k")
+    site.launcher = ["faketime", "--exclude-monotonic", "-f", "+1h"]
+    yield
+    site.launcher = []
+
+
+def every_code_has_a_row():
+    names = re.search(r"kCodeNames =(.*?);", (HERE.parents[2] / "src/health/problem.h").read_text(), re.DOTALL)[1]
+    assert set(re.findall(r'"(.*?)"', names)) == {code for code, *_ in ROWS.values()}
+
+
+if __name__ == "__main__":
+    cluster.run_tests([every_code_has_a_row, *(cluster.named(name, check, *one) for name, one in ROWS.items())])
