@@ -31,24 +31,31 @@ Admission::Admission(const Options& options)
       writes_(options.write_window),
       short_reads_(options.threads * kShortReadsPerThread),
       long_reads_((options.threads + 1) * kLongReadCharge, kLongReadCharge),
+      responses_(
+          std::make_shared<ResponseMemory>(options.memory_bytes / 4, options.plentiful_bytes, options.gauge)),
       clients_(options.clock->Now()),
       prefixes_(options.clock->Now()) {
   if (options.metrics != nullptr) AddMetrics(*options.metrics);
 }
 
 void Admission::AddMetrics(metrics::Registry& registry) {
-  registry.NewGaugeCallback("kvorum_client_memory_bytes", "Memory held by clients' requests and responses.",
-                            [this] { return static_cast<double>(held_bytes()); });
+  registry.NewGaugeCallback(
+      "kvorum_client_memory_bytes", "Memory held by clients' requests and responses.",
+      [this] { return static_cast<double>(held_bytes() + responses_->reserved_bytes()); });
   registry.NewGaugeCallback("kvorum_client_memory_limit_bytes",
                             "The share of the memory budget for clients' requests and responses.",
                             [this] { return static_cast<double>(limit_bytes()); });
   registry.NewGaugeCallback("kvorum_requests_waiting", "Requests that are waiting for their turn.", [this] {
     return static_cast<double>(uploads_.waiting() + writes_.waiting() + short_reads_.waiting() +
-                               long_reads_.waiting());
+                               long_reads_.waiting() + responses_->waiting());
   });
   registry.NewGaugeCallback(
       "kvorum_requests_refused_total", "The total number of requests refused because of overload.",
       [this] { return static_cast<double>(refused_.load()); }, metrics::Declared::kCounter);
+  registry.NewGaugeCallback(
+      "kvorum_connections_refused_total",
+      "The total number of client connections refused or replaced at the connection limit.",
+      [this] { return static_cast<double>(refused_connections_.load()); }, metrics::Declared::kCounter);
   registry.NewGaugeCallback(
       "kvorum_stalled_clients_total",
       "The total number of times that a stalled client's streams or connection were closed.",

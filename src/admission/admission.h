@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "admission/ledger.h"
+#include "admission/response_memory.h"
 #include "admission/turnstile.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -24,6 +25,9 @@ absl::Status OverloadError();
 
 struct Options {
   int64_t memory_bytes = int64_t{1} << 30;  ///< for the requests and responses of all clients
+  /// While the whole process uses less memory than this, no client is refused.
+  int64_t plentiful_bytes = 0;
+  const MemoryGauge* gauge = nullptr;  ///< borrowed; null: `memory_bytes` alone decides
   /// Writes that are proposed and not yet applied. A write waits for about so much work of each member's.
   Cost write_window = 25'000;
   int64_t threads = 1;                   ///< I/O threads, and about as many for long reads
@@ -60,13 +64,20 @@ class Admission : public std::enable_shared_from_this<Admission> {
   Turnstile& short_reads() { return short_reads_; }
   /// Reads on the threads for long reads.
   Turnstile& long_reads() { return long_reads_; }
+  ResponseMemory& responses() { return *responses_; }
 
+  /// Whether the process uses less than so many quarters of Options::plentiful_bytes.
+  bool UsesLessThan(int64_t quarters) const {
+    return options_.gauge != nullptr &&
+           options_.gauge->used_bytes() < options_.plentiful_bytes / 4 * quarters;
+  }
+  bool plentiful() const { return UsesLessThan(4); }
   int64_t limit_bytes() const { return options_.memory_bytes; }
   int64_t held_bytes() const { return held_bytes_.load(std::memory_order_relaxed); }
   /// Responses are produced only as fast as they are sent, and not buffered ahead.
   bool tight() const { return held_bytes() >= tight_bytes_; }
   /// Stalled clients lose their memory early.
-  bool scarce() const { return held_bytes() >= limit_bytes() / 2; }
+  bool scarce() const { return held_bytes() >= limit_bytes() / 2 || responses_->waiting() > 0; }
 
   struct Report {
     Ledger::Report clients;
@@ -77,6 +88,8 @@ class Admission : public std::enable_shared_from_this<Admission> {
   Report Read();
   /// Logs which clients have written most, at most once a minute.
   void OnQuotaExceeded();
+  /// A connection was refused or replaced at the connection limit.
+  void OnConnectionRefused() { ++refused_connections_; }
 
  private:
   friend class Client;
@@ -97,9 +110,11 @@ class Admission : public std::enable_shared_from_this<Admission> {
   Turnstile writes_;
   Turnstile short_reads_;
   Turnstile long_reads_;
+  const std::shared_ptr<ResponseMemory> responses_;
   std::atomic<int64_t> held_bytes_{0};
   std::atomic<uint64_t> last_id_{0};
   std::atomic<uint64_t> refused_{0};
+  std::atomic<uint64_t> refused_connections_{0};
   std::atomic<uint64_t> stalled_{0};
   std::atomic<MonotonicTime> next_refusal_warning_{};
   std::atomic<MonotonicTime> next_stall_warning_{};

@@ -52,6 +52,14 @@ bool Client::FitsShare(int64_t bytes, int64_t request_bytes) const {
   return admission_->held_bytes() - request_bytes <= admission_->limit_bytes() / 4;
 }
 
+/// Heavy clients are refused as soon as memory is no longer plentiful, which leaves room for light ones.
+bool Client::FitsProcess(int64_t bytes) const {
+  const int64_t light_bytes = admission_->limit_bytes() / 16;
+  if (account_->held_bytes.load(std::memory_order_relaxed) + bytes <= light_bytes)
+    return admission_->UsesLessThan(6);
+  return admission_->UsesLessThan(held_bytes_ + bytes <= light_bytes / 16 ? 5 : 4);
+}
+
 void Client::Publish(int64_t bytes) {
   if (closed_) return;
   // A single request beyond the limit must leave room for the other clients.

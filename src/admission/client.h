@@ -41,14 +41,17 @@ class Client {
   /// The member is beyond its limit, and this connection holds a part of the excess.
   bool overdrawn() const {
     return held_bytes_ > 32 * kFreeBytes &&
-           admission_->held_bytes() + (held_bytes_ - published_bytes_) >= admission_->limit_bytes();
+           admission_->held_bytes() + (held_bytes_ - published_bytes_) >= admission_->limit_bytes() &&
+           !admission_->plentiful();
   }
   /// Whether the connection may take `bytes` more. The more memory is in use, the less each account and
   /// connection may hold, so the heaviest are refused first and room always remains for the others.
+  /// Beyond the share, the measured memory of the process decides.
   /// `request_bytes`: what the same request holds already.
   bool Fits(size_t bytes, size_t request_bytes = 0) const {
     return held_bytes_ + static_cast<int64_t>(bytes) <= kFreeBytes ||
-           FitsShare(static_cast<int64_t>(bytes), static_cast<int64_t>(request_bytes));
+           FitsShare(static_cast<int64_t>(bytes), static_cast<int64_t>(request_bytes)) ||
+           FitsProcess(static_cast<int64_t>(bytes));
   }
 
   /// Counts usage for `kvorumctl top`. `key` is only asked for a sample of the requests.
@@ -68,6 +71,7 @@ class Client {
   static constexpr Cost kSampleCost = 500;
 
   bool FitsShare(int64_t bytes, int64_t request_bytes) const;
+  bool FitsProcess(int64_t bytes) const;
   void Publish(int64_t bytes);
   void Record(std::string_view prefix, MonotonicTime now);
 

@@ -22,6 +22,9 @@ using wire::Type;
 // Field numbers of the responses.
 constexpr uint32_t kHeader = 1;
 constexpr uint32_t kHeaderRevision = 3;
+constexpr uint32_t kRangeKvs = 2;
+constexpr uint32_t kRangeMore = 3;
+constexpr uint32_t kRangeCount = 4;
 constexpr uint32_t kPutPrevKv = 2;
 constexpr uint32_t kDeleted = 2;
 constexpr uint32_t kDeletePrevKvs = 3;
@@ -39,13 +42,6 @@ absl::Status KeyNotFoundError() { return absl::InvalidArgumentError("etcdserver:
 
 mvcc::KeyRange RangeOf(std::string_view key, std::string_view end) { return {.key = key, .end = end}; }
 
-mvcc::RangeOptions OptionsFor(const RangeRequestView& request) {
-  return {.range = RangeOf(request.key, request.range_end),
-          .revision = request.revision,
-          .limit = FetchLimit(request),
-          .count_only = request.count_only};
-}
-
 size_t FieldSize(uint32_t field, size_t size) {
   return wire::VarintSize(wire::Tag(field, Type::kLength)) + wire::VarintSize(size) + size;
 }
@@ -55,12 +51,6 @@ size_t FieldSize(uint32_t field, size_t size) {
 absl::StatusOr<mvcc::RangeResult> AsWriter(absl::StatusOr<mvcc::RangeResult> found) {
   if (found.ok()) return found;
   return absl::DataLossError(found.status().message());
-}
-
-size_t BytesOf(const std::vector<std::string_view>& records) {
-  size_t bytes = 0;
-  for (const std::string_view record : records) bytes += record.size();
-  return bytes;
 }
 
 /// A reply in the making. When it would get too large it is given up, and the request goes on without it.
@@ -76,9 +66,34 @@ class Body {
       wanted_ = false;
       given_up_ = true;
     }
+    // Growing copies the bytes, which takes twice their memory. Reserved memory is free until it is written.
+    constexpr size_t kLargeBytes = 8 << 20;
+    if (wanted_) bytes_.reserve(bytes_.size() + bytes > kLargeBytes ? kMaxReplyBytes : bytes_.size() + bytes);
     return wanted_;
   }
   std::string& bytes() { return bytes_; }
+
+  /// Appends the first `count` records, which are decompressed one at a time.
+  absl::Status AppendRecords(uint32_t field, mvcc::RangeResult& found, size_t count, bool keys_only) {
+    KVORUM_ASSIGN_OR_RETURN(const size_t size, KvFieldsSize(found, count, keys_only));
+    if (count == 0 || !HasRoomFor(size)) return absl::OkStatus();
+    std::string buffer;
+    for (size_t i = 0; i < count; ++i) {
+      KVORUM_ASSIGN_OR_RETURN(const std::string_view record, found.Read(i, buffer));
+      AppendKvField(bytes_, field, record, keys_only);
+    }
+    return absl::OkStatus();
+  }
+
+  /// Appends the fields kvs, more and count of a RangeResponse.
+  absl::Status AppendRange(const RangeRequestView& request, mvcc::RangeResult& found) {
+    const bool more = request.limit > 0 && std::ssize(found.records) > request.limit;
+    KVORUM_RETURN_IF_ERROR(
+        AppendRecords(kRangeKvs, found, found.records.size() - (more ? 1 : 0), request.keys_only));
+    if (more) wire::AppendUint(bytes_, kRangeMore, 1);
+    if (found.count != 0) wire::AppendUint(bytes_, kRangeCount, static_cast<uint64_t>(found.count));
+    return absl::OkStatus();
+  }
 
   /// What is appended between these two becomes an element of `responses`, with `header` in front of it.
   size_t BeginOp() {
@@ -150,22 +165,19 @@ absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& requ
   const mvcc::KeyRange range = RangeOf(request.key, request.range_end);
   mvcc::RangeResult found;
   if (request.prev_kv && body.wanted()) {
-    KVORUM_ASSIGN_OR_RETURN(found, AsWriter(txn.Range({.range = range})));
+    KVORUM_ASSIGN_OR_RETURN(found, AsWriter(txn.Range({.range = range, .check_later = true})));
   }
   const int64_t deleted = txn.DeleteRange(range);
-  if (!body.HasRoomFor(BytesOf(found.records))) return absl::OkStatus();
+  if (!body.wanted()) return absl::OkStatus();
   if (deleted != 0) wire::AppendUint(body.bytes(), kDeleted, static_cast<uint64_t>(deleted));
-  for (std::string_view record : found.records) {
-    AppendKvField(body.bytes(), kDeletePrevKvs, record, /*keys_only=*/false);
-  }
-  return absl::OkStatus();
+  return body.AppendRecords(kDeletePrevKvs, found, found.records.size(), /*keys_only=*/false);
 }
 
 /// Ends a transaction whose operations ended with `done`.
 absl::StatusOr<KvReply> Finish(mvcc::WriteTxn& txn, const absl::Status& done, Body& body) {
   if (!done.ok()) {
     txn.Abandon();
-    return done;
+    return AsWriter(done).status();
   }
   const int64_t revision = txn.revision();
   txn.End();
@@ -232,26 +244,24 @@ bool Holds(const CompareView& compare, const RecordView& record) {
   }
 }
 
-/// Every write of Kubernetes compares a revision, on every member. That must not decompress the old value.
-absl::StatusOr<mvcc::RangeResult> ReadWithoutValues(Read read, const mvcc::KeyRange& range) {
-  KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, read({.range = range, .check_later = true}));
-  for (size_t i = 0; i < found.records.size(); ++i) KVORUM_RETURN_IF_ERROR(mvcc::CheckWithoutValue(found, i));
-  return found;
-}
-
-absl::StatusOr<bool> Holds(Read read, const CompareView& compare) {
-  constexpr int32_t kValueTarget = 3;
-  const bool needs_values = compare.target == kValueTarget;
-  const mvcc::KeyRange range = RangeOf(compare.key, compare.range_end);
-  const absl::StatusOr<mvcc::RangeResult> found =
-      needs_values ? read({.range = range}) : ReadWithoutValues(read, range);
-  if (!found.ok() && IsPlanted(PlantedBug::kDamageIsFalse)) return false;
-  if (!found.ok()) return found.status();
-  if (found->records.empty()) return !needs_values && Holds(compare, RecordView());
-  for (std::string_view record : found->records) {
+absl::StatusOr<bool> HoldsForAll(Read read, const CompareView& compare) {
+  KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found,
+                          read({.range = RangeOf(compare.key, compare.range_end), .check_later = true}));
+  if (found.records.empty()) return !ComparesValues(compare) && Holds(compare, RecordView());
+  std::string buffer;
+  for (size_t i = 0; i < found.records.size(); ++i) {
+    // Every write of Kubernetes compares a revision, on every member. That must not decompress the old value.
+    if (!ComparesValues(compare)) KVORUM_RETURN_IF_ERROR(mvcc::CheckWithoutValue(found, i));
+    KVORUM_ASSIGN_OR_RETURN(const std::string_view record, found.Read(i, buffer));
     if (!Holds(compare, ParseRecord(record))) return false;
   }
   return true;
+}
+
+absl::StatusOr<bool> Holds(Read read, const CompareView& compare) {
+  absl::StatusOr<bool> holds = HoldsForAll(read, compare);
+  if (!holds.ok() && IsPlanted(PlantedBug::kDamageIsFalse)) return false;
+  return holds;
 }
 
 /// One run of a transaction: which branches, whether they may, and their effects.
@@ -358,9 +368,7 @@ class TxnRun {
   absl::Status RunRange(const RangeRequestView& request, Body& body) {
     if (!body.wanted()) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, read_(OptionsFor(request)));
-    const RangeSelection selection = SelectRecords(request, std::move(found.records), found.count);
-    if (body.HasRoomFor(RangeBodySize(request, selection))) AppendRangeBody(body.bytes(), request, selection);
-    return absl::OkStatus();
+    return body.AppendRange(request, found);
   }
 
   /// A response inside a transaction says the revision alone.
@@ -418,7 +426,7 @@ absl::StatusOr<KvReply> ApplyTxn(mvcc::Store& store, const mvcc::LeaseBinder& le
   const std::unique_ptr<mvcc::WriteTxn> txn = store.Begin();
   auto read = [&txn](const mvcc::RangeOptions& options) { return AsWriter(txn->Range(options)); };
   TxnRun run(read, txn.get(), store.current_revision());
-  KVORUM_RETURN_IF_ERROR(run.Choose(request));
+  if (const absl::Status chosen = run.Choose(request); !chosen.ok()) return AsWriter(chosen).status();
   KVORUM_RETURN_IF_ERROR(run.Check(store, &leases, request));
   Body body(want);
   return Finish(*txn, run.Run(request, body), body);
@@ -439,11 +447,10 @@ absl::StatusOr<KvReply> ReadTxn(mvcc::Store& store, const TxnRequestView& reques
 
 absl::StatusOr<KvReply> ReadRange(mvcc::Store& store, const RangeRequestView& request) {
   KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, store.Range(OptionsFor(request)));
-  const RangeSelection selection = SelectRecords(request, std::move(found.records), found.count);
-  KvReply reply;
-  reply.revision = found.revision;
-  AppendRangeBody(reply.body, request, selection);
-  return reply;
+  Body body(Want::kReply);
+  KVORUM_RETURN_IF_ERROR(body.AppendRange(request, found));
+  if (body.given_up()) return ReadsTooMuchError();
+  return KvReply{.body = body.Take(), .revision = found.revision};
 }
 
 }  // namespace kvorum::apply

@@ -19,12 +19,7 @@ constexpr int64_t kCountedPerKey = 16;
 /// What an operation other than a nested transaction reads.
 std::optional<mvcc::RangeOptions> ReadOf(const RequestOpView& op) {
   using Kind = RequestOpView::Kind;
-  if (op.kind == Kind::kRange) {
-    return mvcc::RangeOptions{.range = {op.range.key, op.range.range_end},
-                              .revision = op.range.revision,
-                              .limit = FetchLimit(op.range),
-                              .count_only = op.range.count_only};
-  }
+  if (op.kind == Kind::kRange) return OptionsFor(op.range);
   if (op.kind == Kind::kPut && (op.put.prev_kv || op.put.ignore_value || op.put.ignore_lease)) {
     return mvcc::RangeOptions{.range = {op.put.key, {}}};
   }
@@ -74,6 +69,15 @@ class OwnPuts {
   std::vector<int64_t> bytes_before_ = {0};  // of each put, and of the end
 };
 
+/// What becomes of the records that a read finds.
+enum class Use : uint8_t { kMetadata, kValues, kReturnedKeys, kReturnedValues };
+
+Use UseOf(const RequestOpView& op) {
+  if (op.kind == RequestOpView::Kind::kPut && !op.put.prev_kv) return Use::kValues;
+  return op.kind == RequestOpView::Kind::kRange && op.range.keys_only ? Use::kReturnedKeys
+                                                                      : Use::kReturnedValues;
+}
+
 /// Adds up all that a transaction may read.
 class CostMeter {
  public:
@@ -82,23 +86,27 @@ class CostMeter {
   bool exceeded() const { return left_.keys < 0 || left_.bytes < 0; }
 
   ReadCost left() const { return left_; }
+  int64_t memory_bytes() const { return memory_bytes_; }
 
   void Add(ReadCost cost) {
     left_.keys -= cost.keys;
     left_.bytes -= cost.bytes;
+    memory_bytes_ += cost.bytes;
   }
 
-  absl::Status Add(mvcc::RangeOptions read) {
-    read.limit = read.limit > 0 ? std::min(read.limit, left_.keys + 1) : left_.keys + 1;
-    read.check_later = true;
+  absl::Status Add(mvcc::RangeOptions read, Use use) {
     // A revision that this member does not have yet may be there when the request is applied.
     read.revision = std::min(read.revision, store_.current_revision());
-    const absl::StatusOr<mvcc::RangeResult> found = store_.Range(read);
+    const bool is_selected = !read.selection.is_plain() && !read.count_only;
+    const bool sorts_values = read.selection.order == mvcc::Selection::Order::kValue;
+    absl::Status status;
+    if (is_selected)
+      status = Scan({.range = read.range, .revision = read.revision},
+                    sorts_values ? Use::kValues : Use::kMetadata);
+    if (status.ok() && !exceeded()) status = Scan(read, use);
     // A compacted one ends the request before it reads anything.
-    if (absl::IsOutOfRange(found.status())) return absl::OkStatus();
-    KVORUM_RETURN_IF_ERROR(found.status());
-    left_.keys -= std::max<int64_t>(std::ssize(found->records), 1);
-    for (size_t i = 0; i < found->records.size(); ++i) left_.bytes -= static_cast<int64_t>(found->SizeOf(i));
+    if (absl::IsOutOfRange(status)) return absl::OkStatus();
+    KVORUM_RETURN_IF_ERROR(status);
     if (read.revision > 0) {
       // The live ones too: the transaction may delete them before it reads.
       left_.keys -=
@@ -109,8 +117,26 @@ class CostMeter {
   }
 
  private:
+  absl::Status Scan(mvcc::RangeOptions read, Use use) {
+    const bool is_plain = read.selection.is_plain() || read.count_only;
+    if (is_plain) read.limit = read.limit > 0 ? std::min(read.limit, left_.keys + 1) : left_.keys + 1;
+    read.check_later = true;
+    read.count_only = read.count_only || use == Use::kMetadata;
+    KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, store_.Range(read));
+    const int64_t keys =
+        use == Use::kMetadata ? std::min(found.count, read.limit) : std::ssize(found.records);
+    if (is_plain) left_.keys -= std::max<int64_t>(keys, 1);
+    KVORUM_ASSIGN_OR_RETURN(const size_t bytes,
+                            KvFieldsSize(found, found.records.size(), use == Use::kReturnedKeys));
+    if (read.selection.order != mvcc::Selection::Order::kValue) left_.bytes -= static_cast<int64_t>(bytes);
+    if (use >= Use::kReturnedKeys)
+      memory_bytes_ += static_cast<int64_t>(bytes) + keys * mvcc::Selector::kBytesPerKey;
+    return absl::OkStatus();
+  }
+
   mvcc::Store& store_;
   ReadCost left_;
+  int64_t memory_bytes_ = 0;
 };
 
 }  // namespace
@@ -137,18 +163,20 @@ absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, 
   const OwnPuts own_puts(txn);
   CostMeter meter(&store, limit);
   absl::Status status;
-  const auto add = [&](const mvcc::RangeOptions& read) {
-    if (status.ok() && !meter.exceeded() && counts(read.range)) status = meter.Add(read);
+  const auto add = [&](const mvcc::RangeOptions& read, Use use) {
+    if (status.ok() && !meter.exceeded() && counts(read.range)) status = meter.Add(read, use);
   };
   const auto add_compares = [&](const TxnRequestView& of) {
-    for (const CompareView& compare : of.compare) add({.range = {compare.key, compare.range_end}});
+    for (const CompareView& compare : of.compare)
+      add({.range = {compare.key, compare.range_end}},
+          ComparesValues(compare) ? Use::kValues : Use::kMetadata);
   };
   add_compares(txn);
   ForEachOp(txn, [&](const RequestOpView& op) {
     if (op.kind == RequestOpView::Kind::kTxn) add_compares(*op.txn);
     const std::optional<mvcc::RangeOptions> read = ReadOf(op);
     if (!read) return;
-    add(*read);
+    add(*read, UseOf(op));
     if (op.kind != RequestOpView::Kind::kRange) return;
     const ReadCost own = own_puts.In(read->range);
     if (!read->count_only) return meter.Add(own);
@@ -156,20 +184,49 @@ absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, 
   });
   KVORUM_RETURN_IF_ERROR(status);
   if (measured != nullptr) {
-    *measured = {.keys = limit.keys - meter.left().keys, .bytes = limit.bytes - meter.left().bytes};
+    *measured = {.keys = limit.keys - meter.left().keys,
+                 .bytes = limit.bytes - meter.left().bytes,
+                 .memory_bytes = meter.memory_bytes()};
   }
   return !meter.exceeded();
 }
 
-int64_t ChangedKeys(mvcc::Store& store, const TxnRequestView& txn) {
-  int64_t keys = 0;
+int64_t RecordBytes(mvcc::Store& store, std::string_view key, int64_t revision) {
+  const auto found =
+      store.Range({.range = {key, {}}, .revision = revision, .check_later = true, .is_uncounted = true});
+  return !found.ok() || found->records.empty() ? 0 : static_cast<int64_t>(found->SizeOf(0));
+}
+
+int64_t ResponseBytes(mvcc::Store& store, const TxnRequestView& txn) {
+  int64_t bytes = 0;
   ForEachOp(txn, [&](const RequestOpView& op) {
-    if (op.kind == RequestOpView::Kind::kPut) ++keys;
+    const std::optional<mvcc::RangeOptions> read = ReadOf(op);
+    if (read && !read->count_only && UseOf(op) == Use::kReturnedValues)
+      bytes += RecordBytes(store, read->range.key, read->revision);
+  });
+  return bytes;
+}
+
+ChangeCost CostOfChanges(mvcc::Store& store, const TxnRequestView& txn) {
+  constexpr int64_t kSampledKeys = 256;
+  // Beside the key in the database's new pages: its history in the index, and its tombstone's bookkeeping.
+  constexpr int64_t kBytesPerDeletedKey = 140;
+  ChangeCost cost;
+  ForEachOp(txn, [&](const RequestOpView& op) {
+    if (op.kind == RequestOpView::Kind::kPut) ++cost.keys;
     if (op.kind != RequestOpView::Kind::kDeleteRange) return;
     const mvcc::KeyRange range{op.delete_range.key, op.delete_range.range_end};
-    keys += range.single() ? 1 : store.CountKeys(range);
+    const int64_t keys = range.single() ? 1 : store.CountKeys(range);
+    cost.keys += keys;
+    if (keys < kSampledKeys) return;
+    ReadCost sample;
+    store.VisitKeys(range, kSampledKeys, [&sample](std::string_view key, mvcc::Revision) {
+      ++sample.keys;
+      sample.bytes += std::ssize(key);
+    });
+    cost.memory_bytes += keys * (kBytesPerDeletedKey + sample.bytes / std::max<int64_t>(sample.keys, 1));
   });
-  return keys;
+  return cost;
 }
 
 }  // namespace kvorum::apply

@@ -16,13 +16,16 @@ namespace kvorum::apply {
 
 struct ReadCost {
   int64_t keys = 0;
-  int64_t bytes = 0;  ///< of their records
+  int64_t bytes = 0;         ///< of the records whose values are read
+  int64_t memory_bytes = 0;  ///< of the response, and of sorting; never limited here
 };
 
 /// What one request may read (docs/limits.md, "Size limits").
 inline constexpr ReadCost kMaxReadCost = {.keys = 1'000'000, .bytes = 256 << 20};
 /// ResourceExhausted, for a request beyond that.
 absl::Status ReadsTooMuchError();
+
+inline bool ComparesValues(const CompareView& compare) { return compare.target == 3; }
 
 /// It reads only a few single keys, and need not be measured.
 bool ReadsFewKeys(const TxnRequestView& txn);
@@ -34,8 +37,16 @@ absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, 
                                  absl::FunctionRef<bool(const mvcc::KeyRange&)> counts,
                                  ReadCost* measured = nullptr);
 
-/// How many keys the puts and deletes of all branches would change now. Takes no longer for many keys.
-/// Thread-safe.
-int64_t ChangedKeys(mvcc::Store& store, const TxnRequestView& txn);
+/// The size of the records in the response, of all branches. Thread-safe. REQUIRES: ReadsFewKeys(txn)
+int64_t ResponseBytes(mvcc::Store& store, const TxnRequestView& txn);
+/// The size of the key's record at `revision`, or 0. Thread-safe.
+int64_t RecordBytes(mvcc::Store& store, std::string_view key, int64_t revision = 0);
+
+struct ChangeCost {
+  int64_t keys = 0;
+  int64_t memory_bytes = 0;  ///< that large deletes take on every member, until they are committed
+};
+/// What the puts and deletes of all branches would change now. Takes no longer for many keys. Thread-safe.
+ChangeCost CostOfChanges(mvcc::Store& store, const TxnRequestView& txn);
 
 }  // namespace kvorum::apply

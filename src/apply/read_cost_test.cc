@@ -40,19 +40,30 @@ class ReadCostTest : public ::testing::Test {
 TEST_F(ReadCostTest, CountsWhateverReadsRecords) {
   const std::string all = "key: 'k' range_end: 'l' ";
   const std::pair<std::string, int64_t> cases[] = {
-      {"compare { " + all + "}", 10},
+      {"compare { target: VALUE " + all + "}", 10},
       {"success { request_range { " + all + "} } failure { request_range { " + all + "} }", 20},
       {"success { request_range { " + all + "limit: 2 } }", 3},
-      {"success { request_range { " + all + "limit: 2 sort_target: MOD } }", 10},
+      {"success { request_range { " + all + "limit: 2 sort_target: VALUE } }", 10},
       {"success { request_delete_range { " + all + "prev_kv: true } }", 10},
       {"success { request_put { key: 'k1' ignore_value: true } }", 1},
-      {"failure { request_txn { compare { " + all + "} success { request_range { key: 'k1' } } } }", 11},
+      {"failure { request_txn { compare { target: VALUE " + all +
+           "} success { request_range { key: 'k1' } } } }",
+       11},
   };
   for (const auto& [text, keys] : cases) {
     EXPECT_TRUE(Fits(text, {.keys = keys, .bytes = keys * 1100})) << text;
     EXPECT_FALSE(Fits(text, {.keys = keys - 1, .bytes = keys * 1100})) << text;
     EXPECT_FALSE(Fits(text, {.keys = keys, .bytes = keys * 1000})) << text;
   }
+}
+
+TEST_F(ReadCostTest, CountsNoValueThatIsNeitherComparedNorReturned) {
+  EXPECT_TRUE(Fits("compare { key: 'k' range_end: 'l' target: MOD }", {.keys = 10}));
+  EXPECT_FALSE(Fits("compare { key: 'k' range_end: 'l' target: MOD }", {.keys = 9}));
+  const std::string oldest =
+      "success { request_range { key: 'k' range_end: 'l' limit: 1 sort_target: MOD } }";
+  EXPECT_TRUE(Fits(oldest, {.keys = 10, .bytes = 2200}));
+  EXPECT_FALSE(Fits(oldest, {.keys = 9, .bytes = 2200}));
 }
 
 TEST_F(ReadCostTest, DoesNotCountPlainDeletesAndCounts) {

@@ -192,7 +192,12 @@ absl::StatusOr<KvReply> RequestApplier::RevokeLease(const EntryView& entry) {
   if (IsPlanted(PlantedBug::kRevokeOrder) && odd) std::reverse(keys.begin(), keys.end());
   if (!keys.empty()) {
     std::unique_ptr<mvcc::WriteTxn> txn = state_.store().Begin();
-    for (const std::string& key : keys) txn->DeleteRange({.key = key, .end = {}});
+    for (bool has_more = true; has_more;) {
+      size_t deleted = 0;
+      for (const std::string& key : keys) deleted += txn->DeleteRange({.key = key, .end = {}});
+      has_more = deleted == lease::Lessor::kRevokedKeys;
+      if (has_more) keys = state_.lessor().BeginRevoke(id).value();
+    }
     txn->End();
   }
   const absl::Status removed = state_.lessor().Remove(id);

@@ -4,8 +4,10 @@
 
 #include "absl/strings/escaping.h"
 #include "apply/entry_view.h"
+#include "apply/kv.h"
 #include "apply/range_view.h"
 #include "apply/request_view.h"
+#include "backend/memory_backend.h"
 #include "base/wire.h"
 #include "gtest/gtest.h"
 #include "proto/raft_internal.pb.h"
@@ -121,56 +123,38 @@ TEST(QuotaCost, IsThatOfTheDearerBranch) {
   EXPECT_EQ(QuotaCost(*ParseTxnRequest(encoded)), 2 * 256 + 4);
 }
 
-mvccpb::KeyValue Kv(const std::string& key, int64_t mod, const std::string& value) {
-  mvccpb::KeyValue kv;
-  kv.set_key(key);
-  kv.set_create_revision(mod - 1);
-  kv.set_mod_revision(mod);
-  kv.set_version(2);
-  kv.set_value(value);
-  kv.set_lease(9);
-  return kv;
-}
-
-etcdserverpb::RangeResponse Answer(const RangeRequestView& request, const std::vector<std::string>& records) {
-  std::vector<std::string_view> views(records.begin(), records.end());
-  const RangeSelection selection = SelectRecords(request, std::move(views), 77);
-  std::string body;
-  AppendRangeBody(body, request, selection);
-  EXPECT_EQ(body.size(), RangeBodySize(request, selection));
+/// The keys "a", "b" and so on have these values, and the revisions 2, 3 and so on.
+etcdserverpb::RangeResponse Answer(RangeRequestView request, const std::vector<std::string>& values) {
+  const auto backend = backend::MemoryBackend::Create();
+  const auto store = mvcc::Store::Open({.backend = backend.get()}).value();
+  for (char key = 'a'; const std::string& value : values)
+    store->Begin()->Put(std::string(1, key++), value, LeaseId(9));
+  request.key = "a";
+  request.range_end = "z";
   etcdserverpb::RangeResponse response;
-  EXPECT_TRUE(response.ParseFromString(body));
+  EXPECT_TRUE(response.ParseFromString(ReadRange(*store, request).value().body));
   return response;
 }
 
 TEST(Range, LeavesValuesOutOnlyAfterSorting) {
-  const std::vector<std::string> records = {Kv("a", 5, "z").SerializeAsString(),
-                                            Kv("b", 6, "y").SerializeAsString(),
-                                            Kv("c", 7, std::string(300, 'x')).SerializeAsString()};
-  const auto response = Answer({.key = "a",
-                                .limit = 2,
+  const auto response = Answer({.limit = 2,
                                 .sort_order = RangeRequestView::Order::kAscend,
                                 .sort_target = RangeRequestView::Target::kValue,
                                 .keys_only = true},
-                               records);
+                               {"z", "y", std::string(300, 'x')});
   ASSERT_EQ(response.kvs_size(), 2);
   EXPECT_EQ(response.kvs(0).key(), "c");
   EXPECT_EQ(response.kvs(0).value(), "");
   EXPECT_EQ(response.kvs(0).lease(), 9);
   EXPECT_EQ(response.kvs(1).key(), "b");
   EXPECT_TRUE(response.more());
-  EXPECT_EQ(response.count(), 77);
+  EXPECT_EQ(response.count(), 3);
 }
 
 TEST(Range, FiltersBeforeTheLimit) {
-  std::vector<std::string> records;
-  for (int i = 0; i < 10; ++i) {
-    records.push_back(Kv(std::string(1, static_cast<char>('a' + i)), 10 + i, "").SerializeAsString());
-  }
-  const RangeRequestView request{
-      .key = "a", .limit = 2, .min_mod_revision = 13, .max_mod_revision = 15, .max_create_revision = 13};
-  EXPECT_EQ(FetchLimit(request), 0);
-  const auto response = Answer(request, records);
+  const auto response =
+      Answer({.limit = 2, .min_mod_revision = 5, .max_mod_revision = 7, .max_create_revision = 6},
+             std::vector<std::string>(10));
   ASSERT_EQ(response.kvs_size(), 2);
   EXPECT_EQ(response.kvs(0).key(), "d");
   EXPECT_EQ(response.kvs(1).key(), "e");
@@ -178,12 +162,9 @@ TEST(Range, FiltersBeforeTheLimit) {
 }
 
 TEST(Range, AsksForOneMoreThanTheLimit) {
-  EXPECT_EQ(FetchLimit({.limit = 5}), 6);
-  EXPECT_EQ(FetchLimit({.limit = 0}), 0);
-  EXPECT_EQ(FetchLimit({.limit = INT64_MAX}), 0);
-  EXPECT_EQ(FetchLimit({.limit = 5, .sort_order = RangeRequestView::Order::kAscend}), 6);
-  EXPECT_EQ(FetchLimit({.limit = 5, .sort_order = RangeRequestView::Order::kDescend}), 0);
-  EXPECT_EQ(FetchLimit({.limit = 5, .sort_target = RangeRequestView::Target::kCreate}), 0);
+  EXPECT_EQ(OptionsFor({.limit = 5}).limit, 6);
+  EXPECT_EQ(OptionsFor({.limit = 0}).limit, 0);
+  EXPECT_EQ(OptionsFor({.limit = INT64_MAX}).limit, 0);
 }
 
 }  // namespace

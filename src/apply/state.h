@@ -34,6 +34,7 @@ struct StateOptions {
   int64_t watch_queue_bytes = mvcc::StoreOptions().watch_queue_bytes;
 
   // Borrowed.
+  const MemoryGauge* memory = nullptr;  ///< may be null
   backend::Backend* backend = nullptr;
   const Clock* clock = nullptr;
   const Clock* v2_clock = nullptr;  ///< of the ends of keys of the v2 API

@@ -22,6 +22,7 @@ kvorum_library(backend
     offered_values.cc
     online_copy.cc
     page_parity.cc
+    record_pack.cc
     record_stream.cc
     records.cc
     rewriter.cc

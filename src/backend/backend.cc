@@ -51,4 +51,11 @@ absl::StatusOr<std::string_view> ReadView::Open(Bucket bucket, std::string_view 
   return buffer.empty() ? value : Keep(std::move(buffer));
 }
 
+void Backend::PutPack(const RecordPack& pack) {
+  RecordPack::ForEach(pack.encoded(), [this](std::string_view key, std::string_view value) {
+    Put(Bucket::kKey, key, Bytes::Copy(value));
+    return true;
+  });
+}
+
 }  // namespace kvorum::backend

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "backend/cold_values.h"
+#include "backend/record_pack.h"
 #include "base/byte_sizes.h"
 #include "base/bytes.h"
 #include "base/clock.h"
@@ -74,6 +75,11 @@ class ReadView {
   virtual size_t PlainSize(std::string_view value) const { return value.size(); }
   /// Check and Decompress in one; the record lives as long as the view.
   absl::StatusOr<std::string_view> Open(Bucket bucket, std::string_view key, std::string_view value);
+  /// The checked record without the user's value, if that is stored separately. Does not touch `value`.
+  /// REQUIRES: Locate gave `value` for `key` in Bucket::kKey, unchecked
+  virtual std::optional<std::string_view> SummaryOf(std::string_view /*key*/, std::string_view /*value*/) {
+    return std::nullopt;
+  }
   /// Those of the values that Locate gave whose use would wait for the disk.
   virtual ColdValues FindCold(std::span<const std::string_view> /*values*/) { return {}; }
 
@@ -89,6 +95,9 @@ class ReadView {
       absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) {
     return Scan(bucket, from, "", visit);
   }
+
+  /// During a visit of ScanStored: the verified CRC-32C of the key followed by `value`, if the view has it.
+  virtual std::optional<uint32_t> ChecksumOf(std::string_view /*value*/) const { return std::nullopt; }
 
   /// The dictionary that has this number in the records of ScanStored. Null if there is none.
   virtual compression::SharedDictionary dictionary(size_t /*number*/) const { return nullptr; }
@@ -164,6 +173,8 @@ class Backend {
   /// REQUIRES, of both: `key` is not empty
   virtual void Put(Bucket bucket, std::string_view key, Bytes value) = 0;
   virtual void Delete(Bucket bucket, std::string_view key) = 0;
+  /// As Put into Bucket::kKey, for each record.
+  virtual void PutPack(const RecordPack& pack);
 
   /// Thread-safe.
   virtual std::unique_ptr<ReadView> NewReadView() = 0;

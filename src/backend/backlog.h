@@ -46,6 +46,8 @@ class Backlog final : private ViewOwner {
   void EndEntry(AppliedPosition position);
   void Offer(OfferedValues offered) { offered_ = std::move(offered); }
   void Put(Bucket bucket, std::string_view key, Bytes value);
+  /// Returns false if the records have to be put one by one.
+  bool AppendPack(const RecordPack& pack) { return in_entry_ && active_->AppendPack(pack); }
   void Delete(Bucket bucket, std::string_view key);
   std::unique_ptr<ReadView> NewReadView() ABSL_LOCKS_EXCLUDED(mutex_);
   void LogReaches(uint64_t index) ABSL_LOCKS_EXCLUDED(mutex_);

@@ -1,7 +1,6 @@
 #include "backend/compressed_record.h"
 
 #include <algorithm>
-#include <array>
 #include <cstring>
 
 #include "backend/backend_format.h"
@@ -45,13 +44,9 @@ std::optional<CompressedRecord> CompressedRecord::Parse(std::string_view stored)
                           .plain_crc = plain_crc};
 }
 
-// A CRC is linear: that of A followed by B is B's, xor A's shifted through as many zeros as B has bytes.
 std::optional<uint32_t> CompressedRecord::ExtendCrc(uint32_t crc) const {
-  static constexpr std::array<char, 4096> kZeros{};
   if (!plain_crc) return std::nullopt;
-  for (size_t done = 0; done < plain_bytes; done += kZeros.size())
-    crc = ~Crc32c(~crc, {kZeros.data(), std::min(kZeros.size(), plain_bytes - done)});
-  return crc ^ *plain_crc;
+  return CombineCrc32c(crc, *plain_crc, plain_bytes);
 }
 
 void CompressedRecord::AppendTo(std::string& out) const {

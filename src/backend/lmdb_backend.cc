@@ -46,6 +46,9 @@ class LmdbBackend final : public Backend {
     backlog_.EndEntry(position);
     if (position.index % kEntriesPerDictionaryCheck == 0) MakeRoomForDictionaries();
   }
+  void PutPack(const RecordPack& pack) override {
+    if (!backlog_.AppendPack(pack)) Backend::PutPack(pack);
+  }
   void Put(Bucket bucket, std::string_view key, Bytes value) override {
     backlog_.Put(bucket, key, std::move(value));
   }

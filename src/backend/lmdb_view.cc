@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "backend/backend_format.h"
 #include "backend/compressed_record.h"
 #include "backend/records.h"
 #include "backend/summaries.h"
@@ -45,6 +46,15 @@ absl::StatusOr<std::optional<Located>> LmdbView::Locate(Bucket bucket, std::stri
     const Finding finding = state_->buffers[i]->Find(bucket, key, sequence_, AppendedTo(i));
     if (finding.kind == Finding::Kind::kDeleted) return std::nullopt;
     if (finding.kind == Finding::Kind::kPresent) return Located{.value = finding.value};
+    if (finding.kind != Finding::Kind::kMaybePacked) continue;
+    std::optional<Located> packed;
+    state_->buffers[i]->append_log().ForEach(key, AppendedTo(i),
+                                             [&](std::string_view next, std::string_view value) {
+                                               if (next == key)
+                                                 packed = Located{.value = Keep(std::string(value))};
+                                               return false;
+                                             });
+    return packed;
   }
   absl::StatusOr<std::optional<Located>> located = LocateStored(bucket, key);
   if (!located.ok()) return Noted(located.status());
@@ -82,6 +92,17 @@ absl::StatusOr<std::string_view> LmdbView::Decompress(Bucket bucket, std::string
 
 size_t LmdbView::PlainSize(std::string_view value) const {
   return state_->env->compression().is_used() ? CompressedRecord::PlainSize(value) : value.size();
+}
+
+std::optional<std::string_view> LmdbView::SummaryOf(std::string_view key, std::string_view value) {
+  // Verifying a shorter record takes less time than finding its summary.
+  if (value.size() < 2 * kSummarizedBytes) return std::nullopt;
+  return FindSummary(state_->env->TableOf(*txn_, Bucket::kKey), key, value.size());
+}
+
+std::optional<uint32_t> LmdbView::ChecksumOf(std::string_view value) const {
+  if (value.data() != scanned_from_file_) return std::nullopt;
+  return StoredChecksum(value);
 }
 
 ColdValues LmdbView::FindCold(std::span<const std::string_view> values) {
@@ -160,18 +181,17 @@ absl::Status LmdbView::ScanAppended(Values values, std::string_view from, std::s
     RecordCursor cursor(state_->env->TableOf(*txn_, Bucket::kKey), values);
     KVORUM_RETURN_IF_ERROR(cursor.Seek(from));
     while (cursor.valid() && (stored_end.empty() || cursor.key() < stored_end)) {
+      if (values == Values::kStored && cursor.key().size() <= kMaxPlainKeyBytes)
+        scanned_from_file_ = cursor.value().data();
       if (!visit(cursor.key(), cursor.value())) return absl::OkStatus();
       KVORUM_RETURN_IF_ERROR(cursor.Next());
     }
   }
   for (size_t i = 0; i < state_->buffers.size(); ++i) {
-    const AppendLog& log = state_->buffers[i]->append_log();
-    const size_t count = AppendedTo(i);
-    for (size_t r = log.LowerBound(from, count); r < count; ++r) {
-      const AppendLog::Record& record = log.at(r);
-      if (!to.empty() && record.key.view() >= to) return absl::OkStatus();
-      if (!visit(record.key.view(), record.value.view())) return absl::OkStatus();
-    }
+    const auto visit_in_range = [&](std::string_view key, std::string_view value) {
+      return (to.empty() || key < to) && visit(key, value);
+    };
+    if (!state_->buffers[i]->append_log().ForEach(from, AppendedTo(i), visit_in_range)) break;
   }
   return absl::OkStatus();
 }
@@ -182,14 +202,12 @@ absl::Status LmdbView::ScanMerged(Values values, Bucket bucket, std::string_view
   for (size_t i = 0; i < state_->buffers.size(); ++i) {
     const WriteBuffer& buffer = *state_->buffers[i];
     if (bucket == Bucket::kKey) {
-      const AppendLog& log = buffer.append_log();
-      const size_t count = AppendedTo(i);
-      for (size_t r = log.LowerBound(from, count); r < count; ++r) {
-        const AppendLog::Record& record = log.at(r);
-        if (!to.empty() && record.key.view() >= to) break;
-        overlay.insert_or_assign(record.key.view(),
-                                 Finding{.kind = Finding::Kind::kPresent, .value = record.value.view()});
-      }
+      buffer.append_log().ForEach(from, AppendedTo(i), [&](std::string_view key, std::string_view value) {
+        if (!to.empty() && key >= to) return false;
+        overlay.insert_or_assign(key,
+                                 Finding{.kind = Finding::Kind::kPresent, .value = Keep(std::string(value))});
+        return true;
+      });
     }
     buffer.ordered(bucket).Overlay(from, to, sequence_, overlay);
   }

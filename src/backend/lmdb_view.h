@@ -45,6 +45,8 @@ class LmdbView final : public ReadView {
   absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
                                               std::string& buffer) override;
   size_t PlainSize(std::string_view value) const override;
+  std::optional<std::string_view> SummaryOf(std::string_view key, std::string_view value) override;
+  std::optional<uint32_t> ChecksumOf(std::string_view value) const override;
   ColdValues FindCold(std::span<const std::string_view> values) override;
   absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override;
@@ -79,8 +81,9 @@ class LmdbView final : public ReadView {
   const absl::StatusOr<MDB_txn*> txn_;
   const uint64_t sequence_;
   const size_t appended_to_last_;
-  bool reads_keys_ = false;                 ///< a key of Bucket::kKey was looked up in LMDB
-  std::optional<RecordCursor> key_cursor_;  ///< from the second such look-up on
+  const char* scanned_from_file_ = nullptr;  // the last value of ScanStored that a checksum follows
+  bool reads_keys_ = false;                  ///< a key of Bucket::kKey was looked up in LMDB
+  std::optional<RecordCursor> key_cursor_;   ///< from the second such look-up on
 };
 
 }  // namespace kvorum::backend

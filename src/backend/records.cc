@@ -285,8 +285,10 @@ absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::str
   return Located{.value = *value, .checked = in_bag};
 }
 
+uint32_t StoredChecksum(std::string_view value) { return LoadLittleEndian32(value.data() + value.size()); }
+
 absl::Status CheckRecord(const Table& table, std::string_view key, std::string_view value) {
-  if (LoadLittleEndian32(value.data() + value.size()) == Checksum(key, value)) return absl::OkStatus();
+  if (StoredChecksum(value) == Checksum(key, value)) return absl::OkStatus();
   return Tagged(StatusTag::kBadChecksum, DamagedRecord(table, key, "checksum mismatch"));
 }
 

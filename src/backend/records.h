@@ -93,6 +93,8 @@ absl::StatusOr<std::optional<Located>> LocateRecord(const Table& table, std::str
 
 /// DataLoss where the checksum behind `value` does not fit. REQUIRES: it was located, unchecked
 absl::Status CheckRecord(const Table& table, std::string_view key, std::string_view value);
+/// The checksum that CheckRecord compares with. Has the same requirement.
+uint32_t StoredChecksum(std::string_view value);
 
 /// The record that `stored` stands for: itself, or its decompressed copy in `buffer`. REQUIRES: it was
 /// checked

@@ -29,7 +29,7 @@ const AppendLog::Record& AppendLog::at(size_t i) const {
   return chunks_[chunk].load(std::memory_order_relaxed)[i - start];
 }
 
-void AppendLog::Append(std::string_view key, Bytes value, Offered offered) {
+void AppendLog::Append(std::string_view key, Bytes value, Offered offered, bool is_pack) {
   const size_t i = size_.load(std::memory_order_relaxed);
   KVORUM_CHECK(i == 0 || at(i - 1).key.view() < key, "records out of order");
   const size_t chunk = std::bit_width(i / kFirstChunk + 1) - 1;
@@ -40,8 +40,23 @@ void AppendLog::Append(std::string_view key, Bytes value, Offered offered) {
     chunks_[chunk].store(static_cast<Record*>(memory), std::memory_order_relaxed);
   }
   new (chunks_[chunk].load(std::memory_order_relaxed) + (i - start))
-      Record{InlineKey(key), std::move(value), std::move(offered)};
+      Record{InlineKey(key), is_pack, std::move(value), std::move(offered)};
   size_.store(i + 1, std::memory_order_release);
+}
+
+bool AppendLog::ForEach(std::string_view from, size_t count, RecordPack::Visit visit) const {
+  const auto visit_packed = [&](std::string_view key, std::string_view value) {
+    if (key < from) return true;
+    from = {};  // `visit` may change what `from` shows
+    return visit(key, value);
+  };
+  for (size_t i = LowerBound(from, count); i < count; ++i, from = {}) {
+    const Record& record = at(i);
+    const std::string_view value = record.value.view();
+    if (!(record.is_pack ? RecordPack::ForEach(value, visit_packed) : visit(record.key.view(), value)))
+      return false;
+  }
+  return true;
 }
 
 size_t AppendLog::LowerBound(std::string_view key, size_t count) const {
@@ -132,6 +147,22 @@ void WriteBuffer::Put(Bucket bucket, std::string_view key, Bytes value, uint64_t
   ordered_[static_cast<size_t>(bucket)].Change(key, std::move(value), sequence);
 }
 
+bool WriteBuffer::AppendPack(const RecordPack& pack) {
+  std::string_view last = std::max(last_key_, highest_deleted_);
+  const bool ascends = RecordPack::ForEach(pack.encoded(), [&](std::string_view key, std::string_view) {
+    return key.size() <= InlineKey::kMaxSize && std::exchange(last, key) < key;
+  });
+  if (!ascends || pack.encoded().empty() || appended_.size() == 0) return false;
+  // The count stands for the pages that the commit will take.
+  RecordPack::ForEach(pack.encoded(), [this](std::string_view key, std::string_view value) {
+    Count(key, value.size());
+    return true;
+  });
+  last_key_ = last;
+  appended_.Append(last, Bytes::Copy(pack.encoded()), nullptr, /*is_pack=*/true);
+  return true;
+}
+
 void WriteBuffer::Delete(Bucket bucket, std::string_view key, uint64_t sequence) {
   Count(key, 0);
   OrderedLog& ordered = ordered_[static_cast<size_t>(bucket)];
@@ -150,6 +181,7 @@ Finding WriteBuffer::Find(Bucket bucket, std::string_view key, uint64_t sequence
   if (finding.kind != Finding::Kind::kUnknown || bucket != Bucket::kKey || appended == 0) return finding;
   if (key < appended_.at(0).key.view() || key > appended_.at(appended - 1).key.view()) return finding;
   const size_t i = appended_.LowerBound(key, appended);
+  if (i < appended && appended_.at(i).is_pack) return {.kind = Finding::Kind::kMaybePacked, .value = {}};
   if (i == appended || appended_.at(i).key.view() != key) return finding;
   return {.kind = Finding::Kind::kPresent, .value = appended_.at(i).value.view()};
 }
@@ -158,11 +190,18 @@ absl::Status WriteBuffer::ForEachChange(absl::FunctionRef<absl::Status(const Buf
   const size_t appended = appended_.size();
   for (size_t i = 0; i < appended; ++i) {
     const AppendLog::Record& record = appended_.at(i);
-    KVORUM_RETURN_IF_ERROR(apply({.bucket = Bucket::kKey,
-                                  .key = record.key.view(),
-                                  .value = record.value.view(),
-                                  .appended = true,
-                                  .offered = record.offered.get()}));
+    absl::Status status;
+    const auto append = [&](std::string_view key, std::string_view value) {
+      status = apply({.bucket = Bucket::kKey,
+                      .key = key,
+                      .value = value,
+                      .appended = true,
+                      .offered = record.offered.get()});
+      return status.ok();
+    };
+    const std::string_view value = record.value.view();
+    if (!(record.is_pack ? RecordPack::ForEach(value, append) : append(record.key.view(), value)))
+      return status;
   }
   for (const InlineKey& key : deleted_) {
     KVORUM_RETURN_IF_ERROR(apply({.bucket = Bucket::kKey, .key = key.view(), .value = std::nullopt}));

@@ -24,7 +24,7 @@ namespace kvorum::backend {
 /// A short key in place: revisions have 17 or 18 bytes.
 class InlineKey {
  public:
-  static constexpr size_t kMaxSize = 23;
+  static constexpr size_t kMaxSize = 22;
 
   /// REQUIRES: key.size() <= kMaxSize
   explicit InlineKey(std::string_view key) : size_(static_cast<uint8_t>(key.size())) {
@@ -45,6 +45,7 @@ class AppendLog {
   using Offered = std::shared_ptr<const compression::CompressedValue>;
   struct Record {
     InlineKey key;
+    bool is_pack;  ///< `value` is a RecordPack that ends with `key`
     Bytes value;
     Offered offered;  ///< may be null
   };
@@ -55,7 +56,9 @@ class AppendLog {
   AppendLog& operator=(const AppendLog&) = delete;
 
   /// REQUIRES: `key` is above all keys before it and no longer than InlineKey::kMaxSize
-  void Append(std::string_view key, Bytes value, Offered offered = nullptr);
+  void Append(std::string_view key, Bytes value, Offered offered = nullptr, bool is_pack = false);
+  /// Visits the first `count` records, unpacked, from the key `from` on. As RecordPack::ForEach.
+  bool ForEach(std::string_view from, size_t count, RecordPack::Visit visit) const;
 
   size_t size() const { return size_.load(std::memory_order_acquire); }
   /// REQUIRES: i < size()
@@ -74,7 +77,7 @@ class AppendLog {
 
 /// What a buffer knows of a key.
 struct Finding {
-  enum class Kind : uint8_t { kUnknown, kDeleted, kPresent };
+  enum class Kind : uint8_t { kUnknown, kDeleted, kPresent, kMaybePacked };
   Kind kind = Kind::kUnknown;
   std::string_view value;  ///< of kPresent; lives as long as the buffer
 };
@@ -126,6 +129,8 @@ class WriteBuffer {
   void Put(Bucket bucket, std::string_view key, Bytes value, uint64_t sequence,
            AppendLog::Offered offered = nullptr);
   void Delete(Bucket bucket, std::string_view key, uint64_t sequence);
+  /// Returns false unless the records continue the AppendLog, whose first record is never a pack.
+  bool AppendPack(const RecordPack& pack);
   void SetPosition(AppliedPosition position) { position_ = position; }
   uint64_t writes() const { return writes_; }
   /// About what it holds in memory.

@@ -9,6 +9,7 @@
 #endif
 
 #include <algorithm>
+#include <array>
 #include <climits>
 #include <cstring>
 
@@ -36,6 +37,24 @@ uint32_t ShortCrc(uint32_t crc, std::string_view data) {
   return crc;
 }
 
+/// The product of two polynomials, modulo the CRC's polynomial. The highest bit is the constant term.
+constexpr uint32_t MultiplyPolynomials(uint32_t a, uint32_t b) {
+  constexpr uint32_t kPolynomial = 0x82f63b78;
+  uint32_t product = 0;
+  for (; a != 0; a <<= 1) {
+    product ^= b * (a >> 31);
+    b = (b >> 1) ^ (kPolynomial * (b & 1));
+  }
+  return product;
+}
+
+/// Element n shifts a CRC through 2^n zero bytes.
+constexpr auto kShifts = [] {
+  std::array<uint32_t, 64> shifts{uint32_t{1} << (31 - 8)};
+  for (size_t n = 1; n < shifts.size(); ++n) shifts[n] = MultiplyPolynomials(shifts[n - 1], shifts[n - 1]);
+  return shifts;
+}();
+
 }  // namespace
 
 uint32_t Crc32c(uint32_t crc, std::string_view data) {
@@ -49,6 +68,17 @@ uint32_t Crc32c(uint32_t crc, std::string_view data) {
     data.remove_prefix(n);
   }
   return ~crc;
+}
+
+// A CRC is linear: that of A followed by B is B's, xor A's shifted through as many zeros as B has bytes.
+uint32_t CombineCrc32c(uint32_t crc, uint32_t data_crc, size_t data_bytes) {
+  constexpr size_t kDirectBits = 12;  // up to here, real zeros are faster
+  static constexpr std::array<char, 1 << kDirectBits> kZeros{};
+  crc = ~Crc32c(~crc, {kZeros.data(), data_bytes % kZeros.size()});
+  for (size_t n = kDirectBits; (data_bytes >> n) != 0; ++n) {
+    if (((data_bytes >> n) & 1) != 0) crc = MultiplyPolynomials(kShifts[n], crc);
+  }
+  return crc ^ data_crc;
 }
 
 }  // namespace kvorum

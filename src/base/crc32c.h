@@ -9,4 +9,7 @@ namespace kvorum {
 /// in Go's `crc32.Update`: Crc32c(0, "123456789") is 0xe3069283.
 uint32_t Crc32c(uint32_t crc, std::string_view data);
 
+/// Crc32c(crc, data), given only Crc32c(0, data) and the size of the data.
+uint32_t CombineCrc32c(uint32_t crc, uint32_t data_crc, size_t data_bytes);
+
 }  // namespace kvorum

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include <array>
 #include "base/check.h"
 
 namespace kvorum::compression {
@@ -25,6 +26,19 @@ ZSTD_CDict* Prepare(const SharedDictionary& dictionary) {
   return ZSTD_createCDict(dictionary->content().data(), dictionary->content().size(), kLevel);
 }
 
+/// Whether the bytes are spread as evenly as in base64. Of 256 such bytes, about 510 pairs are equal. Of
+/// text, more than 1,000 are.
+bool LooksLikeBase64(std::string_view bytes) {
+  constexpr size_t kSamples = 256;
+  constexpr size_t kMostEqualPairs = 620;
+  if (bytes.size() < kSamples) return false;
+  std::array<uint16_t, 256> counts{};
+  size_t pairs = 0;
+  const size_t step = bytes.size() / kSamples;
+  for (size_t i = 0; i < kSamples; ++i) pairs += counts[static_cast<uint8_t>(bytes[i * step])]++;
+  return pairs <= kMostEqualPairs;
+}
+
 }  // namespace
 
 // Of 256 random bytes, about 162 differ. Of text and protobuf, fewer than 100 do.
@@ -41,7 +55,19 @@ bool LooksRandom(std::string_view bytes) {
 FrameCompressor::FrameCompressor(SharedDictionary dictionary)
     : dictionary_(std::move(dictionary)), prepared_(Prepare(dictionary_)) {}
 
+// Base64 shrinks enough only if it repeats itself or the dictionary, as certificates do and Helm releases do
+// not. Only an attempt shows that, so attempts become rare while they fail.
 Bytes FrameCompressor::Compress(std::string_view plain, size_t max_bytes) const {
+  constexpr uint64_t kPatientMisses = 4;
+  constexpr uint64_t kAttemptOneIn = 31;
+  if (!LooksLikeBase64(plain)) return Attempt(plain, max_bytes);
+  const uint64_t misses = misses_.fetch_add(1, std::memory_order_relaxed);
+  Bytes frame = misses < kPatientMisses || misses % kAttemptOneIn == 0 ? Attempt(plain, max_bytes) : Bytes();
+  if (!frame.is_null()) misses_.store(0, std::memory_order_relaxed);
+  return frame;
+}
+
+Bytes FrameCompressor::Attempt(std::string_view plain, size_t max_bytes) const {
   thread_local const ZstdHandle<ZSTD_CCtx> context = NewContext();
   // After a frame that did not fit, the context is in the middle of that frame.
   ZSTD_CCtx_reset(context.get(), ZSTD_reset_session_only);

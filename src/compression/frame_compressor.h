@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <string_view>
 
+#include <atomic>
 #include "base/bytes.h"
 #include "compression/dictionary.h"
 
@@ -22,12 +23,15 @@ class FrameCompressor {
 
   const SharedDictionary& dictionary() const { return dictionary_; }
   /// A Zstandard frame, which has been decompressed again and compared with `plain`, because a wrong frame
-  /// would reach every replica. Null if it takes more than `max_bytes`.
+  /// would reach every replica. Null if it takes more than `max_bytes`, or probably would.
   Bytes Compress(std::string_view plain, size_t max_bytes) const;
 
  private:
+  Bytes Attempt(std::string_view plain, size_t max_bytes) const;
+
   const SharedDictionary dictionary_;
-  const ZstdHandle<ZSTD_CDict> prepared_;  // null without a dictionary
+  const ZstdHandle<ZSTD_CDict> prepared_;    // null without a dictionary
+  mutable std::atomic<uint64_t> misses_{0};  // values in a row that look like base64 and stayed plain
 };
 
 }  // namespace kvorum::compression

@@ -23,7 +23,7 @@ const http::Headers& OkTrailers() {
 constexpr size_t kPieceBytes = (64 << 10) - 64;
 /// Less than this counts as a part of a stream's fixed cost, so that a lease renewal is never refused.
 constexpr size_t kUncountedBytes = 1 << 10;
-/// A source that holds more is paused while memory is tight.
+/// A source that holds more is paused while memory is scarce.
 constexpr size_t kLargeSourceBytes = 64 << 10;
 
 absl::Status DeadlineStatus() { return absl::DeadlineExceededError("context deadline exceeded"); }
@@ -282,8 +282,8 @@ class UnaryExchange final : public ServerCall {
     const size_t bytes = source_->held_bytes();
     if (bytes < kUncountedBytes) return void(Hold(0));
     const admission::Client* const client = info_.client();
-    const bool tight = client != nullptr && client->admission().tight();
-    if ((tight && bytes > kLargeSourceBytes && bytes > held()) || !Hold(bytes)) PauseSource();
+    const bool scarce = client != nullptr && client->admission().scarce();
+    if ((scarce && bytes > kLargeSourceBytes && bytes > held()) || !Hold(bytes)) PauseSource();
   }
 
   void PauseSource() {

@@ -138,6 +138,8 @@ void Connection::AdaptBuffer(size_t size) {
     small_reads_ = 0;
   }
   if (wanted == buffer_size_) return;
+  // An idle connection keeps its buffer, and there may be thousands.
+  if (wanted == kLargeBuffer && options_.admission != nullptr && !options_.admission->plentiful()) return;
   buffer_.reset(new char[wanted]);
   buffer_size_ = wanted;
   small_reads_ = 0;

@@ -7,6 +7,7 @@ namespace {
 
 /// Connections that are compared to find one to close. The next search looks at the next ones.
 constexpr size_t kSampleSize = 256;
+constexpr size_t kOperatorConnections = 8;
 
 }  // namespace
 
@@ -66,21 +67,29 @@ void ConnectionLimit::Slot::CloseStream() {
   if (stream_ != nullptr) stream_->Close();
 }
 
-ConnectionLimit::Admission ConnectionLimit::Admit(const std::string& address, Executor& executor) {
+ConnectionLimit::Admission ConnectionLimit::Admit(const std::string& address, Executor& executor,
+                                                  Circumstances circumstances) {
   Admission admission;
   const absl::MutexLock lock(&mutex_);
-  if (open_ >= max_connections_) {
-    admission.top_connections = by_count_.rbegin()->first;
-    admission.top_address = by_count_.rbegin()->second;
-    admission.has_room_soon = closing_ >= kMaxClosing;
-    if (admission.has_room_soon) return admission;
+  if (open_ >= max_connections_ + (circumstances.has_spare_memory ? spare_connections_ : 0)) {
     const auto own = by_address_.find(address);
     const size_t own_connections = own == by_address_.end() ? 0 : own->second.size();
+    const bool is_operator =
+        circumstances.is_local && own_connections < std::min(kOperatorConnections, max_connections_ / 8);
+    auto top = by_count_.rbegin();
+    // The first few local connections are not replaced.
+    while (top->first <= kOperatorConnections && by_address_.at(top->second).front()->is_local_ &&
+           std::next(top) != by_count_.rend())
+      ++top;
+    admission.top_connections = top->first;
+    admission.top_address = top->second;
+    admission.has_room_soon = closing_ >= kMaxClosing;
+    if (admission.has_room_soon) return admission;
     Slot& victim = Quietest(admission.top_address);
     const bool is_idle =
         executor.clock().Now() - victim.active_at_.load(std::memory_order_relaxed) >= idle_after_;
     // With a difference of one, two addresses would take a slot from each other without end.
-    if (!is_idle && admission.top_connections < own_connections + 2) return admission;
+    if (!is_idle && !is_operator && admission.top_connections < own_connections + 2) return admission;
     Unlink(victim);
     victim.is_replaced_ = true;
     ++closing_;
@@ -89,6 +98,7 @@ ConnectionLimit::Admission ConnectionLimit::Admit(const std::string& address, Ex
     });
   }
   admission.slot = std::make_shared<Slot>(shared_from_this(), address, executor);
+  admission.slot->is_local_ = circumstances.is_local;
   Link(*admission.slot);
   return admission;
 }

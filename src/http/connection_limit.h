@@ -29,8 +29,8 @@ class ConnectionLimit final : public std::enable_shared_from_this<ConnectionLimi
 
   /// A connection is idle after `idle_after` without traffic in either direction.
   /// REQUIRES: max_connections > 0
-  ConnectionLimit(size_t max_connections, std::chrono::nanoseconds idle_after)
-      : max_connections_(max_connections), idle_after_(idle_after) {}
+  ConnectionLimit(size_t max_connections, std::chrono::nanoseconds idle_after, size_t spare_connections = 0)
+      : max_connections_(max_connections), idle_after_(idle_after), spare_connections_(spare_connections) {}
 
   struct Admission {
     std::shared_ptr<Slot> slot = nullptr;  ///< null if there is no room
@@ -39,8 +39,12 @@ class ConnectionLimit final : public std::enable_shared_from_this<ConnectionLimi
     std::string top_address = {};
     size_t top_connections = 0;
   };
+  struct Circumstances {
+    bool has_spare_memory;  ///< the spare connections may be used
+    bool is_local;          ///< from this machine, as an operator's: may replace a busy connection
+  };
   /// `address` has no port. The connection is served on `executor`, which outlives the slot.
-  Admission Admit(const std::string& address, Executor& executor);
+  Admission Admit(const std::string& address, Executor& executor, Circumstances circumstances = {});
 
   size_t max_connections() const { return max_connections_; }
 
@@ -55,6 +59,7 @@ class ConnectionLimit final : public std::enable_shared_from_this<ConnectionLimi
 
   const size_t max_connections_;
   const std::chrono::nanoseconds idle_after_;
+  const size_t spare_connections_;
 
   absl::Mutex mutex_;
   std::map<std::string, Slots> by_address_ ABSL_GUARDED_BY(mutex_);
@@ -88,6 +93,7 @@ class ConnectionLimit::Slot final : public std::enable_shared_from_this<Slot> {
   std::atomic<MonotonicTime> active_at_{executor_.clock().Now()};
   // Guarded by the limit's mutex.
   Slots::iterator position_;
+  bool is_local_ = false;
   bool is_replaced_ = false;
   // On the executor only.
   ByteStream* stream_ = nullptr;

@@ -10,6 +10,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "admission/admission.h"
 #include "base/check.h"
 #include "base/cond_var.h"
 #include "fmt/format.h"
@@ -244,6 +245,14 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
     return true;
   }
 
+  /// Whether the connection that waits has the same address at both ends.
+  static bool IsLocal(const Acceptor& acceptor) {
+    sockaddr_storage own{};
+    socklen_t size = sizeof own;
+    return ::getsockname(acceptor.waiting, reinterpret_cast<sockaddr*>(&own), &size) == 0 &&
+           (own.ss_family == AF_UNIX || WithoutPort(AddressText(own)) == acceptor.waiting_address);
+  }
+
   /// Serves or closes the connection that waits. False: the connection has to wait longer.
   bool Admit(Acceptor* acceptor) {
     const MonotonicTime now = acceptor->loop.clock().Now();
@@ -256,10 +265,15 @@ class Server::Impl final : public ConnectionOwner, public std::enable_shared_fro
     SystemLoop& loop = loops_->Next();
     ConnectionLimit::Admission admission;
     if (options_.connection_limit != nullptr) {
-      admission = options_.connection_limit->Admit(acceptor->waiting_address, loop);
+      const bool has_spare_memory = options_.admission != nullptr && options_.admission->plentiful();
+      admission = options_.connection_limit->Admit(
+          acceptor->waiting_address, loop,
+          {.has_spare_memory = has_spare_memory, .is_local = IsLocal(*acceptor)});
       if (admission.top_connections > 0) WarnOfLimit(acceptor, admission, now);
+      if (admission.slot == nullptr && (may_wait || admission.has_room_soon)) return wait();
+      if (admission.top_connections > 0 && options_.admission != nullptr)
+        options_.admission->OnConnectionRefused();
       if (admission.slot == nullptr) {
-        if (may_wait || admission.has_room_soon) return wait();
         ::close(std::exchange(acceptor->waiting, -1));
         return true;
       }

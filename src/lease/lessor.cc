@@ -234,11 +234,14 @@ absl::StatusOr<std::vector<std::string>> LessorImpl::KeysOf(LeaseId id) const {
 }
 
 absl::StatusOr<std::vector<std::string>> LessorImpl::BeginRevoke(LeaseId id) {
-  {
-    absl::MutexLock lock(&mutex_);
-    if (const auto it = leases_.find(id); it != leases_.end()) it->second.revoking = true;
-  }
-  return KeysOf(id);
+  absl::MutexLock lock(&mutex_);
+  const auto it = leases_.find(id);
+  if (it == leases_.end()) return NotFoundError();
+  it->second.revoking = true;
+  const auto* const keys = it->second.keys.get();
+  if (keys == nullptr) return std::vector<std::string>();
+  const auto count = static_cast<ptrdiff_t>(std::min<size_t>(keys->size(), kRevokedKeys));
+  return std::vector<std::string>(keys->begin(), std::next(keys->begin(), count));
 }
 
 absl::Status LessorImpl::Remove(LeaseId id) {

@@ -72,8 +72,10 @@ class Lessor {
   virtual absl::StatusOr<int64_t> Grant(LeaseId id, int64_t ttl_seconds) = 0;
   /// The keys to be deleted with it, sorted. Errors: NotFound.
   virtual absl::StatusOr<std::vector<std::string>> KeysOf(LeaseId id) const = 0;
-  /// As KeysOf, when they are about to be deleted: the lease is not renewed or shown from now on.
+  /// As KeysOf, when they are about to be deleted: the lease is not renewed or shown from now on. Gives only
+  /// the first kRevokedKeys, so it is to be called again when those are detached.
   virtual absl::StatusOr<std::vector<std::string>> BeginRevoke(LeaseId id) = 0;
+  static constexpr size_t kRevokedKeys = 1024;
   /// Forgets the lease, whose keys were deleted by then. Errors: NotFound.
   virtual absl::Status Remove(LeaseId id) = 0;
   /// Unknown leases are ignored.

@@ -62,6 +62,7 @@ apply::StateOptions MemberImpl::OptionsOfState(MemberId id, ClusterId cluster_id
           .lease_checkpoint_interval = options_.lease_checkpoint_interval,
           .auth_token_ttl = options_.auth_token_ttl,
           .watch_queue_bytes = static_cast<int64_t>(options_.memory.watch_bytes()),
+          .memory = options_.memory_gauge,
           .backend = ports_.backend,
           .clock = ports_.clock,
           .v2_clock = &v2_clock_,
@@ -137,7 +138,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   KVORUM_ASSIGN_OR_RETURN(
       replication::RecentEntries recent,
       replication::LoadRecentEntries(*start.log, raft::Index(applied.index),
-                                     replication::Limits(options_.memory).followed_log_bytes));
+                                     replication::Limits(options_.memory).applied_log_bytes));
   // The size of a log that is too long for memory is unknown, so a snapshot is due at once.
   const bool is_whole = recent.log->FirstIndex() == start.log->FirstIndex();
   const uint64_t since_snapshot = is_whole ? recent.applied_bytes : options_.snapshot_bytes;
@@ -179,6 +180,7 @@ absl::Status MemberImpl::OpenLoop(StartState start) {
   KVORUM_ASSIGN_OR_RETURN(loop_, replication::RaftLoop::Create(setup, std::move(recent.log), options_,
                                                                {.executor = ports_.raft_executor,
                                                                 .log = ports_.log,
+                                                                .wal = ports_.wal,
                                                                 .snapshots = ports_.snapshots,
                                                                 .transport = ports_.transport,
                                                                 .state_machine = apply_loop_.get(),

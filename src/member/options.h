@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "auth/simple_tokens.h"
+#include "base/memory_gauge.h"
 #include "base/version.h"
 #include "cluster/cluster.h"
 #include "compression/sampler.h"
@@ -19,10 +20,8 @@ namespace kvorum::member {
 struct MemberOptions : replication::Options {
   std::string name = "default";
   std::vector<std::string> advertise_client_urls;
-  /// A snapshot is due after this many entries, or this many bytes of them. wal::MaxLogBytes relies on the
-  /// latter.
+  /// A snapshot is due after this many entries, or `snapshot_bytes` of them.
   uint64_t snapshot_count = 10'000;
-  uint64_t snapshot_bytes = wal::kSegmentSizeBytes;
   uint64_t max_request_bytes = 1'572'864;
   /// Revocations of leases go on until the applier is twice as far behind as where others are refused.
   bool priority_requests = false;
@@ -30,6 +29,7 @@ struct MemberOptions : replication::Options {
   uint64_t max_pending_bytes = uint64_t{512} << 20;
   int64_t quota_bytes = int64_t{2} << 30;  ///< negative: none
   reads::Limits read_limits;
+  const MemoryGauge* memory_gauge = nullptr;  ///< borrowed; null: memory is never short
   size_t compaction_batch_limit = 1'000;
   /// Between the steps; 0: as long as leaves others most of the applier's time.
   std::chrono::nanoseconds compaction_sleep_interval{0};

@@ -162,6 +162,7 @@ struct Ports {
   Executor* background_executor = nullptr;   ///< long reads: watch catch-up, hashes
   Executor* maintenance_executor = nullptr;  ///< polls the other members; never waits for a disk
   wal::LogStorage* log = nullptr;
+  replication::WalFiles wal{};
   SnapshotStorage* snapshots = nullptr;
   backend::Backend* backend = nullptr;
   PeerTransport* transport = nullptr;  ///< null: a member without peers

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <functional>
 #include "mvcc/record_format.h"
 
 namespace kvorum::mvcc {
@@ -55,12 +56,15 @@ bool Compactor::Step(size_t max_records) {
 void Compactor::IndexStep(size_t max_keys) {
   const MonotonicTime start = Now();
   Run run;
+  RangeRescue rescue(held_, revision_);
   bool more = true;
   for (size_t holds = 0; more && holds * kKeysPerHold < max_keys && run.items.size() < kItemsPerStep;
        ++holds) {
     absl::MutexLock lock(index_mutex_);
-    more = index_->CompactSome(revision_, std::min(kKeysPerHold, max_keys), &cursor_, &run.items);
+    more = index_->CompactSome(revision_, std::min(kKeysPerHold, max_keys), &cursor_, &run.items,
+                               std::bind_front(&RangeRescue::OnDropped, &rescue));
   }
+  rescue.CopyRecords(*backend_, *index_mutex_);
   const auto older = [](const Item& a, const Item& b) { return a.revision() < b.revision(); };
   std::sort(run.items.begin(), run.items.end(), older);
   if (!run.items.empty()) runs_.push_back(std::move(run));

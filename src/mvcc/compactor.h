@@ -8,6 +8,7 @@
 #include "backend/backend.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "mvcc/held_range.h"
 #include "mvcc/key_index.h"
 #include "mvcc/store_metrics.h"
 
@@ -18,10 +19,11 @@ namespace kvorum::mvcc {
 /// from which the index is rebuilt as it was, and the compaction done again. Writer only.
 class Compactor {
  public:
-  Compactor(KeyIndex* index, absl::Mutex* index_mutex, backend::Backend* backend, const Clock* clock,
-            Logger* logger, StoreMetrics* metrics)
+  Compactor(KeyIndex* index, absl::Mutex* index_mutex, HeldRanges* held, backend::Backend* backend,
+            const Clock* clock, Logger* logger, StoreMetrics* metrics)
       : index_(index),
         index_mutex_(index_mutex),
+        held_(held),
         backend_(backend),
         clock_(clock),
         logger_(logger),
@@ -56,6 +58,7 @@ class Compactor {
 
   KeyIndex* const index_ ABSL_PT_GUARDED_BY(index_mutex_);
   absl::Mutex* const index_mutex_;
+  HeldRanges* const held_;
   backend::Backend* const backend_;
   const Clock* const clock_;
   Logger* const logger_;

@@ -18,6 +18,10 @@ constexpr size_t kBytesPerStep = 4 << 20;
 /// Extends `*crc` by the key and the plain record.
 absl::Status HashRecord(backend::ReadView& view, std::string_view key, std::string_view stored,
                         uint32_t* crc) {
+  if (const auto checksum = view.ChecksumOf(stored); checksum && !backend::CompressedRecord::Is(stored)) {
+    *crc = CombineCrc32c(*crc, *checksum, key.size() + stored.size());
+    return absl::OkStatus();
+  }
   *crc = Crc32c(*crc, key);
   const auto compressed = backend::CompressedRecord::Parse(stored);
   if (const std::optional<uint32_t> extended = compressed ? compressed->ExtendCrc(*crc) : std::nullopt) {

@@ -38,6 +38,14 @@ std::optional<Revision> KeyHistory::Find(int64_t at) const {
   return items_[position].revision();
 }
 
+KeyHistory::Life KeyHistory::LifeAt(int64_t at) const {
+  const auto position = static_cast<size_t>(Position(at));
+  size_t begin = std::min(position, last_begin_);
+  while (begin > 0 && items_[begin - 1].tombstone == 0) --begin;
+  const auto puts = static_cast<int64_t>(position - begin + 1);
+  return begin == 0 ? Life{created_, dropped_ + puts} : Life{items_[begin].main, puts};
+}
+
 std::vector<KeyHistory::Item> KeyHistory::Changes(int64_t before, size_t most) const {
   std::vector<Item> changes;
   for (ptrdiff_t at = Position(before - 1); at >= 0 && changes.size() < most; --at)

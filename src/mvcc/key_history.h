@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "mvcc/types.h"
 
 namespace kvorum::mvcc {
@@ -37,6 +38,8 @@ class KeyHistory {
 
   /// The put that a reader at `at` sees; nothing where the key did not exist then.
   std::optional<Revision> Find(int64_t at) const;
+  /// The generation as of that put. REQUIRES: Find(at)
+  Life LifeAt(int64_t at) const;
 
   /// The newest change with main <= at, or null.
   const Item* NewestAt(int64_t at) const {
@@ -71,7 +74,7 @@ class KeyHistory {
   /// the last item but one.
   size_t last_begin_ = 0;
   /// Invariant: not empty, strictly ascending.
-  std::vector<Item> items_;
+  absl::InlinedVector<Item, 2> items_;
 };
 
 }  // namespace kvorum::mvcc

@@ -274,6 +274,11 @@ int64_t KeyIndex::CountChangedNode(const Node* node, const Bounds& bounds, int64
   return count;
 }
 
+KeyHistory::Life KeyIndex::LifeAt(std::string_view key, int64_t at) const {
+  const Slot& slot = *FindSlot(key);
+  return slot.has_history() ? slot.history->LifeAt(at) : KeyHistory::Life{slot.created, slot.version};
+}
+
 void KeyIndex::ForEach(const KeyRange& range, int64_t at, Visitor visit) const {
   if (range.single()) {
     Path path;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <span>
 #include "absl/functional/function_ref.h"
 #include "absl/types/span.h"
 #include "mvcc/key_history.h"
@@ -59,6 +60,8 @@ class KeyIndex {
 
   /// What a reader at `at` sees of the key.
   std::optional<Revision> Find(std::string_view key, int64_t at) const;
+  /// REQUIRES: Find(key, at)
+  KeyHistory::Life LifeAt(std::string_view key, int64_t at) const;
 
   /// What is known of the key's past: KeyHistory::Changes.
   std::vector<KeyHistory::Item> Changes(std::string_view key, int64_t before, size_t most) const;
@@ -70,10 +73,15 @@ class KeyIndex {
   /// How many keys those two look at because something near them changed after `at`, deleted ones included.
   int64_t CountChangedAround(const KeyRange& range, int64_t at) const;
 
+  /// Gets the revisions that a key has lost, and the rest of its history, which may be null.
+  using OnDropped = absl::FunctionRef<void(std::string_view key, std::span<const KeyHistory::Item> dropped,
+                                           const KeyHistory* rest)>;
   /// Drops what no reader at `at` or later sees (KeyHistory::Compact) from the keys behind `*cursor`, looking
   /// at about `max_keys` keys that have a history, and moves the cursor (start with ""). False where it came
   /// to the end.
-  bool CompactSome(int64_t at, size_t max_keys, std::string* cursor, std::vector<KeyHistory::Item>* dropped);
+  bool CompactSome(
+      int64_t at, size_t max_keys, std::string* cursor, std::vector<KeyHistory::Item>* dropped,
+      OnDropped on_dropped = [](auto...) {});
 
   /// For every key from `*cursor` on, about `max_keys` of them, the newest revision <= at, tombstones
   /// included. False where it came to the end.
@@ -105,7 +113,7 @@ class KeyIndex {
   void SplitLeaf(Path* path, Leaf* leaf, int position);
   void InsertChild(Path* path, int level, IndexedKey* separator, Node* right);
   PutResult PutOrRestore(std::string_view key, Revision revision, KeyHistory::Life life);
-  void CompactLeaf(Leaf* leaf, int64_t at, std::vector<KeyHistory::Item>* dropped);
+  void CompactLeaf(Leaf* leaf, int64_t at, std::vector<KeyHistory::Item>* dropped, OnDropped on_dropped);
   void RemoveEmptyLeaf(const Path& path);
   void JoinLeaf(const Path& path);
   static void JoinInner(const Path& path, int level);

@@ -4,7 +4,7 @@
 namespace kvorum::mvcc {
 
 bool KeyIndex::CompactSome(int64_t at, size_t max_keys, std::string* cursor,
-                           std::vector<KeyHistory::Item>* dropped) {
+                           std::vector<KeyHistory::Item>* dropped, OnDropped on_dropped) {
   // What a leaf without histories and what a dropped revision cost, as fractions of a key.
   constexpr size_t kLeavesPerKey = 8;
   constexpr size_t kDroppedPerKey = 8;
@@ -19,7 +19,7 @@ bool KeyIndex::CompactSome(int64_t at, size_t max_keys, std::string* cursor,
     if (!last) cursor->assign(upper->view());
     if (leaf->histories > 0) {
       seen += leaf->histories;
-      CompactLeaf(leaf, at, dropped);
+      CompactLeaf(leaf, at, dropped, on_dropped);
       if (leaf->count == 0) {
         RemoveEmptyLeaf(path);
       } else if (leaf->count < kNodeSparse) {
@@ -31,12 +31,18 @@ bool KeyIndex::CompactSome(int64_t at, size_t max_keys, std::string* cursor,
   return true;
 }
 
-void KeyIndex::CompactLeaf(Leaf* leaf, int64_t at, std::vector<KeyHistory::Item>* dropped) {
+void KeyIndex::CompactLeaf(Leaf* leaf, int64_t at, std::vector<KeyHistory::Item>* dropped,
+                           OnDropped on_dropped) {
   int kept = 0;
   for (int i = 0; i < leaf->count; ++i) {
     Slot& slot = leaf->slots[i];
     if (slot.has_history()) {
-      if (!slot.history->Compact(at, dropped)) {
+      const size_t before = dropped->size();
+      const bool remains = slot.history->Compact(at, dropped);
+      if (dropped->size() > before)
+        on_dropped(leaf->keys[i]->view(), std::span(*dropped).subspan(before),
+                   remains ? slot.history : nullptr);
+      if (!remains) {
         delete slot.history;
         DeleteIndexedKey(leaf->keys[i]);
         --key_count_;

@@ -9,12 +9,16 @@
 namespace kvorum::mvcc {
 
 absl::Status CheckWithoutValue(RangeResult& result, size_t i) {
-  const std::optional<backend::CompressedRecord> compressed =
-      backend::CompressedRecord::Parse(result.records[i]);
-  if (!compressed || result.unchecked[i] == Revision{}) return result.Check(i);
-  KVORUM_RETURN_IF_ERROR(
-      result.pin->Check(backend::Bucket::kKey, RevisionKey(result.unchecked[i]).view(), result.records[i]));
-  result.records[i] = compressed->summary;
+  if (result.unchecked[i] == Revision{}) return absl::OkStatus();
+  const RevisionKey key(result.unchecked[i]);
+  std::optional<std::string_view> summary = result.pin->SummaryOf(key.view(), result.records[i]);
+  if (!summary) {
+    const auto compressed = backend::CompressedRecord::Parse(result.records[i]);
+    if (!compressed) return result.Check(i);
+    KVORUM_RETURN_IF_ERROR(result.pin->Check(backend::Bucket::kKey, key.view(), result.records[i]));
+    summary = compressed->summary;
+  }
+  result.records[i] = *summary;
   result.unchecked[i] = {};
   return absl::OkStatus();
 }

@@ -7,7 +7,8 @@
 
 namespace kvorum::mvcc {
 
-/// As RangeResult::Check, but a record may then lack its value: one that is compressed stays so.
+/// As RangeResult::Check, but a record may then lack its value: a large one is not read, and a compressed one
+/// is not decompressed.
 absl::Status CheckWithoutValue(RangeResult& result, size_t i);
 
 }  // namespace kvorum::mvcc

@@ -1,3 +1,4 @@
+#include "backend/compressed_record.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "mvcc/record_format.h"
@@ -33,15 +34,28 @@ class FrozenContent {
    public:
     explicit View(std::shared_ptr<FrozenContent> content) : content_(std::move(content)) {}
     absl::StatusOr<std::optional<std::string_view>> Get(Bucket bucket, std::string_view key) override {
-      absl::MutexLock lock(&content_->mutex_);
       // A decompressed record stays with this view, not with the shared one.
-      KVORUM_ASSIGN_OR_RETURN(const auto located, content_->view_->Locate(bucket, key));
+      KVORUM_ASSIGN_OR_RETURN(const auto located, Locate(bucket, key));
       if (!located) return std::nullopt;
       if (located->checked) return located->value;
-      KVORUM_RETURN_IF_ERROR(content_->view_->Check(bucket, key, located->value));
-      std::string buffer;
-      KVORUM_RETURN_IF_ERROR(content_->view_->Decompress(bucket, key, located->value, buffer).status());
-      return buffer.empty() ? located->value : Keep(std::move(buffer));
+      return Open(bucket, key, located->value);
+    }
+    absl::StatusOr<std::optional<backend::Located>> Locate(Bucket bucket, std::string_view key) override {
+      absl::MutexLock lock(&content_->mutex_);
+      return content_->view_->Locate(bucket, key);
+    }
+    absl::Status Check(Bucket bucket, std::string_view key, std::string_view value) override {
+      absl::MutexLock lock(&content_->mutex_);
+      return content_->view_->Check(bucket, key, value);
+    }
+    absl::StatusOr<std::string_view> Decompress(Bucket bucket, std::string_view key, std::string_view value,
+                                                std::string& buffer) override {
+      if (!backend::CompressedRecord::Is(value)) return value;  // a visitor of Scan calls this under the lock
+      absl::MutexLock lock(&content_->mutex_);
+      return content_->view_->Decompress(bucket, key, value, buffer);
+    }
+    size_t PlainSize(std::string_view value) const override {
+      return backend::CompressedRecord::PlainSize(value);
     }
     absl::Status Scan(Bucket bucket, std::string_view from, std::string_view to,
                       absl::FunctionRef<bool(std::string_view, std::string_view)> visit) override {
@@ -132,6 +146,8 @@ void StoreImpl::Take(Content* content) {
   int64_t compacted = std::max(content->finished_compaction, content->scheduled_compaction);
   if (IsPlanted(PlantedBug::kCompactionForgotten)) compacted = content->finished_compaction;
   index_.Swap(content->index);
+  for (const std::shared_ptr<HeldRange>& held : held_.Before(std::max(compacted, compact_revision())))
+    held->Lose();
   leases_.swap(content->leases);
   current_.store(std::max(content->current, compacted), std::memory_order_release);
   compacted_.store(compacted, std::memory_order_release);

@@ -17,6 +17,8 @@ constexpr size_t kWalkedPerHold = 4096;
 constexpr size_t kVisitedBytesPerHold = 256 << 10;
 /// One reading of history ends with the revision that exceeds this.
 constexpr size_t kHistoryBytesPerRead = 1 << 20;
+/// A revision is read in parts of this size.
+constexpr size_t kRevisionBytesPerRead = 4 << 20;
 
 absl::Status ReportMissing(backend::Backend& backend, int64_t revision) {
   absl::Status damage =
@@ -38,15 +40,21 @@ StoreImpl::StoreImpl(const StoreOptions& options)
       lease_binder_(options.leases),
       logger_(options.logger),
       clock_(options.clock),
+      memory_(options.memory),
       metrics_(options.metrics),
-      compactor_(&index_, &mutex_, backend_, clock_, logger_, &metrics_),
+      compactor_(&index_, &mutex_, &held_, backend_, clock_, logger_, &metrics_),
       hub_(this, logger_, &metrics_, options.watch_queue_bytes) {
   KVORUM_CHECK(backend_ != nullptr);
 }
 
 absl::StatusOr<RangeResult> StoreImpl::Range(const RangeOptions& options) {
-  metrics_.ranges.Add();
+  if (!options.is_uncounted) metrics_.ranges.Add();
   return Read(options, std::nullopt);
+}
+
+std::shared_ptr<const HeldRange> StoreImpl::Hold(const KeyRange& range, int64_t revision) {
+  absl::ReaderMutexLock lock(&mutex_);
+  return revision < compact_revision() ? nullptr : held_.Add(range, revision);
 }
 
 absl::StatusOr<KeyChanges> StoreImpl::Changes(std::string_view key, int64_t before, size_t most) {
@@ -152,9 +160,7 @@ absl::StatusOr<RangeResult> StoreImpl::Read(const RangeOptions& options, std::op
     uint64_t generation = 0;
     result.pin = NewView(&generation);
     if (generation != found->generation) continue;
-    const absl::StatusOr<bool> complete = options.check_later
-                                              ? FetchUnchecked(std::move(found->revisions), &result)
-                                              : Fetch(found->revisions, &result);
+    const absl::StatusOr<bool> complete = Fetch(options, std::move(found->revisions), &result);
     if (!complete.ok()) return complete.status();
     if (*complete) return result;
     if (compact_revision() <= found->at) return ReportMissing(*backend_, found->at);
@@ -162,57 +168,94 @@ absl::StatusOr<RangeResult> StoreImpl::Read(const RangeOptions& options, std::op
   }
 }
 
-absl::StatusOr<StoreImpl::Found> StoreImpl::Search(const RangeOptions& options,
-                                                   std::optional<int64_t> newest) {
-  Found found;
-  size_t want = 0;
-  {
-    absl::ReaderMutexLock lock(&mutex_);
-    found.generation = generation_.load(std::memory_order_acquire);
-    found.current = newest.value_or(current_revision());
-    found.at = options.revision <= 0 ? found.current : options.revision;
-    KVORUM_RETURN_IF_ERROR(CheckReadable(found.at, found.current));
-    if (options.range.single()) {
-      const std::optional<Revision> revision = index_.Find(options.range.key, found.at);
-      found.count = revision.has_value() ? 1 : 0;
-      if (revision.has_value() && !options.count_only) found.revisions.push_back(*revision);
-      return found;
-    }
-    const bool is_old_page = options.limit > 0 && found.at < found.current;
-    found.count = is_old_page ? counts_.Count(index_, found.generation, options.range, found.at)
-                              : index_.Count(options.range, found.at);
-    if (options.count_only) return found;
-    want = static_cast<size_t>(options.limit > 0 ? std::min(options.limit, found.count) : found.count);
-  }
-  KVORUM_RETURN_IF_ERROR(CollectAll(options.range, want, &found));
-  return found;
-}
-
-absl::Status StoreImpl::CollectAll(const KeyRange& range, size_t want, Found* found) {
-  found->revisions.reserve(want);
+template <typename Visit>
+absl::Status StoreImpl::Walk(const KeyRange& range, size_t keys, Found* found, Visit visit) {
   std::string cursor(range.key);
-  while (found->revisions.size() < want) {
-    const size_t stop = std::min(want, found->revisions.size() + kWalkedPerHold);
+  for (size_t seen = 0; seen < keys;) {
+    const size_t stop = std::min(keys, seen + kWalkedPerHold);
     absl::ReaderMutexLock lock(&mutex_);
     if (generation_.load(std::memory_order_acquire) != found->generation) {
       return absl::AbortedError("replaced meanwhile");
     }
     KVORUM_RETURN_IF_ERROR(CheckReadable(found->at, found->current));
+    const KeyIndex& index = index_;
     const IndexedKey* last = nullptr;
-    index_.ForEach({cursor, range.end}, found->at, [&](const IndexedKey& key, Revision revision) {
-      found->revisions.push_back(revision);
+    index.ForEach({cursor, range.end}, found->at, [&](const IndexedKey& key, Revision revision) {
+      visit(index, key, revision);
       last = &key;
-      return found->revisions.size() < stop;
+      return ++seen < stop;
     });
-    KVORUM_CHECK(found->revisions.size() == stop, "{} keys of {}", found->revisions.size(), stop);
+    KVORUM_CHECK(seen == stop, "{} keys of {}", seen, stop);
     cursor.assign(last->view());
     cursor.push_back('\0');
   }
-  if (want > 0) found->next_key = std::move(cursor);
+  if (keys > 0) found->next_key = std::move(cursor);
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> StoreImpl::Fetch(const std::vector<Revision>& revisions, RangeResult* result) {
+absl::StatusOr<StoreImpl::Found> StoreImpl::Search(const RangeOptions& options,
+                                                   std::optional<int64_t> newest) {
+  Found found;
+  const auto limit = static_cast<size_t>(std::max<int64_t>(options.limit, 0));
+  const bool is_plain = options.selection.is_plain();
+  {
+    absl::ReaderMutexLock lock(&mutex_);
+    found.generation = generation_.load(std::memory_order_acquire);
+    found.current = newest.value_or(current_revision());
+    found.at = options.revision <= 0 ? found.current : options.revision;
+    const bool is_held = options.held != nullptr && !options.held->is_lost;
+    if (!is_held || found.at > found.current) KVORUM_RETURN_IF_ERROR(CheckReadable(found.at, found.current));
+    if (!options.listed.empty()) {
+      found.revisions.assign(options.listed.begin(), options.listed.end());
+      return found;
+    }
+    if (is_held) {
+      found.next_key = options.held->Find(index_, options.range, limit, &found.revisions);
+      return found;
+    }
+    if (options.range.single() && is_plain) {
+      const std::optional<Revision> revision = index_.Find(options.range.key, found.at);
+      found.count = revision.has_value() ? 1 : 0;
+      if (revision.has_value() && !options.count_only) found.revisions.push_back(*revision);
+      return found;
+    }
+    const bool is_old_page = limit > 0 && found.at < found.current && is_plain;
+    found.count = is_old_page ? counts_.Count(index_, found.generation, options.range, found.at)
+                              : index_.Count(options.range, found.at);
+    if (options.count_only) return found;
+  }
+  const auto count = static_cast<size_t>(found.count);
+  if (is_plain) {
+    const size_t keys = limit > 0 ? std::min(limit, count) : count;
+    found.revisions.reserve(keys);
+    const auto collect = [&](const KeyIndex&, const IndexedKey&, Revision at) {
+      found.revisions.push_back(at);
+    };
+    KVORUM_RETURN_IF_ERROR(Walk(options.range, keys, &found, collect));
+    return found;
+  }
+  Selector selector(options.selection, count, limit);
+  const auto select = [&](const KeyIndex& index, const IndexedKey& key, Revision at) {
+    selector.Add(index, key.view(), at);
+  };
+  KVORUM_RETURN_IF_ERROR(Walk(options.range, count, &found, select));
+  found.revisions = selector.Take();
+  return found;
+}
+
+absl::StatusOr<bool> StoreImpl::Fetch(const RangeOptions& options, std::vector<Revision> revisions,
+                                      RangeResult* result) {
+  if (options.selection.order == Selection::Order::kValue) {
+    const auto limit = static_cast<size_t>(std::max<int64_t>(options.limit, 0));
+    KVORUM_ASSIGN_OR_RETURN(const bool is_complete,
+                            SortByValue(*result->pin, options.selection.is_descending, limit, &revisions));
+    if (!is_complete) return false;
+  }
+  if (options.only_revisions) {
+    result->unchecked = std::move(revisions);
+    return true;
+  }
+  if (options.check_later) return FetchUnchecked(options.held, std::move(revisions), result);
   result->records.reserve(revisions.size());
   for (const Revision& revision : revisions) {
     KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string_view> record,
@@ -223,7 +266,15 @@ absl::StatusOr<bool> StoreImpl::Fetch(const std::vector<Revision>& revisions, Ra
   return true;
 }
 
-absl::StatusOr<bool> StoreImpl::FetchUnchecked(std::vector<Revision> revisions, RangeResult* result) {
+Bytes StoreImpl::RescuedRecord(const HeldRange* held, Revision revision) const {
+  if (held == nullptr) return {};
+  absl::ReaderMutexLock lock(&mutex_);
+  const auto found = held->records.find(revision);
+  return found == held->records.end() ? Bytes() : found->second;
+}
+
+absl::StatusOr<bool> StoreImpl::FetchUnchecked(const HeldRange* held, std::vector<Revision> revisions,
+                                               RangeResult* result) {
   // In the order in which the database has them, so that it goes from one to the next.
   std::vector<uint32_t> order;
   if (!std::is_sorted(revisions.begin(), revisions.end())) {
@@ -235,9 +286,13 @@ absl::StatusOr<bool> StoreImpl::FetchUnchecked(std::vector<Revision> revisions, 
   result->records.resize(revisions.size());
   for (size_t i = 0; i < revisions.size(); ++i) {
     const size_t at = order.empty() ? i : order[i];
-    KVORUM_ASSIGN_OR_RETURN(const std::optional<backend::Located> record,
+    KVORUM_ASSIGN_OR_RETURN(std::optional<backend::Located> record,
                             result->pin->Locate(backend::Bucket::kKey, RevisionKey(revisions[at]).view()));
-    if (!record.has_value()) return false;
+    if (!record.has_value()) {
+      const Bytes rescued = RescuedRecord(held, revisions[at]);
+      if (rescued.is_null()) return false;
+      record = backend::Located{.value = result->pin->Keep(std::string(rescued.view()))};
+    }
     result->records[at] = record->value;
     if (record->checked) revisions[at] = {};
   }
@@ -307,10 +362,10 @@ void StoreImpl::BindLease(const IndexedKey* key, LeaseId lease) {
   leases_.emplace(key, lease);
 }
 
-absl::StatusOr<int64_t> StoreImpl::ReadChanges(backend::ReadView& view, int64_t from, int64_t to,
-                                               size_t max_records, std::vector<HistoryChange>* changes) {
+absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revision from, int64_t to,
+                                                size_t max_records, std::vector<HistoryChange>* changes) {
   absl::Status bad;
-  int64_t complete = to;
+  Revision next{to + 1, 0};
   size_t bytes = 0;
   const auto visit = [&](std::string_view key, std::string_view scanned) {
     const std::string_view value =
@@ -323,7 +378,11 @@ absl::StatusOr<int64_t> StoreImpl::ReadChanges(backend::ReadView& view, int64_t 
     }
     const bool enough = changes->size() >= max_records || bytes >= kHistoryBytesPerRead;
     if (enough && changes->back().revision.main != parsed->revision.main) {
-      complete = changes->back().revision.main;
+      next = {changes->back().revision.main + 1, 0};
+      return false;
+    }
+    if (enough && bytes + changes->size() * 2 * sizeof(HistoryChange) >= kRevisionBytesPerRead) {
+      next = parsed->revision;
       return false;
     }
     bytes += value.size();
@@ -334,17 +393,20 @@ absl::StatusOr<int64_t> StoreImpl::ReadChanges(backend::ReadView& view, int64_t 
                         .record = value});
     return true;
   };
-  KVORUM_RETURN_IF_ERROR(view.Scan(backend::Bucket::kKey, RevisionKey({from, 0}).view(),
-                                   RevisionKey({to + 1, 0}).view(), visit));
+  KVORUM_RETURN_IF_ERROR(
+      view.Scan(backend::Bucket::kKey, RevisionKey(from).view(), RevisionKey({to + 1, 0}).view(), visit));
   KVORUM_RETURN_IF_ERROR(bad);
-  return complete;
+  return next;
 }
 
-size_t StoreImpl::MaxRevisionBytes() const {
+bool StoreImpl::MayHoldRevision(size_t bytes) const {
+  if (bytes <= kUsualRevisionBytes) return true;
+  if (memory_ != nullptr && memory_->IsShort()) return false;
   // Plain records are bounded by the database that holds them.
   constexpr int64_t kLeastBytes = 256 << 20;
   const bool is_compressed = backend_->compresses() || backend_->has_compressed_records();
-  return is_compressed ? std::max(kLeastBytes, backend_->sizes().total_bytes) : SIZE_MAX;
+  return !is_compressed ||
+         static_cast<int64_t>(bytes) <= std::max(kLeastBytes, backend_->sizes().total_bytes);
 }
 
 absl::StatusOr<std::optional<std::string_view>> StoreImpl::RecordAt(backend::ReadView& view,

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include <span>
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -14,7 +15,9 @@
 #include "backend/backend.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/memory_gauge.h"
 #include "base/metrics.h"
+#include "mvcc/selection.h"
 #include "mvcc/types.h"
 #include "mvcc/watch.h"
 
@@ -28,7 +31,10 @@ struct StoreOptions {
   const Clock* clock = nullptr;          ///< borrowed; for durations in metrics and logs alone
   /// When the queues of all watch streams hold more, each stream gets only one revision at a time.
   int64_t watch_queue_bytes = 64 << 20;
+  const MemoryGauge* memory = nullptr;  ///< borrowed; null: memory is never short
 };
+
+struct HeldRange;
 
 struct RangeOptions {
   KeyRange range;
@@ -40,6 +46,15 @@ struct RangeOptions {
   bool skip_count = false;
   /// Records of the database may come unchecked: see RangeResult::Check.
   bool check_later = false;
+  bool is_uncounted = false;  ///< no read of its own, so the metrics leave it out
+  Selection selection{};      ///< applied before the limit
+  /// Gives no records, but their revisions in RangeResult::unchecked, for `listed`.
+  bool only_revisions = false;
+  /// Reads these records instead of searching the range. REQUIRES: they were found at `revision`
+  std::span<const Revision> listed{};
+  /// Lets the read succeed after a compaction. Gives no count. REQUIRES: check_later; the same revision;
+  /// `listed`, or a limit and a plain selection of the held range from some key on
+  const HeldRange* held = nullptr;
 };
 
 /// What a range found. A record is an encoded mvccpb.KeyValue, ready to be copied into a reply; the views
@@ -99,6 +114,10 @@ class Store {
 
   /// Thread-safe. Errors: CompactedError, FutureRevisionError, DataLoss.
   virtual absl::StatusOr<RangeResult> Range(const RangeOptions& options) = 0;
+
+  /// Keeps `range` readable at `revision` while the result lives, unless memory gets short. Null if the
+  /// revision is compacted already. Thread-safe; the result is shared with the writer.
+  virtual std::shared_ptr<const HeldRange> Hold(const KeyRange& range, int64_t revision) = 0;
 
   /// The last `most` changes of a key before revision `before`. They end early once there are two or more
   /// that exceed kChangesBytes. Thread-safe. Errors: DataLoss.

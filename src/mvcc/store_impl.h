@@ -43,6 +43,7 @@ class StoreImpl final : public Store, public WatchHistory {
   std::optional<std::string> VisitKeys(
       const KeyRange& range, size_t most,
       absl::FunctionRef<void(std::string_view key, Revision revision)> visit) override;
+  std::shared_ptr<const HeldRange> Hold(const KeyRange& range, int64_t revision) override;
   int64_t CountKeys(const KeyRange& range) override;
   int64_t CountKeysToWalk(const KeyRange& range, int64_t revision) override;
   absl::Status VisitChanges(int64_t from, int64_t to,
@@ -67,9 +68,9 @@ class StoreImpl final : public Store, public WatchHistory {
     uint64_t generation = 0;
     return NewView(&generation);
   }
-  size_t MaxRevisionBytes() const override;
-  absl::StatusOr<int64_t> ReadChanges(backend::ReadView& view, int64_t from, int64_t to, size_t max_records,
-                                      std::vector<HistoryChange>* changes) override;
+  bool MayHoldRevision(size_t bytes) const override;
+  absl::StatusOr<Revision> ReadChanges(backend::ReadView& view, Revision from, int64_t to, size_t max_records,
+                                       std::vector<HistoryChange>* changes) override;
   absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view, std::string_view key,
                                                            int64_t revision) override;
 
@@ -89,11 +90,17 @@ class StoreImpl final : public Store, public WatchHistory {
   /// `newest`: the revision that the reader may see at most; nothing: the published one.
   absl::StatusOr<RangeResult> Read(const RangeOptions& options, std::optional<int64_t> newest);
   absl::StatusOr<Found> Search(const RangeOptions& options, std::optional<int64_t> newest);
-  absl::Status CollectAll(const KeyRange& range, size_t want, Found* found);
+  /// Visits the first `keys` of the range under the lock, which the writer can get in between.
+  template <typename Visit>
+  absl::Status Walk(const KeyRange& range, size_t keys, Found* found, Visit visit);
   absl::Status CheckReadable(int64_t at, int64_t newest) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   /// False where a record is missing.
-  static absl::StatusOr<bool> Fetch(const std::vector<Revision>& revisions, RangeResult* result);
-  static absl::StatusOr<bool> FetchUnchecked(std::vector<Revision> revisions, RangeResult* result);
+  absl::StatusOr<bool> Fetch(const RangeOptions& options, std::vector<Revision> revisions,
+                             RangeResult* result);
+  absl::StatusOr<bool> FetchUnchecked(const HeldRange* held, std::vector<Revision> revisions,
+                                      RangeResult* result);
+  /// Null if no compaction has moved the record there.
+  Bytes RescuedRecord(const HeldRange* held, Revision revision) const;
 
   /// A view of the content that belongs to the index, and when that was.
   std::unique_ptr<backend::ReadView> NewView(uint64_t* generation);
@@ -156,7 +163,9 @@ class StoreImpl final : public Store, public WatchHistory {
   LeaseBinder* const lease_binder_;
   Logger* const logger_;
   const Clock* const clock_;
+  const MemoryGauge* const memory_;
   StoreMetrics metrics_;
+  HeldRanges held_{memory_};
 
   mutable absl::Mutex mutex_;
   KeyIndex index_ ABSL_GUARDED_BY(mutex_);

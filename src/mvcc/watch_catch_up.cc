@@ -89,6 +89,13 @@ struct WatchHubImpl::Turn {
     for (size_t i = 0; i < serving; ++i) events += entries[i].events.size();
   }
 
+  /// A damaged record does not tell its key. Watchers that start after `reached` may be behind it.
+  void Fail(int64_t reached, const absl::Status& status) {
+    for (Entry& entry : entries) {
+      if (entry.next <= reached && entry.last() > complete) entry.failure.Update(status);
+    }
+  }
+
   std::vector<Entry> entries;
   size_t serving = 0;              ///< so many of the first entries were not shed
   size_t events = 0;               ///< of those
@@ -174,12 +181,18 @@ void WatchHubImpl::BeginTurn(Turn* turn) {
 }
 
 size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
-  const std::unique_ptr<backend::ReadView> view = history_->NewView();
-  const int64_t from = turn->complete + 1;
-  std::vector<HistoryChange> changes;
-  const absl::StatusOr<int64_t> complete =
-      history_->ReadChanges(*view, from, turn->to, max_records, &changes);
-  if (complete.ok()) {
+  size_t records = 0;
+  Revision from{turn->complete + 1, 0};
+  do {
+    const std::unique_ptr<backend::ReadView> view = history_->NewView();
+    std::vector<HistoryChange> changes;
+    const int64_t to = from.sub == 0 ? turn->to : from.main;
+    const absl::StatusOr<Revision> next = history_->ReadChanges(*view, from, to, max_records, &changes);
+    if (!next.ok()) {
+      turn->Fail(changes.empty() ? from.main : changes.back().revision.main, next.status());
+      records = 0;
+      break;
+    }
     // A view keeps all that it has decompressed, and the events have their own copy.
     std::unique_ptr<backend::ReadView> later_view;
     int64_t renewed_at = turn->total_bytes;
@@ -191,17 +204,13 @@ size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
       ServeChange(turn, later_view == nullptr ? view.get() : later_view.get(), change);
       if (turn->events > kTurnEvents && turn->serving > 1) turn->Shed(change.revision.main);
     }
-    turn->complete = *complete;
-  } else {
-    // A damaged record does not tell its key. Watchers that start later may be behind it.
-    const int64_t reached = changes.empty() ? from : changes.back().revision.main;
-    for (Turn::Entry& entry : turn->entries) {
-      if (entry.next <= reached && !entry.has_enough()) entry.failure = complete.status();
-    }
-  }
+    records += changes.size();
+    from = *next;
+    turn->complete = from.main - 1;
+  } while (from.sub != 0);
   // What was compacted before the reading ended may be missing in it.
   turn->compacted = std::max<int64_t>(history_->compact_revision(), 0);
-  return complete.ok() ? changes.size() : 0;
+  return records;
 }
 
 void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView* view, const HistoryChange& change) {
@@ -221,14 +230,17 @@ void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView* view, const Histor
           !watcher->Wants(change.tombstone))
         continue;
       turn->Add(entry, forms.For(*watcher, previous), main);
-      if (!forms.NeedsPrevious(*watcher)) continue;
-      entry.failure.Update(previous_read);
-      if (entry.revisions == 1 && entry.bytes > history_->MaxRevisionBytes()) {
-        entry.failure =
-            absl::ResourceExhaustedError(fmt::format("etcdserver: the previous values of revision {} are too "
-                                                     "large for a watch: read it without prev_kv",
-                                                     main));
-      }
+      if (forms.NeedsPrevious(*watcher)) entry.failure.Update(previous_read);
+      const size_t bytes = entry.bytes + entry.events.size() * sizeof(QueuedEvent);
+      if (entry.revisions != 1 || history_->MayHoldRevision(bytes)) continue;
+      entry.failure = absl::ResourceExhaustedError(
+          watcher->prev_kv ? fmt::format("etcdserver: the previous values of revision {} are too large for a "
+                                         "watch: read it without prev_kv",
+                                         main)
+                           : fmt::format("etcdserver: the events of revision {} do not fit into the member's "
+                                         "memory: list the keys, and watch from there",
+                                         main));
+      entry.DropFrom(0);
     }
   });
 }

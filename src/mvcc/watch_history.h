@@ -29,14 +29,17 @@ class WatchHistory {
 
   virtual int64_t compact_revision() const = 0;
   virtual std::unique_ptr<backend::ReadView> NewView() = 0;
-  /// What one revision may come to with previous records (docs/limits.md, "Size limits").
-  virtual size_t MaxRevisionBytes() const = 0;
+  /// Whether the events of one revision may take `bytes` (docs/limits.md, "Size limits").
+  virtual bool MayHoldRevision(size_t bytes) const = 0;
+  /// Always allowed.
+  static constexpr size_t kUsualRevisionBytes = 16 << 20;
 
-  /// The changes with from <= main <= to, oldest first, until `max_records` or a megabyte, and the last main
-  /// revision begun, are read; the last main revision of which everything was read. Where it is under the
-  /// compact revision by the end, changes may be missing. After an error, `changes` has those before it.
-  virtual absl::StatusOr<int64_t> ReadChanges(backend::ReadView& view, int64_t from, int64_t to,
-                                              size_t max_records, std::vector<HistoryChange>* changes) = 0;
+  /// The changes from `from` on with main <= to, oldest first, until `max_records` or a megabyte, and the
+  /// last main revision begun, are read. Returns where to go on, which is inside a main revision only if that
+  /// is very large. Where it is under the compact revision by the end, changes may be missing. After an
+  /// error, `changes` has those before it.
+  virtual absl::StatusOr<Revision> ReadChanges(backend::ReadView& view, Revision from, int64_t to,
+                                               size_t max_records, std::vector<HistoryChange>* changes) = 0;
 
   /// The record that the key had at `revision`; nothing where it had none, or where that was compacted.
   virtual absl::StatusOr<std::optional<std::string_view>> RecordAt(backend::ReadView& view,

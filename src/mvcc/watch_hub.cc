@@ -62,7 +62,7 @@ void WatchHubImpl::SetBehindCallback(absl::AnyInvocable<void()> on_behind) {
   if (tell) on_behind_.Call();
 }
 
-void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& changes) {
+void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& changes, size_t count) {
   std::unique_ptr<backend::ReadView> view;
   std::vector<Previous> previous;
   Streams ready;
@@ -73,7 +73,7 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
       absl::MutexLock lock(&mutex_);
       KVORUM_CHECK(main == published_ + 1, "revision {} published after {}", main, published_);
       // Catching up comes to the same damaged record, and tells the watchers that need it.
-      const bool leave = !readable || HasTooManyEvents(changes);
+      const bool leave = !readable || count > changes.size() || HasTooManyEvents(changes);
       if (leave || synced_prev_kv_ == 0 || !FindWanted(changes, &previous)) {
         if (leave) {
           LeaveToCatchUp(main, changes);
@@ -85,7 +85,7 @@ void WatchHubImpl::Publish(int64_t main, const std::vector<PublishedChange>& cha
           FlushStaged(main, &ready);
         }
         published_ = main;
-        published_changes_ += changes.size();
+        published_changes_ += count;
         break;
       }
     }
@@ -124,13 +124,12 @@ void WatchHubImpl::LeaveToCatchUp(int64_t main, const std::vector<PublishedChang
 bool WatchHubImpl::ReadPrevious(backend::ReadView& view, int64_t main,
                                 const std::vector<PublishedChange>& changes,
                                 std::vector<Previous>* previous) {
-  const size_t max_bytes = history_->MaxRevisionBytes();
   size_t bytes = 0;
   for (size_t i = 0; i < changes.size(); ++i) {
     Previous& p = (*previous)[i];
     if (!p.wanted || p.read) continue;
     const auto record = history_->RecordAt(view, changes[i].key, main - 1);
-    if (!record.ok() || bytes > max_bytes) return false;
+    if (!record.ok() || bytes > WatchHistory::kUsualRevisionBytes) return false;
     bytes += record->value_or("").size();
     p.record = *record;
     p.read = true;

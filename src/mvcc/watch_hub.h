@@ -75,8 +75,9 @@ class WatchHubImpl final : public WatchHub {
   /// what lies between, or are told that it was compacted. Writer only.
   void Restart(int64_t revision);
 
-  /// Hands out one transaction. Writer only.
-  void Publish(int64_t main, const std::vector<PublishedChange>& changes);
+  /// Hands out one transaction of `count` changes. If `changes` has fewer, it must have the lowest and the
+  /// highest key, and watchers read the transaction from history. Writer only.
+  void Publish(int64_t main, const std::vector<PublishedChange>& changes, size_t count);
 
   std::unique_ptr<WatchStream> NewStream(absl::AnyInvocable<void()> ready) override;
   bool CatchUpStep(size_t max_records) override;

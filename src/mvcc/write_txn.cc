@@ -1,5 +1,6 @@
 #include "mvcc/write_txn.h"
 
+#include <algorithm>
 #include "mvcc/record_format.h"
 
 namespace kvorum::mvcc {
@@ -7,6 +8,10 @@ namespace {
 
 /// How many keys are deleted under one hold of the lock.
 constexpr size_t kDeletedPerHold = 256;
+/// After tombstones of this size, a transaction packs them, and watchers read its changes from history.
+constexpr size_t kUnpackedTombstoneBytes = 8 << 20;
+constexpr size_t kBytesBesideKey = 128;
+constexpr size_t kPackBytes = 14'000;
 
 }  // namespace
 
@@ -24,6 +29,7 @@ absl::StatusOr<RangeResult> StoreImpl::Txn::Range(const RangeOptions& options) {
 
 void StoreImpl::Txn::Put(std::string_view key, std::string_view value, LeaseId lease) {
   KVORUM_CHECK(!ended_);
+  FlushPack();
   const Revision revision = NextRevision();
   KeyIndex::PutResult put{};
   {
@@ -73,20 +79,37 @@ int64_t StoreImpl::Txn::DeleteRange(const KeyRange& range) {
     }
     for (size_t i = first; i < stop; ++i) {
       const Revision revision{begin_ + 1, first_sub + static_cast<int64_t>(i - first)};
-      Bytes record = EncodeTombstone(keys[i]->view());
-      store_.backend_->Put(backend::Bucket::kKey, RevisionKey(revision, true).view(), record);
+      AddTombstone(keys[i]->view(), revision);
       store_.BindLease(keys[i], LeaseId(0));
-      store_.changes_.push_back(
-          {.key = keys[i]->view(), .record = std::move(record), .tombstone = true, .creates = false});
     }
   }
   live_delta_ -= static_cast<int64_t>(keys.size());
   return static_cast<int64_t>(keys.size());
 }
 
+void StoreImpl::Txn::AddTombstone(std::string_view key, Revision revision) {
+  Bytes record = EncodeTombstone(key);
+  std::vector<PublishedChange>& changes = store_.changes_;
+  tombstone_bytes_ += key.size() + kBytesBesideKey;
+  if (tombstone_bytes_ <= kUnpackedTombstoneBytes || changes.size() < 2) {
+    store_.backend_->Put(backend::Bucket::kKey, RevisionKey(revision, true).view(), record);
+    changes.push_back({.key = key, .record = std::move(record), .tombstone = true, .creates = false});
+    return;
+  }
+  const auto [low, high] = std::ranges::minmax(changes, {}, &PublishedChange::key);
+  changes = {{.key = std::min(low.key, key), .record = {}}, {.key = std::max(high.key, key), .record = {}}};
+  pack_.Add(RevisionKey(revision, true).view(), record.view());
+  if (pack_.encoded().size() >= kPackBytes) FlushPack();
+}
+
+void StoreImpl::Txn::FlushPack() {
+  if (!pack_.encoded().empty()) store_.backend_->PutPack(std::exchange(pack_, {}));
+}
+
 void StoreImpl::Txn::End() {
   if (ended_) return;
   ended_ = true;
+  FlushPack();
   StoreMetrics& metrics = store_.metrics_;
   if (puts_ > 0) metrics.puts.Add(puts_);
   if (ranges_ > 0) metrics.ranges.Add(ranges_);
@@ -97,7 +120,7 @@ void StoreImpl::Txn::End() {
     store_.current_.store(revision(), std::memory_order_release);
     metrics.keys.Set(store_.key_count());
     metrics.current_revision.Set(revision());
-    store_.hub_.Publish(revision(), store_.changes_);
+    store_.hub_.Publish(revision(), store_.changes_, static_cast<size_t>(next_sub_));
     store_.changes_.clear();
     if (store_.changes_.capacity() > 4096) store_.changes_.shrink_to_fit();
   }

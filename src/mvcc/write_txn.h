@@ -22,6 +22,8 @@ class StoreImpl::Txn final : public WriteTxn {
  private:
   Revision NextRevision() { return {begin_ + 1, next_sub_++}; }
   std::vector<const IndexedKey*> LiveKeys(const KeyRange& range);
+  void AddTombstone(std::string_view key, Revision revision);
+  void FlushPack();
 
   StoreImpl& store_;
   const int64_t begin_;  ///< the store's revision when the transaction began
@@ -30,6 +32,8 @@ class StoreImpl::Txn final : public WriteTxn {
   uint64_t puts_ = 0;
   uint64_t ranges_ = 0;
   uint64_t deletes_ = 0;
+  size_t tombstone_bytes_ = 0;
+  backend::RecordPack pack_;  ///< tombstones that the backend does not have yet; ranges never read them
   bool ended_ = false;
 };
 

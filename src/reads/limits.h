@@ -15,6 +15,8 @@ struct Limits {
   int64_t piece_records = 10'000;
   /// An answer up to this size is checked at once, a larger one while it is copied.
   size_t checked_bytes = 64 << 10;
+  /// The memory that a long answer may take. The rest is only measured, and read again while it is sent.
+  size_t kept_bytes = 8 << 20;
 };
 
 }  // namespace kvorum::reads

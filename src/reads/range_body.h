@@ -15,30 +15,28 @@ namespace kvorum::reads {
 class RangeBody {
  public:
   /// REQUIRES: the request that `origin` points into is still there, during this call
-  RangeBody(Records records, const RangeOrigin& origin);
+  RangeBody(Records records, RangeOrigin origin);
 
   size_t size() const { return size_; }
-  /// As Records::Read. Errors besides: CompactedError, if the revision was compacted after a Pause.
+  /// As Records::Read. Errors besides: CompactedError, if the revision is compacted while memory is short.
   absl::Status Read(char* out, size_t bytes);
   /// Lets go of the records and the database's pages. Errors: DataLoss.
   absl::Status Pause();
-  size_t held_bytes() const { return records_.held_bytes() + keys_bytes_; }
+  size_t held_bytes() const { return records_.held_bytes(); }
 
  private:
   /// Reads about `bytes` of records, from the cursor on.
   absl::Status Refill(size_t bytes);
 
   const std::string range_end_;
-  RangeOrigin origin_;  // without its range_end
+  RangeOrigin origin_;  // without its range
   const size_t size_;
   const size_t mean_record_bytes_;
   Records records_;
 
-  // The cursor: where the body goes on after `records_`.
-  std::string next_key_;           // of a plain range
-  std::vector<std::string> keys_;  // of a sorted or filtered one: all that are left, the next one last
-  size_t keys_bytes_ = 0;
-  size_t sent_bytes_ = 0;  // of that key's record
+  // The cursor: where the body goes on after `records_`. A plain range uses `origin_.next_key`.
+  size_t position_;        // in `origin_.selected`
+  size_t sent_bytes_ = 0;  // of that record
 };
 
 }  // namespace kvorum::reads

@@ -4,6 +4,7 @@
 
 #include "backend/memory_backend.h"
 #include "base/random.h"
+#include "base/testing/manual_gauge.h"
 #include "fmt/format.h"
 #include "reads/read_view.h"
 
@@ -32,20 +33,23 @@ class RangeBodyTest : public ::testing::Test {
     return text;
   }
 
+  testing::ManualGauge memory_;
   const std::unique_ptr<backend::MemoryBackend> backend_ = backend::MemoryBackend::Create();
-  const std::unique_ptr<mvcc::Store> store_ = mvcc::Store::Open({.backend = backend_.get()}).value();
+  const std::unique_ptr<mvcc::Store> store_ =
+      mvcc::Store::Open({.backend = backend_.get(), .memory = &memory_}).value();
   const auth::Store users_{backend_.get(), &NullLogger()};
   const Limits limits_{};
 };
 
-TEST_F(RangeBodyTest, PausesAndLaterWritesDoNotChangeTheBytes) {
+TEST_F(RangeBodyTest, PausesLaterWritesAndCompactionsDoNotChangeTheBytes) {
   Random random(1);
   for (int i = 0; i < 200; ++i) ChangeAKey(random);
   for (int round = 0; round < 300; ++round) {
     Request request{.key = "k0", .range_end = "l", .keys_only = random.OneIn(1, 3)};
     if (random.OneIn(1, 10)) request = {.key = "k007"};
     if (random.OneIn(1, 3)) request.limit = static_cast<int64_t>(random.Below(50));
-    if (random.OneIn(1, 3)) request.revision = store_->current_revision() - 20;
+    if (random.OneIn(1, 3))
+      request.revision = std::max(store_->current_revision() - 20, store_->compact_revision());
     if (random.OneIn(1, 5)) request.min_mod_revision = store_->current_revision() - 100;
     if (random.OneIn(1, 3)) {
       request.sort_order = Request::Order::kDescend;
@@ -59,6 +63,9 @@ TEST_F(RangeBodyTest, PausesAndLaterWritesDoNotChangeTheBytes) {
       if (random.OneIn(1, 2)) {
         ASSERT_EQ(paused.Pause(), absl::OkStatus());
         ChangeAKey(random);
+        if (random.OneIn(1, 9))
+          store_->StartCompaction(store_->current_revision() - round % 30).IgnoreError();
+        store_->CompactStep(1 + random.Below(20));
       }
       const size_t step = random.Below(random.OneIn(1, 2) ? 20 : 3000);
       got += Read(paused, std::min(step, expected.size() - got.size()));
@@ -67,15 +74,19 @@ TEST_F(RangeBodyTest, PausesAndLaterWritesDoNotChangeTheBytes) {
   }
 }
 
-TEST_F(RangeBodyTest, APausedRangeHoldsNothingAndFailsAfterACompaction) {
+TEST_F(RangeBodyTest, APausedRangeHoldsNothingAndFailsAfterACompactionIfMemoryIsShort) {
   Random random(2);
   for (int i = 0; i < 200; ++i) ChangeAKey(random);
+  for (const char* key : {"k050", "k051"}) store_->Begin()->Put(key, std::string(5 << 20, 'v'), LeaseId(0));
   RangeBody body = Open({.key = "k0", .range_end = "l"});
   Read(body, 10);
   ASSERT_EQ(body.Pause(), absl::OkStatus());
   EXPECT_LT(body.held_bytes(), 100U);
-  store_->Begin()->Put("k050", "newer", LeaseId(0));
+  store_->Begin()->DeleteRange({"k", "l"});
+  memory_.used = memory_.limit;
   ASSERT_EQ(store_->StartCompaction(store_->current_revision()), absl::OkStatus());
+  while (store_->CompactStep(1000)) {
+  }
   char byte = 0;
   EXPECT_TRUE(mvcc::IsCompacted(body.Read(&byte, 1)));
 }

@@ -1,41 +1,11 @@
 #include "reads/range_chunks.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
-#include "apply/read_cost.h"
-#include "base/status.h"
 #include "reads/disk_reads.h"
 
 namespace kvorum::reads {
-namespace {
-
-/// The records of a sorted range. They are copies, because the caller may take its time.
-struct SortedCopy {
-  Bytes storage;
-  apply::RangeSelection selection;
-};
-
-/// Reads all of the range: the first record to be sent may be the last one found.
-absl::StatusOr<SortedCopy> ReadSorted(RangeReader& reader, const Limits& limits,
-                                      const std::atomic<bool>& cancelled) {
-  KVORUM_RETURN_IF_ERROR(reader.Next(limits.inline_records, limits.inline_bytes));
-  KVORUM_ASSIGN_OR_RETURN(RangeReader::Selected selected, reader.Select(limits.piece_records, cancelled));
-  SortedCopy copy{.storage = {}, .selection = std::move(selected.selection)};
-  int64_t bytes = 0;
-  for (const std::string_view record : copy.selection.records) bytes += std::ssize(record);
-  if (bytes > apply::kMaxReadCost.bytes) return apply::ReadsTooMuchError();
-  copy.storage = Bytes::Build(bytes, [&copy](char* out) {
-    for (std::string_view& record : copy.selection.records) {
-      record = {out, record.copy(out, record.size())};
-      out += record.size();
-    }
-  });
-  return copy;
-}
-
-}  // namespace
 
 struct RangeChunks::State {
   RangeReader reader;
@@ -43,8 +13,7 @@ struct RangeChunks::State {
   const Limits limits;
   std::atomic<bool> cancelled{false};
   std::optional<RecordPiece> piece;  // the next chunk, before and after it is loaded
-  std::optional<absl::StatusOr<SortedCopy>> sorted;
-  size_t sorted_taken = 0;
+  absl::Status selected;
 
   State(RangeReader range, std::shared_ptr<const void> bytes, const Limits& given)
       : reader(std::move(range)), request_bytes(std::move(bytes)), limits(given) {}
@@ -55,16 +24,20 @@ RangeChunks::RangeChunks(RangeReader reader, std::shared_ptr<const void> request
 
 RangeChunks::~RangeChunks() { state_->cancelled.store(true, std::memory_order_relaxed); }
 
-std::optional<absl::StatusOr<RangeAnswer>> RangeChunks::Next(int64_t records) {
+int64_t RangeChunks::SelectionBytes() {
+  return state_->reader.HasLongSelection(state_->limits.inline_records) ? state_->reader.selection_bytes()
+                                                                        : 0;
+}
+
+std::optional<absl::StatusOr<RangeAnswer>> RangeChunks::Next(int64_t records, size_t max_bytes) {
   RangeReader& reader = state_->reader;
-  records = std::min(records, state_->limits.piece_records);
-  if (state_->sorted) return NextSorted(records);
-  if (!reader.plain() && !reader.request().count_only) return std::nullopt;
+  if (!state_->selected.ok()) return state_->selected;
+  if (reader.HasLongSelection(state_->limits.inline_records)) return std::nullopt;
   if (state_->piece) return AnswerWith(*std::exchange(state_->piece, std::nullopt));
-  if (absl::Status status = reader.Next(records); !status.ok()) return status;
-  RecordPiece piece = reader.TakePiece();
-  if (!reader.checks_later() || !FindCold(&piece)) return AnswerWith(std::move(piece));
-  state_->piece = std::move(piece);
+  absl::StatusOr<RecordPiece> piece = reader.Next(std::min(records, state_->limits.piece_records), max_bytes);
+  if (!piece.ok()) return piece.status();
+  if (reader.request().keys_only || !FindCold(&*piece)) return AnswerWith(*std::move(piece));
+  state_->piece = *std::move(piece);
   return std::nullopt;
 }
 
@@ -80,41 +53,14 @@ void RangeChunks::Wait(const Threads& threads, absl::AnyInvocable<void()> ready)
                         });
   }
   threads.bulk->Post([state = state_, home = threads.home, notify = std::move(notify)]() mutable {
-    state->sorted = ReadSorted(state->reader, state->limits, state->cancelled);
+    if (!state->cancelled.load(std::memory_order_relaxed)) state->selected = state->reader.Select();
     home->Post(std::move(notify));
   });
 }
 
-size_t RangeChunks::held_bytes() const {
-  return state_->sorted && state_->sorted->ok() ? (*state_->sorted)->storage.size() : 0;
-}
-
 absl::StatusOr<RangeAnswer> RangeChunks::AnswerWith(RecordPiece piece) const {
-  const RangeReader& reader = state_->reader;
-  RangeAnswer answer{.revision = reader.revision(),
-                     .count = reader.count(),
-                     .more = reader.more(),
-                     .last = reader.complete()};
-  if (reader.checks_later()) {
-    answer.records.Add(std::move(piece));
-  } else {
-    piece.found.records.resize(piece.count);
-    answer.records.AddChecked(std::move(piece.found.records), /*keys_only=*/true);
-  }
-  return answer;
-}
-
-absl::StatusOr<RangeAnswer> RangeChunks::NextSorted(int64_t records) {
-  if (!state_->sorted->ok()) return state_->sorted->status();
-  const apply::RangeSelection& selection = (*state_->sorted)->selection;
-  const std::span<const std::string_view> rest = std::span(selection.records).subspan(state_->sorted_taken);
-  const std::span<const std::string_view> chunk = rest.first(std::min<size_t>(rest.size(), records));
-  state_->sorted_taken += chunk.size();
-  RangeAnswer answer{.revision = state_->reader.revision(),
-                     .count = selection.count,
-                     .more = selection.more,
-                     .last = chunk.size() == rest.size()};
-  answer.records.AddChecked({chunk.begin(), chunk.end()}, state_->reader.request().keys_only);
+  RangeAnswer answer = state_->reader.Answer();
+  answer.records.Add(std::move(piece), state_->reader.request().keys_only);
   return answer;
 }
 

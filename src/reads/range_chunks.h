@@ -22,21 +22,20 @@ class RangeChunks {
   /// Ends what runs on other threads.
   ~RangeChunks();
 
-  /// The next chunk, with up to `records`. It has to be copied with Records::Read before the next call.
-  /// Returns nothing if the caller has to Wait first. Errors: those of RangeRead, and
-  /// apply::ReadsTooMuchError for a sorted range. REQUIRES: the last chunk has not come yet
-  std::optional<absl::StatusOr<RangeAnswer>> Next(int64_t records);
+  /// The memory to reserve before the first chunk, until the last one.
+  int64_t SelectionBytes();
+  /// The next chunk, which ends after `records` or with the record that reaches `max_bytes`. It has to be
+  /// copied with Records::Read before the next call. Returns nothing if the caller has to Wait first. Errors:
+  /// those of RangeRead. REQUIRES: the last chunk has not come yet
+  std::optional<absl::StatusOr<RangeAnswer>> Next(int64_t records, size_t max_bytes = SIZE_MAX);
   /// Calls `ready` on `threads.home` when Next has something, unless this object is gone by then. REQUIRES:
   /// Next returned nothing
   void Wait(const Threads& threads, absl::AnyInvocable<void()> ready);
-  /// The size of a sorted range's copy. Not during Wait.
-  size_t held_bytes() const;
 
  private:
   struct State;
 
   absl::StatusOr<RangeAnswer> AnswerWith(RecordPiece piece) const;
-  absl::StatusOr<RangeAnswer> NextSorted(int64_t records);
 
   const std::shared_ptr<State> state_;  // shared with the tasks of Wait
 };

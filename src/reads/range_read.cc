@@ -10,30 +10,43 @@ namespace {
 
 /// How much of a long answer is loaded before it is sent. More might push its beginning out of memory again.
 constexpr size_t kMaxLoadedBytes = 256 << 20;
+/// Keys are copied, and can be as long as values.
+constexpr size_t kMaxKeysPieceBytes = 32 << 20;
 /// A read of the newest revision that a compaction overtakes starts again at a newer one.
 constexpr int kMaxAttempts = 5;
 
 }  // namespace
 
+bool RangeRead::IsOvertaken(const absl::Status& status) const {
+  return !status.ok() && mvcc::IsCompacted(status) && reader_.request().revision <= 0;
+}
+
 std::optional<absl::StatusOr<RangeAnswer>> RangeRead::TryNow() {
-  if (absl::Status status = reader_.Next(limits_.inline_records, limits_.inline_bytes); !status.ok()) {
-    return status;
+  if (reader_.HasLongSelection(limits_.inline_records)) return std::nullopt;
+  const bool keys_only = reader_.request().keys_only;
+  absl::StatusOr<RecordPiece> piece =
+      reader_.Next(limits_.inline_records, keys_only ? limits_.inline_bytes : SIZE_MAX);
+  if (piece.ok() && (!reader_.complete() || (!keys_only && FindCold(&*piece)))) {
+    first_ = std::make_unique<RecordPiece>(*std::move(piece));
+    return std::nullopt;
   }
-  if (!reader_.complete()) return std::nullopt;
-  if (!reader_.checks_later()) return ReadRest(std::atomic<bool>(false));
-  RecordPiece piece = reader_.TakePiece();
-  if (!FindCold(&piece)) return AnswerWith(std::move(piece));
-  cold_ = std::make_unique<RecordPiece>(std::move(piece));
-  return std::nullopt;
+  std::optional answer(piece.ok() ? AnswerWith(*std::move(piece))
+                                  : absl::StatusOr<RangeAnswer>(piece.status()));
+  if (IsOvertaken(answer->status())) answer.reset();
+  return answer;
 }
 
 void RangeRead::Finish(const Threads& threads, std::shared_ptr<const std::atomic<bool>> cancelled,
                        Done done) && {
-  if (const std::unique_ptr<RecordPiece> cold = std::move(cold_)) {
-    return WhenInMemory(threads, std::move(*cold),
-                        [read = std::move(*this), done = std::move(done)](RecordPiece loaded) mutable {
-                          done(read.AnswerWith(std::move(loaded)));
-                        });
+  if (!is_long()) {
+    const std::unique_ptr<RecordPiece> cold = std::move(first_);
+    return WhenInMemory(
+        threads, std::move(*cold),
+        [read = std::move(*this), threads, cancelled, done = std::move(done)](RecordPiece loaded) mutable {
+          absl::StatusOr<RangeAnswer> answer = read.AnswerWith(std::move(loaded));
+          if (!read.IsOvertaken(answer.status())) return done(std::move(answer));
+          std::move(read).Finish(threads, std::move(cancelled), std::move(done));
+        });
   }
   threads.bulk->Post([read = std::move(*this), home = threads.home, cancelled = std::move(cancelled),
                       done = std::move(done)]() mutable {
@@ -43,53 +56,52 @@ void RangeRead::Finish(const Threads& threads, std::shared_ptr<const std::atomic
 }
 
 absl::StatusOr<RangeAnswer> RangeRead::AnswerWith(RecordPiece piece) {
-  absl::StatusOr<RangeAnswer> answer(absl::in_place);
-  answer->records.Add(std::move(piece));
-  answer->more = reader_.more();
+  absl::StatusOr<RangeAnswer> answer = reader_.Answer();
+  answer->records.Add(std::move(piece), reader_.request().keys_only);
+  answer->origin = reader_.origin();
   if (absl::Status status = Conclude(*answer); !status.ok()) answer = std::move(status);
   return answer;
 }
 
 absl::Status RangeRead::Conclude(RangeAnswer& answer) const {
-  answer.revision = reader_.revision();
-  answer.count = reader_.count();
-  answer.origin = reader_.origin();
-  return answer.records.size() <= limits_.checked_bytes ? answer.records.Check() : absl::OkStatus();
+  if (answer.records_bytes() <= limits_.checked_bytes) return answer.records.Check();
+  RangeOrigin& origin = answer.origin;
+  origin.held = origin.store->Hold(origin.range, origin.revision);
+  return origin.held == nullptr ? mvcc::CompactedError() : absl::OkStatus();
 }
 
 absl::StatusOr<RangeAnswer> RangeRead::ReadLong(const std::atomic<bool>& cancelled) {
   for (int attempt = 1;; ++attempt) {
-    absl::Status status;
-    if (attempt > 1 || paused_) {
-      reader_.Restart();
-      status = reader_.Next(limits_.piece_records, limits_.inline_bytes);
-    }
-    absl::StatusOr<RangeAnswer> answer = status.ok() ? ReadRest(cancelled) : status;
-    const bool overtaken = mvcc::IsCompacted(answer.status()) && reader_.request().revision <= 0;
-    if (!overtaken || attempt == kMaxAttempts) return answer;
+    absl::StatusOr<RangeAnswer> answer = ReadRest(cancelled);
+    if (!IsOvertaken(answer.status()) || attempt == kMaxAttempts) return answer;
   }
 }
 
 absl::StatusOr<RangeAnswer> RangeRead::ReadRest(const std::atomic<bool>& cancelled) {
-  RangeAnswer answer;
-  if (reader_.plain()) {
-    size_t loaded_bytes = 0;
-    KVORUM_RETURN_IF_ERROR(reader_.ForEachPiece(limits_.piece_records, cancelled, [&](RecordPiece piece) {
-      if (!reader_.checks_later()) {
-        piece.found.records.resize(piece.count);
-        return answer.records.AddChecked(std::move(piece.found.records), /*keys_only=*/true);
-      }
-      // This thread waits for the disk, so that the caller's need not when it copies the records.
-      if (loaded_bytes < kMaxLoadedBytes) loaded_bytes += LoadIntoMemory(&piece);
-      answer.records.Add(std::move(piece));
-    }));
-    answer.more = reader_.more();
-  } else {
-    KVORUM_ASSIGN_OR_RETURN(RangeReader::Selected selected, reader_.Select(limits_.piece_records, cancelled));
-    answer.records.AddChecked(std::move(selected.selection.records), reader_.request().keys_only);
-    for (std::unique_ptr<backend::ReadView>& pin : selected.pins) answer.records.KeepAlive(std::move(pin));
-    answer.more = selected.selection.more;
+  const bool keys_only = reader_.request().keys_only;
+  Records records;
+  RangeOrigin origin;
+  size_t loaded_bytes = 0;
+  const auto add = [&](RecordPiece piece) {
+    // This thread waits for the disk, so that the caller's need not when it copies the records.
+    if (!keys_only && loaded_bytes < kMaxLoadedBytes) loaded_bytes += LoadIntoMemory(&piece);
+    if (records.count() > 0 && records.held_bytes() >= limits_.kept_bytes) {
+      origin.rest_bytes += apply::KvFieldsSize(piece.found, piece.count, keys_only).value();
+      return;
+    }
+    records.Add(std::move(piece), keys_only);
+    origin = reader_.origin();
+  };
+  first_ == nullptr ? reader_.Restart() : add(std::move(*std::exchange(first_, nullptr)));
+  while (!reader_.complete()) {
+    if (cancelled.load(std::memory_order_relaxed)) return absl::CancelledError("context canceled");
+    KVORUM_ASSIGN_OR_RETURN(RecordPiece piece,
+                            reader_.Next(limits_.piece_records, keys_only ? kMaxKeysPieceBytes : SIZE_MAX));
+    add(std::move(piece));
   }
+  RangeAnswer answer = reader_.Answer();
+  answer.records = std::move(records);
+  answer.origin = std::move(origin);
   KVORUM_RETURN_IF_ERROR(Conclude(answer));
   return answer;
 }

@@ -28,15 +28,16 @@ class RangeRead {
   /// Returns nothing if the range is long, or has to come from the disk. To be called once.
   std::optional<absl::StatusOr<RangeAnswer>> TryNow();
   // After TryNow.
-  int64_t keys_read() const { return reader_.taken(); }
-  int64_t keys_needed() const { return reader_.needed(); }
-  /// Finish needs a thread for long reads, and not only the disk.
-  bool is_long() const { return cold_ == nullptr; }
-  /// Lets go of the database's pages, for a wait before Finish, which then begins again. REQUIRES: is_long()
-  void Pause() {
-    reader_.Restart();
-    paused_ = true;
+  int64_t keys_read() const {
+    return reader_.complete() && !reader_.request().count_only ? keys_needed() : reader_.taken();
   }
+  int64_t keys_needed() const { return reader_.needed(); }
+  /// The memory to reserve until the answer is sent.
+  int64_t selection_bytes() const { return reader_.selection_bytes(); }
+  /// Finish needs a thread for long reads, and not only the disk.
+  bool is_long() const { return first_ == nullptr || !reader_.complete(); }
+  /// Lets go of the database's pages, for a wait before Finish, which then begins again. REQUIRES: is_long()
+  void Pause() { first_.reset(); }
 
   /// Reads the rest without blocking `threads.home`, where `done` runs. Ends with Cancelled soon after
   /// `cancelled` is set. REQUIRES: TryNow returned nothing
@@ -48,11 +49,11 @@ class RangeRead {
   absl::StatusOr<RangeAnswer> ReadRest(const std::atomic<bool>& cancelled);
   absl::StatusOr<RangeAnswer> AnswerWith(RecordPiece piece);
   absl::Status Conclude(RangeAnswer& answer) const;
+  bool IsOvertaken(const absl::Status& status) const;
 
   RangeReader reader_;
   Limits limits_;
-  bool paused_ = false;
-  std::unique_ptr<RecordPiece> cold_;  // the whole range, if it is short but not in memory
+  std::unique_ptr<RecordPiece> first_;  // what TryNow has read
 };
 
 }  // namespace kvorum::reads

@@ -1,119 +1,106 @@
 #include "reads/range_reader.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/status.h"
 #include "mvcc/keys_only.h"
 
 namespace kvorum::reads {
-namespace {
 
-/// A selection reads so much at a time, by the plain size of the records.
-constexpr size_t kSelectionPieceBytes = 8 << 20;
-
-size_t BytesOf(std::span<const std::string_view> records) {
-  size_t bytes = 0;
-  for (const std::string_view record : records) bytes += record.size();
-  return bytes;
+bool RangeReader::HasLongSelection(int64_t keys) {
+  if (request_.range_end.empty() || is_plain() || selected_ != nullptr) return false;
+  const absl::StatusOr<mvcc::RangeResult> counted =
+      store_->Range({.range = {request_.key, request_.range_end},
+                     .revision = request_.revision,
+                     .count_only = true,
+                     .is_uncounted = true});
+  count_ = counted.ok() ? counted->count : 0;  // Select finds the error again
+  return count_ > (request_.sort_target == apply::RangeRequestView::Target::kValue ? 1 : keys);
 }
 
-/// Lets go of the records that can no longer be in the answer, if that frees half of `bytes`. The rest stay
-/// in key order. Returns their size.
-size_t Thin(const apply::RangeRequestView& request, size_t bytes, RangeReader::Selected& so_far) {
-  apply::RangeSelection best = apply::SelectRecords(request, so_far.selection.records, 0);
-  if (BytesOf(best.records) > bytes / 2) return bytes;
-  std::ranges::sort(best.records, {}, [](std::string_view record) { return apply::ParseRecord(record).key; });
-  for (std::string_view& record : best.records) record = so_far.pins.back()->Keep(std::string(record));
-  so_far.pins.erase(so_far.pins.begin(), so_far.pins.end() - 1);
-  best.more = best.more || so_far.selection.more;
-  so_far.selection = std::move(best);
-  return BytesOf(so_far.selection.records);
+int64_t RangeReader::selection_bytes() const {
+  if (is_plain()) return 0;
+  const bool keeps_all =
+      request_.limit <= 0 || request_.sort_target == apply::RangeRequestView::Target::kValue;
+  return (keeps_all ? count_ : std::min(count_, request_.limit)) * mvcc::Selector::kBytesPerKey;
 }
 
-}  // namespace
+absl::Status RangeReader::Select() {
+  if (is_plain() || selected_ != nullptr) return absl::OkStatus();
+  mvcc::RangeOptions options = apply::OptionsFor(request_);
+  options.only_revisions = true;
+  KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, store_->Range(options));
+  revision_ = found.revision;
+  count_ = found.count;
+  selected_ = std::make_shared<const std::vector<mvcc::Revision>>(std::move(found.unchecked));
+  return absl::OkStatus();
+}
 
-RangeReader::RangeReader(mvcc::Store* store, const apply::RangeRequestView& request,
-                         const auth::ReadPermit& permit)
-    : store_(store),
-      request_(request),
-      permit_(permit),
-      fetch_(apply::FetchLimit(request_)),
-      plain_(apply::IsInStoreOrder(request_)) {}
+int64_t RangeReader::available() const {
+  if (request_.count_only) return 0;
+  return selected_ == nullptr ? count_ : std::ssize(*selected_);
+}
 
-absl::Status RangeReader::Next(int64_t records, size_t max_bytes) {
-  const bool first = next_key_.empty();
-  const int64_t limit = fetch_ == 0 ? records : std::min(records, fetch_ - taken_);
+absl::StatusOr<RecordPiece> RangeReader::Next(int64_t records, size_t max_bytes) {
+  KVORUM_RETURN_IF_ERROR(Select());
+  const bool is_first = revision_ == 0;
   mvcc::RangeOptions options = {
-      .range = {.key = first ? request_.key : next_key_, .end = request_.range_end},
-      .revision = first || request_.revision > 0 ? request_.revision : revision_,
-      .limit = limit,
+      .range = {.key = is_first ? request_.key : next_key_, .end = request_.range_end},
+      .revision = read_revision(),
+      .limit = request_.limit > 0 ? std::min(records, request_.limit - taken_) : records,
       .count_only = request_.count_only,
-      .skip_count = !first,
+      .skip_count = !is_first,
       .check_later = true,
+      .is_uncounted = selected_ != nullptr,
   };
-  absl::StatusOr<mvcc::RangeResult> result = store_->Range(options);
-  if (!result.ok()) return result.status();
-  result_ = *std::move(result);
-  if (!checks_later()) KVORUM_RETURN_IF_ERROR(CheckUpTo(max_bytes));
-  if (first) {
-    revision_ = result_.revision;
-    count_ = result_.count;
+  if (selected_ != nullptr)
+    options.listed = std::span(*selected_).subspan(taken_, std::min(options.limit, available() - taken_));
+  absl::StatusOr<RecordPiece> piece(absl::in_place);
+  mvcc::RangeResult& found = piece->found;
+  if (selected_ == nullptr || !options.listed.empty()) {
+    KVORUM_ASSIGN_OR_RETURN(found, store_->Range(options));
   }
-  taken_ += std::ssize(result_.records);
-  complete_ = request_.count_only || request_.range_end.empty() || result_.records.empty() ||
-              taken_ == count_ || (fetch_ != 0 && taken_ >= fetch_);
-  if (!complete_) next_key_ = std::move(result_.next_key);
-  return permit_.Check();
+  if (request_.keys_only || max_bytes != SIZE_MAX) KVORUM_RETURN_IF_ERROR(Trim(max_bytes, found));
+  if (is_first) {
+    revision_ = found.revision;
+    count_ = found.count;
+  }
+  piece->count = found.records.size();
+  taken_ += std::ssize(found.records);
+  complete_ = found.records.empty() || taken_ == available() || taken_ == request_.limit;
+  if (!complete_) next_key_ = std::move(found.next_key);
+  KVORUM_RETURN_IF_ERROR(permit_.Check());
+  return piece;
 }
 
-absl::Status RangeReader::CheckUpTo(size_t max_bytes) {
-  std::vector<std::string_view>& records = result_.records;
-  const bool needs_values =
-      !request_.keys_only || request_.sort_target == apply::RangeRequestView::Target::kValue;
-  size_t checked = 0;
-  for (size_t bytes = 0; checked < records.size() && bytes < max_bytes; ++checked) {
-    const size_t stored_bytes = records[checked].size();
-    KVORUM_RETURN_IF_ERROR(needs_values ? result_.Check(checked) : mvcc::CheckWithoutValue(result_, checked));
-    bytes += std::max(stored_bytes, records[checked].size());
+absl::Status RangeReader::Trim(size_t max_bytes, mvcc::RangeResult& found) const {
+  size_t kept = 0;
+  for (size_t bytes = 0; kept < found.records.size() && bytes < max_bytes; ++kept) {
+    if (request_.keys_only) KVORUM_RETURN_IF_ERROR(mvcc::CheckWithoutValue(found, kept));
+    bytes += found.SizeOf(kept);
   }
-  if (checked == records.size()) return absl::OkStatus();
-  records.resize(checked);
-  result_.next_key = std::string(apply::ParseRecord(records.back()).key) + '\0';
+  if (kept == found.records.size()) return absl::OkStatus();
+  KVORUM_RETURN_IF_ERROR(mvcc::CheckWithoutValue(found, kept));
+  found.next_key = apply::ParseRecord(found.records[kept]).key;
+  found.records.resize(kept);
   return absl::OkStatus();
 }
 
-RecordPiece RangeReader::TakePiece() {
-  const size_t count = result_.records.size() - (plain_ && more() ? 1 : 0);
-  return {.found = std::exchange(result_, {}), .count = count, .cold = {}};
+RangeAnswer RangeReader::Answer() const {
+  return {.records = {},
+          .revision = revision_,
+          .count = count_,
+          .more = complete_ && taken_ < available(),
+          .last = complete_};
 }
 
-absl::Status RangeReader::ForEachPiece(int64_t piece_records, const std::atomic<bool>& cancelled,
-                                       absl::FunctionRef<void(RecordPiece)> visit) {
-  for (visit(TakePiece()); !complete_; visit(TakePiece())) {
-    if (cancelled.load(std::memory_order_relaxed)) return absl::CancelledError("context canceled");
-    KVORUM_RETURN_IF_ERROR(Next(piece_records, plain_ ? SIZE_MAX : kSelectionPieceBytes));
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<RangeReader::Selected> RangeReader::Select(int64_t piece_records,
-                                                          const std::atomic<bool>& cancelled) {
-  Selected selected;
-  std::vector<std::string_view>& records = selected.selection.records;
-  size_t bytes = 0;
-  size_t thinned_bytes = 0;
-  KVORUM_RETURN_IF_ERROR(ForEachPiece(piece_records, cancelled, [&](RecordPiece piece) {
-    records.insert(records.end(), piece.records().begin(), piece.records().end());
-    selected.pins.push_back(std::move(piece.found.pin));
-    bytes += BytesOf(piece.records());
-    if (!complete_ && bytes >= 2 * thinned_bytes + kSelectionPieceBytes)
-      bytes = thinned_bytes = Thin(request_, bytes, selected);
-  }));
-  const bool had_more = selected.selection.more;
-  selected.selection = apply::SelectRecords(request_, std::move(records), count_);
-  selected.selection.more |= had_more;
-  return selected;
+RangeOrigin RangeReader::origin() const {
+  return {.store = store_,
+          .range = {request_.key, request_.range_end},
+          .revision = read_revision(),
+          .keys_only = request_.keys_only,
+          .selected = selected_,
+          .next_key = next_key_};
 }
 
 }  // namespace kvorum::reads

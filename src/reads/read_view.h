@@ -48,8 +48,12 @@ class ReadView {
                                    apply::ReadCost* measured = nullptr) const;
   /// Whether `txn` is known to read so little that the caller's thread can run it.
   bool ReadsLittle(const apply::TxnRequestView& txn, apply::ReadCost* measured = nullptr) const;
-  /// As apply::ChangedKeys. Only for estimates of cost: permissions are not checked.
-  int64_t ChangedKeys(const apply::TxnRequestView& txn) const { return apply::ChangedKeys(*store_, txn); }
+  // As the functions of apply/read_cost.h. Only for estimates of cost: permissions are not checked.
+  apply::ChangeCost CostOfChanges(const apply::TxnRequestView& txn) const {
+    return apply::CostOfChanges(*store_, txn);
+  }
+  int64_t ResponseBytes(const apply::TxnRequestView& txn) const { return apply::ResponseBytes(*store_, txn); }
+  int64_t RecordBytes(std::string_view key) const { return apply::RecordBytes(*store_, key); }
 
  private:
   mvcc::Store* const store_;

@@ -9,6 +9,7 @@
 #include "base/prefetch.h"
 #include "base/status.h"
 #include "base/wire.h"
+#include "mvcc/keys_only.h"
 
 namespace kvorum::reads {
 namespace {
@@ -26,40 +27,19 @@ char* PutFrame(char* out, std::string_view record) {
   return wire::PutVarint(out, record.size());
 }
 
-size_t EncodedSize(const RecordPiece& piece) {
-  size_t size = 0;
-  for (size_t i = 0; i < piece.count; ++i) {
-    const size_t bytes = piece.found.SizeOf(i);
-    size += 1 + wire::VarintSize(bytes) + bytes;
-  }
-  return size;
-}
-
 }  // namespace
 
-void Records::Add(RecordPiece piece) {
-  size_ += EncodedSize(piece);
+void Records::Add(RecordPiece piece, bool keys_only) {
   count_ += piece.count;
-  checked_ = false;
-  pieces_.push_back(std::move(piece));
-}
-
-void Records::AddChecked(std::vector<std::string_view> records, bool keys_only) {
-  count_ += records.size();
   if (keys_only) {
-    for (const std::string_view record : records) apply::AppendKvField(keys_, kKvs, record, keys_only);
+    for (const std::string_view record : piece.records())
+      apply::AppendKvField(keys_, kKvs, record, keys_only);
     size_ = keys_.size();
     return;
   }
-  RecordPiece& piece = pieces_.emplace_back();
-  piece.count = records.size();
-  piece.found.records = std::move(records);
-  piece.found.unchecked.resize(piece.count);
-  size_ += EncodedSize(piece);
-}
-
-void Records::KeepAlive(std::unique_ptr<backend::ReadView> pin) {
-  if (!pieces_.empty()) pieces_.emplace_back().found.pin = std::move(pin);
+  size_ += apply::KvFieldsSize(piece.found, piece.count, keys_only).value();
+  checked_ = false;
+  pieces_.push_back(std::move(piece));
 }
 
 absl::Status Records::Check() {
@@ -99,23 +79,22 @@ size_t Records::held_bytes() const {
   return count_ * (sizeof(std::string_view) + sizeof(mvcc::Revision)) + decompressed_.capacity();
 }
 
-absl::StatusOr<size_t> Records::VisitKeysLeft(absl::FunctionRef<bool(std::string_view key)> visit) {
-  size_t read_of_first = offset_;
+absl::StatusOr<Records::Cursor> Records::Stop() {
+  Cursor cursor{.key = {}, .position = finished_, .read_bytes = offset_};
   wire::Reader keys(keys_);
-  size_t begin = 0;
-  for (wire::Field field; keys.Next(&field);) {
-    const auto end = static_cast<size_t>(field.bytes.data() - keys_.data()) + field.bytes.size();
-    if (begin <= offset_) read_of_first = offset_ - begin;
-    if (end > offset_ && !visit(apply::ParseRecord(field.bytes).key)) break;
-    begin = end;
-  }
-  for (; piece_ < pieces_.size(); ++piece_, record_ = 0) {
-    for (const RecordPiece& piece = pieces_[piece_]; record_ < piece.count; ++record_) {
-      KVORUM_ASSIGN_OR_RETURN(const std::string_view record, piece.found.Read(record_, decompressed_));
-      if (!visit(apply::ParseRecord(record).key)) return read_of_first;
+  for (wire::Field field; keys.Next(&field); ++cursor.position) {
+    const size_t end = keys_.size() - keys.rest().size();
+    if (end > offset_) {
+      cursor.key = apply::ParseRecord(field.bytes).key;
+      return cursor;
     }
+    cursor.read_bytes = offset_ - end;
   }
-  return read_of_first;
+  for (; record_ == pieces_[piece_].count; record_ = 0) ++piece_;
+  mvcc::RangeResult& found = pieces_[piece_].found;
+  KVORUM_RETURN_IF_ERROR(mvcc::CheckWithoutValue(found, record_));
+  cursor.key = apply::ParseRecord(found.records[record_]).key;
+  return cursor;
 }
 
 absl::Status Records::ReadFromPieces(char* out, size_t bytes) {
@@ -148,6 +127,7 @@ absl::Status Records::ReadFromPieces(char* out, size_t bytes) {
     if (offset_ < frame.size() + record.size()) continue;
     offset_ = 0;
     ++record_;
+    ++finished_;
   }
   return absl::OkStatus();
 }

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "reads/record_piece.h"
@@ -34,17 +33,19 @@ class Records {
   /// processor once, and releases what was copied. Skips them if `out` is null. Errors: DataLoss. REQUIRES:
   /// so many are left
   absl::Status Read(char* out, size_t bytes);
-  /// Visits the keys of the records that were not read to their end, until `visit` returns false. Returns how
-  /// many bytes of the first one were read. Nothing may be read afterwards. Errors: DataLoss.
-  absl::StatusOr<size_t> VisitKeysLeft(absl::FunctionRef<bool(std::string_view key)> visit);
+  /// The first record that was not read to its end.
+  struct Cursor {
+    std::string key;
+    size_t position = 0;
+    size_t read_bytes = 0;
+  };
+  /// Nothing may be read afterwards. Errors: DataLoss. REQUIRES: left() > 0
+  absl::StatusOr<Cursor> Stop();
 
   // For this folder. The records are all whole, or all without values.
 
-  void Add(RecordPiece piece);
-  /// Records that were checked. Whole ones are not copied: see KeepAlive.
-  void AddChecked(std::vector<std::string_view> records, bool keys_only);
-  /// Keeps `pin` until the records that were added before have been read.
-  void KeepAlive(std::unique_ptr<backend::ReadView> pin);
+  /// REQUIRES: with `keys_only`, the records were checked
+  void Add(RecordPiece piece, bool keys_only = false);
   /// Errors: DataLoss.
   absl::Status Check();
 
@@ -60,18 +61,27 @@ class Records {
   // Where Read goes on.
   size_t piece_ = 0;
   size_t record_ = 0;
+  size_t finished_ = 0;  // records of all pieces
   std::string_view current_;
   std::string decompressed_;  // too long to move with this
   size_t offset_ = 0;         // in keys_, or in the record with its tag and length
 };
 
+/// The records of a filtered or sorted range, in order. Null for a plain range. Shared between the reader and
+/// its answer.
+using SelectedRevisions = std::shared_ptr<const std::vector<mvcc::Revision>>;
+
 /// What it takes to read the records of an answer again.
 struct RangeOrigin {
   mvcc::Store* store = nullptr;
-  std::string_view range_end;  ///< points into the request
+  mvcc::KeyRange range{};  ///< points into the request
   int64_t revision = 0;
   bool keys_only = false;
-  bool plain = false;  ///< as RangeReader::plain
+  SelectedRevisions selected = nullptr;
+  /// A very long answer has only its first records at hand. The rest begins at this key, and has this size.
+  std::string next_key{};
+  size_t rest_bytes = 0;
+  std::shared_ptr<const mvcc::HeldRange> held = nullptr;  ///< may be null
 };
 
 /// A RangeResponse without its header, or a part of one.
@@ -82,6 +92,8 @@ struct RangeAnswer {
   bool more = false;
   bool last = true;         ///< no part follows
   RangeOrigin origin = {};  ///< of a whole answer
+
+  size_t records_bytes() const { return records.size() + origin.rest_bytes; }
 };
 
 }  // namespace kvorum::reads

@@ -1,5 +1,6 @@
 kvorum_library(replication
   SRCS
+    catch_up.cc
     commit_notices.cc
     confirmations.cc
     core.cc
@@ -20,6 +21,7 @@ kvorum_library(replication
     recent_entries.cc
     state_publisher.cc
     succession.cc
+    wal_feed.cc
   USES base identity raft wal
   TESTS
     commit_notices_test.cc

@@ -16,9 +16,6 @@ Limits::Limits(const MemoryBudget& budget)
       batch_bytes(std::min(in_flight_bytes, kMiB)),
       applying_bytes(std::min(backlog_bytes / 2, 16 * kMiB)),
       archive_bytes(std::clamp(backlog_bytes / 2, kMiB, 32 * kMiB)),
-      pinned_log_bytes(budget.replication_bytes() - 2 * backlog_bytes - backlog_bytes / 2),
-      repinned_log_bytes(std::min(budget.bytes() / 2, 1024 * kMiB)),
-      followed_log_bytes(std::min(pinned_log_bytes, 128 * kMiB)),
-      lone_log_bytes(std::min(followed_log_bytes, 16 * kMiB)) {}
+      applied_log_bytes(std::min(backlog_bytes + backlog_bytes / 2, 16 * kMiB)) {}
 
 }  // namespace kvorum::replication

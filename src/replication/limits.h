@@ -26,14 +26,8 @@ struct Limits {
   uint64_t applying_bytes;
   /// Applied entries that wait for the archive, in a copy of their own.
   uint64_t archive_bytes;
-  /// Applied entries that are kept for a follower while it is sent a snapshot,
-  uint64_t pinned_log_bytes;
-  /// for a follower whose last snapshot was outrun (beyond the share: the cluster needs that member back),
-  uint64_t repinned_log_bytes;
-  /// for any other follower,
-  uint64_t followed_log_bytes;
-  /// and by a member that has no followers.
-  uint64_t lone_log_bytes;
+  /// Applied entries that stay in memory for followers. Older ones are read from the WAL.
+  uint64_t applied_log_bytes;
 };
 
 }  // namespace kvorum::replication

@@ -11,18 +11,16 @@ namespace {
 
 /// So many writes wait only for a disk that hangs.
 constexpr size_t kMaxWaitingWrites = 16384;
-/// How long a follower that got a snapshot has to ask for the entries after it.
-constexpr std::chrono::seconds kPinTime(30);
-/// Keeps the pause between snapshots short, because a quorum may come to depend on the follower.
-constexpr int kMaxPauseDoublings = 3;
 
 }  // namespace
 
 LogPipeline::LogPipeline(Parts parts, std::unique_ptr<raft::MemoryStorage> log, const Options& options)
     : parts_(std::move(parts)),
       core_(*parts_.core),
-      election_timeout_(options.election_timeout),
       log_(std::move(log), options.snapshot_catchup_entries, core_.limits()),
+      catch_up_(
+          {.core = &core_, .inbox = parts_.inbox, .outbox = parts_.outbox, .log = &log_, .wal = parts_.wal},
+          parts_.transport, parts_.clock, parts_.logger, options),
       last_snapshot_record_(log_.storage().FirstIndex() - 1) {}
 
 // ---- To the disk.
@@ -126,11 +124,12 @@ bool LogPipeline::AwaitsWrites() const {
 }
 
 uint64_t LogPipeline::BacklogBytes() const {
-  return unwritten_bytes_ + log_.BytesAfter(core_.node().raft().log().applied());
+  return unwritten_bytes_ +
+         log_.BytesAfter(std::max(core_.node().raft().log().applied(), log_.storage().FirstIndex() - 1));
 }
 
 bool LogPipeline::IsBehind() const {
-  return core_.is_leader() && BacklogBytes() > core_.limits().backlog_bytes;
+  return core_.is_leader() && (BacklogBytes() > core_.limits().backlog_bytes || catch_up_.holds_writers());
 }
 
 bool LogPipeline::IgnoresAppends() {
@@ -206,19 +205,6 @@ void LogPipeline::PublishDurableIndex() {
 
 // ---- The log in memory.
 
-MemoryLog::Followers LogPipeline::DescribeFollowers() const {
-  MemoryLog::Followers followers{.any = core_.HasFollowers(), .needed = std::nullopt};
-  if (!core_.is_leader() || parts_.transport == nullptr) return followers;
-  for (const auto& [id, progress] : core_.node().raft().membership().progress) {
-    const raft::Index next = progress.match + 1;
-    const bool gets_snapshot = progress.state == raft::ProgressState::kSnapshot;
-    if (id == core_.id() || gets_snapshot || next < log_.storage().FirstIndex()) continue;
-    if (!parts_.transport->ActiveSince(id)) continue;
-    followers.needed = std::min(followers.needed.value_or(next), next);
-  }
-  return followers;
-}
-
 void LogPipeline::ScheduleCompaction(SnapshotPoint point) {
   // If one is due already, this one is skipped: the next comes soon.
   if (!due_compaction_) due_compaction_ = std::move(point);
@@ -226,23 +212,13 @@ void LogPipeline::ScheduleCompaction(SnapshotPoint point) {
 
 void LogPipeline::CompactIfDue() {
   if (!due_compaction_ || due_compaction_->index > log_.storage().LastIndex()) return;
-  log_.Compact(*std::exchange(due_compaction_, std::nullopt), DescribeFollowers(), parts_.clock->Now());
+  log_.Compact(*std::exchange(due_compaction_, std::nullopt), catch_up_.demand());
 }
 
-std::chrono::nanoseconds LogPipeline::OnSnapshotSent(raft::NodeId follower, bool arrived) {
-  if (arrived && !log_.HasOutrun(follower)) {
-    outrun_snapshots_.erase(follower);
-    log_.ArrivedAt(follower, parts_.clock->Now() + kPinTime);
-    return {};
-  }
-  log_.Unpin(follower);
-  if (!arrived) return {};  // the transport has waited already
-  return election_timeout_ * (1 << std::min(outrun_snapshots_[follower]++, kMaxPauseDoublings));
-}
-
-void LogPipeline::OnLeadershipLost() {
-  log_.UnpinAll();
-  outrun_snapshots_.clear();
+void LogPipeline::ReleaseWal() {
+  if (released_ >= saved_snapshot_) return;
+  const raft::Index index = std::min(saved_snapshot_, catch_up_.demand().after.value_or(saved_snapshot_));
+  if (index > released_) parts_.storage->ReleaseTo(released_ = index);
 }
 
 // ---- This member's own snapshots.
@@ -275,7 +251,8 @@ void LogPipeline::WriteSnapshotRecord(raft::SnapshotMetadata metadata,
   write.done = [this, index, done = std::move(done)](const absl::Status& status) mutable {
     if (!OnWritten(status)) return;
     parts_.inbox->Call([this, index, done = std::move(done)]() mutable {
-      parts_.storage->ReleaseTo(index);
+      saved_snapshot_ = index;
+      ReleaseWal();
       done(true);
     });
   };

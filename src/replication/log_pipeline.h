@@ -3,12 +3,12 @@
 #include <atomic>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "replication/catch_up.h"
 #include "replication/core.h"
 #include "replication/inbox.h"
 #include "replication/memory_log.h"
@@ -38,9 +38,11 @@ class LogPipeline {
     Outbox* outbox = nullptr;
     StateMachine* state_machine = nullptr;
     wal::LogStorage* storage = nullptr;
+    WalFiles wal{};
     SnapshotWriter* snapshots = nullptr;
     const Transport* transport = nullptr;  ///< may be null
     const Clock* clock = nullptr;
+    Logger* logger = nullptr;
     StageTimes* stage_times = nullptr;                    ///< may be null
     std::function<void(const absl::Status&)> on_failure;  ///< on any thread
   };
@@ -58,7 +60,8 @@ class LogPipeline {
 
   /// Whether something waits for the end of a write, so that the loop has to wake up for it.
   bool AwaitsWrites() const;
-  /// So many entries wait for a quorum, the disk or the state machine that a leader takes no more proposals.
+  /// So many entries wait for a quorum, the disk, the state machine or a lagging voter that a leader takes no
+  /// more proposals.
   bool IsBehind() const;
   /// So many writes wait that a follower takes no message whose answer would be another.
   bool IsClogged() const;
@@ -74,14 +77,9 @@ class LogPipeline {
   /// See RaftLoop::SaveSnapshot.
   void SaveSnapshot(SnapshotPoint point, absl::AnyInvocable<void(bool saved)> done);
 
-  /// Keeps the entries after `index` for a follower that is sent a snapshot.
-  void OnSnapshotSending(raft::NodeId follower, raft::Index index) {
-    log_.Pin(follower, index, outrun_snapshots_.contains(follower));
-  }
-  /// Returns how long to wait before the next attempt, if the log has moved on so far meanwhile that the
-  /// follower needs another snapshot. Otherwise returns zero.
-  std::chrono::nanoseconds OnSnapshotSent(raft::NodeId follower, bool arrived);
-  void OnLeadershipLost();
+  CatchUp& catch_up() { return catch_up_; }
+  /// Lets the WAL go up to the last snapshot, as far as no follower needs it.
+  void ReleaseWal();
 
   /// REQUIRES: between two turns
   void CheckInvariants() const;
@@ -95,22 +93,22 @@ class LogPipeline {
   void Install(Appended&& appended);
   void OnInstalled(std::vector<raft::Message> responses);
   void WriteSnapshotRecord(raft::SnapshotMetadata metadata, absl::AnyInvocable<void(bool saved)> done);
-  MemoryLog::Followers DescribeFollowers() const;
   /// The entries that are not both durable and applied.
   uint64_t BacklogBytes() const;
 
   const Parts parts_;
   Core& core_;
-  const std::chrono::nanoseconds election_timeout_;
 
   MemoryLog log_;
+  CatchUp catch_up_;
   RepeatedAcks repeated_acks_;
   std::vector<wal::LogStorage::Write> inline_writes_;
   bool hard_state_unwritten_ = false;  // only the commit index has moved since the last write
   uint64_t unwritten_bytes_ = 0;       // submitted, and not back through OnAppended
   size_t unwritten_count_ = 0;         // likewise
   bool ignores_appends_ = false;
-  std::map<raft::NodeId, int> outrun_snapshots_;  // in a row, for each follower
+  raft::Index saved_snapshot_;
+  raft::Index released_;
   raft::Index last_snapshot_record_;
   raft::Index published_durable_;
   std::optional<SnapshotPoint> due_compaction_;

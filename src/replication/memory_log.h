@@ -7,7 +7,6 @@
 #include <span>
 #include <vector>
 
-#include "base/clock.h"
 #include "raft/storage.h"
 #include "raft/types.h"
 #include "replication/limits.h"
@@ -25,56 +24,60 @@ struct SnapshotPoint {
 /// The memory that `entries` take, including their bookkeeping.
 uint64_t MemoryBytes(std::span<const raft::Entry> entries);
 
-/// The log in memory and how much of it is kept: for followers that are connected but behind what they still
-/// need, and always the catch-up entries, but never more applied bytes than `Limits` allows. Not thread-safe:
-/// the raft loop's own.
+/// The term of each entry, by the first index of that term.
+struct Terms {
+  /// REQUIRES: `index` is not before the first term
+  raft::Term At(raft::Index index) const { return std::prev(by_first_index.upper_bound(index))->second; }
+
+  std::map<raft::Index, raft::Term> by_first_index;
+};
+
+/// The part of the log that followers can get: the catch-up entries, and what lagging followers still need.
+/// Of the applied entries, only the newest are in memory. Of those in the WAL, this knows the terms and the
+/// size. Not thread-safe: the raft loop's own.
 class MemoryLog {
  public:
   MemoryLog(std::unique_ptr<raft::MemoryStorage> storage, uint64_t catch_up_entries, const Limits& limits);
 
   const raft::MemoryStorage& storage() const { return *storage_; }
-  /// The MemoryBytes of the entries after `index`.
+  /// The MemoryBytes of the entries after `index`; approximate if those are not all in memory.
   uint64_t BytesAfter(raft::Index index) const { return totals_.back() - TotalAt(index); }
 
   void Append(std::vector<raft::Entry> entries);
   /// What came from the leader in the place of everything.
   void Install(raft::Snapshot snapshot);
 
-  /// A snapshot up to `index` is on its way to `follower`, who will go on from there.
-  void Pin(raft::NodeId follower, raft::Index index, bool was_outrun = false);
-  /// It arrived: the follower gets until `deadline` to ask for what comes next.
-  void ArrivedAt(raft::NodeId follower, MonotonicTime deadline);
-  /// Whether the entries after the snapshot for `follower` were dropped while it was on its way.
-  bool HasOutrun(raft::NodeId follower) const;
-  void Unpin(raft::NodeId follower) { pins_.erase(follower); }
-  void UnpinAll() { pins_.clear(); }
+  /// Whether the entries after `index` are kept in the WAL.
+  bool IsInWal(raft::Index index) const { return index >= wal_after_; }
+  bool IsInMemory(raft::Index index) const { return index + 1 >= storage_->FirstIndex(); }
+  const Terms& terms() const { return terms_; }
+  /// The MemoryBytes of all entries that were ever appended.
+  uint64_t total_bytes() const { return totals_.back(); }
 
-  /// Who else has the log.
-  struct Followers {
-    bool any = false;
-    /// The first entry that a connected follower does not have, where the log still has it.
-    std::optional<raft::Index> needed;
+  /// What followers need.
+  struct Demand {
+    std::optional<raft::Index> after{};  ///< the entries after this one,
+    uint64_t max_bytes = UINT64_MAX;     ///< unless those are more than this
   };
   /// Everything up to the point is in the database: drops what nobody will ask for.
-  void Compact(const SnapshotPoint& point, const Followers& followers, MonotonicTime now);
+  void Compact(const SnapshotPoint& point, const Demand& demand);
 
  private:
   uint64_t TotalAt(raft::Index index) const;
-  void Count(const raft::Entry& entry) { totals_.push_back(totals_.back() + MemoryBytes({&entry, 1})); }
+  void Count(const raft::Entry& entry);
+  void Reset();
+  void ReleaseWal(raft::Index unneeded, uint64_t least_total);
 
   const std::unique_ptr<raft::MemoryStorage> storage_;
   const uint64_t catch_up_entries_;
   const Limits limits_;
 
   /// The running sum of MemoryBytes at each index of `storage_`, from the one before its first entry on.
-  std::deque<uint64_t> totals_{0};
-
-  struct Kept {
-    raft::Index index;
-    uint64_t limit_bytes = 0;
-    MonotonicTime until = MonotonicTime::max();
-  };
-  std::map<raft::NodeId, Kept> pins_;
+  std::deque<uint64_t> totals_;
+  /// The same at some earlier indexes.
+  std::map<raft::Index, uint64_t> earlier_totals_;
+  raft::Index wal_after_;
+  Terms terms_;
 };
 
 }  // namespace kvorum::replication

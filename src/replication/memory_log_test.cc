@@ -17,8 +17,7 @@ class MemoryLogTest : public ::testing::Test {
     }
   }
   void Compact(uint64_t applied) {
-    log_->Compact({.index = Index(applied), .term = raft::Term(1), .conf_state = {}, .data = {}}, followers_,
-                  now_);
+    log_->Compact({.index = Index(applied), .term = raft::Term(1), .conf_state = {}, .data = {}}, demand_);
   }
   uint64_t first() const { return log_->storage().FirstIndex().value(); }
 
@@ -28,8 +27,7 @@ class MemoryLogTest : public ::testing::Test {
   }
 
   std::unique_ptr<MemoryLog> log_ = NewLog(50);
-  MemoryLog::Followers followers_{.any = true, .needed = std::nullopt};
-  MonotonicTime now_;
+  MemoryLog::Demand demand_;
 };
 
 TEST_F(MemoryLogTest, KeepsTheCatchUpEntries) {
@@ -38,62 +36,31 @@ TEST_F(MemoryLogTest, KeepsTheCatchUpEntries) {
 }
 
 TEST_F(MemoryLogTest, KeepsWhatAFollowerNeeds) {
-  followers_.needed = Index(120);
+  demand_.after = Index(119);
   Append(1000, 10);
   EXPECT_EQ(first(), 120u);
-  followers_.needed = Index(990);
+  demand_.after = Index(989);
   Append(1100, 10);
   EXPECT_EQ(first(), 990u);
-  followers_.needed.reset();
+  demand_.after.reset();
   Append(1200, 10);
   EXPECT_EQ(first(), 1151u);
 }
 
-TEST_F(MemoryLogTest, NeverKeepsMoreThanItsBytes) {
-  followers_.needed = Index(1);
-  Append(1000, 1 << 20);
-  EXPECT_GT(first(), 700u);
-  EXPECT_LT(first(), 951u);
-}
-
-TEST_F(MemoryLogTest, KeepsLittleWhereNobodyAsks) {
-  log_ = NewLog(5000);
-  followers_.any = false;
+TEST_F(MemoryLogTest, LeavesWhatExceedsItsBytesToTheWalUpToALimit) {
+  demand_ = {.after = Index(1), .max_bytes = 1200 << 20};
   Append(1000, 1 << 20);
   EXPECT_EQ(first(), 986u);
-}
-
-TEST_F(MemoryLogTest, KeepsWhatComesAfterASnapshotOnItsWay) {
-  Append(200, 10);
-  log_->Pin(raft::NodeId(2), Index(200));
-  Append(1000, 10);
-  EXPECT_EQ(first(), 201u);
-  log_->ArrivedAt(raft::NodeId(2), now_ + std::chrono::seconds(30));
-  Append(1100, 10);
-  EXPECT_EQ(first(), 201u);
-  now_ += std::chrono::seconds(31);
-  Append(1200, 10);
-  EXPECT_EQ(first(), 1151u);
-  log_->Pin(raft::NodeId(2), Index(1200));
-  log_->Unpin(raft::NodeId(2));
-  Append(1300, 10);
-  EXPECT_EQ(first(), 1251u);
-}
-
-TEST_F(MemoryLogTest, StaysWithinTheBudgetDuringASnapshot) {
-  const MemoryBudget budget(256 << 20);
-  log_ = NewLog(5000, budget);
-  log_->Pin(raft::NodeId(2), Index(0));
-  EXPECT_FALSE(log_->HasOutrun(raft::NodeId(2)));
-  Append(200, 1 << 20);
-  EXPECT_LE(log_->BytesAfter(Index(0)), budget.replication_bytes() / 2);
-  EXPECT_TRUE(log_->HasOutrun(raft::NodeId(2)));
-
-  log_->Pin(raft::NodeId(2), Index(200), /*was_outrun=*/true);
-  Append(300, 1 << 20);
-  EXPECT_FALSE(log_->HasOutrun(raft::NodeId(2)));
-  Append(400, 1 << 20);
-  EXPECT_LE(log_->BytesAfter(Index(0)), budget.bytes() / 2);
+  EXPECT_TRUE(log_->IsInWal(Index(1)));
+  EXPECT_EQ(log_->terms().At(Index(1)), raft::Term(1));
+  EXPECT_GT(log_->BytesAfter(Index(1)), 900u << 20);
+  Append(1400, 1 << 20);
+  EXPECT_FALSE(log_->IsInWal(Index(1)));
+  EXPECT_TRUE(log_->IsInWal(Index(200)));
+  demand_ = {};
+  Append(1500, 1 << 20);
+  EXPECT_FALSE(log_->IsInWal(Index(1449)));
+  EXPECT_TRUE(log_->IsInWal(Index(1450)));
 }
 
 TEST_F(MemoryLogTest, DoesNotCountReplacedEntries) {
@@ -101,6 +68,8 @@ TEST_F(MemoryLogTest, DoesNotCountReplacedEntries) {
   const std::vector<raft::Entry> other{{.term = raft::Term(2), .index = Index(6), .data = Bytes::Copy("x")}};
   log_->Append(other);
   EXPECT_EQ(log_->BytesAfter(Index(5)), MemoryBytes(other));
+  EXPECT_EQ(log_->terms().At(Index(5)), raft::Term(1));
+  EXPECT_EQ(log_->terms().At(Index(6)), raft::Term(2));
 }
 
 TEST_F(MemoryLogTest, BeginsBehindWhatWasInstalled) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/memory_budget.h"
+#include "wal/wal_format.h"
 
 namespace kvorum::replication {
 
@@ -16,6 +17,8 @@ struct Options {
   /// Clients use it without a vote, too. A learner never campaigns, so it then has to forget a silent leader.
   bool serves_as_learner = false;
   uint64_t snapshot_catchup_entries = 5'000;
+  /// A snapshot is due after this many bytes of entries. wal::MaxLogBytes relies on that.
+  uint64_t snapshot_bytes = wal::kSegmentSizeBytes;
   MemoryBudget memory;
 
   /// How long a request may take: 5 s and twice the election timeout.

@@ -3,10 +3,14 @@
 #include <optional>
 #include <vector>
 
+#include <functional>
+#include <string>
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/env.h"
+#include "base/executor.h"
 #include "base/strong_int.h"
 #include "raft/types.h"
 
@@ -48,6 +52,14 @@ class Transport {
   virtual std::optional<MonotonicTime> ActiveSince(raft::NodeId id) const = 0;
   /// Whether the member takes a proposal only in the term that it is meant for (LostProposals).
   virtual bool LooksAtTerms(raft::NodeId id) const = 0;
+};
+
+/// How a leader reads its own WAL. All borrowed.
+struct WalFiles {
+  Env* env = nullptr;  ///< null: a follower that needs entries which are not in memory gets a snapshot
+  std::string directory{};
+  Executor* executor = nullptr;                    ///< may wait for the disk
+  std::function<uint64_t()> free_bytes = nullptr;  ///< that the WAL may grow into; on `executor`
 };
 
 /// Writes snapshot files.

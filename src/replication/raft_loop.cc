@@ -34,9 +34,11 @@ RaftLoop::RaftLoop(std::unique_ptr<Core> core, std::unique_ptr<raft::MemoryStora
             .outbox = &outbox_,
             .state_machine = ports.state_machine,
             .storage = ports.log,
+            .wal = ports.wal,
             .snapshots = ports.snapshots,
             .transport = ports.transport,
             .clock = &ports.executor->clock(),
+            .logger = ports.logger,
             .stage_times = ports.stage_times,
             .on_failure = [this](const absl::Status& status) { Fail(status); }},
            std::move(log), options),
@@ -182,7 +184,7 @@ void RaftLoop::ReportSnapshot(raft::NodeId id, bool finished) {
         core_->node().ReportSnapshot(id, finished ? Result::kFinished : Result::kFailed);
     };
     // Raft sends the follower no other snapshot until it has the report.
-    const std::chrono::nanoseconds pause = log_.OnSnapshotSent(id, finished);
+    const std::chrono::nanoseconds pause = log_.catch_up().OnSnapshotSent(id, finished);
     if (pause.count() == 0) return report();
     ports_.executor->PostAfter(pause, [this, report] { inbox_.Call(report); });
   });
@@ -226,6 +228,7 @@ void RaftLoop::Turn() {
   Consume(*batch);
   if (failed()) return;
   elections_.CampaignIfAlone();
+  log_.catch_up().GoOn();
   proposals_.Propose(log_.IsBehind());
   reads_.RequestThroughCore();
   log_.PublishDurableIndex();
@@ -256,6 +259,8 @@ void RaftLoop::Step(raft::Message&& message) {
   if (const std::optional<LogClaim> claim = FindClaim(*core_, outbox_.only_voter(), message))
     return OnClaim(*claim, std::move(message));
   if (message.type == raft::MessageType::kHeartbeatResp) confirmations_.OnHeartbeatResponse(message.from);
+  if (message.type == raft::MessageType::kHeartbeatResp || message.type == raft::MessageType::kAppResp)
+    log_.catch_up().OnResponse(message);
   if (message.type == raft::MessageType::kProp)
     return proposals_.AddForwarded(std::move(message), log_.IsBehind());
   if (message.type != raft::MessageType::kHeartbeat && !core_->is_leader()) {
@@ -300,7 +305,7 @@ void RaftLoop::OnSoftStateChange(const raft::SoftState& before) {
   if (before.role == raft::Role::kLeader && !core_->is_leader()) {
     ports_.state_machine->OnLeadershipLost();
     outbox_.OnLeadershipLost();
-    log_.OnLeadershipLost();
+    log_.catch_up().OnLeadershipLost();
   }
   const raft::NodeId leader = core_->soft_state().lead;
   if (leader == before.lead) return;
@@ -326,9 +331,8 @@ bool RaftLoop::HandOut(raft::Message& message) {
                                   inbox_.AddApplied(std::move(responses));
                                 });
   } else if (message.type == raft::MessageType::kSnap) {
-    // The snapshot will have at least what is applied now.
-    log_.OnSnapshotSending(message.to, raft::Index(ports_.state->applied.load(std::memory_order_acquire)));
-    ports_.state_machine->SendSnapshot(std::move(message));
+    const raft::Index applied(ports_.state->applied.load(std::memory_order_acquire));
+    if (!log_.catch_up().TryFeed(message.to, applied)) ports_.state_machine->SendSnapshot(std::move(message));
   } else {
     return false;
   }
@@ -360,6 +364,8 @@ void RaftLoop::Tick() {
   elections_.OnTick();
   core_->node().Tick();
   if (!failed()) log_.FlushHardState();
+  log_.catch_up().OnTick();
+  log_.ReleaseWal();
   proposals_.OnTick(now);
   reads_.OnTick(now);
   Turn();

@@ -35,6 +35,7 @@ class RaftLoop {
   struct Ports {
     Executor* executor = nullptr;  ///< the Raft thread
     wal::LogStorage* log = nullptr;
+    WalFiles wal{};
     SnapshotWriter* snapshots = nullptr;
     Transport* transport = nullptr;  ///< null if there are no other members
     StateMachine* state_machine = nullptr;

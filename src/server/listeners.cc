@@ -78,6 +78,9 @@ ConnectionLimits LimitsOf(int descriptors, uint64_t memory_bytes, bool with_tls)
   const uint64_t fitting = with_tls ? (memory_bytes - memory_bytes / 8) / kTlsConnectionBytes
                                     : memory_bytes / kPlainConnectionBytes;
   limits.clients = std::max<size_t>(std::min<size_t>(available - limits.metrics, fitting), 1);
+  // Four times the share is the whole budget.
+  const size_t most = std::min<size_t>(available - limits.metrics, 4 * memory_bytes / kPlainConnectionBytes);
+  limits.spare_clients = most - std::min(most, limits.clients);
   return limits;
 }
 
@@ -113,7 +116,8 @@ Listeners::Listeners(const config::Config& config, const ProcessTls& tls, http::
       peer_loops_(peer_loops),
       limits_(
           LimitsOf(client_descriptors, BudgetOf(config).connection_bytes(), ServesClientsWithTls(config))),
-      client_limit_(std::make_shared<http::ConnectionLimit>(limits_.clients, kClientIdleAfter)),
+      client_limit_(
+          std::make_shared<http::ConnectionLimit>(limits_.clients, kClientIdleAfter, limits_.spare_clients)),
       admission_(std::move(admission)),
       logger_(logger),
       grpc_(std::make_unique<http::LateHandler>()),

@@ -20,9 +20,10 @@ bool ServesOthersPlainly(const config::Config& config);
 
 /// How many connections may be open. The peer port has no limit.
 struct ConnectionLimits {
-  size_t clients = 0;     ///< on all client ports together
-  size_t handshakes = 0;  ///< the TLS handshakes under way among those
-  size_t metrics = 0;     ///< on the metrics ports, which also answer probes
+  size_t clients = 0;        ///< on all client ports together
+  size_t handshakes = 0;     ///< the TLS handshakes under way among those
+  size_t metrics = 0;        ///< on the metrics ports, which also answer probes
+  size_t spare_clients = 0;  ///< beyond `clients`, while memory is plentiful
 };
 /// Divides the `descriptors` (0: any number) and the memory that are available for clients' connections.
 ConnectionLimits LimitsOf(int descriptors, uint64_t memory_bytes, bool with_tls);

@@ -57,6 +57,7 @@ member::MemberOptions MemberOptions(const config::Config& config) {
   const bool needs_plain_wal = config.leave_for_etcd && !config.archive.empty();
   options.allows_compression = (config.compression || !config.compression_given) && !needs_plain_wal;
   options.snapshot_count = config.snapshot_count;
+  options.memory_gauge = &ProcessMemory();
   options.snapshot_catchup_entries = config.snapshot_catchup_entries;
   options.memory = BudgetOf(config);
   options.max_pending_bytes = options.memory.client_bytes();
@@ -175,6 +176,8 @@ std::shared_ptr<admission::Admission> NewAdmission(const config::Config& config,
                             [budget] { return static_cast<double>(budget.bytes()); });
   return std::make_shared<admission::Admission>(admission::Options{
       .memory_bytes = static_cast<int64_t>(budget.client_bytes()),
+      .plentiful_bytes = std::min(static_cast<int64_t>(budget.bytes()), ProcessMemory().limit_bytes() / 2),
+      .gauge = &ProcessMemory(),
       .threads = static_cast<int64_t>(io_threads),
       .logger = logger,
       .metrics = metrics});

@@ -1,6 +1,7 @@
 kvorum_library(wal
   SRCS
     disk_space.cc
+    entry_cursor.cc
     entry_locations.cc
     frame_encoder.cc
     log_reader.cc

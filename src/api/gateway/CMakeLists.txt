@@ -2,6 +2,8 @@ kvorum_library(api_gateway
   SRCS
     gateway.cc
     json_decoder.cc
+    json_printer.cc
+    json_response.cc
     routes.cc
     transcoder.cc
     websocket.cc
@@ -10,6 +12,7 @@ kvorum_library(api_gateway
   TESTS
     gateway_test.cc
     json_decoder_test.cc
+    json_printer_test.cc
     transcoder_test.cc)
 
 kvorum_fuzzer(api_gateway_json_fuzzer SRCS json_fuzzer.cc LIBS kvorum_api_gateway CORPUS json_corpus)

@@ -7,7 +7,6 @@
 #include "api/gateway/json_decoder.h"
 #include "base/check.h"
 #include "base/status.h"
-#include "base/wire.h"
 #include "boost/json/serialize.hpp"
 #include "boost/json/string.hpp"
 #include "fmt/format.h"
@@ -89,38 +88,6 @@ absl::StatusOr<std::string> MessageToJson(const google::protobuf::Descriptor& ty
   auto* const txn = google::protobuf::DynamicCastToGenerated<etcdserverpb::TxnResponse>(parsed.get());
   KVORUM_RETURN_IF_ERROR(txn != nullptr ? AppendTxnJson(*txn, &json) : AppendJson(*parsed, &json));
   return json;
-}
-
-absl::StatusOr<std::string> RangeJson::Feed(std::string_view data) {
-  const std::string_view all = rest_.append(data);
-  std::string out;
-  size_t begin = 0;
-  size_t end = 0;
-  bool are_records = false;
-  wire::Reader reader(all);
-  for (wire::Field field; reader.Next(&field); end = all.size() - reader.rest().size()) {
-    if (are_records == (field.number == etcdserverpb::RangeResponse::kKvsFieldNumber)) continue;
-    KVORUM_RETURN_IF_ERROR(Append(all.substr(begin, end - begin), are_records, out));
-    are_records = !are_records;
-    begin = end;
-  }
-  KVORUM_RETURN_IF_ERROR(Append(all.substr(begin, end - begin), are_records, out));
-  rest_.erase(0, end);
-  return out;
-}
-
-absl::Status RangeJson::Append(std::string_view fields, bool are_records, std::string& out) {
-  constexpr std::string_view kListHead = R"("kvs":[)";
-  if (fields.empty()) return absl::OkStatus();
-  KVORUM_ASSIGN_OR_RETURN(const std::string json,
-                          MessageToJson(*etcdserverpb::RangeResponse::descriptor(), fields));
-  std::string_view inner = std::string_view(json).substr(1, json.size() - (are_records ? 3 : 2));
-  if (inner.empty()) return absl::OkStatus();
-  if (is_in_list_ && are_records) inner.remove_prefix(kListHead.size());
-  if (std::exchange(is_in_list_, are_records) && !are_records) out += ']';
-  out += std::exchange(has_begun_, true) ? ',' : '{';
-  out += inner;
-  return absl::OkStatus();
 }
 
 absl::StatusOr<std::optional<std::string>> JsonSplitter::Next() {

@@ -19,22 +19,6 @@ absl::StatusOr<std::string> JsonToMessage(const google::protobuf::Descriptor& ty
 /// Errors: Internal for what is no message of that type.
 absl::StatusOr<std::string> MessageToJson(const google::protobuf::Descriptor& type, std::string_view message);
 
-/// MessageToJson for a RangeResponse that comes in pieces.
-class RangeJson {
- public:
-  /// The JSON of the fields that are whole now.
-  absl::StatusOr<std::string> Feed(std::string_view data);
-  /// REQUIRES: it has had a field
-  std::string_view End() const { return is_in_list_ ? "]}" : "}"; }
-
- private:
-  absl::Status Append(std::string_view fields, bool are_records, std::string& out);
-
-  std::string rest_;
-  bool has_begun_ = false;
-  bool is_in_list_ = false;
-};
-
 /// Cuts a stream of bytes into JSON objects, which may follow each other with or without white space.
 class JsonSplitter {
  public:

@@ -127,23 +127,5 @@ TEST(ApiGatewayTranscoder, MapsCodesToHttp) {
   EXPECT_EQ(ErrorJson(absl::InvalidArgumentError("a \"b\"")), R"({"code":3,"message":"a \"b\""})");
 }
 
-TEST(RangeJson, IsTheSameHoweverItIsCut) {
-  etcdserverpb::RangeResponse response;
-  response.mutable_header()->set_revision(7);
-  for (int records = 0; records < 5; ++records) {
-    response.set_more(records == 2);
-    response.set_count(records == 3 ? 0 : 1000);
-    const std::string message = response.SerializeAsString();
-    for (size_t piece = 1; piece <= message.size(); ++piece) {
-      RangeJson pieces;
-      std::string json;
-      for (size_t at = 0; at < message.size(); at += piece)
-        json += pieces.Feed(message.substr(at, piece)).value();
-      EXPECT_EQ(json.append(pieces.End()), MessageToJson(*response.descriptor(), message).value());
-    }
-    response.add_kvs()->set_key(std::string(records * 70, 'k'));
-  }
-}
-
 }  // namespace
 }  // namespace kvorum::api_gateway

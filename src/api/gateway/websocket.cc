@@ -141,7 +141,21 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
     }
   }
 
+  /// One frame of a long message (RFC 6455 §5.2). wslay would copy a whole message.
+  void SendFragment(std::string_view text, bool is_last) {
+    if (over_) return;
+    Flush();
+    const int opcode = std::exchange(is_fragmented_, !is_last) ? WSLAY_CONTINUATION_FRAME : WSLAY_TEXT_FRAME;
+    const int length_bytes = text.size() < 126 ? 0 : text.size() <= UINT16_MAX ? 2 : 8;
+    std::string head(1, static_cast<char>((is_last ? 0x80 : 0) | opcode));
+    head += static_cast<char>(length_bytes == 0 ? text.size() : length_bytes == 2 ? 126 : 127);
+    for (int i = length_bytes; i-- > 0;) head += static_cast<char>(text.size() >> (8 * i));
+    writer_.Send(std::string_view(head));
+    writer_.Send(text);
+  }
+
   void SendMessage(std::string_view text) {
+    if (is_fragmented_) return SendFragment(text, /*is_last=*/true);
     if (over_ || text.empty()) return;
     const wslay_event_msg message = {.opcode = WSLAY_TEXT_FRAME,
                                      .msg = reinterpret_cast<const uint8_t*>(text.data()),
@@ -176,6 +190,7 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
       SendMessage(std::exchange(line_, {}));
     }
     line_ += rest;
+    if (line_.size() >= kHighWater) SendFragment(std::exchange(line_, {}), /*is_last=*/false);
   }
   void End(const http::Headers&) override { EndResponse(); }
   void Abort(uint32_t) override { EndResponse(); }
@@ -189,8 +204,9 @@ class WebSocket final : public http::RequestSink, private http::ResponseWriter {
   const bool one_message_;
   const std::shared_ptr<const Post> request_;
   wslay_event_context_ptr frames_ = nullptr;
-  std::string_view input_;  // while receiving_
-  std::string line_;        // of the response, incomplete
+  std::string_view input_;      // while receiving_
+  std::string line_;            // of the response, incomplete
+  bool is_fragmented_ = false;  // a part of that line was sent
   bool receiving_ = false;
   bool has_all_ = false;  // of the body
   bool response_ended_ = false;

@@ -25,6 +25,7 @@ kvorum_library(api_v3
     range_stream.cc
     request_stats.cc
     requests.cc
+    reserved_source.cc
     root_check.cc
     setting_text.cc
     settings_service.cc

@@ -3,6 +3,7 @@
 #include "api/v3/errors.h"
 #include "api/v3/first_key.h"
 #include "api/v3/request_stats.h"
+#include "api/v3/reserved_source.h"
 #include "apply/errors.h"
 #include "base/status.h"
 #include "base/wire.h"
@@ -31,6 +32,14 @@ void Call::Reply(int64_t revision, uint64_t term, std::string_view body) {
   Measure(absl::OkStatus(), body, size, 0);
 }
 
+void Call::ReplyWithBody(int64_t revision, uint64_t term, std::string body) {
+  if (!has_reservation() || std::ssize(body) <= admission::ResponseMemory::kUnreservedBytes)
+    return Reply(revision, term, body);
+  std::string head;
+  core_->header().Append(head, revision, term);
+  Reply(SourceOf(std::move(head), std::move(body)), 0);
+}
+
 MonotonicTime Call::ReplyInPlace(size_t size, int64_t count, absl::FunctionRef<void(char* out)> fill) {
   call_->Reply(size, fill);
   return Measure(absl::OkStatus(), {}, size, count);
@@ -44,6 +53,8 @@ void Call::Reply(grpc::Payload response, int64_t count) {
 
 void Call::Reply(std::unique_ptr<grpc::MessageSource> response, int64_t count) {
   const size_t size = response->size();
+  if (has_reservation())
+    response = WithReservation(std::move(response), std::move(reservation_), *client_, loop_->clock());
   call_->Reply(std::move(response));
   Measure(absl::OkStatus(), {}, size, count);
 }

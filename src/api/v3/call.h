@@ -45,7 +45,7 @@ class Call {
   void NoteApplied(uint64_t index) {
     if (trace_ != nullptr) core_->options().tracing->AddWrite(*trace_, ready_, index);
   }
-  MonotonicTime Deadline() const { return core_->Deadline(call_->info(), start_); }
+  MonotonicTime Deadline() const { return core_->Deadline(call_->info(), start_ + memory_wait_); }
   /// Who asks, as of now. Errors: those of Gate::Identify.
   absl::StatusOr<auth::Identity> Identify() const { return core_->gate().Identify(info()); }
   /// Thread-safe.
@@ -65,11 +65,19 @@ class Call {
   }
   /// Reserves memory until the answer. After false, the call is to be refused.
   bool Reserve(size_t bytes) { return call_->Reserve(bytes); }
+  /// Keeps the memory until the response is sent. The request timeout does not run during `waited`.
+  void Keep(admission::Reservation reservation, std::chrono::nanoseconds waited = {}) {
+    reservation_ = std::move(reservation);
+    memory_wait_ += waited;
+  }
+  bool has_reservation() const { return reservation_ != nullptr; }
 
   // Exactly one of these, once.
 
   /// A response header, then `body`: the response without its field 1.
   void Reply(int64_t revision, uint64_t term, std::string_view body);
+  /// The same for a body that memory may have been reserved for.
+  void ReplyWithBody(int64_t revision, uint64_t term, std::string body);
   /// `fill` writes the whole response of `size` bytes. `count`: what "request stats" calls the response
   /// count. Gives the time at which it was answered.
   MonotonicTime ReplyInPlace(size_t size, int64_t count, absl::FunctionRef<void(char* out)> fill);
@@ -97,6 +105,8 @@ class Call {
   admission::Client* client_ = call_->info().client();
   admission::Cost cost_ = 0;
   size_t written_bytes_ = 0;
+  admission::Reservation reservation_;
+  std::chrono::nanoseconds memory_wait_{0};
   MonotonicTime start_;
   MonotonicTime ready_ = start_;
   std::unique_ptr<tracing::Trace> trace_;  // null unless it is sampled
@@ -127,8 +137,8 @@ void AddUnary(Core* core, grpc::Server* server, std::string_view path, Implement
 
 /// What applying a request takes, besides writing its bytes.
 struct ApplyEstimate {
-  int64_t changed_keys = 1;
-  apply::ReadCost reads = {};  ///< its response may be as large
+  apply::ChangeCost changes = {.keys = 1};
+  apply::ReadCost reads = {};
 };
 
 /// Proposes an encoded request when it is the caller's turn; the reply is a header and the result's body, or

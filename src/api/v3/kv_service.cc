@@ -16,9 +16,6 @@ namespace {
 
 using SharedTxn = std::shared_ptr<const ParsedTxn>;  // by the call's loop and a thread for long reads
 
-/// A response of this size is a part of a call's fixed cost.
-constexpr size_t kUncountedResponseBytes = 4 << 10;
-
 admission::Cost CostOf(const apply::ReadCost& reads) { return admission::ReadCost(reads.keys, reads.bytes); }
 
 /// Measures a transaction that reads more than its I/O thread may, and goes on with `then(Call, ReadCost)`
@@ -43,8 +40,11 @@ void MeasureOffLoop(Call call, auth::Identity caller, SharedTxn txn, Then then) 
 /// Proposes `request->encoded`, unless `request->view` reads too much.
 void ProposeMeasured(Call call, apply::RequestKind kind, std::unique_ptr<ParsedTxn> request) {
   member::Member& member = call.member();
-  ApplyEstimate estimate{.changed_keys = member.reads().Open({}).ChangedKeys(request->view)};
-  if (apply::ReadsFewKeys(request->view)) return Propose(std::move(call), kind, request->encoded, estimate);
+  ApplyEstimate estimate{.changes = member.reads().Open({}).CostOfChanges(request->view)};
+  if (apply::ReadsFewKeys(request->view)) {
+    estimate.reads.memory_bytes = member.reads().Open({}).ResponseBytes(request->view);
+    return Propose(std::move(call), kind, request->encoded, estimate);
+  }
   absl::StatusOr<auth::Identity> caller = call.Identify();
   if (!caller.ok()) return call.Fail(caller.status());
   const bool little = member.reads().Open(*caller).ReadsLittle(request->view, &estimate.reads);
@@ -58,6 +58,11 @@ void ProposeMeasured(Call call, apply::RequestKind kind, std::unique_ptr<ParsedT
                  });
 }
 
+/// For a write of one key.
+ApplyEstimate EstimateOf(const Call& call, std::string_view key, bool prev_kv) {
+  return {.reads = {.memory_bytes = prev_kv ? call.member().reads().Open({}).RecordBytes(key) : 0}};
+}
+
 void Put(Call call) {
   const auto put = ParsePut(call.request());
   if (!put.ok()) return call.FailWith(put.status());
@@ -65,7 +70,8 @@ void Put(Call call) {
     return call.Fail(quota);
   }
   const std::string_view encoded = put->encoded(call.request());
-  Propose(std::move(call), apply::RequestKind::kPut, encoded);
+  const ApplyEstimate estimate = EstimateOf(call, put->view.key, put->view.prev_kv);
+  Propose(std::move(call), apply::RequestKind::kPut, encoded, estimate);
 }
 
 void DeleteRange(Call call) {
@@ -73,7 +79,8 @@ void DeleteRange(Call call) {
   if (!del.ok()) return call.FailWith(del.status());
   const std::string_view encoded = del->encoded(call.request());
   if (del->view.range_end.empty()) {
-    return Propose(std::move(call), apply::RequestKind::kDeleteRange, encoded);
+    const ApplyEstimate estimate = EstimateOf(call, del->view.key, del->view.prev_kv);
+    return Propose(std::move(call), apply::RequestKind::kDeleteRange, encoded, estimate);
   }
   // It is measured as a transaction with this one operation.
   auto request = std::make_unique<ParsedTxn>();
@@ -85,25 +92,19 @@ void DeleteRange(Call call) {
 }
 
 void AnswerLongReadTxn(Call call, auth::Identity caller, SharedTxn txn, const apply::ReadCost& reads) {
-  struct Answer {
-    int64_t revision;
-    Bytes body;
-  };
-  if (!call.Reserve(static_cast<size_t>(reads.bytes))) return call.Refuse();
+  if (!TryReserve(call, reads.memory_bytes)) {
+    return AwaitMemory(std::move(call), reads.memory_bytes, [caller, txn, reads](Call admitted) {
+      AnswerLongReadTxn(std::move(admitted), caller, txn, reads);
+    });
+  }
   member::Member& member = call.member();
   ReadOffLoop(
       std::move(call), CostOf(reads),
-      [&member, caller = std::move(caller),
-       txn = std::move(txn)](const std::atomic<bool>& cancelled) -> absl::StatusOr<Answer> {
-        KVORUM_ASSIGN_OR_RETURN(const apply::KvReply reply,
-                                member.reads().Open(caller).Txn(txn->view, &cancelled));
-        return Answer{.revision = reply.revision, .body = Bytes::Copy(reply.body)};
+      [&member, caller = std::move(caller), txn = std::move(txn)](const std::atomic<bool>& cancelled) {
+        return member.reads().Open(caller).Txn(txn->view, &cancelled);
       },
-      [](Call read, Answer answer) {
-        grpc::Payload payload;
-        read.core().header().Append(payload.head, answer.revision, read.member().status().term);
-        if (!answer.body.empty()) payload.shared.push_back(std::move(answer.body));
-        read.Reply(std::move(payload), 0);
+      [](Call read, apply::KvReply reply) {
+        read.ReplyWithBody(reply.revision, read.member().status().term, std::move(reply.body));
       });
 }
 
@@ -120,12 +121,15 @@ void ServeReadTxn(Call call, std::unique_ptr<ParsedTxn> txn) {
                             AnswerLongReadTxn(std::move(measured), caller, shared, all);
                           });
   }
-  const absl::StatusOr<apply::KvReply> reply = view.Txn(txn->view);
+  absl::StatusOr<apply::KvReply> reply = view.Txn(txn->view);
   if (!reply.ok()) return call.Fail(reply.status());
-  const size_t size = reply->body.size();
-  ChargeShortRead(call, admission::ReadCost(2 * reads.keys, static_cast<int64_t>(size)));
-  if (size > kUncountedResponseBytes && !call.Reserve(size)) return call.Refuse();
-  call.Reply(reply->revision, call.member().status().term, reply->body);
+  const int64_t size = std::ssize(reply->body);
+  ChargeShortRead(call, admission::ReadCost(2 * reads.keys, size));
+  if (TryReserve(call, size))
+    return call.ReplyWithBody(reply->revision, call.member().status().term, std::move(reply->body));
+  AwaitMemory(std::move(call), size, [txn = std::move(txn)](Call admitted) mutable {
+    ServeReadTxn(std::move(admitted), std::move(txn));
+  });
 }
 
 /// REQUIRES: IsReadOnly(txn->view)

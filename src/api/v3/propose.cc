@@ -14,9 +14,6 @@ namespace {
 
 using AfterWrite = absl::AnyInvocable<void(Call, apply::Result)>;
 
-/// No memory is reserved for a smaller response.
-constexpr size_t kSmallResponseBytes = 8 << 10;
-
 /// The writes that one turn of a loop has read. They go to the member together, so that the first one does
 /// not wake its threads and start a write of the log by itself.
 class TurnProposals final : public http::TurnEnd {
@@ -60,9 +57,8 @@ void AwaitLateResult(const Call& call, apply::RequestId id) {
                                       });
 }
 
-void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& request, size_t response_bytes,
-                Ticket ticket, AfterWrite then) {
-  if (response_bytes > kSmallResponseBytes && !call.Reserve(response_bytes)) return call.Refuse();
+void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& request, Ticket ticket,
+                AfterWrite then) {
   member::Member& member = call.member();
   const MonotonicTime deadline = call.Deadline();
   http::Loop& home = call.loop();
@@ -86,25 +82,24 @@ void ProposeNow(Call call, const auth::Caller& caller, const apply::Request& req
   TurnProposals::Add(home, member, std::move(proposal));
 }
 
-void ReplyFromReserve(Call call, const apply::Result& result) {
-  call.Reply(result.revision, result.term, result.body);
-}
-
-void ReplyWithResult(Call call, const apply::Result& result) {
-  // A few single keys are not measured in advance, and their values can be large.
-  if (result.body.size() > kSmallResponseBytes && call.info().client() != nullptr &&
-      call.info().client()->overdrawn()) {
+void ReplyWithResult(Call call, apply::Result result) {
+  // The values may have grown since the response was measured.
+  if (std::ssize(result.body) > admission::ResponseMemory::kUnreservedBytes && !call.has_reservation() &&
+      call.info().client() != nullptr && call.info().client()->overdrawn()) {
     return call.FailWith(absl::ResourceExhaustedError(
         "etcdserver: the request was applied, but the member has no memory for its response"));
   }
-  call.Reply(result.revision, result.term, result.body);
+  call.ReplyWithBody(result.revision, result.term, std::move(result.body));
 }
 
 }  // namespace
 
 void Propose(Call call, apply::RequestKind kind, std::string_view encoded, const ApplyEstimate& estimate) {
-  const bool reserves = static_cast<size_t>(estimate.reads.bytes) > kSmallResponseBytes;
-  Propose(std::move(call), kind, encoded, reserves ? &ReplyFromReserve : &ReplyWithResult, estimate);
+  const int64_t bytes = estimate.reads.memory_bytes + estimate.changes.memory_bytes;
+  if (TryReserve(call, bytes)) return Propose(std::move(call), kind, encoded, &ReplyWithResult, estimate);
+  AwaitMemory(std::move(call), bytes, [kind, copy = std::string(encoded), estimate](Call admitted) {
+    Propose(std::move(admitted), kind, copy, &ReplyWithResult, estimate);
+  });
 }
 
 void Propose(Call call, apply::RequestKind kind, std::string_view encoded, AfterWrite then,
@@ -121,16 +116,14 @@ void Propose(Call call, apply::RequestKind kind, std::string_view encoded, After
 void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, std::string_view encoded,
                AfterWrite then, const ApplyEstimate& estimate) {
   if (call.client() == nullptr) {
-    return ProposeNow(std::move(call), caller, {kind, encoded}, 0, Ticket(), std::move(then));
+    return ProposeNow(std::move(call), caller, {kind, encoded}, Ticket(), std::move(then));
   }
-  const admission::Cost cost = admission::WriteCost(estimate.changed_keys, encoded.size()) +
+  const admission::Cost cost = admission::WriteCost(estimate.changes.keys, encoded.size()) +
                                admission::ReadCost(estimate.reads.keys, estimate.reads.bytes);
-  const auto response_bytes = static_cast<size_t>(estimate.reads.bytes);
   admission::Turnstile& writes = call.client()->admission().writes();
   if (std::optional<Ticket> ticket = writes.TryEnter(cost, call.ready())) {
     call.AddWrite(cost, encoded.size());
-    return ProposeNow(std::move(call), caller, {kind, encoded}, response_bytes, *std::move(ticket),
-                      std::move(then));
+    return ProposeNow(std::move(call), caller, {kind, encoded}, *std::move(ticket), std::move(then));
   }
   const MonotonicTime deadline = call.Deadline();
   // Usually the call has these bytes already.
@@ -138,11 +131,11 @@ void ProposeAs(Call call, const auth::Caller& caller, apply::RequestKind kind, s
   if (encoded != call.request()) copy.emplace(encoded);
   AwaitTurn(std::move(call), writes, cost, deadline,
             [user = std::string(caller.user), revision = caller.revision, kind, copy = std::move(copy), cost,
-             response_bytes, then = std::move(then)](Call admitted, Ticket ticket) mutable {
+             then = std::move(then)](Call admitted, Ticket ticket) mutable {
               const std::string_view body = copy ? std::string_view(*copy) : admitted.request();
               admitted.AddWrite(cost, body.size());
               ProposeNow(std::move(admitted), {.user = user, .revision = revision}, {kind, body},
-                         response_bytes, std::move(ticket), std::move(then));
+                         std::move(ticket), std::move(then));
             });
 }
 

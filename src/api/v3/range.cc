@@ -22,7 +22,9 @@ constexpr size_t kMaxSendBytes = INT32_MAX;
 class RangeSource final : public grpc::MessageSource {
  public:
   RangeSource(std::string head, reads::RangeAnswer& answer, std::string tail)
-      : head_(std::move(head)), records_(std::move(answer.records), answer.origin), tail_(std::move(tail)) {}
+      : head_(std::move(head)),
+        records_(std::move(answer.records), std::move(answer.origin)),
+        tail_(std::move(tail)) {}
 
   size_t size() const override { return head_.size() + records_.size() + tail_.size(); }
   absl::Status Fill(char* out, size_t room) override {
@@ -61,7 +63,7 @@ void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer
   }
   const ResponseHeader header = call.core().header();
   std::string tail = EncodeRangeTail(*answer);
-  const size_t size = header.Size(answer->revision, term) + answer->records.size() + tail.size();
+  const size_t size = header.Size(answer->revision, term) + answer->records_bytes() + tail.size();
   if (answer->records.checked() && MayCopyNow(call, size)) {
     const MonotonicTime end = call.ReplyInPlace(size, answer->count, [&](char* out) {
       std::ranges::copy(tail, answer->records.CopyTo(header.Put(out, answer->revision, term)));
@@ -89,6 +91,12 @@ void FinishRange(Call call, uint64_t term, reads::RangeRead read, Ticket ticket)
 }
 
 void FinishLongRange(Call call, uint64_t term, reads::RangeRead read) {
+  if (const int64_t bytes = read.selection_bytes(); !TryReserve(call, bytes)) {
+    read.Pause();
+    return AwaitMemory(std::move(call), bytes, [term, read = std::move(read)](Call admitted) mutable {
+      FinishLongRange(std::move(admitted), term, std::move(read));
+    });
+  }
   const admission::Cost cost = admission::kRequestCost + admission::ReadCost(read.keys_needed());
   call.AddCost(cost);
   if (call.client() == nullptr) return FinishRange(std::move(call), term, std::move(read), Ticket());

@@ -15,6 +15,9 @@ namespace {
 using apply::RangeRequestView;
 
 constexpr int64_t kFirstChunkRecords = 10;
+// A chunk ends with the record that reaches this size.
+constexpr size_t kChunkBytes = 512 << 10;
+constexpr size_t kTightChunkBytes = 32 << 10;
 constexpr uint32_t kRangeResponse = 1;  // the one field of RangeStreamResponse
 
 /// One KV.RangeStream: chunks of records, all of the revision that the first one saw, sent as fast as the
@@ -73,12 +76,38 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     core_->Audit(writer_.info(), *encoded_, ToClientError(chunks.status()));
     if (!chunks.ok()) return End(ToClientError(chunks.status()));
     chunks_ = *std::move(chunks);
-    Pump();
+    if (Reserve(chunks_->SelectionBytes(), selection_memory_)) Pump();
+  }
+
+  bool tight() const { return client_ != nullptr && client_->admission().tight(); }
+
+  /// After false, Pump follows when `reservation` is made.
+  bool Reserve(int64_t bytes, admission::Reservation& reservation) {
+    if (client_ == nullptr || bytes == 0 || reservation != nullptr) return true;
+    admission::ResponseMemory& memory = client_->admission().responses();
+    reservation = memory.TryReserve(bytes).value_or(nullptr);
+    if (reservation != nullptr) return true;
+    waiting_ = true;
+    memory_wait_.emplace(memory, client_->owner(), bytes, writer_.loop(),
+                         [this, &reservation](absl::StatusOr<admission::Reservation> reserved) {
+                           memory_wait_.reset();
+                           waiting_ = false;
+                           if (ended_) return;
+                           if (!reserved.ok()) return End(reserved.status());
+                           reservation = *std::move(reserved);
+                           Pump();
+                         });
+    return false;
   }
 
   void Pump() {
+    const size_t request_bytes = core_->member().options().max_request_bytes;
     while (!waiting_ && writer_.Room() > 0) {
-      auto chunk = chunks_->Next(chunk_records_);
+      // A chunk has at least one record, however large that is.
+      if (tight() && !Reserve(static_cast<int64_t>(std::min(request_bytes, 2 * kChunkBytes)), chunk_memory_))
+        return;
+      auto chunk = chunks_->Next(chunk_records_,
+                                 tight() ? kTightChunkBytes : std::min(request_bytes / 2, kChunkBytes));
       if (!chunk) return Wait();
       const absl::Status sent = chunk->ok() ? Send(**chunk) : chunk->status();
       if (!sent.ok()) return End(ToClientError(sent));
@@ -90,11 +119,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     waiting_ = true;
     chunks_->Wait({.home = &writer_.loop(), .bulk = &core_->bulk_executor()}, [this] {
       waiting_ = false;
-      if (ended_) return;
-      const size_t held = chunks_->held_bytes();
-      if (held == 0 || writer_.Keep(static_cast<ptrdiff_t>(held))) return Pump();
-      if (client_ != nullptr) client_->CountRefusal();
-      End(admission::OverloadError());
+      if (!ended_) Pump();
     });
   }
 
@@ -124,24 +149,10 @@ class RangeStreamHandler final : public grpc::StreamHandler {
                       .sent_bytes = static_cast<int64_t>(payload.size())},
                      core_->Now(), [this] { return request_.key; });
     }
-    Adapt(payload.size());
+    chunk_records_ = 2 * static_cast<int64_t>(chunk.records.count());
+    if (records_bytes <= 2 * kTightChunkBytes) chunk_memory_ = nullptr;
     writer_.Send(std::move(payload));
     return absl::OkStatus();
-  }
-
-  /// Keeps chunks near the request limit in bytes, and small while memory is tight.
-  void Adapt(size_t sent) {
-    constexpr size_t kTightChunkBytes = 64 << 10;
-    const member::MemberOptions& options = core_->member().options();
-    const bool tight = client_ != nullptr && client_->admission().tight();
-    if (tight && sent > kTightChunkBytes / 2) {
-      chunk_records_ =
-          std::max<int64_t>(chunk_records_ / static_cast<int64_t>(sent / kTightChunkBytes + 1), 1);
-    } else if (sent < options.max_request_bytes / 2) {
-      chunk_records_ = std::min(chunk_records_ * 2, options.read_limits.piece_records);
-    } else if (sent > options.max_request_bytes) {
-      chunk_records_ = std::max<int64_t>(chunk_records_ / 2, 1);
-    }
   }
 
   /// REQUIRES: the caller touches nothing of this afterwards.
@@ -158,6 +169,9 @@ class RangeStreamHandler final : public grpc::StreamHandler {
   RangeRequestView request_;
   std::unique_ptr<reads::RangeChunks> chunks_;
   int64_t chunk_records_ = kFirstChunkRecords;
+  admission::Reservation selection_memory_;
+  admission::Reservation chunk_memory_;
+  std::optional<admission::MemoryWait> memory_wait_;
   bool waiting_ = false;  // for the next chunk
   bool ended_ = false;
   Alive alive_;

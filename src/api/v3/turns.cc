@@ -24,11 +24,31 @@ class WaitingCall {
     self->place_.emplace(turnstile.Wait(self->call_.client()->owner(), cost, self->loop_,
                                         [self](Ticket ticket) { self->Enter(std::move(ticket)); }));
     if (deadline) self->timer_ = self->loop_.PostAt(*deadline, [self] { self->TimeOut(); });
-    self->call_.OnCancel(
-        [owned = std::move(owned)] { owned->call_.FailWith(absl::CancelledError("context canceled")); });
+    Park(std::move(owned));
+  }
+
+  static void StartForMemory(std::unique_ptr<WaitingCall> owned, int64_t bytes) {
+    WaitingCall* const self = owned.get();
+    const admission::Client& client = *self->call_.client();
+    auto done = [self, began = self->loop_.clock().Now()](absl::StatusOr<admission::Reservation> reserved) {
+      if (!reserved.ok()) {
+        self->call_.client()->CountRefusal();
+        return self->TakeCall().FailWith(reserved.status());
+      }
+      self->call_.Keep(*std::move(reserved), self->loop_.clock().Now() - began);
+      self->Enter(Ticket());
+    };
+    self->memory_.emplace(client.admission().responses(), client.owner(), bytes, self->loop_, done);
+    Park(std::move(owned));
   }
 
  private:
+  static void Park(std::unique_ptr<WaitingCall> owned) {
+    Call& call = owned->call_;
+    call.OnCancel(
+        [owned = std::move(owned)] { owned->call_.FailWith(absl::CancelledError("context canceled")); });
+  }
+
   /// Destroys this.
   Call TakeCall() {
     Call call = std::move(call_);
@@ -54,6 +74,7 @@ class WaitingCall {
   Call call_;
   absl::AnyInvocable<void(Call, Ticket)> then_;
   std::optional<admission::Turnstile::Place> place_;
+  std::optional<admission::MemoryWait> memory_;
   Executor::TimerId timer_ = 0;
 };
 
@@ -67,6 +88,21 @@ void AwaitTurn(Call call, admission::Turnstile& turnstile, admission::Cost cost,
   if (deadline == call.info().deadline) deadline.reset();
   WaitingCall::Start(std::make_unique<WaitingCall>(std::move(call), std::move(then)), turnstile, cost,
                      deadline);
+}
+
+bool TryReserve(Call& call, int64_t bytes) {
+  if (bytes <= admission::ResponseMemory::kUnreservedBytes || call.client() == nullptr ||
+      call.has_reservation())
+    return true;
+  call.Keep(call.client()->admission().responses().TryReserve(bytes).value_or(nullptr));
+  return call.has_reservation();
+}
+
+void AwaitMemory(Call call, int64_t bytes, absl::AnyInvocable<void(Call)> then) {
+  if (call.cancelled()) return call.FailWith(absl::CancelledError("context canceled"));
+  call.client()->CountDelay();
+  auto go_on = [then = std::move(then)](Call admitted, Ticket) mutable { then(std::move(admitted)); };
+  WaitingCall::StartForMemory(std::make_unique<WaitingCall>(std::move(call), std::move(go_on)), bytes);
 }
 
 void ChargeShortRead(Call& call, admission::Cost cost) {

@@ -39,6 +39,11 @@ void InTurnForShortRead(Call call, int64_t keys, Then then) {
             [then = std::move(then)](Call admitted, Ticket) mutable { then(std::move(admitted)); });
 }
 
+/// Reserves `bytes` until the response is sent. Returns false if the call has to AwaitMemory.
+bool TryReserve(Call& call, int64_t bytes);
+/// As AwaitTurn, until the caller's own deadline. Refuses a call that cannot fit.
+void AwaitMemory(Call call, int64_t bytes, absl::AnyInvocable<void(Call)> then);
+
 /// The call's I/O thread has just read for `cost`. That counts until the thread has polled its connections.
 void ChargeShortRead(Call& call, admission::Cost cost);
 

@@ -91,6 +91,13 @@ std::optional<maintenance::Greeter::Options> Assembly::GreeterOptions(const boot
           [this](bool is_removed) { is_removed ? OnRemoved() : owner_.on_unwanted(/*can_stop=*/false); }};
 }
 
+uint64_t Assembly::FreeWalBytes() const {
+  if (!bootstrap_.free_bytes) return UINT64_MAX;
+  if (const std::optional<uint64_t> own_disk = bootstrap_.free_log_bytes()) return *own_disk;
+  const uint64_t bytes = bootstrap_.free_bytes();
+  return bytes - std::min<uint64_t>(bytes, member_->health().Current().local.report.database_copy_bytes());
+}
+
 absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   const Platform::Threads threads = platform_.threads();
   member::Ports ports{.clock = &threads.raft->clock(),
@@ -120,6 +127,10 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
   KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<archive::Target> archive, platform_.OpenArchive());
   // With an archive, the archiver removes the segments, once the archive has them.
   ports.log = platform_.OpenLog(prepared, archive == nullptr ? options_.keep_segments : 0);
+  ports.wal = {.env = &platform_.env(),
+               .directory = prepared.layout.wal_dir,
+               .executor = threads.background,
+               .free_bytes = [this] { return FreeWalBytes(); }};
   ports.snapshots = platform_.OpenSnapshots(prepared);
   const Platform::Network network = platform_.OpenNetwork(prepared);
   ports.transport = network.transport;
@@ -215,13 +226,7 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
       .env = &platform_.env(),
       .logger = owner_.logger,
       .metrics = owner_.metrics,
-      .free_bytes = [this]() -> uint64_t {
-        if (!bootstrap_.free_bytes) return UINT64_MAX;
-        if (const std::optional<uint64_t> own_disk = bootstrap_.free_log_bytes()) return *own_disk;
-        const uint64_t bytes = bootstrap_.free_bytes();
-        return bytes -
-               std::min<uint64_t>(bytes, member_->health().Current().local.report.database_copy_bytes());
-      },
+      .free_bytes = [this] { return FreeWalBytes(); },
       .is_leader = [this] { return member_->status().is_leader; },
       .is_alone =
           [this] {

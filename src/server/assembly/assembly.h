@@ -74,6 +74,8 @@ class Assembly {
 
  private:
   absl::Status OpenParts(bootstrap::Prepared prepared);
+  /// The free disk space that the database does not need for a copy. Thread-safe.
+  uint64_t FreeWalBytes() const;
   void OnFatal(absl::Status status);
   void OnConflict(member::Conflict conflict);
   void OnRemoved();

@@ -5,6 +5,7 @@ kvorum_library(sim_scenarios SLOW
     admission_scenario_test.cc
     archive_scenario_test.cc
     backup_scenario_test.cc
+    catch_up_scenario_test.cc
     clock_scenario_test.cc
     compaction_scenario_test.cc
     durability_scenario_test.cc

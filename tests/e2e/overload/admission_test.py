@@ -1,7 +1,6 @@
 """What one client sees of a member's memory budget and fair queues."""
 
 import contextlib
-import http.client
 import json
 import os
 import selectors
@@ -43,16 +42,14 @@ def a_slow_reader_gets_the_revision_that_it_asked_for():
         assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
 
 
-def a_compaction_fails_a_slow_reader_cleanly():
+def a_slow_list_completes_across_a_compaction():
     with Cluster(["kvorum"]) as running:
         (member,) = running.start().members
-        _, response = begin_slow_list(member)
+        values, response = begin_slow_list(member)
+        call(member, "kv/deleterange", {"key": text64("list/150"), "range_end": text64("list/190")})
         call(member, "kv/compaction", {"revision": member.client().put(f"list/{KEYS - 1}", "changed"), "physical": True})
-        try:
-            response.read()
-        except (http.client.IncompleteRead, ConnectionResetError):
-            return
-        raise AssertionError("the response is complete")
+        call(member, "maintenance/defragment")
+        assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
 
 
 def the_client_that_holds_the_memory_is_refused_and_no_other():
@@ -61,15 +58,14 @@ def the_client_that_holds_the_memory_is_refused_and_no_other():
         assert metric(member, "kvorum_memory_budget_bytes") == 32 << 20
         incomplete = b'POST /v3/kv/put HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n100000\r\n{"value":"' + b"A" * 500_000
         answered = sockets.enter_context(selectors.DefaultSelector())
-        for _ in range(30):
+        for _ in range(120):
             greedy = sockets.enter_context(socket.create_connection(("127.0.0.1", member.client_port), cluster.PATIENCE, ("127.0.0.77", 0)))
             with contextlib.suppress(ConnectionError):  # a refusal closes the connection
                 greedy.sendall(incomplete)
             answered.register(greedy, selectors.EVENT_READ)
         answer = answered.select(cluster.PATIENCE)[0][0].fileobj.recv(1000)
         assert answer.startswith(b"HTTP/1.1 429"), answer
-        wait_until(lambda: metric(member, "kvorum_client_memory_bytes") < 0.9 * metric(member, "kvorum_client_memory_limit_bytes"),
-                   "the greedy client leaves room")
+        assert metric(member, "kvorum_client_memory_bytes") < 1.25 * metric(member, "kvorum_memory_budget_bytes")
         member.client().put("other", "v" * VALUE_BYTES)
         wait_until(lambda: '"client":"address 127.0.0.77"' in member.log(), "the log names the client")
         sockets.close()
@@ -89,10 +85,9 @@ def watchers_of_the_gateway_stay_within_the_budget():
             responses.append(connection.getresponse())
             assert json.loads(responses[-1].readline())["result"]["created"]
         call(member, "kv/deleterange", prefix)
-        lines = [json.loads(response.readline()) for response in responses]
-        served = [line for line in lines if "result" in line]
-        assert 0 < len(served) < len(lines) and all(len(line["result"]["events"]) == 20 for line in served)
-        assert all(line["error"]["message"] == "etcdserver: too many requests" for line in lines if "result" not in line)
+        for response in responses:
+            assert metric(member, "kvorum_client_memory_bytes") < metric(member, "kvorum_client_memory_limit_bytes")
+            assert len(json.loads(response.readline())["result"]["events"]) == 20
 
 
 def a_request_larger_than_the_budget_still_works():
@@ -108,6 +103,6 @@ def a_request_larger_than_the_budget_still_works():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_slow_reader_gets_the_revision_that_it_asked_for, a_compaction_fails_a_slow_reader_cleanly,
+    cluster.run_tests([a_slow_reader_gets_the_revision_that_it_asked_for, a_slow_list_completes_across_a_compaction,
                        the_client_that_holds_the_memory_is_refused_and_no_other, watchers_of_the_gateway_stay_within_the_budget,
                        a_request_larger_than_the_budget_still_works])

@@ -1,0 +1,114 @@
+#include "api/gateway/json_response.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "api/gateway/transcoder.h"
+#include "base/status.h"
+#include "fmt/format.h"
+#include "grpc/framing.h"
+
+namespace kvorum::api_gateway {
+namespace {
+
+/// Such a message is converted at once.
+constexpr size_t kSmallMessageBytes = 8 << 10;
+/// Unless memory is tight, so is a unary response of this size, which then has a content-length.
+constexpr size_t kWholeResponseBytes = 1 << 20;
+constexpr size_t kJsonPartBytes = 48 << 10;
+
+http::Headers JsonHead() {
+  return {{"content-type", "application/json"}, {"grpc-metadata-content-type", "application/grpc"}};
+}
+
+}  // namespace
+
+void ReplyFailure(http::ResponseWriter& writer, const absl::Status& status) {
+  http::Headers head = {{"content-type", "application/json"}};
+  if (status.code() == absl::StatusCode::kUnauthenticated) {
+    head.emplace_back("www-authenticate", std::string(status.message()));
+  }
+  writer.Reply(HttpStatusOf(status.code()), std::move(head), ErrorJson(status));
+}
+
+void JsonResponse::Add(Bytes piece) {
+  if (is_finished_ || piece.empty()) return;
+  const auto own_bytes = static_cast<ptrdiff_t>(piece.share());
+  waiting_bytes_ += piece.size();
+  pieces_.push_back(std::move(piece));
+  if (pieces_.size() == 1) Pump();
+  // The piece exists already, so this only makes other responses slow down.
+  if (!pieces_.empty() && writer_.Keep(own_bytes)) kept_bytes_ += own_bytes;
+}
+
+void JsonResponse::End(const absl::Status& status) {
+  if (!status_) status_ = status;
+  Pump();
+}
+
+void JsonResponse::Pump() {
+  while (!is_finished_ && !pieces_.empty()) {
+    const absl::StatusOr<bool> goes_on = Convert();
+    if (!goes_on.ok()) return Finish(goes_on.status());
+    if (!*goes_on) return;
+  }
+  if (kept_bytes_ > 0) writer_.Keep(-std::exchange(kept_bytes_, 0));
+  if (status_) Finish(*status_);
+}
+
+void JsonResponse::BeginMessage(std::string_view piece) {
+  size_t size = 0;
+  for (const char byte : piece.substr(1, grpc::kPrefixBytes - 1))
+    size = size << 8 | static_cast<uint8_t>(byte);
+  const bool is_tight = client_ != nullptr && client_->admission().tight();
+  is_paced_ = size > (route_.server_streams || is_tight ? kSmallMessageBytes : kWholeResponseBytes);
+  printer_.emplace(*route_.response, size);
+  if (route_.server_streams) json_ += R"({"result":)";
+  used_bytes_ = grpc::kPrefixBytes;
+  waiting_bytes_ -= grpc::kPrefixBytes;
+}
+
+absl::StatusOr<bool> JsonResponse::Convert() {
+  const std::string_view piece = pieces_.front().view();
+  if (!printer_) BeginMessage(piece);
+  const size_t room = is_paced_ ? std::min(writer_.Room(), kJsonPartBytes) : SIZE_MAX;
+  if (room == 0 || !printer_) return false;
+  const std::string_view part = piece.substr(used_bytes_, room);
+  KVORUM_RETURN_IF_ERROR(printer_->Feed(part, json_));
+  const bool is_whole = printer_->missing_bytes() == 0;
+  Consume(part.size());
+  if (is_whole) printer_.reset();
+  if (is_whole && route_.server_streams) json_ += "}\n";
+  if (json_.size() >= room || (is_whole && (is_paced_ || route_.server_streams))) Flush();
+  return true;
+}
+
+void JsonResponse::Consume(size_t bytes) {
+  waiting_bytes_ -= bytes;
+  used_bytes_ += bytes;
+  if (used_bytes_ < pieces_.front().size()) return;
+  pieces_.pop_front();
+  used_bytes_ = 0;
+}
+
+void JsonResponse::Flush() {
+  if (!std::exchange(has_head_, true)) writer_.SendHead(200, JsonHead());
+  writer_.Send(std::string_view(std::exchange(json_, {})));
+}
+
+void JsonResponse::Finish(const absl::Status& status) {
+  if (std::exchange(is_finished_, true)) return;
+  if (!status.ok()) {
+    if (!has_head_) return ReplyFailure(writer_, status);
+    if (printer_ || !route_.server_streams) return writer_.Abort(http::kHttp2Cancel);
+    json_ = fmt::format("{{\"error\":{}}}\n", ErrorJson(status));
+  } else if (!route_.server_streams && !std::exchange(has_head_, true)) {
+    http::Headers head = JsonHead();
+    head.emplace_back("content-length", fmt::format_int(json_.size()).str());
+    writer_.SendHead(200, head);
+  }
+  Flush();
+  writer_.End();
+}
+
+}  // namespace kvorum::api_gateway

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <list>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "admission/client.h"
+#include "api/gateway/json_printer.h"
+#include "api/gateway/routes.h"
+#include "http/handler.h"
+
+namespace kvorum::api_gateway {
+
+void ReplyFailure(http::ResponseWriter& writer, const absl::Status& status);
+
+/// Turns the body of a gRPC response into JSON: one object, or for a stream a line `{"result":…}` for each
+/// message. Large messages are converted only as fast as the client reads. Until then, they wait in the
+/// buffers that all watchers of an event share. On the writer's loop only.
+class JsonResponse {
+ public:
+  /// `client` may be null.
+  JsonResponse(const Route& route, http::ResponseWriter& writer, const admission::Client* client)
+      : route_(route), writer_(writer), client_(client) {}
+
+  /// REQUIRES: a message begins a new piece, which has its whole prefix
+  void Add(Bytes piece);
+  /// Ends the response after what was added.
+  void End(const absl::Status& status);
+  /// To be called when the writer has room again.
+  void Pump();
+  size_t waiting_bytes() const { return waiting_bytes_; }
+
+ private:
+  /// Converts a part of the first piece. Returns false if that has to wait.
+  absl::StatusOr<bool> Convert();
+  void BeginMessage(std::string_view piece);
+  void Consume(size_t bytes);
+  void Flush();
+  void Finish(const absl::Status& status);
+
+  const Route& route_;
+  http::ResponseWriter& writer_;
+  const admission::Client* const client_;
+
+  std::list<Bytes> pieces_;
+  size_t used_bytes_ = 0;  // of the first piece
+  size_t waiting_bytes_ = 0;
+  ptrdiff_t kept_bytes_ = 0;            // as told to the writer
+  std::optional<JsonPrinter> printer_;  // inside a message
+  bool is_paced_ = false;               // that message is sent in parts
+  std::string json_;                    // not sent yet
+  std::optional<absl::Status> status_;
+  bool has_head_ = false;
+  bool is_finished_ = false;
+};
+
+}  // namespace kvorum::api_gateway

@@ -1,0 +1,67 @@
+#include "api/v3/reserved_source.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kvorum::api_v3 {
+namespace {
+
+class StringSource final : public grpc::MessageSource {
+ public:
+  StringSource(std::string head, std::string body) : head_(std::move(head)), body_(std::move(body)) {}
+
+  size_t size() const override { return head_.size() + body_.size(); }
+  absl::Status Fill(char* out, size_t room) override {
+    const size_t head = head_.copy(out, room, std::min(sent_, head_.size()));
+    if (head < room) body_.copy(out + head, room - head, sent_ + head - head_.size());
+    sent_ += room;
+    return absl::OkStatus();
+  }
+
+ private:
+  const std::string head_;
+  const std::string body_;
+  size_t sent_ = 0;
+};
+
+class ReservedSource final : public grpc::MessageSource {
+ public:
+  ReservedSource(std::unique_ptr<grpc::MessageSource> source, admission::Reservation reservation,
+                 admission::Client& client, const Clock& clock)
+      : reservation_(std::move(reservation)), source_(std::move(source)), client_(client), clock_(clock) {}
+
+  size_t size() const override { return source_->size(); }
+  size_t held_bytes() const override { return source_->held_bytes(); }
+  absl::Status Fill(char* out, size_t room) override {
+    sent_at_ = clock_.Now();
+    return source_->Fill(out, room);
+  }
+  absl::Status Pause() override {
+    const std::chrono::seconds patience(client_.admission().responses().waiting() > 0 ? 20 : 300);
+    if (clock_.Now() - sent_at_ < patience) return source_->Pause();
+    client_.CountStall();
+    // No client takes this code to mean that a write had no effect.
+    return absl::InternalError("etcdserver: the client has stopped reading the response");
+  }
+
+ private:
+  const admission::Reservation reservation_;
+  const std::unique_ptr<grpc::MessageSource> source_;
+  admission::Client& client_;
+  const Clock& clock_;
+  MonotonicTime sent_at_ = clock_.Now();
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::MessageSource> SourceOf(std::string head, std::string body) {
+  return std::make_unique<StringSource>(std::move(head), std::move(body));
+}
+
+std::unique_ptr<grpc::MessageSource> WithReservation(std::unique_ptr<grpc::MessageSource> source,
+                                                     admission::Reservation reservation,
+                                                     admission::Client& client, const Clock& clock) {
+  return std::make_unique<ReservedSource>(std::move(source), std::move(reservation), client, clock);
+}
+
+}  // namespace kvorum::api_v3

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "admission/client.h"
+#include "grpc/server.h"
+
+namespace kvorum::api_v3 {
+
+/// Sends a large message in pieces, so that the message is not copied as a whole.
+std::unique_ptr<grpc::MessageSource> SourceOf(std::string head, std::string body);
+
+/// Keeps `reservation` until `source` is sent. Fails if the client stops reading for long.
+std::unique_ptr<grpc::MessageSource> WithReservation(std::unique_ptr<grpc::MessageSource> source,
+                                                     admission::Reservation reservation,
+                                                     admission::Client& client, const Clock& clock);
+
+}  // namespace kvorum::api_v3
