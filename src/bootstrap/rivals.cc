@@ -96,7 +96,8 @@ std::optional<Plan> CheckOtherQuorum(const Decision& decision) {
   if (rival != nullptr) {
     return decision.Do(
         Plan::Action::kRefuse,
-        fmt::format("--force-new-cluster would cause split brain: {} is running, and its cluster can go on "
+        fmt::format("--force-new-cluster would cause split brain: {} is running, and its cluster has or may "
+                    "regain a quorum "
                     "without this member",
                     rival->url()),
         "Start without --force-new-cluster. To force a new cluster on purpose, stop the other members first. "

@@ -39,11 +39,11 @@ void SendClientElsewhere(const http::Request& request, http::ResponseWriter& wri
   if (request.path.starts_with("/v2") && request.Find(http::kNotServingHeader) == nullptr)
     return writer.Abort(http::kHttp2Cancel);
   const bool is_json = request.path.starts_with("/v3");
-  writer.Reply(503,
-               {{"content-type", is_json ? "application/json" : "text/plain; charset=utf-8"},
-                {"x-content-type-options", "nosniff"},
-                {"connection", "close"},
-                {std::string(http::kNotServingHeader), "1"}},
+  http::Headers head = {{"content-type", is_json ? "application/json" : "text/plain; charset=utf-8"},
+                        {"x-content-type-options", "nosniff"},
+                        {std::string(http::kNotServingHeader), "1"}};
+  if (request.protocol != http::Protocol::kHttp2) head.emplace_back("connection", "close");
+  writer.Reply(503, std::move(head),
                is_json ? api_gateway::ErrorJson(absl::UnavailableError(reason)) : reason + "\n");
 }
 

@@ -63,7 +63,7 @@ TEST(SimFaults, HarmedFilesAreSeenAtTheStartAndTheirMachinesReplaced) {
   plan.flip_every = kSecond;
   plan.set_back_every = 2 * kSecond;
   plan.log_loss_every = 4 * kSecond;
-  plan.faulty = 60 * kSecond;
+  plan.faulty = 90 * kSecond;
   const Told told(4, plan);
   EXPECT_GT(told.Times("bits flip on"), 2u);
   EXPECT_GT(told.Times("gets its database"), 0u);

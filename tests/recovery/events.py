@@ -1,6 +1,7 @@
 """Failures and operators' mistakes. Each event is a generator: the steps before `yield` run on etcd and on Kvorum, and the steps after
 `yield` are the remedy that Kvorum's messages give."""
 
+import re
 import shutil
 from pathlib import Path
 
@@ -52,6 +53,17 @@ def restore_beside_the_cluster(site, tool):
     resync(site, member)
 
 
+def old_members_return_after_a_restore(site, tool):
+    """The first machine was restored as a cluster of one, and has served for a while."""
+    member, *old = site.members
+    site.disable(*old)
+    site.erase(member)
+    site.restore(member, tool, members=[member])
+    site.enable(member)
+    site.settle()
+    site.enable(*old)
+
+
 def restore_after_total_loss(site, tool, count):
     """The other members start empty."""
     site.erase(*site.members)
@@ -61,8 +73,10 @@ def restore_after_total_loss(site, tool, count):
     site.enable(*site.members)
     yield
     empty = site.members[count:]
-    if len(empty) == 1:
-        resync(site, *empty)
+    if serving := site.observe().serving:
+        for printed in set(re.findall(r"`kvorumctl (member remove \w+)`", site.members[-1].log())):
+            site.etcdctl(*printed.split(), members=site.members[:1])
+        resync(site, *(member for member in empty if member.name not in serving))
         return
     site.erase(*empty)
     for member in empty:

@@ -29,6 +29,7 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
       options_.repair, &bootstrap_, prepared, repair::SelfRepair::Owner{owner_.on_fatal, owner_.on_damage});
   platform_.Hold(std::move(prepared.lock));
   absl::Status status = OpenParts(std::move(prepared));
+  was_just_restored_.store(status.ok() && member_->history_id().is_pending());
   if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
     repair_->Report(Cause::kLog, status, /*can_stop=*/false);
   if (status == apply::RemovedError() && bootstrap.join && !bootstrap.force_new_cluster) {
@@ -56,6 +57,7 @@ void Assembly::OnConflict(member::Conflict conflict) {
   const cluster::Cluster& cluster = member_->cluster();
   const bool yields = conflict.leader_history && (bootstraps_alone_ || member_->status().ready) &&
                       cluster.members().size() <= 1 && cluster.removed().empty() &&
+                      (member_->history_id().source.empty() || was_just_restored_.load()) &&
                       identity::YieldsTo(member_->history_id(), *conflict.leader_history);
   if (!yields) return maintenance_->NoteConflict(std::move(conflict));
   // This write blocks the Raft thread, which must not acknowledge anything more.
@@ -253,6 +255,10 @@ void Assembly::OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr
 
 void Assembly::Start(absl::AnyInvocable<void()> ready) {
   maintenance_->Start([this, ready = std::move(ready)]() mutable {
+    if (was_just_restored_.load()) {
+      platform_.threads().maintenance->PostAfter(5 * options_.member.election_timeout,
+                                                 [this] { was_just_restored_.store(false); });
+    }
     repair_->Start([this, ready = std::move(ready)]() mutable {
       if (recorder_->archiver() != nullptr) recorder_->archiver()->Start();
       ready();

@@ -90,6 +90,8 @@ class Assembly {
   const Owner owner_;
   std::atomic<bool> removed_{false};
   std::atomic<bool> has_met_conflict_{false};
+  /// A restored member that has served for a while is production, and old members must not stop it.
+  std::atomic<bool> was_just_restored_{false};
   // Constant after Open.
   bool bootstraps_alone_ = false;
   bootstrap::Options bootstrap_;

@@ -80,7 +80,15 @@ class BackupRun {
 
   /// The members go on from a state that `parent` had.
   void Fork(Writes parent) {
-    for (Node* node : live_) KVORUM_CHECK(node->Start().ok());
+    for (Node* node : live_) {
+      // A forced start waits for the other members first.
+      absl::Status status = node->Start();
+      for (int second = 0; second < 40 && absl::IsUnavailable(status); ++second) {
+        scene_.Let(kSecond);
+        status = node->Start();
+      }
+      KVORUM_CHECK(status.ok(), "{}", status.ToString());
+    }
     for (Node* node : live_) {
       KVORUM_CHECK(scene_.Until([node] { return node->ready(); }), "{} of {} is not ready: {}{}",
                    node->name(), live_.size(), node->fatal().ToString(),
