@@ -25,6 +25,13 @@ uint32_t Syndrome(std::string_view key, std::string_view stored) {
 
 void Flip(char& byte, size_t bit) { byte = static_cast<char>(static_cast<uint8_t>(byte) ^ (1U << bit)); }
 
+bool DiffersInOneBit(std::string_view a, std::string_view b) {
+  if (a.size() != b.size()) return false;
+  int bits = 0;
+  for (size_t i = 0; i < a.size(); ++i) bits += std::popcount(static_cast<uint8_t>(a[i] ^ b[i]));
+  return bits == 1;
+}
+
 /// The key of the node whose offset stands at `at`; empty if that is malformed.
 std::string_view KeyAt(std::string_view page, size_t at) {
   const size_t offset = Load<uint16_t>(page, at).value_or(0);
@@ -124,8 +131,10 @@ void LooseTrees::WalkPage(uint64_t number, int depth, Range range,
   if (page.empty() || is_misplaced || !(is_branch || is_leaf)) return visit(nullptr);
   const size_t end = std::min<size_t>(head.offsets_end, page.size());
   // A corrupt key in a branch page usually gives an impossible range, or one that excludes only some records.
+  // The last range has no end, but its key is a copy of the leaf's first key.
   const bool is_below_range =
-      end > sizeof(head) && KeyAt(page, end - 2) < range.from && (range.to.empty() || range.from < range.to);
+      end > sizeof(head) && KeyAt(page, end - 2) < range.from &&
+      (range.to.empty() ? !DiffersInOneBit(KeyAt(page, sizeof(head)), range.from) : range.from < range.to);
   for (size_t at = sizeof(head); at < end; at += 2) {
     const size_t offset = Load<uint16_t>(page, at).value_or(0);
     const std::optional<lmdb::NodeHead> child = Load<lmdb::NodeHead>(page, offset);

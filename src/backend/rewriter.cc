@@ -33,6 +33,16 @@ bool TakeFile(ReadView& content, AppliedPosition position, const std::string& di
   return !error;  // it lies on another disk, or on one that knows no such names
 }
 
+/// A defragmented member refuses the older dictionaries of a snapshot, so the received file may be many times
+/// larger than the sender's. A copy gets dictionaries of its own, but needs disk space.
+bool IsWorthRecompressing(ReadView& content, const NewestDictionary& own, const Sizes& sizes) {
+  std::error_code error;
+  const uintmax_t bytes = std::filesystem::file_size(content.file(), error);
+  return own.min_epoch != 0 && !error &&
+         std::cmp_greater(bytes, sizes.in_use_bytes + sizes.in_use_bytes / 4) &&
+         std::filesystem::space(content.file(), error).available > 2 * bytes;
+}
+
 }  // namespace
 
 Rewriter::Rewriter(const LmdbOptions* options, Backlog* backlog, Committer* committer)
@@ -238,7 +248,11 @@ absl::Status Rewriter::RunReplace(ReadView& content, AppliedPosition position) {
   KVORUM_ASSIGN_OR_RETURN(const std::string directory, MakeDirectoryForNewDatabase());
   const absl::Cleanup remove = [&] { PosixEnv().RemoveTree(directory).IgnoreError(); };
   std::shared_ptr<LmdbEnv> env;
-  if (options_.takes_files && TakeFile(content, position, directory)) {
+  const bool recompresses =
+      backlog_.compresses() &&
+      IsWorthRecompressing(content, backlog_.env()->compression().dictionaries().newest(),
+                           committer_.sizes());
+  if (options_.takes_files && !recompresses && TakeFile(content, position, directory)) {
     KVORUM_ASSIGN_OR_RETURN(env, LmdbEnv::Open(directory, options_.map_size_bytes, Durability::kOnSync));
   } else {
     KVORUM_ASSIGN_OR_RETURN(env, Copy(content, position, directory));

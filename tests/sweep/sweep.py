@@ -108,6 +108,11 @@ def harm_while_running(rig, run, path):
         rig.recover()
 
 
+def explain(rig, error):
+    grave = [line for line in rig.victim.log().splitlines() if '"level":"info"' not in line and '"caller":"peer/' not in line]
+    return "\n    ".join([str(error), *grave[-3:]])
+
+
 def plan(folder, subject, setup):
     """Counts the files, or the operations of a run without a fault."""
     with rig_of(folder, setup) as rig:
@@ -116,7 +121,10 @@ def plan(folder, subject, setup):
         else:
             rig.load(PROCEDURES[subject].state)
             rig.fault = (COUNT,)
-            PROCEDURES[subject].act(rig)
+            try:
+                PROCEDURES[subject].act(rig)
+            except AssertionError as error:
+                raise AssertionError(f"{subject}/{setup}: {explain(rig, error)}") from error
             effects = [effect for effect, _ in rig.disks.trace()]
             # One more kill comes after the last operation.
             counts = {fault: sum(effect >= least for effect in effects) + (fault in ("kill", "power")) for fault, (_, least) in FAULTS.items()}
@@ -140,8 +148,7 @@ def execute(folder, run):
                     else:
                         harm_file(rig, run, image, path)
         except AssertionError as error:
-            grave = [line for line in rig.victim.log().splitlines() if '"level":"info"' not in line and '"caller":"peer/' not in line]
-            problem = "\n    ".join([str(error), *grave[-3:]])
+            problem = explain(rig, error)
         return met or "".join(what for _, what in rig.disks.trace()), problem
 
 

@@ -186,5 +186,24 @@ def changing_workloads_keep_the_operators_expectations():
         run.check_restores()
 
 
+def a_defragmented_follower_stays_small_after_a_snapshot():
+    with cluster.Cluster(["kvorum"] * 3, ["--unsafe-no-fsync", "--snapshot-count=20", "--snapshot-catchup-entries=5", *cluster.STABLE_LEADER]) as members:
+        run = Run(members.start())
+        leader, follower = members.leader(), members.followers()[0]
+        for workload in range(4):
+            run.write([workload])
+        for member in (leader, follower):
+            call(member, "kv/compaction", {"revision": member.client().put("k", "v", cluster.PATIENCE)})
+            call(member, "maintenance/defragment")
+        before = stored_size(follower)
+        follower.terminate()
+        for _ in range(200):
+            leader.client().put("k", "v", cluster.PATIENCE)
+        follower.start()
+        wait_until(lambda: "replaced the database" in follower.log(), "the follower has a snapshot")
+        members.wait_ready()
+        assert stored_size(follower) < 1.25 * before + SLACK, (before, stored_size(follower))
+
+
 if __name__ == "__main__":
-    cluster.run_tests([changing_workloads_keep_the_operators_expectations])
+    cluster.run_tests([changing_workloads_keep_the_operators_expectations, a_defragmented_follower_stays_small_after_a_snapshot])
