@@ -21,7 +21,9 @@ absl::StatusOr<Reservation> ResponseMemory::TryReserve(int64_t bytes) {
   if (gauge_ == nullptr) return may_be_sole ? Take(kSole, bytes) : nullptr;
   // What is reserved may not be allocated yet.
   const int64_t used_bytes = gauge_->used_bytes() + reserved_[kSpare] + reserved_[kSole];
-  if (used_bytes + bytes <= plentiful_bytes_) return Take(kSpare, bytes);
+  // A slow reader's response is both reserved and allocated, and must not block the others for that reason.
+  if (used_bytes + bytes <= plentiful_bytes_ + std::min(reserved_[kSole], plentiful_bytes_ / 2))
+    return Take(kSpare, bytes);
   const int64_t free_bytes = std::max<int64_t>(gauge_->limit_bytes() / 16 * 15 - used_bytes, 0);
   if (may_be_sole && bytes <= free_bytes) return Take(kSole, bytes);
   if (!may_be_sole || reserved_[kSpare] > 0) return nullptr;

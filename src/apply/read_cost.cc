@@ -172,7 +172,9 @@ absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, 
           ComparesValues(compare) ? Use::kValues : Use::kMetadata);
   };
   add_compares(txn);
+  int64_t success_bytes = 0;  // only one branch runs
   ForEachOp(txn, [&](const RequestOpView& op) {
+    if (!txn.failure.empty() && &op == &txn.failure.front()) success_bytes = meter.memory_bytes();
     if (op.kind == RequestOpView::Kind::kTxn) add_compares(*op.txn);
     const std::optional<mvcc::RangeOptions> read = ReadOf(op);
     if (!read) return;
@@ -186,7 +188,7 @@ absl::StatusOr<bool> ReadsAtMost(mvcc::Store& store, const TxnRequestView& txn, 
   if (measured != nullptr) {
     *measured = {.keys = limit.keys - meter.left().keys,
                  .bytes = limit.bytes - meter.left().bytes,
-                 .memory_bytes = meter.memory_bytes()};
+                 .memory_bytes = std::max(success_bytes, meter.memory_bytes() - success_bytes)};
   }
   return !meter.exceeded();
 }

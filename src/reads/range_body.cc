@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "mvcc/held_range.h"
 #include "mvcc/keys_only.h"
 
 namespace kvorum::reads {
@@ -45,13 +46,14 @@ absl::Status RangeBody::Pause() {
 absl::Status RangeBody::Refill(size_t bytes) {
   constexpr size_t kMaxRecords = 1000;
   const size_t records = std::min(bytes / std::max<size_t>(mean_record_bytes_, 1) + 1, kMaxRecords);
-  mvcc::RangeOptions options{.range = {.key = origin_.next_key, .end = range_end_},
-                             .revision = origin_.revision,
-                             .limit = static_cast<int64_t>(records),
-                             .skip_count = true,
-                             .check_later = true,
-                             .is_uncounted = true,
-                             .held = origin_.held.get()};
+  mvcc::RangeOptions options{
+      .range = {.key = origin_.next_key, .end = origin_.held == nullptr ? range_end_ : origin_.held->end},
+      .revision = origin_.revision,
+      .limit = static_cast<int64_t>(records),
+      .skip_count = true,
+      .check_later = true,
+      .is_uncounted = true,
+      .held = origin_.held.get()};
   if (const SelectedRevisions& selected = origin_.selected)
     options.listed = std::span(*selected).subspan(position_, std::min(records, selected->size() - position_));
   KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, origin_.store->Range(options));

@@ -66,7 +66,10 @@ absl::StatusOr<RangeAnswer> RangeRead::AnswerWith(RecordPiece piece) {
 absl::Status RangeRead::Conclude(RangeAnswer& answer) const {
   if (answer.records_bytes() <= limits_.checked_bytes) return answer.records.Check();
   RangeOrigin& origin = answer.origin;
-  origin.held = origin.store->Hold(origin.range, origin.revision);
+  // A page needs nothing after its last key.
+  const std::string page_end = answer.more && origin.selected == nullptr ? reader_.origin().next_key : "";
+  origin.held =
+      origin.store->Hold({origin.range.key, page_end.empty() ? origin.range.end : page_end}, origin.revision);
   return origin.held == nullptr ? mvcc::CompactedError() : absl::OkStatus();
 }
 

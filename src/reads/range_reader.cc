@@ -68,7 +68,7 @@ absl::StatusOr<RecordPiece> RangeReader::Next(int64_t records, size_t max_bytes)
   piece->count = found.records.size();
   taken_ += std::ssize(found.records);
   complete_ = found.records.empty() || taken_ == available() || taken_ == request_.limit;
-  if (!complete_) next_key_ = std::move(found.next_key);
+  next_key_ = std::move(found.next_key);
   KVORUM_RETURN_IF_ERROR(permit_.Check());
   return piece;
 }

@@ -89,6 +89,9 @@ void CatchUp::GoOn() {
     return found == progress.end() ||
            (found->second.state == raft::ProgressState::kReplicate && log_.IsInMemory(found->second.match));
   });
+  const MonotonicTime now = clock_.Now();
+  const bool is_new_period = now - period_began_ >= election_timeout_ / 2;
+  if (is_new_period) period_began_ = now;
   for (auto& [id, follower] : followers_) {
     if (progress.at(id).state != raft::ProgressState::kSnapshot) follower.feed = nullptr;
     if (follower.feed != nullptr) follower.feed->GoOn();
@@ -99,19 +102,15 @@ void CatchUp::GoOn() {
       follower = {.needs_snapshot = true, .outrun_snapshots = follower.outrun_snapshots};
       core_.node().ReportSnapshot(id, raft::RawNode::SnapshotResult::kFailed);
     }
-    holds_writers_ |= !progress.at(id).is_learner && Pace(id, follower);
+    holds_writers_ |= !progress.at(id).is_learner && Pace(id, follower, is_new_period);
   }
-  // However slow the voter is, no write waits long enough to time out.
-  const MonotonicTime now = clock_.Now();
-  holds_writers_ = holds_writers_ && now - released_at_ < election_timeout_ / 2;
-  if (!holds_writers_) released_at_ = now;
 }
 
 bool CatchUp::HasProgressed(const Follower& follower, std::chrono::nanoseconds within) const {
   return follower.gets_snapshot || (follower.progress_at && clock_.Now() - *follower.progress_at < within);
 }
 
-bool CatchUp::Pace(raft::NodeId id, Follower& follower) {
+bool CatchUp::Pace(raft::NodeId id, Follower& follower, bool is_new_period) {
   const raft::Index position = PositionOf(id);
   if (!log_.IsInWal(position) || !IsConnected(id) || !HasProgressed(follower, election_timeout_))
     return false;
@@ -121,9 +120,10 @@ bool CatchUp::Pace(raft::NodeId id, Follower& follower) {
     KVORUM_LOG(logger_, kWarn, "slowing down writes until a voter has caught up",
                LogField::Id("remote-peer-id", id.value()), {"lag-bytes", log_.BytesAfter(position)});
   }
-  // Writes that were let through anyway leave only a small debt.
-  follower.allowed_total =
-      std::max(follower.allowed_total.value_or(total), total - std::min(total, core_.limits().backlog_bytes));
+  // However slow the voter is, each period admits some writes, and forgives what the last one overdrew.
+  if (is_new_period || !follower.allowed_total)
+    follower.allowed_total =
+        std::max(follower.allowed_total.value_or(0), total + core_.limits().batch_bytes / 4);
   return total > *follower.allowed_total;
 }
 

@@ -59,7 +59,7 @@ class CatchUp {
   bool HasProgressed(const Follower& follower, std::chrono::nanoseconds within) const;
   uint64_t MaxLagBytes() const;
   /// Returns whether writers wait for the follower.
-  bool Pace(raft::NodeId id, Follower& follower);
+  bool Pace(raft::NodeId id, Follower& follower, bool is_new_period);
   void MeasureDisk();
 
   const WalFeed::Parts parts_;
@@ -72,10 +72,10 @@ class CatchUp {
   const uint64_t segment_bytes_;
 
   std::map<raft::NodeId, Follower> followers_;
-  bool has_spare_disk_ = false;
+  bool has_spare_disk_ = true;  // measured within a tick, once a follower lags
   bool is_measuring_disk_ = false;
   bool holds_writers_ = false;
-  MonotonicTime released_at_;  // when writers last did not wait
+  MonotonicTime period_began_;  // of pacing
 };
 
 }  // namespace kvorum::replication

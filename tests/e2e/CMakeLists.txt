@@ -29,7 +29,7 @@ kvorum_cluster_tests(systemd_service deployment/systemd_service_test.py PART fea
 kvorum_cluster_tests(http api/http_test.py SANITIZED)
 
 kvorum_cluster_tests(admission overload/admission_test.py SANITIZED)
-kvorum_cluster_tests(memory overload/memory_test.py PART overload TIMEOUT 900 IN_CI every_option|cannot_fit)
+kvorum_cluster_tests(memory overload/memory_test.py PART overload TIMEOUT 900 IN_CI every_option|cannot_fit|one_chunk)
 kvorum_cluster_tests(disk_reads storage/disk_reads_test.py SANITIZED PART features IN_CI damaged)
 kvorum_cluster_tests(bad_requests api/bad_requests_test.py BUSY returns_too_much LONG returns_too_much)
 kvorum_cluster_tests(discovery discovery_test.py PART features)

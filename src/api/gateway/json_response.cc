@@ -17,6 +17,25 @@ constexpr size_t kSmallMessageBytes = 8 << 10;
 constexpr size_t kWholeResponseBytes = 1 << 20;
 constexpr size_t kJsonPartBytes = 48 << 10;
 
+size_t MessageBytes(std::string_view first_piece) {
+  size_t size = 0;
+  for (const char byte : first_piece.substr(1, grpc::kPrefixBytes - 1))
+    size = size << 8 | static_cast<uint8_t>(byte);
+  return size;
+}
+
+/// Some clients, such as etcd3gw, parse each HTTP chunk of a stream as one message.
+bool FitsOneChunk(const admission::Client* client, size_t bytes) {
+  constexpr size_t kUsualBytes = 8 << 20;
+  constexpr int64_t kMemoryPerByte = 6;  // base64, the string's growth, and the writer's copy
+  if (client == nullptr || bytes <= kSmallMessageBytes) return true;
+  admission::Admission& admission = client->admission();
+  if (admission.tight() && !admission.plentiful()) return false;
+  return bytes <= kUsualBytes ||
+         admission.responses().TryReserve(kMemoryPerByte * static_cast<int64_t>(bytes)).value_or(nullptr) !=
+             nullptr;
+}
+
 http::Headers JsonHead() {
   return {{"content-type", "application/json"}, {"grpc-metadata-content-type", "application/grpc"}};
 }
@@ -57,11 +76,10 @@ void JsonResponse::Pump() {
 }
 
 void JsonResponse::BeginMessage(std::string_view piece) {
-  size_t size = 0;
-  for (const char byte : piece.substr(1, grpc::kPrefixBytes - 1))
-    size = size << 8 | static_cast<uint8_t>(byte);
+  const size_t size = MessageBytes(piece);
   const bool is_tight = client_ != nullptr && client_->admission().tight();
-  is_paced_ = size > (route_.server_streams || is_tight ? kSmallMessageBytes : kWholeResponseBytes);
+  is_paced_ = route_.server_streams ? !FitsOneChunk(client_, size)
+                                    : size > (is_tight ? kSmallMessageBytes : kWholeResponseBytes);
   printer_.emplace(*route_.response, size);
   if (route_.server_streams) json_ += R"({"result":)";
   used_bytes_ = grpc::kPrefixBytes;
@@ -70,7 +88,11 @@ void JsonResponse::BeginMessage(std::string_view piece) {
 
 absl::StatusOr<bool> JsonResponse::Convert() {
   const std::string_view piece = pieces_.front().view();
-  if (!printer_) BeginMessage(piece);
+  if (!printer_) {
+    if (route_.server_streams && MessageBytes(piece) > kSmallMessageBytes && writer_.Room() == 0)
+      return false;
+    BeginMessage(piece);
+  }
   const size_t room = is_paced_ ? std::min(writer_.Room(), kJsonPartBytes) : SIZE_MAX;
   if (room == 0 || !printer_) return false;
   const std::string_view part = piece.substr(used_bytes_, room);

@@ -8,6 +8,7 @@
 #include "api/v3/errors.h"
 #include "api/v3/flat_message.h"
 #include "api/v3/stream.h"
+#include "api/v3/turns.h"
 #include "apply/request_view.h"
 #include "base/alive.h"
 #include "base/wire.h"
@@ -19,7 +20,7 @@ namespace {
 /// The header that a lease's answers carry: of the store as it is now.
 void ReplyNow(Call call, const google::protobuf::MessageLite& body) {
   member::Member& member = call.member();
-  call.Reply(member.current_revision(), member.status().term, body.SerializeAsString());
+  call.ReplyWithBody(member.current_revision(), member.status().term, body.SerializeAsString());
 }
 
 void Grant(Call call) {
@@ -62,10 +63,23 @@ void AnswerTimeToLive(Call call, LeaseId id, const absl::StatusOr<lease::LeaseVi
   ReplyNow(std::move(call), response);
 }
 
+/// The keys exist as a list, as a message and in encoded form at the same time.
+int64_t MemoryForKeys(const lease::Lessor& lessor, LeaseId id) {
+  constexpr int64_t kOverheadBytes = 100;
+  int64_t bytes = 0;
+  for (auto key = lessor.FirstKey(id, ""); key; key = lessor.FirstKey(id, *key + '\0'))
+    bytes += 3 * std::ssize(*key) + kOverheadBytes;
+  return bytes;
+}
+
 void TimeToLive(Call call) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   if (!Parse(call.request(), &request)) return call.FailWith(MalformedRequestError());
   const LeaseId id(request.id());
+  if (request.keys() && !call.has_reservation()) {
+    const int64_t bytes = MemoryForKeys(call.member().lessor(), id);
+    if (!TryReserve(call, bytes)) return AwaitMemory(std::move(call), bytes, &TimeToLive);
+  }
   member::Member& member = call.member();
   member.leases().TimeToLive(
       id, request.keys(), [call = std::move(call), id](absl::StatusOr<lease::LeaseView> view) mutable {

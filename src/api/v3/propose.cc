@@ -97,6 +97,9 @@ void ReplyWithResult(Call call, apply::Result result) {
 void Propose(Call call, apply::RequestKind kind, std::string_view encoded, const ApplyEstimate& estimate) {
   const int64_t bytes = estimate.reads.memory_bytes + estimate.changes.memory_bytes;
   if (TryReserve(call, bytes)) return Propose(std::move(call), kind, encoded, &ReplyWithResult, estimate);
+  if (call.core().gate().closed()) {
+    if (const auto caller = call.Identify(); !caller.ok()) return call.Fail(caller.status());
+  }
   AwaitMemory(std::move(call), bytes, [kind, copy = std::string(encoded), estimate](Call admitted) {
     Propose(std::move(admitted), kind, copy, &ReplyWithResult, estimate);
   });

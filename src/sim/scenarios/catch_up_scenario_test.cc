@@ -46,7 +46,12 @@ TEST_F(CatchUpScenario, SteadyWritesDoNotOutrunADistantVoter) {
   int writes = 0;
   for (; writes < 5000 && LagOf(follower_) > 20; ++writes) Write(1);
   EXPECT_LT(writes, 5000);
-  Write(500);
+  EXPECT_EQ(scene_.tap().snapshots(), 1U);
+  // Several times the voter's speed. As with real sizes, the kept WAL outlasts a few round trips.
+  for (int i = 0; i < 1000; ++i) {
+    Write(1);
+    scene_.Let(10 * kMillisecond);
+  }
   EXPECT_LT(LagOf(follower_), 250U);
   EXPECT_EQ(scene_.tap().snapshots(), 1U);
 }
@@ -58,7 +63,8 @@ TEST_F(CatchUpScenario, NeitherALearnerNorADeadVoterSlowsWritesDown) {
   scene_.CutOff(follower_);
   EXPECT_LT(Write(500), 2 * usual);
   scene_.network().HealAll();
-  scene_.Settle();
+  EXPECT_TRUE(scene_.Until([&] { return LagOf(learner) + LagOf(follower_) == 0; }, 120 * kSecond))
+      << LagOf(learner) << " " << LagOf(follower_);
 }
 
 }  // namespace

@@ -229,18 +229,18 @@ def a_transaction_that_reads_too_much_is_refused() -> None:
     with single() as client:
         for key in "abcde":
             last = client.put(key, MEGABYTE)
-        everything = [get("a", "z", keys_only=True)] * 64
+        everything = [get("a", "z")] * 64
         for request in ({"success": everything},
                         {"success": [put("z"), *everything]},
-                        {"compare": [keys("a", "z", result="GREATER")] * 64, "success": [put("z")]},
+                        {"compare": [keys("a", "z", result="GREATER", target="VALUE")] * 64, "success": [put("z")]},
                         {"success": [put("z", MEGABYTE), *[{"request_txn": {"success": [get("z")] * 100}}] * 3]}):
             error = refusal(client, "kv/txn", request)
             assert error.code == RESOURCE_EXHAUSTED, error
             assert "reads more than" in error.message, error
         assert client.revision() == last
         for others in ([], [put("z")]):
-            responses = txn(client, *everything[:8], *others)["responses"]
-            assert [len(response["response_range"]["kvs"]) for response in responses[:8]] == [5] * 8
+            responses = txn(client, *[get("a", "z", keys_only=True)] * 64, *others)["responses"]
+            assert [len(response["response_range"]["kvs"]) for response in responses[:64]] == [5] * 64
 
 
 def a_delete_that_returns_too_much_is_refused() -> None:

@@ -86,11 +86,13 @@ def leaked_connections_keep_out_no_probe_peer_or_other_client() -> None:
 
 
 def the_memory_budget_bounds_connections() -> None:
+    """An idle connection counts as 16 KiB."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with cluster.Cluster(["kvorum"], flags=[f"--memory-budget-bytes={32 << 20}"]) as members:
         member = members.start().members[0]
-        with leaking(member, 800):
+        with leaking(member, 2500):
             assert call(member, "kv/put", {"key": "aw=="})
-            assert descriptors(member) < 700, descriptors(member)
+            assert descriptors(member) < 2200, descriptors(member)
 
 
 if __name__ == "__main__":

@@ -141,7 +141,8 @@ def storm(member, what, clients, one_call, counts=bool):
 
 @contextlib.contextmanager
 def limited_member(kind=cluster.Cluster, limit=LIMIT):
-    with kind(["kvorum"], flags=["--max-txn-ops=2000", "--unsafe-no-fsync", "--enable-v2"]) as running:
+    # The request timeout grows with the election timeout, and twenty scans of all keys take long on a slow machine.
+    with kind(["kvorum"], flags=["--election-timeout=30000", "--max-txn-ops=2000", "--unsafe-no-fsync", "--enable-v2"]) as running:
         (member,) = running.members
         member.program = limited(running.folder, [member.program], limit)
         running.start()
@@ -217,6 +218,21 @@ def a_request_that_cannot_fit_is_refused_with_advice():
         assert call(member, "kv/deleterange", everything)["deleted"] == "150"
 
 
+def a_json_watch_has_one_chunk_for_each_message():
+    """etcd3gw relies on that."""
+    with limited_member() as member, contextlib.closing(member.client().connect(cluster.PATIENCE)) as connection:
+        connection.request("POST", "/v3/watch", json.dumps({"create_request": {"key": text64("d/"), "range_end": text64("d0")}}))
+        response = connection.getresponse()
+
+        def next_chunk():
+            return json.loads(response.fp.read(int(response.fp.readline(), 16) + 2))["result"]
+
+        assert next_chunk()["created"]
+        for keys, value_bytes in ((1, 1_000_000), (2000, 100)):
+            fill(member, keys, value_bytes)
+            assert len(next_chunk()["events"]) == keys
+
+
 def five_thousand_tls_clients_keep_a_lease_and_a_watch():
     def frame(kind, flags, stream, data):
         return len(data).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + data
@@ -251,4 +267,4 @@ if __name__ == "__main__":
                          for data, protocol, pace in itertools.product(DATA, ("grpc", "json"), ("prompt", "slow"))),
                        every_option_of_the_key_value_requests_has_a_row, v2_requests_are_served,
                        a_million_keys_are_deleted_beside_a_watcher_and_again_after_a_kill, a_request_that_cannot_fit_is_refused_with_advice,
-                       five_thousand_tls_clients_keep_a_lease_and_a_watch])
+                       a_json_watch_has_one_chunk_for_each_message, five_thousand_tls_clients_keep_a_lease_and_a_watch])
