@@ -264,8 +264,9 @@ void AddMemberProblems(const ClusterHealth& health, const MemberHealth& member,
 
 std::string HowToMakeRoom(const ClusterHealth& health) {
   return fmt::format(
-      "Delete the keys that you do not need. A compaction discards all old revisions; to keep them, skip the "
-      "compaction and {}.",
+      "To keep all keys and old revisions, {}, and disarm any alarm. Otherwise, delete the keys that you do "
+      "not need, "
+      "and let the following commands discard all old revisions. Ignore errors about members that are down.",
       FindMemberWithoutSettings(health) == nullptr
           ? "raise the quota with `kvorumctl settings set quota-backend-bytes SIZE`"
           : "raise --quota-backend-bytes on all members");

@@ -89,8 +89,12 @@ Vitals VitalsHistory::Add(const Samples& now, MonotonicTime time, WallTime wall_
   }
   Vitals vitals = ReadVitals(now, &recent_.front().second, wall_time);
   const Vitals longer = ReadVitals(now, &with_writes_.front().second, wall_time);
-  if (vitals.mean_sync == 0) vitals.mean_sync = longer.mean_sync;
-  if (vitals.mean_commit == 0) vitals.mean_commit = longer.mean_commit;
+  // One stall would dominate the mean of so few writes for a long time.
+  const auto typical = [&](std::string_view name, double mean) {
+    return std::min(mean, now.Quantile(std::string(name), 0.5, &with_writes_.front().second).value_or(mean));
+  };
+  if (vitals.mean_sync == 0) vitals.mean_sync = typical(kSyncs, longer.mean_sync);
+  if (vitals.mean_commit == 0) vitals.mean_commit = typical(kCommits, longer.mean_commit);
   return vitals;
 }
 

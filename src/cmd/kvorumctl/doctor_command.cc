@@ -122,6 +122,8 @@ void PrintFindings(Session& session, const std::vector<Problem>& findings) {
     fmt::print(session.out, "\n{}: {}\n  {} [{}]\n", head, cli::Shown(finding.what),
                cli::Shown(finding.Advice()), health::NameOf(finding.code));
   }
+  if (std::ranges::any_of(findings, [](const Problem& one) { return !one.commands.empty(); }))
+    session.out << "\nRun each command once, with the same endpoints and credentials as this one.\n";
 }
 
 void PrintReport(Session& session, const health::ClusterHealth& health,
@@ -214,10 +216,11 @@ absl::Status Doctor(Session& session) {
   } else {
     PrintReport(session, view->health, count);
     PrintFindings(session, findings);
-    const bool has_asked_all = std::ranges::all_of(patients, &std::string::empty, &Patient::error);
+    const bool has_checked_all = std::ranges::all_of(patients, &std::string::empty, &Patient::error) &&
+                                 std::ranges::count(findings, Code::kNotChecked, &Problem::code) == 0;
     if (!ill)
-      session.out << (has_asked_all ? "\nNo problems found.\n"
-                                    : "\nNo problems found in what could be checked from here.\n");
+      session.out << (has_checked_all ? "\nNo problems found.\n"
+                                      : "\nNo problems found in what could be checked from here.\n");
   }
   return ill ? cli::ExitWith(cli::kExitError, "") : absl::OkStatus();
 }

@@ -8,6 +8,7 @@
 #include "cmd/kvorumctl/session.h"
 #include "config/time_text.h"
 #include "fmt/format.h"
+#include "health/member_problems.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -172,8 +173,8 @@ Problem ProblemOf(const History& history) {
           MemberId(0),
           fmt::format("history fills the quota: about {} are old versions of keys",
                       cli::HumanBytes(static_cast<uint64_t>(history.bytes))),
-          "Deleting keys will not help. Set --auto-compaction-retention to compact regularly.",
-          {fmt::format("kvorumctl compaction {}", history.revision)}};
+          "You need not delete keys. To compact regularly, set or shorten the auto-compaction-retention.",
+          {health::kCompactCommand}};
 }
 
 std::string ProblemsJson(const std::vector<Problem>& problems) {

@@ -189,8 +189,8 @@ absl::Status Compact(Session& session) {
   request.set_physical(session.IsOn("physical"));
   const absl::Status status =
       session.Write<etcdserverpb::CompactionResponse>("/etcdserverpb.KV/Compact", request).status();
-  // The current revision is never a future one, so this code means that it is compacted already.
-  if (text != "current" || !absl::IsOutOfRange(status)) KVORUM_RETURN_IF_ERROR(status);
+  if (text != "current" || !std::string(status.message()).ends_with("has been compacted"))
+    KVORUM_RETURN_IF_ERROR(status);
   session.out << "compacted revision " << revision << '\n';
   return absl::OkStatus();
 }

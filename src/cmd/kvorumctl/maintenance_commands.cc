@@ -58,24 +58,45 @@ absl::Status Disarm(Session& session) {
   return ShowAlarms(session, disarmed);
 }
 
+absl::Status DefragmentMember(Session& session, cli::Connection* connection) {
+  // A long timeout is meant for the work, not for a member that is down.
+  client::CallOptions brief = connection->OptionsFor(cli::Within::kCommandTimeout, client::Repeat::kYes);
+  constexpr std::chrono::seconds kConnectTimeout(10);
+  if (session.IsOn("cluster") && connection->settings().command_timeout > kConnectTimeout) {
+    brief.timeout = kConnectTimeout;
+    const absl::Status reached =
+        connection->cluster()
+            ->Await<etcdserverpb::MemberListResponse>("/etcdserverpb.Cluster/MemberList",
+                                                      etcdserverpb::MemberListRequest(), std::move(brief))
+            .status();
+    if (absl::IsUnavailable(reached) || absl::IsDeadlineExceeded(reached))
+      return connection->Explain(reached);
+  }
+  return connection
+      ->Write<etcdserverpb::DefragmentResponse>("/etcdserverpb.Maintenance/Defragment",
+                                                etcdserverpb::DefragmentRequest())
+      .status();
+}
+
 absl::Status Defragment(Session& session) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> endpoints, EndpointsOf(session));
   bool failed = false;
   // One after the other: a member serves nobody meanwhile.
   for (const std::string& endpoint : endpoints) {
-    KVORUM_ASSIGN_OR_RETURN(const auto connection, session.ConnectTo(endpoint));
+    const auto connection = session.ConnectTo(endpoint);
+    if (!session.IsOn("cluster")) KVORUM_RETURN_IF_ERROR(connection.status());
     const MonotonicTime begin = SystemClock().Now();
-    const auto response = connection->Write<etcdserverpb::DefragmentResponse>(
-        "/etcdserverpb.Maintenance/Defragment", etcdserverpb::DefragmentRequest());
+    const absl::Status status =
+        connection.ok() ? DefragmentMember(session, connection->get()) : connection.status();
     const std::string took = FormatDuration(SystemClock().Now() - begin);
-    if (response.ok()) {
+    if (status.ok()) {
       fmt::print(session.out, "Finished defragmenting etcd member[{}]. took {}\n", cli::Shown(endpoint),
                  took);
       session.out.flush();
     } else {
       failed = true;
       cli::PrintNotice(fmt::format("Failed to defragment etcd member[{}]. took {}. ({})\n", endpoint, took,
-                                   std::string(response.status().message())));
+                                   std::string(status.message())));
     }
   }
   return failed ? cli::ExitWith(cli::kExitError, "") : absl::OkStatus();

@@ -315,7 +315,9 @@ def the_only_wal_is_deleted(site):
     yield
     site.do("snapshot", "save", f"{site.cluster.folder}/backup.db")
     wipe(member)
-    member.start(extra=[f"--restore-from={site.cluster.folder}/backup.db"])
+    subprocess.run([cluster.KVORUM + "utl", "snapshot", "restore", f"{site.cluster.folder}/backup.db", "--data-dir", member.directory, "--name", member.name,
+                    "--initial-cluster", site.cluster.initial_cluster(), "--initial-advertise-peer-urls", member.peer_url], check=True)
+    member.start()
     site.cluster.wait_ready()
     assert member.client().get("key") == "kept"
 
@@ -464,10 +466,24 @@ def a_wrong_clock(site):
     site.launcher = []
 
 
+def the_nospace_remedy_works_twice_while_a_member_is_down():
+    with Site() as site:
+        site.start("kkk", QUOTA)[2].kill()
+        site.do("put", "k", "v")
+        site.fill(100)
+        commands = wait_until(lambda: next((one["commands"] for one in site.findings() or [] if one["code"] == "nospace-alarm"), None), "the alarm")
+        site.do("del", "--prefix", "data/")
+        for command in commands * 2:
+            done = site.run(*shlex.split(command)[1:])
+            assert done.stdout.count("Finished") == 2 if "defrag" in command else done.returncode == 0, done
+        assert site.run("put", "after", text=cluster.noise(500_000)).returncode == 0
+
+
 def every_code_has_a_row():
     names = re.search(r"kCodeNames =(.*?);", (HERE.parents[2] / "src/health/problem.h").read_text(), re.DOTALL)[1]
     assert set(re.findall(r'"(.*?)"', names)) == {code for code, *_ in ROWS.values()}
 
 
 if __name__ == "__main__":
-    cluster.run_tests([every_code_has_a_row, *(cluster.named(name, check, *one) for name, one in ROWS.items())])
+    cluster.run_tests([every_code_has_a_row, the_nospace_remedy_works_twice_while_a_member_is_down,
+                       *(cluster.named(name, check, *one) for name, one in ROWS.items())])

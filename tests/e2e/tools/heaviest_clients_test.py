@@ -130,7 +130,7 @@ def doctor_warns_of_refusals_but_not_of_load() -> None:
     with alone("kvorum", f"--memory-budget-bytes={32 << 20}") as tool:
         member = tool.members[0]
         write(HeavyClient(member.client_port), "jobs/")
-        assert "No problems found." in tool.run("doctor")
+        assert "No problems found" in tool.run("doctor")
         overload(member)
         said = tool.run("doctor", status=1)
         assert re.search(rf"WARNING: m1 .* is overloaded.* Refused: address {HEAVY} .*Heaviest: .*{HEAVY}", said), said

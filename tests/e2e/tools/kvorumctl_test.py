@@ -102,7 +102,7 @@ def a_doctor_says_what_is_wrong() -> None:
 
 def a_doctor_sees_certificates_end() -> None:
     with secure.SecureCluster(["kvorum"]) as members:
-        members.authority.make("server", secure.LOCAL, days=3)
+        members.authority.make("server", secure.LOCAL, days=3, age_days=360)
         members.start()
         tool = Tool(members.members, members.folder)
         shown = [f"--endpoints=https://{members.members[0].endpoint}", *members.ctl_flags()]
@@ -112,7 +112,7 @@ def a_doctor_sees_certificates_end() -> None:
 
 def a_doctor_sees_the_certificates_of_peers_and_authorities() -> None:
     with secure.SecureCluster(["kvorum", "etcd"]) as members:
-        members.authority.make("peer", secure.LOCAL, days=3)
+        members.authority.make("peer", secure.LOCAL, days=3, age_days=360)
         members.start()
         shown = [f"--endpoints=https://{members.members[0].endpoint}", *members.ctl_flags()]
         tool = Tool(members.members, members.folder)
@@ -120,8 +120,8 @@ def a_doctor_sees_the_certificates_of_peers_and_authorities() -> None:
         assert len(re.findall(r"the peer certificate of m[12] expires in [23] days", said)) == 2, said
         with open(members.authority.file, "a", encoding="ascii") as file:
             file.write(subprocess.check_output(
-                ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "/dev/null", "-subj", "/CN=old",
-                 "-days", "2"], text=True, stderr=subprocess.DEVNULL))
+                ["faketime", "-f", "-360d", "openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "/dev/null", "-subj", "/CN=old",
+                 "-days", "362"], text=True, stderr=subprocess.DEVNULL))
         cluster.wait_until(lambda: re.search(r"a peer CA certificate of m1 expires in [12] days",
                                              tool.run("doctor", *shown, status=1)), "a changed file is seen")
         assert "a CA certificate of --cacert expires" in tool.run("doctor", *shown, status=1)
