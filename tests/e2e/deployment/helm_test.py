@@ -146,7 +146,6 @@ def a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot():
         release.uninstall()
         assert not release.upgrade() and release.settles() == 5
         assert not release.upgrade("service.annotations.a=b")
-        assert "--memory-budget-bytes=268435456" in json.dumps(release.group())
         assert release.ctl("put", "key", "kept")
         shell("mkdir -m 755 backups; kubectl exec kvorum-0 -- kvorumctl snapshot save - > backups/backup.db; chmod a+r backups/backup.db")
 
@@ -156,14 +155,17 @@ def a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot():
             assert release.secret("kvorum-root")["password"] == "changed"
 
         emptied = [f"kvorum-{number}" for number in range(3)]
-        release.lose_volumes(*emptied)
-        wait_until(lambda: all("waiting" in release.kubernetes.logs(pod) for pod in emptied), "the empty majority waits")
-        assert all(release.ctl("get", "key", pod=pod) is None for pod in emptied)
+        with release.pending("kvorum-3"), release.pending("kvorum-4"):
+            release.lose_volumes(*emptied)
+            wait_until(lambda: all("waiting" in release.kubernetes.logs(pod) for pod in emptied), "the empty majority waits")
+            assert all(release.ctl("get", "key", pod=pod) is None for pod in emptied)
 
         release.uninstall()
         kubectl("delete", "pvc", "--all")
         assert not release.upgrade("members=3", "restore.from=/archive/backup.db", f"archive.volume.hostPath.path={folder}/backups")
         assert release.settles() == 3 and release.ctl("get", "key") == "key\nkept\n"
+        assert not helm("upgrade", "kvorum", release.chart, "--reuse-values")
+        assert "--memory-budget-bytes=268435456" in json.dumps(release.group())
 
     with_nodes(test)
 

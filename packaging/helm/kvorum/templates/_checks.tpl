@@ -30,8 +30,8 @@
 {{- end }}
 {{- $labels := printf "app.kubernetes.io/name=%s,app.kubernetes.io/instance=%s" (include "kvorum.appName" .root) .root.Release.Name }}
 {{- $grow := printf "kubectl --namespace %s get pvc -l %s -o name | xargs kubectl --namespace %s patch -p '{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'" $namespace $labels $namespace $size }}
-{{- /* Argo CD may prune a claim that has the release's labels while its StatefulSet is missing. */}}
-{{- $orphan := printf "kubectl --namespace %s annotate pvc -l %s --overwrite argocd.argoproj.io/sync-options=Prune=false,Delete=false\n  kubectl --namespace %s delete statefulset %s --cascade=orphan" $namespace $labels $namespace $name }}
+{{- /* Argo CD may prune a claim or pod that has the release's labels while its StatefulSet is missing. */}}
+{{- $orphan := printf "kubectl --namespace %s annotate pvc,pod -l %s --overwrite argocd.argoproj.io/sync-options=Prune=false,Delete=false\n  kubectl --namespace %s delete statefulset %s --cascade=orphan" $namespace $labels $namespace $name }}
 {{- range dig "spec" "volumeClaimTemplates" list .live }}
   {{- if ne (dig "spec" "storageClassName" "" .) $.root.Values.storage.className }}
     {{- fail (printf "Kubernetes does not let Helm change storage.className. Run these commands, and upgrade again:\n  %s\nExisting claims keep their class: delete each Pending claim with its pod, and replace the volumes that have data one at a time" $orphan) }}

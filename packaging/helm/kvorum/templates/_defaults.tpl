@@ -14,5 +14,6 @@
 {{- $name := include "kvorum.name" . }}
 {{- $marked := lookup "v1" "Secret" .Release.Namespace (print $name "-members") | dig "metadata" "annotations" "kvorum/budgets-request" "" }}
 {{- $new := and .Release.IsInstall (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "") }}
-{{- if or $marked $new }}true{{ end }}
+{{- $kept := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
+{{- if or $marked (and $new (not $kept)) }}true{{ end }}
 {{- end }}

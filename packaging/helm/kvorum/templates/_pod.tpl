@@ -131,7 +131,12 @@ spec:
         preStop:
           exec:
             command: [kvorumctl, pod, await-stop, {{ include "kvorum.members" . }}., --within={{ sub $grace 30 }}s]
-      resources: {{ toJson .Values.resources }}
+      {{- /* Kubernetes rejects the default request beside a lower limit. */}}
+      {{- $limit := get ($resources.limits | default dict) "memory" }}
+      {{- if and $limit (eq (toString $request) "512Mi") (lt (toJson $limit | include "kvorum.bytes" | float64) 536870912.0) }}
+      {{- $resources = merge (dict "requests" (dict "memory" $limit)) $resources }}
+      {{- end }}
+      resources: {{ toJson $resources }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/kvorum}
         - {name: tls, mountPath: /tls, readOnly: true}
