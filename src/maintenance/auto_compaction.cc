@@ -55,6 +55,7 @@ health::RevisionAges AutoCompaction::Ages(MonotonicTime now) const {
   health::RevisionAges ages;
   for (const auto& [revision, time] : applied_by_) {
     const std::chrono::nanoseconds age = std::min(now - time, max_age);
+    if (age == max_age) ages.clear();  // only the newest expired revision matters
     if (ages.size() < 2 || ages.back().age - age >= retention_.period / kAgesPerPeriod)
       ages.push_back({.revision = revision, .age = age});
   }

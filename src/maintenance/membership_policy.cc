@@ -247,7 +247,11 @@ std::string WhyManual(const health::ClusterHealth& health) {
   if (health.runs_itself()) return "";
   std::vector<std::string> others;
   for (const MemberHealth& one : health.members) {
-    if (!one.has_started())
+    // A running member publishes its name within moments, and must not be named for removal.
+    // A restore may have recorded only the name.
+    const bool is_new = !one.has_started() || (one.client_urls.empty() && one.abilities.empty());
+    if (is_new && (one.answers || one.connected_for)) continue;
+    if (is_new)
       return fmt::format(
           "waiting for member {0:x}, which was added but never started: start it, or run `kvorumctl member "
           "remove {0:x}`",

@@ -29,7 +29,7 @@ std::optional<int64_t> DecideCompaction(const Space& space) {
   if (!space.may_compact || !space.live || revisions <= 0 || space.in_use < Percent(space.quota, 70))
     return std::nullopt;
   // No compaction would make the data fit, and the quota may be a mistake.
-  if (*space.live >= space.quota) return std::nullopt;
+  if (*space.live > space.quota) return std::nullopt;
   if (IsPlanted(PlantedBug::kHistoryKept)) return std::nullopt;
   const int64_t history = space.in_use - *space.live;
   const int64_t kept =

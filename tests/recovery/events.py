@@ -73,10 +73,10 @@ def restore_after_total_loss(site, tool, count):
     site.enable(*site.members)
     yield
     empty = site.members[count:]
-    if serving := site.observe().serving:
-        for printed in set(re.findall(r"`kvorumctl (member remove \w+)`", site.members[-1].log())):
+    if (outcome := site.observe()).is_good():
+        for printed in re.findall(r"`kvorumctl (member remove \w+)`", site.members[-1].log())[-1:]:
             site.etcdctl(*printed.split(), members=site.members[:1])
-        resync(site, *(member for member in empty if member.name not in serving))
+        resync(site, *(member for member in empty if member.name not in outcome.serving))
         return
     site.erase(*empty)
     for member in empty:

@@ -178,13 +178,12 @@ def stopped_members(site, kinds, count):
         site.restart(member)
 
 
-@row("no-leader", also=NO_SERVICE)
-def a_long_election(site):
-    for member in site.start("kkk"):
-        member.kill()
-    for member in site.cluster.members:
-        site.restart(member, "--election-timeout=20000", "--initial-election-tick-advance=false")
+@row("no-leader", also=f"{NO_SERVICE} members-apart")
+def blocked_peer_ports(site):
+    for member in site.start("kkk", proxied=True):
+        site.cluster.proxies.close_port(member)
     yield
+    site.cluster.proxies.heal()
 
 
 @row("member-starting", also=NO_SERVICE)
@@ -209,10 +208,19 @@ def a_partition(site, kinds):
 @row("members-apart", also="low-tolerance")
 def a_broken_link(site):
     site.start("kkk", *STABLE_LEADER, proxied=True)
-    a, b = (member.name for member in site.cluster.followers())
-    site.cluster.proxies.blocked |= {(a, b), (b, a)}
+    proxies, apart = site.cluster.proxies, site.cluster.followers()
+    forward = proxies._serve
+
+    def filter_by_process(connection, target):
+        """Health requests do not name their sender."""
+        owner = subprocess.check_output(["ss", "-Htnp", f"sport = :{connection.getpeername()[1]}"], text=True)
+        is_blocked = target in apart and any(f"pid={one.process.pid}," in owner for one in apart)
+        connection.close() if is_blocked else forward(connection, target)
+
+    proxies._serve = filter_by_process
+    site.restart(apart[0])
     yield
-    site.cluster.proxies.heal()
+    proxies._serve = forward
 
 
 @row("few-voters", name="with standbys")
@@ -291,6 +299,7 @@ def two_members_that_differ(site, flag):
     wipe(wrong)
     site.restart(wrong)
     wait_until(lambda: "the repair of this member is complete" in wrong.log(), "the member has resynced")
+    wait_until(lambda: (found := site.findings()) is not None and "hash-mismatch" not in str(found), "the members agree again")
 
 
 @row("files-kept")
@@ -392,10 +401,11 @@ def a_small_disk(site):
 @row("overloaded", also="open-files")
 def leaked_connections(site):
     (member,) = site.make("k")
-    member.preexec = lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (900, 900))
+    member.preexec = lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (2000, 2000))
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     site.start()
     with contextlib.ExitStack() as leaked:
-        for number in range(800):
+        for number in range(1900):
             source = (f"127.1.{number // 250}.{number % 250 + 1}", 0)
             leaked.enter_context(socket.create_connection(("127.0.0.1", member.client_port), cluster.PATIENCE, source)).send(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
         yield
@@ -415,7 +425,7 @@ def an_old_certificate(site):
 
 def archiving(site):
     bucket = site.enter_context(contextlib.closing(Bucket()))
-    site.make("k", "--archive=s3://bucket/archive")[0].environment = bucket.variables()
+    site.make("k", "--archive=s3://b/archive", f"--memory-budget-bytes={32 << 20}")[0].environment = bucket.variables()
     site.start()
     site.write()
     wait_until(lambda: "archive-range" in site.run("doctor").stdout, "the archive has a base backup")
@@ -429,12 +439,12 @@ def a_working_archive(site):
 
 
 @row("archive-failing", 0)
-@row("archive-behind", 25)
+@row("archive-behind", 6)
 def a_bad_bucket(site, delay_seconds):
     bucket, fixed = archiving(site), threading.Event()
     answer = bucket.answer
     bucket.answer = lambda request: answer(request) if fixed.wait(delay_seconds) or delay_seconds else (403, b"")
-    site.repeat(site.write)
+    site.fill(80 if delay_seconds else 1)  # many uploads, with this budget
     yield
     fixed.set()
 
