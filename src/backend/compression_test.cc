@@ -221,6 +221,8 @@ TEST_F(CompressedDatabase, ADefragmentationDoesNotOutgrowTheQuota) {
 
 TEST_F(CompressedDatabase, NoPageOfADictionaryIsIndispensable) {
   for (int i = 0; i < 150; ++i) Put(Object(8 << 10));
+  backend_->BeginEntry();  // a file without an applied index is an unfinished copy
+  backend_->EndEntry({.index = 1, .term = 1});
   Reopen(true);
   const std::string content(backend_->newest_dictionary().dictionary->content());
   backend_.reset();

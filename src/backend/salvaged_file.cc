@@ -232,14 +232,12 @@ class SalvagedView final : public ReadView {
     const auto unknown =
         static_cast<uint64_t>(std::ranges::count(holes, Hole::Remains::kNone, &Hole::remains));
     const bool has_count = tree.entries > 0 || tree.root == lmdb::kNoPage;  // else the record was zeroed
-    if (!is_ordered) {
-      // The records of a stale page can make up the count.
-      holes.push_back({.bucket = bucket});
-    } else if (has_count && intact == tree.entries) {
-      return;
-    } else if (has_count && intact + holes.size() - unknown == tree.entries) {
+    // The records of a stale page can make up the count.
+    const bool trusts_count = has_count && is_ordered;
+    if (trusts_count && intact == tree.entries) return;
+    if (trusts_count && intact + holes.size() - unknown == tree.entries) {
       std::erase_if(holes, [](const Hole& hole) { return hole.remains == Hole::Remains::kNone; });
-    } else if (unknown == 0) {
+    } else if (!is_ordered || unknown == 0) {
       holes.push_back({.bucket = bucket});
     }
     file.holes.insert(file.holes.end(), holes.begin(), holes.end());

@@ -36,7 +36,7 @@ ClusterHealth Sound(std::string_view letters) {
                      .max_files = 100,
                      .compresses = true,
                      .archive_lag = 12,
-                     .certificates = {{"peer", {90 * 86400}}}};
+                     .certificates = {{"peer", {90L * 86400}}}};
   }
   health.local.report = *health.members[0].report;
   return health;

@@ -1,28 +1,11 @@
 #include "reads/range_read.h"
 
-#include "base/testing/manual_executor.h"
 #include "gtest/gtest.h"
 #include "member/testing/fake_member.h"
+#include "reads/testing/manual_threads.h"
 
 namespace kvorum::member {
 namespace {
-
-/// Stands for the caller's thread and for the one for long reads.
-class ManualThreads final : public IoExecutor {
- public:
-  void Post(Task task) override { inner_.Post(std::move(task)); }
-  TimerId PostAt(MonotonicTime deadline, Task task) override {
-    return inner_.PostAt(deadline, std::move(task));
-  }
-  void CancelTimer(TimerId timer) override { inner_.CancelTimer(timer); }
-  const Clock& clock() const override { return clock_; }
-  void Read(DirectRead*, Task done) override { Post(std::move(done)); }
-  void Run() { inner_.RunFor(&clock_, std::chrono::seconds(0)); }
-
- private:
-  kvorum::testing::ManualClock clock_;
-  kvorum::testing::ManualExecutor inner_{&clock_};
-};
 
 class RangeReadTest : public ::testing::Test {
  protected:
@@ -48,7 +31,7 @@ class RangeReadTest : public ::testing::Test {
   }
 
   testing::FakeMember member_;
-  ManualThreads threads_;
+  reads::ManualThreads threads_;
   const std::shared_ptr<std::atomic<bool>> cancelled_ = std::make_shared<std::atomic<bool>>(false);
 };
 

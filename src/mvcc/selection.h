@@ -51,7 +51,7 @@ class Selector {
 
  private:
   struct Candidate {
-    int64_t rank;
+    int64_t rank = 0;
     Revision revision;
   };
   void KeepBest();

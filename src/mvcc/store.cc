@@ -180,11 +180,12 @@ absl::Status StoreImpl::Walk(const KeyRange& range, size_t keys, Found* found, V
     KVORUM_RETURN_IF_ERROR(CheckReadable(found->at, found->current));
     const KeyIndex& index = index_;
     const IndexedKey* last = nullptr;
-    index.ForEach({cursor, range.end}, found->at, [&](const IndexedKey& key, Revision revision) {
-      visit(index, key, revision);
-      last = &key;
-      return ++seen < stop;
-    });
+    index.ForEach({cursor, range.end}, found->at,
+                  [&](const IndexedKey& key, Revision revision) ABSL_NO_THREAD_SAFETY_ANALYSIS {
+                    visit(index, key, revision);
+                    last = &key;
+                    return ++seen < stop;
+                  });
     KVORUM_CHECK(seen == stop, "{} keys of {}", seen, stop);
     cursor.assign(last->view());
     cursor.push_back('\0');

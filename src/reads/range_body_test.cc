@@ -7,6 +7,7 @@
 #include "base/testing/manual_gauge.h"
 #include "fmt/format.h"
 #include "reads/read_view.h"
+#include "reads/testing/manual_threads.h"
 
 namespace kvorum::reads {
 namespace {
@@ -23,8 +24,15 @@ class RangeBodyTest : public ::testing::Test {
     store_->Begin()->Put(key, value, LeaseId(0));
   }
   RangeBody Open(const Request& request) {
-    RangeAnswer answer =
-        ReadView(store_.get(), &users_, &limits_, {}).Range(request)->TryNow().value().value();
+    RangeRead read = ReadView(store_.get(), &users_, &limits_, {}).Range(request).value();
+    std::optional<absl::StatusOr<RangeAnswer>> result = read.TryNow();
+    if (!result) {
+      ManualThreads thread;
+      std::move(read).Finish({.home = &thread, .bulk = &thread}, std::make_shared<std::atomic<bool>>(),
+                             [&result](absl::StatusOr<RangeAnswer> late) { result = std::move(late); });
+      thread.Run();
+    }
+    RangeAnswer answer = std::move(result).value().value();
     return {std::move(answer.records), answer.origin};
   }
   static std::string Read(RangeBody& body, size_t bytes) {
@@ -38,7 +46,7 @@ class RangeBodyTest : public ::testing::Test {
   const std::unique_ptr<mvcc::Store> store_ =
       mvcc::Store::Open({.backend = backend_.get(), .memory = &memory_}).value();
   const auth::Store users_{backend_.get(), &NullLogger()};
-  const Limits limits_{};
+  const Limits limits_{.checked_bytes = 1000};
 };
 
 TEST_F(RangeBodyTest, PausesLaterWritesAndCompactionsDoNotChangeTheBytes) {

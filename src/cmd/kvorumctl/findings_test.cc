@@ -55,7 +55,7 @@ TEST(KvorumctlFindings, ComeWorstFirst) {
 
 TEST(KvorumctlFindings, KnowWhatWearsOut) {
   std::vector<Patient> patients = Healthy(3);
-  patients[0].certificates = {{"server", {20 * 86400}}};
+  patients[0].certificates = {{"server", {20L * 86400}}};
   patients[1].certificates = {{"server", {-3600}}};
   patients[2].status.set_dbsize(1'000'000'000);
   patients[2].status.set_dbsizeinuse(300'000'000);
