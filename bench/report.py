@@ -7,13 +7,14 @@ import pathlib
 import statistics
 from typing import NamedTuple
 
+import heat_map
 import latency_plot
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-DATA, PLOT = "docs/benchmarks.csv", "docs/latency.svg"
+DATA, PLOT, HEAT_MAP = "docs/benchmarks.csv", "docs/latency.svg", "docs/matrix.svg"
 PAGE, README, CHINESE_README = "docs/benchmarks.md", "README.md", "README.zh-CN.md"
 BEGIN, END = "<!-- bench begin -->\n", "<!-- bench end -->"
-COLUMNS = ("measurement", "figure", "Kvorum", "etcd", "ratio", "no-op server", "release of etcd", "rounds")
+COLUMNS = ("measurement", "figure", "Kvorum", "etcd", "ratio", "no-op server", "release of etcd", "rounds", "range of the ratio")
 
 # Higher is better for a figure whose name contains one of these.
 HIGHER = ("per second", "share of")
@@ -99,6 +100,7 @@ class Row(NamedTuple):
     nothing: str
     etcd: str
     rounds: str
+    ratio_range: str = ""
 
 
 def rows_of(measurement: str, etcd: str, rounds: Rounds) -> list[Row]:
@@ -109,8 +111,9 @@ def rows_of(measurement: str, etcd: str, rounds: Rounds) -> list[Row]:
     rows = []
     for figure in rounds[0]["kvorum"]:
         ours, theirs = median("kvorum", figure), median("etcd", figure)
+        ratios = sorted(filter(None, (ratio(figure, one["kvorum"][figure], one["etcd"][figure]) for one in rounds)), key=float)
         rows.append(Row(measurement, figure, ours, theirs, ratio(figure, float(ours), float(theirs)), median("nothing", figure), etcd,
-                        str(len(rounds))))
+                        str(len(rounds)), f"{ratios[0]} to {ratios[-1]}" if len(ratios) > 1 else ""))
     return rows
 
 
@@ -148,8 +151,9 @@ def write(measured: list[Row], root: pathlib.Path = ROOT) -> None:
     rows = sorted([row for row in read_rows(root) if row.measurement not in names] + measured, key=lambda row: row.measurement)
     with (root / DATA).open("w", encoding="utf-8", newline="") as file:
         csv.writer(file, lineterminator="\n").writerows([COLUMNS, *rows])
-    plot = latency_plot.draw({(row.measurement, row.figure): (float(row.ours), float(row.theirs)) for row in rows})
-    (root / PLOT).write_text(plot, encoding="utf-8")
+    figures = {(row.measurement, row.figure): (float(row.ours), float(row.theirs)) for row in rows}
+    (root / PLOT).write_text(latency_plot.draw(figures), encoding="utf-8")
+    (root / HEAT_MAP).write_text(heat_map.draw(figures), encoding="utf-8")
     for page in (PAGE, README, CHINESE_README):
         text = (root / page).read_text(encoding="utf-8")
         (root / page).write_text(text[:text.index(BEGIN)] + BEGIN + headlines(rows, page) + text[text.index(END):], encoding="utf-8")

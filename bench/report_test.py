@@ -8,7 +8,7 @@ import unittest
 
 import report
 
-FILES = (report.DATA, report.PAGE, report.README, report.CHINESE_README, report.PLOT)
+FILES = (report.DATA, report.PAGE, report.README, report.CHINESE_README, report.PLOT, report.HEAT_MAP)
 PUTS = "three members: put, 16 × 8"
 
 
@@ -41,9 +41,9 @@ class Write(unittest.TestCase):
         rounds = [{"kvorum": {"per second": ours, "p99 µs": 50.0}, "etcd": {"per second": theirs, "p99 µs": 5.0}}
                   for ours, theirs in ((1000.0, 100.0), (1500.0, 3000.0), (9000.0, 2000.0))]
         report.write(report.rows_of(PUTS, "3.7.3", rounds), self.root)
-        data, *pages, _ = self.texts()
+        data, *pages, _, _ = self.texts()
         self.assertEqual([line for line in data.splitlines() if line.startswith(f'"{PUTS}"')],
-                         [f'"{PUTS}",per second,1500,2000,0.8,,3.7.3,3', f'"{PUTS}",p99 µs,50,5,0.1,,3.7.3,3'])
+                         [f'"{PUTS}",per second,1500,2000,0.8,,3.7.3,3,0.5 to 10', f'"{PUTS}",p99 µs,50,5,0.1,,3.7.3,3,0.1 to 0.1'])
         self.assertEqual([row for row in report.read_rows(self.root) if row.measurement != PUTS], others)
         for page in pages:
             self.assertIn("| 1,500 | 2,000 | 0.8× |", page)

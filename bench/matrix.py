@@ -1,0 +1,123 @@
+"""The server's CPU time for each kind of request, at three value sizes and with three kinds of content."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import ctypes
+import functools
+import itertools
+import json
+import random
+import resource
+import subprocess
+import time
+import urllib.request
+from collections.abc import Callable
+
+import backups
+import heat_map
+from harness import Server
+from http2_client import DEFAULT_WINDOW, Client, message
+
+DATA_BYTES = 24_000_000
+SECONDS = 0.25
+COMMIT_SECONDS = 0.7
+PREFIX: dict[int, int | bytes] = {1: b"/data/", 2: b"/data0"}
+FUTURE = 1 << 30
+
+Operations = dict[str, Callable[[], object]]
+
+
+@functools.lru_cache(maxsize=1)
+def data_of(content: str) -> bytes:
+    chance = random.Random(content)
+    if content != "JSON":
+        noise = chance.randbytes(DATA_BYTES)
+        return base64.b64encode(noise) if content == "base64" else noise
+    words = [chance.randbytes(4).hex() for _ in range(300)]
+    return json.dumps([{"name": chance.choice(words), "namespace": chance.choice(words[:9]), "port": chance.randrange(9999),
+                        "protocol": "TCP", "enabled": True} for _ in range(DATA_BYTES // 90)]).encode()
+
+
+def write(client: Client, values: dict[bytes, bytes]) -> None:
+    puts = [message({2: message({2: message({1: key, 2: value})})}) for key, value in values.items()]
+    step = min(100, max(1, 500_000 // len(puts[0])))
+    for at in range(0, len(puts), step):
+        client.call("KV/Txn", b"".join(puts[at:at + step]))
+
+
+def reads(server: Server, client: Client, narrow: Client, keys: list[bytes]) -> Operations:
+    """The numbers are the fields of etcd's rpc.proto."""
+    key, size = itertools.cycle(keys), DATA_BYTES // len(keys)
+
+    def get_json() -> None:
+        with urllib.request.urlopen(f"{server.client_url}/v3/kv/range", b'{"key":"%s"}' % base64.b64encode(next(key))) as response:
+            response.read()
+
+    return {
+        "get": lambda: client.call("KV/Range", message({1: next(key)}), size),
+        "get, JSON gateway": get_json,
+        "200 gets of one key": lambda: client.call("KV/Range", message({1: keys[-1]}), size, count=200),
+        "200 gets of one key, 64 KiB window": lambda: narrow.call("KV/Range", message({1: keys[-1]}), size, count=200),
+        "compare a revision": lambda: client.call("KV/Txn", message({1: message({2: 2, 3: next(key), 6: 1})})),
+        "compare a prefix": lambda: client.call("KV/Txn", message({1: message({1: 2, 2: 2, 3: PREFIX[1], 6: FUTURE, 64: PREFIX[2]})})),
+        "list": lambda: client.call("KV/Range", message(PREFIX), DATA_BYTES),
+        "list, 64 KiB window": lambda: narrow.call("KV/Range", message(PREFIX), DATA_BYTES),
+        "list, streamed": lambda: client.call("KV/RangeStream", message(PREFIX), DATA_BYTES),
+        "list, keys only": lambda: client.call("KV/Range", message(PREFIX | {8: 1})),
+        "oldest key": lambda: client.call("KV/Range", message(PREFIX | {3: 1, 5: 1, 6: 2}), size),
+        "keys changed since": lambda: client.call("KV/Range", message(PREFIX | {10: FUTURE})),
+        "watch from the start": lambda: client.call("Watch/Watch", message({1: message(PREFIX | {3: 1})}), DATA_BYTES),
+        "hashkv": lambda: client.call("Maintenance/HashKV", b""),
+        "snapshot save": lambda: client.call("Maintenance/Snapshot", b"", DATA_BYTES),
+        "defrag": lambda: client.call("Maintenance/Defragment", b""),
+    }
+
+
+def cost(server: Server, operation: Callable[[], object], writes: bool = False) -> float:
+    """CPU seconds per call. A write runs once, and includes the database commit."""
+    clock = ctypes.c_int()
+    ctypes.CDLL(None).clock_getcpuclockid(server.process.pid, ctypes.byref(clock))
+    before, end, count = time.clock_gettime(clock.value), time.monotonic() + SECONDS, 0
+    while time.monotonic() < end:
+        operation()
+        count += 1
+        if writes:
+            time.sleep(COMMIT_SECONDS)
+    return (time.clock_gettime(clock.value) - before) / count
+
+
+def restore_cost(server: Server) -> float:
+    snapshot = f"{server.directory}/snapshot"
+    backups.save(server, snapshot)
+    command = [backups.tool(server, "utl"), "snapshot", "restore", snapshot, f"--data-dir={server.directory}/restored"]
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    subprocess.run(command, check=True, capture_output=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
+def measure(content: str, size: int, server: Server, _: float) -> dict[str, float]:
+    values = {b"/data/%06d" % index: data_of(content)[index * size:(index + 1) * size] for index in range(DATA_BYTES // size)}
+    keys = list(values)
+    middle = keys[len(keys) // 2]
+    with contextlib.closing(Client(server.port, 16 << 20)) as client, contextlib.closing(Client(server.port, DEFAULT_WINDOW)) as narrow:
+        costs = {"write": cost(server, lambda: write(client, values), writes=True)}
+        costs |= {name: cost(server, operation) for name, operation in reads(server, client, narrow, keys).items()}
+        costs["snapshot restore"] = restore_cost(server)
+
+        def replace() -> None:
+            for key in keys[:200]:
+                client.call("KV/Put", message({1: key, 2: values[key], 4: 1}), size)
+
+        changes: Operations = {
+            "put with prev_kv": replace,
+            "delete": lambda: client.call("KV/DeleteRange", message(PREFIX | {2: middle})),
+            "delete with prev_kv": lambda: client.call("KV/DeleteRange", message(PREFIX | {3: 1}), DATA_BYTES // 2),
+        }
+        costs |= {name: cost(server, operation, writes=True) for name, operation in changes.items()}
+    return {name + heat_map.UNIT: seconds * 1e6 for name, seconds in costs.items()}
+
+
+MEASUREMENTS = {heat_map.measurement(content, size): functools.partial(measure, content, size) for content, size in heat_map.COLUMNS}
