@@ -77,7 +77,6 @@ class LogWriter::Impl {
       WakeUp();
     }
     if (thread_.joinable()) thread_.join();
-    stop_helper_ = true;
     helper_.Stop();
   }
 
@@ -132,7 +131,7 @@ class LogWriter::Impl {
     if (status.ok() && wal_->WantsNextSegment() && !preparing_.exchange(true)) {
       helper_.Post([this] {
         PurgeSegments();  // the last cut may have left one segment too many
-        wal_->PrepareNextSegment(stop_helper_);
+        wal_->PrepareNextSegment();
         preparing_ = false;
       });
     }
@@ -164,8 +163,7 @@ class LogWriter::Impl {
   std::vector<Batch> batches_;
 
   std::atomic<bool> compresses_{false};
-  std::atomic<bool> preparing_{false};    // a task for the next segment is with the helper
-  std::atomic<bool> stop_helper_{false};  // read while that task runs
+  std::atomic<bool> preparing_{false};  // a task for the next segment is with the helper
 
   absl::Mutex mutex_;
   absl::CondVar wake_;  // signalled only when the writer sleeps

@@ -1,6 +1,5 @@
 #include "wal/segment_maker.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/status.h"
@@ -8,12 +7,6 @@
 #include "wal/segments.h"
 
 namespace kvorum::wal {
-namespace {
-
-// Small enough not to hold up the writer's syncs for long.
-constexpr uint64_t kFillBytes = uint64_t{1} << 20;
-
-}  // namespace
 
 SegmentMaker::SegmentMaker(std::string directory, const Options& options)
     : directory_(std::move(directory)), options_(options) {}
@@ -44,20 +37,7 @@ absl::StatusOr<NewSegment> SegmentMaker::Make(uint64_t number) {
   return segment;
 }
 
-absl::Status SegmentMaker::FillWithZeros(NewSegment& segment, const std::atomic<bool>& stop) {
-  WritableFile& file = *segment.file;
-  if (options_.unsafe_no_fsync) return absl::OkStatus();
-  const std::string zeros(std::min(kFillBytes, options_.segment_size_bytes), '\0');
-  while (file.position() < options_.segment_size_bytes && !stop && !wanted_) {
-    const uint64_t left = options_.segment_size_bytes - file.position();
-    KVORUM_RETURN_IF_ERROR(file.Append(std::string_view(zeros).substr(0, left)));
-    KVORUM_RETURN_IF_ERROR(file.Sync());
-  }
-  segment.zeros_end = file.position();
-  return file.Seek(0);
-}
-
-void SegmentMaker::Prepare(bool fill, const std::atomic<bool>& stop) {
+void SegmentMaker::Prepare() {
   uint64_t number = 0;
   {
     absl::MutexLock lock(&mutex_);
@@ -66,12 +46,6 @@ void SegmentMaker::Prepare(bool fill, const std::atomic<bool>& stop) {
     number = made_++;
   }
   absl::StatusOr<NewSegment> segment = Make(number);
-  if (segment.ok() && fill) {
-    if (const absl::Status status = FillWithZeros(*segment, stop); !status.ok()) {
-      options_.env->RemoveFile(segment->path).IgnoreError();
-      segment = status;
-    }
-  }
   absl::MutexLock lock(&mutex_);
   if (segment.ok()) {
     ready_ = *std::move(segment);
@@ -86,11 +60,9 @@ void SegmentMaker::Prepare(bool fill, const std::atomic<bool>& stop) {
 absl::StatusOr<NewSegment> SegmentMaker::Take() {
   uint64_t number = 0;
   {
-    wanted_ = true;
     absl::MutexLock lock(&mutex_);
     mutex_.Await(absl::Condition(
         +[](State* state) { return *state != State::kMaking; }, &state_));
-    wanted_ = false;
     if (state_ == State::kReady) {
       state_ = State::kIdle;
       return std::move(ready_);

@@ -22,6 +22,12 @@
 namespace kvorum::wal {
 namespace {
 
+/// A sync that only overwrites blocks needs no entry in the file system's journal (measured on ext4: 90 µs
+/// instead of 145 µs for 8 KiB). Records that reach new blocks are therefore followed by so many zeros.
+constexpr uint64_t kZerosAheadBytes = 128 << 10;
+/// A write of more than this gains less by zeros than it costs to write them.
+constexpr uint64_t kLargeWriteBytes = kZerosAheadBytes / 2;
+
 constexpr std::chrono::seconds kSlowSync(1);
 
 struct Metrics {
@@ -106,9 +112,7 @@ class WalImpl final : public Wal {
   bool WantsNextSegment() const override {
     return file_->position() >= options_.segment_size_bytes / 2 && maker_.IsIdle();
   }
-  void PrepareNextSegment(const std::atomic<bool>& stop) override {
-    maker_.Prepare(!has_large_writes(), stop);
-  }
+  void PrepareNextSegment() override { maker_.Prepare(); }
 
   absl::Status ReleaseTo(raft::Index index) override {
     // The newest segment that begins before `index` may hold it, or what follows it.
@@ -140,9 +144,6 @@ class WalImpl final : public Wal {
   absl::Status NameSegment(NewSegment segment, raft::Index first_index);
   absl::Status DoRewrite(const SnapshotRecord& start, const raft::Storage& log);
   absl::Status Flush();
-  bool has_large_writes() const {
-    return usual_sync_bytes_.load(std::memory_order_relaxed) > kLargeWriteBytes;
-  }
   absl::Status Write();
   absl::Status SyncFile();
   absl::Status FlushAndSync() {
@@ -165,7 +166,7 @@ class WalImpl final : public Wal {
   bool dirty_ = false;      // file_ was written since its last sync
   bool is_sync_unmarked_ = false;
   uint64_t unsynced_bytes_ = 0;
-  std::atomic<uint64_t> usual_sync_bytes_{0};  // a moving average; whoever prepares a segment reads it, too
+  uint64_t usual_sync_bytes_ = 0;  // a moving average
   FrameEncoder encoder_;
   compression::EntryEncoder compressed_;  // of the current segment
   raft::HardState hard_state_;            // the last one encoded
@@ -250,7 +251,7 @@ absl::Status WalImpl::Write() {
   const std::vector<std::string_view>& records = encoder_.Pieces();
   const uint64_t end = file_->position() + encoder_.size_bytes();
   const bool new_blocks = end > zeros_end_ && end < options_.segment_size_bytes;
-  if (!new_blocks || encoder_.size_bytes() > kLargeWriteBytes || has_large_writes() ||
+  if (!new_blocks || std::max<uint64_t>(encoder_.size_bytes(), usual_sync_bytes_) > kLargeWriteBytes ||
       options_.unsafe_no_fsync) {
     return file_->Append(records);
   }
@@ -268,10 +269,8 @@ absl::Status WalImpl::SyncFile() {
   dirty_ = false;
   is_sync_unmarked_ = true;
   constexpr uint64_t kSyncsRemembered = 64;
-  const uint64_t usual = usual_sync_bytes_.load(std::memory_order_relaxed);
-  usual_sync_bytes_.store(
-      (usual * (kSyncsRemembered - 1) + std::exchange(unsynced_bytes_, 0)) / kSyncsRemembered,
-      std::memory_order_relaxed);
+  usual_sync_bytes_ =
+      (usual_sync_bytes_ * (kSyncsRemembered - 1) + std::exchange(unsynced_bytes_, 0)) / kSyncsRemembered;
   const std::chrono::nanoseconds took = options_.clock->Now() - begin;
   if (metrics_) metrics_->sync_seconds.Observe(took);
   if (took > kSlowSync) {
@@ -296,7 +295,7 @@ absl::StatusOr<NewSegment> WalImpl::BeginSegment() {
 
   KVORUM_ASSIGN_OR_RETURN(NewSegment next, maker_.Take());
   file_ = std::move(next.file);
-  zeros_end_ = next.zeros_end;
+  zeros_end_ = 0;
   compressed_ = {};
   AddSegmentHead();
   return next;

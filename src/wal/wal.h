@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <optional>
 #include <span>
@@ -104,9 +103,9 @@ class Wal {
 
   /// True where the current segment is half full and nobody has begun to make the next one.
   virtual bool WantsNextSegment() const = 0;
-  /// Makes the next segment's file ahead of need, so that no Save waits for it; gives up soon after `stop` is
-  /// set. May run on another thread than everything else. A failure is forgotten: the cut tries again.
-  virtual void PrepareNextSegment(const std::atomic<bool>& stop) = 0;
+  /// Makes the next segment's file ahead of need, so that no Save waits for it. May run on another thread
+  /// than everything else. A failure is forgotten: the cut tries again.
+  virtual void PrepareNextSegment() = 0;
 
   /// Gives up the locks of the segments that hold only entries before `index`, so that purging may remove
   /// them.

@@ -81,7 +81,7 @@ class Script {
       if (!good) return false;
       good = Save({{State(1, 0, next_ - 1), Entries(1, 1, size)}}, true) &&
              Save({{State(1, 0, next_ - 1), {}}}, false);
-      if (good && random.OneIn(1, 3)) wal_->PrepareNextSegment(false);
+      if (good && random.OneIn(1, 3)) wal_->PrepareNextSegment();
     }
     good = good && Save({{State(1, 0, next_ - 1), Entries(1, 3, 700)},
                          {State(1, 0, next_ - 1), Entries(1, 2, 5)},

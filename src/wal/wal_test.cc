@@ -219,15 +219,14 @@ TEST_F(WalLog, UsesTheSegmentMadeAheadOfNeed) {
   EXPECT_FALSE(wal_->WantsNextSegment());
   SaveMany(1, 5, 1000);
   EXPECT_TRUE(wal_->WantsNextSegment());
-  const std::atomic<bool> stop{false};
-  wal_->PrepareNextSegment(stop);
+  wal_->PrepareNextSegment();
   EXPECT_FALSE(wal_->WantsNextSegment());
   EXPECT_EQ(env_.Get("wal/0.tmp"), std::string(8192, '\0'));
   const uint64_t allocations = env_.count(Op::kAllocate);
   SaveMany(6, 10, 1000);
   EXPECT_EQ(env_.count(Op::kAllocate), allocations);
   EXPECT_EQ(Files().size(), 2u);
-  wal_->PrepareNextSegment(stop);
+  wal_->PrepareNextSegment();
   EXPECT_TRUE(env_.Exists("wal/1.tmp").value());
   EXPECT_EQ(Reopen().entries.size(), 10u);
   EXPECT_FALSE(env_.Exists("wal/1.tmp").value());
@@ -238,7 +237,7 @@ TEST_F(WalLog, CutsThoughNoSegmentCouldBeMadeAhead) {
   Create();
   SaveMany(1, 4, 1000);
   env_.FailNth(Op::kAllocate, 0, absl::ResourceExhaustedError("full"));
-  wal_->PrepareNextSegment(false);
+  wal_->PrepareNextSegment();
   SaveMany(5, 5, 1000);
   EXPECT_EQ(Files().size(), 2u);
   EXPECT_EQ(Reopen().entries.size(), 5u);
