@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "backend/compressed_record.h"
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "mvcc/record_format.h"
@@ -368,15 +369,14 @@ absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revisio
   absl::Status bad;
   Revision next{to + 1, 0};
   size_t bytes = 0;
+  const auto fail = [&bad] {
+    bad = absl::DataLossError("a record of the key bucket is malformed");
+    return false;
+  };
   const auto visit = [&](std::string_view key, std::string_view scanned) {
-    const std::string_view value =
-        IsPlanted(PlantedBug::kScannedValueBorrowed) ? scanned : view.Keep(std::string(scanned));
     const std::optional<ParsedRevision> parsed = ParseRevisionKey(key);
-    const std::optional<Record> record = ParseRecord(value);
-    if (!parsed.has_value() || !record.has_value()) {
-      bad = absl::DataLossError("a record of the key bucket is malformed");
-      return false;
-    }
+    if (!parsed.has_value()) return fail();
+    if (parsed->revision.main > to) return false;
     const bool enough = changes->size() >= max_records || bytes >= kHistoryBytesPerRead;
     if (enough && changes->back().revision.main != parsed->revision.main) {
       next = {changes->back().revision.main + 1, 0};
@@ -386,7 +386,12 @@ absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revisio
       next = parsed->revision;
       return false;
     }
-    bytes += value.size();
+    const std::string_view value =
+        IsPlanted(PlantedBug::kScannedValueBorrowed) ? scanned : view.Keep(std::string(scanned));
+    const auto compressed = backend::CompressedRecord::Parse(value);
+    const std::optional<Record> record = ParseRecord(compressed ? compressed->summary : value);
+    if (!record.has_value()) return fail();
+    bytes += view.PlainSize(value);
     changes->push_back({.revision = parsed->revision,
                         .tombstone = parsed->tombstone,
                         .creates = !parsed->tombstone && record->create_revision == record->mod_revision,
@@ -394,8 +399,7 @@ absl::StatusOr<Revision> StoreImpl::ReadChanges(backend::ReadView& view, Revisio
                         .record = value});
     return true;
   };
-  KVORUM_RETURN_IF_ERROR(
-      view.Scan(backend::Bucket::kKey, RevisionKey(from).view(), RevisionKey({to + 1, 0}).view(), visit));
+  KVORUM_RETURN_IF_ERROR(view.ScanStored(backend::Bucket::kKey, RevisionKey(from).view(), visit));
   KVORUM_RETURN_IF_ERROR(bad);
   return next;
 }

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/planted_bug.h"
+#include "mvcc/record_format.h"
 #include "mvcc/watch_hub.h"
 
 namespace kvorum::mvcc {
@@ -50,17 +51,20 @@ struct WatchHubImpl::Turn {
     void DropFrom(int64_t revision) {
       for (; !events.empty() && events.back().revision >= revision; events.pop_back()) watcher->Unref();
     }
+    /// Ends the response before revision `main`, if `more` bytes of that revision would make it too large.
+    bool EndsBefore(int64_t main, size_t more) {
+      if (bytes + more <= kResponseBytes || events.empty() || events.front().revision == main) return false;
+      DropFrom(main);
+      stop = main - 1;
+      return true;
+    }
   };
 
   void Add(Entry& entry, const Bytes& event, int64_t main) {
+    if (entry.EndsBefore(main, event.size())) return;
     if (entry.events.empty() || entry.events.back().revision != main) ++entry.revisions;
     if (entry.revisions == kTurnRevisions) entry.stop = main;
     entry.bytes += event.size();
-    if (entry.bytes > kResponseBytes && entry.revisions > 1) {
-      entry.DropFrom(main);
-      entry.stop = main - 1;
-      return;
-    }
     entry.watcher->Ref();
     entry.events.push_back(
         {.watcher = entry.watcher, .event = event, .revision = main, .header = 0, .charge = 0});
@@ -96,6 +100,7 @@ struct WatchHubImpl::Turn {
     }
   }
 
+  std::string decompressed;  ///< the record that is being served
   std::vector<Entry> entries;
   size_t serving = 0;              ///< so many of the first entries were not shed
   size_t events = 0;               ///< of those
@@ -201,7 +206,7 @@ size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
         later_view = history_->NewView();
         renewed_at = turn->total_bytes;
       }
-      ServeChange(turn, later_view == nullptr ? view.get() : later_view.get(), change);
+      ServeChange(turn, *view, later_view == nullptr ? view.get() : later_view.get(), change);
       if (turn->events > kTurnEvents && turn->serving > 1) turn->Shed(change.revision.main);
     }
     records += changes.size();
@@ -213,9 +218,10 @@ size_t WatchHubImpl::ReadPiece(Turn* turn, size_t max_records) {
   return records;
 }
 
-void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView* view, const HistoryChange& change) {
+void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView& source, backend::ReadView* view,
+                               const HistoryChange& change) {
   const int64_t main = change.revision.main;
-  EventForms forms(change.key, change.record, main, change.tombstone, change.creates);
+  std::optional<EventForms> forms;
   absl::Status previous_read;
   const auto previous = [&]() -> std::optional<std::string_view> {
     const int64_t before = IsPlanted(PlantedBug::kPrevKvOfNow) ? main : main - 1;
@@ -227,10 +233,17 @@ void WatchHubImpl::ServeChange(Turn* turn, backend::ReadView* view, const Histor
     for (Watcher* watcher : group.synced) {
       Turn::Entry& entry = turn->entries[watcher->turn_slot];
       if (main < entry.next || main > entry.last() || !entry.failure.ok() ||
-          !watcher->Wants(change.tombstone))
+          !watcher->Wants(change.tombstone) || entry.EndsBefore(main, source.PlainSize(change.record)))
         continue;
-      turn->Add(entry, forms.For(*watcher, previous), main);
-      if (forms.NeedsPrevious(*watcher)) entry.failure.Update(previous_read);
+      if (!forms) {
+        const absl::StatusOr<std::string_view> record = source.Decompress(
+            backend::Bucket::kKey, RevisionKey(change.revision).view(), change.record, turn->decompressed);
+        entry.failure.Update(record.status());
+        if (!record.ok()) continue;
+        forms.emplace(change.key, *record, main, change.tombstone, change.creates);
+      }
+      turn->Add(entry, forms->For(*watcher, previous), main);
+      if (forms->NeedsPrevious(*watcher)) entry.failure.Update(previous_read);
       const size_t bytes = entry.bytes + entry.events.size() * sizeof(QueuedEvent);
       if (entry.revisions != 1 || history_->MayHoldRevision(bytes)) continue;
       entry.failure = absl::ResourceExhaustedError(

@@ -19,7 +19,7 @@ struct HistoryChange {
   bool tombstone = false;
   bool creates = false;  ///< a put of a key that did not exist
   std::string_view key;
-  std::string_view record;
+  std::string_view record;  ///< checked, but as stored: see ReadView::Decompress
 };
 
 /// What the watch hub reads of the store's past. Thread-safe.

@@ -123,7 +123,9 @@ class WatchHubImpl final : public WatchHub {
   void BeginTurn(Turn* turn);
   /// Reads on behind `turn->complete`. Gives how many records that were; 0 after an error.
   size_t ReadPiece(Turn* turn, size_t max_records);
-  void ServeChange(Turn* turn, backend::ReadView* view, const HistoryChange& change);
+  /// `change` was read from `source`. Its previous record is read from `view`.
+  void ServeChange(Turn* turn, backend::ReadView& source, backend::ReadView* view,
+                   const HistoryChange& change);
   void EndTurn(Turn* turn, Streams* ready);
   void FinishEntry(Turn* turn, size_t entry, Streams* ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Deliver(StreamState* stream, std::vector<QueuedEvent>* events, Streams* ready)
