@@ -1,11 +1,11 @@
 #include "compression/frame_compressor.h"
 
-#include <bitset>
+#include <array>
 #include <cstdint>
+#include <numeric>
 #include <string>
 #include <utility>
 
-#include <array>
 #include "base/check.h"
 
 namespace kvorum::compression {
@@ -26,8 +26,9 @@ ZSTD_CDict* Prepare(const SharedDictionary& dictionary) {
   return ZSTD_createCDict(dictionary->content().data(), dictionary->content().size(), kLevel);
 }
 
-/// Whether the bytes are spread as evenly as in base64. Of 256 such bytes, about 510 pairs are equal. Of
-/// text, more than 1,000 are.
+}  // namespace
+
+// Of 256 bytes of base64, about 510 pairs are equal. Of text, more than 1,000 are.
 bool LooksLikeBase64(std::string_view bytes) {
   constexpr size_t kSamples = 256;
   constexpr size_t kMostEqualPairs = 620;
@@ -39,17 +40,15 @@ bool LooksLikeBase64(std::string_view bytes) {
   return pairs <= kMostEqualPairs;
 }
 
-}  // namespace
-
 // Of 256 random bytes, about 162 differ. Of text and protobuf, fewer than 100 do.
 bool LooksRandom(std::string_view bytes) {
   constexpr size_t kSamples = 256;
   constexpr size_t kMostDifferent = 140;
   if (bytes.size() < kSamples) return false;
-  std::bitset<256> seen;
+  std::array<uint8_t, 256> seen{};
   const size_t step = bytes.size() / kSamples;
-  for (size_t i = 0; i < kSamples; ++i) seen[static_cast<uint8_t>(bytes[i * step])] = true;
-  return seen.count() > kMostDifferent;
+  for (size_t i = 0; i < kSamples; ++i) seen[static_cast<uint8_t>(bytes[i * step])] = 1;
+  return std::accumulate(seen.begin(), seen.end(), 0U) > kMostDifferent;
 }
 
 FrameCompressor::FrameCompressor(SharedDictionary dictionary)

@@ -1,9 +1,9 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <string_view>
 
-#include <atomic>
 #include "base/bytes.h"
 #include "compression/dictionary.h"
 
@@ -15,6 +15,8 @@ inline constexpr size_t kLeastBytes = 512;
 
 /// Whether `bytes` look encrypted or compressed, so that trying to compress them would only cost time.
 bool LooksRandom(std::string_view bytes);
+/// Whether `bytes` are spread as evenly as in base64, so that only repetitions make them shrink enough.
+bool LooksLikeBase64(std::string_view bytes);
 
 /// Compresses with one dictionary. Construction takes milliseconds. Thread-safe.
 class FrameCompressor {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "absl/container/flat_hash_set.h"
 #include "compression/frame_compressor.h"
 
 namespace kvorum::compression {
@@ -33,6 +34,24 @@ struct Trial {
     return static_cast<double>(stored) / static_cast<double>(bytes.size());
   }
 };
+
+/// The eight bytes from each 'e' on. Equal passages have equal fingerprints, wherever they begin.
+std::vector<std::string_view> Fingerprints(std::string_view text) {
+  std::vector<std::string_view> found;
+  for (size_t at = text.find('e'); at != std::string_view::npos; at = text.find('e', at + 1))
+    found.push_back(text.substr(at, 8));
+  return found;
+}
+
+/// Whether `trial` is base64 that hardly repeats `content`. Finding that out by training takes far longer.
+bool IsUnrelatedBase64(std::string_view trial, std::string_view content) {
+  if (!LooksLikeBase64(trial)) return false;
+  const std::vector<std::string_view> offered = Fingerprints(content);
+  const absl::flat_hash_set<std::string_view> known(offered.begin(), offered.end());
+  const std::vector<std::string_view> wanted = Fingerprints(trial);
+  return std::ranges::count_if(wanted, [&](auto one) { return known.contains(one); }) <
+         std::ssize(wanted) / 50;
+}
 
 /// Zstandard takes its entropy codes from the trial. Null if that fails.
 SharedDictionary Train(std::string_view content, const Trial& trial, uint64_t epoch) {
@@ -77,6 +96,7 @@ SharedDictionary ChooseDictionary(const Samples& samples, const SharedDictionary
     // A database has room for only a few dictionaries, so a new one must beat these by a tenth, too.
     if (dictionary != current && least_cost < best_cost) consider(dictionary, 0, kWorthChanging);
   }
+  if (IsUnrelatedBase64(trial.bytes, content)) return best;
   for (size_t bytes = content.size(); bytes >= std::min(content.size(), kMinTrainedBytes); bytes /= 2) {
     const auto own_cost = static_cast<double>(bytes + kOverheadBytes);
     if (own_cost + least_cost >= best_cost) continue;
