@@ -33,7 +33,7 @@ struct LmdbOptions {
   /// it.
   uint64_t replace_step_bytes = kGentleStepBytes;
   static constexpr uint64_t kGentleStepBytes = 1 << 20;
-  static constexpr uint64_t kQuickStepBytes = 32 << 20;  ///< where nobody waits
+  static constexpr uint64_t kQuickStepBytes = 4 << 20;  ///< where nobody waits
   /// Whether Replace may go on writing in the very file that it is given. The caller then removes the old
   /// name.
   bool takes_files = true;

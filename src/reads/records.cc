@@ -20,6 +20,7 @@ constexpr uint32_t kKvs = 2;
 /// record is read in order.
 constexpr size_t kPrefetchRecords = 2;
 constexpr size_t kPrefetchBytes = 2048;
+constexpr size_t kPrefetchKeys = 8;
 
 /// Writes the tag and the length that precede a record.
 char* PutFrame(char* out, std::string_view record) {
@@ -32,8 +33,10 @@ char* PutFrame(char* out, std::string_view record) {
 void Records::Add(RecordPiece piece, bool keys_only) {
   count_ += piece.count;
   if (keys_only) {
-    for (const std::string_view record : piece.records())
-      apply::AppendKvField(keys_, kKvs, record, keys_only);
+    for (size_t i = 0; i < piece.count; ++i) {
+      if (i + kPrefetchKeys < piece.count) Prefetch(piece.found.records[i + kPrefetchKeys].data(), 1);
+      apply::AppendKvField(keys_, kKvs, piece.found.records[i], keys_only);
+    }
     size_ = keys_.size();
     return;
   }
