@@ -126,18 +126,23 @@ def synthetic_pods(pods: int, versions: int) -> Iterator[tuple[bytes, bytes]]:
             yield f"/registry/pods/default/{number}".encode(), value.encode()
 
 
-def make(path: Path) -> None:
+def prepare(api: http.client.HTTPSConnection) -> Iterable[kubernetes_objects.Request]:
+    """Creates what the requests of the history need, and returns those requests."""
     objects = kubernetes_objects.Objects(seed=1)
+    for request in objects.foundation():
+        call(api, request)
+    wait_for(api, "/apis/example.com/v1/releases")
+    return objects.history()
+
+
+def make(path: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="kvorum-bench-") as folder:
         store = Server("kvorum", str(Path(BIN, "kvorum")), folder)
         store.cluster_flags.append("--unsafe-no-fsync")
         store.start()
         try:
             with api_server(Path(folder), store.client_url) as api:
-                for request in objects.foundation():
-                    call(api, request)
-                wait_for(api, "/apis/example.com/v1/releases")
-                for request in objects.history():
+                for request in prepare(api):
                     call(api, request)
             history = puts(store.target, int(cluster.status(store)["header"]["revision"]))
             write(path, ((key, value) for key, value in history if key.startswith(RESOURCES)))

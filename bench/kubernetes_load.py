@@ -5,7 +5,6 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import functools
-import math
 import os
 import socket
 import subprocess
@@ -28,9 +27,6 @@ API_SERVERS, WRITES_UNDER_WAY = 2, 64  # the latter of each
 LEAST_SECONDS = 12  # two compactions, and several lists of each kind
 SETTLE_SECONDS = 1.5  # until the last writes are in every database
 WRITES_BEFORE_STEADY_RATE = 5000
-WRITES_IN_SEGMENT = 9300  # of an uncompressed WAL, whose zeros are written all at once
-# The first segment gets its zeros while it is in use, and the others in advance. A run that spans both would count zeros twice.
-WRITES_BEYOND_FIRST_SEGMENT = 10_000
 
 
 def block_device(directory: str) -> Path:
@@ -250,12 +246,11 @@ def replace_under_load(three: cluster.Cluster, seconds: float, *, rate: int = 0)
 
 def steady_rate(three: cluster.Cluster, seconds: float, *, rate: int, corpus: Callable[[], Path] = kubernetes_corpus.corpus,
                 prev_kv: int = 1) -> Figures:
-    segments = math.ceil(max(seconds, LEAST_SECONDS / 2) * rate / WRITES_IN_SEGMENT)
-    with api_servers(three, corpus(), writes=WRITES_BEYOND_FIRST_SEGMENT, rate=rate, prev_kv=prev_kv) as (process, _):
+    with api_servers(three, corpus(), writes=WRITES_BEFORE_STEADY_RATE, rate=rate, prev_kv=prev_kv) as (process, _):
         time.sleep(SETTLE_SECONDS)
         before = totals(three)
         go_on(process)
-        time.sleep(segments * WRITES_IN_SEGMENT / rate)
+        time.sleep(max(seconds, LEAST_SECONDS / 2))
         load = finish(process, three)
     return costs(three, before, load) | {"p50 µs": load["p50_us"], "p99 µs": load["p99_us"]}
 

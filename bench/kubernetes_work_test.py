@@ -1,6 +1,5 @@
 """How often three members compress, decompress and copy a value of the Kubernetes load. More would cost CPU."""
 
-import struct
 import sys
 import tempfile
 import unittest
@@ -9,14 +8,12 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).resolve().parent.parent / "tests/support"))
 
 import kubernetes_corpus
+from byte_counts import ByteCounts
 from harness import BIN
 from kubernetes_load import api_servers, tls_cluster
 
 import cluster
 
-# As in tests/support/byte_counter.cc.
-COUNTS = ("compressed", "decompressed", "copied", "compressed_by_raft")
-LAYOUT = struct.Struct(f"={len(COUNTS)}Q")
 PODS, VERSIONS = 300, 5
 UPDATES = (VERSIONS - 1) / VERSIONS  # of all writes
 
@@ -25,14 +22,13 @@ class Work(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
-        self.corpus, self.counts = Path(folder.name, "corpus"), Path(folder.name, "counts")
+        self.corpus, self.counts = Path(folder.name, "corpus"), ByteCounts(folder.name)
         kubernetes_corpus.write(self.corpus, kubernetes_corpus.synthetic_pods(PODS, VERSIONS))
-        self.counts.write_bytes(bytes(LAYOUT.size))
         # Values that wait for their commit are plain, and the scrub's work does not depend on the writes.
         flags = ["--backend-batch-interval=1ms", "--scrub-interval=0", "--unsafe-no-fsync"]
         self.three = tls_cluster("kvorum", str(Path(BIN, "kvorum")), folder.name, flags)
         for member in self.three.members:
-            member.launcher = ["env", f"LD_PRELOAD={BIN}/libkvorum_byte_counter.so", f"KVORUM_BYTE_COUNTS={self.counts}"]
+            member.launcher = self.counts.launcher
         self.addCleanup(self.three.stop)
         self.three.start()
 
@@ -43,7 +39,7 @@ class Work(unittest.TestCase):
         for member in self.three.members:  # a hash must decompress nothing
             self.assertIn("hash", cluster.ask(member, "/v3/maintenance/hashkv", {}, 60))
         self.three.stop()
-        times = {name: count / value_bytes for name, count in zip(COUNTS, LAYOUT.unpack(self.counts.read_bytes()), strict=True)}
+        times = self.counts.per(value_bytes)
         for name, (least, most) in bounds.items():
             self.assertTrue(least <= times[name] <= most, f"{name}: {times}")
 

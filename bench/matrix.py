@@ -40,6 +40,10 @@ def data_of(content: str) -> bytes:
                         "protocol": "TCP", "enabled": True} for _ in range(DATA_BYTES // 90)]).encode()
 
 
+def values_of(content: str, size: int) -> dict[bytes, bytes]:
+    return {b"/data/%06d" % index: data_of(content)[index * size:(index + 1) * size] for index in range(DATA_BYTES // size)}
+
+
 def write(client: Client, values: dict[bytes, bytes]) -> None:
     puts = [message({2: message({2: message({1: key, 2: value})})}) for key, value in values.items()]
     step = min(100, max(1, 500_000 // len(puts[0])))
@@ -69,6 +73,7 @@ def reads(server: Server, client: Client, narrow: Client, keys: list[bytes]) -> 
         "oldest key": lambda: client.call("KV/Range", message(PREFIX | {3: 1, 5: 1, 6: 2}), size),
         "keys changed since": lambda: client.call("KV/Range", message(PREFIX | {10: FUTURE})),
         "watch from the start": lambda: client.call("Watch/Watch", message({1: message(PREFIX | {3: 1})}), DATA_BYTES),
+        "watch one key from the start": lambda: client.call("Watch/Watch", message({1: message({1: keys[-1], 3: 1})}), size),
         "hashkv": lambda: client.call("Maintenance/HashKV", b""),
         "snapshot save": lambda: client.call("Maintenance/Snapshot", b"", DATA_BYTES),
         "defrag": lambda: client.call("Maintenance/Defragment", b""),
@@ -99,7 +104,7 @@ def restore_cost(server: Server) -> float:
 
 
 def measure(content: str, size: int, server: Server, _: float) -> dict[str, float]:
-    values = {b"/data/%06d" % index: data_of(content)[index * size:(index + 1) * size] for index in range(DATA_BYTES // size)}
+    values = values_of(content, size)
     keys = list(values)
     middle = keys[len(keys) // 2]
     with contextlib.closing(Client(server.port, 16 << 20)) as client, contextlib.closing(Client(server.port, DEFAULT_WINDOW)) as narrow:

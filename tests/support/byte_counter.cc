@@ -1,7 +1,8 @@
-// Preloaded into a process, it adds up the bytes that this compresses, decompresses and copies. The sums are
-// the fields of Counts, in the file KVORUM_BYTE_COUNTS, which several processes may share.
+// Preloaded into a process, it adds up the bytes that this compresses, decompresses, copies and checksums.
+// The sums are the fields of Counts, in the file KVORUM_BYTE_COUNTS, which several processes may share.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <isa-l/crc.h>
 #include <pthread.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -20,6 +21,7 @@ struct Counts {
   std::atomic<uint64_t> decompressed;
   std::atomic<uint64_t> copied;
   std::atomic<uint64_t> compressed_by_raft;  ///< of `compressed`
+  std::atomic<uint64_t> checksummed;
 };
 
 /// Shorter copies are of keys and headers.
@@ -72,6 +74,12 @@ size_t ZSTD_decompress_usingDDict(ZSTD_DCtx* context, void* to, size_t room, con
   static auto* const real = Real(ZSTD_decompress_usingDDict, "ZSTD_decompress_usingDDict");
   counts->decompressed += room;
   return real(context, to, room, from, bytes, dictionary);
+}
+
+unsigned crc32_iscsi(unsigned char* from, int bytes, unsigned crc) {
+  static auto* const real = Real(crc32_iscsi, "crc32_iscsi");
+  counts->checksummed += bytes;
+  return real(from, bytes, crc);
 }
 
 }  // extern "C"
