@@ -10,6 +10,9 @@ A comment before a block of the page says what to do with it:
 
 Commands in a comment of their own, `<!-- prepare` to `-->`, are run and not shown: they bring about what the page is about.
 
+FILE may also be a shell script of examples/. A comment `# prints: TEXT` in the script names a line of the expected output.
+Pages and scripts run beside copies of those scripts and of scripts/run.
+
 Loopback addresses and 10.0.0.x become addresses of this run's own, and /var/lib/kvorum a directory that it removes.
 
 usage: documentation_test.py FILE
@@ -27,8 +30,8 @@ import sys
 import tempfile
 
 PATIENCE_SECONDS = 150
-PROGRAMS = pathlib.Path(os.environ.get("KVORUM_PROGRAM")
-                        or pathlib.Path(__file__).resolve().parents[2] / "build/release/bin/kvorum").parent
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PROGRAMS = pathlib.Path(os.environ.get("KVORUM_PROGRAM") or ROOT / "build/release/bin/kvorum").parent
 BLOCK = re.compile(r"<!-- (prepare)\n()(.*?)^-->|"
                    r"<!-- (run|run until it works|run again on \"([^\"]*)\"|file (\S+)|prints) -->\n```\w*\n(.*?)^```",
                    re.DOTALL | re.MULTILINE)
@@ -73,15 +76,33 @@ def ends(folder: pathlib.Path) -> str:
     return "\n".join(f"== {file.relative_to(folder)}\n" + "\n".join(last) for file, last in lines.items())
 
 
+def in_network(file: pathlib.Path, network: str) -> str:
+    """The file's text, with the addresses of this run."""
+    return file.read_text(encoding="utf-8").replace("10.0.0.", network).replace("127.0.0.", network)
+
+
+def copy_scripts(folder: pathlib.Path, network: str) -> None:
+    for script in (ROOT / "scripts/run", *ROOT.glob("examples/*.sh")):
+        copy = folder / script.relative_to(ROOT)
+        copy.parent.mkdir(exist_ok=True)
+        copy.write_text(in_network(script, network), encoding="utf-8")
+        copy.chmod(script.stat().st_mode)
+
+
 def main() -> None:
-    page = pathlib.Path(sys.argv[1]).read_text(encoding="utf-8")
+    source = pathlib.Path(sys.argv[1])
     with tempfile.TemporaryDirectory(prefix="kvorum-page-") as name:
         folder = pathlib.Path(name)
         chosen = random.SystemRandom()
         network = f"127.{chosen.randrange(1, 255)}.{chosen.randrange(1, 255)}."
-        page = page.replace("10.0.0.", network).replace("127.0.0.", network)
-        wanted = "".join(block for kind, _, block in blocks(page) if kind == "prints").splitlines()
-        script = commands(page).replace("/var/lib/kvorum", name)
+        copy_scripts(folder, network)
+        page = in_network(source, network)
+        if source.suffix == ".sh":
+            wanted = re.findall(r"^# prints: (.*)", page, re.MULTILINE)
+            script = f"export SHELLOPTS BASH_XTRACEFD TMPDIR={name}; examples/{source.name}"
+        else:
+            wanted = "".join(block for kind, _, block in blocks(page) if kind == "prints").splitlines()
+            script = commands(page).replace("/var/lib/kvorum", name)
         script = MEMBER_IN_THE_BACKGROUND.sub(rf"\1>>{name}/members.log 2>&1 &", script)
         # In a file, so that pgrep -f finds no command but the members'.
         (folder / ".script").write_text(f"exec 9> {name}/.commands; BASH_XTRACEFD=9; set -x\n{script}", encoding="utf-8")

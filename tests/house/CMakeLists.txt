@@ -9,5 +9,5 @@ kvorum_add_test(house.lint PART lint COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint AL
 kvorum_add_test(house.lint_sees_every_change PART checks COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
 kvorum_add_test(house.format PART checks COMMAND ${CMAKE_SOURCE_DIR}/scripts/format --check)
 kvorum_add_test(house.shell PART checks
-  COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && git grep -lE '^#!.*/(ba)?sh' scripts .ci | xargs shellcheck -x")
+  COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && git grep -lE '^#!.*/(ba)?sh' scripts examples .ci | xargs shellcheck -x")
 kvorum_add_test(house.scripts PART checks COMMAND ${KVORUM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py)

@@ -1,0 +1,47 @@
+#!/bin/bash
+# Turns TLS on in a running cluster, without downtime.
+# See docs/tls.md, "Encrypt a running cluster".
+# shellcheck source=examples/functions.sh
+source "$(dirname "$0")/functions.sh"
+begin_example
+
+create_ca ca
+create_ca peer-ca
+for i in 1 2 3; do
+  issue ca "m$i-server" "IP:127.0.0.$i"
+  issue peer-ca "m$i-peer" "IP:127.0.0.$i,DNS:localhost"
+done
+issue ca client
+start_three
+
+# restart NUMBER FLAGS: restarts one member with its certificates, and waits until all members are healthy.
+restart() {
+  stop "m$1"
+  start "m$1" "127.0.0.$1" "${@:2}" --cert-file "m$1-server.pem" --key-file "m$1-server.key" --trusted-ca-file ca.pem \
+    --peer-cert-file "m$1-peer.pem" --peer-key-file "m$1-peer.key" --peer-client-cert-auth --peer-trusted-ca-file peer-ca.pem
+  retry kvorumctl endpoint health
+}
+
+# 1. Listen with and without TLS.
+for i in 1 2 3; do
+  restart "$i" --listen-peer-urls "http://127.0.0.$i:2380,https://127.0.0.$i:2380" \
+    --listen-client-urls "http://127.0.0.$i:2379,https://127.0.0.$i:2379"
+done
+
+# 2. Move the peers to TLS.
+for i in 1 2 3; do kvorumctl member update "m$i" --peer-urls "https://127.0.0.$i:2380"; done
+
+# 3. Move the clients to TLS.
+export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=client.pem ETCDCTL_KEY=client.key
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379,https://127.0.0.2:2379,https://127.0.0.3:2379
+
+# 4. Listen with TLS only.
+for i in 1 2 3; do
+  restart "$i" --listen-peer-urls "https://127.0.0.$i:2380" --initial-advertise-peer-urls "https://127.0.0.$i:2380" \
+    --listen-client-urls "https://127.0.0.$i:2379" --advertise-client-urls "https://127.0.0.$i:2379"
+done
+
+# 5. Check the result.
+kvorumctl member list
+curl -sf http://127.0.0.1:2379/health || echo "refused: no TLS"
+# prints: refused: no TLS

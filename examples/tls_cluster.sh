@@ -1,0 +1,59 @@
+#!/bin/bash
+# Starts a cluster with mutual TLS, and shows which connections the members refuse.
+# See docs/security.md, "Secure a cluster".
+# shellcheck source=examples/functions.sh
+source "$(dirname "$0")/functions.sh"
+begin_example
+
+create_ca ca
+create_ca peer-ca
+for i in 1 2 3; do
+  issue ca "m$i-server" "IP:127.0.0.$i"
+  issue peer-ca "m$i-peer" "IP:127.0.0.$i,DNS:localhost"
+done
+issue ca client
+export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=client.pem ETCDCTL_KEY=client.key
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379,https://127.0.0.2:2379,https://127.0.0.3:2379
+
+# start_with_tls FLAGS: starts three members that require certificates on both ports.
+start_with_tls() {
+  local i
+  for i in 1 2 3; do
+    start "m$i" "127.0.0.$i" "$@" \
+      --listen-client-urls "https://127.0.0.$i:2379" --advertise-client-urls "https://127.0.0.$i:2379" \
+      --listen-peer-urls "https://127.0.0.$i:2380" --initial-advertise-peer-urls "https://127.0.0.$i:2380" \
+      --cert-file "m$i-server.pem" --key-file "m$i-server.key" --client-cert-auth --trusted-ca-file ca.pem \
+      --peer-cert-file "m$i-peer.pem" --peer-key-file "m$i-peer.key" --peer-client-cert-auth --peer-trusted-ca-file peer-ca.pem
+  done
+}
+
+# With --join, the peer certificates decide which machines may join.
+start_with_tls --join https://127.0.0.1:2380,https://127.0.0.2:2380,https://127.0.0.3:2380
+retry kvorumctl endpoint health --cluster
+# prints:  is healthy
+# prints:  is healthy
+# prints:  is healthy
+destroy m1 m2 m3
+
+# The same cluster with static bootstrap, and with a revoked client certificate.
+issue ca stolen
+printf '[ca]\ndefault_ca = this\n[this]\ndatabase = revoked.txt\ndefault_md = sha256\n' > crl.cnf
+touch revoked.txt
+openssl ca -config crl.cnf -cert ca.pem -keyfile ca.key -revoke stolen.pem
+openssl ca -config crl.cnf -cert ca.pem -keyfile ca.key -gencrl -crldays 365 -out crl.pem
+start_with_tls --client-crl-file crl.pem \
+  --initial-cluster m1=https://127.0.0.1:2380,m2=https://127.0.0.2:2380,m3=https://127.0.0.3:2380
+retry kvorumctl endpoint health
+# prints:  is healthy
+# prints:  is healthy
+# prints:  is healthy
+
+curl -s --cacert ca.pem --cert client.pem --key client.key https://127.0.0.1:2379/health
+# prints: {"health":"true"
+curl -s --cacert ca.pem https://127.0.0.1:2379/health || echo "refused: no certificate"
+# prints: refused: no certificate
+curl -s --cacert ca.pem --cert stolen.pem --key stolen.key https://127.0.0.1:2379/health || echo "refused: revoked"
+# prints: refused: revoked
+curl -s --cacert peer-ca.pem --cert client.pem --key client.key https://127.0.0.1:2380/version ||
+  echo "refused: a client is not a peer"
+# prints: refused: a client is not a peer
