@@ -98,7 +98,7 @@ def alerts_lead_to_a_section() -> None:
 def each_problem_code_has_an_entry() -> None:
     header = (ROOT / "src" / "health" / "problem.h").read_text()
     codes = re.findall(r'"([a-z0-9-]+)"', header.partition("kCodeNames =")[2].partition(";")[0])
-    page = (ROOT / "docs" / "troubleshooting.md").read_text().partition("## Problem codes")[2].partition("\n## ")[0]
+    page = (ROOT / "docs" / "problem-codes.md").read_text()
     assert len(codes) > 30 and re.findall(r"(?m)^\| `([a-z0-9-]+)` \|", page) == codes
     selected = re.findall(r'code=~?"([^"]+)"', (MONITORING / "alerts.yml").read_text())
     assert selected and {code for choice in selected for code in choice.split("|")} <= set(codes)
