@@ -29,7 +29,7 @@ def in_parallel(function, items):
         return list(threads.map(function, items))
 
 
-def unit_tests_pass():
+def test_unit_tests_pass():
     """Those of the folders below src/."""
     left_out = ":".join(lists.read(ROOT / "tests/suite/not_in_emulator.txt"))
 
@@ -45,7 +45,7 @@ def unit_tests_pass():
     assert programs and not failed, failed
 
 
-def seeds_have_the_same_traces():
+def test_seeds_have_the_same_traces():
     def trace_of(*program):
         done = subprocess.run(program, capture_output=True, text=True, check=True, timeout=1200)
         return re.findall(r"trace \w+", done.stdout)[-1]
@@ -65,7 +65,7 @@ def emulated(folder, page_bytes):
     return str(path)
 
 
-def a_cluster_has_both_and_its_directories_move():
+def test_a_cluster_has_both_and_its_directories_move():
     with cluster.Cluster(["kvorum"] * 3, ["--snapshot-count=20", "--snapshot-catchup-entries=5"]) as members:
         programs = [cluster.KVORUM, emulated(members.folder, 16384), emulated(members.folder, 65536)]
         tool, values = Tool(members.members, members.folder), {}
@@ -90,7 +90,7 @@ def a_cluster_has_both_and_its_directories_move():
         assert not any(re.search(r"damaged|\bcorrupt\b(?!-)", member.log()) for member in members.members)
 
 
-def the_files_of_a_release_are_for_it():
+def test_the_files_of_a_release_are_for_it():
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         run(ROOT / "scripts/release", "--as-built", "--arch", "arm64", "--output", folder / "files")
@@ -106,5 +106,5 @@ def the_files_of_a_release_are_for_it():
 
 if __name__ == "__main__":
     run("aarch64-linux-gnu-gcc", "-shared", "-fPIC", Path(__file__).with_name("growing_maps.c"), "-o", SHIM)
-    cluster.run_tests([seeds_have_the_same_traces, a_cluster_has_both_and_its_directories_move, the_files_of_a_release_are_for_it,
-                       unit_tests_pass])
+    cluster.run_tests([test_seeds_have_the_same_traces, test_a_cluster_has_both_and_its_directories_move, test_the_files_of_a_release_are_for_it,
+                       test_unit_tests_pass])

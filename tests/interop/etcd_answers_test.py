@@ -313,7 +313,7 @@ def answer_to(pair: Pair, member: Member, path: str, request: Any) -> tuple[int,
         return status, text
 
 
-def requests_are_answered_alike() -> None:
+def test_requests_are_answered_alike() -> None:
     with Pair() as pair:
         for path, request in KEY_VALUE + TRANSACTIONS + COMPACTIONS + LEASES + AUTHENTICATION + ALARMS + CLUSTER:
             pair.expect_same(f"{path} {json.dumps(request)[:300]}",
@@ -335,7 +335,7 @@ HEADERS = ("content-type", "allow", "x-content-type-options", "location", "acces
            "grpc-metadata-content-type", "vary")
 
 
-def pages_are_alike() -> None:
+def test_pages_are_alike() -> None:
     with Pair() as pair:
         for alarm in (0, 9, 1, 2):
             for member in (pair.etcd, pair.kvorum):  # one at a time: of several etcd names any
@@ -367,7 +367,7 @@ def families_of(text: str) -> dict[str, tuple[str, tuple[str, ...]]]:
     return found
 
 
-def metrics_are_alike() -> None:
+def test_metrics_are_alike() -> None:
     with Pair("--metrics=extensive") as pair:
         families = []
         for member in (pair.etcd, pair.kvorum):

@@ -80,10 +80,10 @@ def apply_both(seed: int) -> None:
         assert int(expected["hash"]["hash_revision"]) > 20, "the log did little"
 
 
-def every_kind_of_entry_is_applied_alike():
+def test_every_kind_of_entry_is_applied_alike():
     for seed in (1, 2):
         apply_both(seed)
 
 
 if __name__ == "__main__":
-    cluster.run_tests([every_kind_of_entry_is_applied_alike])
+    cluster.run_tests([test_every_kind_of_entry_is_applied_alike])

@@ -138,7 +138,7 @@ def alone(kind: str, folder: str, *flags: str) -> cluster.Member:
     return member
 
 
-def commands_answer_alike() -> None:
+def test_commands_answer_alike() -> None:
     with tempfile.TemporaryDirectory() as folder:
         members = [alone("etcd", folder), alone("kvorum", folder)]
         try:
@@ -148,7 +148,7 @@ def commands_answer_alike() -> None:
                 member.kill()
 
 
-def three_members_answer_alike() -> None:
+def test_three_members_answer_alike() -> None:
     """Each command goes to another member than the one before."""
     kinds = (["etcd"] * 3, ["kvorum"] * 3, ["kvorum", "etcd", "kvorum"])
     with contextlib.ExitStack() as stack:
@@ -181,7 +181,7 @@ def check_users(member: cluster.Member) -> None:
         assert ctl(member, *command.split()).returncode == 1, f"{member.kind} {member.name}: {command}"
 
 
-def members_of_both_decide_alike() -> None:
+def test_members_of_both_decide_alike() -> None:
     for kinds in (["kvorum", "etcd", "kvorum"], ["etcd", "kvorum", "etcd"]):
         with cluster.Cluster(kinds) as members:
             members.start()
@@ -210,7 +210,7 @@ def ask(member: cluster.Member, path: str, body: dict[str, Any], token: str) -> 
         connection.close()
 
 
-def directories_with_users_move() -> None:
+def test_directories_with_users_move() -> None:
     """There and back, with authentication switched on."""
     with tempfile.TemporaryDirectory() as folder:
         etcd = alone("etcd", folder)
@@ -240,7 +240,7 @@ def directories_with_users_move() -> None:
                     member.kill()
 
 
-def tokens_that_are_signed_are_one() -> None:
+def test_tokens_that_are_signed_are_one() -> None:
     """A JSON Web Token made by one server is taken by the other one, also after a restart."""
     with tempfile.TemporaryDirectory() as folder:
         key = os.path.join(folder, "key")
@@ -261,5 +261,5 @@ def tokens_that_are_signed_are_one() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([commands_answer_alike, three_members_answer_alike, members_of_both_decide_alike, directories_with_users_move,
-                       tokens_that_are_signed_are_one])
+    cluster.run_tests([test_commands_answer_alike, test_three_members_answer_alike, test_members_of_both_decide_alike, test_directories_with_users_move,
+                       test_tokens_that_are_signed_are_one])

@@ -20,7 +20,7 @@ def run(program, *arguments):
     return done.returncode, done.stdout
 
 
-def hashes_are_etcdutls():
+def test_hashes_are_etcdutls():
     etcdutl = etcd_release.program("3.7", "etcdutl")
     for kind in ("kvorum", "etcd"):
         with alone(kind) as tool:
@@ -37,7 +37,7 @@ def hashes_are_etcdutls():
         assert run(KVORUMUTL, *words)[0] == 1, words
 
 
-def a_stopped_member_is_defragmented():
+def test_a_stopped_member_is_defragmented():
     for kind, database in (("kvorum", "backend/data.mdb"), ("etcd", "snap/db")):
         with alone(kind) as tool:
             member = tool.members[0]
@@ -57,4 +57,4 @@ def a_stopped_member_is_defragmented():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([hashes_are_etcdutls, a_stopped_member_is_defragmented])
+    cluster.run_tests([test_hashes_are_etcdutls, test_a_stopped_member_is_defragmented])

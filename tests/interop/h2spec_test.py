@@ -36,11 +36,11 @@ def check(plain_port: int, tls_port: int, sections: list[str], expected: set[str
         assert len(cases) > 50 and not_passed == expected, (flags, not_passed, done.stdout[-3000:])
 
 
-def it_can_be_built() -> None:
+def test_it_can_be_built() -> None:
     h2spec()
 
 
-def the_http_proxy_passes() -> None:
+def test_the_http_proxy_passes() -> None:
     """It has the same HTTP/2 server as a member, and never answers before a request is complete."""
     with Cluster(["kvorum"]) as cluster:
         proxy, tls_port = Proxy("kvorum", cluster.start()), free_port()
@@ -49,7 +49,7 @@ def the_http_proxy_passes() -> None:
             check(proxy.client_port, tls_port, [], expected={"Sends invalid connection preface"})
 
 
-def a_member_passes_what_does_not_race_with_its_answer() -> None:
+def test_a_member_passes_what_does_not_race_with_its_answer() -> None:
     with Cluster(["kvorum"]) as cluster:
         (member,), tls_port = cluster.members, free_port()
         cluster.start(extra=with_tls(member.client_port, tls_port))
@@ -57,4 +57,4 @@ def a_member_passes_what_does_not_race_with_its_answer() -> None:
 
 
 if __name__ == "__main__":
-    run_tests([it_can_be_built, the_http_proxy_passes, a_member_passes_what_does_not_race_with_its_answer])
+    run_tests([test_it_can_be_built, test_the_http_proxy_passes, test_a_member_passes_what_does_not_race_with_its_answer])

@@ -16,7 +16,7 @@ def varint(number):
     return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
 
 
-def both_work_in_one_cluster():
+def test_both_work_in_one_cluster():
     with cluster.Cluster(["kvorum", "kvorum", "etcd"]) as members:
         members.members[0].flags.append("--feature-gates=NonBlockingDefrag=true")
         members.start()
@@ -32,7 +32,7 @@ def both_work_in_one_cluster():
         assert "leader_id" not in call(follower, "kv/range", {"key": "aw=="})["header"]
 
 
-def its_directory_is_taken_over_after_a_downgrade():
+def test_its_directory_is_taken_over_after_a_downgrade():
     with cluster.Cluster(["etcd"], ["--snapshot-count=10"]) as members:
         (member,) = members.start().members
         for i in range(30):
@@ -58,4 +58,4 @@ def its_directory_is_taken_over_after_a_downgrade():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([both_work_in_one_cluster, its_directory_is_taken_over_after_a_downgrade])
+    cluster.run_tests([test_both_work_in_one_cluster, test_its_directory_is_taken_over_after_a_downgrade])

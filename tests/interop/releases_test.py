@@ -31,7 +31,7 @@ def time_left(members):
     return int(call(members.leader(), "lease/timetolive", {"ID": 7})["TTL"])
 
 
-def a_cluster_is_upgraded_and_put_back_under_load():
+def test_a_cluster_is_upgraded_and_put_back_under_load():
     released = kvorum_release.program()
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         for member in members.members:
@@ -51,7 +51,7 @@ def a_cluster_is_upgraded_and_put_back_under_load():
         members.check_same()
 
 
-def a_countdown_from_before_the_way_back_shortens_no_lease():
+def test_a_countdown_from_before_the_way_back_shortens_no_lease():
     with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
         member = members.start().members[0]
         wait_for_ability(members, True)
@@ -66,7 +66,7 @@ def a_countdown_from_before_the_way_back_shortens_no_lease():
         assert time_left(members) > 195
 
 
-def an_ability_is_switched_off_by_one_member():
+def test_an_ability_is_switched_off_by_one_member():
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         members.start()
         wait_for_ability(members, True)
@@ -79,7 +79,7 @@ def an_ability_is_switched_off_by_one_member():
         wait_for_ability(members, False)
 
 
-def what_is_mended_at_the_door_holds_on_released_members():
+def test_what_is_mended_at_the_door_holds_on_released_members():
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         new, old, _ = members.members
         old.program = kvorum_release.program()
@@ -94,7 +94,7 @@ def what_is_mended_at_the_door_holds_on_released_members():
         assert "authentication failed" in refusal(old, "auth/authenticate", {"name": "ann"})
 
 
-def a_released_member_outlives_a_wrong_address():
+def test_a_released_member_outlives_a_wrong_address():
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         old, new, gone = members.members
         old.program = kvorum_release.program()
@@ -110,6 +110,6 @@ def a_released_member_outlives_a_wrong_address():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_cluster_is_upgraded_and_put_back_under_load,
-                       a_countdown_from_before_the_way_back_shortens_no_lease, an_ability_is_switched_off_by_one_member,
-                       what_is_mended_at_the_door_holds_on_released_members, a_released_member_outlives_a_wrong_address])
+    cluster.run_tests([test_a_cluster_is_upgraded_and_put_back_under_load,
+                       test_a_countdown_from_before_the_way_back_shortens_no_lease, test_an_ability_is_switched_off_by_one_member,
+                       test_what_is_mended_at_the_door_holds_on_released_members, test_a_released_member_outlives_a_wrong_address])

@@ -15,7 +15,7 @@ import cluster
 CONVERTED = "etcd can start from this data directory"
 
 
-def a_large_database_is_converted_only_for_etcd():
+def test_a_large_database_is_converted_only_for_etcd():
     with cluster.Cluster(["etcd"], flags=["--snapshot-count=50"]) as members:
         member = members.start().members[0]
         ours = os.path.join(members.folder, "etcd")
@@ -73,4 +73,4 @@ def a_large_database_is_converted_only_for_etcd():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_large_database_is_converted_only_for_etcd])
+    cluster.run_tests([test_a_large_database_is_converted_only_for_etcd])

@@ -53,21 +53,21 @@ def same_on_both(command: list[str], expected: list[str]) -> None:
         assert line in said[0].splitlines(), said[0]
 
 
-def python_etcd3() -> None:
+def test_python_etcd3() -> None:
     same_on_both(["/usr/bin/python3", "-B", os.path.join(CLIENTS, "users_etcd3.py")],
                  ["get: b'1'", "locked: True", "watch: b'seen'"])
 
 
-def go() -> None:
+def test_go() -> None:
     same_on_both([go_client.built(os.path.join(CLIENTS, "users.go"))],
                  ["put: <nil>", "put what was granted: <nil>", "watch: seen", "leads: me", "after the session: 0",
                   "put elsewhere: etcdserver: permission denied"])
 
 
-def patroni() -> None:
+def test_patroni() -> None:
     same_on_both([python_with(PATRONI), "-B", os.path.join(CLIENTS, "users_patroni.py")],
                  ["the leader: n1 of 123 ['n1']", "which wakes the replica: True"])
 
 
 if __name__ == "__main__":
-    cluster.run_tests([python_etcd3, go, patroni])
+    cluster.run_tests([test_python_etcd3, test_go, test_patroni])

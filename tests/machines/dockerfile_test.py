@@ -64,7 +64,7 @@ def expect_a_failover(image, members):
         member.stop(9)
 
 
-def the_image_builds_and_runs_clusters():
+def test_the_image_builds_and_runs_clusters():
     def run_clusters(folder):
         image = Image.load(os.environ["KVORUM_TEST_IMAGE"], folder)
 
@@ -92,7 +92,7 @@ def the_image_builds_and_runs_clusters():
         containers.isolated(run_clusters)
 
 
-def both_images_have_the_same_contents_and_settings():
+def test_both_images_have_the_same_contents_and_settings():
     def last_stage(path):
         text = (ROOT / path).read_text(encoding="utf-8")
         return text[text.index("FROM scratch"):].replace("--from=build ", "").replace("/files/", "")
@@ -100,9 +100,9 @@ def both_images_have_the_same_contents_and_settings():
     assert last_stage("Dockerfile") == last_stage("packaging/Containerfile")
 
 
-def the_workflows_are_valid():
+def test_the_workflows_are_valid():
     run(tool("actionlint"), *ROOT.glob(".github/workflows/*.yaml"))
 
 
 if __name__ == "__main__":
-    cluster.run_tests([the_image_builds_and_runs_clusters, both_images_have_the_same_contents_and_settings, the_workflows_are_valid])
+    cluster.run_tests([test_the_image_builds_and_runs_clusters, test_both_images_have_the_same_contents_and_settings, test_the_workflows_are_valid])

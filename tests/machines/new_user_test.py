@@ -82,14 +82,14 @@ def try_as_a_new_user(release, *, keeps_git):
             install_the_packages(system)
 
 
-def on_debian_12():
+def test_on_debian_12():
     """From the tests on, the sources are as in a source archive."""
     try_as_a_new_user(12, keeps_git=False)
 
 
-def on_debian_13():
+def test_on_debian_13():
     try_as_a_new_user(13, keeps_git=True)
 
 
 if __name__ == "__main__":
-    cluster.run_tests([on_debian_12, on_debian_13])
+    cluster.run_tests([test_on_debian_12, test_on_debian_13])

@@ -35,7 +35,7 @@ def install_libraries():
                             """, PREFIX, cwd=folder)
 
 
-def the_server_builds_and_serves_a_put():
+def test_the_server_builds_and_serves_a_put():
     install_libraries()
     cmake = ("micromamba", "run", "--prefix", PREFIX, "cmake")
     run(*cmake, "-S", ROOT, "-B", BUILD, "-DKVORUM_TESTS=OFF", f"-DCMAKE_PREFIX_PATH={PREFIX}")
@@ -52,4 +52,4 @@ def the_server_builds_and_serves_a_put():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([the_server_builds_and_serves_a_put])
+    cluster.run_tests([test_the_server_builds_and_serves_a_put])

@@ -66,7 +66,7 @@ def check_kvorum(setup, row, must_serve):
         cluster.wait_until(lambda: (seen := site.observe()).is_good() and len(seen.serving) == 3, "all members serve the data after the remedy")
 
 
-def old_members_do_not_stop_a_restored_member():
+def test_old_members_do_not_stop_a_restored_member():
     with Deployment("kvorum", "grown") as site:
         site.deploy()
         events.old_members_return_after_a_restore(site, "etcdutl")
@@ -75,4 +75,4 @@ def old_members_do_not_stop_a_restored_member():
 
 if __name__ == "__main__":
     cluster.run_tests([cluster.named(f"{setup}_{name}", compare, setup, row) for setup in SETUPS for name, row in TABLE.items()]
-                      + [old_members_do_not_stop_a_restored_member])
+                      + [test_old_members_do_not_stop_a_restored_member])

@@ -80,13 +80,13 @@ def keeps_its_primary(api):
         assert "demot" not in patroni.said().lower()
 
 
-def with_the_v3_api():
+def test_with_the_v3_api():
     keeps_its_primary("etcd3")
 
 
-def with_the_v2_api():
+def test_with_the_v2_api():
     keeps_its_primary("etcd")
 
 
 if __name__ == "__main__":
-    cluster.run_tests([with_the_v3_api, with_the_v2_api])
+    cluster.run_tests([test_with_the_v3_api, test_with_the_v2_api])

@@ -14,13 +14,13 @@ def allocate(group, mebibytes):
     return subprocess.run([sys.executable, "-c", f"b'x' * ({mebibytes} << 20)"], preexec_fn=group.enter, check=False).returncode
 
 
-def memory_is_limited():
+def test_memory_is_limited():
     with cgroups.temporary("memory") as group:
         group.limit_memory(64 << 20)
         assert (allocate(group, 8), allocate(group, 128)) == (0, -signal.SIGKILL)
 
 
-def cpu_time_is_limited():
+def test_cpu_time_is_limited():
     with cgroups.temporary("cpu") as group, subprocess.Popen([*group.launcher(), "sh", "-c", "while :; do :; done"]) as busy:
         try:
             group.limit_cpus(0.05)
@@ -29,12 +29,12 @@ def cpu_time_is_limited():
             busy.kill()
 
 
-def a_node_can_limit_its_own_processes():
+def test_a_node_can_limit_its_own_processes():
     with cgroups.temporary("nodes") as nodes:
         node = cgroups.Group(f"{nodes.name}/node")
-        subprocess.run([*node.container_launcher(), sys.executable, "-B", __file__, "memory_is_limited", "cpu_time_is_limited"], check=True)
+        subprocess.run([*node.container_launcher(), sys.executable, "-B", __file__, "test_memory_is_limited", "test_cpu_time_is_limited"], check=True)
     assert not any(folder.exists() for folder in nodes.folders.values())
 
 
 if __name__ == "__main__":
-    cluster.run_tests([memory_is_limited, cpu_time_is_limited, a_node_can_limit_its_own_processes])
+    cluster.run_tests([test_memory_is_limited, test_cpu_time_is_limited, test_a_node_can_limit_its_own_processes])

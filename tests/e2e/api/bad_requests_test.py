@@ -88,7 +88,7 @@ def damage_needle(cluster: Cluster, member: Member) -> None:
     cluster.wait_ready([member])
 
 
-def a_member_that_cannot_compare_repairs_itself() -> None:
+def test_a_member_that_cannot_compare_repairs_itself() -> None:
     with Cluster(["kvorum"] * 3) as cluster:
         leader = cluster.start().leader()
         follower = cluster.followers()[0]
@@ -102,7 +102,7 @@ def a_member_that_cannot_compare_repairs_itself() -> None:
         cluster.check_same()
 
 
-def a_watch_that_needs_a_damaged_record_ends() -> None:
+def test_a_watch_that_needs_a_damaged_record_ends() -> None:
     with Cluster(["kvorum"]) as cluster:
         (member,) = cluster.start().members
         damaged = member.client().put("big", NEEDLE)
@@ -118,7 +118,7 @@ def a_watch_that_needs_a_damaged_record_ends() -> None:
             cluster.start()
 
 
-def a_put_cannot_keep_what_its_transaction_deleted() -> None:
+def test_a_put_cannot_keep_what_its_transaction_deleted() -> None:
     with single() as client:
         client.put("keep", "precious")
         request = {"success": [delete("a", TO_THE_END), put("keep", ignore_value=True)]}
@@ -126,7 +126,7 @@ def a_put_cannot_keep_what_its_transaction_deleted() -> None:
         assert client.get("keep") == "precious"
 
 
-def a_compaction_keeps_all_events_of_its_revision() -> None:
+def test_a_compaction_keeps_all_events_of_its_revision() -> None:
     with Cluster(["kvorum"]) as cluster:
         (member,) = cluster.start().members
         client = member.client()
@@ -142,7 +142,7 @@ def a_compaction_keeps_all_events_of_its_revision() -> None:
         assert client.get("k") == "new"
 
 
-def hashes_equal_etcds_after_such_a_compaction() -> None:
+def test_hashes_equal_etcds_after_such_a_compaction() -> None:
     with Cluster(["kvorum", "kvorum", "etcd"]) as cluster:
         client = cluster.start().members[0].client()
         client.put("k", "old")
@@ -152,7 +152,7 @@ def hashes_equal_etcds_after_such_a_compaction() -> None:
         cluster.check_same()
 
 
-def a_limit_is_applied_after_sorting() -> None:
+def test_a_limit_is_applied_after_sorting() -> None:
     with single() as client:
         for key in "dcba":
             client.put(key, "")
@@ -165,7 +165,7 @@ def a_limit_is_applied_after_sorting() -> None:
             assert answer["more"]
 
 
-def a_negative_revision_is_the_newest() -> None:
+def test_a_negative_revision_is_the_newest() -> None:
     with single() as client:
         client.call("kv/compaction", {"revision": client.put("k", "v")})
         for others in ([], [put("other")]):
@@ -173,7 +173,7 @@ def a_negative_revision_is_the_newest() -> None:
             assert plain(found["kvs"][0]["value"]) == "v"
 
 
-def a_deep_transaction_is_answered() -> None:
+def test_a_deep_transaction_is_answered() -> None:
     depth = 127
     with single() as client:
         operation = put("deep", "yes")
@@ -186,7 +186,7 @@ def a_deep_transaction_is_answered() -> None:
         assert answer["responses"] == [{"response_put": {"header": {"revision": "2"}}}]
 
 
-def old_events_come_together_and_then_the_progress() -> None:
+def test_old_events_come_together_and_then_the_progress() -> None:
     with single() as client:
         for i in range(2500):
             client.put(f"k/{i}", "")
@@ -202,7 +202,7 @@ def old_events_come_together_and_then_the_progress() -> None:
         assert (quiet["watch_id"], int(quiet["header"]["revision"])) == ("-1", last)
 
 
-def large_old_events_come_together_as_far_as_clients_take_them() -> None:
+def test_large_old_events_come_together_as_far_as_clients_take_them() -> None:
     with single() as client:
         revisions = [client.put("k", MEGABYTE) for _ in range(10)]
         seen = []
@@ -215,7 +215,7 @@ def large_old_events_come_together_as_far_as_clients_take_them() -> None:
         assert 2 <= len(seen[0]) and max(map(len, seen)) <= 3, seen
 
 
-def a_progress_request_is_answered_when_a_future_start_has_come() -> None:
+def test_a_progress_request_is_answered_when_a_future_start_has_come() -> None:
     with single() as client:
         responses = watch(client, create("quiet", 4), {"progress_request": {}}, create("k", 1))
         client.put("k", "")
@@ -225,7 +225,7 @@ def a_progress_request_is_answered_when_a_future_start_has_come() -> None:
         assert next(responses)["watch_id"] == "-1"
 
 
-def a_transaction_that_reads_too_much_is_refused() -> None:
+def test_a_transaction_that_reads_too_much_is_refused() -> None:
     with single() as client:
         for key in "abcde":
             last = client.put(key, MEGABYTE)
@@ -243,7 +243,7 @@ def a_transaction_that_reads_too_much_is_refused() -> None:
             assert [len(response["response_range"]["kvs"]) for response in responses[:64]] == [5] * 64
 
 
-def a_delete_that_returns_too_much_is_refused() -> None:
+def test_a_delete_that_returns_too_much_is_refused() -> None:
     with single() as client:
         for i in range(280):
             client.put(f"k/{i:03}", MEGABYTE)
@@ -256,7 +256,7 @@ def a_delete_that_returns_too_much_is_refused() -> None:
         assert client.call("kv/deleterange", keys("k/", "k0"))["deleted"] == "274"
 
 
-def the_console_copes_with_long_names() -> None:
+def test_the_console_copes_with_long_names() -> None:
     """Work that grows with the square of these lengths would take hours."""
     with single() as client:
         client.put("a" * 1_400_000, "")
@@ -269,12 +269,12 @@ def the_console_copes_with_long_names() -> None:
 
 if __name__ == "__main__":
     run_tests([
-        a_member_that_cannot_compare_repairs_itself, a_watch_that_needs_a_damaged_record_ends,
-        a_put_cannot_keep_what_its_transaction_deleted, a_compaction_keeps_all_events_of_its_revision,
-        hashes_equal_etcds_after_such_a_compaction, a_limit_is_applied_after_sorting,
-        a_negative_revision_is_the_newest, a_deep_transaction_is_answered,
-        old_events_come_together_and_then_the_progress, large_old_events_come_together_as_far_as_clients_take_them,
-        a_progress_request_is_answered_when_a_future_start_has_come,
-        a_transaction_that_reads_too_much_is_refused, a_delete_that_returns_too_much_is_refused,
-        the_console_copes_with_long_names,
+        test_a_member_that_cannot_compare_repairs_itself, test_a_watch_that_needs_a_damaged_record_ends,
+        test_a_put_cannot_keep_what_its_transaction_deleted, test_a_compaction_keeps_all_events_of_its_revision,
+        test_hashes_equal_etcds_after_such_a_compaction, test_a_limit_is_applied_after_sorting,
+        test_a_negative_revision_is_the_newest, test_a_deep_transaction_is_answered,
+        test_old_events_come_together_and_then_the_progress, test_large_old_events_come_together_as_far_as_clients_take_them,
+        test_a_progress_request_is_answered_when_a_future_start_has_come,
+        test_a_transaction_that_reads_too_much_is_refused, test_a_delete_that_returns_too_much_is_refused,
+        test_the_console_copes_with_long_names,
     ])

@@ -44,12 +44,12 @@ def check_storm_of_renewals(members: cluster.Cluster, fewer_than: int = 30) -> N
     assert most - before < fewer_than, (before, most)
 
 
-def renewals_reach_the_leader_over_few_connections() -> None:
+def test_renewals_reach_the_leader_over_few_connections() -> None:
     with SecureCluster(["kvorum", "kvorum"]) as members:
         check_storm_of_renewals(members)
 
 
-def renewals_reach_an_etcd_leader_over_few_connections() -> None:
+def test_renewals_reach_an_etcd_leader_over_few_connections() -> None:
     with cluster.Cluster(["etcd", "kvorum"]) as members:
         # etcd takes one renewal per HTTP/1.1 request, and a follower keeps at most 64 of them in flight.
         check_storm_of_renewals(members, fewer_than=64 + 10)
@@ -65,7 +65,7 @@ def leaking(member: cluster.Member, count: int) -> Iterator[None]:
         yield
 
 
-def leaked_connections_keep_out_no_probe_peer_or_other_client() -> None:
+def test_leaked_connections_keep_out_no_probe_peer_or_other_client() -> None:
     probes = cluster.free_port()
     with cluster.Cluster(["kvorum"] * 2, flags=["--io-threads=2"]) as members:
         member, peer = members.members
@@ -85,7 +85,7 @@ def leaked_connections_keep_out_no_probe_peer_or_other_client() -> None:
             assert member.client().get("k") == "after"
 
 
-def the_memory_budget_bounds_connections() -> None:
+def test_the_memory_budget_bounds_connections() -> None:
     """An idle connection counts as 16 KiB."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with cluster.Cluster(["kvorum"], flags=[f"--memory-budget-bytes={32 << 20}"]) as members:
@@ -97,8 +97,8 @@ def the_memory_budget_bounds_connections() -> None:
 
 if __name__ == "__main__":
     cluster.run_tests([
-        renewals_reach_the_leader_over_few_connections,
-        renewals_reach_an_etcd_leader_over_few_connections,
-        leaked_connections_keep_out_no_probe_peer_or_other_client,
-        the_memory_budget_bounds_connections,
+        test_renewals_reach_the_leader_over_few_connections,
+        test_renewals_reach_an_etcd_leader_over_few_connections,
+        test_leaked_connections_keep_out_no_probe_peer_or_other_client,
+        test_the_memory_budget_bounds_connections,
     ])

@@ -31,7 +31,7 @@ def connect(port: int, context: ssl.SSLContext | None = None) -> socket.socket:
     return context.wrap_socket(connection, server_hostname="127.0.0.1") if context else connection
 
 
-def head_has_no_body() -> None:
+def test_head_has_no_body() -> None:
     with Cluster(["kvorum"]) as cluster:
         (member,) = cluster.start().members
         with Proxy("kvorum", cluster) as proxy, GrpcProxy("kvorum", member.endpoint) as grpc_proxy:
@@ -45,7 +45,7 @@ def head_has_no_body() -> None:
                                    stdout=subprocess.DEVNULL, timeout=PATIENCE, check=True)
 
 
-def an_idle_tls_connection_may_ping() -> None:
+def test_an_idle_tls_connection_may_ping() -> None:
     with SecureCluster(["kvorum"], flags=["--grpc-keepalive-min-time=0"]) as cluster:
         (member,) = cluster.start().members
         with connect(member.client_port, cluster.context) as connection, connection.makefile("rb") as answers:
@@ -59,7 +59,7 @@ def an_idle_tls_connection_may_ping() -> None:
                     answers.read(int.from_bytes(head[:3], "big"))
 
 
-def hanging_up_in_a_handshake_is_worth_no_warning() -> None:
+def test_hanging_up_in_a_handshake_is_worth_no_warning() -> None:
     with SecureCluster(["kvorum"], flags=["--log-level=debug"]) as cluster:
         (member,) = cluster.start().members
         for port in (member.client_port, member.listen_port):
@@ -131,7 +131,7 @@ def check_that_leaving_cancels(member: Member, port: int, context: ssl.SSLContex
     check("/v3beta/election/campaign", "Campaign")
 
 
-def a_json_call_that_waits_is_cancelled_when_its_client_leaves() -> None:
+def test_a_json_call_that_waits_is_cancelled_when_its_client_leaves() -> None:
     with Cluster(["kvorum"]) as cluster:
         (member,) = cluster.start().members
         member.client().call("lock/lock", {"name": NAME})
@@ -144,7 +144,7 @@ def a_json_call_that_waits_is_cancelled_when_its_client_leaves() -> None:
         check_that_leaving_cancels(member, member.client_port, cluster.context)
 
 
-def a_grpc_call_is_cancelled_through_the_proxies() -> None:
+def test_a_grpc_call_is_cancelled_through_the_proxies() -> None:
     with Cluster(["kvorum"]) as cluster:
         (member,) = cluster.start().members
         member.client().call("lock/lock", {"name": NAME})
@@ -162,7 +162,7 @@ def a_grpc_call_is_cancelled_through_the_proxies() -> None:
                 wait_until(lambda number=number: counts(member)["Canceled Lock"] == number, "the call is cancelled")
 
 
-def a_client_that_only_stops_sending_gets_its_answer() -> None:
+def test_a_client_that_only_stops_sending_gets_its_answer() -> None:
     with Cluster(["kvorum"]) as cluster, connect(cluster.start().members[0].client_port) as connection:
         post(connection, "/v3/kv/put", json.dumps({"key": NAME}))
         stop_sending(connection)
@@ -170,6 +170,6 @@ def a_client_that_only_stops_sending_gets_its_answer() -> None:
 
 
 if __name__ == "__main__":
-    run_tests([head_has_no_body, an_idle_tls_connection_may_ping, hanging_up_in_a_handshake_is_worth_no_warning,
-               a_json_call_that_waits_is_cancelled_when_its_client_leaves, a_grpc_call_is_cancelled_through_the_proxies,
-               a_client_that_only_stops_sending_gets_its_answer])
+    run_tests([test_head_has_no_body, test_an_idle_tls_connection_may_ping, test_hanging_up_in_a_handshake_is_worth_no_warning,
+               test_a_json_call_that_waits_is_cancelled_when_its_client_leaves, test_a_grpc_call_is_cancelled_through_the_proxies,
+               test_a_client_that_only_stops_sending_gets_its_answer])

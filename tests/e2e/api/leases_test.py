@@ -19,7 +19,7 @@ def time_left(member, lease):
     return int(call(member, "lease/timetolive", {"ID": lease}).get("TTL", 0))
 
 
-def a_lease_that_nobody_renews_ends_while_leaders_move():
+def test_a_lease_that_nobody_renews_ends_while_leaders_move():
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         members.start()
         call(members.leader(), "lease/grant", {"ID": 7, "TTL": 5})
@@ -31,7 +31,7 @@ def a_lease_that_nobody_renews_ends_while_leaders_move():
         wait_until(is_over, "the lease ends")
 
 
-def a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal():
+def test_a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal():
     with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
         member = members.start().members[0]
         wait_until(lambda: metric(member, COUNTDOWN) == 1, "countdowns are in use")
@@ -46,7 +46,7 @@ def a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal():
         assert time_left(member, 7) > 596
 
 
-def a_lease_whose_keys_are_gone_is_not_renewed():
+def test_a_lease_whose_keys_are_gone_is_not_renewed():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members, \
             concurrent.futures.ThreadPoolExecutor(1) as pool:
         member = members.start().members[0]
@@ -70,7 +70,7 @@ def a_lease_whose_keys_are_gone_is_not_renewed():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_lease_that_nobody_renews_ends_while_leaders_move,
-        a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal,
-        a_lease_whose_keys_are_gone_is_not_renewed,
+        test_a_lease_that_nobody_renews_ends_while_leaders_move,
+        test_a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal,
+        test_a_lease_whose_keys_are_gone_is_not_renewed,
     ])

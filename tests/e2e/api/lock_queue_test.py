@@ -26,7 +26,7 @@ def lock(member, lease, token=None):
     return call(member, "lock/lock", {"name": text64("ann/job"), "lease": lease}, token)
 
 
-def an_abandoned_call_leaves_the_lock_to_its_retry():
+def test_an_abandoned_call_leaves_the_lock_to_its_retry():
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         members.start()
         leader, frozen = members.leader(), members.followers()[0]
@@ -46,7 +46,7 @@ def an_abandoned_call_leaves_the_lock_to_its_retry():
         assert queue_of(leader) == [2]
 
 
-def a_caller_who_has_gone_leaves_the_queue():
+def test_a_caller_who_has_gone_leaves_the_queue():
     with cluster.Cluster(["kvorum"], flags=FLAGS) as members, concurrent.futures.ThreadPoolExecutor(1) as pool:
         member = members.start().members[0]
         for lease in (1, 2, 3):
@@ -68,7 +68,7 @@ def a_caller_who_has_gone_leaves_the_queue():
         assert queue_of(member, root) == []
 
 
-def callers_who_leave_during_an_outage_do_not_win():
+def test_callers_who_leave_during_an_outage_do_not_win():
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         members.start()
         leader, followers = members.leader(), members.followers()
@@ -89,7 +89,7 @@ def callers_who_leave_during_an_outage_do_not_win():
         wait_until(lambda: queue_of(leader) == [1], "both have left")
 
 
-def an_observer_who_is_shut_out_is_told_why():
+def test_an_observer_who_is_shut_out_is_told_why():
     with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
         member = members.start().members[0]
         call(member, "lease/grant", {"ID": 1, "TTL": 600})
@@ -106,7 +106,7 @@ def an_observer_who_is_shut_out_is_told_why():
             assert "error" in json.loads(answers.readline())
 
 
-def the_key_of_a_leader_keeps_its_lease():
+def test_the_key_of_a_leader_keeps_its_lease():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         call(member, "lease/grant", {"ID": 7, "TTL": 600})
@@ -122,9 +122,9 @@ def the_key_of_a_leader_keeps_its_lease():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        an_abandoned_call_leaves_the_lock_to_its_retry,
-        a_caller_who_has_gone_leaves_the_queue,
-        callers_who_leave_during_an_outage_do_not_win,
-        an_observer_who_is_shut_out_is_told_why,
-        the_key_of_a_leader_keeps_its_lease,
+        test_an_abandoned_call_leaves_the_lock_to_its_retry,
+        test_a_caller_who_has_gone_leaves_the_queue,
+        test_callers_who_leave_during_an_outage_do_not_win,
+        test_an_observer_who_is_shut_out_is_told_why,
+        test_the_key_of_a_leader_keeps_its_lease,
     ])

@@ -53,7 +53,7 @@ class Contender(threading.Thread):
             self.held.append((begin, int(gone["header"]["revision"]) if "deleted" in gone else begin))
 
 
-def one_holds_it_at_a_time() -> None:
+def test_one_holds_it_at_a_time() -> None:
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         members.start()
         stop = threading.Event()
@@ -83,7 +83,7 @@ def one_holds_it_at_a_time() -> None:
             assert begin <= end <= after, f"held from {begin} to {end}, and from {after} on"
 
 
-def etcdctl_holds_and_leads() -> None:
+def test_etcdctl_holds_and_leads() -> None:
     with cluster.Cluster(["kvorum"] * 3) as members:
         members.start()
 
@@ -116,4 +116,4 @@ def etcdctl_holds_and_leads() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([one_holds_it_at_a_time, etcdctl_holds_and_leads])
+    cluster.run_tests([test_one_holds_it_at_a_time, test_etcdctl_holds_and_leads])

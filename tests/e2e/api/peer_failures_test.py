@@ -16,7 +16,7 @@ FLAGS = [*cluster.STABLE_LEADER, "--bcrypt-cost=4"]
 KEY = text64("k")
 
 
-def a_member_that_is_cut_off_answers_only_about_itself():
+def test_a_member_that_is_cut_off_answers_only_about_itself():
     confirmed = [("kv/txn", {"compare": [{"key": KEY, "target": "VERSION", "version": 0}]}),
                  ("lease/leases", {}), ("lease/timetolive", {"ID": 7}), ("auth/status", {}), ("auth/user/list", {}),
                  ("election/leader", {"name": KEY})]
@@ -51,7 +51,7 @@ class Forbidding(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def a_wrong_address_ends_nobody_and_is_named():
+def test_a_wrong_address_ends_nobody_and_is_named():
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members, cluster.Cluster(["kvorum"]) as foreign, \
             http.server.ThreadingHTTPServer(("127.0.0.1", 0), Forbidding) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -73,7 +73,7 @@ def a_wrong_address_ends_nobody_and_is_named():
         server.shutdown()
 
 
-def a_write_after_the_removal_of_the_leader_works():
+def test_a_write_after_the_removal_of_the_leader_works():
     with cluster.Cluster(["kvorum"] * 3, flags=["--strict-reconfig-check=false"]) as members:
         members.start()
         leader, follower = members.leader(), members.followers()[0]
@@ -84,7 +84,7 @@ def a_write_after_the_removal_of_the_leader_works():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_member_that_is_cut_off_answers_only_about_itself,
-        a_wrong_address_ends_nobody_and_is_named,
-        a_write_after_the_removal_of_the_leader_works,
+        test_a_member_that_is_cut_off_answers_only_about_itself,
+        test_a_wrong_address_ends_nobody_and_is_named,
+        test_a_write_after_the_removal_of_the_leader_works,
     ])

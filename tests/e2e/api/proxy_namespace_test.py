@@ -44,7 +44,7 @@ def refusal_of(proxy, method):
                            f"http://{proxy.endpoint}{method}"], capture_output=True, text=True, check=True).stdout
 
 
-def no_method_reaches_outside_the_namespace():
+def test_no_method_reaches_outside_the_namespace():
     with namespaced() as (client, proxy):
         methods = [*methods_in(PROTO), "/later.Service/Method"]
         assert len(methods) > 60
@@ -59,7 +59,7 @@ def no_method_reaches_outside_the_namespace():
         assert client.prefix("k") == {"k": "outside", "k/1": "outside"}
 
 
-def extensions_locks_and_elections_use_the_namespace():
+def test_extensions_locks_and_elections_use_the_namespace():
     with namespaced() as (client, proxy):
         tool = Tool([proxy], proxy.folder)
         assert "inside" in tool.run("history", "k")
@@ -87,12 +87,12 @@ def extensions_locks_and_elections_use_the_namespace():
         assert client.get("app/vote/7") is None
 
 
-def a_proxy_is_not_taken_for_a_cluster_without_quorum():
+def test_a_proxy_is_not_taken_for_a_cluster_without_quorum():
     with namespaced() as (_, proxy):
         for command in ("status", "doctor"):
             assert "is a gRPC proxy" in Tool([proxy], proxy.folder).run(command, status=1)
 
 
 if __name__ == "__main__":
-    cluster.run_tests([no_method_reaches_outside_the_namespace, extensions_locks_and_elections_use_the_namespace,
-                       a_proxy_is_not_taken_for_a_cluster_without_quorum])
+    cluster.run_tests([test_no_method_reaches_outside_the_namespace, test_extensions_locks_and_elections_use_the_namespace,
+                       test_a_proxy_is_not_taken_for_a_cluster_without_quorum])

@@ -13,7 +13,7 @@ import cluster
 from cluster import wait_until
 
 
-def one_members_retention_costs_the_others_no_history():
+def test_one_members_retention_costs_the_others_no_history():
     with Fleet() as fleet:
         odd = fleet.members[0]
         fleet.boot().says("nothing to do")
@@ -26,7 +26,7 @@ def one_members_retention_costs_the_others_no_history():
         assert fleet.tool(odd).run("get", "k", f"--rev={first}") == "k\nv\n"
 
 
-def retention_goes_up_to_what_is_held():
+def test_retention_goes_up_to_what_is_held():
     with alone("kvorum", "--auto-compaction-retention=2s") as tool:
         (member,) = tool.members
         client = member.client()
@@ -37,7 +37,7 @@ def retention_goes_up_to_what_is_held():
         wait_until(lambda: metric(member, "etcd_debugging_mvcc_compact_revision") == held, "what is older is compacted")
 
 
-def a_leader_with_other_settings_makes_room_for_the_others():
+def test_a_leader_with_other_settings_makes_room_for_the_others():
     with Fleet(flags=["--quota-backend-bytes=8000000"]) as fleet:
         odd = fleet.members[0]
         odd.flags = [*odd.flags, "--auto-maintenance=false", "--leader-priority=2"]
@@ -50,7 +50,7 @@ def a_leader_with_other_settings_makes_room_for_the_others():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        one_members_retention_costs_the_others_no_history,
-        retention_goes_up_to_what_is_held,
-        a_leader_with_other_settings_makes_room_for_the_others,
+        test_one_members_retention_costs_the_others_no_history,
+        test_retention_goes_up_to_what_is_held,
+        test_a_leader_with_other_settings_makes_room_for_the_others,
     ])

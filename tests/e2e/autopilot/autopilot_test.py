@@ -99,7 +99,7 @@ def writing(member, written):
     assert not errors, errors
 
 
-def every_machine_is_emptied_in_turn():
+def test_every_machine_is_emptied_in_turn():
     with Fleet() as fleet:
         fleet.boot()
         written = []
@@ -116,7 +116,7 @@ def every_machine_is_emptied_in_turn():
         fleet.says("tolerates 1 failure; autopilot is on and has nothing to do")
 
 
-def founding_needs_all_and_no_sign_of_a_cluster():
+def test_founding_needs_all_and_no_sign_of_a_cluster():
     with Fleet() as fleet:
         a, b, c = fleet.members
         fleet.boot(a, b, wait=False)
@@ -147,7 +147,7 @@ def founding_needs_all_and_no_sign_of_a_cluster():
         logs(c, f"which {a.peer_url} has been in contact with")
 
 
-def members_that_are_not_named_call_the_named_one():
+def test_members_that_are_not_named_call_the_named_one():
     with Fleet(1) as fleet:
         (seed,) = fleet.boot().members
         fleet.grow()
@@ -159,7 +159,7 @@ def members_that_are_not_named_call_the_named_one():
         assert seed.client().get("k") == "v"
 
 
-def what_would_split_or_stop_the_cluster_is_refused():
+def test_what_would_split_or_stop_the_cluster_is_refused():
     with Fleet() as fleet:
         fleet.boot().says("autopilot is on")
         assert "autopilot manages this cluster's members" in fleet.tool().run("member", "add", "x", "--peer-urls=http://127.0.0.1:1", status=1)
@@ -178,7 +178,7 @@ def what_would_split_or_stop_the_cluster_is_refused():
         logs(follower, "lists a member of another cluster")
 
 
-def an_archive_is_a_sign_of_a_cluster():
+def test_an_archive_is_a_sign_of_a_cluster():
     with Fleet(1) as fleet:
         (member,) = fleet.members
         member.flags += ["--archive", f"{fleet.folder}/archive"]
@@ -190,7 +190,7 @@ def an_archive_is_a_sign_of_a_cluster():
         logs(member, "whose data is in the archive")
 
 
-def a_new_cluster_begins_with_a_backup_and_a_password():
+def test_a_new_cluster_begins_with_a_backup_and_a_password():
     with Fleet() as fleet, alone() as old:
         old.run("put", "k", "v")
         revision = old.members[0].client().put("k", "later")
@@ -224,7 +224,7 @@ def a_new_cluster_begins_with_a_backup_and_a_password():
         wait_until(lambda: as_root("another", "get", "k") == "k\nnew\n", "the password is changed, and nothing is restored")
 
 
-def a_dns_name_needs_an_init():
+def test_a_dns_name_needs_an_init():
     with Fleet() as fleet:
         records = [dnsmasq.srv("etcd-server", "kv.test", "m.test", member.listen_port) for member in fleet.members]
         with dnsmasq.Dns([dnsmasq.host("m.test"), *records[:1]]) as dns:
@@ -240,7 +240,7 @@ def a_dns_name_needs_an_init():
             assert fleet.tool(fleet.members[2]).run("init") == "The cluster already exists\n"
 
 
-def a_dead_voter_is_swapped_when_a_standby_is_ready():
+def test_a_dead_voter_is_swapped_when_a_standby_is_ready():
     with Fleet(flags=["--replace-after=1s"]) as fleet:
         fleet.boot()
         dead = fleet.followers()[0]
@@ -271,7 +271,7 @@ def a_dead_voter_is_swapped_when_a_standby_is_ready():
         assert dead.wait() == 0 and len(fleet.roles()) == 3
 
 
-def all_addresses_change_at_once():
+def test_all_addresses_change_at_once():
     with Fleet() as fleet:
         fleet.boot()
         fleet.members[0].client().put("k", "v")
@@ -286,7 +286,7 @@ def all_addresses_change_at_once():
         wait_until(lambda: sorted(one["peerURLs"][0] for one in fleet.members[0].client().members()) == urls, "all are told")
 
 
-def a_clone_is_refused():
+def test_a_clone_is_refused():
     with Fleet() as fleet:
         fleet.boot()
         original = fleet.followers()[0]
@@ -303,7 +303,7 @@ def a_clone_is_refused():
         assert original.wait() == 1 and f"member {old:x} is already running at {clone.peer_url}" in original.log()
 
 
-def only_those_with_the_secret_join():
+def test_only_those_with_the_secret_join():
     with Fleet(1) as fleet:
         secret = Path(fleet.folder, "secret")
         secret.write_bytes(b"\xef\xbb\xbf0123456789abcdef\r\n")
@@ -322,7 +322,7 @@ def only_those_with_the_secret_join():
         fleet.says("waiting for another machine: the cluster has 1 of 3 voters")
 
 
-def only_those_with_a_certificate_join():
+def test_only_those_with_a_certificate_join():
     with Fleet(0) as fleet:
         def machine(authority):
             cert, key = authority.make(f"peer{fleet.made}", "IP:127.0.0.1")
@@ -340,7 +340,7 @@ def only_those_with_a_certificate_join():
         assert fleet.roles() == [("m1", "voter"), ("m2", "standby")]
 
 
-def the_same_command_finds_its_own_address():
+def test_the_same_command_finds_its_own_address():
     with Fleet(0) as fleet:
         port = cluster.free_port()
         words = [cluster.KVORUM, "--join", f"127.0.0.1:{port}", "--listen-client-urls", f"http://127.0.0.1:{cluster.free_port()}"]
@@ -349,7 +349,7 @@ def the_same_command_finds_its_own_address():
             assert f'"name":"127.0.0.1:{port}"' in process.said() and Path(fleet.folder, "default.etcd/member").exists()
 
 
-def a_cluster_of_etcd_is_switched():
+def test_a_cluster_of_etcd_is_switched():
     with Fleet(0) as fleet:
         for _ in range(3):
             fleet.new_member("etcd").flags = []
@@ -370,7 +370,7 @@ def a_cluster_of_etcd_is_switched():
         assert fleet.members[0].client().get("k") == "v"
 
 
-def voters_are_spread_and_led_by_priority():
+def test_voters_are_spread_and_led_by_priority():
     with Fleet() as fleet:
         for member, zone in zip(fleet.members, "aab", strict=True):
             member.flags.append(f"--zone={zone}")
@@ -383,7 +383,7 @@ def voters_are_spread_and_led_by_priority():
         wait_until(lambda: fleet.leader().name == "m2", "it leads again")
 
 
-def a_replica_serves_until_it_is_cut_off():
+def test_a_replica_serves_until_it_is_cut_off():
     with Fleet(1) as fleet:
         (voter,) = fleet.boot().members
         replica = fleet.grow("--role=replica")
@@ -418,7 +418,7 @@ def a_replica_serves_until_it_is_cut_off():
 QUOTA = 8 << 20
 
 
-def history_never_fills_the_quota():
+def test_history_never_fills_the_quota():
     with Fleet(flags=[f"--quota-backend-bytes={QUOTA}", "--unsafe-no-fsync"]) as fleet:
         fleet.boot()
         client, tool = fleet.followers()[0].client(), fleet.tool()
@@ -452,7 +452,7 @@ def history_never_fills_the_quota():
         wait_until(lambda: all(int(member.status()["dbSize"]) < QUOTA for member in fleet.members), "the files shrink")
 
 
-def others_decide_how_much_history_there_is():
+def test_others_decide_how_much_history_there_is():
     for flags, key, why in ((["--auto-compaction-retention=1h"], "k", "--auto-compaction-retention controls how much history"),
                             ([], "compact_rev_key", "Kubernetes controls compaction")):
         with alone("kvorum", "--auto-maintenance", f"--quota-backend-bytes={QUOTA}", *flags) as tool:
@@ -472,10 +472,10 @@ def others_decide_how_much_history_there_is():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        every_machine_is_emptied_in_turn, founding_needs_all_and_no_sign_of_a_cluster, an_archive_is_a_sign_of_a_cluster,
-        members_that_are_not_named_call_the_named_one, what_would_split_or_stop_the_cluster_is_refused,
-        a_new_cluster_begins_with_a_backup_and_a_password,
-        a_dns_name_needs_an_init, a_dead_voter_is_swapped_when_a_standby_is_ready, all_addresses_change_at_once,
-        a_clone_is_refused, only_those_with_the_secret_join, only_those_with_a_certificate_join,
-        the_same_command_finds_its_own_address, a_cluster_of_etcd_is_switched, voters_are_spread_and_led_by_priority,
-        a_replica_serves_until_it_is_cut_off, history_never_fills_the_quota, others_decide_how_much_history_there_is])
+        test_every_machine_is_emptied_in_turn, test_founding_needs_all_and_no_sign_of_a_cluster, test_an_archive_is_a_sign_of_a_cluster,
+        test_members_that_are_not_named_call_the_named_one, test_what_would_split_or_stop_the_cluster_is_refused,
+        test_a_new_cluster_begins_with_a_backup_and_a_password,
+        test_a_dns_name_needs_an_init, test_a_dead_voter_is_swapped_when_a_standby_is_ready, test_all_addresses_change_at_once,
+        test_a_clone_is_refused, test_only_those_with_the_secret_join, test_only_those_with_a_certificate_join,
+        test_the_same_command_finds_its_own_address, test_a_cluster_of_etcd_is_switched, test_voters_are_spread_and_led_by_priority,
+        test_a_replica_serves_until_it_is_cut_off, test_history_never_fills_the_quota, test_others_decide_how_much_history_there_is])

@@ -23,7 +23,7 @@ def await_one_history(fleet):
     return histories(fleet)
 
 
-def a_once_forced_cluster_is_upgraded_and_goes_back():
+def test_a_once_forced_cluster_is_upgraded_and_goes_back():
     old, written = kvorum_release.program("0.3"), []
     with Fleet() as fleet:
         first, *others = fleet.members
@@ -55,4 +55,4 @@ def a_once_forced_cluster_is_upgraded_and_goes_back():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_once_forced_cluster_is_upgraded_and_goes_back])
+    cluster.run_tests([test_a_once_forced_cluster_is_upgraded_and_goes_back])

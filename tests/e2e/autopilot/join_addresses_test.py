@@ -28,7 +28,7 @@ def has_members(network, hosts):
     wait_until(lambda: all(f"http://{host}:2380" in ctl(network, "member", "list") for host in hosts), f"the members are at {hosts}")
 
 
-def a_second_network_comes_up_late():
+def test_a_second_network_comes_up_late():
     def test(folder):
         networks = [Network() for _ in range(4)]
         for network in networks:
@@ -41,7 +41,7 @@ def a_second_network_comes_up_late():
     isolated(test)
 
 
-def debian_gives_the_own_name_to_the_loopback():
+def test_debian_gives_the_own_name_to_the_loopback():
     def test(folder):
         networks = [Network() for _ in range(3)]
         for network in networks:
@@ -56,7 +56,7 @@ def debian_gives_the_own_name_to_the_loopback():
     isolated(test)
 
 
-def a_name_with_both_kinds_of_addresses_gives_each_machine_once():
+def test_a_name_with_both_kinds_of_addresses_gives_each_machine_once():
     def test(_):
         with Fleet(1) as fleet, dnsmasq.Dns(["host-record=kv.test,127.0.0.1,::1"]) as dns:
             (member,) = fleet.members
@@ -71,5 +71,5 @@ def a_name_with_both_kinds_of_addresses_gives_each_machine_once():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_second_network_comes_up_late, debian_gives_the_own_name_to_the_loopback,
-                       a_name_with_both_kinds_of_addresses_gives_each_machine_once])
+    cluster.run_tests([test_a_second_network_comes_up_late, test_debian_gives_the_own_name_to_the_loopback,
+                       test_a_name_with_both_kinds_of_addresses_gives_each_machine_once])

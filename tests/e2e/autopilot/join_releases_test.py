@@ -20,7 +20,7 @@ def install(fleet, member, program, written):
         fleet.boot(member).says("tolerates 1 failure")
 
 
-def a_cluster_with_a_secret_is_upgraded_and_goes_back():
+def test_a_cluster_with_a_secret_is_upgraded_and_goes_back():
     old, written = kvorum_release.program("0.2"), []
     with Fleet() as fleet:
         for member in fleet.members:
@@ -47,7 +47,7 @@ def a_cluster_with_a_secret_is_upgraded_and_goes_back():
         assert all(set(written) <= set(member.client().prefix("k/")) for member in fleet.members)
 
 
-def both_releases_found_and_join_one_cluster():
+def test_both_releases_found_and_join_one_cluster():
     with Fleet() as fleet:
         a, b, c = with_secret(fleet).members
         a.program = b.program = kvorum_release.program("0.2")
@@ -59,7 +59,7 @@ def both_releases_found_and_join_one_cluster():
             assert member.client().get("k") == "v"
 
 
-def a_token_on_the_named_machine_alone_founds_no_second_cluster():
+def test_a_token_on_the_named_machine_alone_founds_no_second_cluster():
     with Fleet(1) as fleet:
         (named,) = fleet.members
         named.flags.append("--initial-cluster-token=production")
@@ -75,7 +75,7 @@ def a_token_on_the_named_machine_alone_founds_no_second_cluster():
         assert fleet.boot(named).members[0].client().get("k") == "v"
 
 
-def release_0_2_joins_whatever_the_token():
+def test_release_0_2_joins_whatever_the_token():
     with Fleet(1) as fleet:
         fleet.members[0].flags.append("--initial-cluster-token=staging")
         fleet.boot().members[0].client().put("k", "v")
@@ -85,7 +85,7 @@ def release_0_2_joins_whatever_the_token():
         assert old.client().get("k") == "v"
 
 
-def a_member_without_join_goes_back_and_gets_it():
+def test_a_member_without_join_goes_back_and_gets_it():
     with Fleet(1) as fleet:
         (member,) = fleet.start().members
         member.client().put("k", "v")
@@ -97,6 +97,6 @@ def a_member_without_join_goes_back_and_gets_it():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_cluster_with_a_secret_is_upgraded_and_goes_back, both_releases_found_and_join_one_cluster,
-                       a_token_on_the_named_machine_alone_founds_no_second_cluster, a_member_without_join_goes_back_and_gets_it,
-                       release_0_2_joins_whatever_the_token])
+    cluster.run_tests([test_a_cluster_with_a_secret_is_upgraded_and_goes_back, test_both_releases_found_and_join_one_cluster,
+                       test_a_token_on_the_named_machine_alone_founds_no_second_cluster, test_a_member_without_join_goes_back_and_gets_it,
+                       test_release_0_2_joins_whatever_the_token])

@@ -41,7 +41,7 @@ def restart_in_turn(fleet):
         member.client().put(member.name, "restarted")
 
 
-def the_secret_keeps_plain_peers_out():
+def test_the_secret_keeps_plain_peers_out():
     with Fleet() as fleet:
         with_secret(fleet).boot()
         a, b, c = fleet.members
@@ -63,7 +63,7 @@ def the_secret_keeps_plain_peers_out():
             Path(a.directory, "member/identity").write_bytes(b"damaged")
 
 
-def the_key_follows_from_the_secret_as_documented():
+def test_the_key_follows_from_the_secret_as_documented():
     def derive(info, size):
         words = ["openssl", "kdf", "-keylen", str(size), "-kdfopt", "digest:SHA256", "-kdfopt", f"key:{SECRET}", "-kdfopt", f"info:{info}", "HKDF"]
         return subprocess.run(words, check=True, capture_output=True, text=True).stdout.strip().replace(":", "").lower()
@@ -79,7 +79,7 @@ def the_key_follows_from_the_secret_as_documented():
         assert not ask(derive("another", 32))
 
 
-def a_member_that_has_never_run_opens_no_door():
+def test_a_member_that_has_never_run_opens_no_door():
     with Fleet(1) as fleet:
         (member,) = with_secret(fleet).members
         member.flags.append("--disable-abilities=autopilot")
@@ -89,7 +89,7 @@ def a_member_that_has_never_run_opens_no_door():
         assert plain_status(fleet.boot(member).members[0]) == 401 and "unencrypted peer connections are accepted" not in member.log()
 
 
-def a_proxy_that_ends_tls_still_gets_through():
+def test_a_proxy_that_ends_tls_still_gets_through():
     with Fleet(1) as fleet:
         (member,) = with_secret(fleet).members
         member.flags.append("--initial-advertise-peer-urls=https://127.0.0.1:1")
@@ -97,7 +97,7 @@ def a_proxy_that_ends_tls_still_gets_through():
         assert plain_status(member) == 200 and "anyone who can reach the peer port" in member.log()
 
 
-def a_certificate_is_no_secret():
+def test_a_certificate_is_no_secret():
     with Fleet(2) as fleet:
         member, other = with_secret(fleet).members
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -113,7 +113,7 @@ def a_certificate_is_no_secret():
     raise AssertionError("the handshake has succeeded")
 
 
-def a_secret_is_added_changed_and_taken_away_by_rolling_restarts():
+def test_a_secret_is_added_changed_and_taken_away_by_rolling_restarts():
     with Fleet() as fleet:
         fleet.boot()
         for lines in ([SECRET], [SECRET, SECRET[::-1]], [SECRET[::-1], SECRET], [SECRET[::-1]]):
@@ -130,7 +130,7 @@ def a_secret_is_added_changed_and_taken_away_by_rolling_restarts():
         restart_in_turn(fleet)
 
 
-def certificates_take_the_place_of_the_secret():
+def test_certificates_take_the_place_of_the_secret():
     with Fleet() as fleet:
         first = with_secret(fleet).boot().members[0]
         first.terminate()
@@ -154,7 +154,7 @@ def certificates_take_the_place_of_the_secret():
         wait_until(lambda: fleet.tool().run("member", "list").count("https://") == 3, "all peer URLs are https")
 
 
-def a_removed_member_stays_out():
+def test_a_removed_member_stays_out():
     with Fleet() as fleet:
         a, b, c = fleet.boot().members
         wait_until(lambda: "removed" in fleet.tool(a).run("member", "remove", c.name, status=None), "it is removed")
@@ -177,7 +177,7 @@ def a_removed_member_stays_out():
         fleet.wait_ready([other])
 
 
-def of_two_forced_members_a_person_chooses_one():
+def test_of_two_forced_members_a_person_chooses_one():
     with Fleet() as fleet:
         a, b, _ = fleet.boot().members
         for member in fleet.members:
@@ -195,7 +195,7 @@ def of_two_forced_members_a_person_chooses_one():
         assert fleet.boot(a).members[0].client().get("k") == b.name
 
 
-def members_that_were_added_by_hand_learn_of_a_forcing():
+def test_members_that_were_added_by_hand_learn_of_a_forcing():
     with Fleet(1) as fleet:
         (a,) = fleet.start().members
         a.terminate()
@@ -218,7 +218,7 @@ def members_that_were_added_by_hand_learn_of_a_forcing():
         fleet.boot(b, c).wait_ready()
 
 
-def a_copy_without_its_record_still_looks_for_the_original():
+def test_a_copy_without_its_record_still_looks_for_the_original():
     with Fleet(1) as fleet:
         (original,) = fleet.boot().members
         original.terminate()
@@ -236,7 +236,7 @@ def restore(fleet, member):
                     "--initial-advertise-peer-urls", member.peer_url], check=True, capture_output=True)
 
 
-def a_commit_that_no_voter_has_is_not_waited_for():
+def test_a_commit_that_no_voter_has_is_not_waited_for():
     with Fleet() as fleet:
         a, b, c = fleet.start().members
         fleet.tool(a).run("snapshot", "save", "saved.db")
@@ -261,7 +261,7 @@ def a_commit_that_no_voter_has_is_not_waited_for():
         assert [member.client().get("k") for member in fleet.members] == [None] * 3
 
 
-def a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one():
+def test_a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one():
     with Fleet() as fleet:
         a, b, c = fleet.start().members
         fleet.tool(a).run("snapshot", "save", "saved.db")
@@ -278,7 +278,7 @@ def a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one():
         fleet.wait_ready([a, b])
 
 
-def an_old_image_of_the_only_voter_does_not_lead():
+def test_an_old_image_of_the_only_voter_does_not_lead():
     with Fleet(1) as fleet:
         (voter,) = fleet.boot().members
         voter.terminate()
@@ -324,15 +324,15 @@ def old_image_comes_back(is_deposed_first):
         assert first.client().get("k") == "true"
 
 
-def an_old_image_that_has_led_alone_is_reported():
+def test_an_old_image_that_has_led_alone_is_reported():
     old_image_comes_back(is_deposed_first=False)
 
 
-def an_old_image_that_has_led_alone_is_reported_after_the_others_have_elected():
+def test_an_old_image_that_has_led_alone_is_reported_after_the_others_have_elected():
     old_image_comes_back(is_deposed_first=True)
 
 
-def machines_that_disagree_say_how():
+def test_machines_that_disagree_say_how():
     with Fleet(2) as fleet, alone() as old:
         a, b = fleet.members
         old.run("put", "k", "saved")
@@ -357,7 +357,7 @@ def machines_that_disagree_say_how():
         assert b.client().get("k") == "saved"
 
 
-def a_token_keeps_a_machine_out_of_another_cluster():
+def test_a_token_keeps_a_machine_out_of_another_cluster():
     with Fleet(1) as fleet:
         (member,) = fleet.members
         member.start(found_by=["--join", fleet.join, "--initial-cluster-token=staging"])
@@ -371,7 +371,7 @@ def a_token_keeps_a_machine_out_of_another_cluster():
         assert [name for name, _ in fleet.roles()] == ["m1", "m3"]
 
 
-def a_name_of_several_machines_needs_an_init():
+def test_a_name_of_several_machines_needs_an_init():
     with Fleet(1) as fleet, dnsmasq.Dns([f"host-record=kv.test,127.0.0.{n}" for n in (1, 2)]) as dns:
         (member,) = fleet.members
         member.start(found_by=["--join", f"http://kv.test:{member.listen_port}", "--dns-server", dns.address])
@@ -380,7 +380,7 @@ def a_name_of_several_machines_needs_an_init():
         fleet.wait_ready()
 
 
-def both_sides_name_the_address_that_cannot_be_reached():
+def test_both_sides_name_the_address_that_cannot_be_reached():
     with Fleet(1) as fleet:
         (leader,) = fleet.boot().members
         hidden = fleet.new_member("kvorum")
@@ -392,13 +392,13 @@ def both_sides_name_the_address_that_cannot_be_reached():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        the_secret_keeps_plain_peers_out, the_key_follows_from_the_secret_as_documented, a_certificate_is_no_secret,
-        a_secret_is_added_changed_and_taken_away_by_rolling_restarts, a_removed_member_stays_out,
-        an_old_image_of_the_only_voter_does_not_lead, an_old_image_that_has_led_alone_is_reported,
-        an_old_image_that_has_led_alone_is_reported_after_the_others_have_elected,
-        machines_that_disagree_say_how, certificates_take_the_place_of_the_secret,
-        a_token_keeps_a_machine_out_of_another_cluster, a_name_of_several_machines_needs_an_init,
-        both_sides_name_the_address_that_cannot_be_reached, of_two_forced_members_a_person_chooses_one,
-        members_that_were_added_by_hand_learn_of_a_forcing, a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,
-        a_commit_that_no_voter_has_is_not_waited_for, a_member_that_has_never_run_opens_no_door,
-        a_proxy_that_ends_tls_still_gets_through, a_copy_without_its_record_still_looks_for_the_original])
+        test_the_secret_keeps_plain_peers_out, test_the_key_follows_from_the_secret_as_documented, test_a_certificate_is_no_secret,
+        test_a_secret_is_added_changed_and_taken_away_by_rolling_restarts, test_a_removed_member_stays_out,
+        test_an_old_image_of_the_only_voter_does_not_lead, test_an_old_image_that_has_led_alone_is_reported,
+        test_an_old_image_that_has_led_alone_is_reported_after_the_others_have_elected,
+        test_machines_that_disagree_say_how, test_certificates_take_the_place_of_the_secret,
+        test_a_token_keeps_a_machine_out_of_another_cluster, test_a_name_of_several_machines_needs_an_init,
+        test_both_sides_name_the_address_that_cannot_be_reached, test_of_two_forced_members_a_person_chooses_one,
+        test_members_that_were_added_by_hand_learn_of_a_forcing, test_a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,
+        test_a_commit_that_no_voter_has_is_not_waited_for, test_a_member_that_has_never_run_opens_no_door,
+        test_a_proxy_that_ends_tls_still_gets_through, test_a_copy_without_its_record_still_looks_for_the_original])

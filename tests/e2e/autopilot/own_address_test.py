@@ -26,7 +26,7 @@ def waits_for_its_address(member, times=1):
     return not member.serves()
 
 
-def a_copy_with_the_address_of_its_original_stays_out():
+def test_a_copy_with_the_address_of_its_original_stays_out():
     with Fleet() as fleet:
         fleet.boot()
         original = fleet.followers()[0]
@@ -39,7 +39,7 @@ def a_copy_with_the_address_of_its_original_stays_out():
         assert copy.wait() == 1 and "is already running" in copy.log()
 
 
-def two_copies_do_not_vouch_for_each_other():
+def test_two_copies_do_not_vouch_for_each_other():
     with Fleet(5) as fleet:
         fleet.boot()
         copies = [copy_of(fleet, original) for original in fleet.followers()[:2]]
@@ -48,7 +48,7 @@ def two_copies_do_not_vouch_for_each_other():
         assert all(waits_for_its_address(copy, times=2) for copy in copies)
 
 
-def a_member_with_a_broken_address_can_be_started_without_join():
+def test_a_member_with_a_broken_address_can_be_started_without_join():
     with Fleet() as fleet:
         fleet.boot()
         member = fleet.followers()[0]
@@ -60,7 +60,7 @@ def a_member_with_a_broken_address_can_be_started_without_join():
         wait_until(moved.serves, "the member serves")
 
 
-def a_member_that_cannot_reach_its_own_address_returns_when_it_is_called():
+def test_a_member_that_cannot_reach_its_own_address_returns_when_it_is_called():
     with Fleet() as fleet:
         fleet.boot()
         member = fleet.followers()[0]
@@ -72,5 +72,5 @@ def a_member_that_cannot_reach_its_own_address_returns_when_it_is_called():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_copy_with_the_address_of_its_original_stays_out, two_copies_do_not_vouch_for_each_other,
-                       a_member_with_a_broken_address_can_be_started_without_join, a_member_that_cannot_reach_its_own_address_returns_when_it_is_called])
+    cluster.run_tests([test_a_copy_with_the_address_of_its_original_stays_out, test_two_copies_do_not_vouch_for_each_other,
+                       test_a_member_with_a_broken_address_can_be_started_without_join, test_a_member_that_cannot_reach_its_own_address_returns_when_it_is_called])

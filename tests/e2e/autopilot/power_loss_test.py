@@ -91,7 +91,7 @@ def true_status(machines, folder):
     return status
 
 
-def the_cluster_heals_and_the_status_is_true():
+def test_the_cluster_heals_and_the_status_is_true():
     seed = int(os.environ.get("KVORUM_TEST_SEED", "1"))
     choose = random.Random(seed)
 
@@ -137,4 +137,4 @@ def the_cluster_heals_and_the_status_is_true():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([the_cluster_heals_and_the_status_is_true])
+    cluster.run_tests([test_the_cluster_heals_and_the_status_is_true])

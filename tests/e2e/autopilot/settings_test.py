@@ -36,7 +36,7 @@ def restart(fleet, member, *flags):
     fleet.boot(member)
 
 
-def a_command_holds_until_most_flags_change():
+def test_a_command_holds_until_most_flags_change():
     with Fleet(flags=["--quota-backend-bytes=4000000", "--auto-maintenance=false"]) as fleet:
         fleet.boot().says("tolerates 1 failure")
         tool = fleet.tool()
@@ -68,7 +68,7 @@ def a_command_holds_until_most_flags_change():
         wait_until(lambda: problems(fleet) == [], "nothing is reported")
 
 
-def a_replica_without_the_quota_costs_no_history():
+def test_a_replica_without_the_quota_costs_no_history():
     with Fleet(1, flags=["--quota-backend-bytes=100000000"]) as fleet:
         client = fleet.boot().members[0].client()
         for _ in range(20):
@@ -80,7 +80,7 @@ def a_replica_without_the_quota_costs_no_history():
         assert fleet.tool().run("get", "k", "--rev=2", "--keys-only").startswith("k\n")
 
 
-def the_voters_are_raised_online():
+def test_the_voters_are_raised_online():
     with Fleet() as fleet:
         fleet.boot().grow()
         fleet.grow()
@@ -89,7 +89,7 @@ def the_voters_are_raised_online():
         fleet.says("tolerates 2 failures")
 
 
-def retention_survives_restarts():
+def test_retention_survives_restarts():
     with alone("kvorum") as tool:
         (member,) = tool.members
         member.client().put("k", "old")
@@ -107,7 +107,7 @@ def retention_survives_restarts():
         assert shown(tool, "auto-compaction-retention")["source"] == "command"
 
 
-def after_a_migration_from_etcd_all_refuse_plaintext_peers():
+def test_after_a_migration_from_etcd_all_refuse_plaintext_peers():
     with Fleet(0) as fleet:
         for _ in range(3):
             fleet.new_member("etcd").flags = []
@@ -131,5 +131,5 @@ def after_a_migration_from_etcd_all_refuse_plaintext_peers():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_command_holds_until_most_flags_change, a_replica_without_the_quota_costs_no_history, the_voters_are_raised_online,
-                       retention_survives_restarts, after_a_migration_from_etcd_all_refuse_plaintext_peers])
+    cluster.run_tests([test_a_command_holds_until_most_flags_change, test_a_replica_without_the_quota_costs_no_history, test_the_voters_are_raised_online,
+                       test_retention_survives_restarts, test_after_a_migration_from_etcd_all_refuse_plaintext_peers])

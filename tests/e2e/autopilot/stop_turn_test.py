@@ -18,7 +18,7 @@ def gets_turn(member):
     return status == 200
 
 
-def only_spare_members_get_the_turn_to_stop():
+def test_only_spare_members_get_the_turn_to_stop():
     for size in (3, 5):
         with Fleet(size, [f"--voters={size}"]) as fleet, concurrent.futures.ThreadPoolExecutor(size) as pool:
             fleet.boot().settles()
@@ -41,10 +41,10 @@ def only_spare_members_get_the_turn_to_stop():
             assert not gets_turn(needed[1])
 
 
-def a_single_member_gets_the_turn_to_stop():
+def test_a_single_member_gets_the_turn_to_stop():
     with Fleet(1) as fleet:
         assert gets_turn(fleet.boot().members[0])
 
 
 if __name__ == "__main__":
-    cluster.run_tests([only_spare_members_get_the_turn_to_stop, a_single_member_gets_the_turn_to_stop])
+    cluster.run_tests([test_only_spare_members_get_the_turn_to_stop, test_a_single_member_gets_the_turn_to_stop])

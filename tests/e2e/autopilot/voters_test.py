@@ -13,7 +13,7 @@ import cluster
 from cluster import wait_until
 
 
-def five_voters_stay_five_until_fewer_are_asked_for():
+def test_five_voters_stay_five_until_fewer_are_asked_for():
     with Fleet(5) as fleet:
         fleet.start()
         for member in fleet.members:
@@ -28,7 +28,7 @@ def five_voters_stay_five_until_fewer_are_asked_for():
         wait_until(lambda: [role for _, role in fleet.roles()].count("standby") == 2, "two stand by")
 
 
-def new_machines_grow_a_single_voter_without_its_restart():
+def test_new_machines_grow_a_single_voter_without_its_restart():
     with Fleet(1) as fleet:
         fleet.members[0].flags.append("--voters=1")
         fleet.boot()
@@ -37,7 +37,7 @@ def new_machines_grow_a_single_voter_without_its_restart():
         fleet.says("tolerates 1 failure")
 
 
-def a_replacement_is_not_ready_before_it_votes():
+def test_a_replacement_is_not_ready_before_it_votes():
     with Fleet(flags=["--promote-after=3s"]) as fleet:
         fleet.boot().says("tolerates 1 failure")
         victim = fleet.followers()[0]
@@ -50,7 +50,7 @@ def a_replacement_is_not_ready_before_it_votes():
         assert standby.status()["isLearner"]
 
 
-def a_standby_votes_before_a_voter_is_removed():
+def test_a_standby_votes_before_a_voter_is_removed():
     with Fleet() as fleet:
         fleet.boot().grow()
         fleet.says("nothing to do")
@@ -61,7 +61,7 @@ def a_standby_votes_before_a_voter_is_removed():
         assert leaving.wait() == 0
 
 
-def a_standby_that_has_just_failed_takes_no_vote():
+def test_a_standby_that_has_just_failed_takes_no_vote():
     with Fleet() as fleet:
         standby = fleet.boot().grow()
         fleet.says("nothing to do")
@@ -72,7 +72,7 @@ def a_standby_that_has_just_failed_takes_no_vote():
         assert [one["name"] for one in leader.client().members() if one.get("isLearner")] == [standby.name]
 
 
-def a_removal_that_would_cost_the_majority_is_refused():
+def test_a_removal_that_would_cost_the_majority_is_refused():
     with Fleet() as fleet:
         fleet.boot().grow()
         fleet.says("nothing to do")
@@ -86,10 +86,10 @@ def a_removal_that_would_cost_the_majority_is_refused():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        five_voters_stay_five_until_fewer_are_asked_for,
-        new_machines_grow_a_single_voter_without_its_restart,
-        a_replacement_is_not_ready_before_it_votes,
-        a_standby_votes_before_a_voter_is_removed,
-        a_standby_that_has_just_failed_takes_no_vote,
-        a_removal_that_would_cost_the_majority_is_refused,
+        test_five_voters_stay_five_until_fewer_are_asked_for,
+        test_new_machines_grow_a_single_voter_without_its_restart,
+        test_a_replacement_is_not_ready_before_it_votes,
+        test_a_standby_votes_before_a_voter_is_removed,
+        test_a_standby_that_has_just_failed_takes_no_vote,
+        test_a_removal_that_would_cost_the_majority_is_refused,
     ])

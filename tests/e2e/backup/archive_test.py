@@ -50,7 +50,7 @@ def restored(source: str, directory: str, *point: str, **variables: str) -> clus
     return member
 
 
-def a_deleted_prefix_comes_back_both_ways() -> None:
+def test_a_deleted_prefix_comes_back_both_ways() -> None:
     with cluster.Cluster(["kvorum"] * 3) as members:
         place = os.path.join(members.folder, "archive")
         for member in members.members:
@@ -89,7 +89,7 @@ def a_deleted_prefix_comes_back_both_ways() -> None:
             new.kill()
 
 
-def any_point_has_the_hash_that_it_had() -> None:
+def test_any_point_has_the_hash_that_it_had() -> None:
     seed = random.SystemRandom().randrange(1 << 30)
     print("seed", seed)
     dice = random.Random(seed)
@@ -154,7 +154,7 @@ def beside_the_keys(member: cluster.Member) -> tuple[Any, ...]:
     return client.call("auth/user/list", {}).get("users"), client.call("auth/role/list", {}).get("roles"), nodes
 
 
-def what_etcd_left_goes_back_too() -> None:
+def test_what_etcd_left_goes_back_too() -> None:
     """A data directory and a snapshot of etcd's, to a revision in their past."""
     with tempfile.TemporaryDirectory() as folder:
         member = cluster.Member("etcd", "m1", os.path.join(folder, "etcd"))
@@ -183,7 +183,7 @@ def what_etcd_left_goes_back_too() -> None:
                                  os.path.join(folder, "none"), status=1)
 
 
-def only_what_a_newer_base_covers_is_removed() -> None:
+def test_only_what_a_newer_base_covers_is_removed() -> None:
     with tempfile.TemporaryDirectory() as folder:
         place = os.path.join(folder, "archive")
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"),
@@ -209,7 +209,7 @@ def only_what_a_newer_base_covers_is_removed() -> None:
             member.kill()
 
 
-def kills_leave_no_gap() -> None:
+def test_kills_leave_no_gap() -> None:
     with tempfile.TemporaryDirectory() as folder:
         place = os.path.join(folder, "archive")
         # Snapshots and segments go as fast as they can.
@@ -232,7 +232,7 @@ def kills_leave_no_gap() -> None:
             member.kill()
 
 
-def a_target_that_fails_gets_everything_later() -> None:
+def test_a_target_that_fails_gets_everything_later() -> None:
     with tempfile.TemporaryDirectory() as folder:
         place = os.path.join(folder, "archive")
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"), [f"--archive={place}"])
@@ -261,7 +261,7 @@ def a_target_that_fails_gets_everything_later() -> None:
             member.kill()
 
 
-def what_version_1_stored_is_restored() -> None:
+def test_what_version_1_stored_is_restored() -> None:
     with tempfile.TemporaryDirectory() as folder:
         stored = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "testdata", "archive-1.tar.xz")
         subprocess.run(["tar", "-xJf", stored, "-C", folder], check=True)
@@ -278,7 +278,7 @@ def what_version_1_stored_is_restored() -> None:
                 member.terminate()
 
 
-def a_bucket_is_an_archive() -> None:
+def test_a_bucket_is_an_archive() -> None:
     """With a real server of the protocol."""
     weed = seaweedfs()
     with tempfile.TemporaryDirectory() as folder:
@@ -340,7 +340,7 @@ def seaweedfs() -> str:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_deleted_prefix_comes_back_both_ways, any_point_has_the_hash_that_it_had,
-                       what_etcd_left_goes_back_too, only_what_a_newer_base_covers_is_removed, kills_leave_no_gap,
-                       a_target_that_fails_gets_everything_later, what_version_1_stored_is_restored,
-                       a_bucket_is_an_archive])
+    cluster.run_tests([test_a_deleted_prefix_comes_back_both_ways, test_any_point_has_the_hash_that_it_had,
+                       test_what_etcd_left_goes_back_too, test_only_what_a_newer_base_covers_is_removed, test_kills_leave_no_gap,
+                       test_a_target_that_fails_gets_everything_later, test_what_version_1_stored_is_restored,
+                       test_a_bucket_is_an_archive])

@@ -62,7 +62,7 @@ def exported(place, *flags):
     return {value: values.count(value) for value in values} if done.returncode == 0 else None
 
 
-def a_forced_cluster_begins_a_timeline():
+def test_a_forced_cluster_begins_a_timeline():
     with archiving(3) as (members, place):
         leader = begun(members.start().leader())
         behind = members.followers()[0]
@@ -86,7 +86,7 @@ def a_forced_cluster_begins_a_timeline():
             assert "timeline 3" not in told
 
 
-def a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline():
+def test_a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline():
     with archiving(1) as (members, place):
         member = members.start().members[0]
         fill(member, "both", 1)
@@ -103,7 +103,7 @@ def a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline():
         assert "the cluster was restored to revision 2" in run("kvorumutl", "list", place)
 
 
-def members_are_restored_to_one_point_or_refuse_each_other():
+def test_members_are_restored_to_one_point_or_refuse_each_other():
     with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 3) as members:
         fill(begun(old.start().members[0]), "key", 10)
         restore = ("kvorumutl", "restore", place, "--initial-cluster", members.initial_cluster(),
@@ -123,7 +123,7 @@ def members_are_restored_to_one_point_or_refuse_each_other():
         assert not odd.serves()
 
 
-def what_is_lost_or_damaged_is_mended():
+def test_what_is_lost_or_damaged_is_mended():
     def flip(path):
         path.write_bytes(path.read_bytes()[:-1] + b"\x55")
 
@@ -144,7 +144,7 @@ def remembers_archive(member):
     return '"name":"archive","value":"on"' in run("kvorumctl", "--endpoints", member.endpoint, "settings", "-w", "json")
 
 
-def a_missing_archive_is_reported_and_not_started_anew():
+def test_a_missing_archive_is_reported_and_not_started_anew():
     def garble():
         shutil.copytree(f"{place}.away", place)
         for path in Path(place).rglob("*"):
@@ -178,7 +178,7 @@ def a_missing_archive_is_reported_and_not_started_anew():
         wait_until(lambda: remembers_archive(leader), "the cluster knows of the new archive")
 
 
-def a_copy_is_read_before_an_older_one_is_removed():
+def test_a_copy_is_read_before_an_older_one_is_removed():
     with archiving(1) as (members, place):
         member = members.start(extra=["--archive-base-interval=1s"]).members[0]
         wait_until(lambda: fill(member, "key", 1) and len(list(Path(place).glob("*/base/*/info"))) > 1, "there are two copies")
@@ -191,7 +191,7 @@ def a_copy_is_read_before_an_older_one_is_removed():
         assert exported(place) == {"key": 1}
 
 
-def a_member_that_has_got_a_snapshot_stays_on_the_timeline():
+def test_a_member_that_has_got_a_snapshot_stays_on_the_timeline():
     with archiving(3, QUICK, "--snapshot-count=10", "--snapshot-catchup-entries=1") as (members, place):
         leader = members.start().leader()
         behind = members.followers()[0]
@@ -206,7 +206,7 @@ def a_member_that_has_got_a_snapshot_stays_on_the_timeline():
         assert "timeline" not in run("kvorumutl", "verify", place)
 
 
-def the_cluster_that_goes_on_has_the_newest_timeline():
+def test_the_cluster_that_goes_on_has_the_newest_timeline():
     with archiving(1) as (members, place):
         member = members.start().members[0]
         good, image = f"{member.directory}.good", f"{member.directory}.image"
@@ -224,7 +224,7 @@ def the_cluster_that_goes_on_has_the_newest_timeline():
         assert exported(place) == {"both": 1, "good": 2, "again": 1}
 
 
-def everything_tells_the_range_or_the_error():
+def test_everything_tells_the_range_or_the_error():
     with archiving(1, QUICK) as (members, place):
         member = members.start().members[0]
         revision = fill(member, "key", 3)
@@ -243,7 +243,7 @@ def everything_tells_the_range_or_the_error():
         wait_until(lambda: not failing(member), "it heals")
 
 
-def a_file_system_that_hangs_does_not_delay_a_stop():
+def test_a_file_system_that_hangs_does_not_delay_a_stop():
     with archiving(1, QUICK) as (members, place):
         member = members.start().members[0]
         fill(member, "key", 1)
@@ -261,7 +261,7 @@ def a_file_system_that_hangs_does_not_delay_a_stop():
         assert exported(place, f"--to-revision={revision}") == {"key": 2}
 
 
-def an_encrypted_archive_keeps_its_secrets_while_keys_change():
+def test_an_encrypted_archive_keeps_its_secrets_while_keys_change():
     with archiving(1) as (members, place):
         member = members.start().members[0]
         fill(member, "plain", 1)
@@ -293,7 +293,7 @@ def an_encrypted_archive_keeps_its_secrets_while_keys_change():
         assert failing(member)
 
 
-def what_the_first_releases_wrote_goes_on():
+def test_what_the_first_releases_wrote_goes_on():
     with cluster.Cluster([]) as members:
         stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-1.tar.xz"
         subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
@@ -306,7 +306,7 @@ def what_the_first_releases_wrote_goes_on():
         assert "timeline" not in run("kvorumutl", "verify", place)
 
 
-def what_version_2_stored_is_restored():
+def test_what_version_2_stored_is_restored():
     with cluster.Cluster([]) as members:
         stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-2.tar.xz"
         subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
@@ -320,7 +320,7 @@ def what_version_2_stored_is_restored():
             assert exported(*source, f"--to-time={time} UTC") == {"both": 3, "new": 1}
 
 
-def a_member_that_never_leads_keeps_the_archive_up():
+def test_a_member_that_never_leads_keeps_the_archive_up():
     with cluster.Cluster(["kvorum"] * 2) as members:
         leader, writer = members.members
         place = f"{members.folder}/archive"
@@ -331,7 +331,7 @@ def a_member_that_never_leads_keeps_the_archive_up():
         assert members.leader() is leader
 
 
-def the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():
+def test_the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():
     with archiving(1) as (members, place):
         old = members.start().members[0]
         fill(old, "both", 1)
@@ -347,7 +347,7 @@ def the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():
         assert exported(place, "--timeline=1") == {"both": 1, "old": 1}
 
 
-def a_restore_warns_of_a_cluster_that_was_started_empty():
+def test_a_restore_warns_of_a_cluster_that_was_started_empty():
     with archiving(1) as (members, place):
         member = members.start().members[0]
         fill(member, "key", 3)
@@ -358,7 +358,7 @@ def a_restore_warns_of_a_cluster_that_was_started_empty():
         assert "started empty by mistake, use --timeline 1" in run("kvorumutl", "export", place)
 
 
-def a_stop_says_what_the_archive_lacks():
+def test_a_stop_says_what_the_archive_lacks():
     for lost in ("nothing", "*/base/*/info", "*/log/*", "**/*"):
         with archiving(1) as (members, place):
             member = members.start().members[0]
@@ -373,7 +373,7 @@ def a_stop_says_what_the_archive_lacks():
             assert has_all != ("may not be archived" in member.log()) and (has_all or lost != "nothing"), lost
 
 
-def a_key_that_is_wrong_for_a_moment_spoils_nothing():
+def test_a_key_that_is_wrong_for_a_moment_spoils_nothing():
     with archiving(1, "--archive-key-file={folder}/keys") as (members, place):
         keys, right = Path(members.folder, "keys"), secrets.token_hex(32)
         member = members.start().members[0]
@@ -404,13 +404,13 @@ def two_at_once():
         yield old, new, place
 
 
-def a_restore_follows_the_cluster_that_is_left():
+def test_a_restore_follows_the_cluster_that_is_left():
     with two_at_once() as (old, _, place):
         old.kill()
         wait_until(lambda: exported(place) == {"both": 1, "new": 2}, "no choice is needed")
 
 
-def a_start_has_the_choices_of_a_restore():
+def test_a_start_has_the_choices_of_a_restore():
     with two_at_once() as (old, new, place), cluster.Cluster(["kvorum"]) as members:
         for member in (new, old):
             member.kill()
@@ -428,7 +428,7 @@ def a_start_has_the_choices_of_a_restore():
         wait_until(lambda: "ignoring --restore-from" in member.log(), "it says why it does not restore")
 
 
-def a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():
+def test_a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():
     with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 2, [f"--archive={place}"]) as members:
         member = old.start().members[0]
         run("kvorumctl", "--endpoints", member.endpoint, "pause")
@@ -443,26 +443,26 @@ def a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_forced_cluster_begins_a_timeline,
-        a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline,
-        members_are_restored_to_one_point_or_refuse_each_other,
-        what_is_lost_or_damaged_is_mended,
-        a_missing_archive_is_reported_and_not_started_anew,
-        a_copy_is_read_before_an_older_one_is_removed,
-        a_member_that_has_got_a_snapshot_stays_on_the_timeline,
-        the_cluster_that_goes_on_has_the_newest_timeline,
-        everything_tells_the_range_or_the_error,
-        a_file_system_that_hangs_does_not_delay_a_stop,
-        an_encrypted_archive_keeps_its_secrets_while_keys_change,
-        what_the_first_releases_wrote_goes_on,
-        what_version_2_stored_is_restored,
-        a_member_that_never_leads_keeps_the_archive_up,
-        the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy,
-        a_restore_warns_of_a_cluster_that_was_started_empty,
-        a_stop_says_what_the_archive_lacks,
-        a_key_that_is_wrong_for_a_moment_spoils_nothing,
+        test_a_forced_cluster_begins_a_timeline,
+        test_a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline,
+        test_members_are_restored_to_one_point_or_refuse_each_other,
+        test_what_is_lost_or_damaged_is_mended,
+        test_a_missing_archive_is_reported_and_not_started_anew,
+        test_a_copy_is_read_before_an_older_one_is_removed,
+        test_a_member_that_has_got_a_snapshot_stays_on_the_timeline,
+        test_the_cluster_that_goes_on_has_the_newest_timeline,
+        test_everything_tells_the_range_or_the_error,
+        test_a_file_system_that_hangs_does_not_delay_a_stop,
+        test_an_encrypted_archive_keeps_its_secrets_while_keys_change,
+        test_what_the_first_releases_wrote_goes_on,
+        test_what_version_2_stored_is_restored,
+        test_a_member_that_never_leads_keeps_the_archive_up,
+        test_the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy,
+        test_a_restore_warns_of_a_cluster_that_was_started_empty,
+        test_a_stop_says_what_the_archive_lacks,
+        test_a_key_that_is_wrong_for_a_moment_spoils_nothing,
         two_at_once,
-        a_restore_follows_the_cluster_that_is_left,
-        a_start_has_the_choices_of_a_restore,
-        a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive,
+        test_a_restore_follows_the_cluster_that_is_left,
+        test_a_start_has_the_choices_of_a_restore,
+        test_a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive,
     ])

@@ -23,7 +23,7 @@ def joining(members):
     return ["--join", ",".join(member.peer_url for member in members.members)]
 
 
-def a_restore_keeps_the_compression_of_its_source():
+def test_a_restore_keeps_the_compression_of_its_source():
     for is_on in (True, False):
         with archiving(1, f"--compression={is_on}") as (members, place):
             member = members.start().members[0]
@@ -39,7 +39,7 @@ def a_restore_keeps_the_compression_of_its_source():
                 assert found == expected, (is_on, source, given)
 
 
-def a_start_reads_a_source_with_other_keys():
+def test_a_start_reads_a_source_with_other_keys():
     for is_encrypted in (False, True):
         with archiving(1, *["--archive-key-file={folder}/old"] * is_encrypted) as (old, place), cluster.Cluster(["kvorum"]) as members:
             for name in ("old", "new"):
@@ -56,7 +56,7 @@ def a_start_reads_a_source_with_other_keys():
             assert run("kvorumutl", "get", f"{place}2", "key0", f"--archive-key-file={old.folder}/new").startswith("key")
 
 
-def an_age_counts_from_the_first_start_of_the_first_machine():
+def test_an_age_counts_from_the_first_start_of_the_first_machine():
     with archiving(1) as (old, place), cluster.Cluster(["kvorum"] * 2) as members:
         client = old.start().any_client()
         fill(old.members[0], "key", 1)
@@ -81,7 +81,7 @@ def an_age_counts_from_the_first_start_of_the_first_machine():
         assert datetime.datetime.fromisoformat(told).timestamp() == moment
 
 
-def an_age_from_an_abandoned_attempt_needs_a_choice():
+def test_an_age_from_an_abandoned_attempt_needs_a_choice():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.members[0]
         saved = Path(member.directory, "member/restore-time")
@@ -91,7 +91,7 @@ def an_age_from_an_abandoned_attempt_needs_a_choice():
         assert member.wait() == 1 and "use one of these times" in member.log()
 
 
-def a_restore_asks_after_the_cluster_was_started_empty():
+def test_a_restore_asks_after_the_cluster_was_started_empty():
     with archiving(1) as (members, place):
         member = members.start().members[0]
         fill(member, "key", 3)
@@ -109,7 +109,7 @@ def a_restore_asks_after_the_cluster_was_started_empty():
         assert len(found) == 3
 
 
-def no_restore_flag_is_ignored_silently():
+def test_no_restore_flag_is_ignored_silently():
     with cluster.Cluster(["kvorum"]) as old, cluster.Cluster(["kvorum"] * 2) as members:
         old.start().any_client().put("k", "v")
         snapshot = f"{old.folder}/snapshot"
@@ -134,7 +134,7 @@ def no_restore_flag_is_ignored_silently():
         wait_until(lambda: "ignoring --restore-from, because this machine joins" in second.log(), "a warning")
 
 
-def an_archive_without_the_v2_index_names_what_may_be_missing():
+def test_an_archive_without_the_v2_index_names_what_may_be_missing():
     with cluster.Cluster([]) as members:
         stored = Path(__file__).parent.parent / "testdata/archive-without-v2-index.tar.xz"
         subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
@@ -147,11 +147,11 @@ def an_archive_without_the_v2_index_names_what_may_be_missing():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_restore_keeps_the_compression_of_its_source,
-        a_start_reads_a_source_with_other_keys,
-        an_age_counts_from_the_first_start_of_the_first_machine,
-        an_age_from_an_abandoned_attempt_needs_a_choice,
-        a_restore_asks_after_the_cluster_was_started_empty,
-        no_restore_flag_is_ignored_silently,
-        an_archive_without_the_v2_index_names_what_may_be_missing,
+        test_a_restore_keeps_the_compression_of_its_source,
+        test_a_start_reads_a_source_with_other_keys,
+        test_an_age_counts_from_the_first_start_of_the_first_machine,
+        test_an_age_from_an_abandoned_attempt_needs_a_choice,
+        test_a_restore_asks_after_the_cluster_was_started_empty,
+        test_no_restore_flag_is_ignored_silently,
+        test_an_archive_without_the_v2_index_names_what_may_be_missing,
     ])

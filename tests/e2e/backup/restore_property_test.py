@@ -142,7 +142,7 @@ def applied(member):
     return int(member.status()["raftAppliedIndex"])
 
 
-def a_restore_to_any_point_equals_the_original():
+def test_a_restore_to_any_point_equals_the_original():
     seed = int(os.environ.get("KVORUM_TEST_SEED", "1"))
     dice = random.Random(seed)
     with cluster.Cluster(["kvorum"], ["--snapshot-count=40"]) as members:
@@ -189,4 +189,4 @@ def a_restore_to_any_point_equals_the_original():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_restore_to_any_point_equals_the_original])
+    cluster.run_tests([test_a_restore_to_any_point_equals_the_original])

@@ -24,7 +24,7 @@ def lease_of(client, key):
     return int(client.call("kv/range", {"key": cluster.text64(key)})["kvs"][0].get("lease", 0))
 
 
-def a_rollback_puts_leases_back_and_revives_nothing():
+def test_a_rollback_puts_leases_back_and_revives_nothing():
     with cluster.Cluster(["kvorum"]) as members:
         client = members.start().any_client()
         living, ending = grant(client), grant(client)
@@ -41,7 +41,7 @@ def a_rollback_puts_leases_back_and_revives_nothing():
         assert (lease_of(client, "a/permanent"), lease_of(client, "a/leased")) == (0, living)
 
 
-def a_rollback_leaves_locks_and_elections_alone():
+def test_a_rollback_leaves_locks_and_elections_alone():
     with cluster.Cluster(["kvorum"]) as members:
         client = members.start().any_client()
         first, second = grant(client), grant(client)
@@ -63,7 +63,7 @@ def a_rollback_leaves_locks_and_elections_alone():
         assert told.count("may be a lock") == 4 and f"~ {cluster.plain(held)}: left out" in told, told
 
 
-def a_rollback_does_no_more_than_its_preview():
+def test_a_rollback_does_no_more_than_its_preview():
     with cluster.Cluster(["kvorum"]) as members:
         client = members.start().any_client()
         client.put("a/1", "old")
@@ -78,7 +78,7 @@ def a_rollback_does_no_more_than_its_preview():
         assert client.prefix("a/") == {"a/1": "old", "a/2": "mended by hand", "a/3": "new"}
 
 
-def a_time_is_repeated_as_it_was_understood():
+def test_a_time_is_repeated_as_it_was_understood():
     with cluster.Cluster(["kvorum"]) as members:
         members.start().any_client().put("a", "1")
         command = ("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a", "--to")
@@ -88,7 +88,7 @@ def a_time_is_repeated_as_it_was_understood():
             assert "add the UTC offset" in run(*command, changed, status=128, TZ="Europe/Berlin")
 
 
-def whatever_reads_a_snapshot_checks_it():
+def test_whatever_reads_a_snapshot_checks_it():
     with cluster.Cluster(["kvorum"]) as members:
         members.start().any_client().put("a", "a value to be damaged")
         file = Path(members.folder, "snapshot")
@@ -100,7 +100,7 @@ def whatever_reads_a_snapshot_checks_it():
             assert text in run("kvorumutl", "restore", str(file), "--data-dir", f"{file}.{cut}", status=status)
 
 
-def a_snapshot_comes_from_the_member_that_is_furthest():
+def test_a_snapshot_comes_from_the_member_that_is_furthest():
     with cluster.Cluster(["kvorum"] * 3) as members, cluster.Cluster(["kvorum"]) as other:
         down, *running = members.start().members
         down.terminate()
@@ -119,7 +119,7 @@ def a_snapshot_comes_from_the_member_that_is_furthest():
             new.kill()
 
 
-def the_directory_of_a_killed_member_has_its_last_write():
+def test_the_directory_of_a_killed_member_has_its_last_write():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         member.client().put("a", "last")
@@ -131,7 +131,7 @@ def the_directory_of_a_killed_member_has_its_last_write():
             new.kill()
 
 
-def a_directory_is_only_read():
+def test_a_directory_is_only_read():
     def files():
         return {path: (path.stat().st_mtime_ns, path.stat().st_size) for path in Path(member.directory).rglob("*")}
 
@@ -148,7 +148,7 @@ def a_directory_is_only_read():
         assert files() == before
 
 
-def the_log_of_another_member_is_refused():
+def test_the_log_of_another_member_is_refused():
     with cluster.Cluster(["kvorum"]) as one, cluster.Cluster(["kvorum"]) as other:
         logs = [Path(members.start().members[0].directory, "member/wal") for members in (one, other)]
         for members in (one, other):
@@ -162,7 +162,7 @@ def the_log_of_another_member_is_refused():
         assert "belongs to member" in run("kvorumutl", "export", one.members[0].directory, status=1)
 
 
-def the_log_may_go_into_an_empty_directory():
+def test_the_log_may_go_into_an_empty_directory():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         member.client().put("a", "saved")
@@ -177,7 +177,7 @@ def the_log_may_go_into_an_empty_directory():
         assert members.start(extra=[f"--wal-dir={disk}"]).any_client().get("a") == "saved"
 
 
-def a_second_try_removes_only_what_the_first_has_made():
+def test_a_second_try_removes_only_what_the_first_has_made():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         run("kvorumutl", "snapshot", "save", f"{members.folder}/db", "--endpoints", member.endpoint)
@@ -197,7 +197,7 @@ def a_second_try_removes_only_what_the_first_has_made():
         assert "--bump-revision is too large" in run(*restore, f"{other}2", f"--bump-revision={2**63 - 1}", "--mark-compacted", status=1)
 
 
-def a_second_try_spares_a_log_that_another_member_has_got():
+def test_a_second_try_spares_a_log_that_another_member_has_got():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         run("kvorumutl", "snapshot", "save", f"{members.folder}/db", "--endpoints", member.endpoint)
@@ -218,7 +218,7 @@ def a_second_try_spares_a_log_that_another_member_has_got():
         assert not list(Path(members.folder).glob("*/restoring"))
 
 
-def memory_does_not_grow_with_the_log():
+def test_memory_does_not_grow_with_the_log():
     with cluster.Cluster(["kvorum"], ["--unsafe-no-fsync"]) as members:
         place = f"{members.folder}/archive"
         member = members.start(extra=[f"--archive={place}"]).members[0]
@@ -239,7 +239,7 @@ def memory_does_not_grow_with_the_log():
         subprocess.run(["prlimit", f"--data={256 << 20}", f"{FOLDER}/kvorumutl", "restore", place, "--data-dir", f"{members.folder}/new"], check=True)
 
 
-def whatever_put_takes_is_imported_and_rolled_back():
+def test_whatever_put_takes_is_imported_and_rolled_back():
     with alone("kvorum", "--max-request-bytes=100000") as tool:
         client = tool.members[0].client()
         size = next(size for size in range(100_000, 0, -1) if "OK" in tool.run("put", "a/1", text="v" * size, status=None))
@@ -253,7 +253,7 @@ def whatever_put_takes_is_imported_and_rolled_back():
             assert client.prefix("a/") == keys, command
 
 
-def a_rollback_can_be_run_again():
+def test_a_rollback_can_be_run_again():
     with alone() as tool:
         client = tool.members[0].client()
         before = client.put("a/changed", "good")
@@ -262,7 +262,7 @@ def a_rollback_can_be_run_again():
         assert "2 keys were" in tool.run(*command) and "0 keys were" in tool.run(*command)
 
 
-def a_mirror_knows_a_cluster_by_its_history():
+def test_a_mirror_knows_a_cluster_by_its_history():
     with cluster.Cluster(["kvorum"]) as members, cluster.Cluster(["kvorum"]) as twins:
         source, copy = members.start().members[0], twins.members[0]
         copy.advertised_port = source.advertised_port  # so it has the same IDs
@@ -287,7 +287,7 @@ def a_mirror_knows_a_cluster_by_its_history():
             mirror.wait_for("was restored or replaced")
 
 
-def a_snapshot_comes_from_replicas_alone():
+def test_a_snapshot_comes_from_replicas_alone():
     with Fleet(1) as fleet:
         fleet.boot()
         replicas = [fleet.grow("--role=replica") for _ in range(2)]
@@ -296,21 +296,21 @@ def a_snapshot_comes_from_replicas_alone():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_rollback_puts_leases_back_and_revives_nothing,
-        a_rollback_leaves_locks_and_elections_alone,
-        a_rollback_does_no_more_than_its_preview,
-        a_time_is_repeated_as_it_was_understood,
-        whatever_reads_a_snapshot_checks_it,
-        a_snapshot_comes_from_the_member_that_is_furthest,
-        the_directory_of_a_killed_member_has_its_last_write,
-        a_directory_is_only_read,
-        the_log_of_another_member_is_refused,
-        a_second_try_spares_a_log_that_another_member_has_got,
-        the_log_may_go_into_an_empty_directory,
-        a_second_try_removes_only_what_the_first_has_made,
-        memory_does_not_grow_with_the_log,
-        whatever_put_takes_is_imported_and_rolled_back,
-        a_rollback_can_be_run_again,
-        a_mirror_knows_a_cluster_by_its_history,
-        a_snapshot_comes_from_replicas_alone,
+        test_a_rollback_puts_leases_back_and_revives_nothing,
+        test_a_rollback_leaves_locks_and_elections_alone,
+        test_a_rollback_does_no_more_than_its_preview,
+        test_a_time_is_repeated_as_it_was_understood,
+        test_whatever_reads_a_snapshot_checks_it,
+        test_a_snapshot_comes_from_the_member_that_is_furthest,
+        test_the_directory_of_a_killed_member_has_its_last_write,
+        test_a_directory_is_only_read,
+        test_the_log_of_another_member_is_refused,
+        test_a_second_try_spares_a_log_that_another_member_has_got,
+        test_the_log_may_go_into_an_empty_directory,
+        test_a_second_try_removes_only_what_the_first_has_made,
+        test_memory_does_not_grow_with_the_log,
+        test_whatever_put_takes_is_imported_and_rolled_back,
+        test_a_rollback_can_be_run_again,
+        test_a_mirror_knows_a_cluster_by_its_history,
+        test_a_snapshot_comes_from_replicas_alone,
     ])

@@ -28,7 +28,7 @@ def history(member):
     return run("kvorumctl", "--endpoints", member.endpoint, "history", "key")
 
 
-def every_member_and_every_backup_tells_the_same():
+def test_every_member_and_every_backup_tells_the_same():
     with cluster.Cluster(["kvorum"] * 3, flags=["--snapshot-count=10", "--snapshot-catchup-entries=1"]) as members:
         place = f"{members.folder}/archive"
         leader = members.start(extra=[f"--archive={place}"]).leader()
@@ -62,7 +62,7 @@ def every_member_and_every_backup_tells_the_same():
         assert "there was no key other" in run("kvorumutl", "get", place, "other", status=1)
 
 
-def changes_are_listed_though_they_were_compacted():
+def test_changes_are_listed_though_they_were_compacted():
     with cluster.Cluster(["kvorum"]) as members:
         place = f"{members.folder}/archive"
         client = members.start(extra=[f"--archive={place}"]).any_client()
@@ -81,7 +81,7 @@ def changes_are_listed_though_they_were_compacted():
         assert "were compacted" in run("kvorumutl", "changes", f"{place}.db", "--from-revision=2", status=1)
 
 
-def no_time_is_guessed_while_etcd_leads():
+def test_no_time_is_guessed_while_etcd_leads():
     with cluster.Cluster(["kvorum", "etcd"]) as members:
         ours, theirs = members.start().members
         members.move_leader(ours)
@@ -98,7 +98,7 @@ def no_time_is_guessed_while_etcd_leads():
         members.check_same()
 
 
-def a_time_behind_the_end_is_restored_only_if_nothing_is_missing():
+def test_a_time_behind_the_end_is_restored_only_if_nothing_is_missing():
     with cluster.Cluster(["kvorum"]) as members:
         place = f"{members.folder}/archive"
         member = members.start(extra=[f"--archive={place}"]).members[0]
@@ -113,8 +113,8 @@ def a_time_behind_the_end_is_restored_only_if_nothing_is_missing():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        every_member_and_every_backup_tells_the_same,
-        changes_are_listed_though_they_were_compacted,
-        no_time_is_guessed_while_etcd_leads,
-        a_time_behind_the_end_is_restored_only_if_nothing_is_missing,
+        test_every_member_and_every_backup_tells_the_same,
+        test_changes_are_listed_though_they_were_compacted,
+        test_no_time_is_guessed_while_etcd_leads,
+        test_a_time_behind_the_end_is_restored_only_if_nothing_is_missing,
     ])

@@ -35,15 +35,15 @@ def roll_back(*, is_paused):
         assert len(member.client().prefix("shop/")) == keys
 
 
-def a_rollback_keeps_the_history_that_it_reads():
+def test_a_rollback_keeps_the_history_that_it_reads():
     roll_back(is_paused=False)
 
 
-def a_rollback_has_room_during_a_pause():
+def test_a_rollback_has_room_during_a_pause():
     roll_back(is_paused=True)
 
 
-def a_rollback_is_not_stopped_by_one_members_flag():
+def test_a_rollback_is_not_stopped_by_one_members_flag():
     with cluster.Cluster(["kvorum"] * 3, ["--quota-backend-bytes=10000000", "--unsafe-no-fsync"]) as members:
         odd, *others = members.members
         for member in others:
@@ -57,7 +57,7 @@ def a_rollback_is_not_stopped_by_one_members_flag():
         odd.client().put("k", "v")
 
 
-def a_rollback_without_room_changes_nothing():
+def test_a_rollback_without_room_changes_nothing():
     # Values of 2100 bytes take twice as much.
     for keys, size in ((12_000, 400), (1400, 2100)):
         with alone("kvorum", "--quota-backend-bytes=10000000", "--unsafe-no-fsync") as tool:
@@ -69,7 +69,7 @@ def a_rollback_without_room_changes_nothing():
             assert tool.run("export", "shop/", "--rev", str(before)).count('"shop/') == keys
 
 
-def a_rollback_on_etcd_outlasts_a_compaction():
+def test_a_rollback_on_etcd_outlasts_a_compaction():
     with alone("etcd", "--unsafe-no-fsync") as tool:
         client = tool.members[0].client()
         before = stock(tool, 20_000)
@@ -81,7 +81,7 @@ def a_rollback_on_etcd_outlasts_a_compaction():
         assert len(client.prefix("shop/")) == 20_000
 
 
-def an_interrupted_undo_keeps_its_history():
+def test_an_interrupted_undo_keeps_its_history():
     with alone("kvorum", "--auto-compaction-retention=2s") as tool:
         (member,) = tool.members
         client = member.client()
@@ -96,10 +96,10 @@ def an_interrupted_undo_keeps_its_history():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_rollback_keeps_the_history_that_it_reads,
-        a_rollback_has_room_during_a_pause,
-        a_rollback_is_not_stopped_by_one_members_flag,
-        a_rollback_without_room_changes_nothing,
-        a_rollback_on_etcd_outlasts_a_compaction,
-        an_interrupted_undo_keeps_its_history,
+        test_a_rollback_keeps_the_history_that_it_reads,
+        test_a_rollback_has_room_during_a_pause,
+        test_a_rollback_is_not_stopped_by_one_members_flag,
+        test_a_rollback_without_room_changes_nothing,
+        test_a_rollback_on_etcd_outlasts_a_compaction,
+        test_an_interrupted_undo_keeps_its_history,
     ])

@@ -120,7 +120,7 @@ class World(Bucket):
         return seen
 
 
-def settings_mean_what_they_mean_to_botocore():
+def test_settings_mean_what_they_mean_to_botocore():
     differences, refusals = [], 0
     with tempfile.TemporaryDirectory() as home, subprocess.Popen([python_with("botocore==1.45.9"), "-c", BOTOCORE], stdin=subprocess.PIPE,
                                                                  stdout=subprocess.PIPE, text=True) as botocore:
@@ -149,4 +149,4 @@ def settings_mean_what_they_mean_to_botocore():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([settings_mean_what_they_mean_to_botocore])
+    cluster.run_tests([test_settings_mean_what_they_mean_to_botocore])

@@ -70,7 +70,7 @@ def agents(request):
     return None
 
 
-def credentials_come_from_each_source():
+def test_credentials_come_from_each_source():
     bucket = Bucket()
     bucket.before = agents
     with tempfile.TemporaryDirectory() as folder:
@@ -103,7 +103,7 @@ def credentials_come_from_each_source():
         assert not bucket.requests
 
 
-def credentials_are_renewed_before_they_end_and_when_refused():
+def test_credentials_are_renewed_before_they_end_and_when_refused():
     bucket = Bucket()
     agent = {"gives": ("short", 4), "refused": None}
 
@@ -122,7 +122,7 @@ def credentials_are_renewed_before_they_end_and_when_refused():
         assert signer(bucket.requests[-1]) == "third" and "cannot write to the archive" not in member.log()
 
 
-def a_private_authority_and_a_bucket_in_the_host_name():
+def test_a_private_authority_and_a_bucket_in_the_host_name():
     with tempfile.TemporaryDirectory() as folder:
         authority = Authority(folder)
         authority.make("bucket", "DNS:b.localhost")
@@ -134,7 +134,7 @@ def a_private_authority_and_a_bucket_in_the_host_name():
                                             **variables | {"AWS_CA_BUNDLE": authority.path("ca.pem")})
 
 
-def failures_are_outlasted_and_never_hide_a_piece():
+def test_failures_are_outlasted_and_never_hide_a_piece():
     bucket = Bucket()
     with archiving(bucket) as member:
         revision = [put(bucket, member) for _ in range(5)][-1]
@@ -149,7 +149,7 @@ def failures_are_outlasted_and_never_hide_a_piece():
         assert not answers and f'"revision":{revision},' in told, told
 
 
-def a_stop_does_not_wait_for_a_silent_bucket():
+def test_a_stop_does_not_wait_for_a_silent_bucket():
     bucket = Bucket()
     asked = threading.Event()
     with archiving(bucket) as member:
@@ -164,7 +164,7 @@ def a_stop_does_not_wait_for_a_silent_bucket():
         archived(PLACE, revision, **bucket.variables())
 
 
-def two_pieces_that_stay_unreadable_are_replaced():
+def test_two_pieces_that_stay_unreadable_are_replaced():
     bucket = Bucket()
     with archiving(bucket, "--archive-base-interval=150s") as member:
         for _ in range(3):
@@ -175,7 +175,7 @@ def two_pieces_that_stay_unreadable_are_replaced():
         put(bucket, member)
 
 
-def a_copy_spares_a_timeline_whose_head_it_cannot_read():
+def test_a_copy_spares_a_timeline_whose_head_it_cannot_read():
     bucket = Bucket()
     with cluster.Cluster(["kvorum"], flags=[f"--archive={PLACE}"]) as members:
         old = members.members[0]
@@ -197,7 +197,7 @@ def a_copy_spares_a_timeline_whose_head_it_cannot_read():
         assert not [one.key for one in bucket.requests if one.kind == "DELETE" and signer(one) == "drill" and "timeline-" not in one.key]
 
 
-def failed_copies_leave_nothing():
+def test_failed_copies_leave_nothing():
     bucket = Bucket()
     failures = [error(409, "OperationAborted")] * 3
     bucket.before = lambda request: (failures.pop() if failures and request.kind == "PUT"
@@ -207,7 +207,7 @@ def failed_copies_leave_nothing():
         assert not failures and sum("/part-" in key for key in bucket.objects) == 1, list(bucket.objects)
 
 
-def pieces_may_be_joined_while_they_are_read():
+def test_pieces_may_be_joined_while_they_are_read():
     bucket = Bucket()
     with archiving(bucket, "--archive-base-interval=6s") as member:
         revision = [put(bucket, member) for _ in range(4)][-1]
@@ -229,7 +229,7 @@ def pieces_may_be_joined_while_they_are_read():
             run("kvorumutl", *command, **bucket.variables())
 
 
-def a_member_serves_while_it_has_no_credentials():
+def test_a_member_serves_while_it_has_no_credentials():
     bucket = Bucket()
     bucket.before = lambda request: (503, "") if request.key.startswith("/latest/") else None
     with archiving(bucket, AWS_EC2_METADATA_DISABLED="false", **NO_KEYS) as member:
@@ -238,7 +238,7 @@ def a_member_serves_while_it_has_no_credentials():
         put(bucket, member)
 
 
-def the_server_may_name_another_region_and_forbid_what_is_missing():
+def test_the_server_may_name_another_region_and_forbid_what_is_missing():
     def before(request):
         if "/eu-west-1/" not in request.headers["Authorization"]:
             return *error(301, "PermanentRedirect"), {"x-amz-bucket-region": "eu-west-1"}
@@ -253,7 +253,7 @@ def the_server_may_name_another_region_and_forbid_what_is_missing():
         run("kvorumutl", "verify", PLACE.replace("/b/", "/b/./"), **bucket.variables())
 
 
-def a_join_does_not_hold_up_the_log_or_a_stop():
+def test_a_join_does_not_hold_up_the_log_or_a_stop():
     bucket = Bucket()
     with archiving(bucket, "--archive-base-interval=8s") as member:
         removals = []
@@ -268,7 +268,7 @@ def a_join_does_not_hold_up_the_log_or_a_stop():
         assert run("kvorumutl", "get", PLACE, "k", **bucket.variables()).startswith("last") and "may not be archived" not in member.log()
 
 
-def what_is_not_supported_is_named():
+def test_what_is_not_supported_is_named():
     bucket = Bucket()
     with tempfile.NamedTemporaryFile("w") as config:
         print("[default]\nrole_arn=arn:a/b\nsource_profile=other\nmfa_serial=1", file=config, flush=True)
@@ -279,17 +279,17 @@ def what_is_not_supported_is_named():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        credentials_come_from_each_source,
-        credentials_are_renewed_before_they_end_and_when_refused,
-        a_private_authority_and_a_bucket_in_the_host_name,
-        failures_are_outlasted_and_never_hide_a_piece,
-        a_stop_does_not_wait_for_a_silent_bucket,
-        two_pieces_that_stay_unreadable_are_replaced,
-        a_copy_spares_a_timeline_whose_head_it_cannot_read,
-        failed_copies_leave_nothing,
-        pieces_may_be_joined_while_they_are_read,
-        a_member_serves_while_it_has_no_credentials,
-        the_server_may_name_another_region_and_forbid_what_is_missing,
-        a_join_does_not_hold_up_the_log_or_a_stop,
-        what_is_not_supported_is_named,
+        test_credentials_come_from_each_source,
+        test_credentials_are_renewed_before_they_end_and_when_refused,
+        test_a_private_authority_and_a_bucket_in_the_host_name,
+        test_failures_are_outlasted_and_never_hide_a_piece,
+        test_a_stop_does_not_wait_for_a_silent_bucket,
+        test_two_pieces_that_stay_unreadable_are_replaced,
+        test_a_copy_spares_a_timeline_whose_head_it_cannot_read,
+        test_failed_copies_leave_nothing,
+        test_pieces_may_be_joined_while_they_are_read,
+        test_a_member_serves_while_it_has_no_credentials,
+        test_the_server_may_name_another_region_and_forbid_what_is_missing,
+        test_a_join_does_not_hold_up_the_log_or_a_stop,
+        test_what_is_not_supported_is_named,
     ])

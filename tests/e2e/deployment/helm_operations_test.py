@@ -147,13 +147,13 @@ def run_operations(folder, kind):
             day.do(step, is_pod_missing)
 
 
-def nothing_that_people_do_costs_data_or_the_majority():
+def test_nothing_that_people_do_costs_data_or_the_majority():
     with_nodes(lambda folder: run_operations(folder, Release))
 
 
-def rendered_manifests_cost_no_data_and_no_majority():
+def test_rendered_manifests_cost_no_data_and_no_majority():
     with_nodes(lambda folder: run_operations(folder, RenderedRelease))
 
 
 if __name__ == "__main__":
-    cluster.run_tests([nothing_that_people_do_costs_data_or_the_majority, rendered_manifests_cost_no_data_and_no_majority])
+    cluster.run_tests([test_nothing_that_people_do_costs_data_or_the_majority, test_rendered_manifests_cost_no_data_and_no_majority])

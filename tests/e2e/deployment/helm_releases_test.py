@@ -42,7 +42,7 @@ def upgrade_with_old_values(release):
     release.settles()
 
 
-def a_release_of_0_2_is_upgraded_and_gets_new_secrets():
+def test_a_release_of_0_2_is_upgraded_and_gets_new_secrets():
     def test(folder):
         release = install_old(folder, "0.2", ["kvorum"])
         secrets = [release.secret(name) for name in SECRETS[:2]]
@@ -65,7 +65,7 @@ def a_release_of_0_2_is_upgraded_and_gets_new_secrets():
     with_nodes(test)
 
 
-def a_release_of_0_3_keeps_its_secrets_and_moves_to_rendered_manifests():
+def test_a_release_of_0_3_keeps_its_secrets_and_moves_to_rendered_manifests():
     def test(folder):
         values = ("tls.extraNames={etcd.example.com}", "tls.days=90", "commonLabels.team=a", "podAnnotations.a=b")
         release = install_old(folder, "0.3", ["kvorum", "kvorumctl"], *values, "tls.authorities={3}")
@@ -93,7 +93,7 @@ def a_release_of_0_3_keeps_its_secrets_and_moves_to_rendered_manifests():
     with_nodes(test)
 
 
-def applied_manifests_of_0_3_keep_their_secrets():
+def test_applied_manifests_of_0_3_keep_their_secrets():
     def test(folder):
         release = install_old(folder, "0.3", ["kvorum", "kvorumctl"], rendered=True)
         secrets = [release.secret(name) for name in SECRETS]
@@ -109,5 +109,5 @@ def applied_manifests_of_0_3_keep_their_secrets():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_release_of_0_2_is_upgraded_and_gets_new_secrets, a_release_of_0_3_keeps_its_secrets_and_moves_to_rendered_manifests,
-                       applied_manifests_of_0_3_keep_their_secrets])
+    cluster.run_tests([test_a_release_of_0_2_is_upgraded_and_gets_new_secrets, test_a_release_of_0_3_keeps_its_secrets_and_moves_to_rendered_manifests,
+                       test_applied_manifests_of_0_3_keep_their_secrets])

@@ -17,7 +17,7 @@ import cluster
 MANUAL = Path(__file__).resolve().parents[3] / "docs/helm.md"
 
 
-def lost_secrets_are_replaced_or_the_job_says_what_to_do():
+def test_lost_secrets_are_replaced_or_the_job_says_what_to_do():
     def test(folder):
         release = release_on(folder, kind=RenderedRelease)
 
@@ -70,7 +70,7 @@ def lost_secrets_are_replaced_or_the_job_says_what_to_do():
     with_nodes(test)
 
 
-def the_certificate_names_of_the_manual_are_enough():
+def test_the_certificate_names_of_the_manual_are_enough():
     def test(folder):
         release = release_on(folder, "tls.existingSecret=own-server", "tls.existingPeerSecret=own-peer", "auth.existingSecret=own-root",
                              kind=RenderedRelease)
@@ -98,4 +98,4 @@ def the_certificate_names_of_the_manual_are_enough():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([lost_secrets_are_replaced_or_the_job_says_what_to_do, the_certificate_names_of_the_manual_are_enough])
+    cluster.run_tests([test_lost_secrets_are_replaced_or_the_job_says_what_to_do, test_the_certificate_names_of_the_manual_are_enough])

@@ -29,7 +29,7 @@ def shell(commands):
     return run("bash", "-ec", "cd $KVORUM_TEST_FOLDER\n" + commands, PATH=f"{FOLDER}/bin:{os.environ['PATH']}")
 
 
-def a_new_user_follows_the_notes_and_the_refusals():
+def test_a_new_user_follows_the_notes_and_the_refusals():
     def test(folder):
         release = release_on(folder)
         assert not release.upgrade()
@@ -88,7 +88,7 @@ def a_new_user_follows_the_notes_and_the_refusals():
     with_nodes(test)
 
 
-def no_set_of_empty_pods_founds_a_second_cluster():
+def test_no_set_of_empty_pods_founds_a_second_cluster():
     def test(folder):
         release = release_on(folder, "oneMemberPerNode=false", "extraArgs={--replace-after=10s}")
         assert not release.upgrade("members=1")
@@ -119,7 +119,7 @@ def no_set_of_empty_pods_founds_a_second_cluster():
     with_nodes(test)
 
 
-def a_failed_install_and_a_failed_upgrade_are_corrected():
+def test_a_failed_install_and_a_failed_upgrade_are_corrected():
     def test(folder):
         # The IDs are such as OpenShift assigns.
         release = release_on(folder, "podSecurityContext.runAsUser=1000770000", "podSecurityContext.runAsGroup=0",
@@ -138,7 +138,7 @@ def a_failed_install_and_a_failed_upgrade_are_corrected():
     with_nodes(test)
 
 
-def a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot():
+def test_a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot():
     def test(folder):
         release = release_on(folder, "oneMemberPerNode=false", "members=5")
         assert not release.upgrade("clusterDomain=wrong.example")
@@ -192,7 +192,7 @@ def copy_to_namespace(release, namespace):
     create(lambda kind: kind == "StatefulSet")
 
 
-def a_copy_in_another_namespace_stays_a_copy():
+def test_a_copy_in_another_namespace_stays_a_copy():
     def test(folder):
         release = release_on(folder, kind=RenderedRelease)
         assert not release.upgrade() and release.settles() == 3 and release.ctl("put", "key", "original")
@@ -215,6 +215,6 @@ def a_copy_in_another_namespace_stays_a_copy():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot,
-                       a_new_user_follows_the_notes_and_the_refusals, no_set_of_empty_pods_founds_a_second_cluster,
-                       a_failed_install_and_a_failed_upgrade_are_corrected, a_copy_in_another_namespace_stays_a_copy])
+    cluster.run_tests([test_a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot,
+                       test_a_new_user_follows_the_notes_and_the_refusals, test_no_set_of_empty_pods_founds_a_second_cluster,
+                       test_a_failed_install_and_a_failed_upgrade_are_corrected, test_a_copy_in_another_namespace_stays_a_copy])

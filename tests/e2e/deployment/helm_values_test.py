@@ -31,7 +31,7 @@ def pods_in(objects):
     return [spec["template"] for spec in specs]
 
 
-def values_are_checked():
+def test_values_are_checked():
     for value in ("members=2", "member=3", "archive.url=/archive/a", "archive.url=bucket", "quota=2Gi", "quota=20GiB", "fullnameOverride=A.b",
                   "storage.size=10GB", "archive.url=s3://", "restore.to=5", "openShift=maybe", "tls.existingSecret=a,tls.extraNames={b}"):
         assert render(f"--set={value}", check=False) is None, value
@@ -45,7 +45,7 @@ def values_are_checked():
     assert "kind: Role" not in render("--set=foundOnce=false,tls.existingSecret=own,auth.enabled=false")
 
 
-def rendering_is_deterministic_and_has_no_key_and_no_hook():
+def test_rendering_is_deterministic_and_has_no_key_and_no_hook():
     for flags in ([], ["--set=tls.authorities={2,1},tls.extraNames={a.example.com},members=5"]):
         text = render(*flags)
         assert text == render(*flags) == render(*flags, "--is-upgrade") and "helm.sh/hook" not in text
@@ -55,7 +55,7 @@ def rendering_is_deterministic_and_has_no_key_and_no_hook():
         assert all(rule.get("resourceNames") or rule["verbs"] == ["create"] for rule in rules), "a job reads only the chart's own objects"
 
 
-def the_chart_follows_the_conventions_for_subcharts():
+def test_the_chart_follows_the_conventions_for_subcharts():
     common = {"commonLabels": {"a": "1"}, "commonAnnotations": {"a": "2"}, "podLabels": {"b": "3"}, "podAnnotations": {"b": "4"},
               "monitoring": {"podMonitor": True}, "imagePullSecrets": [{"name": "own"}]}
     values = {"global": {"imageRegistry": "registry.example.com", "imagePullSecrets": ["shared"]},
@@ -82,20 +82,20 @@ def the_chart_follows_the_conventions_for_subcharts():
         assert pod["spec"]["imagePullSecrets"] == [{"name": "shared"}, {"name": "own"}]
 
 
-def instances_with_long_names_share_no_name_and_no_selector():
+def test_instances_with_long_names_share_no_name_and_no_selector():
     first, second = (objects_in(render(f"--set=fullnameOverride={'a' * 48}-{end}")) for end in ("one", "two"))
     assert not {one["metadata"]["name"] for one in first} & {one["metadata"]["name"] for one in second}
     assert all(len(one["metadata"]["name"]) <= 52 for one in first if one["kind"] == "CronJob")
     assert all(one["metadata"]["labels"] != other["metadata"]["labels"] for one in pods_in(first) for other in pods_in(second))
 
 
-def only_jobs_get_the_labels_for_jobs():
+def test_only_jobs_get_the_labels_for_jobs():
     for pod in pods_in(objects_in(render("--set-string=podLabels.a=all,jobPodLabels.a=job,podAnnotations.a=all,jobPodAnnotations.a=job"))):
         expected = "job" if pod["spec"]["containers"][0]["name"] == "kvorumctl" else "all"
         assert pod["metadata"]["labels"]["a"] == pod["metadata"]["annotations"]["a"] == expected
 
 
-def openshift_can_fill_in_the_ids():
+def test_openshift_can_fill_in_the_ids():
     def ids(*flags):
         contexts = [pod["spec"]["securityContext"] for pod in pods_in(objects_in(render(*flags)))]
         assert all(context["runAsNonRoot"] for context in contexts)
@@ -108,5 +108,5 @@ def openshift_can_fill_in_the_ids():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([values_are_checked, rendering_is_deterministic_and_has_no_key_and_no_hook, the_chart_follows_the_conventions_for_subcharts,
-                       instances_with_long_names_share_no_name_and_no_selector, only_jobs_get_the_labels_for_jobs, openshift_can_fill_in_the_ids])
+    cluster.run_tests([test_values_are_checked, test_rendering_is_deterministic_and_has_no_key_and_no_hook, test_the_chart_follows_the_conventions_for_subcharts,
+                       test_instances_with_long_names_share_no_name_and_no_selector, test_only_jobs_get_the_labels_for_jobs, test_openshift_can_fill_in_the_ids])

@@ -102,7 +102,7 @@ def run_page(name: str, *, before: dict[str, str] | None = None) -> None:
         at = found + len(line)
 
 
-def commands_of_the_page() -> None:
+def test_commands_of_the_page() -> None:
     if reason := machine.refusal():
         run_script(f"ports='{cluster.free_port()} {cluster.free_port()}'\n" + WITHOUT_SYSTEMD, systemd=False)
         machine.skip(f"{reason}: in place of the page, the packages alone were tried, in a chroot and without systemd")
@@ -158,11 +158,11 @@ first auth enable
 """
 
 
-def commands_of_the_way_from_etcd() -> None:
+def test_commands_of_the_way_from_etcd() -> None:
     run_page("migration.md", before={"etcd": ETCD_AS_A_SERVICE, "cluster": THREE_OF_ETCD})
 
 
-def a_cluster_is_replaced_in_place_and_back() -> None:
+def test_a_cluster_is_replaced_in_place_and_back() -> None:
     """Three services of Debian's etcd, each with a member of one cluster, under writes."""
     run_script("""
 systemctl mask --quiet etcd
@@ -211,7 +211,7 @@ sort written | comm -23 - kept > lost
 """)
 
 
-def nothing_is_lost_by_an_upgrade() -> None:
+def test_nothing_is_lost_by_an_upgrade() -> None:
     output = run_script("""
 apt install ./kvorum_*.deb
 echo "# mine" >> /etc/kvorum/kvorum.yaml
@@ -230,7 +230,7 @@ sort written | comm -23 - kept > lost
     assert output.endswith("# mine\n"), output
 
 
-def a_cluster_is_upgraded_without_an_error() -> None:
+def test_a_cluster_is_upgraded_without_an_error() -> None:
     """One machine after another, while clients write."""
     if reason := machine.refusal():
         machine.skip(f"services need a system of their own: {reason}")
@@ -274,7 +274,7 @@ fi
     assert re.search(r"\n[1-9]\d\d+ written\n$", outputs[0]), outputs[0]
 
 
-def systemd_ends_a_process_that_hangs() -> None:
+def test_systemd_ends_a_process_that_hangs() -> None:
     run_script("""
 apt install ./kvorum_*.deb
 mkdir /etc/systemd/system/kvorum.service.d
@@ -290,7 +290,7 @@ journalctl --unit kvorum | grep 'Watchdog timeout' > /dev/null
 """)
 
 
-def a_container_serves_and_is_healthy() -> None:
+def test_a_container_serves_and_is_healthy() -> None:
     if reason := "buildah is missing" if shutil.which("buildah") is None else machine.refusal():
         machine.skip(f"no container can be built: {reason}")
     with tempfile.TemporaryDirectory(prefix="kvorum-container-") as folder:
@@ -311,7 +311,7 @@ run kvorumctl put greeting hello
     assert output.endswith("OK\n"), output
 
 
-def a_release_has_checksums_and_bills_of_materials() -> None:
+def test_a_release_has_checksums_and_bills_of_materials() -> None:
     folder = packages()
     checked = run("env", "--chdir", folder, "sha256sum", "--check", "SHA256SUMS")
     assert sorted(re.findall("(.*): OK", checked)) == sorted(set(os.listdir(folder)) - {"SHA256SUMS", "newer"})
@@ -323,14 +323,14 @@ def a_release_has_checksums_and_bills_of_materials() -> None:
         assert {one["name"]: one["version"] for one in json.loads(bill)["components"]}["libssl3"] == installed
 
 
-def packages_and_a_bare_system_are_made() -> None:
+def test_packages_and_a_bare_system_are_made() -> None:
     """The others wait for this one."""
     bare_system()
 
 
 if __name__ == "__main__":
-    cluster.run_tests([packages_and_a_bare_system_are_made, commands_of_the_page, commands_of_the_way_from_etcd,
-                       a_cluster_is_replaced_in_place_and_back, nothing_is_lost_by_an_upgrade,
-                       a_cluster_is_upgraded_without_an_error,
-                       systemd_ends_a_process_that_hangs, a_container_serves_and_is_healthy,
-                       a_release_has_checksums_and_bills_of_materials])
+    cluster.run_tests([test_packages_and_a_bare_system_are_made, test_commands_of_the_page, test_commands_of_the_way_from_etcd,
+                       test_a_cluster_is_replaced_in_place_and_back, test_nothing_is_lost_by_an_upgrade,
+                       test_a_cluster_is_upgraded_without_an_error,
+                       test_systemd_ends_a_process_that_hangs, test_a_container_serves_and_is_healthy,
+                       test_a_release_has_checksums_and_bills_of_materials])

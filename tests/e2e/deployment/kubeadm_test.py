@@ -132,7 +132,7 @@ class FirstNode(Node):
         return node
 
 
-def one_member_changes_its_image_and_back():
+def test_one_member_changes_its_image_and_back():
     def test(folder):
         ours, etcd = images(folder)
         node = FirstNode(folder, etcd)
@@ -166,7 +166,7 @@ def one_member_changes_its_image_and_back():
     isolated(test)
 
 
-def three_members_are_replaced_under_an_api_server():
+def test_three_members_are_replaced_under_an_api_server():
     def test(folder):
         ours, etcd = images(folder)
         first = FirstNode(folder, etcd)
@@ -186,7 +186,7 @@ def three_members_are_replaced_under_an_api_server():
     isolated(test)
 
 
-def kubeadm_goes_back_to_an_old_etcd_after_a_kill():
+def test_kubeadm_goes_back_to_an_old_etcd_after_a_kill():
     """Under a real kubelet, by the commands of the manual."""
     def test(folder):
         old = shutil.which("etcd")
@@ -249,7 +249,7 @@ def kubeadm_goes_back_to_an_old_etcd_after_a_kill():
     with_nodes(test)
 
 
-def it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2():
+def test_it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2():
     def test(folder):
         ours, _ = images(folder)
         assert not ours.config.get("Entrypoint") and [one.split("=")[0] for one in ours.config["Env"]] == ["PATH"]
@@ -291,6 +291,6 @@ def it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([one_member_changes_its_image_and_back, three_members_are_replaced_under_an_api_server,
-                       kubeadm_goes_back_to_an_old_etcd_after_a_kill,
-                       it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2])
+    cluster.run_tests([test_one_member_changes_its_image_and_back, test_three_members_are_replaced_under_an_api_server,
+                       test_kubeadm_goes_back_to_an_old_etcd_after_a_kill,
+                       test_it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2])

@@ -45,7 +45,7 @@ def new_member(directory: str) -> list[str]:
     ]
 
 
-def no_data_file_gets_a_log_line() -> None:
+def test_no_data_file_gets_a_log_line() -> None:
     """Though standard streams are closed: the next files that are opened would have their numbers."""
     with Cluster(["kvorum"]) as cluster:
         member = cluster.members[0]
@@ -63,7 +63,7 @@ def no_data_file_gets_a_log_line() -> None:
         assert cluster.etcdctl("get", "k") == "k\nv\n"
 
 
-def an_error_stands_whole_in_the_last_line() -> None:
+def test_an_error_stands_whole_in_the_last_line() -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = os.path.join(folder, "file")
         pathlib.Path(file).write_bytes(b"name: a\nname: caf\xe9\n")
@@ -86,7 +86,7 @@ def an_error_stands_whole_in_the_last_line() -> None:
             assert done.returncode == status and words in last, (arguments, done)
 
 
-def what_a_process_lacks_is_said_in_one_line() -> None:
+def test_what_a_process_lacks_is_said_in_one_line() -> None:
     with tempfile.TemporaryDirectory() as folder:
         for files in (4, 10, 20, 100):
             done = shell(f'ulimit -n {files}; exec "$@"', *new_member(folder + "/few"))
@@ -96,7 +96,7 @@ def what_a_process_lacks_is_said_in_one_line() -> None:
         assert not os.path.exists(folder + "/few")
 
 
-def a_directory_that_others_may_read_gets_a_warning() -> None:
+def test_a_directory_that_others_may_read_gets_a_warning() -> None:
     with Cluster(["kvorum"]) as cluster:
         member = cluster.members[0]
         os.mkdir(member.directory, mode=0o755)
@@ -136,17 +136,17 @@ def check_pools_for_one_cpu(folder: str, program: list[str]) -> None:
         assert f"{pool}1" not in names and "bulk-read-1" not in names, (arguments, names)
 
 
-def threads_follow_the_cpu_set() -> None:
+def test_threads_follow_the_cpu_set() -> None:
     with tempfile.TemporaryDirectory() as folder:
         check_pools_for_one_cpu(folder, ["taskset", "-c", str(min(os.sched_getaffinity(0))), KVORUM])
 
 
-def threads_follow_the_cpu_quota() -> None:
+def test_threads_follow_the_cpu_quota() -> None:
     with tempfile.TemporaryDirectory() as folder:
         check_pools_for_one_cpu(folder, [limited(folder, [KVORUM], cpus=1)])
 
 
-def no_duration_makes_a_timer_spin() -> None:
+def test_no_duration_makes_a_timer_spin() -> None:
     """A timer that is always due would leave the one I/O thread no time for the put."""
     usage = shell('"$@" 2>&1', KVORUM, "--help").stdout.decode()
     flags = set(re.findall(r"^  --([a-z-]+) '\d\w*s'$", usage, re.MULTILINE))
@@ -167,11 +167,11 @@ def no_duration_makes_a_timer_spin() -> None:
 
 if __name__ == "__main__":
     run_tests([
-        no_data_file_gets_a_log_line,
-        an_error_stands_whole_in_the_last_line,
-        what_a_process_lacks_is_said_in_one_line,
-        a_directory_that_others_may_read_gets_a_warning,
-        threads_follow_the_cpu_set,
-        threads_follow_the_cpu_quota,
-        no_duration_makes_a_timer_spin,
+        test_no_data_file_gets_a_log_line,
+        test_an_error_stands_whole_in_the_last_line,
+        test_what_a_process_lacks_is_said_in_one_line,
+        test_a_directory_that_others_may_read_gets_a_warning,
+        test_threads_follow_the_cpu_set,
+        test_threads_follow_the_cpu_quota,
+        test_no_duration_makes_a_timer_spin,
     ])

@@ -58,7 +58,7 @@ def allowed_calls() -> set[str]:
     return allowed
 
 
-def the_unit_allows_every_call_that_the_program_names() -> None:
+def test_the_unit_allows_every_call_that_the_program_names() -> None:
     """Also on paths that no test takes."""
     imported = set(re.findall(r" U (\w+)", output("nm", "--dynamic", KVORUM))) & calls_of(["@known"])
     by_number = {name for file in (ROOT / "src").rglob("*.cc") if not file.name.endswith("_test.cc")
@@ -123,7 +123,7 @@ def administer(cluster: SecureCluster) -> None:
                                                      capture_output=True, check=False).stdout, "the archive has a log")
 
 
-def the_unit_allows_every_call_that_members_make() -> None:
+def test_the_unit_allows_every_call_that_members_make() -> None:
     """Those of the libraries too."""
     with SecureCluster(["kvorum"] * 3) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
         traces = pathlib.Path(cluster.folder, "traces")
@@ -145,7 +145,7 @@ def the_unit_allows_every_call_that_members_make() -> None:
     assert "PROT_WRITE|PROT_EXEC" not in trace, "MemoryDenyWriteExecute forbids this"
 
 
-def a_purge_empties_mounted_disks() -> None:
+def test_a_purge_empties_mounted_disks() -> None:
     need_namespaces()
     for mounted in ("data", "data/member/wal"):
         with tempfile.TemporaryDirectory() as folder:
@@ -157,5 +157,5 @@ def a_purge_empties_mounted_disks() -> None:
 
 
 if __name__ == "__main__":
-    run_tests([the_unit_allows_every_call_that_the_program_names, the_unit_allows_every_call_that_members_make,
-               a_purge_empties_mounted_disks])
+    run_tests([test_the_unit_allows_every_call_that_the_program_names, test_the_unit_allows_every_call_that_members_make,
+               test_a_purge_empties_mounted_disks])

@@ -65,19 +65,19 @@ def all_at_once(members: cluster.Cluster) -> None:
     wait_for_writes(members)
 
 
-def it_outlives_each_member() -> None:
+def test_it_outlives_each_member() -> None:
     under(["kvorum"] * 3, each_in_turn)
 
 
-def it_outlives_all_members() -> None:
+def test_it_outlives_all_members() -> None:
     under(["kvorum"] * 3, all_at_once)
 
 
-def it_outlives_members_of_etcd() -> None:
+def test_it_outlives_members_of_etcd() -> None:
     under(["etcd"] * 3, each_in_turn)
 
 
-def it_outlives_cuts_of_the_network() -> None:
+def test_it_outlives_cuts_of_the_network() -> None:
     wires: list[wire.Wire] = []
 
     def through_wires(members: cluster.Cluster) -> list[int]:
@@ -101,5 +101,5 @@ def it_outlives_cuts_of_the_network() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([it_outlives_each_member, it_outlives_all_members, it_outlives_members_of_etcd,
-                       it_outlives_cuts_of_the_network])
+    cluster.run_tests([test_it_outlives_each_member, test_it_outlives_all_members, test_it_outlives_members_of_etcd,
+                       test_it_outlives_cuts_of_the_network])

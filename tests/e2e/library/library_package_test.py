@@ -44,7 +44,7 @@ def quicker(folder: str, prefix: str) -> str:
     return options
 
 
-def programs_are_built_and_run() -> None:
+def test_programs_are_built_and_run() -> None:
     with tempfile.TemporaryDirectory() as folder:
         prefix, build = os.path.join(folder, "usr"), os.path.join(folder, "build")
         run("cmake", "--install", BUILD, "--prefix", prefix)
@@ -73,7 +73,7 @@ def watches(member: cluster.Member, watcher: str, kvorumctl: str) -> None:
         assert process.wait(60) == 0
 
 
-def pkg_config_knows_it() -> None:
+def test_pkg_config_knows_it() -> None:
     with tempfile.TemporaryDirectory() as folder:
         run("cmake", "--install", BUILD, "--prefix", folder, "--component", "library")
         (found,) = [root for root, _, files in os.walk(folder) if "kvorum-client.pc" in files]
@@ -96,7 +96,7 @@ int main(int, char** argv) {
 """
 
 
-def other_programs_link_it() -> None:
+def test_other_programs_link_it() -> None:
     """One that has etcd's messages itself, and those that were written for the first release."""
     with alone() as tool:
         folder = tool.folder
@@ -128,7 +128,7 @@ target_link_libraries(app PRIVATE Kvorum::client)
 """
 
 
-def it_is_fetched_from_git_without_the_server() -> None:
+def test_it_is_fetched_from_git_without_the_server() -> None:
     """Compiles the program alone: what the library is made of, others link."""
     with tempfile.TemporaryDirectory() as folder:
         commit = run("git", "-C", ROOT, "rev-parse", "HEAD").strip()
@@ -143,5 +143,5 @@ def it_is_fetched_from_git_without_the_server() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([programs_are_built_and_run, pkg_config_knows_it, other_programs_link_it,
-                       it_is_fetched_from_git_without_the_server])
+    cluster.run_tests([test_programs_are_built_and_run, test_pkg_config_knows_it, test_other_programs_link_it,
+                       test_it_is_fetched_from_git_without_the_server])

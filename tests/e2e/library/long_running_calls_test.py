@@ -237,40 +237,40 @@ def outlasts(kind, event, size=1, ttl=120):
         check(may_end=True)
 
 
-def all_outlast_restarts():
+def test_all_outlast_restarts():
     for kind in ("kvorum", "etcd"):
         outlasts(kind, restarts)
 
 
-def all_outlast_compactions():
+def test_all_outlast_compactions():
     for kind in ("kvorum", "etcd"):
         outlasts(kind, compactions)
 
 
-def all_outlast_ended_tokens():
+def test_all_outlast_ended_tokens():
     for kind in ("kvorum", "etcd"):
         outlasts(kind, ended_tokens, ttl=12)
 
 
-def all_outlast_frozen_members_of_kvorum():
+def test_all_outlast_frozen_members_of_kvorum():
     outlasts("kvorum", frozen_members, size=3, ttl=24)
 
 
-def all_outlast_frozen_members_of_etcd():
+def test_all_outlast_frozen_members_of_etcd():
     outlasts("etcd", frozen_members, size=3, ttl=24)
 
 
-def all_avoid_a_learner():
+def test_all_avoid_a_learner():
     for kind in ("kvorum", "etcd"):
         outlasts(kind, a_learner)
 
 
-def all_catch_up_with_a_backlog():
+def test_all_catch_up_with_a_backlog():
     for kind in ("kvorum", "etcd"):
         outlasts(kind, a_backlog)
 
 
-def what_cannot_go_on_ends_with_an_error():
+def test_what_cannot_go_on_ends_with_an_error():
     def fail(processes, text):
         for process in processes:
             assert process.wait() != 0 and re.search(text, process.said()), process.said()
@@ -315,7 +315,7 @@ def what_cannot_go_on_ends_with_an_error():
             fail(watching, "authentication failed")
 
 
-def a_restore_is_noticed_although_the_revision_has_caught_up():
+def test_a_restore_is_noticed_although_the_revision_has_caught_up():
     for kind in ("kvorum", "etcd"):
         with staged(kind, 1, ttl=60) as scene:
             member = scene.members.members[0]
@@ -334,7 +334,7 @@ def a_restore_is_noticed_although_the_revision_has_caught_up():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([all_outlast_restarts, all_outlast_compactions, all_outlast_ended_tokens,
-                       all_outlast_frozen_members_of_kvorum, all_outlast_frozen_members_of_etcd, all_avoid_a_learner,
-                       all_catch_up_with_a_backlog, what_cannot_go_on_ends_with_an_error,
-                       a_restore_is_noticed_although_the_revision_has_caught_up])
+    cluster.run_tests([test_all_outlast_restarts, test_all_outlast_compactions, test_all_outlast_ended_tokens,
+                       test_all_outlast_frozen_members_of_kvorum, test_all_outlast_frozen_members_of_etcd, test_all_avoid_a_learner,
+                       test_all_catch_up_with_a_backlog, test_what_cannot_go_on_ends_with_an_error,
+                       test_a_restore_is_noticed_although_the_revision_has_caught_up])

@@ -81,13 +81,13 @@ def expressions() -> list[str]:
             for text in found]
 
 
-def alerts_fire_when_they_should() -> None:
+def test_alerts_fire_when_they_should() -> None:
     for command in (["check", "config", "prometheus.yml"], ["test", "rules", "alerts_test.yml"]):
         done = subprocess.run(["promtool", *command], cwd=MONITORING, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-def alerts_lead_to_a_section() -> None:
+def test_alerts_lead_to_a_section() -> None:
     page = (ROOT / "docs" / "troubleshooting.md").read_text()
     headings = {re.sub(r"[^a-z0-9 -]", "", line.strip("# \n").lower()).replace(" ", "-")
                 for line in page.splitlines() if line.startswith("#")}
@@ -95,7 +95,7 @@ def alerts_lead_to_a_section() -> None:
     assert named and named <= headings, named - headings
 
 
-def each_problem_code_has_an_entry() -> None:
+def test_each_problem_code_has_an_entry() -> None:
     header = (ROOT / "src" / "health" / "problem.h").read_text()
     codes = re.findall(r'"([a-z0-9-]+)"', header.partition("kCodeNames =")[2].partition(";")[0])
     page = (ROOT / "docs" / "problem-codes.md").read_text()
@@ -104,7 +104,7 @@ def each_problem_code_has_an_entry() -> None:
     assert selected and {code for choice in selected for code in choice.split("|")} <= set(codes)
 
 
-def a_cluster_is_watched() -> None:
+def test_a_cluster_is_watched() -> None:
     with cluster.Cluster(["kvorum"] * 3) as members:
         for member in members.members:
             member.flags.append(f"--archive={members.folder}/archive")
@@ -137,4 +137,4 @@ def a_cluster_is_watched() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([alerts_fire_when_they_should, alerts_lead_to_a_section, each_problem_code_has_an_entry, a_cluster_is_watched])
+    cluster.run_tests([test_alerts_fire_when_they_should, test_alerts_lead_to_a_section, test_each_problem_code_has_an_entry, test_a_cluster_is_watched])

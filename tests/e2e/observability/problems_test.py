@@ -33,7 +33,7 @@ def exported_by(member):
     return set(re.findall(r'kvorum_problem_severity\{code="([^"]+)"\} [23]', text)) - {OF_SPEED}
 
 
-def a_busy_cluster_with_every_feature_has_no_problem():
+def test_a_busy_cluster_with_every_feature_has_no_problem():
     with Fleet(flags=["--compression", "--corrupt-check-time=2s", "--auto-compaction-retention=5s", "--unsafe-no-fsync"]) as fleet:
         for member in fleet.members:
             member.flags += [f"--archive={fleet.folder}/archive", f"--wal-dir={fleet.folder}/wal-{member.name}"]
@@ -55,7 +55,7 @@ def a_busy_cluster_with_every_feature_has_no_problem():
             wait_until(is_archived, "the followers see the archive advance, although writes never pause")
 
 
-def a_member_that_restarts_without_quorum_says_what_is_missing():
+def test_a_member_that_restarts_without_quorum_says_what_is_missing():
     with Fleet() as fleet:
         first, second, third = fleet.boot().members
         ids = [f"{member.id():x}" for member in (second, third)]
@@ -75,7 +75,7 @@ def a_member_that_restarts_without_quorum_says_what_is_missing():
         wait_until(lambda: "OK" in tool.run("put", "k", "v", "--user=root:root", status=None), "the member serves")
 
 
-def clients_avoid_a_restarted_member_that_cannot_rejoin():
+def test_clients_avoid_a_restarted_member_that_cannot_rejoin():
     with Fleet() as fleet:
         lost = with_secret(fleet).boot().members[0]
         lost.terminate()
@@ -93,7 +93,7 @@ def clients_avoid_a_restarted_member_that_cannot_rejoin():
             raise AssertionError(f"a v2 client gets {request(lost.client_port, 'PUT', '/v2/keys/k')}, and may stay with this member")
 
 
-def a_reinstalled_member_is_unhealthy_until_it_votes():
+def test_a_reinstalled_member_is_unhealthy_until_it_votes():
     with Fleet(flags=["--promote-after=3s"]) as fleet:
         fleet.boot().says("tolerates 1 failure")
         victim = fleet.followers()[0]
@@ -104,5 +104,5 @@ def a_reinstalled_member_is_unhealthy_until_it_votes():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_busy_cluster_with_every_feature_has_no_problem, a_member_that_restarts_without_quorum_says_what_is_missing,
-                       clients_avoid_a_restarted_member_that_cannot_rejoin, a_reinstalled_member_is_unhealthy_until_it_votes])
+    cluster.run_tests([test_a_busy_cluster_with_every_feature_has_no_problem, test_a_member_that_restarts_without_quorum_says_what_is_missing,
+                       test_clients_avoid_a_restarted_member_that_cannot_rejoin, test_a_reinstalled_member_is_unhealthy_until_it_votes])

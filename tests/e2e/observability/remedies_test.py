@@ -476,7 +476,7 @@ def a_wrong_clock(site):
     site.launcher = []
 
 
-def the_nospace_remedy_works_twice_while_a_member_is_down():
+def test_the_nospace_remedy_works_twice_while_a_member_is_down():
     with Site() as site:
         site.start("kkk", QUOTA)[2].kill()
         site.do("put", "k", "v")
@@ -489,11 +489,11 @@ def the_nospace_remedy_works_twice_while_a_member_is_down():
         assert site.run("put", "after", text=cluster.noise(500_000)).returncode == 0
 
 
-def every_code_has_a_row():
+def test_every_code_has_a_row():
     names = re.search(r"kCodeNames =(.*?);", (HERE.parents[2] / "src/health/problem.h").read_text(), re.DOTALL)[1]
     assert set(re.findall(r'"(.*?)"', names)) == {code for code, *_ in ROWS.values()}
 
 
 if __name__ == "__main__":
-    cluster.run_tests([every_code_has_a_row, the_nospace_remedy_works_twice_while_a_member_is_down,
+    cluster.run_tests([test_every_code_has_a_row, test_the_nospace_remedy_works_twice_while_a_member_is_down,
                        *(cluster.named(name, check, *one) for name, one in ROWS.items())])

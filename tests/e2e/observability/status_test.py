@@ -19,7 +19,7 @@ def doctor_says(fleet, text, *members):
     return wait_until(lambda: text in (said := fleet.tool(*members).run("doctor", status=None)) and said, f"doctor says {text!r}")
 
 
-def all_say_the_same_of_a_frozen_voter():
+def test_all_say_the_same_of_a_frozen_voter():
     with Fleet() as fleet:
         fleet.boot().says("tolerates 1 failure")
         leader, (other, frozen) = fleet.leader(), fleet.followers()
@@ -35,7 +35,7 @@ def all_say_the_same_of_a_frozen_voter():
             wait_until(lambda asked=asked: metric(asked, "kvorum_cluster_failure_tolerance") == 0, "the metric knows")
 
 
-def the_advice_on_a_silent_member_works():
+def test_the_advice_on_a_silent_member_works():
     with Fleet() as fleet:
         fleet.boot().says("tolerates 1 failure")
         victim = fleet.followers()[0]
@@ -47,7 +47,7 @@ def the_advice_on_a_silent_member_works():
         fleet.boot(victim).says("tolerates 1 failure; autopilot is on and has nothing to do")
 
 
-def the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong():
+def test_the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong():
     with Fleet() as fleet:
         fleet.boot().says("tolerates 1 failure")
         last, *others = fleet.members
@@ -69,7 +69,7 @@ def the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong():
         assert others[0].client().get("k") == "v"
 
 
-def the_missing_are_named_where_nobody_can_log_in():
+def test_the_missing_are_named_where_nobody_can_log_in():
     with Fleet() as fleet:
         fleet.boot().says("tolerates 1 failure")
         last, *others = fleet.members
@@ -88,7 +88,7 @@ def the_missing_are_named_where_nobody_can_log_in():
             assert "has no leader" in said and ids[last.name] not in said, said
 
 
-def a_pause_is_shown_and_its_advice_works():
+def test_a_pause_is_shown_and_its_advice_works():
     with Fleet() as fleet:
         fleet.boot().says("autopilot is on")
         fleet.tool().run("pause")
@@ -98,14 +98,14 @@ def a_pause_is_shown_and_its_advice_works():
         assert "paused" not in fleet.tool().run("doctor", status=None)
 
 
-def a_pause_that_a_member_would_ignore_is_refused():
+def test_a_pause_that_a_member_would_ignore_is_refused():
     with cluster.Cluster(["kvorum", "kvorum", "etcd"]).start() as members:
         said = Fleet.tool(members, members.members[0]).run("pause", status=1)
         assert "m3" in said, said
         assert re.search(r"m3 .* etcd 3\.", Fleet.tool(members, members.members[0]).run("status"))
 
 
-def no_voter_may_stop_just_after_another_has_ended():
+def test_no_voter_may_stop_just_after_another_has_ended():
     with Fleet() as fleet:
         fleet.boot()
         for _ in range(3):
@@ -116,7 +116,7 @@ def no_voter_may_stop_just_after_another_has_ended():
             fleet.boot(ended)
 
 
-def members_that_reach_only_their_clients_are_not_called_dead():
+def test_members_that_reach_only_their_clients_are_not_called_dead():
     with cluster.Cluster(["kvorum"] * 3, proxied=True).start() as members:
         tool = Fleet.tool(members, members.leader())
         members.proxies.close_port(members.followers()[0])
@@ -130,7 +130,7 @@ def members_that_reach_only_their_clients_are_not_called_dead():
         wait_until(lambda: "tolerates 1 failure" in tool.run("status", status=None), "the advice works")
 
 
-def the_status_names_an_alarm():
+def test_the_status_names_an_alarm():
     with alone() as tool:
         (member,) = tool.members
         member.client().call("maintenance/alarm", {"action": "ACTIVATE", "memberID": str(member.id()), "alarm": "NOSPACE"})
@@ -139,13 +139,13 @@ def the_status_names_an_alarm():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        all_say_the_same_of_a_frozen_voter,
-        the_advice_on_a_silent_member_works,
-        the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong,
-        the_missing_are_named_where_nobody_can_log_in,
-        a_pause_is_shown_and_its_advice_works,
-        a_pause_that_a_member_would_ignore_is_refused,
-        no_voter_may_stop_just_after_another_has_ended,
-        members_that_reach_only_their_clients_are_not_called_dead,
-        the_status_names_an_alarm,
+        test_all_say_the_same_of_a_frozen_voter,
+        test_the_advice_on_a_silent_member_works,
+        test_the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong,
+        test_the_missing_are_named_where_nobody_can_log_in,
+        test_a_pause_is_shown_and_its_advice_works,
+        test_a_pause_that_a_member_would_ignore_is_refused,
+        test_no_voter_may_stop_just_after_another_has_ended,
+        test_members_that_reach_only_their_clients_are_not_called_dead,
+        test_the_status_names_an_alarm,
     ])

@@ -35,7 +35,7 @@ def call(member, method, message, trace, flags="01"):
                    input=len(message).to_bytes(5, "big") + message, check=True, stdout=subprocess.DEVNULL)
 
 
-def a_call_and_its_stages_are_under_the_callers_trace():
+def test_a_call_and_its_stages_are_under_the_callers_trace():
     port = cluster.free_port()
     flags = ["--enable-distributed-tracing", f"--distributed-tracing-address=localhost:{port}", "--distributed-tracing-instance-id=one"]
     with cluster.Cluster(["kvorum"] * 3, flags) as members, collector(port, members.folder) as taken:
@@ -64,7 +64,7 @@ def a_call_and_its_stages_are_under_the_callers_trace():
         assert refused["rpc.grpc.status_code"] == 3 and not refused["is_error"]
 
 
-def a_missing_collector_holds_nobody_up():
+def test_a_missing_collector_holds_nobody_up():
     port = cluster.free_port()
     with alone("kvorum", "--experimental-enable-distributed-tracing", f"--distributed-tracing-address=127.0.0.1:{port}",
                "--distributed-tracing-sampling-rate=1000000") as tool:
@@ -82,4 +82,4 @@ def a_missing_collector_holds_nobody_up():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_call_and_its_stages_are_under_the_callers_trace, a_missing_collector_holds_nobody_up])
+    cluster.run_tests([test_a_call_and_its_stages_are_under_the_callers_trace, test_a_missing_collector_holds_nobody_up])

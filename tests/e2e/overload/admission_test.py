@@ -32,7 +32,7 @@ def begin_slow_list(member):
     return values, response
 
 
-def a_slow_reader_gets_the_revision_that_it_asked_for():
+def test_a_slow_reader_gets_the_revision_that_it_asked_for():
     with Cluster(["kvorum"]) as running:
         (member,) = running.start().members
         values, response = begin_slow_list(member)
@@ -42,7 +42,7 @@ def a_slow_reader_gets_the_revision_that_it_asked_for():
         assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
 
 
-def a_slow_list_completes_across_a_compaction():
+def test_a_slow_list_completes_across_a_compaction():
     with Cluster(["kvorum"]) as running:
         (member,) = running.start().members
         values, response = begin_slow_list(member)
@@ -52,7 +52,7 @@ def a_slow_list_completes_across_a_compaction():
         assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
 
 
-def the_client_that_holds_the_memory_is_refused_and_no_other():
+def test_the_client_that_holds_the_memory_is_refused_and_no_other():
     with Cluster(["kvorum"], flags=[SMALL_BUDGET]) as running, contextlib.ExitStack() as sockets:
         (member,) = running.start().members
         assert metric(member, "kvorum_memory_budget_bytes") == 32 << 20
@@ -72,7 +72,7 @@ def the_client_that_holds_the_memory_is_refused_and_no_other():
         wait_until(lambda: metric(member, "kvorum_client_memory_bytes") < 100_000, "the memory is free again")
 
 
-def watchers_of_the_gateway_stay_within_the_budget():
+def test_watchers_of_the_gateway_stay_within_the_budget():
     with Cluster(["kvorum"], flags=[SMALL_BUDGET]) as running, contextlib.ExitStack() as stack:
         (member,) = running.start().members
         client, responses = member.client(), []
@@ -90,7 +90,7 @@ def watchers_of_the_gateway_stay_within_the_budget():
             assert len(json.loads(response.readline())["result"]["events"]) == 20
 
 
-def a_request_larger_than_the_budget_still_works():
+def test_a_request_larger_than_the_budget_still_works():
     with Cluster(["kvorum"], flags=[SMALL_BUDGET, "--max-request-bytes=30MiB"]) as running:
         (member,) = running.start().members
         value = "v" * (20 << 20)
@@ -103,6 +103,6 @@ def a_request_larger_than_the_budget_still_works():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_slow_reader_gets_the_revision_that_it_asked_for, a_slow_list_completes_across_a_compaction,
-                       the_client_that_holds_the_memory_is_refused_and_no_other, watchers_of_the_gateway_stay_within_the_budget,
-                       a_request_larger_than_the_budget_still_works])
+    cluster.run_tests([test_a_slow_reader_gets_the_revision_that_it_asked_for, test_a_slow_list_completes_across_a_compaction,
+                       test_the_client_that_holds_the_memory_is_refused_and_no_other, test_watchers_of_the_gateway_stay_within_the_budget,
+                       test_a_request_larger_than_the_budget_still_works])

@@ -176,14 +176,14 @@ def check_rows(keys, value_bytes, protocol, pace):
                       counts=lambda said: re.search(r"grpc-status: 8|curl:", said))
 
 
-def every_option_of_the_key_value_requests_has_a_row():
+def test_every_option_of_the_key_value_requests_has_a_row():
     for message in ("RangeRequest", "PutRequest", "DeleteRangeRequest", "WatchCreateRequest"):
         fields = re.findall(r" ([a-z_]+) = \d+", re.search(rf"message {message} {{(.*?)^}}", PROTOS[ROOT / "proto/rpc.proto"], re.MULTILINE | re.DOTALL)[1])
         bodies = " ".join(text_format(row.body) for row in ROWS if METHODS[row.method][2] == message.replace("Create", ""))
         assert fields and not [field for field in fields if f"{field}:" not in bodies], message
 
 
-def v2_requests_are_served():
+def test_v2_requests_are_served():
     with limited_member() as member:
         url, value = f"http://{member.endpoint}/v2/keys/d", b"value=" + b"v" * 1_000_000
         storm(member, "create", 40, functools.partial(ask, [url], value))
@@ -194,7 +194,7 @@ def v2_requests_are_served():
             storm(member, "set", 40, functools.partial(ask, ["-XPUT", f"{url}/one", *pace], value))
 
 
-def a_million_keys_are_deleted_beside_a_watcher_and_again_after_a_kill():
+def test_a_million_keys_are_deleted_beside_a_watcher_and_again_after_a_kill():
     with limited_member() as member, contextlib.closing(member.client().connect(cluster.PATIENCE)) as connection:
         fill(member, 1_000_000, 20, lease=0)
         connection.request("POST", "/v3/watch", json.dumps({"create_request": {"key": text64(f"d/{999_999:098}")}}))
@@ -210,7 +210,7 @@ def a_million_keys_are_deleted_beside_a_watcher_and_again_after_a_kill():
         assert not member.client().prefix("d/")
 
 
-def a_request_that_cannot_fit_is_refused_with_advice():
+def test_a_request_that_cannot_fit_is_refused_with_advice():
     with limited_member(limit=128 << 20) as member:
         fill(member, 150, 1_000_000)
         everything = {"key": text64("d/"), "range_end": text64("d0")}
@@ -218,7 +218,7 @@ def a_request_that_cannot_fit_is_refused_with_advice():
         assert call(member, "kv/deleterange", everything)["deleted"] == "150"
 
 
-def a_json_watch_has_one_chunk_for_each_message():
+def test_a_json_watch_has_one_chunk_for_each_message():
     """etcd3gw relies on that."""
     with limited_member() as member, contextlib.closing(member.client().connect(cluster.PATIENCE)) as connection:
         connection.request("POST", "/v3/watch", json.dumps({"create_request": {"key": text64("d/"), "range_end": text64("d0")}}))
@@ -233,7 +233,7 @@ def a_json_watch_has_one_chunk_for_each_message():
             assert len(next_chunk()["events"]) == keys
 
 
-def five_thousand_tls_clients_keep_a_lease_and_a_watch():
+def test_five_thousand_tls_clients_keep_a_lease_and_a_watch():
     def frame(kind, flags, stream, data):
         return len(data).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + data
 
@@ -265,6 +265,6 @@ def five_thousand_tls_clients_keep_a_lease_and_a_watch():
 if __name__ == "__main__":
     cluster.run_tests([*(cluster.named(f"{data}_over_{protocol}_with_{pace}_readers", check_rows, *DATA[data], protocol, pace)
                          for data, protocol, pace in itertools.product(DATA, ("grpc", "json"), ("prompt", "slow"))),
-                       every_option_of_the_key_value_requests_has_a_row, v2_requests_are_served,
-                       a_million_keys_are_deleted_beside_a_watcher_and_again_after_a_kill, a_request_that_cannot_fit_is_refused_with_advice,
-                       a_json_watch_has_one_chunk_for_each_message, five_thousand_tls_clients_keep_a_lease_and_a_watch])
+                       test_every_option_of_the_key_value_requests_has_a_row, test_v2_requests_are_served,
+                       test_a_million_keys_are_deleted_beside_a_watcher_and_again_after_a_kill, test_a_request_that_cannot_fit_is_refused_with_advice,
+                       test_a_json_watch_has_one_chunk_for_each_message, test_five_thousand_tls_clients_keep_a_lease_and_a_watch])

@@ -37,17 +37,17 @@ def check_all_storms(settings: Settings) -> None:
     assert not found, "\n" + "\n".join(found)
 
 
-def short_storms_harm_nobody() -> None:
+def test_short_storms_harm_nobody() -> None:
     """The members have the memory budget of a 512 MiB container. The time limits leave room for a slow machine."""
     check_all_storms(Settings(Limits(uses_control_groups=False), data_megabytes=20, storm_seconds=2, extension_seconds=cluster.PATIENCE,
                               recovery_seconds=cluster.PATIENCE, request_seconds=30, lease_seconds=20,
                               flags=("--election-timeout=5000", "--bcrypt-cost=4")))
 
 
-def members_survive_storms_in_512_mib() -> None:
+def test_members_survive_storms_in_512_mib() -> None:
     """The kernel enforces the limits. The members have the default election timeout, and the leases have a TTL of 5 s."""
     check_all_storms(Settings(extension_seconds=cluster.PATIENCE, recovery_seconds=cluster.PATIENCE))
 
 
 if __name__ == "__main__":
-    cluster.run_tests([short_storms_harm_nobody, members_survive_storms_in_512_mib])
+    cluster.run_tests([test_short_storms_harm_nobody, test_members_survive_storms_in_512_mib])

@@ -207,7 +207,7 @@ def start_learner(members):
     return learner.id()
 
 
-def every_route_lets_in_whom_its_row_says():
+def test_every_route_lets_in_whom_its_row_says():
     metrics_port = cluster.free_port()
     with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
         members.start(extra=["--log-level=debug", "--serve-discovery", "--unsafe-no-fsync",
@@ -226,7 +226,7 @@ def every_route_lets_in_whom_its_row_says():
             check_pages(member, port, PAGES[listener], learner)
 
 
-def only_the_root_of_v3_changes_members_through_v2():
+def test_only_the_root_of_v3_changes_members_through_v2():
     with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
         member = members.start().members[0]
         port = member.client_port
@@ -239,7 +239,7 @@ def only_the_root_of_v3_changes_members_through_v2():
         assert [request(port, "PUT", path, body, each)[0] for each in shown] == [401, 401, 401, 204, 204]
 
 
-def a_follower_promotes_for_root():
+def test_a_follower_promotes_for_root():
     with cluster.Cluster(["kvorum"] * 3, flags=CHEAP) as members:
         members.start()
         follower = members.followers()[0]
@@ -255,7 +255,7 @@ def doctor(member, *arguments):
                           text=True, check=False, timeout=cluster.PATIENCE)
 
 
-def what_is_left_open_is_named():
+def test_what_is_left_open_is_named():
     with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
         member = members.start().members[0]
         call(member, "auth/user/add", {"name": "careless"})
@@ -279,7 +279,7 @@ def what_is_left_open_is_named():
         assert "v2 API" not in said.stdout and "empty password" not in said.stdout, said
 
 
-def no_way_of_setting_a_password_opens_the_account():
+def test_no_way_of_setting_a_password_opens_the_account():
     with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
         member = members.start().members[0]
         call(member, "auth/user/add", {"name": "added", "hashedPassword": NEW_HASH})
@@ -298,7 +298,7 @@ def no_way_of_setting_a_password_opens_the_account():
                 assert "authentication failed" in refusal(member, "auth/authenticate", {"name": name, "password": password})
 
 
-def etcd_3_4_lets_nobody_in_without_the_password():
+def test_etcd_3_4_lets_nobody_in_without_the_password():
     with cluster.Cluster(["etcd", "kvorum"], flags=CHEAP) as members:
         old, member = members.start().members
         cluster.wait_until(lambda: '"cluster-version":"3.4"' in old.log(), "the version is agreed on")
@@ -349,12 +349,12 @@ def check_that_tokens_end(members):
 SHORT_LOG = [*CHEAP, "--snapshot-count=5", "--snapshot-catchup-entries=1", "--unsafe-no-fsync"]
 
 
-def a_changed_password_ends_simple_tokens():
+def test_a_changed_password_ends_simple_tokens():
     with cluster.Cluster(["kvorum"] * 3, flags=SHORT_LOG, proxied=True) as members:
         check_that_tokens_end(members)
 
 
-def a_changed_password_ends_signed_tokens():
+def test_a_changed_password_ends_signed_tokens():
     with cluster.Cluster([], proxied=True) as members:
         key = os.path.join(members.folder, "key")
         with open(key, "w", encoding="ascii") as file:
@@ -364,7 +364,7 @@ def a_changed_password_ends_signed_tokens():
         check_that_tokens_end(members)
 
 
-def a_lowered_permission_is_lowered():
+def test_a_lowered_permission_is_lowered():
     with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
         member = members.start().members[0]
         secure(member)
@@ -376,7 +376,7 @@ def a_lowered_permission_is_lowered():
         assert call(member, "kv/range", key, login(member, "ann"))
 
 
-def a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out():
+def test_a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out():
     with cluster.Cluster(["kvorum"] * 3, flags=CHEAP) as members:
         members.start()
         leader, late = members.leader(), members.followers()[0]
@@ -397,9 +397,9 @@ def a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([every_route_lets_in_whom_its_row_says, only_the_root_of_v3_changes_members_through_v2,
-                       a_follower_promotes_for_root, what_is_left_open_is_named,
-                       no_way_of_setting_a_password_opens_the_account, etcd_3_4_lets_nobody_in_without_the_password,
-                       a_changed_password_ends_simple_tokens,
-                       a_changed_password_ends_signed_tokens, a_lowered_permission_is_lowered,
-                       a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out])
+    cluster.run_tests([test_every_route_lets_in_whom_its_row_says, test_only_the_root_of_v3_changes_members_through_v2,
+                       test_a_follower_promotes_for_root, test_what_is_left_open_is_named,
+                       test_no_way_of_setting_a_password_opens_the_account, test_etcd_3_4_lets_nobody_in_without_the_password,
+                       test_a_changed_password_ends_simple_tokens,
+                       test_a_changed_password_ends_signed_tokens, test_a_lowered_permission_is_lowered,
+                       test_a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out])

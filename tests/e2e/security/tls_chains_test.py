@@ -107,7 +107,7 @@ def check(found: Sequence[str]) -> None:
     assert not found, "\n" + "\n".join(found)
 
 
-def clients_get_in_as_with_etcd() -> None:
+def test_clients_get_in_as_with_etcd() -> None:
     found = []
     with tempfile.TemporaryDirectory() as folder:
         forge = Forge(folder)
@@ -133,7 +133,7 @@ def clients_get_in_as_with_etcd() -> None:
     check(found)
 
 
-def names_are_allowed_as_by_etcd() -> None:
+def test_names_are_allowed_as_by_etcd() -> None:
     found = []
     with tempfile.TemporaryDirectory() as folder:
         forge = Forge(folder)
@@ -179,7 +179,7 @@ def names_are_allowed_as_by_etcd() -> None:
     check(found)
 
 
-def revoked_ones_are_refused_as_by_etcd() -> None:
+def test_revoked_ones_are_refused_as_by_etcd() -> None:
     """A list is one of serial numbers, whoever signed it, and when."""
     with tempfile.TemporaryDirectory() as folder:
         forge = Forge(folder)
@@ -248,7 +248,7 @@ class Dialled(threading.Thread):
                     self.taken = False
 
 
-def members_trust_whom_they_dial_as_etcd_does() -> None:
+def test_members_trust_whom_they_dial_as_etcd_does() -> None:
     found = []
     with tempfile.TemporaryDirectory() as folder:
         forge = Forge(folder)
@@ -385,7 +385,7 @@ def start_with(kind: str, row: Files, forge: Forge) -> str:
     return ""
 
 
-def files_are_taken_or_the_cause_is_named() -> None:
+def test_files_are_taken_or_the_cause_is_named() -> None:
     with tempfile.TemporaryDirectory() as folder:
         forge = Forge(folder)
         rows = files_of_a_server(forge)
@@ -394,8 +394,8 @@ def files_are_taken_or_the_cause_is_named() -> None:
             check([text for text in found if text])
 
 
-TESTS = [clients_get_in_as_with_etcd, names_are_allowed_as_by_etcd, revoked_ones_are_refused_as_by_etcd,
-         members_trust_whom_they_dial_as_etcd_does, files_are_taken_or_the_cause_is_named]
+TESTS = [test_clients_get_in_as_with_etcd, test_names_are_allowed_as_by_etcd, test_revoked_ones_are_refused_as_by_etcd,
+         test_members_trust_whom_they_dial_as_etcd_does, test_files_are_taken_or_the_cause_is_named]
 
 if __name__ == "__main__":
     run_tests(TESTS)

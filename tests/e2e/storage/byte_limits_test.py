@@ -49,7 +49,7 @@ def peak_memory(member: cluster.Member) -> int:
     return int(found[1]) << 10
 
 
-def the_wal_stays_within_the_space_that_the_member_asks_for() -> None:
+def test_the_wal_stays_within_the_space_that_the_member_asks_for() -> None:
     with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
         (member,) = members.start().members
         wait_until(lambda: metric(member, "kvorum_disk_needed_bytes"), "the member has measured its disk")
@@ -60,7 +60,7 @@ def the_wal_stays_within_the_space_that_the_member_asks_for() -> None:
             assert wal_bytes(member) <= MAX_WAL_BYTES
 
 
-def a_long_wal_is_replayed_within_the_budget() -> None:
+def test_a_long_wal_is_replayed_within_the_budget() -> None:
     with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
         (member,) = members.start().members
         idle = peak_memory(member)
@@ -75,7 +75,7 @@ def a_long_wal_is_replayed_within_the_budget() -> None:
         assert peak_memory(member) - idle < 64 * MIB, peak_memory(member) // MIB
 
 
-def a_paused_follower_costs_the_leader_no_more_than_its_budget() -> None:
+def test_a_paused_follower_costs_the_leader_no_more_than_its_budget() -> None:
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
         leader = members.start().leader()
         paused = members.followers()[0]
@@ -90,7 +90,7 @@ def a_paused_follower_costs_the_leader_no_more_than_its_budget() -> None:
 
 if __name__ == "__main__":
     cluster.run_tests([
-        the_wal_stays_within_the_space_that_the_member_asks_for,
-        a_long_wal_is_replayed_within_the_budget,
-        a_paused_follower_costs_the_leader_no_more_than_its_budget,
+        test_the_wal_stays_within_the_space_that_the_member_asks_for,
+        test_a_long_wal_is_replayed_within_the_budget,
+        test_a_paused_follower_costs_the_leader_no_more_than_its_budget,
     ])

@@ -175,7 +175,7 @@ def stored_size(member):
     return int(member.status()["dbSize"])
 
 
-def changing_workloads_keep_the_operators_expectations():
+def test_changing_workloads_keep_the_operators_expectations():
     with cluster.Cluster(["kvorum"] * 3, ["--unsafe-no-fsync", *cluster.STABLE_LEADER]) as members:
         run = Run(members.start(extra=[f"--archive={members.folder}/archive"]))
         for workload in range(1, 5):
@@ -186,7 +186,7 @@ def changing_workloads_keep_the_operators_expectations():
         run.check_restores()
 
 
-def a_defragmented_follower_stays_small_after_a_snapshot():
+def test_a_defragmented_follower_stays_small_after_a_snapshot():
     with cluster.Cluster(["kvorum"] * 3, ["--unsafe-no-fsync", "--snapshot-count=20", "--snapshot-catchup-entries=5", *cluster.STABLE_LEADER]) as members:
         run = Run(members.start())
         leader, follower = members.leader(), members.followers()[0]
@@ -206,4 +206,4 @@ def a_defragmented_follower_stays_small_after_a_snapshot():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([changing_workloads_keep_the_operators_expectations, a_defragmented_follower_stays_small_after_a_snapshot])
+    cluster.run_tests([test_changing_workloads_keep_the_operators_expectations, test_a_defragmented_follower_stays_small_after_a_snapshot])

@@ -37,7 +37,7 @@ def check_refusal(members, member, released):
     assert after == before, [path for path in after | before if after.get(path) != before.get(path)]
 
 
-def a_compressed_wal_is_converted_for_the_release_and_for_etcd():
+def test_a_compressed_wal_is_converted_for_the_release_and_for_etcd():
     released = kvorum_release.program()
     with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4", "--backend-batch-interval=1h"]) as members:
         (member,) = members.start().members
@@ -61,7 +61,7 @@ def a_compressed_wal_is_converted_for_the_release_and_for_etcd():
         check_content(member)
 
 
-def a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release():
+def test_a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
         (member,) = members.start().members
         await_compressed_wal(members, member)
@@ -73,7 +73,7 @@ def a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release():
         check_refusal(members, member, kvorum_release.program())
 
 
-def there_is_a_way_back_to_the_release_and_to_etcd():
+def test_there_is_a_way_back_to_the_release_and_to_etcd():
     released = kvorum_release.program()
     with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4"]) as members:
         (member,) = members.members
@@ -107,7 +107,7 @@ def there_is_a_way_back_to_the_release_and_to_etcd():
         check_content(member)
 
 
-def an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch():
+def test_an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch():
     released = kvorum_release.program("0.3")
     with cluster.Cluster(["kvorum"] * 3, flags=["--compression"]) as members:
         for member in members.members:
@@ -131,7 +131,7 @@ def an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch():
         check_content(first)
 
 
-def etcd_joins_a_compressing_cluster_and_takes_over_a_member():
+def test_etcd_joins_a_compressing_cluster_and_takes_over_a_member():
     etcd = etcd_release.program(etcd_release.NEWEST)
     with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
         first, second, _ = members.start().members
@@ -151,7 +151,7 @@ def etcd_joins_a_compressing_cluster_and_takes_over_a_member():
         check_content(second)
 
 
-def etcd_stops_at_a_compressed_entry_and_loses_nothing():
+def test_etcd_stops_at_a_compressed_entry_and_loses_nothing():
     for version in ("3.4", "3.6", "3.7"):
         etcd = cluster.ETCD if version == "3.4" else etcd_release.program(version)
         with cluster.Cluster(["kvorum"], flags=[f"--cluster-version-limit={version}"] * (version != "3.7")) as members:
@@ -170,7 +170,7 @@ def etcd_stops_at_a_compressed_entry_and_loses_nothing():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([a_compressed_wal_is_converted_for_the_release_and_for_etcd,
-                       a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release, there_is_a_way_back_to_the_release_and_to_etcd,
-                       an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch,
-                       etcd_joins_a_compressing_cluster_and_takes_over_a_member, etcd_stops_at_a_compressed_entry_and_loses_nothing])
+    cluster.run_tests([test_a_compressed_wal_is_converted_for_the_release_and_for_etcd,
+                       test_a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release, test_there_is_a_way_back_to_the_release_and_to_etcd,
+                       test_an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch,
+                       test_etcd_joins_a_compressing_cluster_and_takes_over_a_member, test_etcd_stops_at_a_compressed_entry_and_loses_nothing])

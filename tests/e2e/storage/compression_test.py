@@ -52,7 +52,7 @@ def restart(members, member, program=cluster.KVORUM, extra=()):
     members.wait_ready([member])
 
 
-def every_way_of_reading_gives_plain_bytes():
+def test_every_way_of_reading_gives_plain_bytes():
     with cluster.Cluster(["kvorum"], flags=QUICK) as members:
         (member,) = members.start().members
         written = fill(member)
@@ -107,7 +107,7 @@ def await_compressed_wal(members, through):
     wait_until(lambda: max(wal_growth(members, through)) < 0.5, "every WAL is compressed")
 
 
-def a_new_cluster_compresses_everything_until_it_is_turned_off():
+def test_a_new_cluster_compresses_everything_until_it_is_turned_off():
     with cluster.Cluster(["kvorum"] * 3, flags=["--backend-batch-interval=1h"]) as members:
         follower = members.start().followers()[0]
         await_compressed_wal(members, follower)
@@ -126,7 +126,7 @@ def a_new_cluster_compresses_everything_until_it_is_turned_off():
         assert min(map(size, members.members)) > 2 * KEYS * VERSIONS * len(value_of(0, 0)) * 0.9
 
 
-def the_operator_turns_it_on_without_a_restart():
+def test_the_operator_turns_it_on_without_a_restart():
     with cluster.Cluster(["kvorum"] * 3, flags=["--unsafe-no-fsync"]) as members:
         first, plain_wal, _ = members.members
         plain_wal.flags.append("--compression=false")
@@ -138,7 +138,7 @@ def the_operator_turns_it_on_without_a_restart():
         assert all(metric(member, "kvorum_database_compresses") == 1 for member in members.members)
 
 
-def a_defragmentation_removes_deleted_values_from_the_dictionaries():
+def test_a_defragmentation_removes_deleted_values_from_the_dictionaries():
     with cluster.Cluster(["kvorum"] * 3, flags=["--unsafe-no-fsync"]) as members:
         writer = members.start().followers()[0]
 
@@ -159,7 +159,7 @@ def a_defragmentation_removes_deleted_values_from_the_dictionaries():
         assert not any(holders())
 
 
-def a_large_compressed_database_is_not_converted_unasked():
+def test_a_large_compressed_database_is_not_converted_unasked():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
         (member,) = members.members
         program = Path(members.folder, "etcd")  # under this name, --leave-for-etcd is the default
@@ -171,7 +171,7 @@ def a_large_compressed_database_is_not_converted_unasked():
         assert "too large to convert" in member.log() and not Path(member.directory, "member/snap/db").exists()
 
 
-def the_tools_warn_if_the_plain_data_exceeds_the_quota():
+def test_the_tools_warn_if_the_plain_data_exceeds_the_quota():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
         (member,) = members.start().members
         tool = Tool([member], members.folder)
@@ -189,7 +189,7 @@ def the_tools_warn_if_the_plain_data_exceeds_the_quota():
         assert Path(members.folder, "fits/member/backend/data.mdb").stat().st_size < written / 3
 
 
-def a_v2_backup_leaves_compressed_entries_out():
+def test_a_v2_backup_leaves_compressed_entries_out():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync", "--snapshot-count=500"]) as members:
         (member,) = members.start().members
         await_compressed_wal(members, member)
@@ -202,7 +202,7 @@ def a_v2_backup_leaves_compressed_entries_out():
         assert request(member.client_port, "GET", "/v2/keys/k")[0] == 200 and member.client().get("last") is None
 
 
-def members_with_and_without_it_agree():
+def test_members_with_and_without_it_agree():
     with cluster.Cluster(["kvorum", "kvorum", "kvorum", "etcd"], flags=["--snapshot-count=100"]) as members:
         leader, other, without, etcd = members.members
         for member in (leader, other):
@@ -220,7 +220,7 @@ def members_with_and_without_it_agree():
         assert re.search(rf"compression is on for some members, but off for .*{without.name}", advice), advice
 
 
-def a_member_that_is_behind_gets_it_compressed():
+def test_a_member_that_is_behind_gets_it_compressed():
     with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
         leader, late = members.start().leader(), members.followers()[0]
         late.kill()
@@ -232,7 +232,7 @@ def a_member_that_is_behind_gets_it_compressed():
         assert received["incoming-snapshot-size-bytes"] < written / 5 and size(late) < written / 3
 
 
-def compressing_what_fills_the_quota_clears_the_alarm():
+def test_compressing_what_fills_the_quota_clears_the_alarm():
     with cluster.Cluster(["kvorum"], flags=["--auto-maintenance", "--quota-backend-bytes=4000000", "--compression=false"]) as members:
         (member,) = members.start().members
         client = member.client()
@@ -253,7 +253,7 @@ def exported(*source):
     return {record["key"]: record["value"] for record in map(json.loads, lines)}
 
 
-def an_archive_goes_on_with_it():
+def test_an_archive_goes_on_with_it():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
         (member,) = members.members
         place, sizes = Path(members.folder, "archive"), []
@@ -269,7 +269,7 @@ def an_archive_goes_on_with_it():
         assert exported(place) == {f"pod/{key:03}": value_of(key, VERSIONS - 1) for key in range(KEYS)}
 
 
-def a_restore_and_a_reset_keep_the_database_small():
+def test_a_restore_and_a_reset_keep_the_database_small():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync", "--compression=false"]) as members:
         (member,) = members.members
         place, restored = Path(members.folder, "archive"), Path(members.folder, "restored")
@@ -287,13 +287,13 @@ def a_restore_and_a_reset_keep_the_database_small():
         assert size(member) < written / 3
 
 
-def what_archive_version_3_stored_is_restored():
+def test_what_archive_version_3_stored_is_restored():
     with cluster.Cluster([]) as members:
         subprocess.run(["tar", "-xJf", Path(__file__).resolve().parents[1] / "testdata" / "archive-3.tar.xz", "-C", members.folder], check=True)
         assert exported(f"{members.folder}/archive") == {f"pod/{key:03}": value_of(key, 0) for key in range(6)}
 
 
-def it_outlasts_a_snapshot_and_a_repair_without_the_flag():
+def test_it_outlasts_a_snapshot_and_a_repair_without_the_flag():
     # Such a cluster is bootstrapped without the setting.
     with cluster.Cluster(["kvorum"] * 3, flags=[*QUICK, "--compression", "--cluster-version-limit=3.4"]) as members:
         member, other, _ = members.start().members
@@ -309,7 +309,7 @@ def it_outlasts_a_snapshot_and_a_repair_without_the_flag():
             wait_until(lambda: not list(Path(member.directory).glob("member/snap/*.snap.db")), "the database has one name")
 
 
-def memory_is_bounded_by_plain_sizes():
+def test_memory_is_bounded_by_plain_sizes():
     with cluster.Cluster(["kvorum"], flags=[*QUICK, "--scrub-interval=0"]) as members:
         (member,) = members.start().members
         process, value = Path(f"/proc/{member.process.pid}"), "v" * 1_000_000
@@ -344,11 +344,11 @@ def memory_is_bounded_by_plain_sizes():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([every_way_of_reading_gives_plain_bytes, members_with_and_without_it_agree,
-                       a_member_that_is_behind_gets_it_compressed, compressing_what_fills_the_quota_clears_the_alarm,
-                       an_archive_goes_on_with_it, what_archive_version_3_stored_is_restored,
-                       it_outlasts_a_snapshot_and_a_repair_without_the_flag,
-                       memory_is_bounded_by_plain_sizes, a_new_cluster_compresses_everything_until_it_is_turned_off,
-                       the_operator_turns_it_on_without_a_restart, a_defragmentation_removes_deleted_values_from_the_dictionaries,
-                       the_tools_warn_if_the_plain_data_exceeds_the_quota, a_v2_backup_leaves_compressed_entries_out,
-                       a_large_compressed_database_is_not_converted_unasked, a_restore_and_a_reset_keep_the_database_small])
+    cluster.run_tests([test_every_way_of_reading_gives_plain_bytes, test_members_with_and_without_it_agree,
+                       test_a_member_that_is_behind_gets_it_compressed, test_compressing_what_fills_the_quota_clears_the_alarm,
+                       test_an_archive_goes_on_with_it, test_what_archive_version_3_stored_is_restored,
+                       test_it_outlasts_a_snapshot_and_a_repair_without_the_flag,
+                       test_memory_is_bounded_by_plain_sizes, test_a_new_cluster_compresses_everything_until_it_is_turned_off,
+                       test_the_operator_turns_it_on_without_a_restart, test_a_defragmentation_removes_deleted_values_from_the_dictionaries,
+                       test_the_tools_warn_if_the_plain_data_exceeds_the_quota, test_a_v2_backup_leaves_compressed_entries_out,
+                       test_a_large_compressed_database_is_not_converted_unasked, test_a_restore_and_a_reset_keep_the_database_small])

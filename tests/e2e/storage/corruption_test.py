@@ -47,7 +47,7 @@ def damage(member, pattern, text):
         flip(file_of(member, pattern), at + len(text) - 1)
 
 
-def damage_in_any_file_is_found_and_repaired_in_the_same_process():
+def test_damage_in_any_file_is_found_and_repaired_in_the_same_process():
     with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB, "--snapshot-count=20"]) as members:
         members.start()
         sick = members.leader()
@@ -67,7 +67,7 @@ def damage_in_any_file_is_found_and_repaired_in_the_same_process():
         members.check_same()
 
 
-def a_database_that_is_cut_off_under_a_member_is_repaired():
+def test_a_database_that_is_cut_off_under_a_member_is_repaired():
     with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
         members.start()
         sick = members.followers()[0]
@@ -77,7 +77,7 @@ def a_database_that_is_cut_off_under_a_member_is_repaired():
         assert sick.client().prefix("fixed/") == keys
 
 
-def a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_others():
+def test_a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_others():
     with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
         sick = members.start().members[0]
         keys = fill(sick)
@@ -92,7 +92,7 @@ def a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_ot
             assert sick.client().prefix("fixed/") == keys
 
 
-def a_repair_does_not_force_a_new_cluster_again():
+def test_a_repair_does_not_force_a_new_cluster_again():
     with cluster.Cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, *SCRUB, "--strict-reconfig-check=false"]) as members:
         first = members.start().members[0]
         keys = fill(first)
@@ -107,7 +107,7 @@ def a_repair_does_not_force_a_new_cluster_again():
         assert len(first.client().members()) == 3 and first.client().prefix("fixed/") == keys
 
 
-def a_single_member_that_is_damaged_stops_and_names_the_restore():
+def test_a_single_member_that_is_damaged_stops_and_names_the_restore():
     with cluster.Cluster(["kvorum"], flags=SCRUB) as members:
         member = members.start().members[0]
         fill(member)
@@ -118,7 +118,7 @@ def a_single_member_that_is_damaged_stops_and_names_the_restore():
         assert not list(Path(member.directory, "member").glob("*/damaged"))
 
 
-def a_member_with_a_damaged_log_serves_until_it_can_be_repaired():
+def test_a_member_with_a_damaged_log_serves_until_it_can_be_repaired():
     with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
         sick, _, down = members.members
         # The log is behind a link, named with a slash at its end.
@@ -140,7 +140,7 @@ def a_member_with_a_damaged_log_serves_until_it_can_be_repaired():
         assert sick.client().prefix("fixed/") == keys and list(fast_disk.glob("*.wal"))
 
 
-def a_single_member_with_a_damaged_log_is_restored_from_its_database():
+def test_a_single_member_with_a_damaged_log_is_restored_from_its_database():
     with cluster.Cluster(["kvorum"], flags=SCRUB) as members:
         member = members.start().members[0]
         keys = fill(member)
@@ -154,7 +154,7 @@ def a_single_member_with_a_damaged_log_is_restored_from_its_database():
         assert members.start().any_client().prefix("fixed/") == keys
 
 
-def a_damaged_note_of_a_repair_costs_no_files():
+def test_a_damaged_note_of_a_repair_costs_no_files():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         member = members.start().members[0]
         keys = fill(member)
@@ -168,7 +168,7 @@ def a_damaged_note_of_a_repair_costs_no_files():
         assert b"value010" in file_of(member, "backend/damaged/data.mdb").read_bytes()
 
 
-def without_room_for_both_a_member_erases_only_after_a_proof():
+def test_without_room_for_both_a_member_erases_only_after_a_proof():
     flags = [*cluster.STABLE_LEADER, "--scrub-interval=0"]
     with cluster.Cluster(["kvorum"] * 3, flags=flags) as members, small_disk(members.members[1], 150):
         leader, small, down = members.start().members
@@ -208,7 +208,7 @@ def loses_all_files(flags, harm_database):
         assert sick.client().prefix("fixed/") == keys
 
 
-def a_member_whose_files_are_all_damaged_still_finds_the_others():
+def test_a_member_whose_files_are_all_damaged_still_finds_the_others():
     loses_all_files([*cluster.STABLE_LEADER, *SCRUB], lambda sick: damage(sick, "backend/data.mdb", b"peerURLs"))
     loses_all_files(cluster.STABLE_LEADER, lambda sick: os.truncate(file_of(sick, "backend/data.mdb"), 8192))
 
@@ -250,7 +250,7 @@ def start_unaided(member, members, harmed):
         member.start(members.initial_cluster())
 
 
-def a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
+def test_a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         sick = members.start().members[0]
         keys = fill(sick)
@@ -263,7 +263,7 @@ def a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
         assert "the member list is lost" in sick.log() and sick.client().prefix("fixed/") == keys
 
 
-def flipped_bits_give_no_wrong_answer_and_lose_nothing():
+def test_flipped_bits_give_no_wrong_answer_and_lose_nothing():
     chance = random.Random(os.environ.get("KVORUM_TEST_SEED", "1"))
     flags = [*cluster.STABLE_LEADER, *SCRUB, "--snapshot-count=200", "--snapshot-catchup-entries=50"]
     with cluster.Cluster(["kvorum"] * 3, flags=flags) as members:
@@ -310,16 +310,16 @@ def flipped_bits_give_no_wrong_answer_and_lose_nothing():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        damage_in_any_file_is_found_and_repaired_in_the_same_process,
-        a_database_that_is_cut_off_under_a_member_is_repaired,
-        a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_others,
-        a_repair_does_not_force_a_new_cluster_again,
-        a_single_member_that_is_damaged_stops_and_names_the_restore,
-        a_member_with_a_damaged_log_serves_until_it_can_be_repaired,
-        a_single_member_with_a_damaged_log_is_restored_from_its_database,
-        a_damaged_note_of_a_repair_costs_no_files,
-        without_room_for_both_a_member_erases_only_after_a_proof,
-        a_member_whose_files_are_all_damaged_still_finds_the_others,
-        a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others,
-        flipped_bits_give_no_wrong_answer_and_lose_nothing,
+        test_damage_in_any_file_is_found_and_repaired_in_the_same_process,
+        test_a_database_that_is_cut_off_under_a_member_is_repaired,
+        test_a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_others,
+        test_a_repair_does_not_force_a_new_cluster_again,
+        test_a_single_member_that_is_damaged_stops_and_names_the_restore,
+        test_a_member_with_a_damaged_log_serves_until_it_can_be_repaired,
+        test_a_single_member_with_a_damaged_log_is_restored_from_its_database,
+        test_a_damaged_note_of_a_repair_costs_no_files,
+        test_without_room_for_both_a_member_erases_only_after_a_proof,
+        test_a_member_whose_files_are_all_damaged_still_finds_the_others,
+        test_a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others,
+        test_flipped_bits_give_no_wrong_answer_and_lose_nothing,
     ])

@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "..", "support"))
 import cluster  # pylint: disable=wrong-import-position
 
 
-def version_1_opens() -> None:
+def test_version_1_opens() -> None:
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-xJf", os.path.join(HERE, "..", "testdata", "version-1.tar.xz"), "-C", folder], check=True)
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"))
@@ -36,7 +36,7 @@ def version_1_opens() -> None:
                 member.terminate()
 
 
-def version_2_opens() -> None:
+def test_version_2_opens() -> None:
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-xJf", os.path.join(HERE, "..", "testdata", "version-2.tar.xz"), "-C", folder], check=True)
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"))
@@ -50,7 +50,7 @@ def version_2_opens() -> None:
             member.terminate()
 
 
-def large_values_keep_their_history_and_leases() -> None:
+def test_large_values_keep_their_history_and_leases() -> None:
     """A start reads only their summaries."""
     with tempfile.TemporaryDirectory() as folder:
         member = cluster.Member("kvorum", "m1", os.path.join(folder, "data"))
@@ -78,4 +78,4 @@ def large_values_keep_their_history_and_leases() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([version_1_opens, version_2_opens, large_values_keep_their_history_and_leases])
+    cluster.run_tests([test_version_1_opens, test_version_2_opens, test_large_values_keep_their_history_and_leases])

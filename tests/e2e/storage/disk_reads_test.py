@@ -131,32 +131,32 @@ def read_in_all_ways(member: Member) -> None:
     assert client.prefix("/k/") == VALUES
 
 
-def values_come_from_the_disk() -> None:
+def test_values_come_from_the_disk() -> None:
     with filled() as member:
         read_in_all_ways(member)
 
 
-def a_value_stays_in_memory_from_its_fourth_use() -> None:
+def test_a_value_stays_in_memory_from_its_fourth_use() -> None:
     with filled() as member:
         assert in_memory_after_gets(member, 4) == [False, False, False, True]
 
 
-def a_database_that_fits_stays_in_memory_at_once() -> None:
+def test_a_database_that_fits_stays_in_memory_at_once() -> None:
     with filled(memory_bytes=1 << 30) as member:
         assert in_memory_after_gets(member, 1) == [True]
 
 
-def direct_reads_may_be_refused() -> None:
+def test_direct_reads_may_be_refused() -> None:
     with filled(fault="io_setup:error=EAGAIN") as member:
         read_in_all_ways(member)
 
 
-def each_direct_read_may_be_refused() -> None:
+def test_each_direct_read_may_be_refused() -> None:
     with filled(fault="io_submit:error=EINVAL") as member:
         read_in_all_ways(member)
 
 
-def a_damaged_value_is_not_given_out() -> None:
+def test_a_damaged_value_is_not_given_out() -> None:
     with filled() as member:
         key, place = cold_values(member).popitem()
         with open(database(member), "r+b") as file:
@@ -175,7 +175,7 @@ def a_damaged_value_is_not_given_out() -> None:
         assert b"checksum mismatch" in streamed(member, key, key + "0").stderr
 
 
-def a_hanging_read_holds_up_neither_others_nor_the_end() -> None:
+def test_a_hanging_read_holds_up_neither_others_nor_the_end() -> None:
     with filled(fault="io_getevents:retval=0") as member:
         key, _ = cold_values(member).popitem()
         before = bytes_read(member.process.pid)
@@ -189,9 +189,9 @@ def a_hanging_read_holds_up_neither_others_nor_the_end() -> None:
         assert "closed etcd server" in member.log() and "Sanitizer" not in member.log(), member.log()
 
 
-TESTS = [values_come_from_the_disk, a_value_stays_in_memory_from_its_fourth_use,
-         a_database_that_fits_stays_in_memory_at_once, direct_reads_may_be_refused, each_direct_read_may_be_refused,
-         a_damaged_value_is_not_given_out, a_hanging_read_holds_up_neither_others_nor_the_end]
+TESTS = [test_values_come_from_the_disk, test_a_value_stays_in_memory_from_its_fourth_use,
+         test_a_database_that_fits_stays_in_memory_at_once, test_direct_reads_may_be_refused, test_each_direct_read_may_be_refused,
+         test_a_damaged_value_is_not_given_out, test_a_hanging_read_holds_up_neither_others_nor_the_end]
 
 if __name__ == "__main__":
     run_tests(TESTS)

@@ -29,7 +29,7 @@ def hanging(member):
     Path(member.directory + ".hang").unlink()
 
 
-def a_leader_whose_disk_hangs_hands_over_and_says_why():
+def test_a_leader_whose_disk_hangs_hands_over_and_says_why():
     with can_hang(cluster.Cluster(["kvorum"] * 3)) as members:
         members.start()
         sick, other = members.leader(), members.followers()[0]
@@ -58,7 +58,7 @@ def a_leader_whose_disk_hangs_hands_over_and_says_why():
         members.check_same()
 
 
-def a_member_whose_disk_hangs_can_be_stopped():
+def test_a_member_whose_disk_hangs_can_be_stopped():
     with can_hang(cluster.Cluster(["kvorum"] * 3)) as members:
         sick, other = members.start().followers()
         with hanging(sick):
@@ -70,7 +70,7 @@ def a_member_whose_disk_hangs_can_be_stopped():
         members.check_same()
 
 
-def a_follower_whose_disk_hangs_renews_leases_and_answers():
+def test_a_follower_whose_disk_hangs_renews_leases_and_answers():
     with can_hang(cluster.Cluster(["kvorum"] * 3)) as members:
         members.start()
         sick = members.followers()[0]
@@ -84,7 +84,7 @@ def a_follower_whose_disk_hangs_renews_leases_and_answers():
             assert sick.client().get("k") == "v" and sick.status()["raftTerm"] == term
 
 
-def the_watchdog_hears_why_a_member_hangs():
+def test_the_watchdog_hears_why_a_member_hangs():
     with can_hang(cluster.Cluster(["kvorum"])) as members, \
             socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         member = members.members[0]
@@ -103,8 +103,8 @@ def the_watchdog_hears_why_a_member_hangs():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_leader_whose_disk_hangs_hands_over_and_says_why,
-        a_member_whose_disk_hangs_can_be_stopped,
-        a_follower_whose_disk_hangs_renews_leases_and_answers,
-        the_watchdog_hears_why_a_member_hangs,
+        test_a_leader_whose_disk_hangs_hands_over_and_says_why,
+        test_a_member_whose_disk_hangs_can_be_stopped,
+        test_a_follower_whose_disk_hangs_renews_leases_and_answers,
+        test_the_watchdog_hears_why_a_member_hangs,
     ])

@@ -34,7 +34,7 @@ def start_as_kvorum(member, *flags):
     member.start()
 
 
-def the_initial_check_compares_with_etcd():
+def test_the_initial_check_compares_with_etcd():
     with cluster.Cluster(["etcd"] * 3, cluster.STABLE_LEADER) as members:
         _, right, wrong = started_with_a_key(members)
         start_as_kvorum(right, "--feature-gates=InitialCorruptCheck=true")
@@ -49,7 +49,7 @@ def the_initial_check_compares_with_etcd():
         assert "found data inconsistency with peers" in wrong.log()
 
 
-def a_leader_raises_the_alarm_for_a_member_of_etcd():
+def test_a_leader_raises_the_alarm_for_a_member_of_etcd():
     with cluster.Cluster(["etcd"] * 3, cluster.STABLE_LEADER) as members:
         leader, _, wrong = started_with_a_key(members)
         start_as_kvorum(leader, "--corrupt-check-time=1s")
@@ -63,7 +63,7 @@ def a_leader_raises_the_alarm_for_a_member_of_etcd():
         wait_until(lambda: f"memberID:{wrong_id} alarm:CORRUPT" in ctl(leader, "alarm", "list").stdout, "the alarm is raised")
 
 
-def a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction():
+def test_a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction():
     with cluster.Cluster(["etcd"] * 2, cluster.STABLE_LEADER) as members:
         right, wrong = started_with_a_key(members)
         falsify(wrong)
@@ -75,7 +75,7 @@ def a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction():
         wait_until(lambda: "alarm:CORRUPT" in str(right.status().get("errors")), "the alarm is raised")
 
 
-def outvoted_files_are_kept_until_an_operator_removes_them():
+def test_outvoted_files_are_kept_until_an_operator_removes_them():
     with cluster.Cluster(["etcd"] * 3, cluster.STABLE_LEADER) as members, small_disk(members.members[2], 280):
         right, _, wrong = started_with_a_key(members)
         falsify(wrong)
@@ -98,5 +98,5 @@ def outvoted_files_are_kept_until_an_operator_removes_them():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([the_initial_check_compares_with_etcd, a_leader_raises_the_alarm_for_a_member_of_etcd,
-                       a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction, outvoted_files_are_kept_until_an_operator_removes_them])
+    cluster.run_tests([test_the_initial_check_compares_with_etcd, test_a_leader_raises_the_alarm_for_a_member_of_etcd,
+                       test_a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction, test_outvoted_files_are_kept_until_an_operator_removes_them])

@@ -38,7 +38,7 @@ def was_repaired(member):
     return bool(list(Path(member.directory).rglob("damaged")))
 
 
-def a_forced_member_and_its_old_cluster_both_report_the_conflict():
+def test_a_forced_member_and_its_old_cluster_both_report_the_conflict():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         forced, *others = members.start().members
         original = await_history(members.members)[0]
@@ -76,7 +76,7 @@ def a_forced_member_and_its_old_cluster_both_report_the_conflict():
         wait_until(lambda: all(gauge(member, CONFLICTS) == 0 for member in members.members), "the conflict is over")
 
 
-def members_that_ran_without_their_disks_get_their_data_back():
+def test_members_that_ran_without_their_disks_get_their_data_back():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         keys = fill(members.start().members[0], 10)
         await_history(members.members)
@@ -134,15 +134,15 @@ def restore_in_turn(restore_one, source_name):
         assert first.client().get("k") == "after the restore"
 
 
-def a_snapshot_is_restored_on_one_member_after_another():
+def test_a_snapshot_is_restored_on_one_member_after_another():
     restore_in_turn(restore, "revision 2")
 
 
-def a_snapshot_is_restored_by_etcdctl_on_one_member_after_another():
+def test_a_snapshot_is_restored_by_etcdctl_on_one_member_after_another():
     restore_in_turn(restore_with_etcdctl, "a snapshot")
 
 
-def a_copied_directory_does_not_start_beside_its_original():
+def test_a_copied_directory_does_not_start_beside_its_original():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         _, original, emptied = members.start().members
         await_history(members.members)
@@ -161,7 +161,7 @@ def a_copied_directory_does_not_start_beside_its_original():
         assert spare.wait() == 1 and f"is already running at {original.peer_url}" in spare.log()
 
 
-def the_directory_that_a_moved_member_left_behind_is_not_resynced():
+def test_the_directory_that_a_moved_member_left_behind_is_not_resynced():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         first, _, old = members.start().members
         await_history(members.members)
@@ -180,10 +180,10 @@ def the_directory_that_a_moved_member_left_behind_is_not_resynced():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_forced_member_and_its_old_cluster_both_report_the_conflict,
-        members_that_ran_without_their_disks_get_their_data_back,
-        a_snapshot_is_restored_on_one_member_after_another,
-        a_snapshot_is_restored_by_etcdctl_on_one_member_after_another,
-        a_copied_directory_does_not_start_beside_its_original,
-        the_directory_that_a_moved_member_left_behind_is_not_resynced,
+        test_a_forced_member_and_its_old_cluster_both_report_the_conflict,
+        test_members_that_ran_without_their_disks_get_their_data_back,
+        test_a_snapshot_is_restored_on_one_member_after_another,
+        test_a_snapshot_is_restored_by_etcdctl_on_one_member_after_another,
+        test_a_copied_directory_does_not_start_beside_its_original,
+        test_the_directory_that_a_moved_member_left_behind_is_not_resynced,
     ])

@@ -16,7 +16,7 @@ import cluster
 from cluster import LOST, text64, wait_until
 
 
-def a_missing_snapshot_file_loses_no_v2_key():
+def test_a_missing_snapshot_file_loses_no_v2_key():
     with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, "--enable-v2", "--snapshot-count=10"]) as members:
         sick = members.start().members[0]
         wait_until(lambda: request(sick.client_port, "PUT", "/v2/keys/k?value=v")[0] < 300, "a v2 key is written")
@@ -29,7 +29,7 @@ def a_missing_snapshot_file_loses_no_v2_key():
         assert page(sick, "/v2/keys/k")[0] == 200
 
 
-def a_single_member_needs_its_snapshot_file_only_for_v2_keys():
+def test_a_single_member_needs_its_snapshot_file_only_for_v2_keys():
     with cluster.Cluster(["kvorum"], flags=["--enable-v2", "--snapshot-count=10"]) as members:
         member = members.start().members[0]
         for has_v2_key in (False, True):
@@ -56,7 +56,7 @@ def remove_beneath(member):
     member.signal(signal.SIGCONT)
 
 
-def a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
+def test_a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         keys = fill(member)
@@ -73,7 +73,7 @@ def a_single_member_whose_files_vanish_says_so_while_it_can_be_saved():
         assert members.start().any_client().prefix("fixed/") == keys
 
 
-def a_member_from_the_tarball_restarts_to_repair_itself():
+def test_a_member_from_the_tarball_restarts_to_repair_itself():
     """The tarball starts the program through a dynamic loader."""
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         member, libraries = members.members[0], Path(members.folder, "lib/kvorum")
@@ -89,7 +89,7 @@ def a_member_from_the_tarball_restarts_to_repair_itself():
         assert member.client().prefix("fixed/") == keys
 
 
-def a_single_voter_without_its_files_takes_no_write_through_a_learner():
+def test_a_single_voter_without_its_files_takes_no_write_through_a_learner():
     with cluster.Cluster(["kvorum"], flags=cluster.STABLE_LEADER) as members:
         voter = members.start().members[0]
         replica = members.add("kvorum", learner=True)
@@ -101,7 +101,7 @@ def a_single_voter_without_its_files_takes_no_write_through_a_learner():
         assert request(voter.client_port, "GET", "/v2/keys/k")[0] == 404
 
 
-def a_single_member_outlives_its_snapshot_files():
+def test_a_single_member_outlives_its_snapshot_files():
     with cluster.Cluster(["kvorum"], flags=["--enable-v2", "--snapshot-count=10", "--scrub-interval=0"]) as members:
         member = members.start().members[0]
         assert request(member.client_port, "PUT", "/v2/keys/k?value=v")[0] == 201
@@ -125,7 +125,7 @@ def a_single_member_outlives_its_snapshot_files():
             raise AssertionError("what the failed start has left passes for a backup")
 
 
-def members_that_started_without_their_logs_go_on_when_these_are_back():
+def test_members_that_started_without_their_logs_go_on_when_these_are_back():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         keys = fill(members.start().members[0])
         for member in members.members:
@@ -142,11 +142,11 @@ def members_that_started_without_their_logs_go_on_when_these_are_back():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_missing_snapshot_file_loses_no_v2_key,
-        a_single_member_needs_its_snapshot_file_only_for_v2_keys,
-        a_single_member_whose_files_vanish_says_so_while_it_can_be_saved,
-        a_member_from_the_tarball_restarts_to_repair_itself,
-        a_single_voter_without_its_files_takes_no_write_through_a_learner,
-        a_single_member_outlives_its_snapshot_files,
-        members_that_started_without_their_logs_go_on_when_these_are_back,
+        test_a_missing_snapshot_file_loses_no_v2_key,
+        test_a_single_member_needs_its_snapshot_file_only_for_v2_keys,
+        test_a_single_member_whose_files_vanish_says_so_while_it_can_be_saved,
+        test_a_member_from_the_tarball_restarts_to_repair_itself,
+        test_a_single_voter_without_its_files_takes_no_write_through_a_learner,
+        test_a_single_member_outlives_its_snapshot_files,
+        test_members_that_started_without_their_logs_go_on_when_these_are_back,
     ])

@@ -26,7 +26,7 @@ NOBODY = 65534
 # Names that resemble Kvorum's own.
 FOREIGN = ("notes.tmp", "other.wal", "backup.snap", "tmpfile", "postgres/table", "damaged/report", "lost+found/#12")
 
-# Each path flag is in one of these lists, which `every_path_flag_is_covered` checks.
+# Each path flag is in one of these lists, which `test_every_path_flag_is_covered` checks.
 DIRECTORIES = ("data-dir", "wal-dir", "archive")
 OUTPUTS = ("log-outputs", "audit-log-file")
 CERTIFICATES = ("cert-file", "client-cert-file", "peer-cert-file", "peer-client-cert-file")
@@ -116,7 +116,7 @@ def shell(words, **pipes):
     return ["bash", "-c", f"exec {shlex.join(map(str, words))} {' '.join(piped)}"]
 
 
-def every_path_flag_is_covered():
+def test_every_path_flag_is_covered():
     text = subprocess.run([cluster.KVORUM, "--help"], capture_output=True, text=True, check=True).stdout
     flags = set(re.findall(r"--((?:[a-z-]+-(?:file|dir|outputs|from))|archive) ", text))
     assert flags == {*DIRECTORIES, *OUTPUTS, *INPUTS, *SOURCES}, flags
@@ -136,8 +136,8 @@ def live_through_a_repair(members, member, places):
         place.check()
 
 
-def a_member_touches_only_its_own_files():
-    if not in_own_mounts("a_member_touches_only_its_own_files"):
+def test_a_member_touches_only_its_own_files():
+    if not in_own_mounts("test_a_member_touches_only_its_own_files"):
         return
     for setup in SETUPS:
         with mounting(3, "--snapshot-count=2", "--max-snapshots=1", "--audit-log=all") as members:
@@ -154,7 +154,7 @@ def a_member_touches_only_its_own_files():
             archive.check()
 
 
-def nested_and_equal_directories_work():
+def test_nested_and_equal_directories_work():
     for data, wal, archive in (("a", "a", "a"), ("a/data", "a", "a/data/archive"), ("a", "a/member/log", "a/member/log/archive")):
         with cluster.Cluster(["kvorum"] * 3, cluster.STABLE_LEADER) as members:
             member = members.members[0]
@@ -167,8 +167,8 @@ def nested_and_equal_directories_work():
             assert not any("is missing" in one.log() and "archive that" in one.log() for one in members.members)
 
 
-def tools_touch_only_their_own_files():
-    if not in_own_mounts("tools_touch_only_their_own_files"):
+def test_tools_touch_only_their_own_files():
+    if not in_own_mounts("test_tools_touch_only_their_own_files"):
         return
     with mounting(1) as members:
         member = members.start().members[0]
@@ -198,7 +198,7 @@ def tools_touch_only_their_own_files():
                 place.check()
 
 
-def a_restore_never_removes_its_source():
+def test_a_restore_never_removes_its_source():
     with cluster.Cluster(["kvorum"] * 2) as members:
         new = members.members.pop()
         source = Path(new.directory, "member/snap/db")
@@ -208,7 +208,7 @@ def a_restore_never_removes_its_source():
         assert new.wait() == 1 and "out of the new member's data directory" in new.log() and source.exists()
 
 
-def tools_run_as_root_leave_files_to_the_owner():
+def test_tools_run_as_root_leave_files_to_the_owner():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         member.client().put("k", "v")
@@ -228,8 +228,8 @@ def tools_run_as_root_leave_files_to_the_owner():
         assert "cannot write to this directory" in utl("restore", member.directory, "--data-dir", data, "--wal-dir", wal)
 
 
-def a_short_unmount_leaves_no_gap_in_the_archive():
-    if not in_own_mounts("a_short_unmount_leaves_no_gap_in_the_archive"):
+def test_a_short_unmount_leaves_no_gap_in_the_archive():
+    if not in_own_mounts("test_a_short_unmount_leaves_no_gap_in_the_archive"):
         return
     with mounting(1) as members:
         member = members.members[0]
@@ -247,7 +247,7 @@ def a_short_unmount_leaves_no_gap_in_the_archive():
         assert "every point in time can be restored" in utl("verify", volume / "kvorum")
 
 
-def every_input_may_be_a_pipe():
+def test_every_input_may_be_a_pipe():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.members[0]
         authority = Authority(members.folder)
@@ -303,7 +303,7 @@ def locked(path):
         yield
 
 
-def a_second_run_leaves_the_first_alone():
+def test_a_second_run_leaves_the_first_alone():
     with cluster.Cluster(["kvorum"] * 2) as members:
         second = members.members.pop()
         wal = f"--wal-dir={members.folder}/wal"
@@ -333,8 +333,8 @@ def a_second_run_leaves_the_first_alone():
         assert members.start(extra=[wal]).any_client().get("k") == "v"
 
 
-def optional_work_does_not_prevent_a_start():
-    if not in_own_mounts("optional_work_does_not_prevent_a_start"):
+def test_optional_work_does_not_prevent_a_start():
+    if not in_own_mounts("test_optional_work_does_not_prevent_a_start"):
         return
     with mounting(1) as members:
         member = members.members[0]
@@ -358,14 +358,14 @@ def optional_work_does_not_prevent_a_start():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        every_path_flag_is_covered,
-        a_member_touches_only_its_own_files,
-        nested_and_equal_directories_work,
-        tools_touch_only_their_own_files,
-        a_restore_never_removes_its_source,
-        tools_run_as_root_leave_files_to_the_owner,
-        a_short_unmount_leaves_no_gap_in_the_archive,
-        every_input_may_be_a_pipe,
-        a_second_run_leaves_the_first_alone,
-        optional_work_does_not_prevent_a_start,
+        test_every_path_flag_is_covered,
+        test_a_member_touches_only_its_own_files,
+        test_nested_and_equal_directories_work,
+        test_tools_touch_only_their_own_files,
+        test_a_restore_never_removes_its_source,
+        test_tools_run_as_root_leave_files_to_the_owner,
+        test_a_short_unmount_leaves_no_gap_in_the_archive,
+        test_every_input_may_be_a_pipe,
+        test_a_second_run_leaves_the_first_alone,
+        test_optional_work_does_not_prevent_a_start,
     ])

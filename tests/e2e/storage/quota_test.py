@@ -28,7 +28,7 @@ def alarms(member):
     return call(member, "maintenance/alarm").get("alarms", [])
 
 
-def an_alarm_goes_with_its_member():
+def test_an_alarm_goes_with_its_member():
     with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, "--strict-reconfig-check=false"]) as members:
         full = members.start().members[2]
         call(full, "maintenance/alarm", {"action": "ACTIVATE", "memberID": str(full.id()), "alarm": "NOSPACE"})
@@ -39,7 +39,7 @@ def an_alarm_goes_with_its_member():
         members.leader().client().put("k", "v")
 
 
-def an_alarm_stays_over_a_restart_but_not_over_a_restore():
+def test_an_alarm_stays_over_a_restart_but_not_over_a_restore():
     with cluster.Cluster(["kvorum"], flags=["--quota-backend-bytes=2000000"]) as members:
         member = members.start().members[0]
         use_up_quota(member)
@@ -55,7 +55,7 @@ def an_alarm_stays_over_a_restart_but_not_over_a_restore():
         member.client().put("k", "v")
 
 
-def room_that_a_compaction_freed_is_used_and_the_quota_still_holds():
+def test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds():
     with cluster.Cluster(["kvorum"], flags=["--quota-backend-bytes=8000000"]) as members:
         member = members.start().members[0]
         for _ in range(3):
@@ -69,7 +69,7 @@ def room_that_a_compaction_freed_is_used_and_the_quota_still_holds():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        an_alarm_goes_with_its_member,
-        an_alarm_stays_over_a_restart_but_not_over_a_restore,
-        room_that_a_compaction_freed_is_used_and_the_quota_still_holds,
+        test_an_alarm_goes_with_its_member,
+        test_an_alarm_stays_over_a_restart_but_not_over_a_restore,
+        test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds,
     ])

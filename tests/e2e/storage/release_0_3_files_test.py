@@ -16,8 +16,8 @@ KEYS = {f"key/{i % 20}": f"value {i}" for i in range(50)}
 MEMBER_IDS = {"m1": 0x42ECF0D7AF521341, "m2": 0xC70A3B8A969F6633, "m3": 0x6421C0A90BF81FED}
 
 
-def the_cluster_restarts():
-    if ran_in_own_network(the_cluster_restarts):
+def test_the_cluster_restarts():
+    if ran_in_own_network(test_the_cluster_restarts):
         return
     with unpacked("release-0.3") as folder, stored_cluster(folder) as three:
         for member in three.members:
@@ -29,7 +29,7 @@ def the_cluster_restarts():
             assert not list(Path(member.directory).rglob("damaged")), f"{member.name} has resynced"
 
 
-def the_archive_is_restored():
+def test_the_archive_is_restored():
     with unpacked("release-0.3") as folder, cluster.Cluster(["kvorum"]) as single:
         (member,) = single.members
         member.start(found_by=["--join", member.peer_url, "--restore-from", os.path.join(folder, "archive")])
@@ -38,4 +38,4 @@ def the_archive_is_restored():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([the_cluster_restarts, the_archive_is_restored])
+    cluster.run_tests([test_the_cluster_restarts, test_the_archive_is_restored])

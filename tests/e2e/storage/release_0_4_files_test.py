@@ -42,8 +42,8 @@ def check_members(members, recorded):
         assert not list(Path(member.directory).rglob("damaged")), f"{member.name} has resynced"
 
 
-def the_cluster_restarts_and_continues_its_archive():
-    if ran_in_own_network(the_cluster_restarts_and_continues_its_archive):
+def test_the_cluster_restarts_and_continues_its_archive():
+    if ran_in_own_network(test_the_cluster_restarts_and_continues_its_archive):
         return
     with unpacked(RELEASE) as folder:
         archive = folder / "archive"
@@ -61,14 +61,14 @@ def the_cluster_restarts_and_continues_its_archive():
         assert subprocess.check_output([BIN / "kvorumutl", "get", archive, "new"]).strip() == b"second"
 
 
-def a_restored_member_restarts():
-    if ran_in_own_network(a_restored_member_restarts):
+def test_a_restored_member_restarts():
+    if ran_in_own_network(test_a_restored_member_restarts):
         return
     with unpacked(RELEASE) as folder, stored_cluster(folder / "restored", size=1) as single:
         check_members(single, expected(folder / "restored"))
 
 
-def both_archives_are_restored():
+def test_both_archives_are_restored():
     with unpacked(RELEASE) as folder:
         for source, keys in ((folder, "none"), (folder / "restored", folder / "restored/archive.keys")):
             with cluster.Cluster(["kvorum"]) as single:
@@ -79,7 +79,7 @@ def both_archives_are_restored():
                 check_v2(member)
 
 
-def the_snapshot_is_restored():
+def test_the_snapshot_is_restored():
     with unpacked(RELEASE) as folder, cluster.Cluster(["kvorum"]) as single:
         (member,) = single.members
         restore(single, member, folder / "snapshot.db")
@@ -88,5 +88,5 @@ def the_snapshot_is_restored():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([the_cluster_restarts_and_continues_its_archive, a_restored_member_restarts, both_archives_are_restored,
-                       the_snapshot_is_restored])
+    cluster.run_tests([test_the_cluster_restarts_and_continues_its_archive, test_a_restored_member_restarts, test_both_archives_are_restored,
+                       test_the_snapshot_is_restored])

@@ -52,7 +52,7 @@ def salvaged(old, *flags, source="", server_flags=()):
         yield new, said
 
 
-def a_corrupt_old_revision_costs_only_history():
+def test_a_corrupt_old_revision_costs_only_history():
     for replacement, line in ((b"needle-valud", "corrected  key\n"), (b"needle-#####", 'revision 2 of the key "key" is lost')):
         with cluster.Cluster(["kvorum"], ["--scrub-interval=1s"]) as members:
             old = members.start().members[0]
@@ -76,7 +76,7 @@ def a_corrupt_old_revision_costs_only_history():
                     assert "compacted" in refusal(new, "kv/range", first)
 
 
-def an_old_value_never_replaces_a_corrupt_one():
+def test_an_old_value_never_replaces_a_corrupt_one():
     with cluster.Cluster(["kvorum"], [LATE_COMMITS]) as members:
         old = members.start().members[0]
         for key in ("lost", "rewritten", "deleted"):
@@ -104,7 +104,7 @@ def an_old_value_never_replaces_a_corrupt_one():
             assert new.client().get("dependent") is not None and "uncertain  dependent\n" in said
 
 
-def a_corrupt_name_does_not_expose_an_old_value():
+def test_a_corrupt_name_does_not_expose_an_old_value():
     with cluster.Cluster(["kvorum"]) as members:
         old = members.start().members[0]
         client = old.client()
@@ -117,7 +117,7 @@ def a_corrupt_name_does_not_expose_an_old_value():
             assert "uncertain  node1\n" in said and new.client().get("node1") is None, said
 
 
-def a_lost_record_does_not_turn_authentication_off():
+def test_a_lost_record_does_not_turn_authentication_off():
     with cluster.Cluster(["kvorum"]) as members:
         old = members.start().members[0]
         old.client().put("k", "secret")
@@ -130,7 +130,7 @@ def a_lost_record_does_not_turn_authentication_off():
             assert call(new, "kv/range", {"key": text64("k")}, login(new, "root"))["count"] == "1"
 
 
-def a_lost_root_user_can_get_a_new_password():
+def test_a_lost_root_user_can_get_a_new_password():
     with cluster.Cluster(["kvorum"], [LATE_COMMITS]) as members:
         old = members.start().members[0]
         old.client().put("k", "secret")
@@ -150,7 +150,7 @@ def a_lost_root_user_can_get_a_new_password():
             assert call(new, "kv/range", {"key": text64("k")}, login(new, "root", "new"))["count"] == "1"
 
 
-def an_empty_result_is_a_failure():
+def test_an_empty_result_is_a_failure():
     with cluster.Cluster(["kvorum"]) as members:
         old = members.start().members[0]
         for number in range(200):
@@ -163,7 +163,7 @@ def an_empty_result_is_a_failure():
         assert "no key is certain to be current" in said, said
 
 
-def the_unfinished_copy_of_a_defragmentation_is_not_salvaged():
+def test_the_unfinished_copy_of_a_defragmentation_is_not_salvaged():
     with cluster.Cluster(["kvorum"]) as members:
         old = members.start().members[0]
         for key, value in (("k", "old"), ("filler", cluster.noise(1_000_000)), ("k", "new")):
@@ -177,7 +177,7 @@ def the_unfinished_copy_of_a_defragmentation_is_not_salvaged():
         assert "nothing can be salvaged" in said and "as the source" not in said, said
 
 
-def access_that_may_be_back_is_reported():
+def test_access_that_may_be_back_is_reported():
     with cluster.Cluster(["kvorum"], [LATE_COMMITS]) as members:
         old = members.start().members[0]
         old.client().put("k", "v")
@@ -191,7 +191,7 @@ def access_that_may_be_back_is_reported():
         assert "revoked access may be back" in run("kvorumutl", "salvage", old.directory, f"--data-dir={members.folder}/new")
 
 
-def a_database_without_its_wal_is_not_called_current():
+def test_a_database_without_its_wal_is_not_called_current():
     with cluster.Cluster(["kvorum"]) as members:
         old = members.start().members[0]
         revision = old.client().put("k", "v")
@@ -205,13 +205,13 @@ def a_database_without_its_wal_is_not_called_current():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_corrupt_old_revision_costs_only_history,
-        an_old_value_never_replaces_a_corrupt_one,
-        a_corrupt_name_does_not_expose_an_old_value,
-        a_lost_record_does_not_turn_authentication_off,
-        a_lost_root_user_can_get_a_new_password,
-        an_empty_result_is_a_failure,
-        the_unfinished_copy_of_a_defragmentation_is_not_salvaged,
-        access_that_may_be_back_is_reported,
-        a_database_without_its_wal_is_not_called_current,
+        test_a_corrupt_old_revision_costs_only_history,
+        test_an_old_value_never_replaces_a_corrupt_one,
+        test_a_corrupt_name_does_not_expose_an_old_value,
+        test_a_lost_record_does_not_turn_authentication_off,
+        test_a_lost_root_user_can_get_a_new_password,
+        test_an_empty_result_is_a_failure,
+        test_the_unfinished_copy_of_a_defragmentation_is_not_salvaged,
+        test_access_that_may_be_back_is_reported,
+        test_a_database_without_its_wal_is_not_called_current,
     ])

@@ -15,7 +15,7 @@ import cluster
 from cluster import LOST, wait_until
 
 
-def a_member_that_has_forgotten_waits_for_the_one_with_the_write():
+def test_a_member_that_has_forgotten_waits_for_the_one_with_the_write():
     for how in ("empty", "old"):
         with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members, tempfile.TemporaryDirectory() as image:
             members.start()
@@ -54,7 +54,7 @@ def a_member_that_has_forgotten_waits_for_the_one_with_the_write():
             wait_until(forgetful.serves, "it votes again")
 
 
-def an_empty_member_that_is_started_as_new_says_what_to_do():
+def test_an_empty_member_that_is_started_as_new_says_what_to_do():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         members.start()
         member = members.followers()[0]
@@ -68,7 +68,7 @@ def an_empty_member_that_is_started_as_new_says_what_to_do():
         assert member.client().prefix("fixed/") == keys
 
 
-def an_old_image_of_the_only_voter_names_the_other_leader():
+def test_an_old_image_of_the_only_voter_names_the_other_leader():
     with cluster.Cluster(["kvorum"], flags=cluster.STABLE_LEADER) as members:
         (first,) = members.start().members
         first.terminate()
@@ -99,7 +99,7 @@ def an_old_image_of_the_only_voter_names_the_other_leader():
         assert first.client().get("k") == "true"
 
 
-def an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
+def test_an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
     with cluster.Cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, "--snapshot-count=10", "--snapshot-catchup-entries=5"]) as members:
         (first,) = members.start().members
         second = members.add("kvorum", learner=True)
@@ -128,7 +128,7 @@ def an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
         assert first.client().get("k") == "true"
 
 
-def a_member_among_etcds_ends_and_says_what_to_do():
+def test_a_member_among_etcds_ends_and_says_what_to_do():
     with cluster.Cluster(["etcd", "etcd", "kvorum"]) as members:
         member = members.start().members[2]
         member.kill()
@@ -137,7 +137,7 @@ def a_member_among_etcds_ends_and_says_what_to_do():
         assert member.wait() == 1 and "kvorumctl member remove" in member.log().splitlines()[-1]
 
 
-def a_member_that_was_left_out_of_a_restore_is_ignored():
+def test_a_member_that_was_left_out_of_a_restore_is_ignored():
     with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
         *restored, old = members.start().members
         old.client().put("k", "saved")
@@ -163,10 +163,10 @@ def a_member_that_was_left_out_of_a_restore_is_ignored():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_member_that_has_forgotten_waits_for_the_one_with_the_write,
-        an_empty_member_that_is_started_as_new_says_what_to_do,
-        an_old_image_of_the_only_voter_names_the_other_leader,
-        an_old_image_of_the_only_voter_is_not_followed_by_its_learner,
-        a_member_among_etcds_ends_and_says_what_to_do,
-        a_member_that_was_left_out_of_a_restore_is_ignored,
+        test_a_member_that_has_forgotten_waits_for_the_one_with_the_write,
+        test_an_empty_member_that_is_started_as_new_says_what_to_do,
+        test_an_old_image_of_the_only_voter_names_the_other_leader,
+        test_an_old_image_of_the_only_voter_is_not_followed_by_its_learner,
+        test_a_member_among_etcds_ends_and_says_what_to_do,
+        test_a_member_that_was_left_out_of_a_restore_is_ignored,
     ])

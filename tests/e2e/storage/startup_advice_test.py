@@ -12,7 +12,7 @@ import cluster
 from cluster import wait_until
 
 
-def a_start_without_enough_address_space_says_so():
+def test_a_start_without_enough_address_space_says_so():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.members[0]
         member.preexec = lambda: resource.setrlimit(resource.RLIMIT_AS, (32 << 30, 32 << 30))
@@ -20,7 +20,7 @@ def a_start_without_enough_address_space_says_so():
         assert member.wait() == 1 and "64 GiB of address space" in member.log().splitlines()[-1]
 
 
-def a_member_that_has_moved_says_how_to_tell_the_cluster():
+def test_a_member_that_has_moved_says_how_to_tell_the_cluster():
     with cluster.Cluster(["kvorum"]) as members:
         member = members.start().members[0]
         member.terminate()
@@ -35,6 +35,6 @@ def a_member_that_has_moved_says_how_to_tell_the_cluster():
 
 if __name__ == "__main__":
     cluster.run_tests([
-        a_start_without_enough_address_space_says_so,
-        a_member_that_has_moved_says_how_to_tell_the_cluster,
+        test_a_start_without_enough_address_space_says_so,
+        test_a_member_that_has_moved_says_how_to_tell_the_cluster,
     ])

@@ -41,7 +41,7 @@ def fill(client: cluster.Client) -> None:
     client.put("feature-flags", "new-cart,dark-mode")
 
 
-def an_operator_finds_out_and_undoes() -> None:
+def test_an_operator_finds_out_and_undoes() -> None:
     with cluster.Cluster(["kvorum"] * 3) as members:
         members.start()
         client = members.any_client()
@@ -184,7 +184,7 @@ def a_member_joins_by_the_steps_shown(page: Browser, members: cluster.Cluster) -
     members.members.remove(joining)
 
 
-def a_cluster_that_runs_itself_says_what_it_does() -> None:
+def test_a_cluster_that_runs_itself_says_what_it_does() -> None:
     with cluster.Cluster(["kvorum"] * 3) as members:
         for member in members.members:
             member.start(found_by=["--join", ",".join(one.peer_url for one in members.members), "--zone", "<b>a"])
@@ -201,7 +201,7 @@ def a_cluster_that_runs_itself_says_what_it_does() -> None:
             page.wait("Autopilot is paused", ".autopilot")
 
 
-def a_lost_majority_is_explained() -> None:
+def test_a_lost_majority_is_explained() -> None:
     with cluster.Cluster(["kvorum"] * 3) as members:
         survivor, *lost = members.start().members
         with browser(survivor) as page:
@@ -219,7 +219,7 @@ def a_lost_majority_is_explained() -> None:
             cluster.wait_until(lambda: "lost quorum" not in page.text(), "the steps are gone")
 
 
-def a_prefix_is_measured_exported_and_undone() -> None:
+def test_a_prefix_is_measured_exported_and_undone() -> None:
     with cluster.Cluster(["kvorum"]) as members, tempfile.TemporaryDirectory() as downloads:
         tool = Tool(members.start().members, members.folder)
         client = members.any_client()
@@ -293,7 +293,7 @@ def members_die(page: Browser, members: cluster.Cluster) -> None:
     cluster.wait_until(lambda: page.text(".banner") == "", "the banner is gone", PATIENCE)
 
 
-def users_see_what_is_theirs_until_their_login_ends() -> None:
+def test_users_see_what_is_theirs_until_their_login_ends() -> None:
     with cluster.Cluster(["kvorum"]) as members:
         members.start()
         client = members.any_client()
@@ -362,7 +362,7 @@ def kubernetes_object() -> bytes:
     return b"k8s\0" + part(1, part(1, b"v1") + part(2, b"Pod")) + part(2, part(1, metadata) + part(2, b""))
 
 
-def keys_and_values_are_text() -> None:
+def test_keys_and_values_are_text() -> None:
     with cluster.Cluster(["kvorum"]) as members:
         members.start()
         client = members.any_client()
@@ -392,7 +392,7 @@ def keys_and_values_are_text() -> None:
             page.check_quiet()
 
 
-def the_heaviest_clients_are_named_as_text() -> None:
+def test_the_heaviest_clients_are_named_as_text() -> None:
     with cluster.Cluster(["kvorum"], flags=["--bcrypt-cost=4"]) as members:
         member = members.start().members[0]
         calls.secure(member)
@@ -419,7 +419,7 @@ def the_heaviest_clients_are_named_as_text() -> None:
             page.check_quiet()
 
 
-def many_keys_take_no_longer() -> None:
+def test_many_keys_take_no_longer() -> None:
     with cluster.Cluster(["kvorum"]) as members:
         members.start()
         client = members.any_client()
@@ -444,7 +444,7 @@ def many_keys_take_no_longer() -> None:
             assert len(page.driver.find_elements("css selector", ".row")) < 1000
 
 
-def the_page_is_small_and_strict() -> None:
+def test_the_page_is_small_and_strict() -> None:
     with cluster.Cluster(["kvorum"] * 1) as members:
         members.start()
         connection = http.client.HTTPConnection("127.0.0.1", members.members[0].client_port, timeout=10)
@@ -484,7 +484,7 @@ def the_page_is_small_and_strict() -> None:
         assert get("/console/")[0] == 404
 
 
-def a_certificate_is_a_login_but_not_for_other_sites() -> None:
+def test_a_certificate_is_a_login_but_not_for_other_sites() -> None:
     with secure.SecureCluster(["kvorum"]) as members:
         members.start()
         client = members.any_client()
@@ -506,7 +506,7 @@ def a_certificate_is_a_login_but_not_for_other_sites() -> None:
         assert user(Origin="null") == ""
 
 
-def every_text_is_translated() -> None:
+def test_every_text_is_translated() -> None:
     folder = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "src", "console", "page")
     used = set()
     translated = set()
@@ -525,8 +525,8 @@ def every_text_is_translated() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([an_operator_finds_out_and_undoes, users_see_what_is_theirs_until_their_login_ends,
-                       keys_and_values_are_text, many_keys_take_no_longer, the_page_is_small_and_strict,
-                       a_certificate_is_a_login_but_not_for_other_sites, every_text_is_translated,
-                       a_cluster_that_runs_itself_says_what_it_does, a_lost_majority_is_explained,
-                       a_prefix_is_measured_exported_and_undone, the_heaviest_clients_are_named_as_text])
+    cluster.run_tests([test_an_operator_finds_out_and_undoes, test_users_see_what_is_theirs_until_their_login_ends,
+                       test_keys_and_values_are_text, test_many_keys_take_no_longer, test_the_page_is_small_and_strict,
+                       test_a_certificate_is_a_login_but_not_for_other_sites, test_every_text_is_translated,
+                       test_a_cluster_that_runs_itself_says_what_it_does, test_a_lost_majority_is_explained,
+                       test_a_prefix_is_measured_exported_and_undone, test_the_heaviest_clients_are_named_as_text])

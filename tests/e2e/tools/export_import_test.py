@@ -29,7 +29,7 @@ def stored(tool):
     return [(pair["key"], pair.get("value"), pair.get("lease")) for pair in found.get("kvs", [])]
 
 
-def any_keys_go_to_files_and_back():
+def test_any_keys_go_to_files_and_back():
     chance = random.Random(1)
     pieces = [bytes([i]) for i in range(256)] + [c.encode() for c in "ä\u0085\u009b\u2028\ufeff\uffff😀"] * 40
     with alone() as there, alone("etcd") as back:
@@ -51,7 +51,7 @@ def any_keys_go_to_files_and_back():
             back.run("del", "--prefix", "")
 
 
-def nothing_is_written_before_the_file_is_checked():
+def test_nothing_is_written_before_the_file_is_checked():
     with alone() as tool:
         good = lines((f"k/{i}", "x" * 1000) for i in range(6000))  # more than stays in memory
         assert 'line 6001: "value" is missing' in tool.run("import", "-", text=good + '{"key":"b"}', status=3)
@@ -66,7 +66,7 @@ def nothing_is_written_before_the_file_is_checked():
             tool.run("import", "-", text=whole + tool.run("get", "--prefix", "k/11", *flags.split()), status=3)
 
 
-def leases_are_carried_or_named():
+def test_leases_are_carried_or_named():
     with alone() as tool:
         lease = tool.run("lease", "grant", "600").split()[1]
         tool.run("put", "node", "weight=1", "--lease", lease)
@@ -83,7 +83,7 @@ def leases_are_carried_or_named():
         cluster.wait_until(lambda: len(stored(tool)) == 1, "the key with a TTL ends")
 
 
-def counts_are_true_after_an_error_or_an_interrupt():
+def test_counts_are_true_after_an_error_or_an_interrupt():
     def written(said):
         return int(re.search(r"(\d+) keys were written before the error\.", said)[1])
 
@@ -100,7 +100,7 @@ def counts_are_true_after_an_error_or_an_interrupt():
         assert len(tool.run("ls", "k/", "--user=root:pw").split()) == 256
 
 
-def memory_does_not_grow_with_the_values():
+def test_memory_does_not_grow_with_the_values():
     def peak(*arguments):
         # A child of this process would inherit its high-water mark.
         done = subprocess.run(["/usr/bin/time", "-f", "%M", KVORUMCTL, "--endpoints", tool.endpoints, "--command-timeout=60s", *arguments],
@@ -125,6 +125,6 @@ def memory_does_not_grow_with_the_values():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([any_keys_go_to_files_and_back, nothing_is_written_before_the_file_is_checked,
-                       leases_are_carried_or_named, counts_are_true_after_an_error_or_an_interrupt,
-                       memory_does_not_grow_with_the_values])
+    cluster.run_tests([test_any_keys_go_to_files_and_back, test_nothing_is_written_before_the_file_is_checked,
+                       test_leases_are_carried_or_named, test_counts_are_true_after_an_error_or_an_interrupt,
+                       test_memory_does_not_grow_with_the_values])

@@ -39,7 +39,7 @@ def lists_of_top(tool: Tool, *flags: str) -> dict[str, Any]:
     return dict(lists)
 
 
-def top_adds_up_an_address_over_the_members() -> None:
+def test_top_adds_up_an_address_over_the_members() -> None:
     with cluster.Cluster(["kvorum", "kvorum", "etcd"]) as members:
         members.start()
         tool = Tool(members.members[:2], members.folder)
@@ -60,7 +60,7 @@ def top_adds_up_an_address_over_the_members() -> None:
         assert "PUTS/S" in shown and "do not include m3 (unreachable)" in shown, shown
 
 
-def top_works_without_the_lists() -> None:
+def test_top_works_without_the_lists() -> None:
     with alone() as tool:
         assert [json.loads(line)["member"] for line in tool.run(*TOP, "--heaviest=0", "-w", "json").splitlines()] == ["m1"]
         assert "must not be negative" in tool.run(*TOP, "--heaviest=-1", status=128)
@@ -70,7 +70,7 @@ def top_works_without_the_lists() -> None:
             assert "PUTS/S" in shown and re.search("No list of clients from .*prox", shown), shown
 
 
-def top_names_a_certificate() -> None:
+def test_top_names_a_certificate() -> None:
     with SecureCluster(["kvorum"]) as members:
         members.authority.make("apiserver")
         members.start()
@@ -81,7 +81,7 @@ def top_names_a_certificate() -> None:
         assert (client["name"], client["prefix"]) == ("certificate apiserver", "/registry/pods/"), client
 
 
-def only_administrators_see_who_filled_the_quota() -> None:
+def test_only_administrators_see_who_filled_the_quota() -> None:
     with alone("kvorum", "--quota-backend-bytes=2000000", "--bcrypt-cost=4") as tool:
         member = tool.members[0]
         calls.secure(member)
@@ -126,7 +126,7 @@ def overload(member: cluster.Member) -> None:
         cluster.wait_until(is_refused, "a request is refused")
 
 
-def doctor_warns_of_refusals_but_not_of_load() -> None:
+def test_doctor_warns_of_refusals_but_not_of_load() -> None:
     with alone("kvorum", f"--memory-budget-bytes={32 << 20}") as tool:
         member = tool.members[0]
         write(HeavyClient(member.client_port), "jobs/")
@@ -140,5 +140,5 @@ def doctor_warns_of_refusals_but_not_of_load() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([top_adds_up_an_address_over_the_members, top_works_without_the_lists, top_names_a_certificate,
-                       only_administrators_see_who_filled_the_quota, doctor_warns_of_refusals_but_not_of_load])
+    cluster.run_tests([test_top_adds_up_an_address_over_the_members, test_top_works_without_the_lists, test_top_names_a_certificate,
+                       test_only_administrators_see_who_filled_the_quota, test_doctor_warns_of_refusals_but_not_of_load])

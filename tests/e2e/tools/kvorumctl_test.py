@@ -17,7 +17,7 @@ from tool import KVORUMCTL, Tool, alone  # pylint: disable=wrong-import-position
 import cluster  # pylint: disable=wrong-import-position
 
 
-def values_are_readable_at_a_terminal() -> None:
+def test_values_are_readable_at_a_terminal() -> None:
     with alone() as tool:
         tool.run("put", "a/json", '{"b":[1]}')
         tool.run("put", "a/evil\x1b[2J", text="\x1b]0;x\x07")
@@ -30,7 +30,7 @@ def values_are_readable_at_a_terminal() -> None:
         assert "── a/" in tool.run("get", "--prefix", "", "-o", "tree")
 
 
-def revisions_are_compared() -> None:
+def test_revisions_are_compared() -> None:
     with alone() as tool:
         for key in "abc":
             tool.run("put", f"x/{key}", "1")
@@ -50,7 +50,7 @@ def revisions_are_compared() -> None:
         assert lines in tool.run("history", "x/text", "--lines")
 
 
-def keys_are_copied_and_renamed() -> None:
+def test_keys_are_copied_and_renamed() -> None:
     with alone() as tool:
         for i in range(3):
             tool.run("put", f"old/{i}", str(i))
@@ -63,7 +63,7 @@ def keys_are_copied_and_renamed() -> None:
         assert "begins with the other" in tool.run("mv", "--prefix", "new/", "new/er/", status=128)
 
 
-def an_edit_overwrites_nobody() -> None:
+def test_an_edit_overwrites_nobody() -> None:
     with alone() as tool:
         tool.run("put", "k", "one two")
         assert tool.run("edit", "k", EDITOR="sed -i s/two/three/", VISUAL="") == "OK\n"
@@ -84,7 +84,7 @@ def an_edit_overwrites_nobody() -> None:
         assert tool.run("get", "k") == "k\ntheirs\n"
 
 
-def a_doctor_says_what_is_wrong() -> None:
+def test_a_doctor_says_what_is_wrong() -> None:
     with cluster.Cluster(["kvorum", "etcd", "kvorum"]) as members:
         members.start()
         members.wait_ready()
@@ -100,7 +100,7 @@ def a_doctor_says_what_is_wrong() -> None:
             assert re.search(r"CRITICAL: .* is unreachable: ", ill), ill
 
 
-def a_doctor_sees_certificates_end() -> None:
+def test_a_doctor_sees_certificates_end() -> None:
     with secure.SecureCluster(["kvorum"]) as members:
         members.authority.make("server", secure.LOCAL, days=3, age_days=360)
         members.start()
@@ -110,7 +110,7 @@ def a_doctor_sees_certificates_end() -> None:
         assert re.search(r"the certificate of .* expires in [23] days", said), said
 
 
-def a_doctor_sees_the_certificates_of_peers_and_authorities() -> None:
+def test_a_doctor_sees_the_certificates_of_peers_and_authorities() -> None:
     with secure.SecureCluster(["kvorum", "etcd"]) as members:
         members.authority.make("peer", secure.LOCAL, days=3, age_days=360)
         members.start()
@@ -127,7 +127,7 @@ def a_doctor_sees_the_certificates_of_peers_and_authorities() -> None:
         assert "a CA certificate of --cacert expires" in tool.run("doctor", *shown, status=1)
 
 
-def a_doctor_tells_history_from_keys() -> None:
+def test_a_doctor_tells_history_from_keys() -> None:
     for kind in ("kvorum", "etcd"):
         for has_history in (True, False):
             with alone(kind, "--quota-backend-bytes=4000000") as tool:
@@ -142,7 +142,7 @@ def a_doctor_tells_history_from_keys() -> None:
                 assert ("history fills the quota" in report) == has_history, (kind, report)
 
 
-def long_lists_come_page_by_page() -> None:
+def test_long_lists_come_page_by_page() -> None:
     with alone() as tool:
         for i in range(60):
             tool.run("put", f"key {i:02}", "x")
@@ -153,7 +153,7 @@ def long_lists_come_page_by_page() -> None:
         assert "key 59\n" in tool.at_terminal("get", "--prefix", "key", rows=24, PAGER="no-such-program")
 
 
-def a_mirror_follows() -> None:
+def test_a_mirror_follows() -> None:
     with alone() as source, alone("etcd") as target:
         source.run("put", "a/1", "1")
         source.run("put", "b/1", "1")
@@ -168,7 +168,7 @@ def a_mirror_follows() -> None:
                 mirror.kill()
 
 
-def history_reaches_past_deletions() -> None:
+def test_history_reaches_past_deletions() -> None:
     for kind in ("kvorum", "etcd"):
         with alone(kind) as tool:
             for command in ("put k first", "put other 1", "put k second", "del k", "put k third", "del k", "put other 2"):
@@ -185,7 +185,7 @@ def history_reaches_past_deletions() -> None:
             assert "no history" in tool.run("history", "never", status=1)
 
 
-def names_are_listed_by_depth() -> None:
+def test_names_are_listed_by_depth() -> None:
     for kind in ("kvorum", "etcd"):
         with alone(kind) as tool:
             keys = ["/registry/pods/a", "a", "a/", "a/b/c", "a/b/d", "a/e", "z", *(f"many/{i:04}" for i in range(3000))]
@@ -196,7 +196,7 @@ def names_are_listed_by_depth() -> None:
             assert tool.run("ls", "--depth", "0").split() == sorted(keys)
 
 
-def a_key_is_put_for_a_while() -> None:
+def test_a_key_is_put_for_a_while() -> None:
     with alone() as tool:
         assert tool.run("put", "k", "v", "--ttl", "2m") == "OK\n"
         assert json.loads(tool.run("export"))["ttl"] == 120
@@ -208,7 +208,7 @@ def a_key_is_put_for_a_while() -> None:
         assert tool.run("lease", "list") == leases
 
 
-def members_are_found_by_name() -> None:
+def test_members_are_found_by_name() -> None:
     with cluster.Cluster([]) as members:
         for name in ("db1", "left", "right"):
             members.new_member("kvorum", name)
@@ -220,7 +220,7 @@ def members_are_found_by_name() -> None:
         cluster.wait_until(lambda: f"{gone:x} removed" in tool.run("member", "remove", "db1", status=None), "it is removed")
 
 
-def contexts_keep_clusters_apart() -> None:
+def test_contexts_keep_clusters_apart() -> None:
     with alone() as first, alone("kvorum", "--bcrypt-cost=4") as second:
         for command in ("user add root:secret", "user grant-role root root", "put who second", "auth enable"):
             second.run(*command.split())
@@ -246,7 +246,7 @@ def contexts_keep_clusters_apart() -> None:
         assert "not a valid context name" in run("context", "use", "../one", status=128)
 
 
-def endpoints_are_taken_as_etcdctl_takes_them() -> None:
+def test_endpoints_are_taken_as_etcdctl_takes_them() -> None:
     with alone() as tool:
         port = tool.members[0].client_port
         for form in (":{}", '"127.0.0.1:{}"', '"http://localhost:{0}","127.0.0.1:{0}"', "HTTP://127.0.0.1:{}/", "http://:{}",
@@ -254,7 +254,7 @@ def endpoints_are_taken_as_etcdctl_takes_them() -> None:
             assert tool.run("put", "k", "v", "--endpoints", form.format(port)).startswith("OK"), form
 
 
-def success_means_that_it_was_done() -> None:
+def test_success_means_that_it_was_done() -> None:
     with alone() as tool:
         tool.run("put", "k", "1")
         assert "kvorumutl snapshot restore" in tool.run("snapshot", "restore", "file", "--data-dir", "new", status=1)
@@ -281,7 +281,7 @@ def success_means_that_it_was_done() -> None:
         tool.run("get", "k", "--user", "root:correct horse battery")
 
 
-def no_name_controls_a_terminal() -> None:
+def test_no_name_controls_a_terminal() -> None:
     evil = "x\x1b]0;title\x07\u009b\nfake"
     with cluster.Cluster([], flags=["--bcrypt-cost=4"]) as members:
         members.new_member("kvorum", evil).log_path = members.folder + "/log"
@@ -304,7 +304,7 @@ def no_name_controls_a_terminal() -> None:
         assert len(tool.at_terminal("get", "deep")) < 50 * 20_000
 
 
-def a_lock_passes_signals_on_and_is_given_back() -> None:
+def test_a_lock_passes_signals_on_and_is_given_back() -> None:
     with alone() as tool:
         program = ["sh", "-c", "trap 'echo reloaded' HUP; trap 'exit 7' TERM; echo held; while :; do sleep 0.05; done"]
         with tool.running("lock", "--ttl=600", "job", "--", *program) as holder:
@@ -319,7 +319,7 @@ def a_lock_passes_signals_on_and_is_given_back() -> None:
             assert holder.wait() == 7 and tool.run("ls", "job/") == ""
 
 
-def a_lost_lock_is_told_at_once() -> None:
+def test_a_lost_lock_is_told_at_once() -> None:
     for kind, lose in (("kvorum", lambda key: ["del", key]), ("etcd", lambda key: ["lease", "revoke", key[4:]])):
         with alone(kind) as tool:
             waits = "echo held; until [ -e end ]; do sleep 0.05; done"
@@ -338,7 +338,7 @@ def a_lost_lock_is_told_at_once() -> None:
             cluster.wait_until(lambda state=state: subprocess.getoutput(state) in ("", "Z"), "what it started has ended")
 
 
-def a_snapshot_goes_to_standard_output() -> None:
+def test_a_snapshot_goes_to_standard_output() -> None:
     with cluster.Cluster(["kvorum"]) as members:
         members.start().any_client().put("key", "value")
         tool = Tool(members.members, members.folder)
@@ -353,12 +353,12 @@ def a_snapshot_goes_to_standard_output() -> None:
 
 
 if __name__ == "__main__":
-    cluster.run_tests([values_are_readable_at_a_terminal, revisions_are_compared, keys_are_copied_and_renamed,
-                       an_edit_overwrites_nobody, a_doctor_says_what_is_wrong, a_doctor_sees_certificates_end,
-                       a_doctor_sees_the_certificates_of_peers_and_authorities, a_doctor_tells_history_from_keys,
-                       long_lists_come_page_by_page, a_mirror_follows, history_reaches_past_deletions,
-                       names_are_listed_by_depth, a_key_is_put_for_a_while, members_are_found_by_name,
-                       contexts_keep_clusters_apart, endpoints_are_taken_as_etcdctl_takes_them,
-                       success_means_that_it_was_done, no_name_controls_a_terminal,
-                       a_lock_passes_signals_on_and_is_given_back, a_lost_lock_is_told_at_once,
-                       a_snapshot_goes_to_standard_output])
+    cluster.run_tests([test_values_are_readable_at_a_terminal, test_revisions_are_compared, test_keys_are_copied_and_renamed,
+                       test_an_edit_overwrites_nobody, test_a_doctor_says_what_is_wrong, test_a_doctor_sees_certificates_end,
+                       test_a_doctor_sees_the_certificates_of_peers_and_authorities, test_a_doctor_tells_history_from_keys,
+                       test_long_lists_come_page_by_page, test_a_mirror_follows, test_history_reaches_past_deletions,
+                       test_names_are_listed_by_depth, test_a_key_is_put_for_a_while, test_members_are_found_by_name,
+                       test_contexts_keep_clusters_apart, test_endpoints_are_taken_as_etcdctl_takes_them,
+                       test_success_means_that_it_was_done, test_no_name_controls_a_terminal,
+                       test_a_lock_passes_signals_on_and_is_given_back, test_a_lost_lock_is_told_at_once,
+                       test_a_snapshot_goes_to_standard_output])

@@ -71,16 +71,16 @@ def in_terminal(shell, setup):
             process.wait()
 
 
-def bash_completes_any_key():
+def test_bash_completes_any_key():
     in_terminal(["bash", "--norc"], "source <(kvorumctl completion bash); source <(kvorumutl completion bash)")
 
 
-def zsh_completes_any_key():
+def test_zsh_completes_any_key():
     in_terminal(["zsh", "-f"],
                 "autoload compinit; compinit -u; source <(kvorumctl completion zsh); source <(kvorumutl completion zsh)")
 
 
-def fish_completes_any_key():
+def test_fish_completes_any_key():
     in_terminal(["fish", "--no-config"], "kvorumctl completion fish | source; kvorumutl completion fish | source")
 
 
@@ -94,7 +94,7 @@ def powershell() -> str:
     return program
 
 
-def powershell_completes_any_key():
+def test_powershell_completes_any_key():
     program = powershell()
     script = """
       kvorumctl completion powershell | Out-String | Invoke-Expression
@@ -112,7 +112,7 @@ def powershell_completes_any_key():
         each_key_is_deleted_alone(tool, delete)
 
 
-def candidates_are_what_the_command_takes():
+def test_candidates_are_what_the_command_takes():
     with alone() as tool:
         for key in ("config/color", "config/deep/er", "config/two words", "config/new\nline", "--prefix"):
             tool.run("put", "--", key, "1")
@@ -131,7 +131,7 @@ def candidates_are_what_the_command_takes():
         assert tool.run("__complete", "get", "config/").split() == ["config/color", "config/deep/"], "for old scripts"
 
 
-def the_settings_of_a_new_member_can_be_pasted():
+def test_the_settings_of_a_new_member_can_be_pasted():
     with alone() as tool:
         for name in ("a$(touch ran)`touch ran`", "it's \"\\!", "ä\t\x1b"):
             said = tool.run("member", "add", name, "--learner", "--peer-urls", f"http://127.0.0.1:{cluster.free_port()}")
@@ -142,6 +142,6 @@ def the_settings_of_a_new_member_can_be_pasted():
 
 
 if __name__ == "__main__":
-    cluster.run_tests([bash_completes_any_key, zsh_completes_any_key, fish_completes_any_key,
-                       powershell_completes_any_key, candidates_are_what_the_command_takes,
-                       the_settings_of_a_new_member_can_be_pasted])
+    cluster.run_tests([test_bash_completes_any_key, test_zsh_completes_any_key, test_fish_completes_any_key,
+                       test_powershell_completes_any_key, test_candidates_are_what_the_command_takes,
+                       test_the_settings_of_a_new_member_can_be_pasted])
