@@ -5,18 +5,19 @@ import json
 import os
 import re
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/support"), str(ROOT / "tests/suite")]
 import lists
+import pytest
 from containers import Image, run
 from tool import Tool
 
 import cluster
 
+pytestmark = [pytest.mark.part("arm64"), pytest.mark.busy, pytest.mark.time_limit(3600)]
+
+ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build/arm64"
 SYSROOT = json.loads((BUILD / "package/facts.json").read_text(encoding="utf-8"))["sysroot"]
 SHIM = BUILD / "growing_maps.so"
@@ -102,9 +103,3 @@ def test_the_files_of_a_release_are_for_it():
         run("tar", "-C", folder, "--strip-components=1", "-xf", *folder.glob("files/*-arm64.tar.gz"))
         libraries = folder / "lib/kvorum"
         assert "API version" in run("qemu-aarch64", *libraries.glob("ld-linux-*"), "--library-path", libraries, libraries / "kvorumctl", "version")
-
-
-if __name__ == "__main__":
-    run("aarch64-linux-gnu-gcc", "-shared", "-fPIC", Path(__file__).with_name("growing_maps.c"), "-o", SHIM)
-    cluster.run_tests([test_seeds_have_the_same_traces, test_a_cluster_has_both_and_its_directories_move, test_the_files_of_a_release_are_for_it,
-                       test_unit_tests_pass])

@@ -1,7 +1,5 @@
 """kvorumctl prints what etcdctl 3.7 prints, with the same exit statuses, of etcd and of Kvorum.
 
-usage: ctl_test.py SCRIPT…
-
 In a script `run COMMAND…` shows the command, its output and its exit status, `wait_lines N FILE` waits until FILE has N
 lines, and etcdctl is whichever of the two is tested.
 """
@@ -10,13 +8,14 @@ import difflib
 import os
 import re
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-import etcd_release  # pylint: disable=wrong-import-position
+import etcd_release
+import pytest
 
-import cluster  # pylint: disable=wrong-import-position
+import cluster
+
+pytestmark = [pytest.mark.part("features"), pytest.mark.etcd("3.7"), pytest.mark.needs("etcdctl_3.7")]
 
 PRELUDE = r"""
 run() { printf '$ %s\n' "$*"; timeout 20 "$@" 2>&1; printf '= %s\n' $?; }
@@ -89,8 +88,3 @@ def compare(script: str) -> None:
         ours = answers(kind, kvorumctl, script)
         differences = difflib.unified_diff(theirs.split("\n"), ours.split("\n"), "etcdctl", "kvorumctl", lineterm="")
         assert theirs == ours, f"with {kind}:\n" + "\n".join(differences)
-
-
-if __name__ == "__main__":
-    for path in sys.argv[1:]:
-        compare(os.path.abspath(path))

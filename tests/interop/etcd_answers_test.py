@@ -1,17 +1,15 @@
-"""The same questions to a member of Kvorum and to one of etcd, which have to get the same answers.
-
-usage: etcd_answers_test.py TEST
-"""
+"""The same questions to a member of Kvorum and to one of etcd, which have to get the same answers."""
 
 import http.client
 import json
-import os
 import re
-import sys
 from typing import Any, Self
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-from cluster import Cluster, Member, text64, wait_until  # pylint: disable=wrong-import-position
+import pytest
+
+from cluster import Cluster, Member, text64, wait_until
+
+pytestmark = [pytest.mark.etcd("3.7"), pytest.mark.ctest_prefix("etcd_3.7_answers")]
 
 # What differs between any two members, in JSON and in text.
 OWN = {"cluster_id", "member_id", "raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "dbSizeInUse",
@@ -381,7 +379,3 @@ def test_metrics_are_alike() -> None:
             if not name.startswith("go_"):  # what a Go runtime alone can know
                 pair.expect_same(name, family, kvorum.get(name))
         pair.check()
-
-
-if __name__ == "__main__":
-    globals()[sys.argv[1]]()

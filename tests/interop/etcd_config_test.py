@@ -1,7 +1,5 @@
 """Asks etcd itself what it makes of the configuration files whose effect the tests of src/config expect.
 
-usage: etcd_config_test.py ROWS.json
-
 A row has a file, maybe in another encoding, and what comes of it: the settings that are not the defaults, or a refusal.
 Where Kvorum differs on purpose, "etcd" says what etcd does, and "why" the reason.
 """
@@ -16,9 +14,10 @@ import sys
 import tempfile
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-
 import etcd_release
+import pytest
+
+pytestmark = [pytest.mark.time_limit(300), pytest.mark.needs("etcd_3.7")]
 
 SOURCE = pathlib.Path(__file__).parent / "etcd_config" / "main.go"
 
@@ -77,7 +76,3 @@ def main() -> int:
             print(f"{row['file']!r}: expected {wanted}, etcd says {answer}")
     print(f"{len(rows)} files, {wrong} of which etcd reads otherwise")
     return 1 if wrong else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -4,12 +4,14 @@ content, and come to the same keys, leases, alarms, users and roles."""
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-import cluster  # pylint: disable=wrong-import-position
+import pytest
+
+import cluster
+
+pytestmark = [pytest.mark.etcd("3.7"), pytest.mark.ctest_prefix("etcd_3.7_entries")]
 
 PROGRAMS = os.path.dirname(cluster.KVORUM)
 ENTRIES = 1500
@@ -83,7 +85,3 @@ def apply_both(seed: int) -> None:
 def test_every_kind_of_entry_is_applied_alike():
     for seed in (1, 2):
         apply_both(seed)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_every_kind_of_entry_is_applied_alike])

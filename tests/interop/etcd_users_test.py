@@ -8,12 +8,14 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
-import cluster  # pylint: disable=wrong-import-position
+import pytest
+
+import cluster
+
+pytestmark = [pytest.mark.etcd("3.7"), pytest.mark.ctest_prefix("etcd_3.7_users")]
 
 ROOT = "--user=root:rootpw"
 ALICE = "--user=alice:alicepw"
@@ -148,6 +150,7 @@ def test_commands_answer_alike() -> None:
                 member.kill()
 
 
+@pytest.mark.busy
 def test_three_members_answer_alike() -> None:
     """Each command goes to another member than the one before."""
     kinds = (["etcd"] * 3, ["kvorum"] * 3, ["kvorum", "etcd", "kvorum"])
@@ -258,8 +261,3 @@ def test_tokens_that_are_signed_are_one() -> None:
                 assert token.count(".") == 2, token
                 for member in members.members:
                     assert ask(member, "kv/range", {"key": cluster.text64("foo")}, token)["count"] == "1"
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_commands_answer_alike, test_three_members_answer_alike, test_members_of_both_decide_alike, test_directories_with_users_move,
-                       test_tokens_that_are_signed_are_one])

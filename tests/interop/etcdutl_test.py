@@ -1,16 +1,16 @@
 """kvorumutl takes what etcdutl takes, and prints the same."""
 
-import os
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 import etcd_release
+import pytest
 from tool import Process, alone
 
 import cluster
+
+pytestmark = [pytest.mark.etcd("3.7"), pytest.mark.needs("etcdutl_3.7")]
 
 KVORUMUTL = Path(cluster.KVORUM).parent / "kvorumutl"
 
@@ -54,7 +54,3 @@ def test_a_stopped_member_is_defragmented():
             member.start()
             cluster.wait_until(member.serves, "it serves")
             assert tool.run("endpoint", "hashkv") == before
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_hashes_are_etcdutls, test_a_stopped_member_is_defragmented])

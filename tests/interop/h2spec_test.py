@@ -1,19 +1,19 @@
-"""The HTTP/2 server under h2spec, which is built from its Go module. usage: h2spec_test.py TEST
+"""The HTTP/2 server under h2spec, which is built from its Go module.
 
 docs/limits.md, "HTTP/2", gives the reasons for the cases that are left out.
 """
 
-import os
 import subprocess
-import sys
 import tempfile
 from xml.etree import ElementTree
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+import pytest
 from etcd_release import go_built
 
-from cluster import PATIENCE, Cluster, free_port, run_tests
+from cluster import PATIENCE, Cluster, free_port
 from proxy import Proxy
+
+pytestmark = pytest.mark.part("clients")
 
 
 def h2spec() -> str:
@@ -36,10 +36,14 @@ def check(plain_port: int, tls_port: int, sections: list[str], expected: set[str
         assert len(cases) > 50 and not_passed == expected, (flags, not_passed, done.stdout[-3000:])
 
 
+@pytest.mark.alone
+@pytest.mark.time_limit(900)
+@pytest.mark.provides("h2spec")
 def test_it_can_be_built() -> None:
     h2spec()
 
 
+@pytest.mark.needs("h2spec")
 def test_the_http_proxy_passes() -> None:
     """It has the same HTTP/2 server as a member, and never answers before a request is complete."""
     with Cluster(["kvorum"]) as cluster:
@@ -49,12 +53,9 @@ def test_the_http_proxy_passes() -> None:
             check(proxy.client_port, tls_port, [], expected={"Sends invalid connection preface"})
 
 
+@pytest.mark.needs("h2spec")
 def test_a_member_passes_what_does_not_race_with_its_answer() -> None:
     with Cluster(["kvorum"]) as cluster:
         (member,), tls_port = cluster.members, free_port()
         cluster.start(extra=with_tls(member.client_port, tls_port))
         check(member.client_port, tls_port, ["generic", "hpack", "http2/5.1.1", "http2/6.5", "http2/6.7"], expected=set())
-
-
-if __name__ == "__main__":
-    run_tests([test_it_can_be_built, test_the_http_proxy_passes, test_a_member_passes_what_does_not_race_with_its_answer])

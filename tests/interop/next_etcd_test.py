@@ -1,15 +1,15 @@
 """With the first preview of etcd 3.8, and with what its changelog announces."""
 
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+import pytest
 from calls import call, fields, start_grpc
 from tool import Tool
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [pytest.mark.part("etcd"), pytest.mark.etcd("3.8"), pytest.mark.ctest_prefix("etcd_3.8_next")]
 
 
 def varint(number):
@@ -55,7 +55,3 @@ def test_its_directory_is_taken_over_after_a_downgrade():
         switch("kvorum", cluster.KVORUM)
         members.wait_ready()
         assert len(member.client().prefix("k")) == 30
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_both_work_in_one_cluster, test_its_directory_is_taken_over_after_a_downgrade])

@@ -1,14 +1,14 @@
 """Members of the last release and of this one in one cluster, through an upgrade and back."""
 
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 import kvorum_release
+import pytest
 from calls import call, login, metric, refusal, secure
 
 import cluster
 from cluster import text64, wait_until
+
+pytestmark = [pytest.mark.part("releases"), pytest.mark.needs("kvorum_release_0.1")]
 
 COUNTDOWN = 'kvorum_ability_in_use{name="lease-countdown"}'
 FLAGS = ["--bcrypt-cost=4", "--snapshot-count=200", "--snapshot-catchup-entries=10"]
@@ -31,6 +31,7 @@ def time_left(members):
     return int(call(members.leader(), "lease/timetolive", {"ID": 7})["TTL"])
 
 
+@pytest.mark.busy
 def test_a_cluster_is_upgraded_and_put_back_under_load():
     released = kvorum_release.program()
     with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
@@ -107,9 +108,3 @@ def test_a_released_member_outlives_a_wrong_address():
         before = metric(old, failures) or 0
         wait_until(lambda: metric(old, failures) > before + 30, "it has been refused there")
         members.wait_ready([old, new])
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_cluster_is_upgraded_and_put_back_under_load,
-                       test_a_countdown_from_before_the_way_back_shortens_no_lease, test_an_ability_is_switched_off_by_one_member,
-                       test_what_is_mended_at_the_door_holds_on_released_members, test_a_released_member_outlives_a_wrong_address])

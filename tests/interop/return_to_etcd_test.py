@@ -5,12 +5,13 @@ The tests use Debian's etcd, unless KVORUM_TEST_ETCD_RELEASE names a release.
 
 import os
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+import pytest
 from etcd_cluster_test import etcd_version
 
 import cluster
+
+pytestmark = [pytest.mark.part("etcd"), pytest.mark.busy, pytest.mark.time_limit(300)]
 
 CONVERTED = "etcd can start from this data directory"
 
@@ -70,7 +71,3 @@ def test_a_large_database_is_converted_only_for_etcd():
             member.kill()
         run_as(ours)
         assert member.client().get("large259") == value
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_large_database_is_converted_only_for_etcd])

@@ -3,16 +3,15 @@
 import os
 import re
 import subprocess
-import sys
+
+import go_client
+import pytest
+import secure
+from python_packages import python_with
+
+pytestmark = [pytest.mark.part("clients"), pytest.mark.etcd("3.7")]
 
 FOLDER = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(FOLDER, "..", "support"))
-import go_client  # pylint: disable=wrong-import-position
-import secure  # pylint: disable=wrong-import-position
-from python_packages import python_with  # pylint: disable=wrong-import-position
-
-import cluster  # pylint: disable=wrong-import-position
-
 CLIENTS = os.path.join(FOLDER, "..", "e2e", "clients")
 PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.5"
 
@@ -67,7 +66,3 @@ def test_go() -> None:
 def test_patroni() -> None:
     same_on_both([python_with(PATRONI), "-B", os.path.join(CLIENTS, "users_patroni.py")],
                  ["the leader: n1 of 123 ['n1']", "which wakes the replica: True"])
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_python_etcd3, test_go, test_patroni])

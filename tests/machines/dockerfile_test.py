@@ -11,10 +11,13 @@ from pathlib import Path
 
 import bare_debian
 import containers
+import pytest
 from bare_debian import ROOT, timed
 from containers import Container, Image, Network, run
 
 import cluster
+
+pytestmark = [pytest.mark.part("machines-docker"), pytest.mark.busy, pytest.mark.time_limit(5400)]
 
 TOOLS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum", "compose-and-actionlint")
 
@@ -102,7 +105,3 @@ def test_both_images_have_the_same_contents_and_settings():
 
 def test_the_workflows_are_valid():
     run(tool("actionlint"), *ROOT.glob(".github/workflows/*.yaml"))
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_the_image_builds_and_runs_clusters, test_both_images_have_the_same_contents_and_settings, test_the_workflows_are_valid])

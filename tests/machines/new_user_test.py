@@ -3,9 +3,12 @@
 import subprocess
 
 import bare_debian
+import pytest
 from bare_debian import ROOT, timed
 
 import cluster
+
+pytestmark = [pytest.mark.part("machines-debian-12"), pytest.mark.busy, pytest.mark.time_limit(5400)]
 
 USER = "newcomer"
 
@@ -87,9 +90,6 @@ def test_on_debian_12():
     try_as_a_new_user(12, keeps_git=False)
 
 
+@pytest.mark.part("machines-debian-13")
 def test_on_debian_13():
     try_as_a_new_user(13, keeps_git=True)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_on_debian_12, test_on_debian_13])

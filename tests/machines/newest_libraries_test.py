@@ -2,14 +2,16 @@
 
 import os
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/support"))
+import pytest
+
 import cluster
 
+pytestmark = [pytest.mark.part("machines-libraries"), pytest.mark.busy, pytest.mark.time_limit(5400)]
+
+ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum")
 PREFIX = CACHE / "newest-libraries"
 BUILD = ROOT / "build/newest"
@@ -49,7 +51,3 @@ def test_the_server_builds_and_serves_a_put():
         client = single.start().members[0].client()
         client.put("greeting", "hello")
         assert client.get("greeting") == "hello"
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_the_server_builds_and_serves_a_put])

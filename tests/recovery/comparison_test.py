@@ -3,9 +3,18 @@
 import dataclasses
 
 import events
+import pytest
 from deployment import Deployment
 
 import cluster
+
+pytestmark = [
+    pytest.mark.part("recovery"),
+    pytest.mark.etcd("3.7"),
+    pytest.mark.time_limit(600),
+    pytest.mark.needs("etcdutl_3.7"),
+    pytest.mark.ctest_prefix("recovery"),
+]
 
 SETUPS = ("static", "grown", "join")
 TOOLS = ("etcdutl", "kvorumutl")
@@ -71,8 +80,3 @@ def test_old_members_do_not_stop_a_restored_member():
         site.deploy()
         events.old_members_return_after_a_restore(site, "etcdutl")
         assert site.members[0].name in site.settle().serving
-
-
-if __name__ == "__main__":
-    cluster.run_tests([cluster.named(f"{setup}_{name}", compare, setup, row) for setup in SETUPS for name, row in TABLE.items()]
-                      + [test_old_members_do_not_stop_a_restored_member])

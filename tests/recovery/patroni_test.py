@@ -4,18 +4,19 @@ import contextlib
 import json
 import os
 import signal
-import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
 import daemons
+import pytest
 from calls import request
 from python_packages import python_with
 from tool import Process
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [pytest.mark.part("recovery"), pytest.mark.time_limit(600)]
 
 PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.5"
 IS_LEADER = "the leader with the lock"
@@ -86,7 +87,3 @@ def test_with_the_v3_api():
 
 def test_with_the_v2_api():
     keeps_its_primary("etcd")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_with_the_v3_api, test_with_the_v2_api])

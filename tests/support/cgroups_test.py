@@ -6,8 +6,11 @@ import subprocess
 import sys
 
 import cgroups
+import pytest
 
 import cluster
+
+pytestmark = pytest.mark.part("overload")
 
 
 def allocate(group, mebibytes):
@@ -34,7 +37,3 @@ def test_a_node_can_limit_its_own_processes():
         node = cgroups.Group(f"{nodes.name}/node")
         subprocess.run([*node.container_launcher(), sys.executable, "-B", __file__, "test_memory_is_limited", "test_cpu_time_is_limited"], check=True)
     assert not any(folder.exists() for folder in nodes.folders.values())
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_memory_is_limited, test_cpu_time_is_limited, test_a_node_can_limit_its_own_processes])

@@ -1,14 +1,13 @@
-"""Requests that are unusual, exceed a limit, or read a corrupt record. usage: bad_requests_test.py TEST"""
+"""Requests that are unusual, exceed a limit, or read a corrupt record."""
 
 import contextlib
 import json
-import os
 import pathlib
-import sys
 from collections.abc import Iterator
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
+
 from cluster import (
     PATIENCE,
     Client,
@@ -17,7 +16,6 @@ from cluster import (
     Refused,
     noise,
     plain,
-    run_tests,
     text64,
     wait_until,
 )
@@ -243,6 +241,8 @@ def test_a_transaction_that_reads_too_much_is_refused() -> None:
             assert [len(response["response_range"]["kvs"]) for response in responses[:64]] == [5] * 64
 
 
+@pytest.mark.part("features")
+@pytest.mark.busy
 def test_a_delete_that_returns_too_much_is_refused() -> None:
     with single() as client:
         for i in range(280):
@@ -265,16 +265,3 @@ def test_the_console_copes_with_long_names() -> None:
         assert len(client.call("console/search", {"text": text64("A" * 700_000)}, PATIENCE)["found"]) == 1
         assert len(client.call("console/level", {}, PATIENCE)["entries"]) == 2
         assert "too long" in refusal(client, "console/level", {"separator": text64("a" * 65)}).message
-
-
-if __name__ == "__main__":
-    run_tests([
-        test_a_member_that_cannot_compare_repairs_itself, test_a_watch_that_needs_a_damaged_record_ends,
-        test_a_put_cannot_keep_what_its_transaction_deleted, test_a_compaction_keeps_all_events_of_its_revision,
-        test_hashes_equal_etcds_after_such_a_compaction, test_a_limit_is_applied_after_sorting,
-        test_a_negative_revision_is_the_newest, test_a_deep_transaction_is_answered,
-        test_old_events_come_together_and_then_the_progress, test_large_old_events_come_together_as_far_as_clients_take_them,
-        test_a_progress_request_is_answered_when_a_future_start_has_come,
-        test_a_transaction_that_reads_too_much_is_refused, test_a_delete_that_returns_too_much_is_refused,
-        test_the_console_copes_with_long_names,
-    ])

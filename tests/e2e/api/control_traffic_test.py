@@ -7,15 +7,16 @@ import json
 import os
 import resource
 import socket
-import sys
 from collections.abc import Iterator
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import call, request
 from secure import SecureCluster
 
 import cluster
 from cluster import PATIENCE, wait_until
+
+pytestmark = pytest.mark.asan
 
 RENEWALS = 2000
 
@@ -93,12 +94,3 @@ def test_the_memory_budget_bounds_connections() -> None:
         with leaking(member, 2500):
             assert call(member, "kv/put", {"key": "aw=="})
             assert descriptors(member) < 2200, descriptors(member)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_renewals_reach_the_leader_over_few_connections,
-        test_renewals_reach_an_etcd_leader_over_few_connections,
-        test_leaked_connections_keep_out_no_probe_peer_or_other_client,
-        test_the_memory_budget_bounds_connections,
-    ])

@@ -1,25 +1,24 @@
-"""What members and proxies make of HEAD, pings and clients that hang up. usage: http_test.py TEST"""
+"""What members and proxies make of HEAD, pings and clients that hang up."""
 
 import collections
 import contextlib
 import json
-import os
 import re
 import socket
 import ssl
 import struct
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import pytest
 from gateway_test import Gateway
 from grpc_proxy import GrpcProxy
 from hostile import ACK, PING, SETTINGS, frame, message
 from secure import SecureCluster
 
-from cluster import PATIENCE, Cluster, Member, run_tests, text64, wait_until
+from cluster import PATIENCE, Cluster, Member, text64, wait_until
 from proxy import Proxy
+
+pytestmark = pytest.mark.asan
 
 PATHS = ("/metrics", "/health", "/readyz", "/version", "/debug/vars", "/console/", "/v2/keys/", "/v2/keys/none",
          "/v2/members", "/v3/kv/range", "/proxy/metrics", "//health", "/nothing")
@@ -167,9 +166,3 @@ def test_a_client_that_only_stops_sending_gets_its_answer() -> None:
         post(connection, "/v3/kv/put", json.dumps({"key": NAME}))
         stop_sending(connection)
         assert connection.makefile("rb").read().startswith(b"HTTP/1.1 200 ")
-
-
-if __name__ == "__main__":
-    run_tests([test_head_has_no_body, test_an_idle_tls_connection_may_ping, test_hanging_up_in_a_handshake_is_worth_no_warning,
-               test_a_json_call_that_waits_is_cancelled_when_its_client_leaves, test_a_grpc_call_is_cancelled_through_the_proxies,
-               test_a_client_that_only_stops_sending_gets_its_answer])

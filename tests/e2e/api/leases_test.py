@@ -1,15 +1,15 @@
 """Lease expiry and renewal across leader changes, restarts and crashes."""
 
 import concurrent.futures
-import os
-import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import call, fields, metric, start_grpc
 
 import cluster
 from cluster import text64, wait_until
+
+pytestmark = pytest.mark.asan
 
 FLAGS = [*cluster.STABLE_LEADER, "--bcrypt-cost=4"]
 COUNTDOWN = 'kvorum_ability_in_use{name="lease-countdown"}'
@@ -66,11 +66,3 @@ def test_a_lease_whose_keys_are_gone_is_not_renewed():
                     revoked.result()
             finally:
                 watch.kill()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_lease_that_nobody_renews_ends_while_leaders_move,
-        test_a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal,
-        test_a_lease_whose_keys_are_gone_is_not_renewed,
-    ])

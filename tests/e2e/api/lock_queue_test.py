@@ -3,15 +3,15 @@
 import concurrent.futures
 import contextlib
 import json
-import os
 import signal
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import call, fields, login, metric, refusal, secure, start_grpc
 
 import cluster
 from cluster import text64, wait_until
+
+pytestmark = pytest.mark.asan
 
 FLAGS = [*cluster.STABLE_LEADER, "--bcrypt-cost=4"]
 KEY = text64("k")
@@ -118,13 +118,3 @@ def test_the_key_of_a_leader_keeps_its_lease():
         del leader["rev"]
         assert refusal(member, "election/proclaim", {"leader": leader}) == "election: not leader"
         assert refusal(member, "election/leader", {"name": KEY}) == "election: no leader"
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_an_abandoned_call_leaves_the_lock_to_its_retry,
-        test_a_caller_who_has_gone_leaves_the_queue,
-        test_callers_who_leave_during_an_outage_do_not_win,
-        test_an_observer_who_is_shut_out_is_told_why,
-        test_the_key_of_a_leader_keeps_its_lease,
-    ])

@@ -4,13 +4,11 @@ import http.client
 import itertools
 import os
 import subprocess
-import sys
 import threading
 import time
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-import cluster  # pylint: disable=wrong-import-position
+import cluster
 
 NAME = cluster.text64("l")
 PASSING = (cluster.Refused, OSError, http.client.HTTPException)
@@ -113,7 +111,3 @@ def test_etcdctl_holds_and_leads() -> None:
         for process in (leader, next_one, observer):
             process.terminate()
             process.wait()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_one_holds_it_at_a_time, test_etcdctl_holds_and_leads])

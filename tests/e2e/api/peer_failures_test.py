@@ -2,15 +2,15 @@
 
 import concurrent.futures
 import http.server
-import os
-import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import call, metric, refusal, request
 
 import cluster
 from cluster import text64, wait_until
+
+pytestmark = pytest.mark.asan
 
 FLAGS = [*cluster.STABLE_LEADER, "--bcrypt-cost=4"]
 KEY = text64("k")
@@ -80,11 +80,3 @@ def test_a_write_after_the_removal_of_the_leader_works():
         call(follower, "cluster/member/remove", {"ID": str(leader.id())})
         assert call(follower, "kv/put", {"key": KEY})
         assert leader.wait() == 0
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_member_that_is_cut_off_answers_only_about_itself,
-        test_a_wrong_address_ends_nobody_and_is_named,
-        test_a_write_after_the_removal_of_the_leader_works,
-    ])

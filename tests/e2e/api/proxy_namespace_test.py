@@ -1,13 +1,11 @@
 """With --namespace, the gRPC proxy translates or refuses each method that could reach keys."""
 
 import contextlib
-import os
 import re
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import fields, grpc
 from grpc_proxy import GrpcProxy
 from tool import Tool
@@ -44,6 +42,7 @@ def refusal_of(proxy, method):
                            f"http://{proxy.endpoint}{method}"], capture_output=True, text=True, check=True).stdout
 
 
+@pytest.mark.asan
 def test_no_method_reaches_outside_the_namespace():
     with namespaced() as (client, proxy):
         methods = [*methods_in(PROTO), "/later.Service/Method"]
@@ -91,8 +90,3 @@ def test_a_proxy_is_not_taken_for_a_cluster_without_quorum():
     with namespaced() as (_, proxy):
         for command in ("status", "doctor"):
             assert "is a gRPC proxy" in Tool([proxy], proxy.folder).run(command, status=1)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_no_method_reaches_outside_the_namespace, test_extensions_locks_and_elections_use_the_namespace,
-                       test_a_proxy_is_not_taken_for_a_cluster_without_quorum])

@@ -1,10 +1,7 @@
 """Automatic compaction when members have different settings, or when history is on hold."""
 
-import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from autopilot_test import Fleet
 from calls import metric
 from tool import alone
@@ -46,11 +43,3 @@ def test_a_leader_with_other_settings_makes_room_for_the_others():
         for _ in range(62):
             odd.client().put("k", cluster.noise(100_000))
         wait_until(lambda: metric(odd, "etcd_debugging_mvcc_compact_revision") > 0, "it compacts")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_one_members_retention_costs_the_others_no_history,
-        test_retention_goes_up_to_what_is_held,
-        test_a_leader_with_other_settings_makes_room_for_the_others,
-    ])

@@ -2,22 +2,22 @@
 
 import contextlib
 import json
-import os
 import re
 import shutil
 import signal
-import sys
 import threading
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import dnsmasq
+import pytest
 from calls import metric, request
 from certificates import Authority
 from tool import Process, Tool, alone
 
 import cluster
 from cluster import wait_until
+
+pytestmark = pytest.mark.part("features")
 
 # The election timeout is the default, because autopilot waits for multiples of it.
 QUICK = ["--promote-after=500ms"]
@@ -99,6 +99,7 @@ def writing(member, written):
     assert not errors, errors
 
 
+@pytest.mark.part("ci")
 def test_every_machine_is_emptied_in_turn():
     with Fleet() as fleet:
         fleet.boot()
@@ -178,6 +179,7 @@ def test_what_would_split_or_stop_the_cluster_is_refused():
         logs(follower, "lists a member of another cluster")
 
 
+@pytest.mark.part("ci")
 def test_an_archive_is_a_sign_of_a_cluster():
     with Fleet(1) as fleet:
         (member,) = fleet.members
@@ -190,6 +192,7 @@ def test_an_archive_is_a_sign_of_a_cluster():
         logs(member, "whose data is in the archive")
 
 
+@pytest.mark.part("ci")
 def test_a_new_cluster_begins_with_a_backup_and_a_password():
     with Fleet() as fleet, alone() as old:
         old.run("put", "k", "v")
@@ -303,6 +306,7 @@ def test_a_clone_is_refused():
         assert original.wait() == 1 and f"member {old:x} is already running at {clone.peer_url}" in original.log()
 
 
+@pytest.mark.part("ci")
 def test_only_those_with_the_secret_join():
     with Fleet(1) as fleet:
         secret = Path(fleet.folder, "secret")
@@ -322,6 +326,7 @@ def test_only_those_with_the_secret_join():
         fleet.says("waiting for another machine: the cluster has 1 of 3 voters")
 
 
+@pytest.mark.part("ci")
 def test_only_those_with_a_certificate_join():
     with Fleet(0) as fleet:
         def machine(authority):
@@ -418,6 +423,7 @@ def test_a_replica_serves_until_it_is_cut_off():
 QUOTA = 8 << 20
 
 
+@pytest.mark.busy
 def test_history_never_fills_the_quota():
     with Fleet(flags=[f"--quota-backend-bytes={QUOTA}", "--unsafe-no-fsync"]) as fleet:
         fleet.boot()
@@ -468,14 +474,3 @@ def test_others_decide_how_much_history_there_is():
             tool.run("compaction", str(client.revision()))
             wait_until(lambda: not tool.run("alarm", "list"), "the alarm is cleared")
             client.put("k", "v")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_every_machine_is_emptied_in_turn, test_founding_needs_all_and_no_sign_of_a_cluster, test_an_archive_is_a_sign_of_a_cluster,
-        test_members_that_are_not_named_call_the_named_one, test_what_would_split_or_stop_the_cluster_is_refused,
-        test_a_new_cluster_begins_with_a_backup_and_a_password,
-        test_a_dns_name_needs_an_init, test_a_dead_voter_is_swapped_when_a_standby_is_ready, test_all_addresses_change_at_once,
-        test_a_clone_is_refused, test_only_those_with_the_secret_join, test_only_those_with_a_certificate_join,
-        test_the_same_command_finds_its_own_address, test_a_cluster_of_etcd_is_switched, test_voters_are_spread_and_led_by_priority,
-        test_a_replica_serves_until_it_is_cut_off, test_history_never_fills_the_quota, test_others_decide_how_much_history_there_is])

@@ -1,17 +1,17 @@
 """A cluster of release 0.3 gets its history ID during a rolling upgrade, and keeps it when it goes back."""
 
-import os
 import re
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import kvorum_release
+import pytest
 from autopilot_test import Fleet, wipe
 from calls import call
 from join_releases_test import install
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [pytest.mark.part("releases"), pytest.mark.needs("kvorum_release_0.3")]
 
 
 def histories(fleet):
@@ -52,7 +52,3 @@ def test_a_once_forced_cluster_is_upgraded_and_goes_back():
         assert await_one_history(fleet) == history
         for member in fleet.members:
             assert set(written) <= set(member.client().prefix("k/")) and "history conflict" not in member.log()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_once_forced_cluster_is_upgraded_and_goes_back])

@@ -1,17 +1,17 @@
 """How machines started with --join detect their own addresses. Each machine has its own network namespace."""
 
-import os
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import dnsmasq
+import pytest
 from autopilot_test import Fleet, logs
 from containers import Network, isolated, run
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.no_tsan]
 
 
 def boot(network, folder, join):
@@ -68,8 +68,3 @@ def test_a_name_with_both_kinds_of_addresses_gives_each_machine_once():
             fleet.settles(m2="standby")
 
     isolated(test)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_second_network_comes_up_late, test_debian_gives_the_own_name_to_the_loopback,
-                       test_a_name_with_both_kinds_of_addresses_gives_each_machine_once])

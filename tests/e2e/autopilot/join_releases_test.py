@@ -1,16 +1,16 @@
 """Clusters with --join of release 0.2 and of this one."""
 
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import kvorum_release
+import pytest
 from autopilot_test import Fleet, wipe, writing
 from join_test import plain_status, with_secret
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [pytest.mark.part("releases"), pytest.mark.needs("kvorum_release_0.2")]
 
 
 def install(fleet, member, program, written):
@@ -94,9 +94,3 @@ def test_a_member_without_join_goes_back_and_gets_it():
         member.program = kvorum_release.program("0.2")
         fleet.boot()
         assert member.id() == own and member.client().get("k") == "v"
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_cluster_with_a_secret_is_upgraded_and_goes_back, test_both_releases_found_and_join_one_cluster,
-                       test_a_token_on_the_named_machine_alone_founds_no_second_cluster, test_a_member_without_join_goes_back_and_gets_it,
-                       test_release_0_2_joins_whatever_the_token])

@@ -6,10 +6,8 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import dnsmasq
 from autopilot_test import Fleet, logs, wipe
 from calls import request
@@ -388,17 +386,3 @@ def test_both_sides_name_the_address_that_cannot_be_reached():
         fleet.boot(hidden, wait=False)
         logs(hidden, f"the leader cannot reach {hidden.peer_url}")
         logs(leader, hidden.peer_url)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_the_secret_keeps_plain_peers_out, test_the_key_follows_from_the_secret_as_documented, test_a_certificate_is_no_secret,
-        test_a_secret_is_added_changed_and_taken_away_by_rolling_restarts, test_a_removed_member_stays_out,
-        test_an_old_image_of_the_only_voter_does_not_lead, test_an_old_image_that_has_led_alone_is_reported,
-        test_an_old_image_that_has_led_alone_is_reported_after_the_others_have_elected,
-        test_machines_that_disagree_say_how, test_certificates_take_the_place_of_the_secret,
-        test_a_token_keeps_a_machine_out_of_another_cluster, test_a_name_of_several_machines_needs_an_init,
-        test_both_sides_name_the_address_that_cannot_be_reached, test_of_two_forced_members_a_person_chooses_one,
-        test_members_that_were_added_by_hand_learn_of_a_forcing, test_a_restored_cluster_does_not_wait_for_the_commits_of_the_old_one,
-        test_a_commit_that_no_voter_has_is_not_waited_for, test_a_member_that_has_never_run_opens_no_door,
-        test_a_proxy_that_ends_tls_still_gets_through, test_a_copy_without_its_record_still_looks_for_the_original])

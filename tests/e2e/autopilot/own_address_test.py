@@ -1,14 +1,14 @@
 """A member that was started with --join returns only if its advertised address leads to it."""
 
-import os
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from autopilot_test import Fleet
 
 import cluster
 from cluster import wait_until
+
+pytestmark = pytest.mark.part("features")
 
 
 def copy_of(fleet, original):
@@ -69,8 +69,3 @@ def test_a_member_that_cannot_reach_its_own_address_returns_when_it_is_called():
         member.advertised_port = cluster.free_port()
         fleet.boot(member, wait=False)
         wait_until(lambda: "starting etcd server" in member.log().split("closed etcd server")[-1], "the member starts")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_copy_with_the_address_of_its_original_stays_out, test_two_copies_do_not_vouch_for_each_other,
-                       test_a_member_with_a_broken_address_can_be_started_without_join, test_a_member_that_cannot_reach_its_own_address_returns_when_it_is_called])

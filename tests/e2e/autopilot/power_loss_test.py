@@ -10,17 +10,18 @@ import os
 import random
 import shutil
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from containers import Network, isolated, run
 from running import Running
 from tool import Tool
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.busy, pytest.mark.time_limit(600), pytest.mark.no_tsan]
 
 ROUNDS = 6
 NOTICED = 3  # seconds: three election timeouts
@@ -134,7 +135,3 @@ def test_the_cluster_heals_and_the_status_is_true():
         assert all(written <= set(Client(machine).prefix("k/")) for machine in machines)
 
     isolated(test)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_the_cluster_heals_and_the_status_is_true])

@@ -1,11 +1,8 @@
 """Cluster settings: commands, flags, rolling restarts and migrations."""
 
 import json
-import os
 import re
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from autopilot_test import Fleet
 from calls import metric
 from join_test import plain_status, with_secret
@@ -128,8 +125,3 @@ def test_after_a_migration_from_etcd_all_refuse_plaintext_peers():
         restart(fleet, third)
         wait_until(lambda: metric(third, "kvorum_cluster_voters") == 3, "the member has run its tasks")
         assert plain_status(third) == 401 and metric(third, QUOTA) == 3 << 30
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_command_holds_until_most_flags_change, test_a_replica_without_the_quota_costs_no_history, test_the_voters_are_raised_online,
-                       test_retention_survives_restarts, test_after_a_migration_from_etcd_all_refuse_plaintext_peers])

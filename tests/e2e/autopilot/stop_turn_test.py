@@ -1,15 +1,14 @@
 """Members that are to stop together take turns (/kvorum/stop-turn), as the Helm chart's preStop hook has them do."""
 
 import concurrent.futures
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from autopilot_test import Fleet
 from calls import request
 
-import cluster
 from cluster import wait_until
+
+pytestmark = pytest.mark.part("features")
 
 
 def gets_turn(member):
@@ -44,7 +43,3 @@ def test_only_spare_members_get_the_turn_to_stop():
 def test_a_single_member_gets_the_turn_to_stop():
     with Fleet(1) as fleet:
         assert gets_turn(fleet.boot().members[0])
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_only_spare_members_get_the_turn_to_stop, test_a_single_member_gets_the_turn_to_stop])

@@ -1,16 +1,15 @@
 """The number of voters, the promotion of standbys, and removals that would lose quorum."""
 
-import os
 import signal
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from autopilot_test import Fleet, wipe
 from calls import metric, request
 
-import cluster
 from cluster import wait_until
+
+pytestmark = pytest.mark.part("features")
 
 
 def test_five_voters_stay_five_until_fewer_are_asked_for():
@@ -82,14 +81,3 @@ def test_a_removal_that_would_cost_the_majority_is_refused():
         assert "Nothing was changed" in fleet.tool(leader).run("member", "remove", leaving.name, status=1)
         leader.client().put("k", "v")
         assert len(leader.client().members()) == 4
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_five_voters_stay_five_until_fewer_are_asked_for,
-        test_new_machines_grow_a_single_voter_without_its_restart,
-        test_a_replacement_is_not_ready_before_it_votes,
-        test_a_standby_votes_before_a_voter_is_removed,
-        test_a_standby_that_has_just_failed_takes_no_vote,
-        test_a_removal_that_would_cost_the_majority_is_refused,
-    ])

@@ -9,10 +9,10 @@ import sys
 import tempfile
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-import v2  # pylint: disable=wrong-import-position
+import pytest
+import v2
 
-import cluster  # pylint: disable=wrong-import-position
+import cluster
 
 FOLDER = os.path.dirname(cluster.KVORUM)
 NOT_RUN = 77  # what ctest shows as skipped
@@ -209,6 +209,7 @@ def test_only_what_a_newer_base_covers_is_removed() -> None:
             member.kill()
 
 
+@pytest.mark.busy
 def test_kills_leave_no_gap() -> None:
     with tempfile.TemporaryDirectory() as folder:
         place = os.path.join(folder, "archive")
@@ -278,6 +279,7 @@ def test_what_version_1_stored_is_restored() -> None:
                 member.terminate()
 
 
+@pytest.mark.part("clients")
 def test_a_bucket_is_an_archive() -> None:
     """With a real server of the protocol."""
     weed = seaweedfs()
@@ -337,10 +339,3 @@ def seaweedfs() -> str:
             print(f"NOT RUN: there is no SeaweedFS, nor micromamba that brings it: {done and done.stderr}")
             sys.exit(NOT_RUN)
     return program
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_deleted_prefix_comes_back_both_ways, test_any_point_has_the_hash_that_it_had,
-                       test_what_etcd_left_goes_back_too, test_only_what_a_newer_base_covers_is_removed, test_kills_leave_no_gap,
-                       test_a_target_that_fails_gets_everything_later, test_what_version_1_stored_is_restored,
-                       test_a_bucket_is_an_archive])

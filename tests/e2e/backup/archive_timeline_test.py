@@ -8,10 +8,8 @@ import secrets
 import shutil
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from archive_test import FOLDER, run
 from calls import metric
 
@@ -439,30 +437,3 @@ def test_a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive():
             one.start(found_by=["--join", ",".join(each.peer_url for each in members.members), f"--restore-from={place}.db"])
         members.wait_ready()
         assert [one.client().get("key0") for one in members.members] == ["key"] * 2
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_forced_cluster_begins_a_timeline,
-        test_a_snapshot_that_is_restored_with_the_same_ids_begins_a_timeline,
-        test_members_are_restored_to_one_point_or_refuse_each_other,
-        test_what_is_lost_or_damaged_is_mended,
-        test_a_missing_archive_is_reported_and_not_started_anew,
-        test_a_copy_is_read_before_an_older_one_is_removed,
-        test_a_member_that_has_got_a_snapshot_stays_on_the_timeline,
-        test_the_cluster_that_goes_on_has_the_newest_timeline,
-        test_everything_tells_the_range_or_the_error,
-        test_a_file_system_that_hangs_does_not_delay_a_stop,
-        test_an_encrypted_archive_keeps_its_secrets_while_keys_change,
-        test_what_the_first_releases_wrote_goes_on,
-        test_what_version_2_stored_is_restored,
-        test_a_member_that_never_leads_keeps_the_archive_up,
-        test_the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy,
-        test_a_restore_warns_of_a_cluster_that_was_started_empty,
-        test_a_stop_says_what_the_archive_lacks,
-        test_a_key_that_is_wrong_for_a_moment_spoils_nothing,
-        two_at_once,
-        test_a_restore_follows_the_cluster_that_is_left,
-        test_a_start_has_the_choices_of_a_restore,
-        test_a_paused_cluster_comes_back_from_a_snapshot_beside_its_archive,
-    ])

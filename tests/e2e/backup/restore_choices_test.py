@@ -2,15 +2,12 @@
 
 import datetime
 import json
-import os
 import secrets
 import shutil
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from archive_test import restored, run
 from archive_timeline_test import archiving, fill, start
 from calls import metric
@@ -143,15 +140,3 @@ def test_an_archive_without_the_v2_index_names_what_may_be_missing():
         assert doubt in run("kvorumutl", "verify", place, status=1)
         assert doubt in run("kvorumutl", "restore", place, f"--data-dir={members.folder}/new")
         assert "v2" not in run("kvorumutl", "get", place, "before", "--to-revision=2")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_restore_keeps_the_compression_of_its_source,
-        test_a_start_reads_a_source_with_other_keys,
-        test_an_age_counts_from_the_first_start_of_the_first_machine,
-        test_an_age_from_an_abandoned_attempt_needs_a_choice,
-        test_a_restore_asks_after_the_cluster_was_started_empty,
-        test_no_restore_flag_is_ignored_silently,
-        test_an_archive_without_the_v2_index_names_what_may_be_missing,
-    ])

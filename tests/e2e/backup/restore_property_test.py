@@ -6,10 +6,8 @@ KVORUM_TEST_SEED runs another seed.
 import contextlib
 import os
 import random
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import v2
 from archive_test import hash_at, restored, run
 from calls import metric
@@ -186,7 +184,3 @@ def test_a_restore_to_any_point_equals_the_original():
                 assert v2.v2(new).get("/").index >= v2_index, "v2 indexes would be used twice"
             finally:
                 new.kill()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_restore_to_any_point_equals_the_original])

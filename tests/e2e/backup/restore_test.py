@@ -1,19 +1,18 @@
 """The tools that undo and restore, on a bad day: they do what they say, or fail."""
 
-import os
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "autopilot"))
+import pytest
 from archive_test import FOLDER, archived, restored, run
 from autopilot_test import Fleet
 from tool import Tool, alone
 
 import cluster
+
+pytestmark = pytest.mark.time_limit(300)
 
 
 def grant(client):
@@ -218,6 +217,8 @@ def test_a_second_try_spares_a_log_that_another_member_has_got():
         assert not list(Path(members.folder).glob("*/restoring"))
 
 
+@pytest.mark.part("features")
+@pytest.mark.busy
 def test_memory_does_not_grow_with_the_log():
     with cluster.Cluster(["kvorum"], ["--unsafe-no-fsync"]) as members:
         place = f"{members.folder}/archive"
@@ -292,25 +293,3 @@ def test_a_snapshot_comes_from_replicas_alone():
         fleet.boot()
         replicas = [fleet.grow("--role=replica") for _ in range(2)]
         assert "Snapshot saved" in fleet.tool(*replicas).run("snapshot", "save", "db")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_rollback_puts_leases_back_and_revives_nothing,
-        test_a_rollback_leaves_locks_and_elections_alone,
-        test_a_rollback_does_no_more_than_its_preview,
-        test_a_time_is_repeated_as_it_was_understood,
-        test_whatever_reads_a_snapshot_checks_it,
-        test_a_snapshot_comes_from_the_member_that_is_furthest,
-        test_the_directory_of_a_killed_member_has_its_last_write,
-        test_a_directory_is_only_read,
-        test_the_log_of_another_member_is_refused,
-        test_a_second_try_spares_a_log_that_another_member_has_got,
-        test_the_log_may_go_into_an_empty_directory,
-        test_a_second_try_removes_only_what_the_first_has_made,
-        test_memory_does_not_grow_with_the_log,
-        test_whatever_put_takes_is_imported_and_rolled_back,
-        test_a_rollback_can_be_run_again,
-        test_a_mirror_knows_a_cluster_by_its_history,
-        test_a_snapshot_comes_from_replicas_alone,
-    ])

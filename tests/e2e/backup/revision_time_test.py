@@ -1,11 +1,8 @@
 """The timestamp of a revision comes from the leader's clock. It is the same on every member and in every backup, and never guessed."""
 
-import os
 import re
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from archive_test import archived, restored, run
 
 import cluster
@@ -109,12 +106,3 @@ def test_a_time_behind_the_end_is_restored_only_if_nothing_is_missing():
         wait_until(member.serves, "it serves")
         member.client().put("key", "not archived")
         assert "; later changes may be missing" in run("kvorumutl", "get", place, "key", "--to-time", passing_second(), status=1)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_every_member_and_every_backup_tells_the_same,
-        test_changes_are_listed_though_they_were_compacted,
-        test_no_time_is_guessed_while_etcd_leads,
-        test_a_time_behind_the_end_is_restored_only_if_nothing_is_missing,
-    ])

@@ -1,13 +1,10 @@
 """Rollback and undo: compaction must keep the history that they read, and they need room in the quota."""
 
 import json
-import os
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "autopilot"))
+import pytest
 from autopilot_test import Fleet
 from tool import alone
 
@@ -35,14 +32,17 @@ def roll_back(*, is_paused):
         assert len(member.client().prefix("shop/")) == keys
 
 
+@pytest.mark.busy
 def test_a_rollback_keeps_the_history_that_it_reads():
     roll_back(is_paused=False)
 
 
+@pytest.mark.busy
 def test_a_rollback_has_room_during_a_pause():
     roll_back(is_paused=True)
 
 
+@pytest.mark.busy
 def test_a_rollback_is_not_stopped_by_one_members_flag():
     with cluster.Cluster(["kvorum"] * 3, ["--quota-backend-bytes=10000000", "--unsafe-no-fsync"]) as members:
         odd, *others = members.members
@@ -57,6 +57,7 @@ def test_a_rollback_is_not_stopped_by_one_members_flag():
         odd.client().put("k", "v")
 
 
+@pytest.mark.busy
 def test_a_rollback_without_room_changes_nothing():
     # Values of 2100 bytes take twice as much.
     for keys, size in ((12_000, 400), (1400, 2100)):
@@ -69,6 +70,7 @@ def test_a_rollback_without_room_changes_nothing():
             assert tool.run("export", "shop/", "--rev", str(before)).count('"shop/') == keys
 
 
+@pytest.mark.busy
 def test_a_rollback_on_etcd_outlasts_a_compaction():
     with alone("etcd", "--unsafe-no-fsync") as tool:
         client = tool.members[0].client()
@@ -92,14 +94,3 @@ def test_an_interrupted_undo_keeps_its_history():
         wait_until(lambda: time.monotonic() > since + 65, "the hold of a reader has ended", 90)
         tool.run("rollback", "k", "--to", str(before), "--yes")
         assert client.get("k") == "v"
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_rollback_keeps_the_history_that_it_reads,
-        test_a_rollback_has_room_during_a_pause,
-        test_a_rollback_is_not_stopped_by_one_members_flag,
-        test_a_rollback_without_room_changes_nothing,
-        test_a_rollback_on_etcd_outlasts_a_compaction,
-        test_an_interrupted_undo_keeps_its_history,
-    ])

@@ -7,19 +7,18 @@ import os
 import re
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from archive_test import FOLDER
 from bucket import Bucket
 from certificates import Authority
 from python_packages import python_with
 from s3_test import agents, keys
 
-import cluster
+pytestmark = [pytest.mark.part("clients"), pytest.mark.busy]
 
 BOTOCORE = """
 import json, os, sys, botocore.session
@@ -146,7 +145,3 @@ def test_settings_mean_what_they_mean_to_botocore():
                 differences.append(f"{case}\n  botocore: {theirs}\n  kvorum:   {ours}")
     assert not differences, "\n".join(differences)
     assert 0 < refusals < len(CASES) / 4, refusals
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_settings_mean_what_they_mean_to_botocore])

@@ -5,16 +5,13 @@ import contextlib
 import datetime
 import hashlib
 import json
-import os
 import re
 import shutil
-import sys
 import tempfile
 import threading
 import urllib.parse
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from archive_test import archived, run
 from archive_timeline_test import start
 from bucket import Bucket, error
@@ -275,21 +272,3 @@ def test_what_is_not_supported_is_named():
         assert "mfa_serial is not supported" in run("kvorumutl", "list", PLACE, status=1, **bucket.variables(AWS_CONFIG_FILE=config.name, **NO_KEYS))
     assert "not supported" in run("kvorumutl", "list", "s3://b--usw2-az1--x-s3", status=1, **bucket.variables())
     assert not bucket.requests
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_credentials_come_from_each_source,
-        test_credentials_are_renewed_before_they_end_and_when_refused,
-        test_a_private_authority_and_a_bucket_in_the_host_name,
-        test_failures_are_outlasted_and_never_hide_a_piece,
-        test_a_stop_does_not_wait_for_a_silent_bucket,
-        test_two_pieces_that_stay_unreadable_are_replaced,
-        test_a_copy_spares_a_timeline_whose_head_it_cannot_read,
-        test_failed_copies_leave_nothing,
-        test_pieces_may_be_joined_while_they_are_read,
-        test_a_member_serves_while_it_has_no_credentials,
-        test_the_server_may_name_another_region_and_forbid_what_is_missing,
-        test_a_join_does_not_hold_up_the_log_or_a_stop,
-        test_what_is_not_supported_is_named,
-    ])

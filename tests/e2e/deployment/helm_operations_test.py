@@ -11,14 +11,21 @@ import json
 import os
 import random
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from chart import Client, Release, RenderedRelease, Witness, kubectl, wait_until
 from helm_test import release_on
 from kubernetes import program, with_nodes
 
 import cluster
+
+pytestmark = [
+    pytest.mark.part("containers-operations"),
+    pytest.mark.busy,
+    pytest.mark.time_limit(3000),
+    pytest.mark.needs("bare_system", "kubernetes"),
+    pytest.mark.no_tsan,
+]
 
 # Long enough for Kubernetes to begin what it was told, in writes of the witness.
 A_WHILE = 40
@@ -153,7 +160,3 @@ def test_nothing_that_people_do_costs_data_or_the_majority():
 
 def test_rendered_manifests_cost_no_data_and_no_majority():
     with_nodes(lambda folder: run_operations(folder, RenderedRelease))
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_nothing_that_people_do_costs_data_or_the_majority, test_rendered_manifests_cost_no_data_and_no_majority])

@@ -1,19 +1,23 @@
 """Releases of the earlier Helm charts, with those releases' own programs, are upgraded under a client's writes."""
 
-import os
 import re
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import kvorum_release
+import pytest
 from chart import Client, RenderedRelease, Witness, helm, kubectl
 from containers import run
 from helm_test import release_on, shell
 from kubernetes import program, with_nodes
 from node import image_of
 
-import cluster
+pytestmark = [
+    pytest.mark.part("containers-upgrades"),
+    pytest.mark.busy,
+    pytest.mark.time_limit(3000),
+    pytest.mark.needs("bare_system", "kubernetes"),
+    pytest.mark.no_tsan,
+]
 
 SECRETS = ("kvorum-tls", "kvorum-root", "kvorum-server", "kvorum-peer")
 
@@ -106,8 +110,3 @@ def test_applied_manifests_of_0_3_keep_their_secrets():
             assert secrets == [release.secret(name) for name in SECRETS]
 
     with_nodes(test)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_release_of_0_2_is_upgraded_and_gets_new_secrets, test_a_release_of_0_3_keeps_its_secrets_and_moves_to_rendered_manifests,
-                       test_applied_manifests_of_0_3_keep_their_secrets])

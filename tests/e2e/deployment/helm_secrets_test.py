@@ -1,18 +1,22 @@
 """The Helm chart's secrets, with rendered manifests: lost secrets, refused CA changes, and the user's own certificates."""
 
-import os
 import re
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from certificates import Authority
 from chart import RenderedRelease, Witness, kubectl, wait_until
 from containers import run
 from helm_test import release_on
 from kubernetes import with_nodes
 
-import cluster
+pytestmark = [
+    pytest.mark.part("containers-helm"),
+    pytest.mark.busy,
+    pytest.mark.time_limit(1500),
+    pytest.mark.needs("bare_system", "kubernetes"),
+    pytest.mark.no_tsan,
+]
 
 MANUAL = Path(__file__).resolve().parents[3] / "docs/helm.md"
 
@@ -95,7 +99,3 @@ def test_the_certificate_names_of_the_manual_are_enough():
         assert release.settles() == 3 and release.uids()["kvorum-2"] != pods["kvorum-2"]
 
     with_nodes(test)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_lost_secrets_are_replaced_or_the_job_says_what_to_do, test_the_certificate_names_of_the_manual_are_enough])

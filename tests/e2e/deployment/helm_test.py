@@ -4,16 +4,23 @@ import json
 import os
 import re
 import signal
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from chart import SERVICE, Release, RenderedRelease, Witness, helm, kubectl, wait_until
 from containers import run
 from install_test import packages
 from kubernetes import FOLDER, Kubernetes, program, with_nodes
 
 import cluster
+
+pytestmark = [
+    pytest.mark.part("containers-helm"),
+    pytest.mark.busy,
+    pytest.mark.time_limit(1500),
+    pytest.mark.needs("bare_system", "kubernetes"),
+    pytest.mark.no_tsan,
+]
 
 
 def chart():
@@ -212,9 +219,3 @@ def test_a_copy_in_another_namespace_stays_a_copy():
         assert release.ctl("get", "key", pod="kvorum-1") == "key\noriginal\n" and in_copy("get", "key") == ""
 
     with_nodes(test)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot,
-                       test_a_new_user_follows_the_notes_and_the_refusals, test_no_set_of_empty_pods_founds_a_second_cluster,
-                       test_a_failed_install_and_a_failed_upgrade_are_corrected, test_a_copy_in_another_namespace_stays_a_copy])

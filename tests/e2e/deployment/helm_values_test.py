@@ -1,17 +1,15 @@
 """What the Helm chart renders without a cluster."""
 
 import json
-import os
 import re
-import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from containers import run
 from kubernetes import program
 
-import cluster
+pytestmark = [pytest.mark.part("containers-helm"), pytest.mark.needs("kubernetes"), pytest.mark.no_tsan]
 
 CHART = Path(__file__).resolve().parents[3] / "packaging/helm/kvorum"
 
@@ -105,8 +103,3 @@ def test_openshift_can_fill_in_the_ids():
     assert ids() == ids(openshift, "--set=openShift=false") == {(65532, 65532, 65532)}
     assert ids(openshift) == ids("--set=openShift=true") == {(None, None, None)}
     assert ids(openshift, "--set=podSecurityContext.runAsUser=7") == {(7, None, None)}
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_values_are_checked, test_rendering_is_deterministic_and_has_no_key_and_no_hook, test_the_chart_follows_the_conventions_for_subcharts,
-                       test_instances_with_long_names_share_no_name_and_no_selector, test_only_jobs_get_the_labels_for_jobs, test_openshift_can_fill_in_the_ids])

@@ -9,15 +9,16 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 
+import machine
+import pytest
+
+import cluster
+
+pytestmark = [pytest.mark.part("containers-packages"), pytest.mark.no_tsan]
+
 ROOT = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", ".."))
-sys.path.insert(0, os.path.join(ROOT, "tests", "support"))
-import machine  # pylint: disable=wrong-import-position
-
-import cluster  # pylint: disable=wrong-import-position
-
 BUILD = os.path.dirname(os.path.dirname(os.path.abspath(cluster.KVORUM)))
 
 # The pages speak to somebody who is not root, and who is asked before something is installed.
@@ -102,6 +103,7 @@ def run_page(name: str, *, before: dict[str, str] | None = None) -> None:
         at = found + len(line)
 
 
+@pytest.mark.needs("bare_system")
 def test_commands_of_the_page() -> None:
     if reason := machine.refusal():
         run_script(f"ports='{cluster.free_port()} {cluster.free_port()}'\n" + WITHOUT_SYSTEMD, systemd=False)
@@ -158,10 +160,12 @@ first auth enable
 """
 
 
+@pytest.mark.needs("bare_system")
 def test_commands_of_the_way_from_etcd() -> None:
     run_page("migration.md", before={"etcd": ETCD_AS_A_SERVICE, "cluster": THREE_OF_ETCD})
 
 
+@pytest.mark.needs("bare_system")
 def test_a_cluster_is_replaced_in_place_and_back() -> None:
     """Three services of Debian's etcd, each with a member of one cluster, under writes."""
     run_script("""
@@ -211,6 +215,7 @@ sort written | comm -23 - kept > lost
 """)
 
 
+@pytest.mark.needs("bare_system")
 def test_nothing_is_lost_by_an_upgrade() -> None:
     output = run_script("""
 apt install ./kvorum_*.deb
@@ -230,6 +235,7 @@ sort written | comm -23 - kept > lost
     assert output.endswith("# mine\n"), output
 
 
+@pytest.mark.needs("bare_system")
 def test_a_cluster_is_upgraded_without_an_error() -> None:
     """One machine after another, while clients write."""
     if reason := machine.refusal():
@@ -274,6 +280,7 @@ fi
     assert re.search(r"\n[1-9]\d\d+ written\n$", outputs[0]), outputs[0]
 
 
+@pytest.mark.needs("bare_system")
 def test_systemd_ends_a_process_that_hangs() -> None:
     run_script("""
 apt install ./kvorum_*.deb
@@ -290,6 +297,7 @@ journalctl --unit kvorum | grep 'Watchdog timeout' > /dev/null
 """)
 
 
+@pytest.mark.needs("bare_system")
 def test_a_container_serves_and_is_healthy() -> None:
     if reason := "buildah is missing" if shutil.which("buildah") is None else machine.refusal():
         machine.skip(f"no container can be built: {reason}")
@@ -311,6 +319,7 @@ run kvorumctl put greeting hello
     assert output.endswith("OK\n"), output
 
 
+@pytest.mark.needs("bare_system")
 def test_a_release_has_checksums_and_bills_of_materials() -> None:
     folder = packages()
     checked = run("env", "--chdir", folder, "sha256sum", "--check", "SHA256SUMS")
@@ -323,14 +332,9 @@ def test_a_release_has_checksums_and_bills_of_materials() -> None:
         assert {one["name"]: one["version"] for one in json.loads(bill)["components"]}["libssl3"] == installed
 
 
+@pytest.mark.busy
+@pytest.mark.time_limit(600)
+@pytest.mark.provides("bare_system")
 def test_packages_and_a_bare_system_are_made() -> None:
     """The others wait for this one."""
     bare_system()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_packages_and_a_bare_system_are_made, test_commands_of_the_page, test_commands_of_the_way_from_etcd,
-                       test_a_cluster_is_replaced_in_place_and_back, test_nothing_is_lost_by_an_upgrade,
-                       test_a_cluster_is_upgraded_without_an_error,
-                       test_systemd_ends_a_process_that_hangs, test_a_container_serves_and_is_healthy,
-                       test_a_release_has_checksums_and_bills_of_materials])

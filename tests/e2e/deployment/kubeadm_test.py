@@ -6,11 +6,10 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import etcd_release
+import pytest
 from containers import HOST, Container, Image, Network, isolated, run
 from install_test import packages
 from kubernetes import VERSION, program, with_nodes
@@ -20,6 +19,14 @@ from tool import Process
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [
+    pytest.mark.part("containers-kubeadm"),
+    pytest.mark.busy,
+    pytest.mark.time_limit(900),
+    pytest.mark.needs("bare_system", "kubernetes"),
+    pytest.mark.no_tsan,
+]
 
 PATIENCE = 3 * cluster.PATIENCE
 
@@ -288,9 +295,3 @@ def test_it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2():
             assert subprocess.getoutput(f"{' '.join(node.network.enter)} curl -so /dev/null -w %{{http_code}} 127.0.0.1:2379{path}") == status
 
     isolated(test)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_one_member_changes_its_image_and_back, test_three_members_are_replaced_under_an_api_server,
-                       test_kubeadm_goes_back_to_an_old_etcd_after_a_kill,
-                       test_it_has_etcds_layout_and_takes_the_settings_of_talos_and_rke2])

@@ -1,7 +1,4 @@
-"""How the programs handle their environment: standard streams, file descriptors, directories, input text and CPU limits.
-
-usage: process_environment_test.py TEST
-"""
+"""How the programs handle their environment: standard streams, file descriptors, directories, input text and CPU limits."""
 
 import contextlib
 import json
@@ -9,10 +6,8 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from control_group import limited
 
 from cluster import (
@@ -20,7 +15,6 @@ from cluster import (
     PATIENCE,
     Cluster,
     free_port,
-    run_tests,
     skip_unless,
     text64,
     wait_until,
@@ -163,15 +157,3 @@ def test_no_duration_makes_a_timer_spin() -> None:
             cluster.etcdctl("put", "k", "v")
             assert b'"events"' in answers.readline(), "progress was reported"
             member.terminate()
-
-
-if __name__ == "__main__":
-    run_tests([
-        test_no_data_file_gets_a_log_line,
-        test_an_error_stands_whole_in_the_last_line,
-        test_what_a_process_lacks_is_said_in_one_line,
-        test_a_directory_that_others_may_read_gets_a_warning,
-        test_threads_follow_the_cpu_set,
-        test_threads_follow_the_cpu_quota,
-        test_no_duration_makes_a_timer_spin,
-    ])

@@ -1,15 +1,12 @@
-"""The Debian package's systemd unit and scripts match what the server does. usage: systemd_service_test.py TEST"""
+"""The Debian package's systemd unit and scripts match what the server does."""
 
-import os
 import pathlib
 import re
 import socket
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "storage"))
+import pytest
 from control_group import UNSHARE, limited, need_namespaces
 from disk_reads_test import NO_SCRUB, bytes_read, database, drop_from_memory
 from secure import SecureCluster
@@ -19,11 +16,12 @@ from cluster import (
     PATIENCE,
     Member,
     noise,
-    run_tests,
     skip_unless,
     text64,
     wait_until,
 )
+
+pytestmark = pytest.mark.part("features")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 UNIT = ROOT / "packaging/debian/kvorum.service"
@@ -154,8 +152,3 @@ def test_a_purge_empties_mounted_disks() -> None:
             steps = (f"cd {folder} && mkdir -p {mounted} && mount -t tmpfs none {mounted} && mkdir -p data/member/wal && "
                      "touch data/.hidden data/member/wal/0.wal && sh postrm purge && find data -type f")
             assert output(*UNSHARE, "sh", "-c", steps) == "", mounted
-
-
-if __name__ == "__main__":
-    run_tests([test_the_unit_allows_every_call_that_the_program_names, test_the_unit_allows_every_call_that_members_make,
-               test_a_purge_empties_mounted_disks])

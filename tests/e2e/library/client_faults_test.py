@@ -2,13 +2,14 @@
 
 import os
 import subprocess
-import sys
 from collections.abc import Callable
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-import wire  # pylint: disable=wrong-import-position
+import pytest
+import wire
 
-import cluster  # pylint: disable=wrong-import-position
+import cluster
+
+pytestmark = pytest.mark.part("features")
 
 PROGRAM = os.path.join(os.path.dirname(cluster.KVORUM), "client_under_faults")
 
@@ -98,8 +99,3 @@ def test_it_outlives_cuts_of_the_network() -> None:
     under(["kvorum"] * 3, cut, through_wires)
     for one in wires:
         one.close()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_it_outlives_each_member, test_it_outlives_all_members, test_it_outlives_members_of_etcd,
-                       test_it_outlives_cuts_of_the_network])

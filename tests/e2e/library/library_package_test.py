@@ -3,13 +3,14 @@
 import os
 import re
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-from tool import alone  # pylint: disable=wrong-import-position
+import pytest
+from tool import alone
 
-import cluster  # pylint: disable=wrong-import-position
+import cluster
+
+pytestmark = [pytest.mark.part("clients"), pytest.mark.busy, pytest.mark.time_limit(900), pytest.mark.no_tsan]
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")
 BUILD = os.path.dirname(os.path.dirname(cluster.KVORUM))
@@ -140,8 +141,3 @@ def test_it_is_fetched_from_git_without_the_server() -> None:
         inputs = run("ninja", "-C", build, "-t", "inputs", "app").split()
         assert any("src/client" in name for name in inputs) and not any("src/raft" in name for name in inputs), inputs
         run("ninja", "-C", build, *(name for name in inputs if name.startswith("CMakeFiles/app.dir/")))
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_programs_are_built_and_run, test_pkg_config_knows_it, test_other_programs_link_it,
-                       test_it_is_fetched_from_git_without_the_server])

@@ -9,15 +9,16 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import metric
 from tool import KVORUMCTL, Process, Tool
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [pytest.mark.part("features"), pytest.mark.etcd("3.7")]
 
 BIN = Path(cluster.KVORUM).parent
 LOGIN = "--user=root:root"
@@ -315,6 +316,7 @@ def test_what_cannot_go_on_ends_with_an_error():
             fail(watching, "authentication failed")
 
 
+@pytest.mark.part("ci")
 def test_a_restore_is_noticed_although_the_revision_has_caught_up():
     for kind in ("kvorum", "etcd"):
         with staged(kind, 1, ttl=60) as scene:
@@ -331,10 +333,3 @@ def test_a_restore_is_noticed_although_the_revision_has_caught_up():
             scene.write(20)
             scene.signal(signal.SIGCONT)
             assert watch.wait() != 0 and "now holds a different change" in watch.said(), watch.said()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_all_outlast_restarts, test_all_outlast_compactions, test_all_outlast_ended_tokens,
-                       test_all_outlast_frozen_members_of_kvorum, test_all_outlast_frozen_members_of_etcd, test_all_avoid_a_learner,
-                       test_all_catch_up_with_a_backlog, test_what_cannot_go_on_ends_with_an_error,
-                       test_a_restore_is_noticed_although_the_revision_has_caught_up])

@@ -8,16 +8,18 @@ import math
 import pathlib
 import re
 import subprocess
-import sys
 import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import Iterator
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-import cluster  # pylint: disable=wrong-import-position
+import pytest
 
+import cluster
+
+pytestmark = pytest.mark.part("clients")
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 MONITORING = ROOT / "monitoring"
 # These compare times with limits, and a busy test machine may well be slow.
 OF_SPEED = {"KvorumDiskSlow", "KvorumNetworkSlow"}
@@ -87,6 +89,7 @@ def test_alerts_fire_when_they_should() -> None:
         assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.part("ci")
 def test_alerts_lead_to_a_section() -> None:
     page = (ROOT / "docs" / "troubleshooting.md").read_text()
     headings = {re.sub(r"[^a-z0-9 -]", "", line.strip("# \n").lower()).replace(" ", "-")
@@ -95,6 +98,7 @@ def test_alerts_lead_to_a_section() -> None:
     assert named and named <= headings, named - headings
 
 
+@pytest.mark.part("ci")
 def test_each_problem_code_has_an_entry() -> None:
     header = (ROOT / "src" / "health" / "problem.h").read_text()
     codes = re.findall(r'"([a-z0-9-]+)"', header.partition("kCodeNames =")[2].partition(";")[0])
@@ -134,7 +138,3 @@ def test_a_cluster_is_watched() -> None:
             second.kill()
             cluster.wait_until(lambda: prometheus.alerts() == {
                 "KvorumMemberDown", "KvorumMajorityLost", "KvorumNoLeader"}, "alerts for the cluster")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_alerts_fire_when_they_should, test_alerts_lead_to_a_section, test_each_problem_code_has_an_entry, test_a_cluster_is_watched])

@@ -3,19 +3,19 @@
 import contextlib
 import json
 import re
-import sys
 import time
 import urllib.request
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parents[1] / "support"), str(HERE.parent / "autopilot")]
+import pytest
 from autopilot_test import Fleet, wipe, writing
 from calls import metric, request, secure
 from join_test import with_secret
 
 import cluster
 from cluster import wait_until
+
+pytestmark = pytest.mark.part("features")
 
 # The test machine's disk may really be slow.
 OF_SPEED = "disk-slow"
@@ -101,8 +101,3 @@ def test_a_reinstalled_member_is_unhealthy_until_it_votes():
         fleet.boot(victim)
         wait_until(lambda: " is healthy" in fleet.tool(victim).run("endpoint", "health", status=None), "it is healthy")
         assert not victim.status().get("isLearner")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_busy_cluster_with_every_feature_has_no_problem, test_a_member_that_restarts_without_quorum_says_what_is_missing,
-                       test_clients_avoid_a_restarted_member_that_cannot_rejoin, test_a_reinstalled_member_is_unhealthy_until_it_votes])

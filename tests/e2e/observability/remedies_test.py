@@ -13,12 +13,10 @@ import shlex
 import shutil
 import socket
 import subprocess
-import sys
 import threading
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parents[1] / "support"), str(HERE.parent / "autopilot"), str(HERE.parent / "storage")]
+import pytest
 from autopilot_test import Fleet, wipe
 from bucket import Bucket
 from calls import call, login, secure
@@ -31,6 +29,9 @@ from tool import KVORUMCTL
 import cluster
 from cluster import STABLE_LEADER, text64, wait_until
 
+pytestmark = [pytest.mark.part("recovery"), pytest.mark.etcd("3.7"), pytest.mark.time_limit(600)]
+
+HERE = Path(__file__).resolve().parent
 ROWS = {}
 QUOTA = "--quota-backend-bytes=8000000"
 A_FAILED_VOTER = "low-tolerance member-unreachable member-lagging member-starting"
@@ -489,11 +490,7 @@ def test_the_nospace_remedy_works_twice_while_a_member_is_down():
         assert site.run("put", "after", text=cluster.noise(500_000)).returncode == 0
 
 
+@pytest.mark.part("ci")
 def test_every_code_has_a_row():
     names = re.search(r"kCodeNames =(.*?);", (HERE.parents[2] / "src/health/problem.h").read_text(), re.DOTALL)[1]
     assert set(re.findall(r'"(.*?)"', names)) == {code for code, *_ in ROWS.values()}
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_every_code_has_a_row, test_the_nospace_remedy_works_twice_while_a_member_is_down,
-                       *(cluster.named(name, check, *one) for name, one in ROWS.items())])

@@ -1,18 +1,17 @@
 """What `status`, `doctor` and the health checks report during failures, and whether their advice works."""
 
-import os
 import re
 import signal
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "autopilot"))
+import pytest
 from autopilot_test import Fleet, wipe
 from calls import metric
 from tool import alone
 
 import cluster
 from cluster import wait_until
+
+pytestmark = pytest.mark.part("features")
 
 
 def doctor_says(fleet, text, *members):
@@ -135,17 +134,3 @@ def test_the_status_names_an_alarm():
         (member,) = tool.members
         member.client().call("maintenance/alarm", {"action": "ACTIVATE", "memberID": str(member.id()), "alarm": "NOSPACE"})
         assert "the NOSPACE alarm is active" in tool.run("status")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_all_say_the_same_of_a_frozen_voter,
-        test_the_advice_on_a_silent_member_works,
-        test_the_advice_on_a_lost_majority_destroys_nothing_if_the_view_was_wrong,
-        test_the_missing_are_named_where_nobody_can_log_in,
-        test_a_pause_is_shown_and_its_advice_works,
-        test_a_pause_that_a_member_would_ignore_is_refused,
-        test_no_voter_may_stop_just_after_another_has_ended,
-        test_members_that_reach_only_their_clients_are_not_called_dead,
-        test_the_status_names_an_alarm,
-    ])

@@ -3,11 +3,9 @@
 import json
 import os
 import subprocess
-import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "..", "support"))
+import pytest
 from calls import fields, metric
 from python_packages import python_with
 from tool import Process, alone
@@ -15,6 +13,9 @@ from tool import Process, alone
 import cluster
 from cluster import wait_until
 
+pytestmark = pytest.mark.part("clients")
+
+HERE = os.path.dirname(os.path.abspath(__file__))
 CALLER = "b7ad6b7169203331"
 
 
@@ -35,6 +36,7 @@ def call(member, method, message, trace, flags="01"):
                    input=len(message).to_bytes(5, "big") + message, check=True, stdout=subprocess.DEVNULL)
 
 
+@pytest.mark.busy
 def test_a_call_and_its_stages_are_under_the_callers_trace():
     port = cluster.free_port()
     flags = ["--enable-distributed-tracing", f"--distributed-tracing-address=localhost:{port}", "--distributed-tracing-instance-id=one"]
@@ -79,7 +81,3 @@ def test_a_missing_collector_holds_nobody_up():
             member.terminate()
             wait_until(lambda: any(span["name"].endswith("DeleteRange") and not span["parent"] for span in spans(taken)),
                        "the last spans were sent at the end")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_call_and_its_stages_are_under_the_callers_trace, test_a_missing_collector_holds_nobody_up])

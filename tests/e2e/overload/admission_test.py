@@ -2,16 +2,16 @@
 
 import contextlib
 import json
-import os
 import selectors
 import socket
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import call, metric
 
 import cluster
 from cluster import Cluster, plain, text64, wait_until
+
+pytestmark = pytest.mark.asan
 
 SMALL_BUDGET = "--memory-budget-bytes=32MiB"
 KEYS = 200
@@ -100,9 +100,3 @@ def test_a_request_larger_than_the_budget_still_works():
             member.client().put(f"many/{number}", value[:4 << 20], timeout=cluster.PATIENCE)
         deleted = call(member, "kv/deleterange", {"key": text64("many/"), "range_end": text64("many0"), "prev_kv": True})
         assert len(deleted["prev_kvs"]) == 4
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_slow_reader_gets_the_revision_that_it_asked_for, test_a_slow_list_completes_across_a_compaction,
-                       test_the_client_that_holds_the_memory_is_refused_and_no_other, test_watchers_of_the_gateway_stay_within_the_budget,
-                       test_a_request_larger_than_the_budget_still_works])

@@ -8,18 +8,15 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import functools
-import itertools
 import json
 import re
 import resource
 import socket
 import subprocess
-import sys
 import threading
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tests/support"))
+import pytest
 from calls import call, metric, refusal, request
 from control_group import limited
 from secure import SecureCluster
@@ -27,6 +24,9 @@ from secure import SecureCluster
 import cluster
 from cluster import text64
 
+pytestmark = [pytest.mark.part("overload"), pytest.mark.time_limit(900)]
+
+ROOT = Path(__file__).resolve().parents[3]
 LIMIT = 512 << 20
 PROTOS = {path: path.read_text() for path in (ROOT / "proto").glob("*.proto")}
 METHODS = {f"{service}/{method}": (path, re.search(r"package (.*);", text)[1], message)
@@ -176,6 +176,7 @@ def check_rows(keys, value_bytes, protocol, pace):
                       counts=lambda said: re.search(r"grpc-status: 8|curl:", said))
 
 
+@pytest.mark.part("ci")
 def test_every_option_of_the_key_value_requests_has_a_row():
     for message in ("RangeRequest", "PutRequest", "DeleteRangeRequest", "WatchCreateRequest"):
         fields = re.findall(r" ([a-z_]+) = \d+", re.search(rf"message {message} {{(.*?)^}}", PROTOS[ROOT / "proto/rpc.proto"], re.MULTILINE | re.DOTALL)[1])
@@ -210,6 +211,7 @@ def test_a_million_keys_are_deleted_beside_a_watcher_and_again_after_a_kill():
         assert not member.client().prefix("d/")
 
 
+@pytest.mark.part("ci")
 def test_a_request_that_cannot_fit_is_refused_with_advice():
     with limited_member(limit=128 << 20) as member:
         fill(member, 150, 1_000_000)
@@ -218,6 +220,7 @@ def test_a_request_that_cannot_fit_is_refused_with_advice():
         assert call(member, "kv/deleterange", everything)["deleted"] == "150"
 
 
+@pytest.mark.part("ci")
 def test_a_json_watch_has_one_chunk_for_each_message():
     """etcd3gw relies on that."""
     with limited_member() as member, contextlib.closing(member.client().connect(cluster.PATIENCE)) as connection:
@@ -260,11 +263,3 @@ def test_five_thousand_tls_clients_keep_a_lease_and_a_watch():
         member.client().put("k", "for everybody")
         for client in clients:
             expect(client, b"for everybody")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([*(cluster.named(f"{data}_over_{protocol}_with_{pace}_readers", check_rows, *DATA[data], protocol, pace)
-                         for data, protocol, pace in itertools.product(DATA, ("grpc", "json"), ("prompt", "slow"))),
-                       test_every_option_of_the_key_value_requests_has_a_row, test_v2_requests_are_served,
-                       test_a_million_keys_are_deleted_beside_a_watcher_and_again_after_a_kill, test_a_request_that_cannot_fit_is_refused_with_advice,
-                       test_a_json_watch_has_one_chunk_for_each_message, test_five_thousand_tls_clients_keep_a_lease_and_a_watch])

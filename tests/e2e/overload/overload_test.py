@@ -1,13 +1,13 @@
 """No storm of requests exhausts a member or starves another client. bench/overload.py measures the same storms."""
 
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from resource_limits import Limits
 from storms import STORMS, Outcome, Settings, run_storms
 
 import cluster
+
+pytestmark = [pytest.mark.part("overload"), pytest.mark.alone, pytest.mark.no_tsan]
 
 SCALE = 10
 
@@ -37,6 +37,7 @@ def check_all_storms(settings: Settings) -> None:
     assert not found, "\n" + "\n".join(found)
 
 
+@pytest.mark.time_limit(900)
 def test_short_storms_harm_nobody() -> None:
     """The members have the memory budget of a 512 MiB container. The time limits leave room for a slow machine."""
     check_all_storms(Settings(Limits(uses_control_groups=False), data_megabytes=20, storm_seconds=2, extension_seconds=cluster.PATIENCE,
@@ -44,10 +45,7 @@ def test_short_storms_harm_nobody() -> None:
                               flags=("--election-timeout=5000", "--bcrypt-cost=4")))
 
 
+@pytest.mark.time_limit(1800)
 def test_members_survive_storms_in_512_mib() -> None:
     """The kernel enforces the limits. The members have the default election timeout, and the leases have a TTL of 5 s."""
     check_all_storms(Settings(extension_seconds=cluster.PATIENCE, recovery_seconds=cluster.PATIENCE))
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_short_storms_harm_nobody, test_members_survive_storms_in_512_mib])

@@ -6,9 +6,8 @@ import os
 import re
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import basic, call, fields, grpc, login, metric, refusal, request, secure
 
 import cluster
@@ -226,6 +225,7 @@ def test_every_route_lets_in_whom_its_row_says():
             check_pages(member, port, PAGES[listener], learner)
 
 
+@pytest.mark.asan
 def test_only_the_root_of_v3_changes_members_through_v2():
     with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
         member = members.start().members[0]
@@ -239,6 +239,7 @@ def test_only_the_root_of_v3_changes_members_through_v2():
         assert [request(port, "PUT", path, body, each)[0] for each in shown] == [401, 401, 401, 204, 204]
 
 
+@pytest.mark.asan
 def test_a_follower_promotes_for_root():
     with cluster.Cluster(["kvorum"] * 3, flags=CHEAP) as members:
         members.start()
@@ -279,6 +280,7 @@ def test_what_is_left_open_is_named():
         assert "v2 API" not in said.stdout and "empty password" not in said.stdout, said
 
 
+@pytest.mark.asan
 def test_no_way_of_setting_a_password_opens_the_account():
     with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
         member = members.start().members[0]
@@ -298,6 +300,7 @@ def test_no_way_of_setting_a_password_opens_the_account():
                 assert "authentication failed" in refusal(member, "auth/authenticate", {"name": name, "password": password})
 
 
+@pytest.mark.asan
 def test_etcd_3_4_lets_nobody_in_without_the_password():
     with cluster.Cluster(["etcd", "kvorum"], flags=CHEAP) as members:
         old, member = members.start().members
@@ -349,11 +352,13 @@ def check_that_tokens_end(members):
 SHORT_LOG = [*CHEAP, "--snapshot-count=5", "--snapshot-catchup-entries=1", "--unsafe-no-fsync"]
 
 
+@pytest.mark.asan
 def test_a_changed_password_ends_simple_tokens():
     with cluster.Cluster(["kvorum"] * 3, flags=SHORT_LOG, proxied=True) as members:
         check_that_tokens_end(members)
 
 
+@pytest.mark.asan
 def test_a_changed_password_ends_signed_tokens():
     with cluster.Cluster([], proxied=True) as members:
         key = os.path.join(members.folder, "key")
@@ -364,6 +369,7 @@ def test_a_changed_password_ends_signed_tokens():
         check_that_tokens_end(members)
 
 
+@pytest.mark.asan
 def test_a_lowered_permission_is_lowered():
     with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
         member = members.start().members[0]
@@ -376,6 +382,7 @@ def test_a_lowered_permission_is_lowered():
         assert call(member, "kv/range", key, login(member, "ann"))
 
 
+@pytest.mark.asan
 def test_a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out():
     with cluster.Cluster(["kvorum"] * 3, flags=CHEAP) as members:
         members.start()
@@ -394,12 +401,3 @@ def test_a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out():
         for connection in connections:
             text = connection.getresponse().read().decode()
             assert DENIED.search(text), text
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_every_route_lets_in_whom_its_row_says, test_only_the_root_of_v3_changes_members_through_v2,
-                       test_a_follower_promotes_for_root, test_what_is_left_open_is_named,
-                       test_no_way_of_setting_a_password_opens_the_account, test_etcd_3_4_lets_nobody_in_without_the_password,
-                       test_a_changed_password_ends_simple_tokens,
-                       test_a_changed_password_ends_signed_tokens, test_a_lowered_permission_is_lowered,
-                       test_a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out])

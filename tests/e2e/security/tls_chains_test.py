@@ -1,4 +1,4 @@
-"""Which certificates get in, and which members are trusted. usage: tls_chains_test.py TEST
+"""Which certificates get in, and which members are trusted.
 
 Kvorum is held to tables of what etcd does. Where KVORUM_TEST_ETCD_RELEASE names a release (etcd_release.py), the
 tables themselves are held to that etcd.
@@ -12,14 +12,13 @@ import os
 import pathlib
 import socket
 import ssl
-import sys
 import tempfile
 import threading
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from chains import OWN_NAMES, Chains, Row
 from forge import (
     AUTHORITY,
@@ -39,7 +38,9 @@ from forge import (
     uri,
 )
 
-from cluster import ETCD_RELEASE, PATIENCE, Member, free_port, run_tests, wait_until
+from cluster import ETCD_RELEASE, PATIENCE, Member, free_port, wait_until
+
+pytestmark = [pytest.mark.etcd("3.7"), pytest.mark.asan]
 
 MEMBERS = 12  # of a cluster
 SERVING = "serving client traffic securely"
@@ -392,10 +393,3 @@ def test_files_are_taken_or_the_cause_is_named() -> None:
         with ThreadPoolExecutor(8) as several:
             found = several.map(lambda one: start_with(one[0], one[1], forge), [(kind, row) for kind in KINDS for row in rows])
             check([text for text in found if text])
-
-
-TESTS = [test_clients_get_in_as_with_etcd, test_names_are_allowed_as_by_etcd, test_revoked_ones_are_refused_as_by_etcd,
-         test_members_trust_whom_they_dial_as_etcd_does, test_files_are_taken_or_the_cause_is_named]
-
-if __name__ == "__main__":
-    run_tests(TESTS)

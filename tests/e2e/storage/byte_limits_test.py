@@ -1,16 +1,16 @@
 """Large writes stay within the WAL's bound on disk, and within the memory budget while running and starting."""
 
-import os
 import re
 import signal
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import grpc, metric
 
 import cluster
 from cluster import wait_until
+
+pytestmark = [pytest.mark.part("features"), pytest.mark.busy]
 
 MIB = 1 << 20
 MAX_WAL_BYTES = 512_000_000
@@ -60,6 +60,7 @@ def test_the_wal_stays_within_the_space_that_the_member_asks_for() -> None:
             assert wal_bytes(member) <= MAX_WAL_BYTES
 
 
+@pytest.mark.part("ci")
 def test_a_long_wal_is_replayed_within_the_budget() -> None:
     with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
         (member,) = members.start().members
@@ -86,11 +87,3 @@ def test_a_paused_follower_costs_the_leader_no_more_than_its_budget() -> None:
         leader.client().put("last", "value")
         members.check_same()
         assert peak_memory(leader) - idle < 64 * MIB, peak_memory(leader) // MIB
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_the_wal_stays_within_the_space_that_the_member_asks_for,
-        test_a_long_wal_is_replayed_within_the_budget,
-        test_a_paused_follower_costs_the_leader_no_more_than_its_budget,
-    ])

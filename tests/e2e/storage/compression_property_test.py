@@ -8,12 +8,11 @@ import re
 import shutil
 import struct
 import subprocess
-import sys
 import threading
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import etcd_release
+import pytest
 from calls import call, metric
 from compression_test import KVORUMUTL, exported
 from storage_helpers import file_of
@@ -21,6 +20,8 @@ from tool import Tool
 
 import cluster
 from cluster import text64, wait_until
+
+pytestmark = [pytest.mark.part("sweeps"), pytest.mark.registered_in_cmake]
 
 SEED = int(os.environ.get("KVORUM_TEST_SEED", "1"))
 PAGE = 4096
@@ -203,7 +204,3 @@ def test_a_defragmented_follower_stays_small_after_a_snapshot():
         wait_until(lambda: "replaced the database" in follower.log(), "the follower has a snapshot")
         members.wait_ready()
         assert stored_size(follower) < 1.25 * before + SLACK, (before, stored_size(follower))
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_changing_workloads_keep_the_operators_expectations, test_a_defragmented_follower_stays_small_after_a_snapshot])

@@ -1,12 +1,11 @@
 """Compression together with earlier releases and with etcd."""
 
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import etcd_release
 import kvorum_release
+import pytest
 from calls import metric
 from compression_test import (
     KVORUMUTL,
@@ -21,6 +20,8 @@ from compression_test import (
 from tool import Tool
 
 import cluster
+
+pytestmark = pytest.mark.part("releases")
 
 
 def files_of(member):
@@ -37,6 +38,7 @@ def check_refusal(members, member, released):
     assert after == before, [path for path in after | before if after.get(path) != before.get(path)]
 
 
+@pytest.mark.needs("etcd_3.6", "etcd_3.7", "kvorum_release_0.1", "kvorum_release_0.3")
 def test_a_compressed_wal_is_converted_for_the_release_and_for_etcd():
     released = kvorum_release.program()
     with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4", "--backend-batch-interval=1h"]) as members:
@@ -61,6 +63,7 @@ def test_a_compressed_wal_is_converted_for_the_release_and_for_etcd():
         check_content(member)
 
 
+@pytest.mark.needs("etcd_3.6", "etcd_3.7", "kvorum_release_0.1", "kvorum_release_0.3")
 def test_a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
         (member,) = members.start().members
@@ -73,6 +76,7 @@ def test_a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release():
         check_refusal(members, member, kvorum_release.program())
 
 
+@pytest.mark.needs("etcd_3.6", "etcd_3.7", "kvorum_release_0.1", "kvorum_release_0.3")
 def test_there_is_a_way_back_to_the_release_and_to_etcd():
     released = kvorum_release.program()
     with cluster.Cluster(["kvorum"], flags=["--cluster-version-limit=3.4"]) as members:
@@ -107,6 +111,7 @@ def test_there_is_a_way_back_to_the_release_and_to_etcd():
         check_content(member)
 
 
+@pytest.mark.needs("etcd_3.6", "etcd_3.7", "kvorum_release_0.1", "kvorum_release_0.3")
 def test_an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch():
     released = kvorum_release.program("0.3")
     with cluster.Cluster(["kvorum"] * 3, flags=["--compression"]) as members:
@@ -131,6 +136,8 @@ def test_an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch():
         check_content(first)
 
 
+@pytest.mark.part("ci")
+@pytest.mark.needs("etcd_3.7")
 def test_etcd_joins_a_compressing_cluster_and_takes_over_a_member():
     etcd = etcd_release.program(etcd_release.NEWEST)
     with cluster.Cluster(["kvorum"] * 3, flags=QUICK) as members:
@@ -151,6 +158,7 @@ def test_etcd_joins_a_compressing_cluster_and_takes_over_a_member():
         check_content(second)
 
 
+@pytest.mark.needs("etcd_3.6", "etcd_3.7", "kvorum_release_0.1", "kvorum_release_0.3")
 def test_etcd_stops_at_a_compressed_entry_and_loses_nothing():
     for version in ("3.4", "3.6", "3.7"):
         etcd = cluster.ETCD if version == "3.4" else etcd_release.program(version)
@@ -167,10 +175,3 @@ def test_etcd_stops_at_a_compressed_entry_and_loses_nothing():
             member.kind = "kvorum"
             restart(members, member)
             check_content(member)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_a_compressed_wal_is_converted_for_the_release_and_for_etcd,
-                       test_a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release, test_there_is_a_way_back_to_the_release_and_to_etcd,
-                       test_an_upgraded_cluster_keeps_its_wal_and_can_go_back_after_the_switch,
-                       test_etcd_joins_a_compressing_cluster_and_takes_over_a_member, test_etcd_stops_at_a_compressed_entry_and_loses_nothing])

@@ -7,10 +7,9 @@ import os
 import random
 import re
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import call, metric, request
 from tool import Tool
 
@@ -159,6 +158,7 @@ def test_a_defragmentation_removes_deleted_values_from_the_dictionaries():
         assert not any(holders())
 
 
+@pytest.mark.part("features")
 def test_a_large_compressed_database_is_not_converted_unasked():
     with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
         (member,) = members.members
@@ -309,6 +309,8 @@ def test_it_outlasts_a_snapshot_and_a_repair_without_the_flag():
             wait_until(lambda: not list(Path(member.directory).glob("member/snap/*.snap.db")), "the database has one name")
 
 
+@pytest.mark.part("features")
+@pytest.mark.busy
 def test_memory_is_bounded_by_plain_sizes():
     with cluster.Cluster(["kvorum"], flags=[*QUICK, "--scrub-interval=0"]) as members:
         (member,) = members.start().members
@@ -341,14 +343,3 @@ def test_memory_is_bounded_by_plain_sizes():
         with at_most(700):
             call(member, "kv/deleterange", everything)
             assert "without prev_kv" in json.loads(answers.readline())["result"]["cancel_reason"]
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_every_way_of_reading_gives_plain_bytes, test_members_with_and_without_it_agree,
-                       test_a_member_that_is_behind_gets_it_compressed, test_compressing_what_fills_the_quota_clears_the_alarm,
-                       test_an_archive_goes_on_with_it, test_what_archive_version_3_stored_is_restored,
-                       test_it_outlasts_a_snapshot_and_a_repair_without_the_flag,
-                       test_memory_is_bounded_by_plain_sizes, test_a_new_cluster_compresses_everything_until_it_is_turned_off,
-                       test_the_operator_turns_it_on_without_a_restart, test_a_defragmentation_removes_deleted_values_from_the_dictionaries,
-                       test_the_tools_warn_if_the_plain_data_exceeds_the_quota, test_a_v2_backup_leaves_compressed_entries_out,
-                       test_a_large_compressed_database_is_not_converted_unasked, test_a_restore_and_a_reset_keep_the_database_small])

@@ -8,10 +8,9 @@ import json
 import os
 import random
 import signal
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from calls import call, metric
 from storage_helpers import (
     REPAIRS,
@@ -263,6 +262,7 @@ def test_a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
         assert "the member list is lost" in sick.log() and sick.client().prefix("fixed/") == keys
 
 
+@pytest.mark.busy
 def test_flipped_bits_give_no_wrong_answer_and_lose_nothing():
     chance = random.Random(os.environ.get("KVORUM_TEST_SEED", "1"))
     flags = [*cluster.STABLE_LEADER, *SCRUB, "--snapshot-count=200", "--snapshot-catchup-entries=50"]
@@ -306,20 +306,3 @@ def test_flipped_bits_give_no_wrong_answer_and_lose_nothing():
         print(f"repairs: {metric(sick, REPAIRS):.0f}")
         assert metric(sick, REPAIRS) > 0 and not any(metric(member, REPAIRS) for member in members.members[1:])
         members.check_same()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_damage_in_any_file_is_found_and_repaired_in_the_same_process,
-        test_a_database_that_is_cut_off_under_a_member_is_repaired,
-        test_a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_others,
-        test_a_repair_does_not_force_a_new_cluster_again,
-        test_a_single_member_that_is_damaged_stops_and_names_the_restore,
-        test_a_member_with_a_damaged_log_serves_until_it_can_be_repaired,
-        test_a_single_member_with_a_damaged_log_is_restored_from_its_database,
-        test_a_damaged_note_of_a_repair_costs_no_files,
-        test_without_room_for_both_a_member_erases_only_after_a_proof,
-        test_a_member_whose_files_are_all_damaged_still_finds_the_others,
-        test_a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others,
-        test_flipped_bits_give_no_wrong_answer_and_lose_nothing,
-    ])

@@ -3,13 +3,12 @@
 import json
 import os
 import subprocess
-import sys
 import tempfile
 import urllib.request
 
+import cluster
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "..", "support"))
-import cluster  # pylint: disable=wrong-import-position
 
 
 def test_version_1_opens() -> None:
@@ -75,7 +74,3 @@ def test_large_values_keep_their_history_and_leases() -> None:
             finally:
                 member.terminate()
         assert seen[0] == seen[1]
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_version_1_opens, test_version_2_opens, test_large_values_keep_their_history_and_leases])

@@ -1,4 +1,4 @@
-"""A member with more data than memory. usage: disk_reads_test.py TEST
+"""A member with more data than memory.
 
 The member is only told that it has little memory, and the test drops its file from the page cache.
 """
@@ -11,10 +11,9 @@ import os
 import pathlib
 import random
 import subprocess
-import sys
 from collections.abc import Iterator
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from control_group import limited
 
 from cluster import (
@@ -22,11 +21,12 @@ from cluster import (
     Cluster,
     Member,
     Refused,
-    run_tests,
     skip_unless,
     text64,
     wait_until,
 )
+
+pytestmark = [pytest.mark.part("features"), pytest.mark.asan]
 
 MEMORY_BYTES = 16 << 20
 NO_SCRUB = "--scrub-interval=0"  # pages that a scrub has mapped cannot be dropped from the cache
@@ -156,6 +156,7 @@ def test_each_direct_read_may_be_refused() -> None:
         read_in_all_ways(member)
 
 
+@pytest.mark.part("ci")
 def test_a_damaged_value_is_not_given_out() -> None:
     with filled() as member:
         key, place = cold_values(member).popitem()
@@ -187,11 +188,3 @@ def test_a_hanging_read_holds_up_neither_others_nor_the_end() -> None:
             assert member.client().get("small") == str(i)
         member.terminate()
         assert "closed etcd server" in member.log() and "Sanitizer" not in member.log(), member.log()
-
-
-TESTS = [test_values_come_from_the_disk, test_a_value_stays_in_memory_from_its_fourth_use,
-         test_a_database_that_fits_stays_in_memory_at_once, test_direct_reads_may_be_refused, test_each_direct_read_may_be_refused,
-         test_a_damaged_value_is_not_given_out, test_a_hanging_read_holds_up_neither_others_nor_the_end]
-
-if __name__ == "__main__":
-    run_tests(TESTS)

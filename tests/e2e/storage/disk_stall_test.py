@@ -2,13 +2,10 @@
 
 import contextlib
 import json
-import os
 import signal
 import socket
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, fields, grpc, metric
 from storage_helpers import ctl, fill, page
 
@@ -99,12 +96,3 @@ def test_the_watchdog_hears_why_a_member_hangs():
                 member.client().put("k", "v", timeout=0.1)
             wait_until(lambda: manager.recv(99) == b"STATUS=a disk write is stuck", "the manager is told")
         assert [manager.recv(99), manager.recv(99)] == [b"STATUS=", b"WATCHDOG=1"]
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_leader_whose_disk_hangs_hands_over_and_says_why,
-        test_a_member_whose_disk_hangs_can_be_stopped,
-        test_a_follower_whose_disk_hangs_renews_leases_and_answers,
-        test_the_watchdog_hears_why_a_member_hangs,
-    ])

@@ -1,12 +1,9 @@
 """etcd's flags for corruption checks, and hash mismatches that need an operator."""
 
-import os
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from storage_helpers import await_repair, ctl, file_of, small_disk
 
 import cluster
@@ -95,8 +92,3 @@ def test_outvoted_files_are_kept_until_an_operator_removes_them():
         for directory in list(Path(wrong.directory).glob("member/*/damaged/mismatch")):
             shutil.rmtree(directory)
         wait_until(lambda: "member-repaired" in (said := ctl(right, "doctor").stdout) and "files-kept" not in said, "the problem has gone")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_the_initial_check_compares_with_etcd, test_a_leader_raises_the_alarm_for_a_member_of_etcd,
-                       test_a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction, test_outvoted_files_are_kept_until_an_operator_removes_them])

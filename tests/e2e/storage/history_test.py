@@ -4,10 +4,8 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call
 from storage_helpers import await_repair, ctl, fill, gauge, restore
 
@@ -176,14 +174,3 @@ def test_the_directory_that_a_moved_member_left_behind_is_not_resynced():
         old.start()
         assert old.wait() == 1 and f"is already running at {moved.peer_url}" in cluster.tail(old.log_path, 1) and not was_repaired(old)
         assert moved.id() == own
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_forced_member_and_its_old_cluster_both_report_the_conflict,
-        test_members_that_ran_without_their_disks_get_their_data_back,
-        test_a_snapshot_is_restored_on_one_member_after_another,
-        test_a_snapshot_is_restored_by_etcdctl_on_one_member_after_another,
-        test_a_copied_directory_does_not_start_beside_its_original,
-        test_the_directory_that_a_moved_member_left_behind_is_not_resynced,
-    ])

@@ -5,10 +5,8 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import refusal, request
 from storage_helpers import await_repair, ctl, file_of, fill, page, restore
 
@@ -138,15 +136,3 @@ def test_members_that_started_without_their_logs_go_on_when_these_are_back():
             Path(member.directory + ".unmounted").rename(Path(member.directory, "member/wal"))
         members.wait_ready()
         assert all(member.client().prefix("fixed/") == keys for member in members.members)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_missing_snapshot_file_loses_no_v2_key,
-        test_a_single_member_needs_its_snapshot_file_only_for_v2_keys,
-        test_a_single_member_whose_files_vanish_says_so_while_it_can_be_saved,
-        test_a_member_from_the_tarball_restarts_to_repair_itself,
-        test_a_single_voter_without_its_files_takes_no_write_through_a_learner,
-        test_a_single_member_outlives_its_snapshot_files,
-        test_members_that_started_without_their_logs_go_on_when_these_are_back,
-    ])

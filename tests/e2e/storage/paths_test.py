@@ -14,7 +14,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import metric
 from certificates import Authority
 from storage_helpers import BIN, await_repair, ctl
@@ -354,18 +353,3 @@ def test_optional_work_does_not_prevent_a_start():
         members.start(extra=["--bootstrap-defrag-threshold-megabytes=1"])
         assert len(member.client().prefix("k")) == 8
         assert "starting without the defragmentation" in member.log() and "cannot keep a copy of the torn" in member.log()
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_every_path_flag_is_covered,
-        test_a_member_touches_only_its_own_files,
-        test_nested_and_equal_directories_work,
-        test_tools_touch_only_their_own_files,
-        test_a_restore_never_removes_its_source,
-        test_tools_run_as_root_leave_files_to_the_owner,
-        test_a_short_unmount_leaves_no_gap_in_the_archive,
-        test_every_input_may_be_a_pipe,
-        test_a_second_run_leaves_the_first_alone,
-        test_optional_work_does_not_prevent_a_start,
-    ])

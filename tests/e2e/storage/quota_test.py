@@ -1,10 +1,7 @@
 """The storage quota and its alarm, across member removal, restart, restore and compaction."""
 
-import os
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, refusal
 from storage_helpers import ctl, restore
 
@@ -65,11 +62,3 @@ def test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds():
             assert ctl(member, "alarm", "disarm").returncode == 0
             member.client().put("big", cluster.noise(500_000))
         assert int(member.status()["dbSize"]) < 10_600_000
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_an_alarm_goes_with_its_member,
-        test_an_alarm_stays_over_a_restart_but_not_over_a_restore,
-        test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds,
-    ])

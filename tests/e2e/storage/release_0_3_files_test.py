@@ -4,10 +4,8 @@ The directories have the merged identity file and a WAL with sync marks. The mem
 """
 
 import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from stored_files import ran_in_own_network, stored_cluster, unpacked
 
 import cluster
@@ -35,7 +33,3 @@ def test_the_archive_is_restored():
         member.start(found_by=["--join", member.peer_url, "--restore-from", os.path.join(folder, "archive")])
         single.wait_ready()
         assert (member.client().prefix("key/"), member.client().get("late")) == (KEYS, "1")
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_the_cluster_restarts, test_the_archive_is_restored])

@@ -5,10 +5,8 @@ write_release_files.py has written the files and recorded the responses.
 
 import json
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from calls import call, metric, request
 from storage_helpers import BIN, ctl, restore
 from stored_files import ran_in_own_network, stored_cluster, unpacked
@@ -85,8 +83,3 @@ def test_the_snapshot_is_restored():
         restore(single, member, folder / "snapshot.db")
         single.start()
         check_responses(member, expected(folder)["snapshot"])
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_the_cluster_restarts_and_continues_its_archive, test_a_restored_member_restarts, test_both_archives_are_restored,
-                       test_the_snapshot_is_restored])

@@ -1,13 +1,9 @@
 """`kvorumutl salvage` copies the intact data of a corrupt single member, and lists the rest."""
 
 import contextlib
-import os
 import struct
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "backup"))
 import v2
 from archive_test import run
 from calls import call, login, refusal, secure
@@ -201,17 +197,3 @@ def test_a_database_without_its_wal_is_not_called_current():
         with salvaged(old, source="/member/backend/data.mdb") as (new, said):
             assert "the WAL was not read" in said and "All current keys" not in said, said
             assert new.client().get("k") == "v" and new.client().revision() > revision
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_corrupt_old_revision_costs_only_history,
-        test_an_old_value_never_replaces_a_corrupt_one,
-        test_a_corrupt_name_does_not_expose_an_old_value,
-        test_a_lost_record_does_not_turn_authentication_off,
-        test_a_lost_root_user_can_get_a_new_password,
-        test_an_empty_result_is_a_failure,
-        test_the_unfinished_copy_of_a_defragmentation_is_not_salvaged,
-        test_access_that_may_be_back_is_reported,
-        test_a_database_without_its_wal_is_not_called_current,
-    ])

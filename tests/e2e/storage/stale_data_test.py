@@ -1,13 +1,10 @@
 """Members that start with a stale or empty data directory must not cost the cluster an acknowledged write."""
 
 import contextlib
-import os
 import shutil
 import signal
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import call, request
 from storage_helpers import await_repair, ctl, fill, page, restore
 
@@ -159,14 +156,3 @@ def test_a_member_that_was_left_out_of_a_restore_is_ignored():
         members.wait_ready(restored)
         assert restored[1].client().get("k") == "after the restore"
         assert not any("corrupt, missing or stale" in member.log() for member in restored)
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_member_that_has_forgotten_waits_for_the_one_with_the_write,
-        test_an_empty_member_that_is_started_as_new_says_what_to_do,
-        test_an_old_image_of_the_only_voter_names_the_other_leader,
-        test_an_old_image_of_the_only_voter_is_not_followed_by_its_learner,
-        test_a_member_among_etcds_ends_and_says_what_to_do,
-        test_a_member_that_was_left_out_of_a_restore_is_ignored,
-    ])

@@ -1,11 +1,8 @@
 """Starts in an unusual environment: too little address space, a changed peer URL, other files in --wal-dir."""
 
 import json
-import os
 import resource
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from storage_helpers import ctl
 
 import cluster
@@ -31,10 +28,3 @@ def test_a_member_that_has_moved_says_how_to_tell_the_cluster():
         command = json.loads(next(line for line in member.log().splitlines() if "member update" in line))
         assert ctl(member, *command["if-it-has-moved"].split()[1:]).returncode == 0
         assert member.client().members()[0]["peerURLs"] == [member.peer_url]
-
-
-if __name__ == "__main__":
-    cluster.run_tests([
-        test_a_start_without_enough_address_space_says_so,
-        test_a_member_that_has_moved_says_how_to_tell_the_cluster,
-    ])

@@ -10,17 +10,18 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-import calls  # pylint: disable=wrong-import-position
-import secure  # pylint: disable=wrong-import-position
-from browser import OVERHANGING, PATIENCE, Browser, Keys, browser  # pylint: disable=wrong-import-position
-from tool import Tool  # pylint: disable=wrong-import-position
+import calls
+import pytest
+import secure
+from browser import OVERHANGING, PATIENCE, Browser, Keys, browser
+from tool import Tool
 
-import cluster  # pylint: disable=wrong-import-position
+import cluster
+
+pytestmark = pytest.mark.part("clients")
 
 MANY_KEYS = int(os.environ.get("KVORUM_CONSOLE_KEYS", "20000"))
 FIRST_VIEW_BYTES = 100_000
@@ -522,11 +523,3 @@ def test_every_text_is_translated() -> None:
             for pair in re.findall(r"counted\([^']*'(.*?)',\s*'(.*?)'", source):
                 used |= set(pair)
     assert len(used) > 100 and used <= translated, used - translated
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_an_operator_finds_out_and_undoes, test_users_see_what_is_theirs_until_their_login_ends,
-                       test_keys_and_values_are_text, test_many_keys_take_no_longer, test_the_page_is_small_and_strict,
-                       test_a_certificate_is_a_login_but_not_for_other_sites, test_every_text_is_translated,
-                       test_a_cluster_that_runs_itself_says_what_it_does, test_a_lost_majority_is_explained,
-                       test_a_prefix_is_measured_exported_and_undone, test_the_heaviest_clients_are_named_as_text])

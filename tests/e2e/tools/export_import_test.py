@@ -2,18 +2,18 @@
 
 import base64
 import json
-import os
 import random
 import re
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from tool import KVORUMCTL, alone
 
 import cluster
+
+pytestmark = pytest.mark.part("features")
 
 
 def lines(pairs):
@@ -122,9 +122,3 @@ def test_memory_does_not_grow_with_the_values():
         for command in (["export"], ["diff", "--from", revision], ["rollback", "", "--to", revision], ["import", "keys"],
                         ["import", "small"]):
             assert peak(*command) < 100 << 20, command
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_any_keys_go_to_files_and_back, test_nothing_is_written_before_the_file_is_checked,
-                       test_leases_are_carried_or_named, test_counts_are_true_after_an_error_or_an_interrupt,
-                       test_memory_does_not_grow_with_the_values])

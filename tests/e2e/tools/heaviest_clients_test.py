@@ -3,19 +3,19 @@
 import contextlib
 import http.client
 import json
-import os
 import re
 import socket
-import sys
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 import calls
+import pytest
 from grpc_proxy import GrpcProxy
 from secure import SecureClient, SecureCluster
 from tool import Tool, alone
 
 import cluster
+
+pytestmark = pytest.mark.part("features")
 
 HEAVY = "127.0.0.77"
 TOP = ("top", "--count=1", "--interval=1")
@@ -81,6 +81,7 @@ def test_top_names_a_certificate() -> None:
         assert (client["name"], client["prefix"]) == ("certificate apiserver", "/registry/pods/"), client
 
 
+@pytest.mark.part("ci")
 def test_only_administrators_see_who_filled_the_quota() -> None:
     with alone("kvorum", "--quota-backend-bytes=2000000", "--bcrypt-cost=4") as tool:
         member = tool.members[0]
@@ -137,8 +138,3 @@ def test_doctor_warns_of_refusals_but_not_of_load() -> None:
         overload(member)
         refused = [client["name"] for client in lists_of_top(tool)["clients"] if client["refused_per_second"] > 0]
         assert refused == [f"address {HEAVY}"], refused
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_top_adds_up_an_address_over_the_members, test_top_works_without_the_lists, test_top_names_a_certificate,
-                       test_only_administrators_see_who_filled_the_quota, test_doctor_warns_of_refusals_but_not_of_load])

@@ -7,14 +7,15 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
-import secure  # pylint: disable=wrong-import-position
-from tool import KVORUMCTL, Tool, alone  # pylint: disable=wrong-import-position
+import pytest
+import secure
+from tool import KVORUMCTL, Tool, alone
 
-import cluster  # pylint: disable=wrong-import-position
+import cluster
+
+pytestmark = pytest.mark.part("features")
 
 
 def test_values_are_readable_at_a_terminal() -> None:
@@ -350,15 +351,3 @@ def test_a_snapshot_goes_to_standard_output() -> None:
         with open("/dev/full", "wb") as full:
             failed = subprocess.run(save, stdout=full, stderr=subprocess.PIPE, text=True, check=False)
         assert failed.returncode != 0 and "write standard output: No space left on device" in failed.stderr, failed.stderr
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_values_are_readable_at_a_terminal, test_revisions_are_compared, test_keys_are_copied_and_renamed,
-                       test_an_edit_overwrites_nobody, test_a_doctor_says_what_is_wrong, test_a_doctor_sees_certificates_end,
-                       test_a_doctor_sees_the_certificates_of_peers_and_authorities, test_a_doctor_tells_history_from_keys,
-                       test_long_lists_come_page_by_page, test_a_mirror_follows, test_history_reaches_past_deletions,
-                       test_names_are_listed_by_depth, test_a_key_is_put_for_a_while, test_members_are_found_by_name,
-                       test_contexts_keep_clusters_apart, test_endpoints_are_taken_as_etcdctl_takes_them,
-                       test_success_means_that_it_was_done, test_no_name_controls_a_terminal,
-                       test_a_lock_passes_signals_on_and_is_given_back, test_a_lost_lock_is_told_at_once,
-                       test_a_snapshot_goes_to_standard_output])

@@ -5,14 +5,15 @@ import pty
 import select
 import shutil
 import subprocess
-import sys
 import termios
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
+import pytest
 from tool import KVORUMCTL, alone
 
 import cluster
+
+pytestmark = pytest.mark.part("clients")
 
 # What is typed before Tab, and the key that it has to become.
 KEYS = [("docs/an", "docs/annual report"), ("q1", "q1 it's"), ("q2", 'q2 "x" \\y'), ("run", "run$(touch ran)`touch ran`"),
@@ -139,9 +140,3 @@ def test_the_settings_of_a_new_member_can_be_pasted():
             for shell in ("bash", "zsh"):
                 assert subprocess.check_output([shell, "-c", script], text=True, cwd=tool.folder) == name
             tool.run("member", "remove", said.split()[1])
-
-
-if __name__ == "__main__":
-    cluster.run_tests([test_bash_completes_any_key, test_zsh_completes_any_key, test_fish_completes_any_key,
-                       test_powershell_completes_any_key, test_candidates_are_what_the_command_takes,
-                       test_the_settings_of_a_new_member_can_be_pasted])
