@@ -111,27 +111,26 @@ function(kvorum_test name)
   endforeach()
 endfunction()
 
-# kvorum_cluster_tests(PREFIX script [SANITIZED] [UNSANITIZED regex] [BUSY regex] [ETCD minor] [PART name] [NEEDS fixture…]
-#                      [LONG regex] [IN_CI regex] [ONLY test…] [EXCEPT test…] [TIMEOUT seconds])
+# kvorum_cluster_tests(PREFIX script [SANITIZED] [UNSANITIZED regex] [BUSY regex] [ETCD minor] [PART name]
+#                      [IN_CI regex] [EXCEPT test…])
 # A Python script over tests/support/cluster.py. Each of its tests, the functions without arguments, is known to ctest as
 # PREFIX.name. They run with Debian's etcd, or with a release that tests/support/etcd_release.py makes.
 #
 # The tests of a SANITIZED script also run with the address sanitizer, unless their names match UNSANITIZED. All tests wait,
-# except the BUSY ones, which keep a core at work. The LONG ones run in the part `features` instead of in CI, and those IN_CI
-# run there although the script has a PART.
+# except the BUSY ones, which keep a core at work. Those IN_CI run in CI although the script has a PART.
+#
+# New test files use pytest instead: see Pytest.cmake.
 function(kvorum_cluster_tests prefix script)
-  cmake_parse_arguments(arg "SANITIZED" "ETCD;TIMEOUT;UNSANITIZED;BUSY;LONG;IN_CI;PART" "ONLY;EXCEPT;NEEDS" ${ARGN})
+  cmake_parse_arguments(arg "SANITIZED" "ETCD;UNSANITIZED;BUSY;IN_CI;PART" "EXCEPT" ${ARGN})
   cmake_path(ABSOLUTE_PATH script NORMALIZE)
+  set(needs)
   if(arg_ETCD)
-    list(APPEND arg_NEEDS etcd_${arg_ETCD})
+    set(needs etcd_${arg_ETCD})
   endif()
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
   file(STRINGS ${script} names REGEX "^def [a-z0-9_]+\\(\\)( -> None)?:")
   list(TRANSFORM names REPLACE "^def ([a-z0-9_]+).*" "\\1")
   list(REMOVE_ITEM names ${arg_EXCEPT} "")
-  if(arg_ONLY)
-    set(names ${arg_ONLY})
-  endif()
   foreach(name ${names})
     set(test ${prefix}.${name})
     if(NOT KVORUM_HAS_UNSANITIZED_TESTS AND (NOT arg_SANITIZED OR (arg_UNSANITIZED AND name MATCHES "${arg_UNSANITIZED}")))
@@ -144,12 +143,10 @@ function(kvorum_cluster_tests prefix script)
       kvorum_report_variables(${test} variables)
     endif()
     set(part ${arg_PART})
-    if(arg_LONG AND name MATCHES "${arg_LONG}")
-      set(part features)
-    elseif(arg_IN_CI AND name MATCHES "${arg_IN_CI}")
+    if(arg_IN_CI AND name MATCHES "${arg_IN_CI}")
       set(part)
     endif()
-    kvorum_add_test(${test} ${waits} TIMEOUT ${arg_TIMEOUT} PART ${part} NEEDS ${arg_NEEDS}
+    kvorum_add_test(${test} ${waits} PART ${part} NEEDS ${needs}
       COMMAND python3 -B ${script} ${name}
       ENVIRONMENT KVORUM_TEST_ETCD_RELEASE=${arg_ETCD} KVORUM_SANITIZED=${KVORUM_SANITIZE} ${variables})
   endforeach()

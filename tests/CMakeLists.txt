@@ -2,6 +2,9 @@ if(NOT KVORUM_TESTS)
   return()
 endif()
 
+include(Pytest)
+kvorum_collect_pytest()
+
 foreach(folder support suite house scenarios planted e2e interop recovery robustness sweep arm64 machines)
   add_subdirectory(${folder})
 endforeach()

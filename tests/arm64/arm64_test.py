@@ -19,10 +19,16 @@ pytestmark = [pytest.mark.part("arm64"), pytest.mark.busy, pytest.mark.time_limi
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build/arm64"
-SYSROOT = json.loads((BUILD / "package/facts.json").read_text(encoding="utf-8"))["sysroot"]
 SHIM = BUILD / "growing_maps.so"
-QEMU = ["qemu-aarch64", "-L", SYSROOT, "-E", f"LD_PRELOAD={SHIM}"]
 SEEDS = range(1, 11)
+
+
+@pytest.fixture(scope="module")
+def qemu():
+    """The command that runs an arm64 program."""
+    run("aarch64-linux-gnu-gcc", "-shared", "-fPIC", Path(__file__).with_name("growing_maps.c"), "-o", SHIM)
+    sysroot = json.loads((BUILD / "package/facts.json").read_text(encoding="utf-8"))["sysroot"]
+    return ["qemu-aarch64", "-L", sysroot, "-E", f"LD_PRELOAD={SHIM}"]
 
 
 def in_parallel(function, items):
@@ -30,12 +36,12 @@ def in_parallel(function, items):
         return list(threads.map(function, items))
 
 
-def test_unit_tests_pass():
+def test_unit_tests_pass(qemu):
     """Those of the folders below src/."""
     left_out = ":".join(lists.read(ROOT / "tests/suite/not_in_emulator.txt"))
 
     def failures(program):
-        done = subprocess.run([*QEMU, program, "--gtest_brief=1", f"--gtest_filter=-{left_out}"], capture_output=True, text=True,
+        done = subprocess.run([*qemu, program, "--gtest_brief=1", f"--gtest_filter=-{left_out}"], capture_output=True, text=True,
                               errors="replace", check=False, timeout=1200, env=dict(os.environ, RC_PARAMS="seed=2379 max_success=20"))
         print(program.name, *re.findall(r"\[  PASSED  \].*", done.stdout), flush=True)
         return "" if done.returncode == 0 else f"{program.name}:\n{done.stdout[-4000:]}{done.stderr[-1000:]}\n"
@@ -46,29 +52,29 @@ def test_unit_tests_pass():
     assert programs and not failed, failed
 
 
-def test_seeds_have_the_same_traces():
+def test_seeds_have_the_same_traces(qemu):
     def trace_of(*program):
         done = subprocess.run(program, capture_output=True, text=True, check=True, timeout=1200)
         return re.findall(r"trace \w+", done.stdout)[-1]
 
     def trace(seed):
         here = trace_of(Path(cluster.KVORUM).with_name("kvorum-sim"), "--seed", str(seed))
-        return here == trace_of(*QEMU, BUILD / "bin/kvorum-sim", "--seed", str(seed))
+        return here == trace_of(*qemu, BUILD / "bin/kvorum-sim", "--seed", str(seed))
 
     same = in_parallel(trace, SEEDS)
     assert all(same), dict(zip(SEEDS, same, strict=True))
 
 
-def emulated(folder, page_bytes):
+def emulated(qemu, folder, page_bytes):
     path = Path(folder, f"kvorum-{page_bytes}")
-    path.write_text(f'#!/bin/sh\nexec {" ".join(QEMU)} -p {page_bytes} {BUILD}/bin/kvorum "$@"\n', encoding="utf-8")
+    path.write_text(f'#!/bin/sh\nexec {" ".join(qemu)} -p {page_bytes} {BUILD}/bin/kvorum "$@"\n', encoding="utf-8")
     path.chmod(0o755)
     return str(path)
 
 
-def test_a_cluster_has_both_and_its_directories_move():
+def test_a_cluster_has_both_and_its_directories_move(qemu):
     with cluster.Cluster(["kvorum"] * 3, ["--snapshot-count=20", "--snapshot-catchup-entries=5"]) as members:
-        programs = [cluster.KVORUM, emulated(members.folder, 16384), emulated(members.folder, 65536)]
+        programs = [cluster.KVORUM, emulated(qemu, members.folder, 16384), emulated(qemu, members.folder, 65536)]
         tool, values = Tool(members.members, members.folder), {}
         for member, program in zip(members.members, programs, strict=True):
             member.program = program

@@ -216,11 +216,13 @@ def check_readmes(root):
 
 
 def check_registered(root):
-    """A file of tests that no CMakeLists.txt names would never run."""
+    """A file of tests that no CMakeLists.txt names, or lets pytest collect, would never run."""
     named = set()
     for target in (path for path in sources(root) if path.name == "CMakeLists.txt"):
         for name in re.findall(r"[\w./]+\.(?:cc|py)\b", re.sub(r"#.*", "", target.read_text())):
             named.add((target.parent / name.lstrip("/")).resolve())
+        if re.search(r"^kvorum_pytest_tests\(\)", target.read_text(), re.MULTILINE):
+            named.update(path.resolve() for path in target.parent.rglob("[!.]*_test.py") if b"\ndef test_" in path.read_bytes())
     for path in sources(root):
         if re.search(r"_(test|fuzz|fuzzer)\.(cc|py)$", path.name) and path.resolve() not in named:
             yield f"{path.relative_to(root)}:1: tests that never run are banned, use a line in CMakeLists.txt"

@@ -144,6 +144,17 @@ class Registered(unittest.TestCase):
             found = [line.partition(":")[0] for line in house.check_registered(pathlib.Path(name))]
             self.assertEqual(found, ["src/a/a_fuzzer.cc", "src/a/named_test.cc"])
 
+    def test_pytest_collects_only_test_functions_in_registered_folders(self):
+        with tempfile.TemporaryDirectory() as name:
+            for folder, cmake in (("a", "kvorum_pytest_tests()\n"), ("b", "")):
+                path = pathlib.Path(name, "tests", folder)
+                path.mkdir(parents=True)
+                (path / "CMakeLists.txt").write_text(cmake)
+                (path / "new_test.py").write_text("\ndef test_one(): pass\n")
+                (path / "old_test.py").write_text("\ndef one(): pass\n")
+            found = [line.partition(":")[0] for line in house.check_registered(pathlib.Path(name))]
+            self.assertEqual(found, ["tests/a/old_test.py", "tests/b/new_test.py", "tests/b/old_test.py"])
+
 
 class Untracked(unittest.TestCase):
     def setUp(self):

@@ -9,6 +9,7 @@ import os
 import re
 import subprocess
 import tempfile
+from pathlib import Path
 
 import etcd_release
 import pytest
@@ -16,6 +17,9 @@ import pytest
 import cluster
 
 pytestmark = [pytest.mark.part("features"), pytest.mark.etcd("3.7"), pytest.mark.needs("etcdctl_3.7")]
+
+TESTS = Path(__file__).resolve().parents[1]
+SCRIPTS = [str(path) for folder in ("interop/ctl", "e2e/etcdctl") for path in sorted((TESTS / folder).glob("*.sh"))]
 
 PRELUDE = r"""
 run() { printf '$ %s\n' "$*"; timeout 20 "$@" 2>&1; printf '= %s\n' $?; }
@@ -79,7 +83,9 @@ def answers(kind: str, tool: str, script: str) -> str:
             member.kill()
 
 
-def compare(script: str) -> None:
+@pytest.mark.ctest_prefix("kvorumctl")
+@pytest.mark.parametrize("script", SCRIPTS, ids=lambda script: Path(script).stem)
+def test_both_tools_print_the_same(script: str) -> None:
     etcdctl = etcd_release.program("3.7", "etcdctl")
     kvorumctl = os.path.join(os.path.dirname(cluster.KVORUM), "kvorumctl")
     for kind in ("etcd", "kvorum"):

@@ -10,7 +10,6 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 from typing import Any
 
@@ -19,6 +18,7 @@ import pytest
 
 pytestmark = [pytest.mark.time_limit(300), pytest.mark.needs("etcd_3.7")]
 
+ROWS = pathlib.Path(__file__).resolve().parents[2] / "src/config/testdata/rows.json"
 SOURCE = pathlib.Path(__file__).parent / "etcd_config" / "main.go"
 
 
@@ -63,8 +63,9 @@ def encoded(row: dict[str, Any]) -> bytes:
     return text.encode(row.get("encoding", "utf-8"))
 
 
-def main() -> int:
-    rows = json.loads(pathlib.Path(sys.argv[1]).read_text(encoding="utf-8"))
+@pytest.mark.busy
+def test_files_are_read_alike() -> None:
+    rows = json.loads(ROWS.read_text(encoding="utf-8"))
     wrong = 0
     for row, answer in zip(rows, read_files(reader(), [encoded(row) for row in rows]), strict=True):
         wanted = row.get("etcd", row)
@@ -74,5 +75,4 @@ def main() -> int:
         if not agrees:
             wrong += 1
             print(f"{row['file']!r}: expected {wanted}, etcd says {answer}")
-    print(f"{len(rows)} files, {wrong} of which etcd reads otherwise")
-    return 1 if wrong else 0
+    assert not wrong, f"{len(rows)} files, {wrong} of which etcd reads otherwise"

@@ -1,7 +1,4 @@
-"""Switching back from a Kvorum server that is installed under the name etcd to real etcd.
-
-The tests use Debian's etcd, unless KVORUM_TEST_ETCD_RELEASE names a release.
-"""
+"""Switching back from a Kvorum server that is installed under the name etcd to real etcd."""
 
 import os
 import subprocess
@@ -14,9 +11,12 @@ import cluster
 pytestmark = [pytest.mark.part("etcd"), pytest.mark.busy, pytest.mark.time_limit(300)]
 
 CONVERTED = "etcd can start from this data directory"
+RELEASES = [pytest.param(release, marks=[pytest.mark.etcd(release), pytest.mark.ctest_prefix(f"return_to_etcd_{release}")])
+            for release in ("3.5", "3.6", "3.7")]
 
 
-def test_a_large_database_is_converted_only_for_etcd():
+@pytest.mark.parametrize("_release", [pytest.param("debian", marks=pytest.mark.ctest_prefix("return_to_etcd")), *RELEASES])
+def test_a_large_database_is_converted_only_for_etcd(_release):
     with cluster.Cluster(["etcd"], flags=["--snapshot-count=50"]) as members:
         member = members.start().members[0]
         ours = os.path.join(members.folder, "etcd")
@@ -39,7 +39,7 @@ def test_a_large_database_is_converted_only_for_etcd():
             return member.log().count(CONVERTED) > before
 
         def migrate():
-            release = etcd_version().rpartition(".")[0]
+            release = etcd_version(cluster.ETCD).rpartition(".")[0]
             subprocess.run([cluster.KVORUM + "utl", "migrate", "--data-dir", member.directory, "--to", release, "--if-needed"], check=True)
 
         stop()

@@ -4,15 +4,13 @@ import contextlib
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/support"))
 import machine
 
+ROOT = Path(__file__).resolve().parents[2]
 SUITES = {12: "bookworm", 13: "trixie"}
 
 

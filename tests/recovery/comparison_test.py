@@ -48,7 +48,8 @@ def deployment(kind, setup, row):
     return Deployment(kind, setup, proxied=row.event is events.blocked_peer_port)
 
 
-def compare(setup, row):
+@pytest.mark.parametrize(("setup", "row"), [pytest.param(setup, row, id=f"{setup}_{name}") for setup in SETUPS for name, row in TABLE.items()])
+def test_kvorum_ends_no_worse_than_etcd(setup, row):
     with deployment("etcd", "static" if setup == "join" else setup, row) as site:
         site.deploy()
         next(row.event(site, *row.arguments))

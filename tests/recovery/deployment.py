@@ -5,12 +5,9 @@ import itertools
 import os
 import shutil
 import subprocess
-import sys
 import threading
 import time
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
 import etcd_release
 
 import cluster

@@ -96,6 +96,8 @@ class Run:
         suite = ctest.Suite(ROOT / "build/test" / name, ROOT / "build" / part.preset, part.folders, self.ctest_arguments)
         if strays := [test.name for test in suite.tests if test.part not in LABELS]:
             raise Failure(f"no part runs {', '.join(strays)}")
+        if part.needs_pytest() and (log := suite.build / "pytest/failure.log").exists():
+            raise Failure(f"pytest could not collect the tests:\n{log.read_text(encoding='utf-8', errors='replace')}")
         left_out = lists.read(ROOT / "tests/suite" / part.left_out) if part.left_out else {}
         chosen = []
         for test in filter(part.has, suite.tests):

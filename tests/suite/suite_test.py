@@ -194,6 +194,14 @@ class Folders(unittest.TestCase):
             self.assertFalse(self.passes(mode, "one", "two"))
             self.assertEqual((self.root / "build/quick/src/two/program").exists(), continues)
 
+    def test_a_failed_collection_fails_only_the_parts_that_need_pytest(self):
+        with open(self.root / "tests/suite/tiers.py", "a", encoding="utf-8") as file:
+            file.write('STAGES = {"one": dataclasses.replace(of_folder("src/one"), installs=("--ci",))}\n')
+        self.assertTrue(self.passes("--ci"))
+        self.write("build/quick/pytest/failure.log", "No module named pytest")
+        self.assertFalse(self.passes("--ci"))
+        self.assertTrue(self.passes("one"))
+
     def test_what_has_no_tests_does_not_pass(self):
         for arguments in (["one", "none"], ["one", "missing"], ["one", "-R", "other"], ["--all", "missing"],
                           ["one", "--rerun-failed"]):

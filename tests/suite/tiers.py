@@ -37,6 +37,9 @@ class Part:
     left_out: str = ""  # a file beside this one with tests that cannot run here
     waiting_per_core: int = 3  # how many tests that wait may run at once
 
+    def needs_pytest(self) -> bool:
+        return not set(self.installs) <= {"--test", "--build"}
+
     def has(self, test: Test) -> bool:
         index, count = self.shard
         return test.part in self.labels and self.quick in (None, test.is_quick) and zlib.crc32(test.name.encode()) % count == index

@@ -16,4 +16,4 @@ set_target_properties(kvorum_byte_counter PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${
 target_compile_options(kvorum_byte_counter PRIVATE -fno-builtin)  # or its memmove would become its memcpy
 target_link_libraries(kvorum_byte_counter PRIVATE ${CMAKE_DL_LIBS})
 
-kvorum_cluster_tests(cgroups cgroups_test.py PART overload)
+kvorum_pytest_tests()

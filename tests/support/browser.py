@@ -13,11 +13,8 @@ import cluster
 try:
     from selenium import webdriver
     from selenium.webdriver.common.keys import Keys
-except ImportError:
-    # It is a package of Debian's Python.
-    if sys.executable == "/usr/bin/python3":
-        raise
-    os.execv("/usr/bin/python3", ["/usr/bin/python3", "-B", *sys.argv])
+except ImportError:  # pytest also collects the console's tests on machines that do not run them
+    webdriver = Keys = None
 
 __all__ = ["OVERHANGING", "PATIENCE", "Browser", "Keys", "browser"]
 
@@ -95,6 +92,7 @@ class Browser:
 
 @contextlib.contextmanager
 def browser(member: cluster.Member) -> Iterator[Browser]:
+    assert webdriver, f"{sys.executable} has no Selenium: run scripts/install --clients, and use /usr/bin/python3"
     folder = tempfile.mkdtemp(prefix="kvorum-browser-")
     options = webdriver.ChromeOptions()
     options.binary_location = shutil.which("chromium")

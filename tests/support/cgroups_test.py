@@ -7,6 +7,7 @@ import sys
 
 import cgroups
 import pytest
+import rerun
 
 import cluster
 
@@ -35,5 +36,6 @@ def test_cpu_time_is_limited():
 def test_a_node_can_limit_its_own_processes():
     with cgroups.temporary("nodes") as nodes:
         node = cgroups.Group(f"{nodes.name}/node")
-        subprocess.run([*node.container_launcher(), sys.executable, "-B", __file__, "test_memory_is_limited", "test_cpu_time_is_limited"], check=True)
+        command = rerun.pytest_command(f"{__file__}::test_memory_is_limited", f"{__file__}::test_cpu_time_is_limited")
+        subprocess.run([*node.container_launcher(), *command], check=True)
     assert not any(folder.exists() for folder in nodes.folders.values())

@@ -61,6 +61,12 @@ def free_port():
     raise AssertionError("no free port")
 
 
+def release_ports():
+    """Lets other tests take the ports that `free_port` has returned."""
+    while _held_ports:
+        os.close(_held_ports.pop())
+
+
 def wait_until(condition, what, patience=PATIENCE):
     """What `condition` returns once that is true; fails after `patience` seconds."""
     end = time.monotonic() + patience
@@ -770,15 +776,6 @@ class Proxies:
         with self.change:
             self.change.wait_for(lambda: self.closing or self._open(link))
         return False  # a connection that lost time is gone, as one over a real gap would be
-
-
-def named(name, function, *arguments):
-    """A test for one row of a table."""
-    def test():
-        function(*arguments)
-
-    test.__name__ = name
-    return test
 
 
 def run_tests(tests):

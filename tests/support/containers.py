@@ -14,6 +14,7 @@ import tempfile
 from pathlib import Path
 
 import machine
+import rerun
 
 import cluster
 
@@ -35,8 +36,8 @@ def isolated(test):
         cluster.skip_unless(os.geteuid() == 0 and not machine.refusal(), "containers need root and namespaces")
         with tempfile.TemporaryDirectory(prefix="kvorum-containers-") as folder:
             environment = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
-            subprocess.run(["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable, "-B",
-                            sys.argv[0], test.__qualname__.split(".")[0]], env=environment | {"KVORUM_TEST_FOLDER": folder}, check=True)
+            subprocess.run(["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", *rerun.current_command()],
+                           env=environment | {"KVORUM_TEST_FOLDER": folder}, check=True)
         return
     run("sh", "-ec", f"""
         mount -t tmpfs tmpfs /run

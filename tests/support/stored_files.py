@@ -3,9 +3,10 @@
 import contextlib
 import os
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
+
+import rerun
 
 import cluster
 
@@ -20,12 +21,12 @@ def unpacked(name):
         yield Path(folder)
 
 
-def ran_in_own_network(test):
-    """Runs `test` in a new process with a network namespace of its own. In that process, returns False instead."""
+def ran_in_own_network():
+    """Runs the current test in a new process with a network namespace of its own. In that process, returns False instead."""
     if "KVORUM_TEST_OWN_NETWORK" in os.environ:
         return False
-    subprocess.run(["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, "-B",
-                    sys.argv[0], test.__name__], env=os.environ | {"KVORUM_TEST_OWN_NETWORK": "1"}, check=True)
+    subprocess.run(["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh",
+                    *rerun.current_command()], env=os.environ | {"KVORUM_TEST_OWN_NETWORK": "1"}, check=True)
     return True
 
 

@@ -5,7 +5,6 @@ import random
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 from typing import Any
 
@@ -15,7 +14,6 @@ import v2
 import cluster
 
 FOLDER = os.path.dirname(cluster.KVORUM)
-NOT_RUN = 77  # what ctest shows as skipped
 
 
 def run(program: str, *arguments: str, status: int = 0, **variables: str) -> str:
@@ -336,6 +334,5 @@ def seaweedfs() -> str:
         done = mamba and subprocess.run([mamba, "create", "-y", "-q", "-p", place, "-c", "conda-forge", "seaweedfs"],
                                         capture_output=True, text=True, check=False)
         if not done or done.returncode != 0:
-            print(f"NOT RUN: there is no SeaweedFS, nor micromamba that brings it: {done and done.stderr}")
-            sys.exit(NOT_RUN)
+            pytest.skip(f"there is no SeaweedFS, nor micromamba that brings it: {done and done.stderr}")
     return program

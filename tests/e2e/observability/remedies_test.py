@@ -494,3 +494,8 @@ def test_the_nospace_remedy_works_twice_while_a_member_is_down():
 def test_every_code_has_a_row():
     names = re.search(r"kCodeNames =(.*?);", (HERE.parents[2] / "src/health/problem.h").read_text(), re.DOTALL)[1]
     assert set(re.findall(r'"(.*?)"', names)) == {code for code, *_ in ROWS.values()}
+
+
+@pytest.mark.parametrize("name", ROWS)
+def test_the_problem_is_reported_and_the_remedy_works(name):
+    check(*ROWS[name])

@@ -158,7 +158,10 @@ def fill(member, keys, value_bytes, lease=LEASE):
         call(member, "kv/txn", txn(*(("put", {"key": text64(f"d/{number:098}"), "value": value, "lease": lease}) for number in range(first, first + step))))
 
 
-def check_rows(keys, value_bytes, protocol, pace):
+@pytest.mark.parametrize(("keys", "value_bytes", "protocol", "pace"), [
+    pytest.param(*DATA[data], protocol, pace, id=f"{data}_over_{protocol}_with_{pace}_readers")
+    for data in DATA for protocol in ("grpc", "json") for pace in ("prompt", "slow")])
+def test_every_row_stays_within_the_memory_limit(keys, value_bytes, protocol, pace):
     with limited_member() as member:
         fill(member, keys, value_bytes)
         for row in (row for row in ROWS if row.route or protocol == "grpc"):

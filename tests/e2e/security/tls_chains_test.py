@@ -1,7 +1,7 @@
 """Which certificates get in, and which members are trusted.
 
-Kvorum is held to tables of what etcd does. Where KVORUM_TEST_ETCD_RELEASE names a release (etcd_release.py), the
-tables themselves are held to that etcd.
+Kvorum is held to tables of what etcd does. Except in builds with the address sanitizer, the
+tables themselves are held to etcd 3.7.
 """
 
 from __future__ import annotations
@@ -38,13 +38,14 @@ from forge import (
     uri,
 )
 
-from cluster import ETCD_RELEASE, PATIENCE, Member, free_port, wait_until
+from cluster import PATIENCE, Member, free_port, wait_until
 
-pytestmark = [pytest.mark.etcd("3.7"), pytest.mark.asan]
+WITH_ETCD = "address" not in os.environ.get("KVORUM_SANITIZED", "")
+pytestmark = pytest.mark.etcd("3.7") if WITH_ETCD else [pytest.mark.asan, pytest.mark.ctest_prefix("tls_chains_sanitized")]
 
 MEMBERS = 12  # of a cluster
 SERVING = "serving client traffic securely"
-KINDS = ("kvorum", "etcd") if ETCD_RELEASE else ("kvorum",)
+KINDS = ("kvorum", "etcd") if WITH_ETCD else ("kvorum",)
 
 
 class SecureMember(Member):

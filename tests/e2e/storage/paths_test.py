@@ -11,9 +11,9 @@ import shlex
 import shutil
 import struct
 import subprocess
-import sys
 from pathlib import Path
 
+import rerun
 from calls import metric
 from certificates import Authority
 from storage_helpers import BIN, await_repair, ctl
@@ -84,11 +84,11 @@ def unusual_spelling(path):
 SETUPS = (mount_point, symlink, foreign_files, unusual_spelling)
 
 
-def in_own_mounts(name):
-    """Returns False after it has run the test of that name in a mount namespace."""
+def in_own_mounts():
+    """Returns False after running the current test in a mount namespace."""
     if os.environ.get("KVORUM_TEST_OWN_MOUNTS"):
         return True
-    subprocess.run(["unshare", "--mount", sys.executable, "-B", __file__, name], check=True,
+    subprocess.run(["unshare", "--mount", *rerun.current_command()], check=True,
                    env=dict(os.environ, KVORUM_TEST_OWN_MOUNTS="1"))
     return False
 
@@ -136,7 +136,7 @@ def live_through_a_repair(members, member, places):
 
 
 def test_a_member_touches_only_its_own_files():
-    if not in_own_mounts("test_a_member_touches_only_its_own_files"):
+    if not in_own_mounts():
         return
     for setup in SETUPS:
         with mounting(3, "--snapshot-count=2", "--max-snapshots=1", "--audit-log=all") as members:
@@ -167,7 +167,7 @@ def test_nested_and_equal_directories_work():
 
 
 def test_tools_touch_only_their_own_files():
-    if not in_own_mounts("test_tools_touch_only_their_own_files"):
+    if not in_own_mounts():
         return
     with mounting(1) as members:
         member = members.start().members[0]
@@ -228,7 +228,7 @@ def test_tools_run_as_root_leave_files_to_the_owner():
 
 
 def test_a_short_unmount_leaves_no_gap_in_the_archive():
-    if not in_own_mounts("test_a_short_unmount_leaves_no_gap_in_the_archive"):
+    if not in_own_mounts():
         return
     with mounting(1) as members:
         member = members.members[0]
@@ -333,7 +333,7 @@ def test_a_second_run_leaves_the_first_alone():
 
 
 def test_optional_work_does_not_prevent_a_start():
-    if not in_own_mounts("test_optional_work_does_not_prevent_a_start"):
+    if not in_own_mounts():
         return
     with mounting(1) as members:
         member = members.members[0]

@@ -15,7 +15,7 @@ MEMBER_IDS = {"m1": 0x42ECF0D7AF521341, "m2": 0xC70A3B8A969F6633, "m3": 0x6421C0
 
 
 def test_the_cluster_restarts():
-    if ran_in_own_network(test_the_cluster_restarts):
+    if ran_in_own_network():
         return
     with unpacked("release-0.3") as folder, stored_cluster(folder) as three:
         for member in three.members:

@@ -41,7 +41,7 @@ def check_members(members, recorded):
 
 
 def test_the_cluster_restarts_and_continues_its_archive():
-    if ran_in_own_network(test_the_cluster_restarts_and_continues_its_archive):
+    if ran_in_own_network():
         return
     with unpacked(RELEASE) as folder:
         archive = folder / "archive"
@@ -60,7 +60,7 @@ def test_the_cluster_restarts_and_continues_its_archive():
 
 
 def test_a_restored_member_restarts():
-    if ran_in_own_network(test_a_restored_member_restarts):
+    if ran_in_own_network():
         return
     with unpacked(RELEASE) as folder, stored_cluster(folder / "restored", size=1) as single:
         check_members(single, expected(folder / "restored"))

@@ -3,10 +3,8 @@
 import contextlib
 import os
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "support"))
 from calls import metric, request
 
 import cluster

@@ -1,6 +1,8 @@
 """Writes release.tar.xz into the working directory: the files of a release for tests/e2e/testdata, and the release's responses.
 
 usage: KVORUM_PROGRAM=SERVER_OF_THE_RELEASE write_release_files.py
+
+The script imports helpers from a test file, and therefore needs pytest.
 """
 
 import json
@@ -71,7 +73,7 @@ def write_tail(members, folder, **more_responses):
 
 
 def main():
-    if ran_in_own_network(main):
+    if ran_in_own_network():
         return
     flags = ["--backend-batch-interval=1h", "--snapshot-count=500"]
     with tempfile.TemporaryDirectory() as temporary:

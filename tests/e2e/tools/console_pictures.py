@@ -1,6 +1,6 @@
 """Takes the pictures of docs/console.md: three members serve a small shop for a while, so that there is something to see.
 
-usage: console_pictures.py FOLDER [MINUTES]
+usage: /usr/bin/python3 console_pictures.py FOLDER [MINUTES]
 """
 
 import json
