@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 import pytest
 from etcd_release import go_built
 
-from cluster import PATIENCE, Cluster, free_port
+from cluster import PATIENCE, free_port
 from proxy import Proxy
 
 pytestmark = pytest.mark.part("clients")
@@ -44,18 +44,18 @@ def test_it_can_be_built() -> None:
 
 
 @pytest.mark.needs("h2spec")
-def test_the_http_proxy_passes() -> None:
+def test_the_http_proxy_passes(new_cluster) -> None:
     """It has the same HTTP/2 server as a member, and never answers before a request is complete."""
-    with Cluster(["kvorum"]) as cluster:
-        proxy, tls_port = Proxy("kvorum", cluster.start()), free_port()
-        proxy.flags += with_tls(proxy.client_port, tls_port)
-        with proxy:
-            check(proxy.client_port, tls_port, [], expected={"Sends invalid connection preface"})
+    cluster = new_cluster(["kvorum"])
+    proxy, tls_port = Proxy("kvorum", cluster.start()), free_port()
+    proxy.flags += with_tls(proxy.client_port, tls_port)
+    with proxy:
+        check(proxy.client_port, tls_port, [], expected={"Sends invalid connection preface"})
 
 
 @pytest.mark.needs("h2spec")
-def test_a_member_passes_what_does_not_race_with_its_answer() -> None:
-    with Cluster(["kvorum"]) as cluster:
-        (member,), tls_port = cluster.members, free_port()
-        cluster.start(extra=with_tls(member.client_port, tls_port))
-        check(member.client_port, tls_port, ["generic", "hpack", "http2/5.1.1", "http2/6.5", "http2/6.7"], expected=set())
+def test_a_member_passes_what_does_not_race_with_its_answer(new_cluster) -> None:
+    cluster = new_cluster(["kvorum"])
+    (member,), tls_port = cluster.members, free_port()
+    cluster.start(extra=with_tls(member.client_port, tls_port))
+    check(member.client_port, tls_port, ["generic", "hpack", "http2/5.1.1", "http2/6.5", "http2/6.7"], expected=set())

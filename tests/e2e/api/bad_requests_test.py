@@ -86,34 +86,34 @@ def damage_needle(cluster: Cluster, member: Member) -> None:
     cluster.wait_ready([member])
 
 
-def test_a_member_that_cannot_compare_repairs_itself() -> None:
-    with Cluster(["kvorum"] * 3) as cluster:
-        leader = cluster.start().leader()
-        follower = cluster.followers()[0]
-        revision = leader.client().put("big", NEEDLE)
-        assert follower.client().get("big") == NEEDLE
-        damage_needle(cluster, follower)
-        unchanged = [{"key": text64("big"), "target": "MOD", "mod_revision": revision}]
-        assert leader.client().call("kv/txn", {"compare": unchanged, "success": [put("swapped")]})["succeeded"]
-        wait_until(lambda: "the repair of this member is complete" in follower.log(), "the follower is repaired")
-        assert "checksum mismatch" in follower.log()
-        cluster.check_same()
+def test_a_member_that_cannot_compare_repairs_itself(new_cluster) -> None:
+    cluster = new_cluster(["kvorum"] * 3)
+    leader = cluster.start().leader()
+    follower = cluster.followers()[0]
+    revision = leader.client().put("big", NEEDLE)
+    assert follower.client().get("big") == NEEDLE
+    damage_needle(cluster, follower)
+    unchanged = [{"key": text64("big"), "target": "MOD", "mod_revision": revision}]
+    assert leader.client().call("kv/txn", {"compare": unchanged, "success": [put("swapped")]})["succeeded"]
+    wait_until(lambda: "the repair of this member is complete" in follower.log(), "the follower is repaired")
+    assert "checksum mismatch" in follower.log()
+    cluster.check_same()
 
 
-def test_a_watch_that_needs_a_damaged_record_ends() -> None:
-    with Cluster(["kvorum"]) as cluster:
-        (member,) = cluster.start().members
-        damaged = member.client().put("big", NEEDLE)
-        damage_needle(cluster, member)
-        replaced = member.client().put("big", "small")
-        assert len(next(watch(member.client(), create("big", replaced)))["events"]) == 1
-        for request in (create("big", damaged), create("big", replaced, prev_kv=True)):
-            response = next(watch(member.client(), request))
-            assert "checksum mismatch" in response.get("cancel_reason", ""), response
-            assert response["canceled"]
-            assert "compact_revision" not in response, response
-            assert member.wait() == 1
-            cluster.start()
+def test_a_watch_that_needs_a_damaged_record_ends(new_cluster) -> None:
+    cluster = new_cluster(["kvorum"])
+    (member,) = cluster.start().members
+    damaged = member.client().put("big", NEEDLE)
+    damage_needle(cluster, member)
+    replaced = member.client().put("big", "small")
+    assert len(next(watch(member.client(), create("big", replaced)))["events"]) == 1
+    for request in (create("big", damaged), create("big", replaced, prev_kv=True)):
+        response = next(watch(member.client(), request))
+        assert "checksum mismatch" in response.get("cancel_reason", ""), response
+        assert response["canceled"]
+        assert "compact_revision" not in response, response
+        assert member.wait() == 1
+        cluster.start()
 
 
 def test_a_put_cannot_keep_what_its_transaction_deleted() -> None:
@@ -124,30 +124,30 @@ def test_a_put_cannot_keep_what_its_transaction_deleted() -> None:
         assert client.get("keep") == "precious"
 
 
-def test_a_compaction_keeps_all_events_of_its_revision() -> None:
-    with Cluster(["kvorum"]) as cluster:
-        (member,) = cluster.start().members
-        client = member.client()
-        client.put("k", "old")
-        revision = int(txn(client, delete("a", TO_THE_END), put("k", "new"))["header"]["revision"])
-        before = next(watch(client, create("k", revision)))["events"]
-        assert [event.get("type", "PUT") for event in before] == ["DELETE", "PUT"]
-        client.call("kv/compaction", {"revision": revision, "physical": True})
-        assert next(watch(client, create("k", revision)))["events"] == before
-        member.terminate()
-        client = cluster.start().members[0].client()
-        assert next(watch(client, create("k", revision)))["events"] == before
-        assert client.get("k") == "new"
+def test_a_compaction_keeps_all_events_of_its_revision(new_cluster) -> None:
+    cluster = new_cluster(["kvorum"])
+    (member,) = cluster.start().members
+    client = member.client()
+    client.put("k", "old")
+    revision = int(txn(client, delete("a", TO_THE_END), put("k", "new"))["header"]["revision"])
+    before = next(watch(client, create("k", revision)))["events"]
+    assert [event.get("type", "PUT") for event in before] == ["DELETE", "PUT"]
+    client.call("kv/compaction", {"revision": revision, "physical": True})
+    assert next(watch(client, create("k", revision)))["events"] == before
+    member.terminate()
+    client = cluster.start().members[0].client()
+    assert next(watch(client, create("k", revision)))["events"] == before
+    assert client.get("k") == "new"
 
 
-def test_hashes_equal_etcds_after_such_a_compaction() -> None:
-    with Cluster(["kvorum", "kvorum", "etcd"]) as cluster:
-        client = cluster.start().members[0].client()
-        client.put("k", "old")
-        revision = txn(client, delete("a", TO_THE_END), put("k", "new"))["header"]["revision"]
-        client.put("later", "")
-        cluster.members[2].client().call("kv/compaction", {"revision": revision, "physical": True})
-        cluster.check_same()
+def test_hashes_equal_etcds_after_such_a_compaction(new_cluster) -> None:
+    cluster = new_cluster(["kvorum", "kvorum", "etcd"])
+    client = cluster.start().members[0].client()
+    client.put("k", "old")
+    revision = txn(client, delete("a", TO_THE_END), put("k", "new"))["header"]["revision"]
+    client.put("later", "")
+    cluster.members[2].client().call("kv/compaction", {"revision": revision, "physical": True})
+    cluster.check_same()
 
 
 def test_a_limit_is_applied_after_sorting() -> None:

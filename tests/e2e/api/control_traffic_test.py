@@ -50,10 +50,10 @@ def test_renewals_reach_the_leader_over_few_connections() -> None:
         check_storm_of_renewals(members)
 
 
-def test_renewals_reach_an_etcd_leader_over_few_connections() -> None:
-    with cluster.Cluster(["etcd", "kvorum"]) as members:
-        # etcd takes one renewal per HTTP/1.1 request, and a follower keeps at most 64 of them in flight.
-        check_storm_of_renewals(members, fewer_than=64 + 10)
+def test_renewals_reach_an_etcd_leader_over_few_connections(new_cluster) -> None:
+    members = new_cluster(["etcd", "kvorum"])
+    # etcd takes one renewal per HTTP/1.1 request, and a follower keeps at most 64 of them in flight.
+    check_storm_of_renewals(members, fewer_than=64 + 10)
 
 
 @contextlib.contextmanager

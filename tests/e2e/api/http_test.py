@@ -30,18 +30,18 @@ def connect(port: int, context: ssl.SSLContext | None = None) -> socket.socket:
     return context.wrap_socket(connection, server_hostname="127.0.0.1") if context else connection
 
 
-def test_head_has_no_body() -> None:
-    with Cluster(["kvorum"]) as cluster:
-        (member,) = cluster.start().members
-        with Proxy("kvorum", cluster) as proxy, GrpcProxy("kvorum", member.endpoint) as grpc_proxy:
-            for port in (member.client_port, member.listen_port, proxy.client_port, grpc_proxy.client_port):
-                for path in PATHS:
-                    with connect(port) as connection:
-                        connection.sendall(f"HEAD {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
-                        assert connection.makefile("rb").read().split(b"\r\n\r\n", 1)[1] == b"", (port, path)
-                    # curl fails if a body comes.
-                    subprocess.run(["curl", "-sSI", "--http2-prior-knowledge", f"http://127.0.0.1:{port}{path}"],
-                                   stdout=subprocess.DEVNULL, timeout=PATIENCE, check=True)
+def test_head_has_no_body(new_cluster) -> None:
+    cluster = new_cluster(["kvorum"])
+    (member,) = cluster.start().members
+    with Proxy("kvorum", cluster) as proxy, GrpcProxy("kvorum", member.endpoint) as grpc_proxy:
+        for port in (member.client_port, member.listen_port, proxy.client_port, grpc_proxy.client_port):
+            for path in PATHS:
+                with connect(port) as connection:
+                    connection.sendall(f"HEAD {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
+                    assert connection.makefile("rb").read().split(b"\r\n\r\n", 1)[1] == b"", (port, path)
+                # curl fails if a body comes.
+                subprocess.run(["curl", "-sSI", "--http2-prior-knowledge", f"http://127.0.0.1:{port}{path}"],
+                               stdout=subprocess.DEVNULL, timeout=PATIENCE, check=True)
 
 
 def test_an_idle_tls_connection_may_ping() -> None:
@@ -143,22 +143,22 @@ def test_a_json_call_that_waits_is_cancelled_when_its_client_leaves() -> None:
         check_that_leaving_cancels(member, member.client_port, cluster.context)
 
 
-def test_a_grpc_call_is_cancelled_through_the_proxies() -> None:
-    with Cluster(["kvorum"]) as cluster:
-        (member,) = cluster.start().members
-        member.client().call("lock/lock", {"name": NAME})
-        with Proxy("kvorum", cluster) as proxy, GrpcProxy("kvorum", member.endpoint) as grpc_proxy:
-            for number, server in enumerate((proxy, grpc_proxy), 1):
-                with subprocess.Popen(["curl", "-s", "--http2-prior-knowledge", "-Hcontent-type: application/grpc",
-                                       "--data-binary", "@-", f"http://{server.endpoint}/v3lockpb.Lock/Lock"],
-                                      stdin=subprocess.PIPE) as curl:
-                    try:
-                        curl.stdin.write(message(b"\x0a\x03job"))
-                        curl.stdin.close()
-                        wait_until(lambda number=number: counts(member)["started Lock"] > number, "the call waits")
-                    finally:
-                        curl.kill()
-                wait_until(lambda number=number: counts(member)["Canceled Lock"] == number, "the call is cancelled")
+def test_a_grpc_call_is_cancelled_through_the_proxies(new_cluster) -> None:
+    cluster = new_cluster(["kvorum"])
+    (member,) = cluster.start().members
+    member.client().call("lock/lock", {"name": NAME})
+    with Proxy("kvorum", cluster) as proxy, GrpcProxy("kvorum", member.endpoint) as grpc_proxy:
+        for number, server in enumerate((proxy, grpc_proxy), 1):
+            with subprocess.Popen(["curl", "-s", "--http2-prior-knowledge", "-Hcontent-type: application/grpc",
+                                   "--data-binary", "@-", f"http://{server.endpoint}/v3lockpb.Lock/Lock"],
+                                  stdin=subprocess.PIPE) as curl:
+                try:
+                    curl.stdin.write(message(b"\x0a\x03job"))
+                    curl.stdin.close()
+                    wait_until(lambda number=number: counts(member)["started Lock"] > number, "the call waits")
+                finally:
+                    curl.kill()
+            wait_until(lambda number=number: counts(member)["Canceled Lock"] == number, "the call is cancelled")
 
 
 def test_a_client_that_only_stops_sending_gets_its_answer() -> None:

@@ -19,31 +19,31 @@ def time_left(member, lease):
     return int(call(member, "lease/timetolive", {"ID": lease}).get("TTL", 0))
 
 
-def test_a_lease_that_nobody_renews_ends_while_leaders_move():
-    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
-        members.start()
-        call(members.leader(), "lease/grant", {"ID": 7, "TTL": 5})
+def test_a_lease_that_nobody_renews_ends_while_leaders_move(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=FLAGS)
+    members.start()
+    call(members.leader(), "lease/grant", {"ID": 7, "TTL": 5})
 
-        def is_over():
-            members.move_leader(members.followers()[0])
-            return time_left(members.leader(), 7) == -1
+    def is_over():
+        members.move_leader(members.followers()[0])
+        return time_left(members.leader(), 7) == -1
 
-        wait_until(is_over, "the lease ends")
+    wait_until(is_over, "the lease ends")
 
 
-def test_a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal():
-    with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
-        member = members.start().members[0]
-        wait_until(lambda: metric(member, COUNTDOWN) == 1, "countdowns are in use")
-        call(member, "lease/grant", {"ID": 7, "TTL": 600})
-        wait_until(lambda: time_left(member, 7) <= 595, "the lease runs down")
-        member.terminate()
-        members.start()
-        assert time_left(member, 7) <= 596
-        assert call(member, "lease/keepalive", {"ID": 7})["TTL"] == "600"
-        member.kill()
-        members.start()
-        assert time_left(member, 7) > 596
+def test_a_restart_keeps_the_time_of_a_lease_and_a_crash_its_renewal(new_cluster):
+    members = new_cluster(["kvorum"], flags=FLAGS)
+    member = members.start().members[0]
+    wait_until(lambda: metric(member, COUNTDOWN) == 1, "countdowns are in use")
+    call(member, "lease/grant", {"ID": 7, "TTL": 600})
+    wait_until(lambda: time_left(member, 7) <= 595, "the lease runs down")
+    member.terminate()
+    members.start()
+    assert time_left(member, 7) <= 596
+    assert call(member, "lease/keepalive", {"ID": 7})["TTL"] == "600"
+    member.kill()
+    members.start()
+    assert time_left(member, 7) > 596
 
 
 def test_a_lease_whose_keys_are_gone_is_not_renewed():

@@ -51,63 +51,63 @@ class Contender(threading.Thread):
             self.held.append((begin, int(gone["header"]["revision"]) if "deleted" in gone else begin))
 
 
-def test_one_holds_it_at_a_time() -> None:
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        members.start()
-        stop = threading.Event()
-        contenders = [Contender(number, members, stop) for number in range(6)]
+def test_one_holds_it_at_a_time(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    members.start()
+    stop = threading.Event()
+    contenders = [Contender(number, members, stop) for number in range(6)]
+    for contender in contenders:
+        contender.start()
+
+    def taken() -> int:
+        return sum(len(contender.held) for contender in contenders)
+
+    try:
+        for _ in range(3):
+            before = taken()
+            cluster.wait_until(lambda before=before: taken() > before + 30, "the lock goes round")
+            leader = members.leader()
+            leader.kill()
+            before = taken()
+            cluster.wait_until(lambda before=before: taken() > before + 30, "it does so without the leader")
+            leader.start(members.initial_cluster())
+            members.wait_ready([leader])
+    finally:
+        stop.set()
         for contender in contenders:
-            contender.start()
-
-        def taken() -> int:
-            return sum(len(contender.held) for contender in contenders)
-
-        try:
-            for _ in range(3):
-                before = taken()
-                cluster.wait_until(lambda before=before: taken() > before + 30, "the lock goes round")
-                leader = members.leader()
-                leader.kill()
-                before = taken()
-                cluster.wait_until(lambda before=before: taken() > before + 30, "it does so without the leader")
-                leader.start(members.initial_cluster())
-                members.wait_ready([leader])
-        finally:
-            stop.set()
-            for contender in contenders:
-                contender.join()
-        held = sorted(times for contender in contenders for times in contender.held)
-        for (begin, end), (after, _) in itertools.pairwise(held):
-            assert begin <= end <= after, f"held from {begin} to {end}, and from {after} on"
+            contender.join()
+    held = sorted(times for contender in contenders for times in contender.held)
+    for (begin, end), (after, _) in itertools.pairwise(held):
+        assert begin <= end <= after, f"held from {begin} to {end}, and from {after} on"
 
 
-def test_etcdctl_holds_and_leads() -> None:
-    with cluster.Cluster(["kvorum"] * 3) as members:
-        members.start()
+def test_etcdctl_holds_and_leads(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3)
+    members.start()
 
-        def ctl(*arguments: str) -> subprocess.Popen[str]:
-            return subprocess.Popen(["etcdctl", f"--endpoints={members.endpoints()}", *arguments], text=True,
-                                    env=dict(os.environ, ETCDCTL_API="3"), stdout=subprocess.PIPE)
+    def ctl(*arguments: str) -> subprocess.Popen[str]:
+        return subprocess.Popen(["etcdctl", f"--endpoints={members.endpoints()}", *arguments], text=True,
+                                env=dict(os.environ, ETCDCTL_API="3"), stdout=subprocess.PIPE)
 
-        holder = ctl("lock", "l")
-        assert holder.stdout is not None
-        assert holder.stdout.readline().startswith("l/")
-        # Whoever waits gets it when the holder ends, and the exit code is the command's.
-        waits = ctl("lock", "l", "false")
-        cluster.wait_until(lambda: len(members.any_client().prefix("l/")) == 2, "the other one waits")
-        holder.terminate()
-        assert waits.wait(cluster.PATIENCE) == 1
-        holder.wait()
+    holder = ctl("lock", "l")
+    assert holder.stdout is not None
+    assert holder.stdout.readline().startswith("l/")
+    # Whoever waits gets it when the holder ends, and the exit code is the command's.
+    waits = ctl("lock", "l", "false")
+    cluster.wait_until(lambda: len(members.any_client().prefix("l/")) == 2, "the other one waits")
+    holder.terminate()
+    assert waits.wait(cluster.PATIENCE) == 1
+    holder.wait()
 
-        leader = ctl("elect", "e", "first")
-        assert leader.stdout is not None
-        assert leader.stdout.readline().startswith("e/")
-        observer = ctl("elect", "--listen", "e")
-        assert observer.stdout is not None
-        assert [observer.stdout.readline().strip() for _ in range(2)][1] == "first"
-        next_one = ctl("elect", "e", "second")
-        leader.terminate()
-        assert [observer.stdout.readline().strip() for _ in range(2)][1] == "second"
-        for process in (leader, next_one, observer):
-            process.terminate()
-            process.wait()
+    leader = ctl("elect", "e", "first")
+    assert leader.stdout is not None
+    assert leader.stdout.readline().startswith("e/")
+    observer = ctl("elect", "--listen", "e")
+    assert observer.stdout is not None
+    assert [observer.stdout.readline().strip() for _ in range(2)][1] == "first"
+    next_one = ctl("elect", "e", "second")
+    leader.terminate()
+    assert [observer.stdout.readline().strip() for _ in range(2)][1] == "second"
+    for process in (leader, next_one, observer):
+        process.terminate()
+        process.wait()

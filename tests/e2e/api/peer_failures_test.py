@@ -73,10 +73,10 @@ def test_a_wrong_address_ends_nobody_and_is_named():
         server.shutdown()
 
 
-def test_a_write_after_the_removal_of_the_leader_works():
-    with cluster.Cluster(["kvorum"] * 3, flags=["--strict-reconfig-check=false"]) as members:
-        members.start()
-        leader, follower = members.leader(), members.followers()[0]
-        call(follower, "cluster/member/remove", {"ID": str(leader.id())})
-        assert call(follower, "kv/put", {"key": KEY})
-        assert leader.wait() == 0
+def test_a_write_after_the_removal_of_the_leader_works(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=["--strict-reconfig-check=false"])
+    members.start()
+    leader, follower = members.leader(), members.followers()[0]
+    call(follower, "cluster/member/remove", {"ID": str(leader.id())})
+    assert call(follower, "kv/put", {"key": KEY})
+    assert leader.wait() == 0

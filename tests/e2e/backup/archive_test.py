@@ -48,43 +48,43 @@ def restored(source: str, directory: str, *point: str, **variables: str) -> clus
     return member
 
 
-def test_a_deleted_prefix_comes_back_both_ways() -> None:
-    with cluster.Cluster(["kvorum"] * 3) as members:
-        place = os.path.join(members.folder, "archive")
-        for member in members.members:
-            member.flags.append(f"--archive={place}")
-        members.start()
-        client = members.any_client()
-        load = cluster.Load(members, writers=2)
-        shop = {f"shop/{i}": f"value {i}" for i in range(200)}
-        for key, value in shop.items():
-            client.put(key, value)
-        before = client.revision()
-        load.wait_for(50)
-        members.etcdctl("del", "--prefix", "shop/")
-        load.wait_for(50)
+def test_a_deleted_prefix_comes_back_both_ways(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3)
+    place = os.path.join(members.folder, "archive")
+    for member in members.members:
+        member.flags.append(f"--archive={place}")
+    members.start()
+    client = members.any_client()
+    load = cluster.Load(members, writers=2)
+    shop = {f"shop/{i}": f"value {i}" for i in range(200)}
+    for key, value in shop.items():
+        client.put(key, value)
+    before = client.revision()
+    load.wait_for(50)
+    members.etcdctl("del", "--prefix", "shop/")
+    load.wait_for(50)
 
-        ctl = ["--endpoints", members.endpoints()]
-        told = run("kvorumctl", *ctl, "rollback", "shop/", "--to", str(before))
-        assert "200 keys would be rolled back" in told and not client.prefix("shop/"), told
-        assert "200 keys were rolled back" in run("kvorumctl", *ctl, "rollback", "shop/", "--to", str(before), "--yes")
-        assert client.prefix("shop/") == shop
-        assert "deleted" in run("kvorumctl", *ctl, "history", "shop/7")
-        load.stop()
-        load.check()
+    ctl = ["--endpoints", members.endpoints()]
+    told = run("kvorumctl", *ctl, "rollback", "shop/", "--to", str(before))
+    assert "200 keys would be rolled back" in told and not client.prefix("shop/"), told
+    assert "200 keys were rolled back" in run("kvorumctl", *ctl, "rollback", "shop/", "--to", str(before), "--yes")
+    assert client.prefix("shop/") == shop
+    assert "deleted" in run("kvorumctl", *ctl, "history", "shop/7")
+    load.stop()
+    load.check()
 
-        archived(place, client.revision())
-        assert "every point in time can be restored" in run("kvorumutl", "verify", place)
-        new = restored(place, os.path.join(members.folder, "new"), "--to-revision", str(before))
-        try:
-            again = new.client()
-            assert again.prefix("shop/") == shop
-            assert hash_at(again, before) == hash_at(client, before)
-            acknowledged = {key for key, revision in load.acknowledged.items() if revision <= before}
-            assert acknowledged <= set(again.prefix(load.prefix)), "an acknowledged write is lost"
-            assert again.status()["header"]["cluster_id"] != client.status()["header"]["cluster_id"]
-        finally:
-            new.kill()
+    archived(place, client.revision())
+    assert "every point in time can be restored" in run("kvorumutl", "verify", place)
+    new = restored(place, os.path.join(members.folder, "new"), "--to-revision", str(before))
+    try:
+        again = new.client()
+        assert again.prefix("shop/") == shop
+        assert hash_at(again, before) == hash_at(client, before)
+        acknowledged = {key for key, revision in load.acknowledged.items() if revision <= before}
+        assert acknowledged <= set(again.prefix(load.prefix)), "an acknowledged write is lost"
+        assert again.status()["header"]["cluster_id"] != client.status()["header"]["cluster_id"]
+    finally:
+        new.kill()
 
 
 def test_any_point_has_the_hash_that_it_had() -> None:

@@ -291,42 +291,42 @@ def test_an_encrypted_archive_keeps_its_secrets_while_keys_change():
         assert failing(member)
 
 
-def test_what_the_first_releases_wrote_goes_on():
-    with cluster.Cluster([]) as members:
-        stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-1.tar.xz"
-        subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
-        place = f"{members.folder}/archive"
-        before = exported(place)
-        member = members.new_member("kvorum", "data", [f"--archive={place}"])
-        start(member)
-        fill(member, "new", 3)
-        assert exported(place) == before | {"new": 3}
-        assert "timeline" not in run("kvorumutl", "verify", place)
+def test_what_the_first_releases_wrote_goes_on(new_cluster):
+    members = new_cluster([])
+    stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-1.tar.xz"
+    subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
+    place = f"{members.folder}/archive"
+    before = exported(place)
+    member = members.new_member("kvorum", "data", [f"--archive={place}"])
+    start(member)
+    fill(member, "new", 3)
+    assert exported(place) == before | {"new": 3}
+    assert "timeline" not in run("kvorumutl", "verify", place)
 
 
-def test_what_version_2_stored_is_restored():
-    with cluster.Cluster([]) as members:
-        stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-2.tar.xz"
-        subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
-        place, key_flag = f"{members.folder}/archive", f"--archive-key-file={members.folder}/keys"
-        assert "branches from timeline 1" in run("kvorumutl", "verify", place, key_flag)
-        assert exported(place, key_flag) == exported(f"{members.folder}/data") == {"both": 3, "new": 2}
-        assert exported(place, key_flag, "--timeline=1") == {"both": 3, "lost": 4}
-        for source in ((place, key_flag), (f"{members.folder}/data",)):
-            changes = run("kvorumutl", "changes", *source, "--from-revision=2", TZ="UTC")
-            time = re.search(r"^(2026-\S+ \S+)  revision 5  put new0", changes, re.MULTILINE)[1]
-            assert exported(*source, f"--to-time={time} UTC") == {"both": 3, "new": 1}
+def test_what_version_2_stored_is_restored(new_cluster):
+    members = new_cluster([])
+    stored = Path(__file__).resolve().parents[1] / "testdata" / "archive-2.tar.xz"
+    subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
+    place, key_flag = f"{members.folder}/archive", f"--archive-key-file={members.folder}/keys"
+    assert "branches from timeline 1" in run("kvorumutl", "verify", place, key_flag)
+    assert exported(place, key_flag) == exported(f"{members.folder}/data") == {"both": 3, "new": 2}
+    assert exported(place, key_flag, "--timeline=1") == {"both": 3, "lost": 4}
+    for source in ((place, key_flag), (f"{members.folder}/data",)):
+        changes = run("kvorumutl", "changes", *source, "--from-revision=2", TZ="UTC")
+        time = re.search(r"^(2026-\S+ \S+)  revision 5  put new0", changes, re.MULTILINE)[1]
+        assert exported(*source, f"--to-time={time} UTC") == {"both": 3, "new": 1}
 
 
-def test_a_member_that_never_leads_keeps_the_archive_up():
-    with cluster.Cluster(["kvorum"] * 2) as members:
-        leader, writer = members.members
-        place = f"{members.folder}/archive"
-        writer.flags += ["--leader-priority=0", f"--archive={place}", "--archive-base-interval=1s", "--archive-keep-bytes=1"]
-        members.start()
-        first = wait_until(lambda: next(Path(place).glob("*/base/*/info"), None), "there is a copy")
-        wait_until(lambda: leader.client().put("key", "key") and not first.exists(), "a newer copy takes its place")
-        assert members.leader() is leader
+def test_a_member_that_never_leads_keeps_the_archive_up(new_cluster):
+    members = new_cluster(["kvorum"] * 2)
+    leader, writer = members.members
+    place = f"{members.folder}/archive"
+    writer.flags += ["--leader-priority=0", f"--archive={place}", "--archive-base-interval=1s", "--archive-keep-bytes=1"]
+    members.start()
+    first = wait_until(lambda: next(Path(place).glob("*/base/*/info"), None), "there is a copy")
+    wait_until(lambda: leader.client().put("key", "key") and not first.exists(), "a newer copy takes its place")
+    assert members.leader() is leader
 
 
 def test_the_timeline_of_a_quiet_cluster_is_not_pruned_by_its_copy():

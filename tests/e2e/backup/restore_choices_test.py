@@ -78,14 +78,14 @@ def test_an_age_counts_from_the_first_start_of_the_first_machine():
         assert datetime.datetime.fromisoformat(told).timestamp() == moment
 
 
-def test_an_age_from_an_abandoned_attempt_needs_a_choice():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.members[0]
-        saved = Path(member.directory, "member/restore-time")
-        saved.parent.mkdir(parents=True)
-        saved.write_text(f"{int(time.time()) - 86400} 15m", encoding="ascii")
-        member.start(found_by=[*joining(members), f"--restore-from={members.folder}/archive", "--restore-to=15m"])
-        assert member.wait() == 1 and "use one of these times" in member.log()
+def test_an_age_from_an_abandoned_attempt_needs_a_choice(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.members[0]
+    saved = Path(member.directory, "member/restore-time")
+    saved.parent.mkdir(parents=True)
+    saved.write_text(f"{int(time.time()) - 86400} 15m", encoding="ascii")
+    member.start(found_by=[*joining(members), f"--restore-from={members.folder}/archive", "--restore-to=15m"])
+    assert member.wait() == 1 and "use one of these times" in member.log()
 
 
 def test_a_restore_asks_after_the_cluster_was_started_empty():
@@ -131,12 +131,12 @@ def test_no_restore_flag_is_ignored_silently():
         wait_until(lambda: "ignoring --restore-from, because this machine joins" in second.log(), "a warning")
 
 
-def test_an_archive_without_the_v2_index_names_what_may_be_missing():
-    with cluster.Cluster([]) as members:
-        stored = Path(__file__).parent.parent / "testdata/archive-without-v2-index.tar.xz"
-        subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
-        place = f"{members.folder}/archive"
-        doubt = "check these v2 keys and directories: /counter, /queue"
-        assert doubt in run("kvorumutl", "verify", place, status=1)
-        assert doubt in run("kvorumutl", "restore", place, f"--data-dir={members.folder}/new")
-        assert "v2" not in run("kvorumutl", "get", place, "before", "--to-revision=2")
+def test_an_archive_without_the_v2_index_names_what_may_be_missing(new_cluster):
+    members = new_cluster([])
+    stored = Path(__file__).parent.parent / "testdata/archive-without-v2-index.tar.xz"
+    subprocess.run(["tar", "-xJf", stored, "-C", members.folder], check=True)
+    place = f"{members.folder}/archive"
+    doubt = "check these v2 keys and directories: /counter, /queue"
+    assert doubt in run("kvorumutl", "verify", place, status=1)
+    assert doubt in run("kvorumutl", "restore", place, f"--data-dir={members.folder}/new")
+    assert "v2" not in run("kvorumutl", "get", place, "before", "--to-revision=2")

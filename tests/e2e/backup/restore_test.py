@@ -23,80 +23,80 @@ def lease_of(client, key):
     return int(client.call("kv/range", {"key": cluster.text64(key)})["kvs"][0].get("lease", 0))
 
 
-def test_a_rollback_puts_leases_back_and_revives_nothing():
-    with cluster.Cluster(["kvorum"]) as members:
-        client = members.start().any_client()
-        living, ending = grant(client), grant(client)
-        client.put("a/permanent", "v")
-        client.put("a/leased", "v", lease=living)
-        before = client.put("a/lock", "held", lease=ending)
-        client.call("lease/revoke", {"ID": str(ending)})
-        client.put("a/permanent", "v", lease=living)
-        client.put("a/leased", "v")
-        command = ("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a/", "--to", str(before))
-        for told in (run(*command), run(*command, "--yes")):
-            assert "~ a/lock: left out" in told and "\n2 keys w" in told, told
-        assert client.get("a/lock") is None
-        assert (lease_of(client, "a/permanent"), lease_of(client, "a/leased")) == (0, living)
+def test_a_rollback_puts_leases_back_and_revives_nothing(new_cluster):
+    members = new_cluster(["kvorum"])
+    client = members.start().any_client()
+    living, ending = grant(client), grant(client)
+    client.put("a/permanent", "v")
+    client.put("a/leased", "v", lease=living)
+    before = client.put("a/lock", "held", lease=ending)
+    client.call("lease/revoke", {"ID": str(ending)})
+    client.put("a/permanent", "v", lease=living)
+    client.put("a/leased", "v")
+    command = ("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a/", "--to", str(before))
+    for told in (run(*command), run(*command, "--yes")):
+        assert "~ a/lock: left out" in told and "\n2 keys w" in told, told
+    assert client.get("a/lock") is None
+    assert (lease_of(client, "a/permanent"), lease_of(client, "a/leased")) == (0, living)
 
 
-def test_a_rollback_leaves_locks_and_elections_alone():
-    with cluster.Cluster(["kvorum"]) as members:
-        client = members.start().any_client()
-        first, second = grant(client), grant(client)
+def test_a_rollback_leaves_locks_and_elections_alone(new_cluster):
+    members = new_cluster(["kvorum"])
+    client = members.start().any_client()
+    first, second = grant(client), grant(client)
 
-        def lock(lease):
-            return client.call("lock/lock", {"name": cluster.text64("a/lock"), "lease": str(lease)})["key"]
+    def lock(lease):
+        return client.call("lock/lock", {"name": cluster.text64("a/lock"), "lease": str(lease)})["key"]
 
-        released = lock(first)
-        client.put("a/leader", "first", lease=first)
-        before = client.put("a/setting", "good")
-        client.call("lock/unlock", {"key": released})
-        held = lock(second)
-        client.call("election/campaign", {"name": cluster.text64("a/election"), "lease": str(second)})
-        client.put("a/leader", "second", lease=second)
-        client.put("a/setting", "bad")
-        expected = client.prefix("a/") | {"a/setting": "good"}
-        told = run("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a/", "--to", str(before), "--yes")
-        assert client.prefix("a/") == expected, told
-        assert told.count("may be a lock") == 4 and f"~ {cluster.plain(held)}: left out" in told, told
-
-
-def test_a_rollback_does_no_more_than_its_preview():
-    with cluster.Cluster(["kvorum"]) as members:
-        client = members.start().any_client()
-        client.put("a/1", "old")
-        before = client.put("a/2", "old")
-        client.put("a/1", "wrong")
-        client.put("a/2", "wrong")
-        command = ("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a/")
-        flags = re.search(r"--to \d+ --as-of \d+ --yes", run(*command, "--to", str(before)))[0]
-        client.put("a/2", "mended by hand")
-        client.put("a/3", "new")
-        assert "! a/2" in run(*command, *flags.split(), status=1)
-        assert client.prefix("a/") == {"a/1": "old", "a/2": "mended by hand", "a/3": "new"}
+    released = lock(first)
+    client.put("a/leader", "first", lease=first)
+    before = client.put("a/setting", "good")
+    client.call("lock/unlock", {"key": released})
+    held = lock(second)
+    client.call("election/campaign", {"name": cluster.text64("a/election"), "lease": str(second)})
+    client.put("a/leader", "second", lease=second)
+    client.put("a/setting", "bad")
+    expected = client.prefix("a/") | {"a/setting": "good"}
+    told = run("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a/", "--to", str(before), "--yes")
+    assert client.prefix("a/") == expected, told
+    assert told.count("may be a lock") == 4 and f"~ {cluster.plain(held)}: left out" in told, told
 
 
-def test_a_time_is_repeated_as_it_was_understood():
-    with cluster.Cluster(["kvorum"]) as members:
-        members.start().any_client().put("a", "1")
-        command = ("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a", "--to")
-        assert re.search(r"\d\d:\d\d:\d\d\+09:00 is revision 2\n", run(*command, "now", TZ="Asia/Tokyo"))
-        assert "is in the future" in run(*command, "2999-01-01", status=128)
-        for changed in ("2025-03-30 02:30", "2025-10-26 02:30"):
-            assert "add the UTC offset" in run(*command, changed, status=128, TZ="Europe/Berlin")
+def test_a_rollback_does_no_more_than_its_preview(new_cluster):
+    members = new_cluster(["kvorum"])
+    client = members.start().any_client()
+    client.put("a/1", "old")
+    before = client.put("a/2", "old")
+    client.put("a/1", "wrong")
+    client.put("a/2", "wrong")
+    command = ("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a/")
+    flags = re.search(r"--to \d+ --as-of \d+ --yes", run(*command, "--to", str(before)))[0]
+    client.put("a/2", "mended by hand")
+    client.put("a/3", "new")
+    assert "! a/2" in run(*command, *flags.split(), status=1)
+    assert client.prefix("a/") == {"a/1": "old", "a/2": "mended by hand", "a/3": "new"}
 
 
-def test_whatever_reads_a_snapshot_checks_it():
-    with cluster.Cluster(["kvorum"]) as members:
-        members.start().any_client().put("a", "a value to be damaged")
-        file = Path(members.folder, "snapshot")
-        run("kvorumutl", "snapshot", "save", str(file), "--endpoints", members.endpoints())
-        damaged = file.read_bytes().replace(b"be damaged", b"be dxmaged")
-        for cut, status, text in ((0, 1, "expected sha256"), (10, 1, "is truncated"), (32, 0, "has no checksum")):
-            file.write_bytes(damaged[:len(damaged) - cut])
-            assert text in run("kvorumutl", "snapshot", "status", str(file), status=status)
-            assert text in run("kvorumutl", "restore", str(file), "--data-dir", f"{file}.{cut}", status=status)
+def test_a_time_is_repeated_as_it_was_understood(new_cluster):
+    members = new_cluster(["kvorum"])
+    members.start().any_client().put("a", "1")
+    command = ("kvorumctl", "--endpoints", members.endpoints(), "rollback", "a", "--to")
+    assert re.search(r"\d\d:\d\d:\d\d\+09:00 is revision 2\n", run(*command, "now", TZ="Asia/Tokyo"))
+    assert "is in the future" in run(*command, "2999-01-01", status=128)
+    for changed in ("2025-03-30 02:30", "2025-10-26 02:30"):
+        assert "add the UTC offset" in run(*command, changed, status=128, TZ="Europe/Berlin")
+
+
+def test_whatever_reads_a_snapshot_checks_it(new_cluster):
+    members = new_cluster(["kvorum"])
+    members.start().any_client().put("a", "a value to be damaged")
+    file = Path(members.folder, "snapshot")
+    run("kvorumutl", "snapshot", "save", str(file), "--endpoints", members.endpoints())
+    damaged = file.read_bytes().replace(b"be damaged", b"be dxmaged")
+    for cut, status, text in ((0, 1, "expected sha256"), (10, 1, "is truncated"), (32, 0, "has no checksum")):
+        file.write_bytes(damaged[:len(damaged) - cut])
+        assert text in run("kvorumutl", "snapshot", "status", str(file), status=status)
+        assert text in run("kvorumutl", "restore", str(file), "--data-dir", f"{file}.{cut}", status=status)
 
 
 def test_a_snapshot_comes_from_the_member_that_is_furthest():
@@ -118,16 +118,16 @@ def test_a_snapshot_comes_from_the_member_that_is_furthest():
             new.kill()
 
 
-def test_the_directory_of_a_killed_member_has_its_last_write():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.start().members[0]
-        member.client().put("a", "last")
-        member.kill()
-        new = restored(member.directory, f"{members.folder}/new")
-        try:
-            assert new.client().get("a") == "last"
-        finally:
-            new.kill()
+def test_the_directory_of_a_killed_member_has_its_last_write(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.start().members[0]
+    member.client().put("a", "last")
+    member.kill()
+    new = restored(member.directory, f"{members.folder}/new")
+    try:
+        assert new.client().get("a") == "last"
+    finally:
+        new.kill()
 
 
 def test_a_directory_is_only_read():
@@ -161,83 +161,83 @@ def test_the_log_of_another_member_is_refused():
         assert "belongs to member" in run("kvorumutl", "export", one.members[0].directory, status=1)
 
 
-def test_the_log_may_go_into_an_empty_directory():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.start().members[0]
-        member.client().put("a", "saved")
-        member.terminate()
-        disk = Path(members.folder, "disk")
-        (disk / "lost+found").mkdir(parents=True)
-        inode = disk.stat().st_ino
-        run("kvorumutl", "restore", member.directory, "--data-dir", f"{members.folder}/new", f"--wal-dir={disk}", "--to-revision=9", status=1)
-        run("kvorumutl", "restore", member.directory, "--data-dir", f"{members.folder}/new", f"--wal-dir={disk}")
-        assert disk.stat().st_ino == inode and (disk / "lost+found").exists()
-        member.directory = f"{members.folder}/new"
-        assert members.start(extra=[f"--wal-dir={disk}"]).any_client().get("a") == "saved"
+def test_the_log_may_go_into_an_empty_directory(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.start().members[0]
+    member.client().put("a", "saved")
+    member.terminate()
+    disk = Path(members.folder, "disk")
+    (disk / "lost+found").mkdir(parents=True)
+    inode = disk.stat().st_ino
+    run("kvorumutl", "restore", member.directory, "--data-dir", f"{members.folder}/new", f"--wal-dir={disk}", "--to-revision=9", status=1)
+    run("kvorumutl", "restore", member.directory, "--data-dir", f"{members.folder}/new", f"--wal-dir={disk}")
+    assert disk.stat().st_ino == inode and (disk / "lost+found").exists()
+    member.directory = f"{members.folder}/new"
+    assert members.start(extra=[f"--wal-dir={disk}"]).any_client().get("a") == "saved"
 
 
-def test_a_second_try_removes_only_what_the_first_has_made():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.start().members[0]
-        run("kvorumutl", "snapshot", "save", f"{members.folder}/db", "--endpoints", member.endpoint)
-        member.client().put("k", "nowhere else")
-        member.terminate()
-        restore = ("kvorumutl", "restore", f"{members.folder}/db", "--data-dir")
-        mark = Path(member.directory, "restoring")
-        mark.touch()
-        assert "not created by the interrupted restore" in run(*restore, member.directory, status=1)
-        mark.unlink()
-        assert members.start().any_client().get("k") == "nowhere else"
-        other = Path(members.folder, "other")
-        other.mkdir()
-        for name in ("restoring", "notes"):
-            (other / name).touch()
-        assert "not empty" in run(*restore, str(other), status=1) and (other / "restoring").exists()
-        assert "--bump-revision is too large" in run(*restore, f"{other}2", f"--bump-revision={2**63 - 1}", "--mark-compacted", status=1)
+def test_a_second_try_removes_only_what_the_first_has_made(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.start().members[0]
+    run("kvorumutl", "snapshot", "save", f"{members.folder}/db", "--endpoints", member.endpoint)
+    member.client().put("k", "nowhere else")
+    member.terminate()
+    restore = ("kvorumutl", "restore", f"{members.folder}/db", "--data-dir")
+    mark = Path(member.directory, "restoring")
+    mark.touch()
+    assert "not created by the interrupted restore" in run(*restore, member.directory, status=1)
+    mark.unlink()
+    assert members.start().any_client().get("k") == "nowhere else"
+    other = Path(members.folder, "other")
+    other.mkdir()
+    for name in ("restoring", "notes"):
+        (other / name).touch()
+    assert "not empty" in run(*restore, str(other), status=1) and (other / "restoring").exists()
+    assert "--bump-revision is too large" in run(*restore, f"{other}2", f"--bump-revision={2**63 - 1}", "--mark-compacted", status=1)
 
 
-def test_a_second_try_spares_a_log_that_another_member_has_got():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.start().members[0]
-        run("kvorumutl", "snapshot", "save", f"{members.folder}/db", "--endpoints", member.endpoint)
-        first, log = Path(members.folder, "first"), Path(members.folder, "log")
-        restore = ("kvorumutl", "restore", f"{members.folder}/db", f"--wal-dir={log}", "--data-dir")
+def test_a_second_try_spares_a_log_that_another_member_has_got(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.start().members[0]
+    run("kvorumutl", "snapshot", "save", f"{members.folder}/db", "--endpoints", member.endpoint)
+    first, log = Path(members.folder, "first"), Path(members.folder, "log")
+    restore = ("kvorumutl", "restore", f"{members.folder}/db", f"--wal-dir={log}", "--data-dir")
 
-        def interrupt():
-            for folder in (first, log):
-                folder.mkdir(exist_ok=True)
-                (folder / "restoring").write_text(f"{first}/")
+    def interrupt():
+        for folder in (first, log):
+            folder.mkdir(exist_ok=True)
+            (folder / "restoring").write_text(f"{first}/")
 
-        interrupt()
-        run(*restore, f"{members.folder}/second")
-        files = sorted(log.iterdir())
-        assert "exists" in run(*restore, str(first), status=1) and sorted(log.iterdir()) == files
-        interrupt()
-        run(*restore, str(first))
-        assert not list(Path(members.folder).glob("*/restoring"))
+    interrupt()
+    run(*restore, f"{members.folder}/second")
+    files = sorted(log.iterdir())
+    assert "exists" in run(*restore, str(first), status=1) and sorted(log.iterdir()) == files
+    interrupt()
+    run(*restore, str(first))
+    assert not list(Path(members.folder).glob("*/restoring"))
 
 
 @pytest.mark.part("features")
 @pytest.mark.busy
-def test_memory_does_not_grow_with_the_log():
-    with cluster.Cluster(["kvorum"], ["--unsafe-no-fsync"]) as members:
-        place = f"{members.folder}/archive"
-        member = members.start(extra=[f"--archive={place}"]).members[0]
-        archived(place, 1)
-        revision = [member.client().put(f"k{i}", "v" * 1_000_000) for i in range(400)][-1]
-        archived(place, revision)
-        large, later = set(Path(place).glob("*/log/*")), set()
+def test_memory_does_not_grow_with_the_log(new_cluster):
+    members = new_cluster(["kvorum"], ["--unsafe-no-fsync"])
+    place = f"{members.folder}/archive"
+    member = members.start(extra=[f"--archive={place}"]).members[0]
+    archived(place, 1)
+    revision = [member.client().put(f"k{i}", "v" * 1_000_000) for i in range(400)][-1]
+    archived(place, revision)
+    large, later = set(Path(place).glob("*/log/*")), set()
 
-        def have_been_merged():
-            """Merging goes from old pieces to new ones, and must not make any too large to restore."""
-            member.client().put("small", "v")
-            later.update(path for path in Path(place).glob("*/log/*") if re.fullmatch("[0-9a-f-]+", path.name) and path.name > max(large).name)
-            return not all(path.exists() for path in later)
+    def have_been_merged():
+        """Merging goes from old pieces to new ones, and must not make any too large to restore."""
+        member.client().put("small", "v")
+        later.update(path for path in Path(place).glob("*/log/*") if re.fullmatch("[0-9a-f-]+", path.name) and path.name > max(large).name)
+        return not all(path.exists() for path in later)
 
-        cluster.wait_until(have_been_merged, "pieces are merged", 120)
-        member.terminate()
-        # The limit does not count the database's map.
-        subprocess.run(["prlimit", f"--data={256 << 20}", f"{FOLDER}/kvorumutl", "restore", place, "--data-dir", f"{members.folder}/new"], check=True)
+    cluster.wait_until(have_been_merged, "pieces are merged", 120)
+    member.terminate()
+    # The limit does not count the database's map.
+    subprocess.run(["prlimit", f"--data={256 << 20}", f"{FOLDER}/kvorumutl", "restore", place, "--data-dir", f"{members.folder}/new"], check=True)
 
 
 def test_whatever_put_takes_is_imported_and_rolled_back():

@@ -43,18 +43,18 @@ def test_a_rollback_has_room_during_a_pause():
 
 
 @pytest.mark.busy
-def test_a_rollback_is_not_stopped_by_one_members_flag():
-    with cluster.Cluster(["kvorum"] * 3, ["--quota-backend-bytes=10000000", "--unsafe-no-fsync"]) as members:
-        odd, *others = members.members
-        for member in others:
-            member.flags.append("--auto-maintenance")
-        tool = Fleet.tool(members.start(), odd)
-        wait_until(lambda: "tolerates 1 failure" in tool.run("status", status=None), "all are known")
-        before = stock(tool, 10_000)
-        tool.run("del", "--prefix", "shop/")
-        tool.run("rollback", "shop/", "--to", str(before), "--yes")
-        assert len(odd.client().prefix("shop/")) == 10_000
-        odd.client().put("k", "v")
+def test_a_rollback_is_not_stopped_by_one_members_flag(new_cluster):
+    members = new_cluster(["kvorum"] * 3, ["--quota-backend-bytes=10000000", "--unsafe-no-fsync"])
+    odd, *others = members.members
+    for member in others:
+        member.flags.append("--auto-maintenance")
+    tool = Fleet.tool(members.start(), odd)
+    wait_until(lambda: "tolerates 1 failure" in tool.run("status", status=None), "all are known")
+    before = stock(tool, 10_000)
+    tool.run("del", "--prefix", "shop/")
+    tool.run("rollback", "shop/", "--to", str(before), "--yes")
+    assert len(odd.client().prefix("shop/")) == 10_000
+    odd.client().put("k", "v")
 
 
 @pytest.mark.busy

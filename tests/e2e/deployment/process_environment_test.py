@@ -39,22 +39,22 @@ def new_member(directory: str) -> list[str]:
     ]
 
 
-def test_no_data_file_gets_a_log_line() -> None:
+def test_no_data_file_gets_a_log_line(new_cluster) -> None:
     """Though standard streams are closed: the next files that are opened would have their numbers."""
-    with Cluster(["kvorum"]) as cluster:
-        member = cluster.members[0]
-        member.preexec = lambda: os.closerange(0, 3)
-        cluster.start()
-        cluster.etcdctl("put", "k", "v")
-        member.terminate()
-        migrated = shell('exec "$@" <&- >&- 2>&-', KVORUMUTL, "migrate", "--data-dir", member.directory, "--to=etcd-3.7")
-        assert migrated.returncode == 0, migrated
-        for file in pathlib.Path(member.directory).rglob("*"):
-            assert not file.is_file() or b'"level":' not in file.read_bytes(), file
-        member.preexec = None
-        member.start()
-        cluster.wait_ready()
-        assert cluster.etcdctl("get", "k") == "k\nv\n"
+    cluster = new_cluster(["kvorum"])
+    member = cluster.members[0]
+    member.preexec = lambda: os.closerange(0, 3)
+    cluster.start()
+    cluster.etcdctl("put", "k", "v")
+    member.terminate()
+    migrated = shell('exec "$@" <&- >&- 2>&-', KVORUMUTL, "migrate", "--data-dir", member.directory, "--to=etcd-3.7")
+    assert migrated.returncode == 0, migrated
+    for file in pathlib.Path(member.directory).rglob("*"):
+        assert not file.is_file() or b'"level":' not in file.read_bytes(), file
+    member.preexec = None
+    member.start()
+    cluster.wait_ready()
+    assert cluster.etcdctl("get", "k") == "k\nv\n"
 
 
 def test_an_error_stands_whole_in_the_last_line() -> None:
@@ -90,13 +90,13 @@ def test_what_a_process_lacks_is_said_in_one_line() -> None:
         assert not os.path.exists(folder + "/few")
 
 
-def test_a_directory_that_others_may_read_gets_a_warning() -> None:
-    with Cluster(["kvorum"]) as cluster:
-        member = cluster.members[0]
-        os.mkdir(member.directory, mode=0o755)
-        cluster.start()
-        (line,) = [line for line in member.log().splitlines() if "check file permission" in line]
-        assert '\\"drwxr-xr-x\\"' in line and member.directory in line, line
+def test_a_directory_that_others_may_read_gets_a_warning(new_cluster) -> None:
+    cluster = new_cluster(["kvorum"])
+    member = cluster.members[0]
+    os.mkdir(member.directory, mode=0o755)
+    cluster.start()
+    (line,) = [line for line in member.log().splitlines() if "check file permission" in line]
+    assert '\\"drwxr-xr-x\\"' in line and member.directory in line, line
 
 
 def thread_names(command: list[str], ready: str, first: str) -> list[str]:

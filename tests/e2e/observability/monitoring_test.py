@@ -108,33 +108,33 @@ def test_each_problem_code_has_an_entry() -> None:
     assert selected and {code for choice in selected for code in choice.split("|")} <= set(codes)
 
 
-def test_a_cluster_is_watched() -> None:
-    with cluster.Cluster(["kvorum"] * 3) as members:
-        for member in members.members:
-            member.flags.append(f"--archive={members.folder}/archive")
-        members.start()
-        with Prometheus(members).running() as prometheus:
-            client = members.any_client()
-            missing = expressions()
+def test_a_cluster_is_watched(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3)
+    for member in members.members:
+        member.flags.append(f"--archive={members.folder}/archive")
+    members.start()
+    with Prometheus(members).running() as prometheus:
+        client = members.any_client()
+        missing = expressions()
 
-            def all_have_data() -> bool:
-                client.put("a", "b")
-                client.get("a")
-                missing[:] = [expression for expression in missing if not prometheus.values(expression)]
-                return not missing
+        def all_have_data() -> bool:
+            client.put("a", "b")
+            client.get("a")
+            missing[:] = [expression for expression in missing if not prometheus.values(expression)]
+            return not missing
 
-            try:
-                cluster.wait_until(all_have_data, "every panel shows something")
-            except AssertionError as error:
-                raise AssertionError(f"no data: {missing}") from error
-            # Prometheus spreads its first scrapes over a second, and may judge the cluster in between.
-            cluster.wait_until(lambda: len(prometheus.values("up == 1")) == 3 and not prometheus.alerts(),
-                               "all are scraped, and no alert fires")
+        try:
+            cluster.wait_until(all_have_data, "every panel shows something")
+        except AssertionError as error:
+            raise AssertionError(f"no data: {missing}") from error
+        # Prometheus spreads its first scrapes over a second, and may judge the cluster in between.
+        cluster.wait_until(lambda: len(prometheus.values("up == 1")) == 3 and not prometheus.alerts(),
+                           "all are scraped, and no alert fires")
 
-            first, second, _ = members.members
-            first.kill()
-            cluster.wait_until(lambda: prometheus.alerts() == {"KvorumMemberDown", "KvorumNoFailureTolerated"},
-                               "alerts for the member")
-            second.kill()
-            cluster.wait_until(lambda: prometheus.alerts() == {
-                "KvorumMemberDown", "KvorumMajorityLost", "KvorumNoLeader"}, "alerts for the cluster")
+        first, second, _ = members.members
+        first.kill()
+        cluster.wait_until(lambda: prometheus.alerts() == {"KvorumMemberDown", "KvorumNoFailureTolerated"},
+                           "alerts for the member")
+        second.kill()
+        cluster.wait_until(lambda: prometheus.alerts() == {
+            "KvorumMemberDown", "KvorumMajorityLost", "KvorumNoLeader"}, "alerts for the cluster")

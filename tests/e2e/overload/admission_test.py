@@ -32,24 +32,24 @@ def begin_slow_list(member):
     return values, response
 
 
-def test_a_slow_reader_gets_the_revision_that_it_asked_for():
-    with Cluster(["kvorum"]) as running:
-        (member,) = running.start().members
-        values, response = begin_slow_list(member)
-        member.client().put(f"list/{KEYS - 1}", "changed")
-        member.client().put("list/999", "added")
-        call(member, "kv/deleterange", {"key": text64(f"list/{KEYS - 2}")})
-        assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
+def test_a_slow_reader_gets_the_revision_that_it_asked_for(new_cluster):
+    running = new_cluster(["kvorum"])
+    (member,) = running.start().members
+    values, response = begin_slow_list(member)
+    member.client().put(f"list/{KEYS - 1}", "changed")
+    member.client().put("list/999", "added")
+    call(member, "kv/deleterange", {"key": text64(f"list/{KEYS - 2}")})
+    assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
 
 
-def test_a_slow_list_completes_across_a_compaction():
-    with Cluster(["kvorum"]) as running:
-        (member,) = running.start().members
-        values, response = begin_slow_list(member)
-        call(member, "kv/deleterange", {"key": text64("list/150"), "range_end": text64("list/190")})
-        call(member, "kv/compaction", {"revision": member.client().put(f"list/{KEYS - 1}", "changed"), "physical": True})
-        call(member, "maintenance/defragment")
-        assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
+def test_a_slow_list_completes_across_a_compaction(new_cluster):
+    running = new_cluster(["kvorum"])
+    (member,) = running.start().members
+    values, response = begin_slow_list(member)
+    call(member, "kv/deleterange", {"key": text64("list/150"), "range_end": text64("list/190")})
+    call(member, "kv/compaction", {"revision": member.client().put(f"list/{KEYS - 1}", "changed"), "physical": True})
+    call(member, "maintenance/defragment")
+    assert {plain(pair["key"]): plain(pair["value"]) for pair in json.load(response)["kvs"]} == values
 
 
 def test_the_client_that_holds_the_memory_is_refused_and_no_other():
@@ -90,13 +90,13 @@ def test_watchers_of_the_gateway_stay_within_the_budget():
             assert len(json.loads(response.readline())["result"]["events"]) == 20
 
 
-def test_a_request_larger_than_the_budget_still_works():
-    with Cluster(["kvorum"], flags=[SMALL_BUDGET, "--max-request-bytes=30MiB"]) as running:
-        (member,) = running.start().members
-        value = "v" * (20 << 20)
-        member.client().put("large", value, timeout=cluster.PATIENCE)
-        assert member.client().get("large", timeout=cluster.PATIENCE) == value
-        for number in range(4):
-            member.client().put(f"many/{number}", value[:4 << 20], timeout=cluster.PATIENCE)
-        deleted = call(member, "kv/deleterange", {"key": text64("many/"), "range_end": text64("many0"), "prev_kv": True})
-        assert len(deleted["prev_kvs"]) == 4
+def test_a_request_larger_than_the_budget_still_works(new_cluster):
+    running = new_cluster(["kvorum"], flags=[SMALL_BUDGET, "--max-request-bytes=30MiB"])
+    (member,) = running.start().members
+    value = "v" * (20 << 20)
+    member.client().put("large", value, timeout=cluster.PATIENCE)
+    assert member.client().get("large", timeout=cluster.PATIENCE) == value
+    for number in range(4):
+        member.client().put(f"many/{number}", value[:4 << 20], timeout=cluster.PATIENCE)
+    deleted = call(member, "kv/deleterange", {"key": text64("many/"), "range_end": text64("many0"), "prev_kv": True})
+    assert len(deleted["prev_kvs"]) == 4

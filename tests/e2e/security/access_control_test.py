@@ -226,28 +226,28 @@ def test_every_route_lets_in_whom_its_row_says():
 
 
 @pytest.mark.asan
-def test_only_the_root_of_v3_changes_members_through_v2():
-    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
-        member = members.start().members[0]
-        port = member.client_port
-        assert request(port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})[0] == 201
-        assert request(port, "PUT", "/v2/auth/enable")[0] == 200
-        path, body = f"/v2/members/{member.id():x}", {"peerURLs": [member.peer_url]}
-        assert request(port, "PUT", path, body, basic("root", "two"))[0] == 204
-        secure(member)
-        shown = (None, basic("root", "two"), basic("ann", "ann"), basic("root", "root"), login(member, "root"))
-        assert [request(port, "PUT", path, body, each)[0] for each in shown] == [401, 401, 401, 204, 204]
+def test_only_the_root_of_v3_changes_members_through_v2(new_cluster):
+    members = new_cluster(["kvorum"], flags=CHEAP)
+    member = members.start().members[0]
+    port = member.client_port
+    assert request(port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})[0] == 201
+    assert request(port, "PUT", "/v2/auth/enable")[0] == 200
+    path, body = f"/v2/members/{member.id():x}", {"peerURLs": [member.peer_url]}
+    assert request(port, "PUT", path, body, basic("root", "two"))[0] == 204
+    secure(member)
+    shown = (None, basic("root", "two"), basic("ann", "ann"), basic("root", "root"), login(member, "root"))
+    assert [request(port, "PUT", path, body, each)[0] for each in shown] == [401, 401, 401, 204, 204]
 
 
 @pytest.mark.asan
-def test_a_follower_promotes_for_root():
-    with cluster.Cluster(["kvorum"] * 3, flags=CHEAP) as members:
-        members.start()
-        follower = members.followers()[0]
-        learner = start_learner(members)
-        secure(follower)
-        answer = call(follower, "cluster/member/promote", {"ID": str(learner)}, login(follower, "root"))
-        assert [member.get("isLearner") for member in answer["members"]] == [None] * 4, answer
+def test_a_follower_promotes_for_root(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=CHEAP)
+    members.start()
+    follower = members.followers()[0]
+    learner = start_learner(members)
+    secure(follower)
+    answer = call(follower, "cluster/member/promote", {"ID": str(learner)}, login(follower, "root"))
+    assert [member.get("isLearner") for member in answer["members"]] == [None] * 4, answer
 
 
 def doctor(member, *arguments):
@@ -256,62 +256,62 @@ def doctor(member, *arguments):
                           text=True, check=False, timeout=cluster.PATIENCE)
 
 
-def test_what_is_left_open_is_named():
-    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
-        member = members.start().members[0]
-        call(member, "auth/user/add", {"name": "careless"})
-        call(member, "auth/user/add", {"name": "by-certificate", "options": {"no_password": True}})
-        assert metric(member, "kvorum_v2_open") == 0
-        secure(member)
-        wait_until(lambda: "but the v2 API is unprotected" in member.log(), "the log warns")
-        assert call(member, "console/session", {}, login(member, "root"))["v2_open"]
-        said = doctor(member, "--user", "root:root")
-        assert said.returncode == 1 and "the v2 API of m1" in said.stdout, said
-        assert "anybody can log in with an empty password as: careless\n" in said.stdout, said
-        assert "accounts were not checked" in doctor(member, "--user", "ann:ann").stdout
+def test_what_is_left_open_is_named(new_cluster):
+    members = new_cluster(["kvorum"], flags=CHEAP)
+    member = members.start().members[0]
+    call(member, "auth/user/add", {"name": "careless"})
+    call(member, "auth/user/add", {"name": "by-certificate", "options": {"no_password": True}})
+    assert metric(member, "kvorum_v2_open") == 0
+    secure(member)
+    wait_until(lambda: "but the v2 API is unprotected" in member.log(), "the log warns")
+    assert call(member, "console/session", {}, login(member, "root"))["v2_open"]
+    said = doctor(member, "--user", "root:root")
+    assert said.returncode == 1 and "the v2 API of m1" in said.stdout, said
+    assert "anybody can log in with an empty password as: careless\n" in said.stdout, said
+    assert "accounts were not checked" in doctor(member, "--user", "ann:ann").stdout
 
-        request(member.client_port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})
-        request(member.client_port, "PUT", "/v2/auth/enable")
-        assert metric(member, "kvorum_v2_open") == 1
-        restricted = {"role": "guest", "revoke": {"kv": {"write": ["/*"]}}}
-        assert request(member.client_port, "PUT", "/v2/auth/roles/guest", restricted, basic("root", "two"))[0] == 200
-        call(member, "auth/user/changepw", {"name": "careless", "password": "better"}, login(member, "root"))
-        said = doctor(member, "--user", "root:root")
-        assert "v2 API" not in said.stdout and "empty password" not in said.stdout, said
-
-
-@pytest.mark.asan
-def test_no_way_of_setting_a_password_opens_the_account():
-    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
-        member = members.start().members[0]
-        call(member, "auth/user/add", {"name": "added", "hashedPassword": NEW_HASH})
-        for name, change in (("changed", {"hashedPassword": NEW_HASH}), ("emptied", {})):
-            call(member, "auth/user/add", {"name": name, "password": "old"})
-            call(member, "auth/user/changepw", {"name": name} | change)
-        assert "NUL" in refusal(member, "auth/user/add", {"name": "x", "password": "a\0b"})
-        assert "not a bcrypt hash" in refusal(member, "auth/user/add", {"name": "x", "hashedPassword": text64("new")})
-        slow = base64.b64decode(NEW_HASH).decode().replace("$04$", "$31$")
-        assert "cost" in refusal(member, "auth/user/changepw", {"name": "added", "hashedPassword": text64(slow)})
-        secure(member)
-        for name in ("added", "changed"):
-            assert login(member, name, "new")
-        for name in ("added", "changed", "emptied"):
-            for password in ("", "old", base64.b64decode(NEW_HASH).decode() + "new"):
-                assert "authentication failed" in refusal(member, "auth/authenticate", {"name": name, "password": password})
+    request(member.client_port, "PUT", "/v2/auth/users/root", {"user": "root", "password": "two"})
+    request(member.client_port, "PUT", "/v2/auth/enable")
+    assert metric(member, "kvorum_v2_open") == 1
+    restricted = {"role": "guest", "revoke": {"kv": {"write": ["/*"]}}}
+    assert request(member.client_port, "PUT", "/v2/auth/roles/guest", restricted, basic("root", "two"))[0] == 200
+    call(member, "auth/user/changepw", {"name": "careless", "password": "better"}, login(member, "root"))
+    said = doctor(member, "--user", "root:root")
+    assert "v2 API" not in said.stdout and "empty password" not in said.stdout, said
 
 
 @pytest.mark.asan
-def test_etcd_3_4_lets_nobody_in_without_the_password():
-    with cluster.Cluster(["etcd", "kvorum"], flags=CHEAP) as members:
-        old, member = members.start().members
-        cluster.wait_until(lambda: '"cluster-version":"3.4"' in old.log(), "the version is agreed on")
-        member.client().get("k")
-        call(member, "auth/user/add", {"name": "hashed", "hashedPassword": NEW_HASH})
-        secure(member)
-        cluster.wait_until(lambda: "enabled authentication" in old.log(), "etcd has it")
-        for name in ("root", "hashed"):
-            assert "authentication failed" in refusal(old, "auth/authenticate", {"name": name, "password": ""})
-        assert login(old, "root") and login(member, "root") and login(member, "hashed", "new")
+def test_no_way_of_setting_a_password_opens_the_account(new_cluster):
+    members = new_cluster(["kvorum"], flags=CHEAP)
+    member = members.start().members[0]
+    call(member, "auth/user/add", {"name": "added", "hashedPassword": NEW_HASH})
+    for name, change in (("changed", {"hashedPassword": NEW_HASH}), ("emptied", {})):
+        call(member, "auth/user/add", {"name": name, "password": "old"})
+        call(member, "auth/user/changepw", {"name": name} | change)
+    assert "NUL" in refusal(member, "auth/user/add", {"name": "x", "password": "a\0b"})
+    assert "not a bcrypt hash" in refusal(member, "auth/user/add", {"name": "x", "hashedPassword": text64("new")})
+    slow = base64.b64decode(NEW_HASH).decode().replace("$04$", "$31$")
+    assert "cost" in refusal(member, "auth/user/changepw", {"name": "added", "hashedPassword": text64(slow)})
+    secure(member)
+    for name in ("added", "changed"):
+        assert login(member, name, "new")
+    for name in ("added", "changed", "emptied"):
+        for password in ("", "old", base64.b64decode(NEW_HASH).decode() + "new"):
+            assert "authentication failed" in refusal(member, "auth/authenticate", {"name": name, "password": password})
+
+
+@pytest.mark.asan
+def test_etcd_3_4_lets_nobody_in_without_the_password(new_cluster):
+    members = new_cluster(["etcd", "kvorum"], flags=CHEAP)
+    old, member = members.start().members
+    cluster.wait_until(lambda: '"cluster-version":"3.4"' in old.log(), "the version is agreed on")
+    member.client().get("k")
+    call(member, "auth/user/add", {"name": "hashed", "hashedPassword": NEW_HASH})
+    secure(member)
+    cluster.wait_until(lambda: "enabled authentication" in old.log(), "etcd has it")
+    for name in ("root", "hashed"):
+        assert "authentication failed" in refusal(old, "auth/authenticate", {"name": name, "password": ""})
+    assert login(old, "root") and login(member, "root") and login(member, "hashed", "new")
 
 
 def check_that_tokens_end(members):
@@ -353,51 +353,51 @@ SHORT_LOG = [*CHEAP, "--snapshot-count=5", "--snapshot-catchup-entries=1", "--un
 
 
 @pytest.mark.asan
-def test_a_changed_password_ends_simple_tokens():
-    with cluster.Cluster(["kvorum"] * 3, flags=SHORT_LOG, proxied=True) as members:
-        check_that_tokens_end(members)
+def test_a_changed_password_ends_simple_tokens(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=SHORT_LOG, proxied=True)
+    check_that_tokens_end(members)
 
 
 @pytest.mark.asan
-def test_a_changed_password_ends_signed_tokens():
-    with cluster.Cluster([], proxied=True) as members:
-        key = os.path.join(members.folder, "key")
-        with open(key, "w", encoding="ascii") as file:
-            file.write("0123456789abcdef" * 2)
-        for _ in range(3):
-            members.new_member("kvorum", flags=[*SHORT_LOG, f"--auth-token=jwt,sign-method=HS256,priv-key={key},ttl=1h"])
-        check_that_tokens_end(members)
+def test_a_changed_password_ends_signed_tokens(new_cluster):
+    members = new_cluster([], proxied=True)
+    key = os.path.join(members.folder, "key")
+    with open(key, "w", encoding="ascii") as file:
+        file.write("0123456789abcdef" * 2)
+    for _ in range(3):
+        members.new_member("kvorum", flags=[*SHORT_LOG, f"--auth-token=jwt,sign-method=HS256,priv-key={key},ttl=1h"])
+    check_that_tokens_end(members)
 
 
 @pytest.mark.asan
-def test_a_lowered_permission_is_lowered():
-    with cluster.Cluster(["kvorum"], flags=CHEAP) as members:
-        member = members.start().members[0]
-        secure(member)
-        root, key = login(member, "root"), {"key": text64("app/config")}
-        for kind, end in (("READ", ""), ("READWRITE", "apq"), ("READ", "apq")):
-            call(member, "auth/role/grant",
-                 {"name": "ann", "perm": {"permType": kind, "key": text64("app"), "range_end": text64(end)}}, root)
-        assert "permission denied" in refusal(member, "kv/put", key, login(member, "ann"))
-        assert call(member, "kv/range", key, login(member, "ann"))
+def test_a_lowered_permission_is_lowered(new_cluster):
+    members = new_cluster(["kvorum"], flags=CHEAP)
+    member = members.start().members[0]
+    secure(member)
+    root, key = login(member, "root"), {"key": text64("app/config")}
+    for kind, end in (("READ", ""), ("READWRITE", "apq"), ("READ", "apq")):
+        call(member, "auth/role/grant",
+             {"name": "ann", "perm": {"permType": kind, "key": text64("app"), "range_end": text64(end)}}, root)
+    assert "permission denied" in refusal(member, "kv/put", key, login(member, "ann"))
+    assert call(member, "kv/range", key, login(member, "ann"))
 
 
 @pytest.mark.asan
-def test_a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out():
-    with cluster.Cluster(["kvorum"] * 3, flags=CHEAP) as members:
-        members.start()
-        leader, late = members.leader(), members.followers()[0]
-        call(leader, "lease/grant", {"ID": 7, "TTL": 600})
-        late.signal(signal.SIGSTOP)
-        secure(leader)
-        call(leader, "kv/put", {"key": SECRET, "lease": 7}, login(leader, "root"))
-        # They lie in its sockets when it goes on.
-        connections = []
-        for path, body in (("kv/compaction", {"revision": 2}), ("lease/timetolive", {"ID": 7, "keys": True}),
-                           ("lease/leases", {}), ("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"})):
-            connections.append(late.client().connect(cluster.PATIENCE))
-            connections[-1].request("POST", "/v3/" + path, json.dumps(body))
-        late.signal(signal.SIGCONT)
-        for connection in connections:
-            text = connection.getresponse().read().decode()
-            assert DENIED.search(text), text
+def test_a_member_that_lags_lets_nobody_in_whom_the_leader_keeps_out(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=CHEAP)
+    members.start()
+    leader, late = members.leader(), members.followers()[0]
+    call(leader, "lease/grant", {"ID": 7, "TTL": 600})
+    late.signal(signal.SIGSTOP)
+    secure(leader)
+    call(leader, "kv/put", {"key": SECRET, "lease": 7}, login(leader, "root"))
+    # They lie in its sockets when it goes on.
+    connections = []
+    for path, body in (("kv/compaction", {"revision": 2}), ("lease/timetolive", {"ID": 7, "keys": True}),
+                       ("lease/leases", {}), ("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"})):
+        connections.append(late.client().connect(cluster.PATIENCE))
+        connections[-1].request("POST", "/v3/" + path, json.dumps(body))
+    late.signal(signal.SIGCONT)
+    for connection in connections:
+        text = connection.getresponse().read().decode()
+        assert DENIED.search(text), text

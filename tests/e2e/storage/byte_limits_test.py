@@ -49,41 +49,41 @@ def peak_memory(member: cluster.Member) -> int:
     return int(found[1]) << 10
 
 
-def test_the_wal_stays_within_the_space_that_the_member_asks_for() -> None:
-    with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
-        (member,) = members.start().members
-        wait_until(lambda: metric(member, "kvorum_disk_needed_bytes"), "the member has measured its disk")
-        allowed = wal_bytes(member) + metric(member, "kvorum_disk_needed_bytes")
-        assert MAX_WAL_BYTES <= allowed < MAX_WAL_BYTES + MIB, allowed
-        for _ in range(12):
-            write(member, 50)
-            assert wal_bytes(member) <= MAX_WAL_BYTES
+def test_the_wal_stays_within_the_space_that_the_member_asks_for(new_cluster) -> None:
+    members = new_cluster(["kvorum"], flags=FLAGS)
+    (member,) = members.start().members
+    wait_until(lambda: metric(member, "kvorum_disk_needed_bytes"), "the member has measured its disk")
+    allowed = wal_bytes(member) + metric(member, "kvorum_disk_needed_bytes")
+    assert MAX_WAL_BYTES <= allowed < MAX_WAL_BYTES + MIB, allowed
+    for _ in range(12):
+        write(member, 50)
+        assert wal_bytes(member) <= MAX_WAL_BYTES
 
 
 @pytest.mark.part("ci")
-def test_a_long_wal_is_replayed_within_the_budget() -> None:
-    with cluster.Cluster(["kvorum"], flags=FLAGS) as members:
-        (member,) = members.start().members
-        idle = peak_memory(member)
-        write(member, 280)
-        member.client().put("last", "value")
-        member.kill()
-        # With only the oldest snapshot, the replay is as long as in a directory of an earlier release.
-        for snapshot in sorted(Path(member.directory, "member/snap").glob("*.snap"))[1:]:
-            snapshot.unlink()
-        members.start()
-        assert member.client().prefix("last") == {"last": "value"}
-        assert peak_memory(member) - idle < 64 * MIB, peak_memory(member) // MIB
+def test_a_long_wal_is_replayed_within_the_budget(new_cluster) -> None:
+    members = new_cluster(["kvorum"], flags=FLAGS)
+    (member,) = members.start().members
+    idle = peak_memory(member)
+    write(member, 280)
+    member.client().put("last", "value")
+    member.kill()
+    # With only the oldest snapshot, the replay is as long as in a directory of an earlier release.
+    for snapshot in sorted(Path(member.directory, "member/snap").glob("*.snap"))[1:]:
+        snapshot.unlink()
+    members.start()
+    assert member.client().prefix("last") == {"last": "value"}
+    assert peak_memory(member) - idle < 64 * MIB, peak_memory(member) // MIB
 
 
-def test_a_paused_follower_costs_the_leader_no_more_than_its_budget() -> None:
-    with cluster.Cluster(["kvorum"] * 3, flags=FLAGS) as members:
-        leader = members.start().leader()
-        paused = members.followers()[0]
-        idle = peak_memory(leader)
-        paused.signal(signal.SIGSTOP)
-        write(leader, 150)
-        paused.signal(signal.SIGCONT)
-        leader.client().put("last", "value")
-        members.check_same()
-        assert peak_memory(leader) - idle < 64 * MIB, peak_memory(leader) // MIB
+def test_a_paused_follower_costs_the_leader_no_more_than_its_budget(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3, flags=FLAGS)
+    leader = members.start().leader()
+    paused = members.followers()[0]
+    idle = peak_memory(leader)
+    paused.signal(signal.SIGSTOP)
+    write(leader, 150)
+    paused.signal(signal.SIGCONT)
+    leader.client().put("last", "value")
+    members.check_same()
+    assert peak_memory(leader) - idle < 64 * MIB, peak_memory(leader) // MIB

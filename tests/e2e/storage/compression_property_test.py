@@ -176,31 +176,31 @@ def stored_size(member):
     return int(member.status()["dbSize"])
 
 
-def test_changing_workloads_keep_the_operators_expectations():
-    with cluster.Cluster(["kvorum"] * 3, ["--unsafe-no-fsync", *cluster.STABLE_LEADER]) as members:
-        run = Run(members.start(extra=[f"--archive={members.folder}/archive"]))
-        for workload in range(1, 5):
-            run.write([workload, run.chance.randint(1, workload)])
-            run.delete(f"{run.chance.randint(1, workload)}/{run.chance.choice(('1', '2', '' if workload < 4 else '3'))}")
-            if workload == 3 or run.chance.random() < 0.4:
-                run.purge(workload)
-        run.check_restores()
+def test_changing_workloads_keep_the_operators_expectations(new_cluster):
+    members = new_cluster(["kvorum"] * 3, ["--unsafe-no-fsync", *cluster.STABLE_LEADER])
+    run = Run(members.start(extra=[f"--archive={members.folder}/archive"]))
+    for workload in range(1, 5):
+        run.write([workload, run.chance.randint(1, workload)])
+        run.delete(f"{run.chance.randint(1, workload)}/{run.chance.choice(('1', '2', '' if workload < 4 else '3'))}")
+        if workload == 3 or run.chance.random() < 0.4:
+            run.purge(workload)
+    run.check_restores()
 
 
-def test_a_defragmented_follower_stays_small_after_a_snapshot():
-    with cluster.Cluster(["kvorum"] * 3, ["--unsafe-no-fsync", "--snapshot-count=20", "--snapshot-catchup-entries=5", *cluster.STABLE_LEADER]) as members:
-        run = Run(members.start())
-        leader, follower = members.leader(), members.followers()[0]
-        for workload in range(4):
-            run.write([workload])
-        for member in (leader, follower):
-            call(member, "kv/compaction", {"revision": member.client().put("k", "v", cluster.PATIENCE)})
-            call(member, "maintenance/defragment")
-        before = stored_size(follower)
-        follower.terminate()
-        for _ in range(200):
-            leader.client().put("k", "v", cluster.PATIENCE)
-        follower.start()
-        wait_until(lambda: "replaced the database" in follower.log(), "the follower has a snapshot")
-        members.wait_ready()
-        assert stored_size(follower) < 1.25 * before + SLACK, (before, stored_size(follower))
+def test_a_defragmented_follower_stays_small_after_a_snapshot(new_cluster):
+    members = new_cluster(["kvorum"] * 3, ["--unsafe-no-fsync", "--snapshot-count=20", "--snapshot-catchup-entries=5", *cluster.STABLE_LEADER])
+    run = Run(members.start())
+    leader, follower = members.leader(), members.followers()[0]
+    for workload in range(4):
+        run.write([workload])
+    for member in (leader, follower):
+        call(member, "kv/compaction", {"revision": member.client().put("k", "v", cluster.PATIENCE)})
+        call(member, "maintenance/defragment")
+    before = stored_size(follower)
+    follower.terminate()
+    for _ in range(200):
+        leader.client().put("k", "v", cluster.PATIENCE)
+    follower.start()
+    wait_until(lambda: "replaced the database" in follower.log(), "the follower has a snapshot")
+    members.wait_ready()
+    assert stored_size(follower) < 1.25 * before + SLACK, (before, stored_size(follower))

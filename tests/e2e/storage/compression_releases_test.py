@@ -64,16 +64,16 @@ def test_a_compressed_wal_is_converted_for_the_release_and_for_etcd():
 
 
 @pytest.mark.needs("etcd_3.6", "etcd_3.7", "kvorum_release_0.1", "kvorum_release_0.3")
-def test_a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release():
-    with cluster.Cluster(["kvorum"], flags=["--unsafe-no-fsync"]) as members:
-        (member,) = members.start().members
-        await_compressed_wal(members, member)
-        member.terminate()
-        Path(member.directory, "member/backend/data.mdb").unlink()
-        restart(members, member, extra=["--compression=false"])
-        check_content(member)
-        member.terminate()
-        check_refusal(members, member, kvorum_release.program())
+def test_a_database_that_is_rebuilt_from_a_compressed_wal_stops_the_release(new_cluster):
+    members = new_cluster(["kvorum"], flags=["--unsafe-no-fsync"])
+    (member,) = members.start().members
+    await_compressed_wal(members, member)
+    member.terminate()
+    Path(member.directory, "member/backend/data.mdb").unlink()
+    restart(members, member, extra=["--compression=false"])
+    check_content(member)
+    member.terminate()
+    check_refusal(members, member, kvorum_release.program())
 
 
 @pytest.mark.needs("etcd_3.6", "etcd_3.7", "kvorum_release_0.1", "kvorum_release_0.3")

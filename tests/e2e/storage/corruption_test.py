@@ -46,125 +46,125 @@ def damage(member, pattern, text):
         flip(file_of(member, pattern), at + len(text) - 1)
 
 
-def test_damage_in_any_file_is_found_and_repaired_in_the_same_process():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB, "--snapshot-count=20"]) as members:
-        members.start()
-        sick = members.leader()
-        keys = fill(sick)
-        for count, pattern in enumerate(("backend/data.mdb", "wal/*.wal", "snap/*.snap"), 1):
-            text = f"damage{count}"
-            for _ in range(25):
-                sick.client().put("changing", text)
-            damage(sick, pattern, b"members" if pattern.endswith("snap") else text.encode())
-            await_repair(sick, count)
-            assert sick.client().prefix("fixed/", serializable=True) == keys
-            assert pattern.split("/")[0] + "/" in json.dumps(call(sick, "console/members")), "the reason is shown"
-        kept = [path.suffix for path in Path(sick.directory, "member").glob("*/damaged/*")]
-        assert kept.count(".mdb") == kept.count(".wal") == 1 and ".snap" in kept, kept
-        assert Path(f"/proc/{sick.process.pid}/comm").read_text() == "kvorum\n"
-        assert "has repaired" in ctl(sick, "doctor").stdout
-        members.check_same()
+def test_damage_in_any_file_is_found_and_repaired_in_the_same_process(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB, "--snapshot-count=20"])
+    members.start()
+    sick = members.leader()
+    keys = fill(sick)
+    for count, pattern in enumerate(("backend/data.mdb", "wal/*.wal", "snap/*.snap"), 1):
+        text = f"damage{count}"
+        for _ in range(25):
+            sick.client().put("changing", text)
+        damage(sick, pattern, b"members" if pattern.endswith("snap") else text.encode())
+        await_repair(sick, count)
+        assert sick.client().prefix("fixed/", serializable=True) == keys
+        assert pattern.split("/")[0] + "/" in json.dumps(call(sick, "console/members")), "the reason is shown"
+    kept = [path.suffix for path in Path(sick.directory, "member").glob("*/damaged/*")]
+    assert kept.count(".mdb") == kept.count(".wal") == 1 and ".snap" in kept, kept
+    assert Path(f"/proc/{sick.process.pid}/comm").read_text() == "kvorum\n"
+    assert "has repaired" in ctl(sick, "doctor").stdout
+    members.check_same()
 
 
-def test_a_database_that_is_cut_off_under_a_member_is_repaired():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
-        members.start()
-        sick = members.followers()[0]
-        keys = fill(sick)
-        os.truncate(file_of(sick, "backend/data.mdb"), 8192)
+def test_a_database_that_is_cut_off_under_a_member_is_repaired(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB])
+    members.start()
+    sick = members.followers()[0]
+    keys = fill(sick)
+    os.truncate(file_of(sick, "backend/data.mdb"), 8192)
+    await_repair(sick)
+    assert sick.client().prefix("fixed/") == keys
+
+
+def test_a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_others(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB])
+    sick = members.start().members[0]
+    keys = fill(sick)
+    for count, pattern in enumerate(("backend/data.mdb", "wal/*.wal"), 1):
+        sick.client().put("changing", f"damage{count}")
+        sick.terminate()
+        Path(sick.directory, "member/identity").unlink()
+        damage(sick, pattern, b"members_removed" if count == 1 else b"damage2")
+        sick.start()
+        wait_until(lambda count=count: sick.log().count("the repair of this member is complete") == count, "it is repaired")
         await_repair(sick)
         assert sick.client().prefix("fixed/") == keys
 
 
-def test_a_directory_of_an_earlier_release_is_repaired_without_flags_that_name_the_others():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
-        sick = members.start().members[0]
-        keys = fill(sick)
-        for count, pattern in enumerate(("backend/data.mdb", "wal/*.wal"), 1):
-            sick.client().put("changing", f"damage{count}")
-            sick.terminate()
-            Path(sick.directory, "member/identity").unlink()
-            damage(sick, pattern, b"members_removed" if count == 1 else b"damage2")
-            sick.start()
-            wait_until(lambda count=count: sick.log().count("the repair of this member is complete") == count, "it is repaired")
-            await_repair(sick)
-            assert sick.client().prefix("fixed/") == keys
-
-
-def test_a_repair_does_not_force_a_new_cluster_again():
-    with cluster.Cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, *SCRUB, "--strict-reconfig-check=false"]) as members:
-        first = members.start().members[0]
-        keys = fill(first)
-        first.terminate()
-        first.start(extra=["--force-new-cluster"])
-        for _ in range(2):
-            members.wait_ready()
-            members.add("kvorum")
+def test_a_repair_does_not_force_a_new_cluster_again(new_cluster):
+    members = new_cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, *SCRUB, "--strict-reconfig-check=false"])
+    first = members.start().members[0]
+    keys = fill(first)
+    first.terminate()
+    first.start(extra=["--force-new-cluster"])
+    for _ in range(2):
         members.wait_ready()
-        damage(first, "backend/data.mdb", b"value007")
-        await_repair(first)
-        assert len(first.client().members()) == 3 and first.client().prefix("fixed/") == keys
+        members.add("kvorum")
+    members.wait_ready()
+    damage(first, "backend/data.mdb", b"value007")
+    await_repair(first)
+    assert len(first.client().members()) == 3 and first.client().prefix("fixed/") == keys
 
 
-def test_a_single_member_that_is_damaged_stops_and_names_the_restore():
-    with cluster.Cluster(["kvorum"], flags=SCRUB) as members:
-        member = members.start().members[0]
-        fill(member)
-        damage(member, "backend/data.mdb", b"value007")
-        assert member.wait() == 1
-        last = member.log().splitlines()[-1]
-        assert "checksum mismatch" in last and "kvorumutl snapshot restore" in last, last
-        assert not list(Path(member.directory, "member").glob("*/damaged"))
+def test_a_single_member_that_is_damaged_stops_and_names_the_restore(new_cluster):
+    members = new_cluster(["kvorum"], flags=SCRUB)
+    member = members.start().members[0]
+    fill(member)
+    damage(member, "backend/data.mdb", b"value007")
+    assert member.wait() == 1
+    last = member.log().splitlines()[-1]
+    assert "checksum mismatch" in last and "kvorumutl snapshot restore" in last, last
+    assert not list(Path(member.directory, "member").glob("*/damaged"))
 
 
-def test_a_member_with_a_damaged_log_serves_until_it_can_be_repaired():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB]) as members:
-        sick, _, down = members.members
-        # The log is behind a link, named with a slash at its end.
-        fast_disk = Path(members.folder, "fast")
-        members.start()
-        sick.terminate()
-        Path(sick.directory, "member/wal").rename(fast_disk)
-        Path(sick.directory, "member/wal").symlink_to(fast_disk)
-        sick.start(extra=[f"--wal-dir={sick.directory}/member/wal/"])
-        members.wait_ready()
-        keys = fill(sick)
-        down.kill()
-        damage(sick, "wal/*.wal", b"value007")
-        wait_until(lambda: "the repair is postponed" in sick.log(), "the damage is found")
-        wait_until(sick.serves, "it goes on serving")
-        assert metric(sick, "kvorum_server_awaits_repair") == 1
-        down.start()
-        await_repair(sick)
-        assert sick.client().prefix("fixed/") == keys and list(fast_disk.glob("*.wal"))
+def test_a_member_with_a_damaged_log_serves_until_it_can_be_repaired(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, *SCRUB])
+    sick, _, down = members.members
+    # The log is behind a link, named with a slash at its end.
+    fast_disk = Path(members.folder, "fast")
+    members.start()
+    sick.terminate()
+    Path(sick.directory, "member/wal").rename(fast_disk)
+    Path(sick.directory, "member/wal").symlink_to(fast_disk)
+    sick.start(extra=[f"--wal-dir={sick.directory}/member/wal/"])
+    members.wait_ready()
+    keys = fill(sick)
+    down.kill()
+    damage(sick, "wal/*.wal", b"value007")
+    wait_until(lambda: "the repair is postponed" in sick.log(), "the damage is found")
+    wait_until(sick.serves, "it goes on serving")
+    assert metric(sick, "kvorum_server_awaits_repair") == 1
+    down.start()
+    await_repair(sick)
+    assert sick.client().prefix("fixed/") == keys and list(fast_disk.glob("*.wal"))
 
 
-def test_a_single_member_with_a_damaged_log_is_restored_from_its_database():
-    with cluster.Cluster(["kvorum"], flags=SCRUB) as members:
-        member = members.start().members[0]
-        keys = fill(member)
-        damage(member, "wal/*.wal", b"value007")
-        wait_until(lambda: page(member, "/health")[0] == 503, "it says so")
-        member.terminate()
-        member.start()
-        assert member.wait() == 1 and "member/backend/data.mdb" in member.log().splitlines()[-1]
-        old = Path(member.directory).rename(member.directory + ".old")
-        restore(members, member, old / "member/backend/data.mdb")
-        assert members.start().any_client().prefix("fixed/") == keys
+def test_a_single_member_with_a_damaged_log_is_restored_from_its_database(new_cluster):
+    members = new_cluster(["kvorum"], flags=SCRUB)
+    member = members.start().members[0]
+    keys = fill(member)
+    damage(member, "wal/*.wal", b"value007")
+    wait_until(lambda: page(member, "/health")[0] == 503, "it says so")
+    member.terminate()
+    member.start()
+    assert member.wait() == 1 and "member/backend/data.mdb" in member.log().splitlines()[-1]
+    old = Path(member.directory).rename(member.directory + ".old")
+    restore(members, member, old / "member/backend/data.mdb")
+    assert members.start().any_client().prefix("fixed/") == keys
 
 
-def test_a_damaged_note_of_a_repair_costs_no_files():
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        member = members.start().members[0]
-        keys = fill(member)
-        member.terminate()
-        Path(member.directory, "member/repair").write_bytes(b"damaged")
-        member.start(extra=["--force-new-cluster"])
-        assert member.wait() == 1 and "remove that file" in member.log().splitlines()[-1]
-        member.start()
-        await_repair(member)
-        assert member.client().prefix("fixed/") == keys
-        assert b"value010" in file_of(member, "backend/damaged/data.mdb").read_bytes()
+def test_a_damaged_note_of_a_repair_costs_no_files(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    member = members.start().members[0]
+    keys = fill(member)
+    member.terminate()
+    Path(member.directory, "member/repair").write_bytes(b"damaged")
+    member.start(extra=["--force-new-cluster"])
+    assert member.wait() == 1 and "remove that file" in member.log().splitlines()[-1]
+    member.start()
+    await_repair(member)
+    assert member.client().prefix("fixed/") == keys
+    assert b"value010" in file_of(member, "backend/damaged/data.mdb").read_bytes()
 
 
 def test_without_room_for_both_a_member_erases_only_after_a_proof():
@@ -249,17 +249,17 @@ def start_unaided(member, members, harmed):
         member.start(members.initial_cluster())
 
 
-def test_a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others():
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        sick = members.start().members[0]
-        keys = fill(sick)
-        sick.terminate()
-        for pattern in ("identity", "wal/*.wal"):
-            flip(file_of(sick, pattern), 20)
-        os.truncate(file_of(sick, "backend/data.mdb"), 8192)
-        start_unaided(sick, members, ["identity", "data.mdb", ".wal"])
-        await_repair(sick)
-        assert "the member list is lost" in sick.log() and sick.client().prefix("fixed/") == keys
+def test_a_member_that_was_stopped_with_all_files_damaged_asks_for_the_others(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    sick = members.start().members[0]
+    keys = fill(sick)
+    sick.terminate()
+    for pattern in ("identity", "wal/*.wal"):
+        flip(file_of(sick, pattern), 20)
+    os.truncate(file_of(sick, "backend/data.mdb"), 8192)
+    start_unaided(sick, members, ["identity", "data.mdb", ".wal"])
+    await_repair(sick)
+    assert "the member list is lost" in sick.log() and sick.client().prefix("fixed/") == keys
 
 
 @pytest.mark.busy

@@ -31,45 +31,45 @@ def start_as_kvorum(member, *flags):
     member.start()
 
 
-def test_the_initial_check_compares_with_etcd():
-    with cluster.Cluster(["etcd"] * 3, cluster.STABLE_LEADER) as members:
-        _, right, wrong = started_with_a_key(members)
-        start_as_kvorum(right, "--feature-gates=InitialCorruptCheck=true")
-        members.wait_ready()
-        right.terminate()
-        right.start()
-        members.wait_ready()
-        assert "finished peer corruption check" in right.log()
-        falsify(wrong)
-        start_as_kvorum(wrong, "--feature-gates=InitialCorruptCheck=true")
-        assert wrong.wait() == 1
-        assert "found data inconsistency with peers" in wrong.log()
+def test_the_initial_check_compares_with_etcd(new_cluster):
+    members = new_cluster(["etcd"] * 3, cluster.STABLE_LEADER)
+    _, right, wrong = started_with_a_key(members)
+    start_as_kvorum(right, "--feature-gates=InitialCorruptCheck=true")
+    members.wait_ready()
+    right.terminate()
+    right.start()
+    members.wait_ready()
+    assert "finished peer corruption check" in right.log()
+    falsify(wrong)
+    start_as_kvorum(wrong, "--feature-gates=InitialCorruptCheck=true")
+    assert wrong.wait() == 1
+    assert "found data inconsistency with peers" in wrong.log()
 
 
-def test_a_leader_raises_the_alarm_for_a_member_of_etcd():
-    with cluster.Cluster(["etcd"] * 3, cluster.STABLE_LEADER) as members:
-        leader, _, wrong = started_with_a_key(members)
-        start_as_kvorum(leader, "--corrupt-check-time=1s")
-        members.wait_ready()
-        members.move_leader(leader)
-        wait_until(lambda: "finished peer corruption check" in leader.log(), "a check has run")
-        assert "CORRUPT" not in ctl(leader, "alarm", "list").stdout
-        wrong_id = wrong.id()
-        falsify(wrong)
-        wrong.start()
-        wait_until(lambda: f"memberID:{wrong_id} alarm:CORRUPT" in ctl(leader, "alarm", "list").stdout, "the alarm is raised")
+def test_a_leader_raises_the_alarm_for_a_member_of_etcd(new_cluster):
+    members = new_cluster(["etcd"] * 3, cluster.STABLE_LEADER)
+    leader, _, wrong = started_with_a_key(members)
+    start_as_kvorum(leader, "--corrupt-check-time=1s")
+    members.wait_ready()
+    members.move_leader(leader)
+    wait_until(lambda: "finished peer corruption check" in leader.log(), "a check has run")
+    assert "CORRUPT" not in ctl(leader, "alarm", "list").stdout
+    wrong_id = wrong.id()
+    falsify(wrong)
+    wrong.start()
+    wait_until(lambda: f"memberID:{wrong_id} alarm:CORRUPT" in ctl(leader, "alarm", "list").stdout, "the alarm is raised")
 
 
-def test_a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction():
-    with cluster.Cluster(["etcd"] * 2, cluster.STABLE_LEADER) as members:
-        right, wrong = started_with_a_key(members)
-        falsify(wrong)
-        for member in (right, wrong):
-            start_as_kvorum(member, "--feature-gates=CompactHashCheck=true", "--compact-hash-check-time=1s")
-        members.wait_ready()
-        wait_until(lambda: "finished compaction hash check" in right.log() + wrong.log(), "the leader logs each check")
-        assert ctl(right, "compaction", "2").returncode == 0
-        wait_until(lambda: "alarm:CORRUPT" in str(right.status().get("errors")), "the alarm is raised")
+def test_a_mismatch_without_a_majority_raises_the_alarm_after_a_compaction(new_cluster):
+    members = new_cluster(["etcd"] * 2, cluster.STABLE_LEADER)
+    right, wrong = started_with_a_key(members)
+    falsify(wrong)
+    for member in (right, wrong):
+        start_as_kvorum(member, "--feature-gates=CompactHashCheck=true", "--compact-hash-check-time=1s")
+    members.wait_ready()
+    wait_until(lambda: "finished compaction hash check" in right.log() + wrong.log(), "the leader logs each check")
+    assert ctl(right, "compaction", "2").returncode == 0
+    wait_until(lambda: "alarm:CORRUPT" in str(right.status().get("errors")), "the alarm is raised")
 
 
 def test_outvoted_files_are_kept_until_an_operator_removes_them():

@@ -36,62 +36,62 @@ def was_repaired(member):
     return bool(list(Path(member.directory).rglob("damaged")))
 
 
-def test_a_forced_member_and_its_old_cluster_both_report_the_conflict():
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        forced, *others = members.start().members
-        original = await_history(members.members)[0]
-        forced.terminate()
-        members.wait_ready(others)
-        others[0].client().put("k", "today")
-        forced.start(extra=["--force-new-cluster"])
-        assert forced.wait() == 1 and "would cause split brain" in forced.log()
-        for member in others:
-            member.terminate()
-        forced.start(extra=["--force-new-cluster"])
-        members.wait_ready([forced])
-        for member in others:
-            member.start()
-        members.wait_ready()
-        fill(forced)
-        assert history_of(forced)[1] == original
-        facts = rf"history {original}, members \[m., m., m.\], revision 2, key count 1, last write 20\d\d-"
-        their_facts = rf"\(forced from {original}\), members \[m1\], revision 61, key count 60"
-        for member, pattern in ((others[0], f"This side has {facts}.*The other side has .*{their_facts}"),
-                                (forced, f"This side has .*{their_facts}.*The other side has {facts}")):
-            for command in ("status", "doctor"):
-                wait_until(lambda member=member, command=command, pattern=pattern: re.search(pattern, " ".join(ctl(member, command).stdout.split())),
-                           f"{command} has the facts")
-            wait_until(lambda member=member: gauge(member, CONFLICTS) > 0 and "history conflict" in member.log(), "the metric follows")
-            assert ctl(member, "doctor").returncode != 0
-        assert [member.client().get("k") for member in members.members] == [None, "today", "today"]
-        assert not any(was_repaired(member) for member in members.members)
+def test_a_forced_member_and_its_old_cluster_both_report_the_conflict(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    forced, *others = members.start().members
+    original = await_history(members.members)[0]
+    forced.terminate()
+    members.wait_ready(others)
+    others[0].client().put("k", "today")
+    forced.start(extra=["--force-new-cluster"])
+    assert forced.wait() == 1 and "would cause split brain" in forced.log()
+    for member in others:
+        member.terminate()
+    forced.start(extra=["--force-new-cluster"])
+    members.wait_ready([forced])
+    for member in others:
+        member.start()
+    members.wait_ready()
+    fill(forced)
+    assert history_of(forced)[1] == original
+    facts = rf"history {original}, members \[m., m., m.\], revision 2, key count 1, last write 20\d\d-"
+    their_facts = rf"\(forced from {original}\), members \[m1\], revision 61, key count 60"
+    for member, pattern in ((others[0], f"This side has {facts}.*The other side has .*{their_facts}"),
+                            (forced, f"This side has .*{their_facts}.*The other side has {facts}")):
+        for command in ("status", "doctor"):
+            wait_until(lambda member=member, command=command, pattern=pattern: re.search(pattern, " ".join(ctl(member, command).stdout.split())),
+                       f"{command} has the facts")
+        wait_until(lambda member=member: gauge(member, CONFLICTS) > 0 and "history conflict" in member.log(), "the metric follows")
+        assert ctl(member, "doctor").returncode != 0
+    assert [member.client().get("k") for member in members.members] == [None, "today", "today"]
+    assert not any(was_repaired(member) for member in members.members)
 
-        forced.terminate()
-        os.rename(forced.directory, forced.directory + ".given-up")
-        forced.start(members.initial_cluster(), state="existing")
-        await_repair(forced)
-        assert forced.client().get("k") == "today" and history_of(forced)[0] == original
-        wait_until(lambda: all(gauge(member, CONFLICTS) == 0 for member in members.members), "the conflict is over")
+    forced.terminate()
+    os.rename(forced.directory, forced.directory + ".given-up")
+    forced.start(members.initial_cluster(), state="existing")
+    await_repair(forced)
+    assert forced.client().get("k") == "today" and history_of(forced)[0] == original
+    wait_until(lambda: all(gauge(member, CONFLICTS) == 0 for member in members.members), "the conflict is over")
 
 
-def test_members_that_ran_without_their_disks_get_their_data_back():
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        keys = fill(members.start().members[0], 10)
-        await_history(members.members)
-        for member in members.members:
-            member.terminate()
-            os.rename(member.directory, member.directory + ".unmounted")
-        fill(members.start().members[0], 80)
-        await_history(members.members)
-        for member in members.members:
-            member.terminate()
-            shutil.rmtree(member.directory)
-            os.rename(member.directory + ".unmounted", member.directory)
-            member.start()
-            if member is members.members[0]:
-                wait_until(lambda member=member: "the history IDs differ" in member.log(), "the first one meets the empty cluster")
-        members.wait_ready()
-        assert all(member.client().prefix("fixed/") == keys and not was_repaired(member) for member in members.members)
+def test_members_that_ran_without_their_disks_get_their_data_back(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    keys = fill(members.start().members[0], 10)
+    await_history(members.members)
+    for member in members.members:
+        member.terminate()
+        os.rename(member.directory, member.directory + ".unmounted")
+    fill(members.start().members[0], 80)
+    await_history(members.members)
+    for member in members.members:
+        member.terminate()
+        shutil.rmtree(member.directory)
+        os.rename(member.directory + ".unmounted", member.directory)
+        member.start()
+        if member is members.members[0]:
+            wait_until(lambda member=member: "the history IDs differ" in member.log(), "the first one meets the empty cluster")
+    members.wait_ready()
+    assert all(member.client().prefix("fixed/") == keys and not was_repaired(member) for member in members.members)
 
 
 def restore_with_etcdctl(members, member, source):
@@ -140,37 +140,37 @@ def test_a_snapshot_is_restored_by_etcdctl_on_one_member_after_another():
     restore_in_turn(restore_with_etcdctl, "a snapshot")
 
 
-def test_a_copied_directory_does_not_start_beside_its_original():
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        _, original, emptied = members.start().members
-        await_history(members.members)
-        for member in (emptied, original):
-            member.terminate()
-        shutil.rmtree(emptied.directory)
-        shutil.copytree(original.directory, emptied.directory)
-        emptied.start()
-        assert emptied.wait() == 1 and f"belongs to member {original.name}" in emptied.log()
+def test_a_copied_directory_does_not_start_beside_its_original(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    _, original, emptied = members.start().members
+    await_history(members.members)
+    for member in (emptied, original):
+        member.terminate()
+    shutil.rmtree(emptied.directory)
+    shutil.copytree(original.directory, emptied.directory)
+    emptied.start()
+    assert emptied.wait() == 1 and f"belongs to member {original.name}" in emptied.log()
 
-        spare = members.new_member("kvorum")
-        shutil.copytree(original.directory, spare.directory)
-        original.start()
-        members.wait_ready([original])
-        spare.start()
-        assert spare.wait() == 1 and f"is already running at {original.peer_url}" in spare.log()
+    spare = members.new_member("kvorum")
+    shutil.copytree(original.directory, spare.directory)
+    original.start()
+    members.wait_ready([original])
+    spare.start()
+    assert spare.wait() == 1 and f"is already running at {original.peer_url}" in spare.log()
 
 
-def test_the_directory_that_a_moved_member_left_behind_is_not_resynced():
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        first, _, old = members.start().members
-        await_history(members.members)
-        own = old.id()
-        old.terminate()
-        moved = members.new_member("kvorum")
-        shutil.copytree(old.directory, moved.directory)
-        wait_until(lambda: ctl(first, "member", "update", f"{own:x}", "--peer-urls", moved.peer_url).returncode == 0, "the URL is updated")
-        moved.start()
-        members.wait_ready([moved])
-        fill(moved)
-        old.start()
-        assert old.wait() == 1 and f"is already running at {moved.peer_url}" in cluster.tail(old.log_path, 1) and not was_repaired(old)
-        assert moved.id() == own
+def test_the_directory_that_a_moved_member_left_behind_is_not_resynced(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    first, _, old = members.start().members
+    await_history(members.members)
+    own = old.id()
+    old.terminate()
+    moved = members.new_member("kvorum")
+    shutil.copytree(old.directory, moved.directory)
+    wait_until(lambda: ctl(first, "member", "update", f"{own:x}", "--peer-urls", moved.peer_url).returncode == 0, "the URL is updated")
+    moved.start()
+    members.wait_ready([moved])
+    fill(moved)
+    old.start()
+    assert old.wait() == 1 and f"is already running at {moved.peer_url}" in cluster.tail(old.log_path, 1) and not was_repaired(old)
+    assert moved.id() == own

@@ -197,34 +197,34 @@ def test_tools_touch_only_their_own_files():
                 place.check()
 
 
-def test_a_restore_never_removes_its_source():
-    with cluster.Cluster(["kvorum"] * 2) as members:
-        new = members.members.pop()
-        source = Path(new.directory, "member/snap/db")
-        source.parent.mkdir(parents=True)
-        utl("snapshot", "save", source, "--endpoints", members.start().endpoints())
-        new.start(found_by=["--join", new.peer_url, f"--restore-from={source}"])
-        assert new.wait() == 1 and "out of the new member's data directory" in new.log() and source.exists()
+def test_a_restore_never_removes_its_source(new_cluster):
+    members = new_cluster(["kvorum"] * 2)
+    new = members.members.pop()
+    source = Path(new.directory, "member/snap/db")
+    source.parent.mkdir(parents=True)
+    utl("snapshot", "save", source, "--endpoints", members.start().endpoints())
+    new.start(found_by=["--join", new.peer_url, f"--restore-from={source}"])
+    assert new.wait() == 1 and "out of the new member's data directory" in new.log() and source.exists()
 
 
-def test_tools_run_as_root_leave_files_to_the_owner():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.start().members[0]
-        member.client().put("k", "v")
-        member.terminate()
-        # The folder stays closed to the owner, as /root is.
-        subprocess.run(["chown", "-R", f"{NOBODY}:{NOBODY}", member.directory], check=True)
-        for command, *flags in (("restore", member.directory), ("salvage", member.directory), ("defrag",), ("migrate", "--to=etcd-3.7")):
-            directory = Path(members.folder, command) if member.directory in flags else Path(member.directory)
-            directory.mkdir(exist_ok=True)
-            os.chown(directory, NOBODY, NOBODY)
-            utl(command, *flags, "--data-dir", directory)
-            assert {(path.stat().st_uid, path.stat().st_gid) for path in directory.rglob("*")} == {(NOBODY, NOBODY)}, command
-        wal, data = Path(members.folder, "wal"), Path(members.folder, "data")
-        for directory in (wal, data):
-            directory.mkdir(mode=0o755)
-        os.chown(data, NOBODY, NOBODY)
-        assert "cannot write to this directory" in utl("restore", member.directory, "--data-dir", data, "--wal-dir", wal)
+def test_tools_run_as_root_leave_files_to_the_owner(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.start().members[0]
+    member.client().put("k", "v")
+    member.terminate()
+    # The folder stays closed to the owner, as /root is.
+    subprocess.run(["chown", "-R", f"{NOBODY}:{NOBODY}", member.directory], check=True)
+    for command, *flags in (("restore", member.directory), ("salvage", member.directory), ("defrag",), ("migrate", "--to=etcd-3.7")):
+        directory = Path(members.folder, command) if member.directory in flags else Path(member.directory)
+        directory.mkdir(exist_ok=True)
+        os.chown(directory, NOBODY, NOBODY)
+        utl(command, *flags, "--data-dir", directory)
+        assert {(path.stat().st_uid, path.stat().st_gid) for path in directory.rglob("*")} == {(NOBODY, NOBODY)}, command
+    wal, data = Path(members.folder, "wal"), Path(members.folder, "data")
+    for directory in (wal, data):
+        directory.mkdir(mode=0o755)
+    os.chown(data, NOBODY, NOBODY)
+    assert "cannot write to this directory" in utl("restore", member.directory, "--data-dir", data, "--wal-dir", wal)
 
 
 def test_a_short_unmount_leaves_no_gap_in_the_archive():
@@ -246,52 +246,52 @@ def test_a_short_unmount_leaves_no_gap_in_the_archive():
         assert "every point in time can be restored" in utl("verify", volume / "kvorum")
 
 
-def test_every_input_may_be_a_pipe():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.members[0]
-        authority = Authority(members.folder)
-        certificate, key = authority.make("member", "IP:127.0.0.1")
-        secret = Path(members.folder, "secret")
-        secret.write_text(secrets.token_hex(32), encoding="ascii")
-        kinds = {"crl": authority.crl, "ca-": authority.file}
-        files = {flag: certificate if flag in CERTIFICATES else key if flag in KEYS else
-                 next((file for part, file in kinds.items() if part in flag), secret) for flag in INPUTS}
-        del files["config-file"], files["restore-key-file"]
-        client, peer, archive = f"https://{member.endpoint}", member.peer_url.replace("http", "https"), f"{members.folder}/archive"
-        settings = {"join": peer, "listen-peer-urls": peer, "initial-advertise-peer-urls": peer,
-                    "listen-client-urls": client, "advertise-client-urls": client}
-        tls = {"cacert": authority.file, "cert": certificate, "key": key}
+def test_every_input_may_be_a_pipe(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.members[0]
+    authority = Authority(members.folder)
+    certificate, key = authority.make("member", "IP:127.0.0.1")
+    secret = Path(members.folder, "secret")
+    secret.write_text(secrets.token_hex(32), encoding="ascii")
+    kinds = {"crl": authority.crl, "ca-": authority.file}
+    files = {flag: certificate if flag in CERTIFICATES else key if flag in KEYS else
+             next((file for part, file in kinds.items() if part in flag), secret) for flag in INPUTS}
+    del files["config-file"], files["restore-key-file"]
+    client, peer, archive = f"https://{member.endpoint}", member.peer_url.replace("http", "https"), f"{members.folder}/archive"
+    settings = {"join": peer, "listen-peer-urls": peer, "initial-advertise-peer-urls": peer,
+                "listen-client-urls": client, "advertise-client-urls": client}
+    tls = {"cacert": authority.file, "cert": certificate, "key": key}
 
-        def start(words, **pipes):
-            with open(member.log_path, "ab") as log:
-                member.process = subprocess.Popen(shell([cluster.KVORUM, *words], **pipes), stderr=log)
+    def start(words, **pipes):
+        with open(member.log_path, "ab") as log:
+            member.process = subprocess.Popen(shell([cluster.KVORUM, *words], **pipes), stderr=log)
 
-        def ask(*words):
-            assert member.alive(), member.log()
-            user = f"--user=root:{secret.read_text(encoding='ascii')}"
-            return subprocess.run(shell([BIN / "kvorumctl", "--endpoints", client, user, *words], **tls),
-                                  capture_output=True, text=True, check=False).stdout
+    def ask(*words):
+        assert member.alive(), member.log()
+        user = f"--user=root:{secret.read_text(encoding='ascii')}"
+        return subprocess.run(shell([BIN / "kvorumctl", "--endpoints", client, user, *words], **tls),
+                              capture_output=True, text=True, check=False).stdout
 
-        flags = [f"--{name}={value}" for name, value in settings.items()]
-        start([*flags, f"--data-dir={member.directory}", f"--archive={archive}"], **files)
-        wait_until(lambda: ask("put", "k", "v") == "OK\n", "the member serves")
-        read = shell([BIN / "kvorumutl", "get", archive, "k"], archive_key_file=secret)
-        wait_until(lambda: subprocess.run(read, capture_output=True, check=False).stdout == b"v", "the key is archived")
-        ask("snapshot", "save", f"{members.folder}/snapshot")
-        member.terminate()
+    flags = [f"--{name}={value}" for name, value in settings.items()]
+    start([*flags, f"--data-dir={member.directory}", f"--archive={archive}"], **files)
+    wait_until(lambda: ask("put", "k", "v") == "OK\n", "the member serves")
+    read = shell([BIN / "kvorumutl", "get", archive, "k"], archive_key_file=secret)
+    wait_until(lambda: subprocess.run(read, capture_output=True, check=False).stdout == b"v", "the key is archived")
+    ask("snapshot", "save", f"{members.folder}/snapshot")
+    member.terminate()
 
-        configuration = Path(members.folder, "kvorum.yaml")
-        security = {name: {"cert-file": certificate, "key-file": key, "trusted-ca-file": authority.file}
-                    for name in ("client-transport-security", "peer-transport-security")}
-        configuration.write_text(json.dumps(settings | security | {"data-dir": f"{members.folder}/new"}), encoding="ascii")
-        start([f"--restore-from={archive}"], config_file=configuration, restore_key_file=secret)
-        wait_until(lambda: ask("get", "k") == "k\nv\n", "the restored member serves")
+    configuration = Path(members.folder, "kvorum.yaml")
+    security = {name: {"cert-file": certificate, "key-file": key, "trusted-ca-file": authority.file}
+                for name in ("client-transport-security", "peer-transport-security")}
+    configuration.write_text(json.dumps(settings | security | {"data-dir": f"{members.folder}/new"}), encoding="ascii")
+    start([f"--restore-from={archive}"], config_file=configuration, restore_key_file=secret)
+    wait_until(lambda: ask("get", "k") == "k\nv\n", "the restored member serves")
 
-        # A snapshot is read out of order.
-        for command in ("snapshot status", f"snapshot restore --data-dir={members.folder}/none", "export"):
-            done = subprocess.run(["bash", "-c", f"{BIN}/kvorumutl {command} <(cat {members.folder}/snapshot)"],
-                                  capture_output=True, text=True, check=False)
-            assert done.returncode == 1 and "is a pipe" in done.stderr, done
+    # A snapshot is read out of order.
+    for command in ("snapshot status", f"snapshot restore --data-dir={members.folder}/none", "export"):
+        done = subprocess.run(["bash", "-c", f"{BIN}/kvorumutl {command} <(cat {members.folder}/snapshot)"],
+                              capture_output=True, text=True, check=False)
+        assert done.returncode == 1 and "is a pipe" in done.stderr, done
 
 
 @contextlib.contextmanager
@@ -302,34 +302,34 @@ def locked(path):
         yield
 
 
-def test_a_second_run_leaves_the_first_alone():
-    with cluster.Cluster(["kvorum"] * 2) as members:
-        second = members.members.pop()
-        wal = f"--wal-dir={members.folder}/wal"
-        first = members.start(extra=[wal]).members[0]
-        for directory in (second.directory, first.directory):
-            second.directory = directory
-            second.start(extra=[wal])
-            assert second.wait() == 1
-        for command in (["defrag", "--timeout=1ms"], ["migrate", "--to=etcd-3.7", "--timeout=1ms", wal]):
-            assert "in use" in utl(*command, "--data-dir", first.directory, status=1)
+def test_a_second_run_leaves_the_first_alone(new_cluster):
+    members = new_cluster(["kvorum"] * 2)
+    second = members.members.pop()
+    wal = f"--wal-dir={members.folder}/wal"
+    first = members.start(extra=[wal]).members[0]
+    for directory in (second.directory, first.directory):
+        second.directory = directory
+        second.start(extra=[wal])
+        assert second.wait() == 1
+    for command in (["defrag", "--timeout=1ms"], ["migrate", "--to=etcd-3.7", "--timeout=1ms", wal]):
+        assert "in use" in utl(*command, "--data-dir", first.directory, status=1)
 
-        snapshot = Path(members.folder, "snapshot")
-        save = ("snapshot", "save", snapshot, "--endpoints", first.endpoint)
-        Path(f"{snapshot}.part").write_text("half", encoding="ascii")
-        with locked(f"{snapshot}.part"):
-            assert "another process is saving" in utl(*save, status=5)
-        assert Path(f"{snapshot}.part").read_text(encoding="ascii") == "half"
-        utl(*save)
-        claimed = Path(members.folder, "claimed")
-        claimed.mkdir()
-        with locked(claimed / "restoring"):
-            for flags in ([f"--data-dir={claimed}"], [f"--data-dir={members.folder}/new", f"--wal-dir={claimed}"]):
-                assert "already locked" in utl("restore", snapshot, *flags, status=1)
-                assert [path.name for path in claimed.iterdir()] == ["restoring"]
-        first.client().put("k", "v")
-        first.kill()
-        assert members.start(extra=[wal]).any_client().get("k") == "v"
+    snapshot = Path(members.folder, "snapshot")
+    save = ("snapshot", "save", snapshot, "--endpoints", first.endpoint)
+    Path(f"{snapshot}.part").write_text("half", encoding="ascii")
+    with locked(f"{snapshot}.part"):
+        assert "another process is saving" in utl(*save, status=5)
+    assert Path(f"{snapshot}.part").read_text(encoding="ascii") == "half"
+    utl(*save)
+    claimed = Path(members.folder, "claimed")
+    claimed.mkdir()
+    with locked(claimed / "restoring"):
+        for flags in ([f"--data-dir={claimed}"], [f"--data-dir={members.folder}/new", f"--wal-dir={claimed}"]):
+            assert "already locked" in utl("restore", snapshot, *flags, status=1)
+            assert [path.name for path in claimed.iterdir()] == ["restoring"]
+    first.client().put("k", "v")
+    first.kill()
+    assert members.start(extra=[wal]).any_client().get("k") == "v"
 
 
 def test_optional_work_does_not_prevent_a_start():

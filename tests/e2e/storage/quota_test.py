@@ -25,40 +25,40 @@ def alarms(member):
     return call(member, "maintenance/alarm").get("alarms", [])
 
 
-def test_an_alarm_goes_with_its_member():
-    with cluster.Cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, "--strict-reconfig-check=false"]) as members:
-        full = members.start().members[2]
-        call(full, "maintenance/alarm", {"action": "ACTIVATE", "memberID": str(full.id()), "alarm": "NOSPACE"})
-        assert "space exceeded" in refusal(members.members[0], "kv/put", {"key": text64("k")})
-        members.remove(full)
-        members.wait_ready()
-        wait_until(lambda: not alarms(members.leader()), "the alarm is gone")
-        members.leader().client().put("k", "v")
+def test_an_alarm_goes_with_its_member(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=[*cluster.STABLE_LEADER, "--strict-reconfig-check=false"])
+    full = members.start().members[2]
+    call(full, "maintenance/alarm", {"action": "ACTIVATE", "memberID": str(full.id()), "alarm": "NOSPACE"})
+    assert "space exceeded" in refusal(members.members[0], "kv/put", {"key": text64("k")})
+    members.remove(full)
+    members.wait_ready()
+    wait_until(lambda: not alarms(members.leader()), "the alarm is gone")
+    members.leader().client().put("k", "v")
 
 
-def test_an_alarm_stays_over_a_restart_but_not_over_a_restore():
-    with cluster.Cluster(["kvorum"], flags=["--quota-backend-bytes=2000000"]) as members:
-        member = members.start().members[0]
+def test_an_alarm_stays_over_a_restart_but_not_over_a_restore(new_cluster):
+    members = new_cluster(["kvorum"], flags=["--quota-backend-bytes=2000000"])
+    member = members.start().members[0]
+    use_up_quota(member)
+    assert ctl(member, "snapshot", "save", members.folder + "/db").returncode == 0
+    member.terminate()
+    members.start()
+    assert alarms(member)
+    member.terminate()
+    shutil.rmtree(member.directory)
+    restore(members, member, members.folder + "/db")
+    members.start(extra=["--quota-backend-bytes=9000000"])
+    assert not alarms(member)
+    member.client().put("k", "v")
+
+
+def test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds(new_cluster):
+    members = new_cluster(["kvorum"], flags=["--quota-backend-bytes=8000000"])
+    member = members.start().members[0]
+    for _ in range(3):
         use_up_quota(member)
-        assert ctl(member, "snapshot", "save", members.folder + "/db").returncode == 0
-        member.terminate()
-        members.start()
-        assert alarms(member)
-        member.terminate()
-        shutil.rmtree(member.directory)
-        restore(members, member, members.folder + "/db")
-        members.start(extra=["--quota-backend-bytes=9000000"])
-        assert not alarms(member)
-        member.client().put("k", "v")
-
-
-def test_room_that_a_compaction_freed_is_used_and_the_quota_still_holds():
-    with cluster.Cluster(["kvorum"], flags=["--quota-backend-bytes=8000000"]) as members:
-        member = members.start().members[0]
-        for _ in range(3):
-            use_up_quota(member)
-            assert "space exceeded" in refusal(member, "kv/put", {"key": text64("k")})
-            call(member, "kv/compaction", {"revision": member.client().revision(), "physical": True})
-            assert ctl(member, "alarm", "disarm").returncode == 0
-            member.client().put("big", cluster.noise(500_000))
-        assert int(member.status()["dbSize"]) < 10_600_000
+        assert "space exceeded" in refusal(member, "kv/put", {"key": text64("k")})
+        call(member, "kv/compaction", {"revision": member.client().revision(), "physical": True})
+        assert ctl(member, "alarm", "disarm").returncode == 0
+        member.client().put("big", cluster.noise(500_000))
+    assert int(member.status()["dbSize"]) < 10_600_000

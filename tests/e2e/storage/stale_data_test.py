@@ -51,108 +51,108 @@ def test_a_member_that_has_forgotten_waits_for_the_one_with_the_write():
             wait_until(forgetful.serves, "it votes again")
 
 
-def test_an_empty_member_that_is_started_as_new_says_what_to_do():
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        members.start()
-        member = members.followers()[0]
-        keys = fill(member)
-        member.kill()
+def test_an_empty_member_that_is_started_as_new_says_what_to_do(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    members.start()
+    member = members.followers()[0]
+    keys = fill(member)
+    member.kill()
+    shutil.rmtree(member.directory)
+    member.start(members.initial_cluster())
+    assert member.wait() == 1 and "start the member with --initial-cluster-state=existing" in member.log()
+    member.start(members.initial_cluster(), state="existing")
+    await_repair(member)
+    assert member.client().prefix("fixed/") == keys
+
+
+def test_an_old_image_of_the_only_voter_names_the_other_leader(new_cluster):
+    members = new_cluster(["kvorum"], flags=cluster.STABLE_LEADER)
+    (first,) = members.start().members
+    first.terminate()
+    shutil.copytree(first.directory, members.folder + "/image")
+    first.start()
+    members.wait_ready()
+    others = []
+    for _ in range(2):
+        others.append(members.add("kvorum"))
+        members.wait_ready()
+    first.client().put("k", "true")
+    first.terminate()
+    members.wait_ready(others)
+    for member in others:
+        member.signal(signal.SIGSTOP)
+    shutil.rmtree(first.directory)
+    shutil.copytree(members.folder + "/image", first.directory)
+    first.start()
+    members.wait_ready([first])
+    fill(first)
+    for member in others:
+        member.signal(signal.SIGCONT)
+    wait_until(lambda: "history conflict" in first.log(), "it is named")
+    first.terminate()
+    shutil.rmtree(first.directory)
+    first.start(members.initial_cluster(), state="existing")
+    members.wait_ready()
+    assert first.client().get("k") == "true"
+
+
+def test_an_old_image_of_the_only_voter_is_not_followed_by_its_learner(new_cluster):
+    members = new_cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, "--snapshot-count=10", "--snapshot-catchup-entries=5"])
+    (first,) = members.start().members
+    second = members.add("kvorum", learner=True)
+    promote = ("member", "promote", f"{second.id():x}")
+    first.terminate()
+    shutil.copytree(first.directory, members.folder + "/image")
+    first.start()
+    wait_until(lambda: members.etcdctl(*promote, members=[first], check=False).returncode == 0, "it is promoted")
+    members.wait_ready()
+    second.client().put("k", "true")
+    first.terminate()
+    second.signal(signal.SIGSTOP)
+    shutil.rmtree(first.directory)
+    shutil.copytree(members.folder + "/image", first.directory)
+    first.start()
+    members.wait_ready([first])
+    fill(first)
+    first.terminate()
+    first.start()
+    second.signal(signal.SIGCONT)
+    wait_until(lambda: "leads from a copy of the time when it was the only voter" in second.log(), "it is named")
+    first.terminate()
+    shutil.rmtree(first.directory)
+    first.start(members.initial_cluster(), state="existing")
+    members.wait_ready()
+    assert first.client().get("k") == "true"
+
+
+def test_a_member_among_etcds_ends_and_says_what_to_do(new_cluster):
+    members = new_cluster(["etcd", "etcd", "kvorum"])
+    member = members.start().members[2]
+    member.kill()
+    shutil.rmtree(member.directory)
+    member.start(members.initial_cluster(), state="existing")
+    assert member.wait() == 1 and "kvorumctl member remove" in member.log().splitlines()[-1]
+
+
+def test_a_member_that_was_left_out_of_a_restore_is_ignored(new_cluster):
+    members = new_cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER)
+    *restored, old = members.start().members
+    old.client().put("k", "saved")
+    assert ctl(old, "snapshot", "save", members.folder + "/db").returncode == 0
+    fill(old)
+    old.terminate()
+    old.start()  # a start asks the others how far they are
+    members.wait_ready()
+    for member in (old, *restored):
+        member.terminate()
+    for member in restored:
         shutil.rmtree(member.directory)
-        member.start(members.initial_cluster())
-        assert member.wait() == 1 and "start the member with --initial-cluster-state=existing" in member.log()
-        member.start(members.initial_cluster(), state="existing")
-        await_repair(member)
-        assert member.client().prefix("fixed/") == keys
-
-
-def test_an_old_image_of_the_only_voter_names_the_other_leader():
-    with cluster.Cluster(["kvorum"], flags=cluster.STABLE_LEADER) as members:
-        (first,) = members.start().members
-        first.terminate()
-        shutil.copytree(first.directory, members.folder + "/image")
-        first.start()
-        members.wait_ready()
-        others = []
-        for _ in range(2):
-            others.append(members.add("kvorum"))
-            members.wait_ready()
-        first.client().put("k", "true")
-        first.terminate()
-        members.wait_ready(others)
-        for member in others:
-            member.signal(signal.SIGSTOP)
-        shutil.rmtree(first.directory)
-        shutil.copytree(members.folder + "/image", first.directory)
-        first.start()
-        members.wait_ready([first])
-        fill(first)
-        for member in others:
-            member.signal(signal.SIGCONT)
-        wait_until(lambda: "history conflict" in first.log(), "it is named")
-        first.terminate()
-        shutil.rmtree(first.directory)
-        first.start(members.initial_cluster(), state="existing")
-        members.wait_ready()
-        assert first.client().get("k") == "true"
-
-
-def test_an_old_image_of_the_only_voter_is_not_followed_by_its_learner():
-    with cluster.Cluster(["kvorum"], flags=[*cluster.STABLE_LEADER, "--snapshot-count=10", "--snapshot-catchup-entries=5"]) as members:
-        (first,) = members.start().members
-        second = members.add("kvorum", learner=True)
-        promote = ("member", "promote", f"{second.id():x}")
-        first.terminate()
-        shutil.copytree(first.directory, members.folder + "/image")
-        first.start()
-        wait_until(lambda: members.etcdctl(*promote, members=[first], check=False).returncode == 0, "it is promoted")
-        members.wait_ready()
-        second.client().put("k", "true")
-        first.terminate()
-        second.signal(signal.SIGSTOP)
-        shutil.rmtree(first.directory)
-        shutil.copytree(members.folder + "/image", first.directory)
-        first.start()
-        members.wait_ready([first])
-        fill(first)
-        first.terminate()
-        first.start()
-        second.signal(signal.SIGCONT)
-        wait_until(lambda: "leads from a copy of the time when it was the only voter" in second.log(), "it is named")
-        first.terminate()
-        shutil.rmtree(first.directory)
-        first.start(members.initial_cluster(), state="existing")
-        members.wait_ready()
-        assert first.client().get("k") == "true"
-
-
-def test_a_member_among_etcds_ends_and_says_what_to_do():
-    with cluster.Cluster(["etcd", "etcd", "kvorum"]) as members:
-        member = members.start().members[2]
-        member.kill()
-        shutil.rmtree(member.directory)
-        member.start(members.initial_cluster(), state="existing")
-        assert member.wait() == 1 and "kvorumctl member remove" in member.log().splitlines()[-1]
-
-
-def test_a_member_that_was_left_out_of_a_restore_is_ignored():
-    with cluster.Cluster(["kvorum"] * 3, flags=cluster.STABLE_LEADER) as members:
-        *restored, old = members.start().members
-        old.client().put("k", "saved")
-        assert ctl(old, "snapshot", "save", members.folder + "/db").returncode == 0
-        fill(old)
-        old.terminate()
-        old.start()  # a start asks the others how far they are
-        members.wait_ready()
-        for member in (old, *restored):
-            member.terminate()
-        for member in restored:
-            shutil.rmtree(member.directory)
-            restore(members, member, members.folder + "/db")
-            member.start()
-        members.wait_ready(restored)
-        restored[0].client().put("k", "after the restore")
-        old.start()
-        wait_until(lambda: any("the history IDs differ" in member.log() for member in restored), "it is named")
-        members.wait_ready(restored)
-        assert restored[1].client().get("k") == "after the restore"
-        assert not any("corrupt, missing or stale" in member.log() for member in restored)
+        restore(members, member, members.folder + "/db")
+        member.start()
+    members.wait_ready(restored)
+    restored[0].client().put("k", "after the restore")
+    old.start()
+    wait_until(lambda: any("the history IDs differ" in member.log() for member in restored), "it is named")
+    members.wait_ready(restored)
+    assert restored[1].client().get("k") == "after the restore"
+    assert not any("corrupt, missing or stale" in member.log() for member in restored)

@@ -9,22 +9,22 @@ import cluster
 from cluster import wait_until
 
 
-def test_a_start_without_enough_address_space_says_so():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.members[0]
-        member.preexec = lambda: resource.setrlimit(resource.RLIMIT_AS, (32 << 30, 32 << 30))
-        member.start()
-        assert member.wait() == 1 and "64 GiB of address space" in member.log().splitlines()[-1]
+def test_a_start_without_enough_address_space_says_so(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.members[0]
+    member.preexec = lambda: resource.setrlimit(resource.RLIMIT_AS, (32 << 30, 32 << 30))
+    member.start()
+    assert member.wait() == 1 and "64 GiB of address space" in member.log().splitlines()[-1]
 
 
-def test_a_member_that_has_moved_says_how_to_tell_the_cluster():
-    with cluster.Cluster(["kvorum"]) as members:
-        member = members.start().members[0]
-        member.terminate()
-        assert "member update" not in member.log()
-        member.listen_port = member.advertised_port = cluster.free_port()
-        members.start()
-        wait_until(lambda: "member update" in member.log(), "it warns")
-        command = json.loads(next(line for line in member.log().splitlines() if "member update" in line))
-        assert ctl(member, *command["if-it-has-moved"].split()[1:]).returncode == 0
-        assert member.client().members()[0]["peerURLs"] == [member.peer_url]
+def test_a_member_that_has_moved_says_how_to_tell_the_cluster(new_cluster):
+    members = new_cluster(["kvorum"])
+    member = members.start().members[0]
+    member.terminate()
+    assert "member update" not in member.log()
+    member.listen_port = member.advertised_port = cluster.free_port()
+    members.start()
+    wait_until(lambda: "member update" in member.log(), "it warns")
+    command = json.loads(next(line for line in member.log().splitlines() if "member update" in line))
+    assert ctl(member, *command["if-it-has-moved"].split()[1:]).returncode == 0
+    assert member.client().members()[0]["peerURLs"] == [member.peer_url]

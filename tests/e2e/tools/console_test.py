@@ -42,47 +42,47 @@ def fill(client: cluster.Client) -> None:
     client.put("feature-flags", "new-cart,dark-mode")
 
 
-def test_an_operator_finds_out_and_undoes() -> None:
-    with cluster.Cluster(["kvorum"] * 3) as members:
-        members.start()
-        client = members.any_client()
-        fill(client)
-        with browser(members.members[0]) as page:
-            # Who leads, which prefix is the biggest, what changed last.
-            page.open()
-            leader = members.leader().name
-            page.wait(f"{leader} is the leader", ".summary")
-            assert page.wait("services/", ".biggest").split("\n")[0] == "services/"
-            assert page.wait("feature-flags", ".changes").split("\n")[:2] == ["created", "feature-flags"]
+def test_an_operator_finds_out_and_undoes(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3)
+    members.start()
+    client = members.any_client()
+    fill(client)
+    with browser(members.members[0]) as page:
+        # Who leads, which prefix is the biggest, what changed last.
+        page.open()
+        leader = members.leader().name
+        page.wait(f"{leader} is the leader", ".summary")
+        assert page.wait("services/", ".biggest").split("\n")[0] == "services/"
+        assert page.wait("feature-flags", ".changes").split("\n")[:2] == ["created", "feature-flags"]
 
-            # A value that was overwritten comes back.
-            page.click(".changes button", "config/prod/checkout/limits")
-            page.wait("800", ".key-body")
-            page.click(".version-line", "now")
-            page.wait('-  "requests_per_second": 500', ".difference")
-            page.click(".version", "500")
-            page.click(".version:has(.preview) .button", "Restore")
-            cluster.wait_until(lambda: "500" in client.get("config/prod/checkout/limits"), "the value is back")
-            page.wait("500", ".key-body")
+        # A value that was overwritten comes back.
+        page.click(".changes button", "config/prod/checkout/limits")
+        page.wait("800", ".key-body")
+        page.click(".version-line", "now")
+        page.wait('-  "requests_per_second": 500', ".difference")
+        page.click(".version", "500")
+        page.click(".version:has(.preview) .button", "Restore")
+        cluster.wait_until(lambda: "500" in client.get("config/prod/checkout/limits"), "the value is back")
+        page.wait("500", ".key-body")
 
-            # The address of a key opens the way to it.
-            page.open("#/keys/config/prod/checkout/limits")
-            page.find(".row[aria-expanded=true]", "config/")
-            page.find(".row[aria-selected=true]", "limits")
-            page.wait("500", ".key-body")
+        # The address of a key opens the way to it.
+        page.open("#/keys/config/prod/checkout/limits")
+        page.find(".row[aria-expanded=true]", "config/")
+        page.find(".row[aria-selected=true]", "limits")
+        page.wait("500", ".key-body")
 
-            # What others change appears by itself.
-            client.put("config/prod/checkout/limits", "42")
-            page.wait("42", ".key-body")
-            client.put("new/key", "1")
-            page.wait("new/", ".tree")
+        # What others change appears by itself.
+        client.put("config/prod/checkout/limits", "42")
+        page.wait("42", ".key-body")
+        client.put("new/key", "1")
+        page.wait("new/", ".tree")
 
-            edit_while_others_do(page, client)
-            search_and_delete(page, client)
-            each_view_at_each_width(page)
-            a_member_joins_by_the_steps_shown(page, members)
-            page.check_quiet()
-            members_die(page, members)
+        edit_while_others_do(page, client)
+        search_and_delete(page, client)
+        each_view_at_each_width(page)
+        a_member_joins_by_the_steps_shown(page, members)
+        page.check_quiet()
+        members_die(page, members)
 
 
 def edit_while_others_do(page: Browser, client: cluster.Client) -> None:
@@ -185,39 +185,39 @@ def a_member_joins_by_the_steps_shown(page: Browser, members: cluster.Cluster) -
     members.members.remove(joining)
 
 
-def test_a_cluster_that_runs_itself_says_what_it_does() -> None:
-    with cluster.Cluster(["kvorum"] * 3) as members:
-        for member in members.members:
-            member.start(found_by=["--join", ",".join(one.peer_url for one in members.members), "--zone", "<b>a"])
-        members.wait_ready()
-        with browser(members.members[0]) as page:
-            page.open()
-            page.click("nav a", "Cluster")
-            page.wait("There is nothing to do", ".autopilot")
-            assert page.wait("<b>a", ".members").count("yes") == 3
-            members.members[2].kill()
-            page.wait("waiting for m3 to recover", ".autopilot")
-            assert "yes" not in page.text(".members")
-            page.click(".autopilot button", "Pause")
-            page.wait("Autopilot is paused", ".autopilot")
+def test_a_cluster_that_runs_itself_says_what_it_does(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3)
+    for member in members.members:
+        member.start(found_by=["--join", ",".join(one.peer_url for one in members.members), "--zone", "<b>a"])
+    members.wait_ready()
+    with browser(members.members[0]) as page:
+        page.open()
+        page.click("nav a", "Cluster")
+        page.wait("There is nothing to do", ".autopilot")
+        assert page.wait("<b>a", ".members").count("yes") == 3
+        members.members[2].kill()
+        page.wait("waiting for m3 to recover", ".autopilot")
+        assert "yes" not in page.text(".members")
+        page.click(".autopilot button", "Pause")
+        page.wait("Autopilot is paused", ".autopilot")
 
 
-def test_a_lost_majority_is_explained() -> None:
-    with cluster.Cluster(["kvorum"] * 3) as members:
-        survivor, *lost = members.start().members
-        with browser(survivor) as page:
-            page.open()
-            page.wait("is the leader", ".summary")
-            for member in lost:
-                member.kill()
-            page.click(".banner a", "What to do")
-            steps = page.wait("1 of 3 voters are available, and quorum needs 2", ".lost-majority")
-            assert all(member.peer_url in steps for member in lost) and "m1 has the newest data" in steps, steps
-            assert page.text("tr.down .member-name strong").split() == ["m2", "m3"] and not page.text("tr.down .swatch")
-            page.resize(WIDTHS[0])
-            assert not page.driver.execute_script(OVERHANGING)
-            lost[0].start()
-            cluster.wait_until(lambda: "lost quorum" not in page.text(), "the steps are gone")
+def test_a_lost_majority_is_explained(new_cluster) -> None:
+    members = new_cluster(["kvorum"] * 3)
+    survivor, *lost = members.start().members
+    with browser(survivor) as page:
+        page.open()
+        page.wait("is the leader", ".summary")
+        for member in lost:
+            member.kill()
+        page.click(".banner a", "What to do")
+        steps = page.wait("1 of 3 voters are available, and quorum needs 2", ".lost-majority")
+        assert all(member.peer_url in steps for member in lost) and "m1 has the newest data" in steps, steps
+        assert page.text("tr.down .member-name strong").split() == ["m2", "m3"] and not page.text("tr.down .swatch")
+        page.resize(WIDTHS[0])
+        assert not page.driver.execute_script(OVERHANGING)
+        lost[0].start()
+        cluster.wait_until(lambda: "lost quorum" not in page.text(), "the steps are gone")
 
 
 def test_a_prefix_is_measured_exported_and_undone() -> None:
@@ -294,48 +294,48 @@ def members_die(page: Browser, members: cluster.Cluster) -> None:
     cluster.wait_until(lambda: page.text(".banner") == "", "the banner is gone", PATIENCE)
 
 
-def test_users_see_what_is_theirs_until_their_login_ends() -> None:
-    with cluster.Cluster(["kvorum"]) as members:
-        members.start()
-        client = members.any_client()
-        for key in ("blue/1", "blue/2", "green/1", "red/1"):
-            client.put(key, "x")
-        for name, ranges in (("root", []), ("ann", ["blue/", "green/"])):
-            client.call("auth/user/add", {"name": name, "password": "pw"})
-            client.call("auth/role/add", {"name": name})
-            client.call("auth/user/grant", {"user": name, "role": name})
-            for key in ranges:
-                client.call("auth/role/grant", {"name": name, "perm": {
-                    "permType": "READ", "key": cluster.text64(key), "range_end": cluster.text64(key[:-1] + "0")}})
-        client.call("auth/enable", {})
-        with browser(members.members[0]) as page:
-            page.open()
-            page.wait("Log in", "dialog")
-            assert page.driver.execute_script("return document.querySelector('nav, main > *')") is None
-            page.type("dialog input[name=username]", "ann")
-            page.type("dialog input[name=password]", "wrong")
-            page.click("dialog footer .button")
-            page.wait("User or password is wrong.", "dialog")
-            log_in(page, "pw")
-            assert page.wait("green/", ".tree").split() == ["blue/", "2", "green/", "1"]
-            assert "red" not in page.text()
-            page.wait("green/1", ".changes")
-            page.go("#/clients")
-            page.wait("Only administrators can see the clients.", "main")
-            page.go("#/keys/red/1")
-            page.wait("Your roles do not allow this.", ".key")
-            page.go("#/keys/blue/1")
-            page.wait("History", ".key")
-            assert "Edit" not in page.text(".key"), "she may not write"
+def test_users_see_what_is_theirs_until_their_login_ends(new_cluster) -> None:
+    members = new_cluster(["kvorum"])
+    members.start()
+    client = members.any_client()
+    for key in ("blue/1", "blue/2", "green/1", "red/1"):
+        client.put(key, "x")
+    for name, ranges in (("root", []), ("ann", ["blue/", "green/"])):
+        client.call("auth/user/add", {"name": name, "password": "pw"})
+        client.call("auth/role/add", {"name": name})
+        client.call("auth/user/grant", {"user": name, "role": name})
+        for key in ranges:
+            client.call("auth/role/grant", {"name": name, "perm": {
+                "permType": "READ", "key": cluster.text64(key), "range_end": cluster.text64(key[:-1] + "0")}})
+    client.call("auth/enable", {})
+    with browser(members.members[0]) as page:
+        page.open()
+        page.wait("Log in", "dialog")
+        assert page.driver.execute_script("return document.querySelector('nav, main > *')") is None
+        page.type("dialog input[name=username]", "ann")
+        page.type("dialog input[name=password]", "wrong")
+        page.click("dialog footer .button")
+        page.wait("User or password is wrong.", "dialog")
+        log_in(page, "pw")
+        assert page.wait("green/", ".tree").split() == ["blue/", "2", "green/", "1"]
+        assert "red" not in page.text()
+        page.wait("green/1", ".changes")
+        page.go("#/clients")
+        page.wait("Only administrators can see the clients.", "main")
+        page.go("#/keys/red/1")
+        page.wait("Your roles do not allow this.", ".key")
+        page.go("#/keys/blue/1")
+        page.wait("History", ".key")
+        assert "Edit" not in page.text(".key"), "she may not write"
 
-            # A new password ends all her logins; the page says so and goes on where it was.
-            as_root(client, "auth/user/changepw", {"name": "ann", "password": "new"})
-            page.wait("Your session has expired.", "dialog")
-            log_in(page, "new")
-            cluster.wait_until(lambda: "Log in" not in page.text(), "logged in again", PATIENCE)
-            page.wait("History", ".key")
-            cookies = page.driver.get_cookies()
-            assert not cookies, cookies
+        # A new password ends all her logins; the page says so and goes on where it was.
+        as_root(client, "auth/user/changepw", {"name": "ann", "password": "new"})
+        page.wait("Your session has expired.", "dialog")
+        log_in(page, "new")
+        cluster.wait_until(lambda: "Log in" not in page.text(), "logged in again", PATIENCE)
+        page.wait("History", ".key")
+        cookies = page.driver.get_cookies()
+        assert not cookies, cookies
 
 
 def as_root(client: cluster.Client, path: str, body: dict[str, str]) -> None:
@@ -363,86 +363,86 @@ def kubernetes_object() -> bytes:
     return b"k8s\0" + part(1, part(1, b"v1") + part(2, b"Pod")) + part(2, part(1, metadata) + part(2, b""))
 
 
-def test_keys_and_values_are_text() -> None:
-    with cluster.Cluster(["kvorum"]) as members:
-        members.start()
-        client = members.any_client()
-        names = [f"a/{HOSTILE}", "a/javascript:alert(1)", "a/\u202eevil", "a/ü 中文 #?%41&", "a/\n\x00", "a//", "a/" + "long" * 300,
-                 "a/__proto__", "a/../../b"]
-        for name in names:
-            client.put(name, f"{HOSTILE}\n</textarea><script>document.title='taken'</script>")
-        with browser(members.members[0]) as page:
-            page.open()
-            shown = page.wait(HOSTILE, ".tree")
-            assert "\\u{202e}evil" in shown and "\\x0a\\x00" in shown and "\u202e" not in shown, shown
-            for i in range(1, len(names) + 1):
-                page.go("#/keys/")
-                page.click(f".changes li:nth-child({i}) button")
-                page.wait("<script>", "pre.value")
-                page.click(".key-header .button", "Edit")
-                page.wait("Save", ".key")
-                page.press(Keys.ESCAPE)
-            client.call("kv/put", {"key": cluster.text64("pod"), "value": base64.b64encode(kubernetes_object()).decode()})
-            page.go("#/keys/pod")
-            shown = page.wait("kind: Pod", "pre.value")
-            assert "apiVersion: v1\n" in shown and "  name: web-0\n  namespace: shop" in shown, shown
-            assert "Edit" not in page.text(".key-header"), "it would be broken as text"
-            page.resize(360)
-            assert not page.driver.execute_script(OVERHANGING)
-            assert page.driver.title == "Keys · Kvorum"
-            page.check_quiet()
+def test_keys_and_values_are_text(new_cluster) -> None:
+    members = new_cluster(["kvorum"])
+    members.start()
+    client = members.any_client()
+    names = [f"a/{HOSTILE}", "a/javascript:alert(1)", "a/\u202eevil", "a/ü 中文 #?%41&", "a/\n\x00", "a//", "a/" + "long" * 300,
+             "a/__proto__", "a/../../b"]
+    for name in names:
+        client.put(name, f"{HOSTILE}\n</textarea><script>document.title='taken'</script>")
+    with browser(members.members[0]) as page:
+        page.open()
+        shown = page.wait(HOSTILE, ".tree")
+        assert "\\u{202e}evil" in shown and "\\x0a\\x00" in shown and "\u202e" not in shown, shown
+        for i in range(1, len(names) + 1):
+            page.go("#/keys/")
+            page.click(f".changes li:nth-child({i}) button")
+            page.wait("<script>", "pre.value")
+            page.click(".key-header .button", "Edit")
+            page.wait("Save", ".key")
+            page.press(Keys.ESCAPE)
+        client.call("kv/put", {"key": cluster.text64("pod"), "value": base64.b64encode(kubernetes_object()).decode()})
+        page.go("#/keys/pod")
+        shown = page.wait("kind: Pod", "pre.value")
+        assert "apiVersion: v1\n" in shown and "  name: web-0\n  namespace: shop" in shown, shown
+        assert "Edit" not in page.text(".key-header"), "it would be broken as text"
+        page.resize(360)
+        assert not page.driver.execute_script(OVERHANGING)
+        assert page.driver.title == "Keys · Kvorum"
+        page.check_quiet()
 
 
-def test_the_heaviest_clients_are_named_as_text() -> None:
-    with cluster.Cluster(["kvorum"], flags=["--bcrypt-cost=4"]) as members:
-        member = members.start().members[0]
-        calls.secure(member)
-        root = calls.login(member, "root")
-        calls.call(member, "auth/user/add", {"name": HOSTILE, "password": HOSTILE}, root)
-        calls.call(member, "auth/user/grant", {"user": HOSTILE, "role": "ann"}, root)
-        put = {"key": cluster.text64("ann/<b>\u202e\n/1"), "value": cluster.text64("x" * 500_000)}
-        calls.call(member, "kv/put", put, calls.login(member, HOSTILE))
-        with browser(member) as page:
-            page.open("#/clients")
-            page.type("dialog input[name=username]", "root")
-            page.type("dialog input[name=password]", "root")
-            page.click("dialog footer .button")
-            prefix = "ann/<b>\\u{202e}\\x0a/"
-            row = page.find(".heaviest-clients tr", f"user {HOSTILE}", "return found.innerText")
-            assert f"Main prefix {prefix}" in row and "KB written in total" in row, row
-            page.wait(prefix, ".heaviest-prefixes")
-            calls.call(member, "kv/put", put | {"key": cluster.text64("later/1")}, root)
-            page.wait("later/", ".heaviest-prefixes")
-            for width in WIDTHS:
-                page.resize(width)
-                assert not page.driver.execute_script(OVERHANGING), width
-            assert page.driver.title == "Clients · Kvorum"
-            page.check_quiet()
+def test_the_heaviest_clients_are_named_as_text(new_cluster) -> None:
+    members = new_cluster(["kvorum"], flags=["--bcrypt-cost=4"])
+    member = members.start().members[0]
+    calls.secure(member)
+    root = calls.login(member, "root")
+    calls.call(member, "auth/user/add", {"name": HOSTILE, "password": HOSTILE}, root)
+    calls.call(member, "auth/user/grant", {"user": HOSTILE, "role": "ann"}, root)
+    put = {"key": cluster.text64("ann/<b>\u202e\n/1"), "value": cluster.text64("x" * 500_000)}
+    calls.call(member, "kv/put", put, calls.login(member, HOSTILE))
+    with browser(member) as page:
+        page.open("#/clients")
+        page.type("dialog input[name=username]", "root")
+        page.type("dialog input[name=password]", "root")
+        page.click("dialog footer .button")
+        prefix = "ann/<b>\\u{202e}\\x0a/"
+        row = page.find(".heaviest-clients tr", f"user {HOSTILE}", "return found.innerText")
+        assert f"Main prefix {prefix}" in row and "KB written in total" in row, row
+        page.wait(prefix, ".heaviest-prefixes")
+        calls.call(member, "kv/put", put | {"key": cluster.text64("later/1")}, root)
+        page.wait("later/", ".heaviest-prefixes")
+        for width in WIDTHS:
+            page.resize(width)
+            assert not page.driver.execute_script(OVERHANGING), width
+        assert page.driver.title == "Clients · Kvorum"
+        page.check_quiet()
 
 
-def test_many_keys_take_no_longer() -> None:
-    with cluster.Cluster(["kvorum"]) as members:
-        members.start()
-        client = members.any_client()
-        operations = 100
-        for begin in range(0, MANY_KEYS, operations):
-            client.call("kv/txn", {"success": [{"request_put": {
-                "key": cluster.text64(f"many/{i % 50:02}/key-{i:07}"), "value": "eA=="}} for i in range(begin, begin + operations)]})
-        with browser(members.members[0]) as page:
-            begun = time.monotonic()
-            page.open()
-            page.wait("many/", ".tree")
-            opened = time.monotonic()
-            page.click(".row", "49/")
-            page.wait(f"key-{MANY_KEYS - 1 if MANY_KEYS < 10000 else 49:07}", ".tree")
-            listed = time.monotonic()
-            page.type("#search", f"EY-{MANY_KEYS - 1:07}")
-            page.wait(f"many/49/key-{MANY_KEYS - 1:07}", ".found")
-            page.wait("1 found in", ".search-status")
-            found = time.monotonic()
-            print(f"{MANY_KEYS} keys: opened in {opened - begun:.2f} s, a level in {listed - opened:.2f} s, "
-                  f"found in {found - listed:.2f} s")
-            assert len(page.driver.find_elements("css selector", ".row")) < 1000
+def test_many_keys_take_no_longer(new_cluster) -> None:
+    members = new_cluster(["kvorum"])
+    members.start()
+    client = members.any_client()
+    operations = 100
+    for begin in range(0, MANY_KEYS, operations):
+        client.call("kv/txn", {"success": [{"request_put": {
+            "key": cluster.text64(f"many/{i % 50:02}/key-{i:07}"), "value": "eA=="}} for i in range(begin, begin + operations)]})
+    with browser(members.members[0]) as page:
+        begun = time.monotonic()
+        page.open()
+        page.wait("many/", ".tree")
+        opened = time.monotonic()
+        page.click(".row", "49/")
+        page.wait(f"key-{MANY_KEYS - 1 if MANY_KEYS < 10000 else 49:07}", ".tree")
+        listed = time.monotonic()
+        page.type("#search", f"EY-{MANY_KEYS - 1:07}")
+        page.wait(f"many/49/key-{MANY_KEYS - 1:07}", ".found")
+        page.wait("1 found in", ".search-status")
+        found = time.monotonic()
+        print(f"{MANY_KEYS} keys: opened in {opened - begun:.2f} s, a level in {listed - opened:.2f} s, "
+              f"found in {found - listed:.2f} s")
+        assert len(page.driver.find_elements("css selector", ".row")) < 1000
 
 
 def test_the_page_is_small_and_strict() -> None:

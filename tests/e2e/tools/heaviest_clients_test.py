@@ -39,25 +39,25 @@ def lists_of_top(tool: Tool, *flags: str) -> dict[str, Any]:
     return dict(lists)
 
 
-def test_top_adds_up_an_address_over_the_members() -> None:
-    with cluster.Cluster(["kvorum", "kvorum", "etcd"]) as members:
-        members.start()
-        tool = Tool(members.members[:2], members.folder)
-        for member in members.members:
-            write(HeavyClient(member.client_port), "/jobs/\x1b[2J\n/")
-        lists = lists_of_top(tool)
-        client = lists["clients"][0]
-        assert client["name"] == f"address {HEAVY}" and client["address"].startswith(HEAVY), lists
-        assert 1_200_000 <= client["total_written_bytes"] < 1_300_000, "the writes through both Kvorum members"
-        assert client["prefix"] == lists["prefixes"][0]["name"] == "/jobs/\x1b[2J\n/", lists
-        assert lists["missing"] == "m3 (etcd and proxies do not report clients)", lists
+def test_top_adds_up_an_address_over_the_members(new_cluster) -> None:
+    members = new_cluster(["kvorum", "kvorum", "etcd"])
+    members.start()
+    tool = Tool(members.members[:2], members.folder)
+    for member in members.members:
+        write(HeavyClient(member.client_port), "/jobs/\x1b[2J\n/")
+    lists = lists_of_top(tool)
+    client = lists["clients"][0]
+    assert client["name"] == f"address {HEAVY}" and client["address"].startswith(HEAVY), lists
+    assert 1_200_000 <= client["total_written_bytes"] < 1_300_000, "the writes through both Kvorum members"
+    assert client["prefix"] == lists["prefixes"][0]["name"] == "/jobs/\x1b[2J\n/", lists
+    assert lists["missing"] == "m3 (etcd and proxies do not report clients)", lists
 
-        members.members[2].kill()
-        members.wait_ready(tool.members)
-        write(HeavyClient(members.members[0].client_port), "/jobs/\x1b[2J\n/")
-        shown = tool.run(*TOP, "--command-timeout=1s", "--dial-timeout=1s")
-        assert f"address {HEAVY} (/jobs/\\x1b[2J\\n/)\n" in shown and "\x1b" not in shown, shown
-        assert "PUTS/S" in shown and "do not include m3 (unreachable)" in shown, shown
+    members.members[2].kill()
+    members.wait_ready(tool.members)
+    write(HeavyClient(members.members[0].client_port), "/jobs/\x1b[2J\n/")
+    shown = tool.run(*TOP, "--command-timeout=1s", "--dial-timeout=1s")
+    assert f"address {HEAVY} (/jobs/\\x1b[2J\\n/)\n" in shown and "\x1b" not in shown, shown
+    assert "PUTS/S" in shown and "do not include m3 (unreachable)" in shown, shown
 
 
 def test_top_works_without_the_lists() -> None:

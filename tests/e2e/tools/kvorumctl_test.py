@@ -85,20 +85,20 @@ def test_an_edit_overwrites_nobody() -> None:
         assert tool.run("get", "k") == "k\ntheirs\n"
 
 
-def test_a_doctor_says_what_is_wrong() -> None:
-    with cluster.Cluster(["kvorum", "etcd", "kvorum"]) as members:
-        members.start()
-        members.wait_ready()
-        with tempfile.TemporaryDirectory() as folder:
-            tool = Tool(members.members, folder)
-            tool.run("put", "shop/a", "1")
-            healthy = tool.run("doctor", status=None)  # slow disks of the machine may be told
-            assert "CRITICAL" not in healthy and "1 keys; most are under: shop/ (1)" in healthy, healthy
-            top = tool.run("top", "--count", "1", "--interval", "1")
-            assert top.count("leader") == 1 and "PUTS/S" in top, top
-            members.followers()[0].kill()
-            ill = tool.run("doctor", "--command-timeout=1s", status=1)
-            assert re.search(r"CRITICAL: .* is unreachable: ", ill), ill
+def test_a_doctor_says_what_is_wrong(new_cluster) -> None:
+    members = new_cluster(["kvorum", "etcd", "kvorum"])
+    members.start()
+    members.wait_ready()
+    with tempfile.TemporaryDirectory() as folder:
+        tool = Tool(members.members, folder)
+        tool.run("put", "shop/a", "1")
+        healthy = tool.run("doctor", status=None)  # slow disks of the machine may be told
+        assert "CRITICAL" not in healthy and "1 keys; most are under: shop/ (1)" in healthy, healthy
+        top = tool.run("top", "--count", "1", "--interval", "1")
+        assert top.count("leader") == 1 and "PUTS/S" in top, top
+        members.followers()[0].kill()
+        ill = tool.run("doctor", "--command-timeout=1s", status=1)
+        assert re.search(r"CRITICAL: .* is unreachable: ", ill), ill
 
 
 def test_a_doctor_sees_certificates_end() -> None:
@@ -209,16 +209,16 @@ def test_a_key_is_put_for_a_while() -> None:
         assert tool.run("lease", "list") == leases
 
 
-def test_members_are_found_by_name() -> None:
-    with cluster.Cluster([]) as members:
-        for name in ("db1", "left", "right"):
-            members.new_member("kvorum", name)
-        tool = Tool(members.start().members, members.folder)
-        for member in members.members:
-            assert f"to {member.id():x}" in tool.run("move-leader", member.name)
-        assert 'The members are "' in tool.run("member", "remove", "nobody", status=128)
-        gone = members.members[0].id()
-        cluster.wait_until(lambda: f"{gone:x} removed" in tool.run("member", "remove", "db1", status=None), "it is removed")
+def test_members_are_found_by_name(new_cluster) -> None:
+    members = new_cluster([])
+    for name in ("db1", "left", "right"):
+        members.new_member("kvorum", name)
+    tool = Tool(members.start().members, members.folder)
+    for member in members.members:
+        assert f"to {member.id():x}" in tool.run("move-leader", member.name)
+    assert 'The members are "' in tool.run("member", "remove", "nobody", status=128)
+    gone = members.members[0].id()
+    cluster.wait_until(lambda: f"{gone:x} removed" in tool.run("member", "remove", "db1", status=None), "it is removed")
 
 
 def test_contexts_keep_clusters_apart() -> None:
@@ -339,15 +339,15 @@ def test_a_lost_lock_is_told_at_once() -> None:
             cluster.wait_until(lambda state=state: subprocess.getoutput(state) in ("", "Z"), "what it started has ended")
 
 
-def test_a_snapshot_goes_to_standard_output() -> None:
-    with cluster.Cluster(["kvorum"]) as members:
-        members.start().any_client().put("key", "value")
-        tool = Tool(members.members, members.folder)
-        save = [KVORUMCTL, "--endpoints", members.endpoints(), "snapshot", "save", "-"]
-        piped = subprocess.run(save, capture_output=True, cwd=members.folder, check=True).stdout
-        assert hashlib.sha256(piped[:-32]).digest() == piped[-32:] and b"value" in piped
-        assert not os.path.exists(os.path.join(members.folder, "-"))
-        assert "is a terminal" in tool.at_terminal("snapshot", "save", "-", status=128)
-        with open("/dev/full", "wb") as full:
-            failed = subprocess.run(save, stdout=full, stderr=subprocess.PIPE, text=True, check=False)
-        assert failed.returncode != 0 and "write standard output: No space left on device" in failed.stderr, failed.stderr
+def test_a_snapshot_goes_to_standard_output(new_cluster) -> None:
+    members = new_cluster(["kvorum"])
+    members.start().any_client().put("key", "value")
+    tool = Tool(members.members, members.folder)
+    save = [KVORUMCTL, "--endpoints", members.endpoints(), "snapshot", "save", "-"]
+    piped = subprocess.run(save, capture_output=True, cwd=members.folder, check=True).stdout
+    assert hashlib.sha256(piped[:-32]).digest() == piped[-32:] and b"value" in piped
+    assert not os.path.exists(os.path.join(members.folder, "-"))
+    assert "is a terminal" in tool.at_terminal("snapshot", "save", "-", status=128)
+    with open("/dev/full", "wb") as full:
+        failed = subprocess.run(save, stdout=full, stderr=subprocess.PIPE, text=True, check=False)
+    assert failed.returncode != 0 and "write standard output: No space left on device" in failed.stderr, failed.stderr
