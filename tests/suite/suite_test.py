@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import textwrap
 import unittest
 
 import ctest
@@ -115,6 +116,42 @@ class Judging(unittest.TestCase):
         self.assertEqual(lists.read(path), {"a.*": "its reason"})
         path.write_text("a.b why\na.c\n", encoding="ascii")
         self.assertRaisesRegex(ValueError, "list.txt:2: a.c needs a reason", lists.read, path)
+
+
+class Pytest(unittest.TestCase):
+    """The real CMake modules and pytest hooks, in a small project."""
+
+    def suite(self, source):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        for folder in ("tests/suite", "tests/support"):
+            shutil.copytree(ROOT / folder, root / folder, ignore=shutil.ignore_patterns("*_test.py", ".*"))
+        for name in ("pytest.ini", "tests/conftest.py"):
+            shutil.copy(ROOT / name, root / name)
+        (root / "tests/a_test.py").write_text("import cluster, pytest\n" + textwrap.dedent(source), encoding="utf-8")
+        (root / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(small NONE)\nenable_testing()\ninclude(Tests)\n"
+                                             "include(Pytest)\nkvorum_collect_pytest()\nkvorum_pytest_tests()\n", encoding="utf-8")
+        subprocess.run(["cmake", "-GNinja", "-S", root, "-B", root / "build", f"-DCMAKE_MODULE_PATH={ROOT}/cmake", "-DKVORUM_ALL_TESTS=ON"],
+                       check=True)
+        return ctest.Suite(root / "results", root / "build", (".",), [])
+
+    def test_ctest_sees_each_row_and_outcome(self):
+        suite = self.suite("""
+            @pytest.mark.parametrize("row", ["good", "bad"])
+            def test_table(row): assert row == "good"
+            @pytest.mark.part("etcd")
+            def test_skips(): pytest.skip("a reason")
+            @pytest.mark.busy
+            def test_exits(): cluster.skip_unless(False, "a reason")
+            """)
+        self.assertEqual(suite.tests, [ctest.Test("a.good", True, ""), ctest.Test("a.bad", True, ""), ctest.Test("a.skips", True, "etcd"),
+                                       ctest.Test("a.exits", False, "")])
+        self.assertEqual([result.outcome for result in suite.run(suite.tests, 2)], ["passed", "failed", "skipped", "skipped"])
+        self.assertFalse(suite.files("pytest/failure.log"))
+
+    def test_an_import_error_becomes_a_failing_test(self):
+        suite = self.suite("import missing_module\ndef test_passes(): pass\n")
+        self.assertEqual([(result.name, result.outcome) for result in suite.run(suite.tests, 1)], [("pytest.collection", "failed")])
+        self.assertIn("missing_module", (suite.build / "pytest/failure.log").read_text(encoding="utf-8"))
 
 
 class Parts(unittest.TestCase):
