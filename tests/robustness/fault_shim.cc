@@ -9,7 +9,10 @@
 // The harness tells it what to do in a page of shared memory, at any time. Environment: KVORUM_FAULTS_DATA,
 // the data directory; KVORUM_FAULTS, a directory on the same file system with "control" (the page), "undo"
 // (the record of changes) and "inodes/" (a further name of each file that was touched: its number). Where
-// these are not set, it does nothing.
+// these are not set, none of this happens.
+//
+// Independently, each sync takes KVORUM_SLOW_DISK_MS milliseconds longer, no sync ends while the file
+// KVORUM_HANG_FILE exists, and numbered_faults.h fails the operation that a sweep has chosen.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -33,7 +36,13 @@
 #include <string>
 #include <string_view>
 
+#include "robustness/numbered_faults.h"
+
 namespace {
+
+using kvorum::numbered_faults::Effect;
+using kvorum::numbered_faults::File;
+using kvorum::numbered_faults::Operation;
 
 constexpr uint32_t kAlways = UINT32_MAX;
 constexpr size_t kMaxDescriptors = 65'536;
@@ -123,18 +132,11 @@ class Shim {
   }
 
   pthread_mutex_t* mutex() { return &mutex_; }
+  bool is_enabled() const { return control_ != nullptr; }
 
   bool IsData(std::string_view path) const {
     return control_ != nullptr && path.size() > data_.size() && path.substr(0, data_.size()) == data_ &&
            path[data_.size()] == '/';
-  }
-  /// Of a name in a directory that is open.
-  static std::string PathAt(int directory, const char* name) {
-    if (name[0] == '/' || directory == AT_FDCWD) return name;
-    char path[4096];
-    const std::string link = "/proc/self/fd/" + std::to_string(directory);
-    const ssize_t size = readlink(link.c_str(), path, sizeof(path));
-    return size < 0 ? name : std::string(path, static_cast<size_t>(size)) + "/" + name;
   }
 
   int Open(const std::string& path, int flags, mode_t mode) {
@@ -347,9 +349,13 @@ uint64_t Total(const iovec* pieces, int count) {
   return total;
 }
 
-int OpenWith(const std::string& path, int flags, va_list rest) {
-  const mode_t mode = (flags & O_CREAT) != 0 ? va_arg(rest, mode_t) : 0;
-  return Shim::Get().Open(path, flags, mode);
+int OpenWith(const File& file, int flags, va_list rest) {
+  const bool creates = (flags & O_CREAT) != 0;
+  const mode_t mode = creates || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, mode_t) : 0;
+  const Operation operation("open", creates ? Effect::kNeedsRoom : Effect::kLooks, file);
+  if (operation.fails()) return -1;
+  if (Shim::Get().is_enabled()) return Shim::Get().Open(file.Path(), flags, mode);
+  return static_cast<int>(syscall(SYS_openat, file.descriptor, file.name, flags, mode));
 }
 
 /// Where the next byte of a file goes that is written without a place.
@@ -358,8 +364,20 @@ uint64_t PlaceOf(int fd) {
   return static_cast<uint64_t>(lseek(fd, 0, appends ? SEEK_END : SEEK_CUR));
 }
 
+void DelaySync() {
+  static const char* const milliseconds = std::getenv("KVORUM_SLOW_DISK_MS");
+  if (milliseconds != nullptr) poll(nullptr, 0, std::atoi(milliseconds));
+  static const char* const hang_file = std::getenv("KVORUM_HANG_FILE");
+  while (hang_file != nullptr && access(hang_file, F_OK) == 0) poll(nullptr, 0, 10);
+}
+
 template <typename Sync>
-int SyncOr(int fd, Sync sync) {
+int SyncOr(const char* call, int fd, Sync sync) {
+  const Operation operation(call, Effect::kNeedsRoom, {fd});
+  if (operation.fails()) return -1;
+  DelaySync();
+  // A sweep does not wait for the machine's disk.
+  if (kvorum::numbered_faults::IsEnabled() && !Shim::Get().is_enabled()) return 0;
   const Descriptor file = Shim::Get().Of(fd);
   return file.file || file.directory ? Shim::Get().Sync(file) : sync();
 }
@@ -371,7 +389,7 @@ extern "C" {
 int open(const char* path, int flags, ...) {
   va_list rest;
   va_start(rest, flags);
-  const int fd = OpenWith(path, flags, rest);
+  const int fd = OpenWith({.name = path}, flags, rest);
   va_end(rest);
   return fd;
 }
@@ -379,7 +397,7 @@ int open(const char* path, int flags, ...) {
 int openat(int directory, const char* path, int flags, ...) {
   va_list rest;
   va_start(rest, flags);
-  const int fd = OpenWith(Shim::PathAt(directory, path), flags, rest);
+  const int fd = OpenWith({directory, path}, flags, rest);
   va_end(rest);
   return fd;
 }
@@ -390,24 +408,32 @@ int close(int fd) {
 }
 
 ssize_t write(int fd, const void* data, size_t size) {
+  const Operation operation("write", Effect::kNeedsRoom, {fd});
+  if (operation.fails()) return -1;
   const auto write = [=] { return static_cast<ssize_t>(syscall(SYS_write, fd, data, size)); };
   const Descriptor file = Shim::Get().Of(fd);
   return file.file ? Shim::Get().Written(file, PlaceOf(fd), size, write) : write();
 }
 
 ssize_t writev(int fd, const iovec* pieces, int count) {
+  const Operation operation("writev", Effect::kNeedsRoom, {fd});
+  if (operation.fails()) return -1;
   const auto write = [=] { return static_cast<ssize_t>(syscall(SYS_writev, fd, pieces, count)); };
   const Descriptor file = Shim::Get().Of(fd);
   return file.file ? Shim::Get().Written(file, PlaceOf(fd), Total(pieces, count), write) : write();
 }
 
 ssize_t pwrite(int fd, const void* data, size_t size, off_t offset) {
+  const Operation operation("pwrite", Effect::kNeedsRoom, {fd});
+  if (operation.fails()) return -1;
   const auto write = [=] { return static_cast<ssize_t>(syscall(SYS_pwrite64, fd, data, size, offset)); };
   const Descriptor file = Shim::Get().Of(fd);
   return file.file ? Shim::Get().Written(file, static_cast<uint64_t>(offset), size, write) : write();
 }
 
 ssize_t pwritev(int fd, const iovec* pieces, int count, off_t offset) {
+  const Operation operation("pwritev", Effect::kNeedsRoom, {fd});
+  if (operation.fails()) return -1;
   const auto write = [=] { return static_cast<ssize_t>(syscall(SYS_pwritev, fd, pieces, count, offset, 0)); };
   const Descriptor file = Shim::Get().Of(fd);
   if (!file.file) return write();
@@ -415,42 +441,54 @@ ssize_t pwritev(int fd, const iovec* pieces, int count, off_t offset) {
 }
 
 int ftruncate(int fd, off_t size) {
+  const Operation operation("ftruncate", Effect::kChanges, {fd});
+  if (operation.fails()) return -1;
   const auto cut = [=] { return static_cast<int>(syscall(SYS_ftruncate, fd, size)); };
   const Descriptor file = Shim::Get().Of(fd);
   return file.file ? Shim::Get().Written(file, static_cast<uint64_t>(size), UINT64_MAX, cut) : cut();
 }
 
 int fallocate(int fd, int mode, off_t offset, off_t size) {
+  const Operation operation("fallocate", Effect::kNeedsRoom, {fd});
+  if (operation.fails()) return -1;
   const auto reserve = [=] { return static_cast<int>(syscall(SYS_fallocate, fd, mode, offset, size)); };
   const Descriptor file = Shim::Get().Of(fd);
   return file.file ? Shim::Get().Written(file, UINT64_MAX, 0, reserve) : reserve();
 }
 
 int fsync(int fd) {
-  return SyncOr(fd, [fd] { return static_cast<int>(syscall(SYS_fsync, fd)); });
+  return SyncOr("fsync", fd, [fd] { return static_cast<int>(syscall(SYS_fsync, fd)); });
 }
 
 int fdatasync(int fd) {
-  return SyncOr(fd, [fd] { return static_cast<int>(syscall(SYS_fdatasync, fd)); });
+  return SyncOr("fdatasync", fd, [fd] { return static_cast<int>(syscall(SYS_fdatasync, fd)); });
 }
 
 int rename(const char* from, const char* to) {
+  const Operation operation("rename", Effect::kNeedsRoom, {.name = to});
+  if (operation.fails()) return -1;
   if (Shim::Get().IsData(from) && Shim::Get().IsData(to)) return Shim::Get().Rename(from, to);
   return static_cast<int>(syscall(SYS_renameat, AT_FDCWD, from, AT_FDCWD, to));
 }
 
 int unlink(const char* path) {
+  const Operation operation("unlink", Effect::kChanges, {.name = path});
+  if (operation.fails()) return -1;
   const auto remove = [=] { return static_cast<int>(syscall(SYS_unlinkat, AT_FDCWD, path, 0)); };
   return Shim::Get().IsData(path) ? Shim::Get().Removed(path, remove) : remove();
 }
 
 int unlinkat(int directory, const char* name, int flags) {
+  const Operation operation("unlinkat", Effect::kChanges, {directory, name});
+  if (operation.fails()) return -1;
   const auto remove = [=] { return static_cast<int>(syscall(SYS_unlinkat, directory, name, flags)); };
-  const std::string path = Shim::PathAt(directory, name);
+  const std::string path = File{directory, name}.Path();
   return Shim::Get().IsData(path) ? Shim::Get().Removed(path, remove) : remove();
 }
 
 int rmdir(const char* path) {
+  const Operation operation("rmdir", Effect::kChanges, {.name = path});
+  if (operation.fails()) return -1;
   const auto remove = [=] { return static_cast<int>(syscall(SYS_unlinkat, AT_FDCWD, path, AT_REMOVEDIR)); };
   return Shim::Get().IsData(path) ? Shim::Get().Removed(path, remove) : remove();
 }
@@ -458,11 +496,15 @@ int rmdir(const char* path) {
 int mkdir(const char* path, mode_t mode) {
   // A sanitizer asks for the folder of its reports, which is there, before anything may be allocated.
   const bool is_new = syscall(SYS_faccessat, AT_FDCWD, path, F_OK) != 0;
+  const Operation operation("mkdir", is_new ? Effect::kNeedsRoom : Effect::kLooks, {.name = path});
+  if (operation.fails()) return -1;
   const auto make = [=] { return static_cast<int>(syscall(SYS_mkdirat, AT_FDCWD, path, mode)); };
   return is_new && Shim::Get().IsData(path) ? Shim::Get().Made(path, make) : make();
 }
 
 int link(const char* from, const char* to) {
+  const Operation operation("link", Effect::kNeedsRoom, {.name = to});
+  if (operation.fails()) return -1;
   const auto make = [=] { return RawLink(from, to); };
   return Shim::Get().IsData(to) ? Shim::Get().Made(to, make) : make();
 }

@@ -5,11 +5,6 @@ target_include_directories(kvorum_test_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_definitions(kvorum_test_support PRIVATE KVORUM_PROGRAM="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/kvorum")
 target_link_libraries(kvorum_test_support PUBLIC kvorum_base)
 
-# Preloaded by tests of slow disks.
-add_library(kvorum_slow_disk MODULE slow_disk.cc)
-set_target_properties(kvorum_slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-target_link_libraries(kvorum_slow_disk PRIVATE ${CMAKE_DL_LIBS})
-
 # Preloaded by the test that counts the work of a write.
 add_library(kvorum_byte_counter MODULE byte_counter.cc)
 set_target_properties(kvorum_byte_counter PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

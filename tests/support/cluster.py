@@ -36,7 +36,7 @@ KVORUM = os.environ.get("KVORUM_PROGRAM") or os.path.join(
     os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "release", "bin", "kvorum")
 ETCD_RELEASE = os.environ.get("KVORUM_TEST_ETCD_RELEASE")
 ETCD = etcd_release.program(ETCD_RELEASE) if ETCD_RELEASE else "etcd"
-SLOW_DISK = os.path.join(os.path.dirname(KVORUM), "libkvorum_slow_disk.so")
+SLOW_DISK = os.path.join(os.path.dirname(KVORUM), "libkvorum_fault_shim.so")
 
 _held_ports = []
 

@@ -2,9 +2,6 @@ if(KVORUM_SANITIZE)
   return()
 endif()
 
-add_library(kvorum_sweep_shim MODULE shim.cc)
-set_target_properties(kvorum_sweep_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-
 # CI runs a small, fixed sample. The part `files` draws a new sample each time.
 set(sweep python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sweep.py)
 kvorum_add_test(sweep.sample COMMAND ${sweep} --sample 1 --seed 1 ALONE TIMEOUT 900)

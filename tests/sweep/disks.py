@@ -1,4 +1,4 @@
-"""The disks of a run: their faults, which shim.cc carries out, and images of their files."""
+"""The disks of a run: their faults, which numbered_faults.cc carries out, and images of their files."""
 
 import itertools
 import mmap
@@ -12,11 +12,10 @@ from pathlib import Path
 import faults
 import power
 
-SHIM = "libkvorum_sweep_shim.so"
 BLOCK = 4096
 RESERVED = bytes(1 << 20)  # so many zeros are the end of what a file holds
 
-# As in shim.cc.
+# As in numbered_faults.cc.
 OFF, COUNT, ONCE, LASTING, FULL, KILL, UNREADABLE = range(7)
 LOOKS, READS, CHANGES, NEEDS_ROOM = range(4)
 
@@ -44,15 +43,14 @@ class Disks:
 
     def environment(self, name, may_lose_power):
         """Of a process on the machine `name` that is to meet the fault."""
-        variables = {"LD_PRELOAD": str(self.programs / SHIM), "KVORUM_SWEEP": str(self.folder),
+        variables = {"LD_PRELOAD": str(self.programs / faults.SHIM), "KVORUM_SWEEP": str(self.folder),
                      "KVORUM_SWEEP_DISKS": f"{self.root}/"}
         if not may_lose_power:
             return variables
         if name not in self.supplies:
             self.supplies[name] = faults.Faults(types.SimpleNamespace(directory=str(self.folder / name)))
         undo = self.supplies[name].environment(self.programs)
-        return variables | undo | {"LD_PRELOAD": f"{variables['LD_PRELOAD']} {undo['LD_PRELOAD']}",
-                                   "KVORUM_FAULTS_DATA": str(self.root)}
+        return variables | undo | {"KVORUM_FAULTS_DATA": str(self.root)}
 
     def arm(self, fault, least_effect=LOOKS, target=0):
         os.truncate(self.folder / "trace", 0)

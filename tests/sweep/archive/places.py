@@ -83,7 +83,7 @@ class InBucket:
 
 
 class InDirectory:
-    """A request is an operation on a file, which ../shim.cc fails."""
+    """A request is an operation on a file, which the fault shim fails."""
 
     FAULTS = ("error", "errors", "full", "kill")
     # Modes mean nothing to root.
