@@ -4,19 +4,19 @@ import os
 import subprocess
 
 import pytest
-from etcd_cluster_test import etcd_version
 
 import cluster
 
 pytestmark = [pytest.mark.part("etcd"), pytest.mark.busy, pytest.mark.time_limit(300)]
 
 CONVERTED = "etcd can start from this data directory"
+DEBIAN_RELEASE = "3.4"
 RELEASES = [pytest.param(release, marks=[pytest.mark.etcd(release), pytest.mark.ctest_prefix(f"return_to_etcd_{release}")])
             for release in ("3.5", "3.6", "3.7")]
 
 
-@pytest.mark.parametrize("_release", [pytest.param("debian", marks=pytest.mark.ctest_prefix("return_to_etcd")), *RELEASES])
-def test_a_large_database_is_converted_only_for_etcd(_release):
+@pytest.mark.parametrize("release", [pytest.param(DEBIAN_RELEASE, marks=pytest.mark.ctest_prefix("return_to_etcd")), *RELEASES])
+def test_a_large_database_is_converted_only_for_etcd(release):
     with cluster.Cluster(["etcd"], flags=["--snapshot-count=50"]) as members:
         member = members.start().members[0]
         ours = os.path.join(members.folder, "etcd")
@@ -39,7 +39,6 @@ def test_a_large_database_is_converted_only_for_etcd(_release):
             return member.log().count(CONVERTED) > before
 
         def migrate():
-            release = etcd_version(cluster.ETCD).rpartition(".")[0]
             subprocess.run([cluster.KVORUM + "utl", "migrate", "--data-dir", member.directory, "--to", release, "--if-needed"], check=True)
 
         stop()
