@@ -1,5 +1,6 @@
 #include "compression/frame_compressor.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <numeric>
@@ -31,24 +32,24 @@ ZSTD_CDict* Prepare(const SharedDictionary& dictionary) {
 // Of 256 bytes of base64, about 510 pairs are equal. Of text, more than 1,000 are.
 bool LooksLikeBase64(std::string_view bytes) {
   constexpr size_t kSamples = 256;
-  constexpr size_t kMostEqualPairs = 620;
+  constexpr size_t kMaxEqualPairs = 620;
   if (bytes.size() < kSamples) return false;
   std::array<uint16_t, 256> counts{};
   size_t pairs = 0;
   const size_t step = bytes.size() / kSamples;
   for (size_t i = 0; i < kSamples; ++i) pairs += counts[static_cast<uint8_t>(bytes[i * step])]++;
-  return pairs <= kMostEqualPairs;
+  return pairs <= kMaxEqualPairs;
 }
 
 // Of 256 random bytes, about 162 differ. Of text and protobuf, fewer than 100 do.
 bool LooksRandom(std::string_view bytes) {
   constexpr size_t kSamples = 256;
-  constexpr size_t kMostDifferent = 140;
+  constexpr size_t kMaxDifferent = 140;
   if (bytes.size() < kSamples) return false;
   std::array<uint8_t, 256> seen{};
   const size_t step = bytes.size() / kSamples;
   for (size_t i = 0; i < kSamples; ++i) seen[static_cast<uint8_t>(bytes[i * step])] = 1;
-  return std::accumulate(seen.begin(), seen.end(), 0U) > kMostDifferent;
+  return std::accumulate(seen.begin(), seen.end(), 0U) > kMaxDifferent;
 }
 
 FrameCompressor::FrameCompressor(SharedDictionary dictionary)
@@ -57,12 +58,14 @@ FrameCompressor::FrameCompressor(SharedDictionary dictionary)
 // Base64 shrinks enough only if it repeats itself or the dictionary, as certificates do and Helm releases do
 // not. Only an attempt shows that, so attempts become rare while they fail.
 Bytes FrameCompressor::Compress(std::string_view plain, size_t max_bytes) const {
-  constexpr uint64_t kPatientMisses = 4;
+  constexpr uint64_t kMaxMissedBytes = 256 << 10;
   constexpr uint64_t kAttemptOneIn = 31;
   if (!LooksLikeBase64(plain)) return Attempt(plain, max_bytes);
-  const uint64_t misses = misses_.fetch_add(1, std::memory_order_relaxed);
-  Bytes frame = misses < kPatientMisses || misses % kAttemptOneIn == 0 ? Attempt(plain, max_bytes) : Bytes();
-  if (!frame.is_null()) misses_.store(0, std::memory_order_relaxed);
+  const uint64_t weight = std::min<uint64_t>(plain.size(), kMaxMissedBytes / 4);
+  const uint64_t missed = missed_bytes_.fetch_add(weight, std::memory_order_relaxed);
+  const bool attempts = missed < kMaxMissedBytes || missed / weight % kAttemptOneIn == 0;
+  Bytes frame = attempts ? Attempt(plain, max_bytes) : Bytes();
+  if (!frame.is_null()) missed_bytes_.store(0, std::memory_order_relaxed);
   return frame;
 }
 

@@ -32,8 +32,8 @@ class FrameCompressor {
   Bytes Attempt(std::string_view plain, size_t max_bytes) const;
 
   const SharedDictionary dictionary_;
-  const ZstdHandle<ZSTD_CDict> prepared_;    // null without a dictionary
-  mutable std::atomic<uint64_t> misses_{0};  // values in a row that look like base64 and stayed plain
+  const ZstdHandle<ZSTD_CDict> prepared_;          // null without a dictionary
+  mutable std::atomic<uint64_t> missed_bytes_{0};  // of base64 that stayed plain, since the last success
 };
 
 }  // namespace kvorum::compression
