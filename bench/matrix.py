@@ -55,6 +55,9 @@ def reads(server: Server, client: Client, narrow: Client, keys: list[bytes]) -> 
     """The numbers are the fields of etcd's rpc.proto."""
     key, size = itertools.cycle(keys), DATA_BYTES // len(keys)
 
+    with urllib.request.urlopen(f"{server.client_url}/v3/maintenance/status", b"{}") as status:
+        revision = int(json.load(status)["header"]["revision"])
+
     def get_json() -> None:
         with urllib.request.urlopen(f"{server.client_url}/v3/kv/range", b'{"key":"%s"}' % base64.b64encode(next(key))) as response:
             response.read()
@@ -69,9 +72,10 @@ def reads(server: Server, client: Client, narrow: Client, keys: list[bytes]) -> 
         "list": lambda: client.call("KV/Range", message(PREFIX), DATA_BYTES),
         "list, 64 KiB window": lambda: narrow.call("KV/Range", message(PREFIX), DATA_BYTES),
         "list, streamed": lambda: client.call("KV/RangeStream", message(PREFIX), DATA_BYTES),
+        "list in a transaction": lambda: client.call("KV/Txn", message({2: message({1: message(PREFIX)})}), DATA_BYTES),
         "list, keys only": lambda: client.call("KV/Range", message(PREFIX | {8: 1})),
         "oldest key": lambda: client.call("KV/Range", message(PREFIX | {3: 1, 5: 1, 6: 2}), size),
-        "keys changed since": lambda: client.call("KV/Range", message(PREFIX | {10: FUTURE})),
+        "keys changed since": lambda: client.call("KV/Range", message(PREFIX | {10: revision}), size),
         "watch from the start": lambda: client.call("Watch/Watch", message({1: message(PREFIX | {3: 1})}), DATA_BYTES),
         "watch one key from the start": lambda: client.call("Watch/Watch", message({1: message({1: keys[-1], 3: 1})}), size),
         "hashkv": lambda: client.call("Maintenance/HashKV", b""),

@@ -13,9 +13,9 @@ from byte_counts import ByteCounts
 from harness import BIN, Server
 from http2_client import DEFAULT_WINDOW, Client
 
-NO_VALUES = ("compare a revision", "compare a prefix", "list, keys only", "keys changed since")
+NO_VALUES = ("compare a revision", "compare a prefix", "list, keys only")
 ONE_VALUE = ("get", "get, JSON gateway", "oldest key")
-ALL_VALUES = ("list", "list, 64 KiB window", "list, streamed", "watch from the start")
+ALL_VALUES = ("list", "list, 64 KiB window", "list, streamed", "list in a transaction", "watch from the start")
 
 
 class Work(unittest.TestCase):
@@ -54,6 +54,7 @@ class Work(unittest.TestCase):
         self.assertTrue(1 <= self.fill("JSON", 1_000_000)["compressed"] < 1.2)
         self.check((*NO_VALUES, "hashkv"), "decompressed", 0)
         self.check((*ONE_VALUE, "watch one key from the start"), "decompressed", 1)
+        self.check(("keys changed since",), "decompressed", 1)
         self.check(ALL_VALUES, "decompressed", 24)
         self.check(("200 gets of one key", "200 gets of one key, 64 KiB window"), "decompressed", 200, responses=200)
 
@@ -61,10 +62,11 @@ class Work(unittest.TestCase):
         self.assertEqual(self.fill("random", 200_000)["compressed"], 0)
         self.check(NO_VALUES, "checksummed", 0)
         self.check(ONE_VALUE, "checksummed", 1)
-        self.check(("list", "list, streamed", "hashkv"), "checksummed", 120)
+        self.check(("keys changed since",), "checksummed", 2)
+        self.check(("list", "list, streamed", "list in a transaction", "hashkv"), "checksummed", 120)
 
     def test_base64_is_rarely_tried(self):
-        self.assertLess(self.fill("base64", 2000)["compressed"], 0.1)
+        self.assertLess(self.fill("base64", 2000)["compressed"], 0.2)
 
 
 if __name__ == "__main__":

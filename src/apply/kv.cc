@@ -68,7 +68,9 @@ class Body {
     }
     // Growing copies the bytes, which takes twice their memory. Reserved memory is free until it is written.
     constexpr size_t kLargeBytes = 8 << 20;
-    if (wanted_) bytes_.reserve(bytes_.size() + bytes > kLargeBytes ? kMaxReplyBytes : bytes_.size() + bytes);
+    constexpr size_t kTrailingBytes = 256;  // the count and the heads, which are added later
+    const size_t needed = bytes_.size() + heads_bytes_ + bytes + kTrailingBytes;
+    if (wanted_) bytes_.reserve(needed > kLargeBytes ? kMaxReplyBytes : needed);
     return wanted_;
   }
   std::string& bytes() { return bytes_; }
