@@ -47,6 +47,7 @@ def run_and_put(system):
         export ETCDCTL_ENDPOINTS={client}
         etcdctl put greeting hello
         etcdctl get greeting
+        until grep -q 'kvorumctl is ready' ../run.log; do ! grep 'kvorumctl was not built' ../run.log || exit 1; sleep 0.5; done
         ! grep -A8 ': warning:' ../run.log""")
     assert output == "OK\ngreeting\nhello\n", output
 
