@@ -67,8 +67,8 @@ void AnswerTimeToLive(Call call, LeaseId id, const absl::StatusOr<lease::LeaseVi
 int64_t MemoryForKeys(const lease::Lessor& lessor, LeaseId id) {
   constexpr int64_t kOverheadBytes = 100;
   int64_t bytes = 0;
-  for (auto key = lessor.FirstKey(id, ""); key; key = lessor.FirstKey(id, *key + '\0'))
-    bytes += 3 * std::ssize(*key) + kOverheadBytes;
+  for (const std::string& key : lessor.KeysOf(id).value_or(std::vector<std::string>()))
+    bytes += 3 * std::ssize(key) + kOverheadBytes;
   return bytes;
 }
 
