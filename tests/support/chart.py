@@ -137,7 +137,13 @@ class Release:
             views = [(one["kvorum_cluster_voters"], one["kvorum_cluster_failure_tolerance"]) for one in self.metrics().values()]
             return views == [(members, members // 2)] * members and members
 
-        return wait_until(count, "all pods are replaced, and vote")
+        try:
+            return wait_until(count, "all pods are replaced, and vote")
+        except AssertionError:
+            print(kubectl("get", "pods", "--label-columns=controller-revision-hash"))
+            for pod in self.pods():
+                print(f"---- {pod}\n{self.kubernetes.logs(pod)[-2500:]}")
+            raise
 
     def lose_volumes(self, *pods):
         """With the machines that had them."""

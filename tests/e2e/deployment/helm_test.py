@@ -133,8 +133,8 @@ def test_a_failed_install_and_a_failed_upgrade_are_corrected():
                              "podSecurityContext.fsGroup=1000770000")
         assert not release.upgrade("image.repository=localhost/missing", "image.pullPolicy=Never")
         wait_until(lambda: len(release.pods()) == 3, "there are pods")
-        assert not release.upgrade("restore.from=/archive/missing", "archive.volume.emptyDir.medium=Memory")
-        wait_until(lambda: all("/archive/missing" in json.dumps(pod["spec"]) for pod in release.pods().values()), "all pods have the second mistake")
+        assert not release.upgrade("extraArgs={--misspelled}")
+        wait_until(lambda: all("--misspelled" in json.dumps(pod["spec"]) for pod in release.pods().values()), "all pods have the second mistake")
         assert not release.upgrade() and release.settles() == 3
         with Witness(release):
             assert helm("upgrade", "kvorum", release.chart, "--reuse-values", "--set=members=5", "--rollback-on-failure", "--timeout=20s"), \
@@ -169,7 +169,11 @@ def test_a_release_is_reinstalled_rolled_back_and_restored_from_a_snapshot():
 
         release.uninstall()
         kubectl("delete", "pvc", "--all")
-        assert not release.upgrade("members=3", "restore.from=/archive/backup.db", f"archive.volume.hostPath.path={folder}/backups")
+        kubectl("label", "--overwrite", "namespace", "default", "pod-security.kubernetes.io/warn=privileged")  # for the hostPath
+        with_backups = ("members=3", f"archive.volume.hostPath.path={folder}/backups")
+        assert not release.upgrade(*with_backups, "restore.from=/archive/missing")
+        wait_until(lambda: any("there is no archive" in release.kubernetes.logs(pod) for pod in emptied), "the restore has failed")
+        assert not release.upgrade(*with_backups, "restore.from=/archive/backup.db")
         assert release.settles() == 3 and release.ctl("get", "key") == "key\nkept\n"
         assert not helm("upgrade", "kvorum", release.chart, "--reuse-values")
         assert "--memory-budget-bytes=268435456" in json.dumps(release.group())
