@@ -353,10 +353,12 @@ absl::Status RecordCursor::Step(MDB_cursor_op operation, std::string_view from) 
   const int rc = CallLmdb(mdb_cursor_get, cursor_, &k, &v, operation);
   if (rc == MDB_NOTFOUND) return absl::OkStatus();
   if (rc != 0) return LmdbError(rc, "read", table_.path);
-  if (!HasOwnPages(k.mv_size, v.mv_size, table_.page_bytes)) {
-    PrefetchLaterPage(k.mv_data, k.mv_size + v.mv_size, table_.page_bytes);
-  } else if (v.mv_size < table_.page_bytes && values_ != Values::kSummaries) {
-    PrefetchLaterPage(v.mv_data, v.mv_size, table_.page_bytes);
+  if (v.mv_size < table_.page_bytes) {
+    if (!HasOwnPages(k.mv_size, v.mv_size, table_.page_bytes)) {
+      PrefetchLaterPage(k.mv_data, k.mv_size + v.mv_size, table_.page_bytes);
+    } else if (values_ != Values::kSummaries) {
+      PrefetchLaterPage(v.mv_data, v.mv_size, table_.page_bytes);
+    }
   }
   key_ = ViewOf(k);
   KVORUM_ASSIGN_OR_RETURN(value_, Unchecked(table_, key_, ViewOf(v)));
