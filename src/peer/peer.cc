@@ -109,8 +109,10 @@ bool Peer::Route(raft::Message message) {
   if (message.type == raft::MessageType::kApp && msgapp_writer_ != nullptr) {
     return msgapp_writer_->Send(std::move(message));
   }
-  if (message_writer_ != nullptr) return message_writer_->Send(std::move(message));
-  return pipeline_->Send(std::move(message));
+  if (message_writer_ == nullptr) return pipeline_->Send(std::move(message));
+  if (message.type == raft::MessageType::kHeartbeat && std::exchange(posts_next_heartbeat_, false))
+    pipeline_->Send(message);
+  return message_writer_->Send(std::move(message));
 }
 
 void Peer::Attach(std::shared_ptr<StreamWriter> stream, identity::HistoryId history) {

@@ -32,6 +32,9 @@ class Peer final : public std::enable_shared_from_this<Peer> {
   void Attach(std::shared_ptr<StreamWriter> stream, identity::HistoryId history);
   /// Closes the streams that were opened before this member knew its history, if the peer has another.
   void DisconnectIfForeign();
+  /// A process of another history has answered at the peer's URL. That process yields only to a leader's
+  /// message, but the streams may still lead to a machine that has lost power.
+  void PostNextHeartbeat() { posts_next_heartbeat_ = true; }
   /// What a stream tells when it is no more.
   void OnStreamClosed(const StreamWriter* stream, bool lost_messages);
 
@@ -57,6 +60,7 @@ class Peer final : public std::enable_shared_from_this<Peer> {
   const std::shared_ptr<FollowerMeter> meter_;
   bool started_ = false;
   bool stopped_ = false;
+  bool posts_next_heartbeat_ = false;
   std::shared_ptr<StreamReader> message_reader_;
   std::shared_ptr<StreamReader> msgapp_reader_;
   std::shared_ptr<StreamWriter> message_writer_;  // null while the peer has not dialled

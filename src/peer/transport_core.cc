@@ -391,6 +391,7 @@ void TransportCore::OnRefused(raft::NodeId remote, raft::NodeId sender, const st
   member::Refusal refusal = RefusalOf(response, sender);
   refusal.remote = remote;
   if (refusal.cluster == options_.cluster && !identity_.Accepts(HistoryIn(response))) {
+    if (const std::shared_ptr<Peer> peer = Find(remote)) peer->PostNextHeartbeat();
     return receiver_->OnConflict(
         {.other = MemberId(remote.value()), .url = url, .evidence = std::string(member::kOtherHistory)});
   }

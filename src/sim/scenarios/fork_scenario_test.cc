@@ -242,6 +242,31 @@ TEST(ForkScenario, AnEmptyStartYieldsAndRemembersThatUntilItIsForced) {
   EXPECT_EQ(scene.Get(first, "k"), "stray");
 }
 
+/// Nothing resets the leader's connections to a machine without power.
+TEST(ForkScenario, AnEmptyStartOnAReplacementMachineYields) {
+  Scene scene(1);
+  scene.ForgetHistory();
+  Node& first = scene.node(0);
+  scene.Join();
+  scene.Join();
+  first.Kill(false);
+  scene.Let(5 * kSecond);  // another member becomes the leader
+  scene.Start(first);
+  scene.Let(2 * kSecond);
+  first.Kill(/*power_cut=*/true);
+  scene.network().SetNames(first.host(), {});
+  History history;
+  Recorder recorder(&history);
+  Tap tap(&scene.scheduler(), {}, &recorder);
+  Node replacement(&scene.network(), &tap,
+                   {.name = first.name(),
+                    .peer_url = first.peer_urls().front(),
+                    .initial_cluster = {{first.name(), first.peer_urls()}}});
+  ASSERT_TRUE(replacement.Start().ok());
+  scene.Let(8 * kSecond);
+  EXPECT_TRUE(replacement.ended());
+}
+
 TEST(ForkScenario, ANewMemberCatchesUpThroughTheParentHistory) {
   Scene scene(1);
   Node& first = scene.node(0);
