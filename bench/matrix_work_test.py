@@ -19,12 +19,12 @@ ALL_VALUES = ("list", "list, 64 KiB window", "list, streamed", "list in a transa
 
 
 class Work(unittest.TestCase):
-    def connect(self, window):
+    def connect(self, window: int) -> Client:
         client = Client(self.server.port, window)
         self.addCleanup(client.close)
         return client
 
-    def fill(self, content, size):
+    def fill(self, content: str, size: int) -> dict[str, float]:
         """Returns how often the writes did each thing to a value."""
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -39,7 +39,7 @@ class Work(unittest.TestCase):
         self.requests = matrix.reads(self.server, self.connect(16 << 20), self.connect(DEFAULT_WINDOW), list(values))
         return written
 
-    def check(self, requests, work, values, responses=1):
+    def check(self, requests: tuple[str, ...], work: str, values: int, responses: int = 1) -> None:
         """Each request does the work for so many values."""
         for request in requests:
             with self.subTest(request):
@@ -50,7 +50,7 @@ class Work(unittest.TestCase):
                 dropped = responses * int(time.monotonic() - start)
                 self.assertTrue(0.9 * values <= done <= 1.1 * (values + dropped) + 0.1, done)
 
-    def test_compressible_values(self):
+    def test_compressible_values(self) -> None:
         self.assertTrue(1 <= self.fill("JSON", 1_000_000)["compressed"] < 1.2)
         self.check((*NO_VALUES, "hashkv"), "decompressed", 0)
         self.check((*ONE_VALUE, "watch one key from the start"), "decompressed", 1)
@@ -58,14 +58,14 @@ class Work(unittest.TestCase):
         self.check(ALL_VALUES, "decompressed", 24)
         self.check(("200 gets of one key", "200 gets of one key, 64 KiB window"), "decompressed", 200, responses=200)
 
-    def test_incompressible_values(self):
+    def test_incompressible_values(self) -> None:
         self.assertEqual(self.fill("random", 200_000)["compressed"], 0)
         self.check(NO_VALUES, "checksummed", 0)
         self.check(ONE_VALUE, "checksummed", 1)
         self.check(("keys changed since",), "checksummed", 2)
         self.check(("list", "list, streamed", "list in a transaction", "hashkv"), "checksummed", 120)
 
-    def test_base64_is_rarely_tried(self):
+    def test_base64_is_rarely_tried(self) -> None:
         self.assertLess(self.fill("base64", 2000)["compressed"], 0.2)
 
 
