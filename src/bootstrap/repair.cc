@@ -266,6 +266,9 @@ class Repairer {
     std::vector<absl::StatusOr<health::Report>> reports =
         AskAll<health::Report>(addresses, &member::PeerCalls::Report);
     for (size_t i = 0; i < members.size(); ++i) {
+      // An open connection would keep leading to the wrong process, even after the name has moved back.
+      if (reports[i].ok() && (reports[i]->id != members[i].id || !reports[i]->IsOfHistory(known_.history)))
+        options_.calls->Disconnect(addresses[i]);
       if (members[i].id != known_.id) continue;
       // The member has moved, and this is the directory that it has left behind.
       if (IsTwin(known_, reports[i]))

@@ -284,6 +284,10 @@ void TransportCore::AnswerStream(StreamRequest request, std::shared_ptr<StreamWr
     if (self->receiver_ == nullptr) return ReplyPlain(*answer, 503, {}, "the transport is stopped");
     if (self->IsRemoved(request.from)) return ReplyPlain(*answer, 410, headers, kRemovedMember);
     const std::shared_ptr<Peer> peer = self->Find(request.from);
+    const bool is_misdirected = request.to != cluster::IdText(self->local().value());
+    // This member has dialled itself, and only this refusal makes it close the connection.
+    if (is_misdirected && request.from == self->local())
+      return ReplyPlain(*answer, 412, headers, kToFieldMismatch);
     if (peer == nullptr) {
       self->AddRemote(request.sender);
       KVORUM_LOG(self->logger(), kWarn, "failed to find remote peer in cluster",
@@ -292,9 +296,7 @@ void TransportCore::AnswerStream(StreamRequest request, std::shared_ptr<StreamWr
                  LogField::Id("cluster-id", self->options_.cluster.value()));
       return ReplyPlain(*answer, 404, headers, "error sender not found");
     }
-    if (request.to != cluster::IdText(self->local().value())) {
-      return ReplyPlain(*answer, 412, headers, kToFieldMismatch);
-    }
+    if (is_misdirected) return ReplyPlain(*answer, 412, headers, kToFieldMismatch);
     peer->Attach(stream, request.sender.history);
   });
 }

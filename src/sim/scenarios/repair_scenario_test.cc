@@ -50,6 +50,25 @@ TEST(RepairScenario, AnOldImageElectsNobodyWhoLacksAWrite) {
   EXPECT_EQ(lost.Outcome(), "acknowledged");
 }
 
+TEST(RepairScenario, ARepairGoesOnAfterAPeerUrlHasLedToAnotherMember) {
+  Scene scene;
+  Node& leader = scene.Leader();
+  Node& emptied = scene.Other(leader);
+  Node& displaced = scene.Other(leader, &emptied);
+  scene.Put(leader, "k", "v");
+  scene.Let(2 * kSecond);
+  emptied.Kill(false);
+  emptied.Wipe();
+  emptied.JoinAgain();
+  scene.network().LendAddress(displaced.host(), leader.host());
+  displaced.host().ResetConnections();
+  Supervise(scene, scene.nodes(), 5 * kSecond);
+  scene.network().HealAll();
+  Supervise(scene, scene.nodes(), 20 * kSecond);
+  ASSERT_TRUE(emptied.ready());
+  EXPECT_EQ(scene.Get(emptied, "k"), "v");
+}
+
 /// A cluster has grown to three. Its first member, cut off, has an image from before, and has led alone.
 struct OldFounder {
   explicit OldFounder(bool uses_join) : scene(uses_join ? 0 : 1) {
