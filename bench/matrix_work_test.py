@@ -34,7 +34,7 @@ class Work(unittest.TestCase):
         self.addCleanup(self.server.start().stop)
         matrix.write(self.connect(16 << 20), values)
         self.server.stop()  # commits the last values
-        written = self.counts.per(matrix.DATA_BYTES)
+        written: dict[str, float] = self.counts.per(matrix.DATA_BYTES)
         self.server.start()
         self.requests = matrix.reads(self.server, self.connect(16 << 20), self.connect(DEFAULT_WINDOW), list(values))
         return written

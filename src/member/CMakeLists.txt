@@ -46,4 +46,5 @@ kvorum_library(member
     threads_test.cc
     unapplied_changes_test.cc
     v2_gate_test.cc
-    v2_test.cc)
+    v2_test.cc
+    observation_test.cc)

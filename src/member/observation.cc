@@ -148,22 +148,23 @@ void AskPeer(PeerCalls* calls, const cluster::Member& peer, identity::HistoryId 
         if (!versions.ok() || versions->kvorum.empty()) {
           return done({.versions = std::move(versions), .report = NoReportError()});
         }
-        calls->Report(peer.peer_urls, deadline,
-                      [calls, id = peer.id, urls = peer.peer_urls, history = std::move(history),
-                       versions = std::move(versions),
-                       done = std::move(done)](absl::StatusOr<health::Report> report) mutable {
-                        if (report.ok() && !report->IsOfHistory(history))
-                          report = absl::FailedPreconditionError(
-                              "a member of another history responds at this peer URL");
-                        // Reports have their own connections.
-                        if (report.ok() && report->id != MemberId(0) && report->id != id)
-                          calls->Disconnect(urls);
-                        if (absl::IsFailedPrecondition(report.status())) {
-                          calls->Disconnect(urls);
-                          versions = report.status();
-                        }
-                        done({.versions = std::move(versions), .report = std::move(report)});
-                      });
+        calls->Report(
+            peer.peer_urls, deadline,
+            [calls, id = peer.id, urls = peer.peer_urls, history = std::move(history),
+             versions = std::move(versions),
+             done = std::move(done)](absl::StatusOr<health::Report> report) mutable {
+              if (report.ok() && !report->IsOfHistory(history))
+                report =
+                    absl::FailedPreconditionError("a member of another history responds at this peer URL");
+              // Reports have their own connections, which may lead elsewhere.
+              if (report.ok() && report->id != MemberId(0) && report->id != id)
+                report = absl::FailedPreconditionError("a different member responds at this peer URL");
+              if (absl::IsFailedPrecondition(report.status())) {
+                calls->Disconnect(urls);
+                versions = report.status();
+              }
+              done({.versions = std::move(versions), .report = std::move(report)});
+            });
       });
 }
 
