@@ -45,27 +45,26 @@ HEADLINES = (
     Headline(FULL_SPEED, "per second", 1, "Kubernetes, maximum load: writes per second", "Kubernetes，满负载：每秒写入次数"),
     Headline(EQUAL_LOAD, "MiB", 1, "Kubernetes, 500 writes/s: memory per member (MiB)",
              "Kubernetes，每秒 500 次写入：每个成员的内存（MiB）"),
-    Headline(EQUAL_LOAD, "new member's seconds", 1, "Kubernetes, 500 writes/s: time for a new member to catch up (s)",
-             "Kubernetes，每秒 500 次写入：新成员追上进度的时间（秒）"),
+    Headline(EQUAL_LOAD, "new member's seconds", 1, "Kubernetes, 500 writes/s: time for a new member to catch up (s)"),
     Headline(AT_1000, "p99 µs", 1000, "Kubernetes, 1,000 writes/s: p99 write latency (ms)",
              "Kubernetes，每秒 1,000 次写入：p99 写入延迟（毫秒）"),
     Headline(AT_1000, CPU, 1, "Kubernetes, 1,000 writes/s: CPU time per write, all members (µs)",
              "Kubernetes，每秒 1,000 次写入：每次写入的 CPU 时间，所有成员合计（微秒）"),
-    Headline(AT_1000, DISK, 1024, "Kubernetes, 1,000 writes/s: data written to each member's disk per write (KiB)",
-             "Kubernetes，每秒 1,000 次写入：每次写入在每个成员上的磁盘写入量（KiB）"),
+    Headline(AT_1000, DISK, 1024, "Kubernetes, 1,000 writes/s: data written to each member's disk per write (KiB)"),
     Headline(f"{AT_1000}, encrypted", CPU, 1,
              "Kubernetes, 1,000 writes/s of encrypted values: CPU time per write, all members (µs)"),
+    Headline(f"{AT_1000}, encrypted", DISK, 1024,
+             "Kubernetes, 1,000 writes/s of encrypted values: data written to each member's disk per write (KiB)",
+             "Kubernetes，每秒 1,000 次加密值写入：每次写入在每个成员上的磁盘写入量（KiB）"),
     Headline(f"{AT_1000}, without prev_kv", CPU, 1,
              "Kubernetes, 1,000 writes/s without `prev_kv`: CPU time per write, all members (µs)",
              "Kubernetes，每秒 1,000 次写入，不带 `prev_kv`：每次写入的 CPU 时间，所有成员合计（微秒）"),
     Headline(AT_150, "p99 µs", 1000, "Kubernetes, 150 writes/s: p99 write latency (ms)"),
     Headline(AT_150, CPU, 1, "Kubernetes, 150 writes/s: CPU time per write, all members (µs)"),
-    Headline(AT_150, DISK, 1024, "Kubernetes, 150 writes/s: data written to each member's disk per write (KiB)",
-             "Kubernetes，每秒 150 次写入：每次写入在每个成员上的磁盘写入量（KiB）"),
+    Headline(AT_150, DISK, 1024, "Kubernetes, 150 writes/s: data written to each member's disk per write (KiB)"),
     Headline(f"{AT_150}, encrypted", DISK, 1024,
-             "Kubernetes, 150 writes/s of encrypted values: data written to each member's disk per write (KiB)",
-             "Kubernetes，每秒 150 次加密值写入：每次写入在每个成员上的磁盘写入量（KiB）"),
-    Headline(HISTORY, "paged list µs", 1000, "Kubernetes: paginated list of 3,000 pods (ms)", "Kubernetes：分页列出 3,000 个 Pod（毫秒）"),
+             "Kubernetes, 150 writes/s of encrypted values: data written to each member's disk per write (KiB)"),
+    Headline(HISTORY, "paged list µs", 1000, "Kubernetes: paginated list of 3,000 pods (ms)"),
     Headline(HISTORY, "streamed list µs", 1000, "Kubernetes: streamed list of 3,000 pods (ms)", "Kubernetes：流式列出 3,000 个 Pod（毫秒）"),
     Headline(HISTORY, "database MiB", 1, "Kubernetes: database size with full history (MiB)", "Kubernetes：含完整历史的数据库大小（MiB）"),
     Headline(HISTORY, "MiB in use after a compaction", 1, "Kubernetes: database size in use after compaction (MiB)"),
@@ -140,9 +139,10 @@ def headlines(rows: list[Row], page: str) -> str:
         releases.add(row.etcd)
         shown = [number(float(cell) / headline.divisor) for cell in (row.ours, row.theirs)]
         times = ratio(row.figure, *(float(cell.replace(",", "")) for cell in shown))
-        lines.append(f"| {headline.chinese_label if page == CHINESE_README else headline.label} | {' | '.join(shown)} | {times}× |\n")
-    first, last = ("指标", "倍数") if page == CHINESE_README else ("measurement", "ratio")
-    return f"| {first} | Kvorum | etcd {', '.join(sorted(releases))} | {last} |\n| --- | ---: | ---: | ---: |\n" + "".join(lines)
+        label = headline.chinese_label if page == CHINESE_README else headline.label
+        lines.append(f"| {label} | {' | '.join(shown)} | {times}× | {row.ratio_range.replace(' to ', '–')} |\n")
+    first, last = ("指标", "倍数 | 范围") if page == CHINESE_README else ("measurement", "ratio | range")
+    return f"| {first} | Kvorum | etcd {', '.join(sorted(releases))} | {last} |\n| --- | ---: | ---: | ---: | ---: |\n" + "".join(lines)
 
 
 def write(measured: list[Row], root: pathlib.Path = ROOT) -> None:

@@ -33,7 +33,7 @@ class Write(unittest.TestCase):
         rows = report.read_rows(self.root)
         readme = report.headlines(rows, report.README).splitlines()
         for line in report.headlines(rows, report.PAGE).splitlines():
-            if re.search(r"\| 0\.\d× \|$", line) and "--compression" not in line:
+            if re.search(r"\| 0\.\d× \|", line) and "--compression" not in line:
                 self.assertIn(line, readme)
 
     def test_replaces_one_measurement_and_keeps_the_others(self) -> None:
@@ -46,7 +46,7 @@ class Write(unittest.TestCase):
                          [f'"{PUTS}",per second,1500,2000,0.8,,3.7.3,3,0.5 to 10', f'"{PUTS}",p99 µs,50,5,0.1,,3.7.3,3,0.1 to 0.1'])
         self.assertEqual([row for row in report.read_rows(self.root) if row.measurement != PUTS], others)
         for page in pages:
-            self.assertIn("| 1,500 | 2,000 | 0.8× |", page)
+            self.assertIn("| 1,500 | 2,000 | 0.8× | 0.5–10 |", page)
 
     def test_a_ratio_is_that_of_the_numbers_shown(self) -> None:
         rounds = [{"kvorum": {"p50 µs": 1004.0}, "etcd": {"p50 µs": 9960.0}}]
