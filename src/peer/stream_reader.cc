@@ -163,6 +163,10 @@ void StreamReader::Lost(const absl::Status& status) {
   decoder_.reset();
   compressed_.reset();
   lost_at_ = hub_->loop().clock().Now();
+  // Two processes with one member ID displace each other's streams. Each must keep its stream long enough to
+  // hear the leader, or the stale process never stops.
+  if (lost_at_ < dialled_at_ + 2 * kDialInterval)
+    dialled_at_ = std::max(dialled_at_, lost_at_ - kDialInterval / 2);
   const std::string error = status.ok() ? "EOF" : std::string(status.message());
   KVORUM_LOG(hub_->logger(), kWarn, "lost TCP streaming connection with remote peer",
              {"stream-reader-type", StreamName(type_)},
