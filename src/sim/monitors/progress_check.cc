@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include "base/wire.h"
 
 namespace kvorum::sim {
 namespace {
@@ -34,8 +35,13 @@ void ProgressCheck::Probe(Node& node) {
   etcdserverpb::AlarmRequest write;
   write.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
   write.set_alarm(etcdserverpb::NOSPACE);
-  node.member()->writes().ProposeOwn({apply::RequestKind::kAlarm, write.SerializeAsString()},
-                                     member::Leader::kAny, [this](const apply::Result& result) {
+  std::string body = write.SerializeAsString();
+  // A congested link passes small messages, which must not count as progress.
+  constexpr uint32_t kUnknownField = 100;
+  if (stage_.plan().autopilot.has_outages)
+    wire::AppendBytes(body, kUnknownField, std::string(Network::kSmallBytes, 'x'));
+  node.member()->writes().ProposeOwn({apply::RequestKind::kAlarm, body}, member::Leader::kAny,
+                                     [this](const apply::Result& result) {
                                        if (result.status.ok()) last_write_ = stage_.scheduler().now();
                                      });
 }
