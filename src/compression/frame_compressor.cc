@@ -19,6 +19,10 @@ ZstdHandle<ZSTD_CCtx> NewContext() {
   // The formats around a frame record both.
   ZSTD_CCtx_setParameter(context.get(), ZSTD_c_contentSizeFlag, 0);
   ZSTD_CCtx_setParameter(context.get(), ZSTD_c_dictIDFlag, 0);
+  // Zstandard otherwise copies the dictionary's hash tables, up to 768 KiB, for each value over 16 KiB. The
+  // parameter is not part of the stable API, which is harmless because every frame is verified.
+  constexpr ZSTD_cParameter kForceAttachDict = ZSTD_c_experimentalParam4;
+  ZSTD_CCtx_setParameter(context.get(), kForceAttachDict, 1);
   return context;
 }
 
