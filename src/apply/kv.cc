@@ -4,11 +4,13 @@
 #include <utility>
 #include <vector>
 
+#include <optional>
 #include "absl/functional/function_ref.h"
 #include "apply/range_view.h"
 #include "apply/read_cost.h"
 #include "base/check.h"
 #include "base/planted_bug.h"
+#include "base/resident.h"
 #include "base/status.h"
 #include "base/wire.h"
 #include "lease/lessor.h"
@@ -46,6 +48,16 @@ size_t FieldSize(uint32_t field, size_t size) {
   return wire::VarintSize(wire::Tag(field, Type::kLength)) + wire::VarintSize(size) + size;
 }
 
+/// Begins an element of `responses`, whose fields after `header` take `fields_bytes`.
+void AppendHead(std::string& out, uint32_t field, std::string_view header, size_t fields_bytes) {
+  const size_t size = FieldSize(kHeader, header.size()) + fields_bytes;
+  wire::AppendVarint(out, wire::Tag(kResponses, Type::kLength));
+  wire::AppendVarint(out, FieldSize(field, size));
+  wire::AppendVarint(out, wire::Tag(field, Type::kLength));
+  wire::AppendVarint(out, size);
+  wire::AppendBytes(out, kHeader, header);
+}
+
 /// What the writer makes of a read. Other members do not share a failure of this database, so whatever its
 /// code is, it must not become the result of the request.
 absl::StatusOr<mvcc::RangeResult> AsWriter(absl::StatusOr<mvcc::RangeResult> found) {
@@ -67,7 +79,6 @@ class Body {
       given_up_ = true;
     }
     // Growing copies the bytes, which takes twice their memory. Reserved memory is free until it is written.
-    constexpr size_t kLargeBytes = 8 << 20;
     constexpr size_t kTrailingBytes = 256;  // the count and the heads, which are added later
     const size_t needed = bytes_.size() + heads_bytes_ + bytes + kTrailingBytes;
     if (wanted_) bytes_.reserve(needed > kLargeBytes ? kMaxReplyBytes : needed);
@@ -75,10 +86,11 @@ class Body {
   }
   std::string& bytes() { return bytes_; }
 
-  /// Appends the first `count` records, which are decompressed one at a time.
-  absl::Status AppendRecords(uint32_t field, mvcc::RangeResult& found, size_t count, bool keys_only) {
-    KVORUM_ASSIGN_OR_RETURN(const size_t size, KvFieldsSize(found, count, keys_only));
+  /// Appends the first `count` records, which are decompressed one at a time. `size` is their KvFieldsSize.
+  absl::Status AppendRecords(uint32_t field, mvcc::RangeResult& found, size_t count, bool keys_only,
+                             size_t size) {
     if (count == 0 || !HasRoomFor(size)) return absl::OkStatus();
+    if (size > kLargeBytes) Prefault({bytes_.data() + bytes_.size(), size});
     std::string buffer;
     for (size_t i = 0; i < count; ++i) {
       KVORUM_ASSIGN_OR_RETURN(const std::string_view record, found.Read(i, buffer));
@@ -87,13 +99,19 @@ class Body {
     return absl::OkStatus();
   }
 
-  /// Appends the fields kvs, more and count of a RangeResponse.
-  absl::Status AppendRange(const RangeRequestView& request, mvcc::RangeResult& found) {
+  /// Appends the fields kvs, more and count of a RangeResponse. With `op_header`, the fields become an
+  /// element of `responses`. Their size is known in advance, so Take need not move them.
+  absl::Status AppendRange(const RangeRequestView& request, mvcc::RangeResult& found,
+                           std::optional<std::string_view> op_header = std::nullopt) {
     const bool more = request.limit > 0 && std::ssize(found.records) > request.limit;
-    KVORUM_RETURN_IF_ERROR(
-        AppendRecords(kRangeKvs, found, found.records.size() - (more ? 1 : 0), request.keys_only));
-    if (more) wire::AppendUint(bytes_, kRangeMore, 1);
-    if (found.count != 0) wire::AppendUint(bytes_, kRangeCount, static_cast<uint64_t>(found.count));
+    const size_t count = found.records.size() - (more ? 1 : 0);
+    std::string tail;
+    if (more) wire::AppendUint(tail, kRangeMore, 1);
+    if (found.count != 0) wire::AppendUint(tail, kRangeCount, static_cast<uint64_t>(found.count));
+    KVORUM_ASSIGN_OR_RETURN(const size_t size, KvFieldsSize(found, count, request.keys_only));
+    if (op_header) AppendHead(bytes_, kResponseRange, *op_header, size + tail.size());
+    KVORUM_RETURN_IF_ERROR(AppendRecords(kRangeKvs, found, count, request.keys_only, size));
+    bytes_ += tail;
     return absl::OkStatus();
   }
 
@@ -104,13 +122,7 @@ class Body {
   }
   void EndOp(size_t op, uint32_t field, std::string_view header) {
     Head& head = heads_[op];
-    const size_t size =
-        FieldSize(kHeader, header.size()) + bytes_.size() - head.at + heads_bytes_ - head.heads_before;
-    wire::AppendVarint(head.bytes, wire::Tag(kResponses, Type::kLength));
-    wire::AppendVarint(head.bytes, FieldSize(field, size));
-    wire::AppendVarint(head.bytes, wire::Tag(field, Type::kLength));
-    wire::AppendVarint(head.bytes, size);
-    wire::AppendBytes(head.bytes, kHeader, header);
+    AppendHead(head.bytes, field, header, bytes_.size() - head.at + heads_bytes_ - head.heads_before);
     heads_bytes_ += head.bytes.size();
   }
 
@@ -130,6 +142,8 @@ class Body {
   }
 
  private:
+  static constexpr size_t kLargeBytes = 8 << 20;
+
   struct Head {
     size_t at;            // in bytes_
     size_t heads_before;  // heads_bytes_ when its operation began
@@ -172,7 +186,9 @@ absl::Status DeleteRange(mvcc::WriteTxn& txn, const DeleteRangeRequestView& requ
   const int64_t deleted = txn.DeleteRange(range);
   if (!body.wanted()) return absl::OkStatus();
   if (deleted != 0) wire::AppendUint(body.bytes(), kDeleted, static_cast<uint64_t>(deleted));
-  return body.AppendRecords(kDeletePrevKvs, found, found.records.size(), /*keys_only=*/false);
+  const size_t count = found.records.size();
+  KVORUM_ASSIGN_OR_RETURN(const size_t size, KvFieldsSize(found, count, /*keys_only=*/false));
+  return body.AppendRecords(kDeletePrevKvs, found, count, /*keys_only=*/false, size);
 }
 
 /// Ends a transaction whose operations ended with `done`.
@@ -341,13 +357,10 @@ class TxnRun {
       if (body.wanted()) wire::AppendBytes(body.bytes(), kResponses, {});
       return absl::OkStatus();
     }
+    if (op.kind == Kind::kRange) return RunRange(op.range, body);
     const size_t begun = body.wanted() ? body.BeginOp() : 0;
     uint32_t field = 0;
     switch (op.kind) {
-      case Kind::kRange:
-        field = kResponseRange;
-        KVORUM_RETURN_IF_ERROR(RunRange(op.range, body));
-        break;
       case Kind::kPut:
         field = kResponsePut;
         KVORUM_RETURN_IF_ERROR(Put(*txn_, op.put, body));
@@ -361,6 +374,7 @@ class TxnRun {
         KVORUM_RETURN_IF_ERROR(RunNext(*op.txn, body));
         break;
       case Kind::kNone:
+      case Kind::kRange:
         break;
     }
     if (body.wanted()) body.EndOp(begun, field, op.kind == Kind::kTxn ? std::string() : RevisionHeader());
@@ -370,7 +384,7 @@ class TxnRun {
   absl::Status RunRange(const RangeRequestView& request, Body& body) {
     if (!body.wanted()) return absl::OkStatus();
     KVORUM_ASSIGN_OR_RETURN(mvcc::RangeResult found, read_(OptionsFor(request)));
-    return body.AppendRange(request, found);
+    return body.AppendRange(request, found, RevisionHeader());
   }
 
   /// A response inside a transaction says the revision alone.

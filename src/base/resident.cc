@@ -56,4 +56,9 @@ void WaitUntilInMemory(std::string_view bytes) {
   if (!bytes.empty()) static_cast<void>(data[bytes.size() - 1]);
 }
 
+void Prefault(std::string_view bytes) {
+  const std::span<char> pages = PagesOf(bytes);
+  madvise(pages.data(), pages.size(), MADV_POPULATE_WRITE);
+}
+
 }  // namespace kvorum

@@ -17,4 +17,8 @@ bool BringIntoMemory(std::string_view bytes);
 /// Waits for the disk where these bytes are not in memory.
 void WaitUntilInMemory(std::string_view bytes);
 
+/// Maps the pages of newly allocated memory with one system call, instead of one page fault each. Has no
+/// effect before Linux 5.14.
+void Prefault(std::string_view bytes);
+
 }  // namespace kvorum
