@@ -35,7 +35,7 @@ int main(int argc, char** argv) {
         } else {
           config.erase(event.pair.key);
         }
-        std::cout << event.pair.key << " = " << config[event.pair.key] << std::endl;
+        std::cout << event.pair.key << " = " << event.pair.value << std::endl;
         if (event.pair.key == "config/stop") {
           stopped = true;
           if (!ended.HasBeenNotified()) ended.Notify();
