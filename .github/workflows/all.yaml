@@ -19,6 +19,8 @@ jobs:
           - etcd
           - releases
           - recovery
+          - applications
+          - soak
           - planted
           - sanitizers
           - fuzzers

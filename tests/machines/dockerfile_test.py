@@ -7,25 +7,17 @@ describes run in namespaces.
 import json
 import os
 import subprocess
-from pathlib import Path
 
 import bare_debian
 import containers
 import pytest
 from bare_debian import ROOT, timed
+from conda_packages import conda_program
 from containers import Container, Image, Network, run
 
 import cluster
 
 pytestmark = [pytest.mark.part("machines-docker"), pytest.mark.busy, pytest.mark.time_limit(5400)]
-
-TOOLS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum", "compose-and-actionlint")
-
-
-def tool(name):
-    if not (TOOLS / "bin" / name).exists():
-        subprocess.run(["micromamba", "create", "-q", "-y", "-p", TOOLS, "-c", "conda-forge", "docker-compose", "actionlint"], check=True)
-    return TOOLS / "bin" / name
 
 
 def build_image(folder):
@@ -71,7 +63,7 @@ def test_the_image_builds_and_runs_clusters():
     def run_clusters(folder):
         image = Image.load(os.environ["KVORUM_TEST_IMAGE"], folder)
 
-        services = json.loads(run(tool("docker-compose"), "--file", ROOT / "compose.yaml", "config", "--format", "json"))["services"]
+        services = json.loads(run(conda_program("docker-compose"), "--file", ROOT / "compose.yaml", "config", "--format", "json"))["services"]
         assert [service["build"]["context"] for service in services.values()] == [str(ROOT)] * 3
         settings = {name: ([], service["environment"]) for name, service in services.items()}
         hosts = {name: Network() for name in services}
@@ -88,7 +80,7 @@ def test_the_image_builds_and_runs_clusters():
     if "KVORUM_TEST_IMAGE" in os.environ:  # the isolated process, which has no network to build with
         containers.isolated(run_clusters)
         return
-    tool("docker-compose")
+    conda_program("docker-compose")
     with bare_debian.workspace() as folder:
         with timed("building the image"):
             os.environ["KVORUM_TEST_IMAGE"] = str(build_image(folder))
@@ -104,4 +96,4 @@ def test_both_images_have_the_same_contents_and_settings():
 
 
 def test_the_workflows_are_valid():
-    run(tool("actionlint"), *ROOT.glob(".github/workflows/*.yaml"))
+    run(conda_program("actionlint"), *ROOT.glob(".github/workflows/*.yaml"))

@@ -3,13 +3,13 @@
 import os
 import random
 import re
-import shutil
 import subprocess
 import tempfile
 from typing import Any
 
 import pytest
 import v2
+from conda_packages import conda_program
 
 import cluster
 
@@ -280,7 +280,7 @@ def test_what_version_1_stored_is_restored() -> None:
 @pytest.mark.part("clients")
 def test_a_bucket_is_an_archive() -> None:
     """With a real server of the protocol."""
-    weed = seaweedfs()
+    weed = conda_program("seaweedfs", "weed")
     with tempfile.TemporaryDirectory() as folder:
         ports = {name: cluster.free_port() for name in ("master", "volume", "filer", "s3")}
         keys = os.path.join(folder, "s3.json")
@@ -319,20 +319,3 @@ def test_a_bucket_is_an_archive() -> None:
                                        **dict(variables, AWS_SECRET_ACCESS_KEY="wrong"))
             finally:
                 server.kill()
-
-
-def seaweedfs() -> str:
-    """The program, from conda-forge where it is not installed."""
-    found = shutil.which("weed")
-    if found:
-        return found
-    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    place = os.path.join(cache, "kvorum", "seaweedfs")
-    program = os.path.join(place, "bin", "weed")
-    if not os.path.exists(program):
-        mamba = shutil.which("micromamba")
-        done = mamba and subprocess.run([mamba, "create", "-y", "-q", "-p", place, "-c", "conda-forge", "seaweedfs"],
-                                        capture_output=True, text=True, check=False)
-        if not done or done.returncode != 0:
-            pytest.skip(f"there is no SeaweedFS, nor micromamba that brings it: {done and done.stderr}")
-    return program

@@ -3,12 +3,12 @@
 import os
 import pty
 import select
-import shutil
 import subprocess
 import termios
 from pathlib import Path
 
 import pytest
+from conda_packages import conda_program
 from tool import KVORUMCTL, alone
 
 import cluster
@@ -85,18 +85,8 @@ def test_fish_completes_any_key():
     in_terminal(["fish", "--no-config"], "kvorumctl completion fish | source; kvorumutl completion fish | source")
 
 
-def powershell() -> str:
-    """Debian has none, but conda-forge has."""
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "kvorum", "powershell")
-    program = shutil.which("pwsh") or str(cache / "bin" / "pwsh")
-    if not os.path.exists(program) and shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-q", "-y", "-p", cache, "-c", "conda-forge", "powershell"], check=False)
-    cluster.skip_unless(os.path.exists(program), "there is no pwsh, and micromamba could not install it")
-    return program
-
-
 def test_powershell_completes_any_key():
-    program = powershell()
+    program = conda_program("powershell", "pwsh")
     script = """
       kvorumctl completion powershell | Out-String | Invoke-Expression
       while ($null -ne ($line = [Console]::In.ReadLine())) {

@@ -1,4 +1,4 @@
-"""Patroni keeps its PostgreSQL primary while the member that Patroni uses restarts behind a blocked peer port."""
+"""Patroni keeps its PostgreSQL primary while members fail or restart, with the v3 and the v2 API."""
 
 import contextlib
 import json
@@ -10,13 +10,14 @@ from pathlib import Path
 import daemons
 import pytest
 from calls import request
+from disruptions import disruptions
 from python_packages import python_with
 from tool import Process
 
 import cluster
 from cluster import wait_until
 
-pytestmark = [pytest.mark.part("recovery"), pytest.mark.time_limit(600)]
+pytestmark = [pytest.mark.part("applications"), pytest.mark.time_limit(600)]
 
 PATRONI = "patroni[etcd3,psycopg2-binary]==4.1.5"
 IS_LEADER = "the leader with the lock"
@@ -25,7 +26,7 @@ TTL_SECONDS = 20  # the least that Patroni accepts
 
 def link_postgres_programs(folder):
     programs = list(daemons.FOLDER.glob("postgresql*/usr/lib/postgresql/*/bin/*"))
-    assert programs, "PostgreSQL is missing: run scripts/install --recovery"
+    assert programs, "PostgreSQL is missing: run scripts/install --applications"
     for program in programs:
         Path(folder, program.name).symlink_to(program)
 
@@ -70,7 +71,12 @@ def restart_blocked(members, member, patroni):
     os.killpg(patroni.process.pid, signal.SIGCONT)
 
 
-def keeps_its_primary(api):
+def with_both_apis(name):
+    return pytest.mark.parametrize("api", ["etcd3", "etcd"], ids=[f"{name}_v3", f"{name}_v2"])
+
+
+@with_both_apis("blocked_peer_port")
+def test_a_member_restarts_behind_a_blocked_peer_port(api):
     with cluster.Cluster(["kvorum"] * 3, proxied=True) as members, running_patroni(api, members.start().members) as patroni:
         patroni.wait_for(IS_LEADER, 2)
         for member in members.members:  # one of them is Patroni's choice
@@ -81,9 +87,11 @@ def keeps_its_primary(api):
         assert "demot" not in patroni.said().lower()
 
 
-def test_with_the_v3_api():
-    keeps_its_primary("etcd3")
-
-
-def test_with_the_v2_api():
-    keeps_its_primary("etcd")
+@with_both_apis("disruptions")
+def test_a_leader_kill_and_a_rolling_restart(new_cluster, api):
+    members = new_cluster(["kvorum"] * 3).start()
+    with running_patroni(api, members.members) as patroni:
+        patroni.wait_for(IS_LEADER, 2)
+        for _ in disruptions(members):
+            patroni.wait_for(IS_LEADER, patroni.said().count(IS_LEADER) + 3)
+        assert "demot" not in patroni.said().lower()
