@@ -33,19 +33,20 @@ set(KVORUM_USES_tracing "base;http;grpc")
 set(KVORUM_USES_discovery "base;config;http;grpc;dns")
 
 # floor 2
-set(KVORUM_USES_replication "base;identity;raft;wal")
 set(KVORUM_USES_health "base;settings;identity;cluster")
+set(KVORUM_USES_recovery "base;identity;raft;cluster;health")
+set(KVORUM_USES_replication "base;identity;raft;wal;recovery")
 set(KVORUM_USES_apply "base;settings;identity;raft;backend;mvcc;v2store;lease;auth;cluster")
 set(KVORUM_USES_reads "base;backend;mvcc;auth;apply")
-set(KVORUM_USES_member "base;compression;settings;identity;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads")
-set(KVORUM_USES_maintenance "base;settings;identity;raft;mvcc;cluster;health;apply;member")
+set(KVORUM_USES_member "base;compression;settings;identity;raft;replication;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;recovery")
+set(KVORUM_USES_maintenance "base;settings;identity;raft;mvcc;cluster;health;apply;member;recovery")
 set(KVORUM_USES_peer "base;compression;settings;identity;raft;backend;bbolt;snap;http;cluster;health;lease;mvcc;apply;member")
-set(KVORUM_USES_bootstrap "base;settings;identity;raft;wal;snap;backend;bbolt;v2store;cluster;health;apply;replication;member")
-set(KVORUM_USES_repair "base;settings;identity;raft;wal;snap;backend;mvcc;health;apply;replication;member;maintenance;bootstrap")
+set(KVORUM_USES_bootstrap "base;settings;identity;raft;wal;snap;backend;bbolt;v2store;cluster;health;apply;replication;member;recovery")
+set(KVORUM_USES_repair "base;settings;identity;raft;wal;snap;backend;mvcc;health;apply;replication;member;maintenance;bootstrap;recovery")
 set(KVORUM_USES_archive "base;compression;s3;raft;wal;backend;mvcc;lease;auth;cluster;v2store;apply;member")
 
 # floor 3
-set(KVORUM_USES_restore "base;settings;identity;config;raft;wal;snap;backend;bbolt;mvcc;v2store;auth;cluster;apply;member;archive;bootstrap")
+set(KVORUM_USES_restore "base;settings;identity;config;raft;wal;snap;backend;bbolt;mvcc;v2store;auth;cluster;apply;member;archive;bootstrap;recovery")
 set(KVORUM_USES_api_v3 "base;settings;admission;config;lock;raft;backend;bbolt;mvcc;lease;auth;cluster;health;http;grpc;tracing;replication;apply;reads;member")
 set(KVORUM_USES_api_admin "base;raft;backend;mvcc;cluster;health;http;grpc;apply;member")
 set(KVORUM_USES_api_gateway "base;admission;http;grpc")
@@ -57,21 +58,21 @@ set(KVORUM_USES_proxy_http "base;http;grpc;api_v2;api_admin;api_gateway")
 set(KVORUM_USES_proxy_grpc "base;http;grpc;api_admin;api_gateway")
 
 # floor 4
-set(KVORUM_USES_server_assembly "base;settings;identity;raft;wal;snap;backend;health;apply;replication;member;maintenance;archive;bootstrap;repair")
+set(KVORUM_USES_server_assembly "base;settings;identity;raft;wal;snap;backend;health;apply;replication;member;maintenance;archive;bootstrap;repair;recovery")
 set(KVORUM_USES_server
-    "base;settings;admission;config;wal;snap;backend;auth;cluster;health;http;grpc;tracing;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly")
+    "base;settings;admission;config;wal;snap;backend;auth;cluster;health;http;grpc;tracing;apply;member;maintenance;archive;bootstrap;peer;api_v2;api_v3;api_admin;api_gateway;console;dns;discovery;proxy_grpc;server_assembly;recovery")
 
 # floor 5
 set(KVORUM_USES_cmd_cli "base;config;http;grpc;dns;discovery;client")
 set(KVORUM_USES_cmd_kvorum
-    "base;config;wal;snap;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server;archive;restore")
+    "base;config;wal;snap;backend;bbolt;cluster;health;http;grpc;apply;bootstrap;dns;discovery;api_admin;proxy_tcp;proxy_http;proxy_grpc;server;archive;restore;recovery")
 set(KVORUM_USES_cmd_kvorumctl "base;settings;config;http;grpc;lock;cluster;health;client;cmd_cli")
 set(KVORUM_USES_cmd_kvorumutl "base;settings;config;cmd_cli;snap;backend;bbolt;mvcc;cluster;archive;bootstrap;restore")
 set(KVORUM_USES_cmd_manual "base;config;cmd_cli;cmd_kvorumctl;cmd_kvorumutl")
 
 # Beside the floors: whole clusters in one thread.
 set(KVORUM_USES_sim_check "base;raft;mvcc;v2store;lease;cluster")
-set(KVORUM_USES_sim "sim_check;base;compression;settings;identity;admission;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;config;restore;http;grpc;peer;api_admin;api_v2;api_v3;server_assembly")
+set(KVORUM_USES_sim "sim_check;base;compression;settings;identity;admission;base_testing;lock;raft;wal;snap;backend;mvcc;v2store;lease;auth;cluster;health;apply;reads;member;maintenance;archive;bootstrap;config;restore;http;grpc;peer;api_admin;api_v2;api_v3;server_assembly;recovery")
 set(KVORUM_USES_sim_scenarios "sim;sim_check;base;identity;raft;backend;mvcc;lease;cluster;apply;member;archive;restore;base_testing")
-set(KVORUM_USES_sim_explorer "base;identity;raft;cluster;health;member;bootstrap")
+set(KVORUM_USES_sim_explorer "base;identity;raft;cluster;health;member;bootstrap;recovery")
 set(KVORUM_USES_cmd_kvorum_sim "base;sim;sim_check")

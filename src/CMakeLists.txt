@@ -3,7 +3,7 @@ foreach(folder
         base compression
         raft backend v2store identity settings admission http dns lock s3
         bbolt wal snap mvcc lease auth cluster grpc
-        config discovery tracing replication health apply reads member maintenance archive bootstrap repair peer restore
+        config discovery tracing health recovery replication apply reads member maintenance archive bootstrap repair peer restore
         api/v2 api/v3 api/admin api/gateway console client
         proxy/tcp proxy/http proxy/grpc
         server/assembly server

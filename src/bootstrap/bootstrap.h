@@ -110,7 +110,7 @@ struct Options {
   std::function<absl::StatusOr<std::string>(const std::string& host)> resolve;
   std::chrono::nanoseconds election_timeout = std::chrono::seconds(1);
   /// Called with the record when it was read, and when it changes. Any thread; may be null.
-  std::function<void(const Record&)> on_record;
+  std::function<void(const IdentityRecord&)> on_record;
   /// What to tell members that ask, while this one waits for its repair. May be null.
   std::function<void(const health::Report&)> on_waiting;
   /// Of the data directory's disk; null: there is always room.
@@ -155,7 +155,7 @@ absl::StatusOr<Prepared> Prepare(const Options& options);
 
 /// Reads the log and its snapshot as Prepare does, and checks that they fit a database that has `applied` so
 /// much.
-absl::Status VerifyLog(const Options& options, const Record& record, uint64_t applied);
+absl::Status VerifyLog(const Options& options, const IdentityRecord& record, uint64_t applied);
 
 /// Second half, with the database at `layout.backend_dir` open: takes a database over that etcd, or a crash,
 /// left beside it (import.h), makes the log of a new member, and of a forced one a cluster of its own.

@@ -14,8 +14,8 @@ struct Decision {
   const LocalState& local;
   const Flags& flags;
   const Heard& heard;
-  Record record;         ///< as it is to be saved
-  member::Greeting own;  ///< its cluster follows the record's
+  IdentityRecord record;  ///< as it is to be saved
+  member::Greeting own;   ///< its cluster follows the record's
 
   Plan Do(Plan::Action action, std::string reason = "", std::string advice = "") const {
     return {.action = action, .record = record, .reason = std::move(reason), .advice = std::move(advice)};

@@ -91,7 +91,7 @@ void Fill(const Place& place, member::StartState& start) {
 }
 
 /// The first start ended before the first write was on disk whole: nothing was agreed on yet.
-absl::Status FillOnEmptyLog(const Options& options, const Record& record, const wal::Metadata& owner,
+absl::Status FillOnEmptyLog(const Options& options, const IdentityRecord& record, const wal::Metadata& owner,
                             Prepared& prepared) {
   if (record.peers && (options.join || record.id.value() == owner.node_id))
     return replication::ForgottenError(
@@ -107,7 +107,7 @@ absl::Status FillOnEmptyLog(const Options& options, const Record& record, const 
 }
 
 /// What a member remembers instead of the log that it has given up (recovery.h).
-void KeepBounds(const Record& record, Prepared& prepared) {
+void KeepBounds(const IdentityRecord& record, Prepared& prepared) {
   member::StartState& start = prepared.start;
   start.min_log_end = record.repair.min_log_end;
   // The recovery has heard of all that exists, so a higher index is of something that is lost for good.
@@ -127,7 +127,7 @@ absl::Status OfLog(const Layout& layout, const absl::Status& read) {
   return Classify(read) == FileState::kAbsent ? AbsentIsDamaged(Annotated(read, layout.wal_dir)) : read;
 }
 
-absl::Status ReadLog(const Options& options, const Record& record, Prepared& prepared) {
+absl::Status ReadLog(const Options& options, const IdentityRecord& record, Prepared& prepared) {
   KVORUM_ASSIGN_OR_RETURN(From from, FindSnapshot(options, prepared.layout, record.peers));
   absl::StatusOr<wal::Wal::Opened> opened =
       wal::Wal::Open(prepared.layout.wal_dir, from.record, options.wal, wal::EntryData::kLeaveOnDisk);
@@ -164,14 +164,15 @@ absl::Status ReadLog(const Options& options, const Record& record, Prepared& pre
 }
 
 /// The record may be all that is left of an earlier member in this directory.
-bool IsOwn(const Options& options, const Record& record, const Prepared& prepared) {
+bool IsOwn(const Options& options, const IdentityRecord& record, const Prepared& prepared) {
   return record.id == prepared.start.id && record.cluster == prepared.start.cluster_id &&
          (prepared.initialized || prepared.is_being_repaired || options.join);
 }
 
 absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepared) {
-  const absl::Status saved = prepared.record->Update([&](Record& record) {
-    if (is_forced || record.stage < Record::Stage::kMember) record.stage = Record::Stage::kMember;
+  const absl::Status saved = prepared.record->Update([&](IdentityRecord& record) {
+    if (is_forced || record.stage < IdentityRecord::Stage::kMember)
+      record.stage = IdentityRecord::Stage::kMember;
     record.id = prepared.start.id;
     record.cluster = prepared.start.cluster_id;
     record.history = prepared.start.history;
@@ -190,7 +191,7 @@ absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepar
 
 }  // namespace
 
-Place PlaceIn(const Record& record) {
+Place PlaceIn(const IdentityRecord& record) {
   return {.id = record.id,
           .cluster = record.cluster,
           .members = record.first_members,
@@ -198,7 +199,7 @@ Place PlaceIn(const Record& record) {
 }
 
 absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepared) {
-  const Record& record = plan.record;
+  const IdentityRecord& record = plan.record;
   member::StartState& start = prepared.start;
   prepared.is_being_repaired = plan.action == Plan::Action::kRefill;
   if (prepared.is_being_repaired) {
@@ -224,7 +225,7 @@ absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepare
   return absl::OkStatus();
 }
 
-absl::Status VerifyLog(const Options& options, const Record& record, uint64_t applied) {
+absl::Status VerifyLog(const Options& options, const IdentityRecord& record, uint64_t applied) {
   const Layout layout = LayoutOf(options.data_dir, options.wal_dir);
   KVORUM_ASSIGN_OR_RETURN(const From from, FindSnapshot(options, layout, record.peers));
   KVORUM_ASSIGN_OR_RETURN(const wal::Recovered log, wal::ReadOnly(layout.wal_dir, from.record, options.wal,
@@ -253,8 +254,9 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
         fmt::format("{}: the database has applied entries up to index {}, but the WAL ends at index {}",
                     prepared.layout.wal_dir, backend.applied().index, last));
   }
-  if (const Record old = prepared.record->Get(); old.id != MemberId(0) && !IsOwn(options, old, prepared))
-    KVORUM_RETURN_IF_ERROR(prepared.record->Update([](Record& record) { record = {}; }));
+  if (const IdentityRecord old = prepared.record->Get();
+      old.id != MemberId(0) && !IsOwn(options, old, prepared))
+    KVORUM_RETURN_IF_ERROR(prepared.record->Update([](IdentityRecord& record) { record = {}; }));
   KVORUM_RETURN_IF_ERROR(IdentifyDirectory(options, backend, prepared));
   const bool is_forced = options.force_new_cluster && !empty;
   if (is_forced) KVORUM_RETURN_IF_ERROR(ForceNewCluster(options, backend, prepared));

@@ -4,7 +4,7 @@
 
 namespace kvorum::bootstrap {
 
-Place PlaceIn(const Record& record);
+Place PlaceIn(const IdentityRecord& record);
 
 /// Carries out a plan that ends with a running member, as far as that goes without the database.
 absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepared);

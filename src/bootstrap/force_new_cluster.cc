@@ -111,7 +111,7 @@ absl::Status ForceNewCluster(const Options& options, backend::Backend& backend, 
     }
     initial.hard_state.commit = index;
     const wal::Batch batch{.hard_state = initial.hard_state, .entries = entries};
-    KVORUM_RETURN_IF_ERROR(prepared.record->Update([](Record& record) { record.is_forcing = true; }));
+    KVORUM_RETURN_IF_ERROR(prepared.record->Update([](IdentityRecord& record) { record.is_forcing = true; }));
     KVORUM_RETURN_IF_ERROR(prepared.wal->Save(std::span(&batch, 1)));
     KVORUM_RETURN_IF_ERROR(prepared.wal->Sync());
     log.Append(std::move(entries));

@@ -42,12 +42,12 @@ bool IsForeign(const Decision& it, const Greeting& one) {
 }
 
 std::optional<Plan> Join(Decision& it, const Greeting& holder) {
-  Record& record = it.record;
+  IdentityRecord& record = it.record;
   it.own.cluster = record.cluster;
   it.own.history = holder.history;
   const Standing standing = it.WorstStanding();
   if (standing == Standing::kRemoved) {
-    record.stage = Record::Stage::kRemoved;
+    record.stage = IdentityRecord::Stage::kRemoved;
     return it.Do(Plan::Action::kStayOut);
   }
   if (standing == Standing::kReplaced || it.HasRun())
@@ -181,7 +181,7 @@ std::optional<Plan> CheckFounders(const Decision& it, const Machines& machines,
 }
 
 std::optional<Plan> CheckNoEarlierCluster(const Decision& it, const Machines& machines) {
-  const Record& record = it.record;
+  const IdentityRecord& record = it.record;
   const auto is_there = [&machines](const cluster::Member& voter) { return machines.contains(voter.id); };
   const auto left = static_cast<size_t>(std::ranges::count_if(record.first_members, is_there));
   if (record.proposal != ClusterId(0) &&
@@ -217,7 +217,7 @@ std::vector<std::string> FoundingList(const Decision& it) {
 }
 
 std::optional<Plan> Found(Decision& it) {
-  Record& record = it.record;
+  IdentityRecord& record = it.record;
   for (const Heard::Reply& reply : it.heard.replies) {
     if (absl::IsUnimplemented(reply.greeting.status()) || absl::IsPermissionDenied(reply.greeting.status()))
       return it.Wait(fmt::format("for {}: {}", reply.url, std::string(reply.greeting.status().message())));
@@ -329,7 +329,7 @@ std::optional<Plan> FindPlace(Decision& it) {
   if (it.heard.Find([&it](const Greeting& one) { return it.own.IsDisplacedBy(one); }) != nullptr)
     return it.Leave("another machine has the same member ID");
   if (std::optional<Plan> obstacle = JoinOrFound(it)) return obstacle;
-  it.record.stage = Record::Stage::kAdmitted;
+  it.record.stage = IdentityRecord::Stage::kAdmitted;
   it.record.requires_tls = cluster::AllHave(it.record.first_members, cluster::kPeerEncryption);
   return std::nullopt;
 }

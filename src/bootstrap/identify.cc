@@ -62,7 +62,7 @@ identity::HistoryId FirstHistory(const Options& options, size_t initial_members)
 identity::HistoryId HistoryOf(const Salvage& salvage, const std::string& origin) {
   if (!salvage.owner || !salvage.log) return {};
   identity::StoredHistory stored =
-      ReadUse(salvage.members, MemberId(salvage.owner->node_id), salvage.log->second.term);
+      ReadUse(salvage.members, MemberId(salvage.owner->node_id), salvage.log->min_log_end.term);
   stored.replicated = salvage.history;
   stored.origin = origin;
   return identity::HistoryAtStart(stored);

@@ -53,7 +53,7 @@ absl::Status CheckDirectory(const Options& options, const Layout& layout) {
 /// An operator who replaces only `snap` and `wal`, which are all that etcd has, leaves the other files of the
 /// earlier history behind. The identity file is reset last, so that a crash repeats these steps.
 absl::Status ForgetHistoryBeforeRestore(const Options& options, Prepared& prepared) {
-  const Record record = prepared.record->Get();
+  const IdentityRecord record = prepared.record->Get();
   if (!record.peers && !record.history.is_committed()) return absl::OkStatus();
   const Layout& layout = prepared.layout;
   KVORUM_ASSIGN_OR_RETURN(const Restorer restorer, FindUnusedRestore(layout, options.wal));
@@ -68,19 +68,19 @@ absl::Status ForgetHistoryBeforeRestore(const Options& options, Prepared& prepar
   }
   KVORUM_RETURN_IF_ERROR(env.RemoveTree(layout.member_dir + "/moments"));
   KVORUM_RETURN_IF_ERROR(env.SyncDirectory(layout.member_dir));
-  return prepared.record->Update([](Record& changed) { changed = {}; });
+  return prepared.record->Update([](IdentityRecord& changed) { changed = {}; });
 }
 
 /// A member that has not had --join so far is at home where it is. Its log tells who it is, unless the record
 /// does.
 void Adopt(const Options& options, const Prepared& prepared, const JoinOptions& join, LocalState& local) {
-  Record& record = local.record;
+  IdentityRecord& record = local.record;
   const bool has_run = local.has_log || (local.has_served && local.has_database) ||
                        record.repair.stage != Repair::Stage::kNone;
-  if ((record.stage == Record::Stage::kEmpty || record.id == MemberId(0)) && has_run) {
+  if ((record.stage == IdentityRecord::Stage::kEmpty || record.id == MemberId(0)) && has_run) {
     const Salvage salvage = ReadSalvage(prepared.layout, options.wal);
     const wal::Metadata owner = salvage.owner.value_or(wal::Metadata());
-    record = {.stage = Record::Stage::kMember,
+    record = {.stage = IdentityRecord::Stage::kMember,
               .id = MemberId(owner.node_id),
               .cluster = ClusterId(owner.cluster_id),
               .history = record.history.empty() ? HistoryOf(salvage, prepared.origin) : record.history,
@@ -89,7 +89,7 @@ void Adopt(const Options& options, const Prepared& prepared, const JoinOptions& 
               .repair = record.repair,
               .copied_at = record.copied_at};
   }
-  if (record.stage == Record::Stage::kEmpty || !record.peer_urls.empty()) return;
+  if (record.stage == IdentityRecord::Stage::kEmpty || !record.peer_urls.empty()) return;
   record.peer_urls = join.self.profile.peer_urls;
 }
 
@@ -136,7 +136,7 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
   KVORUM_ASSIGN_OR_RETURN(local.has_log, wal::Exists(env, layout.wal_dir));
   KVORUM_ASSIGN_OR_RETURN(local.has_database, env.Exists(layout.backend_dir));
   // The record of a removed member may be all that is left of it.
-  if (local.record.stage == Record::Stage::kRemoved && local.has_log) {
+  if (local.record.stage == IdentityRecord::Stage::kRemoved && local.has_log) {
     const std::optional<wal::Metadata> owner = ReadSalvage(layout, options.wal).owner;
     if (owner && owner->node_id != local.record.id.value()) local.record = {};
   }

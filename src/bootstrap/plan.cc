@@ -1,6 +1,7 @@
 #include "bootstrap/plan.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 
 #include "base/planted_bug.h"
@@ -13,15 +14,42 @@ namespace {
 
 using member::Greeting;
 using Action = Plan::Action;
-using Stage = Record::Stage;
+using Stage = IdentityRecord::Stage;
 using Standing = Greeting::Standing;
 
-bool NeedsNewId(const Record& record) {
+bool NeedsNewId(const IdentityRecord& record) {
   return record.stage == Stage::kLeaving || (record.stage == Stage::kEmpty && record.id == MemberId(0));
 }
 
-Plan Renew(Decision& it) {
-  Record& record = it.record;
+/// Whether the machine has --join, and was admitted to a cluster before this call of Decide.
+bool IsReturning(const Decision& it) {
+  const IdentityRecord& saved = it.local.record;
+  return it.flags.uses_join && saved.id != MemberId(0) && saved.stage != Stage::kEmpty;
+}
+
+std::optional<Plan> RefuseIfInterrupted(Decision& it) {
+  const IdentityRecord& record = it.record;
+  const bool restores = it.flags.self.terms && !it.flags.self.terms->restore_place.empty();
+  if (record.owes_restore && record.stage != Stage::kEmpty && !restores) {
+    return it.Do(Action::kRefuse,
+                 "this cluster was bootstrapped with --restore-from, but the restore has not completed",
+                 "Start with --restore-from again. To bootstrap an empty cluster instead, empty the data "
+                 "directories of all machines");
+  }
+  if (record.stage == Stage::kLeaving && !it.flags.uses_join)
+    return it.Do(Action::kRefuse, "this member was about to rejoin its cluster as a new member",
+                 "Start the member with --join");
+  if (record.is_forcing && !it.flags.force_new_cluster && it.local.has_log) {
+    return it.Do(Action::kRefuse, "an earlier start with --force-new-cluster did not complete",
+                 "Start with --force-new-cluster again. If the cluster is still running on the other "
+                 "members, move this data directory away instead");
+  }
+  return std::nullopt;
+}
+
+std::optional<Plan> TakeNewId(Decision& it) {
+  if (!it.flags.uses_join || !NeedsNewId(it.record)) return std::nullopt;
+  IdentityRecord& record = it.record;
   if (record.stage == Stage::kLeaving)
     record = {.cluster = record.cluster, .token = record.token, .first_members = record.first_members};
   record.id = it.flags.unused_id;
@@ -29,19 +57,75 @@ Plan Renew(Decision& it) {
   return it.Do(Action::kRenew);
 }
 
-/// The old files are given up only while the cluster works without them.
-Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
-  if (it.Leader() != nullptr) return it.Leave(why);
-  return it.Wait(fmt::format("for a leader of cluster {:x} before joining as a new member: {}",
-                             it.record.cluster.value(), why),
-                 std::move(advice));
+/// The operator's word counts, and the bounds of a repair belong to the cluster that is left behind.
+std::optional<Plan> ForceIfRequested(Decision& it) {
+  const Repair& repair = it.record.repair;
+  if (!it.flags.force_new_cluster || it.record.owes_restore) return std::nullopt;
+  // As in etcd, the flag has no effect on an empty data directory.
+  if (!it.flags.uses_join && !it.local.has_log && repair.stage == Repair::Stage::kNone) return std::nullopt;
+  if (repair.is_guess) {
+    return it.Do(
+        Action::kRefuse,
+        fmt::format("--force-new-cluster: {}, so this member may have been interrupted during a repair",
+                    repair.last.reason),
+        "Use another member, or remove that file to continue with this member's current data");
+  }
+  if (recovery::IsIncomplete(repair)) {
+    return it.Do(
+        Action::kRefuse,
+        "--force-new-cluster: this member was interrupted during a repair, and its data is incomplete",
+        fmt::format("Use another member, or move the files in member/*/damaged back to their parent "
+                    "directories and remove {}",
+                    it.local.record_path));
+  }
+  if (!it.local.has_log)
+    return it.Do(Action::kRefuse,
+                 "--force-new-cluster needs an existing member's data, but this data directory has no WAL",
+                 "Use another member");
+  if (std::optional<Plan> refusal = CheckRivals(it)) return refusal;
+  const auto has_removed = [&it](const Greeting& one) {
+    return it.own.StandingWith(one) >= Standing::kReplaced;
+  };
+  if (const Greeting* const newer = it.heard.Find(has_removed)) {
+    return it.Do(
+        Action::kRefuse,
+        fmt::format(
+            "--force-new-cluster would discard newer data: {} has recorded the removal of this member",
+            newer->url()),
+        "Use --force-new-cluster on that member instead, or stop that member first");
+  }
+  it.record.repair = {};
+  return it.Do(Action::kForce);
+}
+
+std::optional<Plan> RefuseIfYielded(Decision& it) {
+  if (it.record.yielded_to == MemberId(0) || !it.local.has_log) return std::nullopt;
+  return it.Do(Action::kRefuse, DescribeYielding(it.record.yielded_to));
+}
+
+std::optional<Plan> AwaitAdmission(Decision& it) {
+  return it.flags.uses_join && it.record.stage == Stage::kEmpty ? FindPlace(it) : std::nullopt;
+}
+
+std::optional<Plan> RefuseIfAlreadyRunning(Decision& it) {
+  if (!it.flags.uses_join) return CheckRivals(it);
+  if (!IsReturning(it)) return std::nullopt;
+  // What the others report about this ID is saved with any plan from here on, including a refusal.
+  if (it.WorstStanding() >= Standing::kReplaced) it.record.stage = Stage::kRemoved;
+  if (it.HasRun()) it.record.stage = std::max(it.record.stage, Stage::kMember);
+  return CheckRivals(it);
+}
+
+std::optional<Plan> StayOutIfRemoved(Decision& it) {
+  if (!IsReturning(it) || it.WorstStanding() != Standing::kRemoved) return std::nullopt;
+  return IsPlanted(PlantedBug::kRemovedReturns) ? it.Leave("") : it.Do(Action::kStayOut);
 }
 
 /// A copy of a machine that advertises the original's address can reach the cluster, and would take the
 /// original's place whenever the original is down. Behind NAT, a machine may be unable to reach its own
 /// address, so a call from another member also counts.
-std::optional<Plan> AwaitOwnAddress(const Decision& it) {
-  if (!it.record.peers || !it.record.peers->has_voter()) return std::nullopt;
+std::optional<Plan> AwaitOwnAddress(Decision& it) {
+  if (!IsReturning(it) || !it.record.peers || !it.record.peers->has_voter()) return std::nullopt;
   std::string problem = "no response";
   bool leads_elsewhere = false;
   bool has_silent_peers = false;  // without --join, a member calls nobody
@@ -70,43 +154,17 @@ std::optional<Plan> AwaitOwnAddress(const Decision& it) {
       "cannot wait, start the member once without --join");
 }
 
-/// The only voter needs no vote to lead, so nothing else keeps an old image of it from serving.
-std::optional<Plan> HoldBackOnlyVoter(const Decision& it) {
-  const std::optional<Peers>& peers = it.record.peers;
-  const bool knows_voter = peers && peers->has_voter();
-  if (peers && !knows_voter && !it.heard.has_listened)
-    return it.Wait("briefly in case other members contact this member");
-  const std::vector<const Greeting*> others = it.Members();
-  const auto newest = std::ranges::max_element(others, {}, &Greeting::applied_index);
-  if (newest == others.end() || !it.local.read_log || it.record.repair.is_under_way()) return std::nullopt;
-  const bool votes_alone = (*newest)->VotesAlone(it.record.id);
-  const std::optional<LogEnd> end = votes_alone || !knows_voter ? it.local.read_log() : std::nullopt;
-  if (!end || !(votes_alone || end->is_only_voter) || end->index >= (*newest)->applied_index ||
-      IsPlanted(PlantedBug::kCommitUnheard))
-    return std::nullopt;
-  return it.Wait(
-      fmt::format("because the data directory is stale: this member is the only voter and its WAL ends at "
-                  "index {}, but the member at {} has applied index {}",
-                  end->index, (*newest)->url(), (*newest)->applied_index),
-      "To keep the newer data, move this data directory away; if the cluster has no other voter, start a "
-      "learner with --force-new-cluster. To keep this member's data, stop the other members");
+/// The old files are given up only while the cluster works without them.
+Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
+  if (it.Leader() != nullptr) return it.Leave(why);
+  return it.Wait(fmt::format("for a leader of cluster {:x} before joining as a new member: {}",
+                             it.record.cluster.value(), why),
+                 std::move(advice));
 }
 
-const Greeting* WhoHasRemovedIt(const Decision& it) {
-  return it.heard.Find(
-      [&it](const Greeting& one) { return it.own.StandingWith(one) >= Standing::kReplaced; });
-}
-
-/// Nothing if a machine that has had a place may take it again.
-std::optional<Plan> Return(Decision& it) {
-  const Standing standing = it.WorstStanding();
-  if (standing >= Standing::kReplaced) it.record.stage = Stage::kRemoved;
-  if (it.HasRun()) it.record.stage = std::max(it.record.stage, Stage::kMember);
-  if (std::optional<Plan> refusal = CheckRivals(it)) return refusal;
-  if (standing == Standing::kRemoved)
-    return IsPlanted(PlantedBug::kRemovedReturns) ? it.Leave("") : it.Do(Action::kStayOut);
-  if (std::optional<Plan> wait = AwaitOwnAddress(it)) return wait;
-  if (standing == Standing::kReplaced)
+std::optional<Plan> RejoinAsNewMember(Decision& it) {
+  if (!IsReturning(it)) return std::nullopt;
+  if (it.WorstStanding() == Standing::kReplaced)
     return LeaveIfLed(it, "the cluster replaced this member while it was unavailable",
                       "If quorum is lost, use --force-new-cluster on another member, which has newer data");
   if (it.record.stage == Stage::kRemoved) {
@@ -118,43 +176,71 @@ std::optional<Plan> Return(Decision& it) {
     return LeaveIfLed(it, "this member's WAL is missing",
                       "If quorum is lost, use --force-new-cluster on another member or restore a backup; see "
                       "\"Disaster recovery\" in the manual");
-  return it.local.has_log ? HoldBackOnlyVoter(it) : std::nullopt;
+  return std::nullopt;
 }
 
-/// The operator's word counts, and the bounds of a repair belong to the cluster that is left behind.
-Plan Force(Decision& it) {
-  const Repair& repair = it.record.repair;
-  if (repair.is_guess) {
-    return it.Do(
-        Action::kRefuse,
-        fmt::format("--force-new-cluster: {}, so this member may have been interrupted during a repair",
-                    repair.last.reason),
-        "Use another member, or remove that file to continue with this member's current data");
-  }
-  if (repair.is_under_way() || (repair.stage == Repair::Stage::kFound && repair.interrupts)) {
-    return it.Do(
-        Action::kRefuse,
-        "--force-new-cluster: this member was interrupted during a repair, and its data is incomplete",
-        fmt::format("Use another member, or move the files in member/*/damaged back to their parent "
-                    "directories and remove {}",
-                    it.local.record_path));
-  }
-  if (!it.local.has_log)
-    return it.Do(Action::kRefuse,
-                 "--force-new-cluster needs an existing member's data, but this data directory has no WAL",
-                 "Use another member");
-  if (std::optional<Plan> refusal = CheckRivals(it)) return *std::move(refusal);
-  if (const Greeting* const newer = WhoHasRemovedIt(it)) {
-    return it.Do(
-        Action::kRefuse,
-        fmt::format(
-            "--force-new-cluster would discard newer data: {} has recorded the removal of this member",
-            newer->url()),
-        "Use --force-new-cluster on that member instead, or stop that member first");
-  }
-  it.record.repair = {};
-  return it.Do(Action::kForce);
+std::optional<Plan> HoldBackStaleOnlyVoter(Decision& it) {
+  if (!IsReturning(it) || !it.local.has_log) return std::nullopt;
+  const std::optional<Peers>& peers = it.record.peers;
+  const bool knows_voter = peers && peers->has_voter();
+  if (peers && !knows_voter && !it.heard.has_listened)
+    return it.Wait("briefly in case other members contact this member");
+  const std::vector<const Greeting*> others = it.Members();
+  const auto newest = std::ranges::max_element(others, {}, &Greeting::applied_index);
+  if (newest == others.end() || !it.local.read_log || it.record.repair.is_under_way()) return std::nullopt;
+  const bool votes_alone = (*newest)->VotesAlone(it.record.id);
+  const std::optional<LogEnd> end = votes_alone || !knows_voter ? it.local.read_log() : std::nullopt;
+  if (!end ||
+      !recovery::IsStaleOnlyVoter({end->index, votes_alone || end->is_only_voter}, (*newest)->applied_index))
+    return std::nullopt;
+  return it.Wait(
+      fmt::format("because the data directory is stale: this member is the only voter and its WAL ends at "
+                  "index {}, but the member at {} has applied index {}",
+                  end->index, (*newest)->url(), (*newest)->applied_index),
+      "To keep the newer data, move this data directory away; if the cluster has no other voter, start a "
+      "learner with --force-new-cluster. To keep this member's data, stop the other members");
 }
+
+std::optional<Plan> UseStoredData(Decision& it) {
+  using recovery::DataVerdict;
+  const LocalState& local = it.local;
+  const bool has_served =
+      it.flags.uses_join ? it.record.stage == Stage::kMember : local.has_served && local.has_database;
+  switch (recovery::JudgeStoredData(it.record, {.has_log = local.has_log, .has_served = has_served})) {
+    case DataVerdict::kStayOut:
+      return it.Do(Action::kStayOut);
+    case DataVerdict::kRepair:
+      return it.Do(Action::kRepair);
+    case DataVerdict::kResync:
+      return it.Do(Action::kRefill);
+    case DataVerdict::kRestore:
+      return it.Do(Action::kRestore);
+    case DataVerdict::kServe:
+      return it.Do(Action::kRestart);
+    case DataVerdict::kRecordLoss:
+      return it.Do(Action::kNoteDamage,
+                   fmt::format("this member has run before, but there is no WAL in {}", local.wal_dir));
+    case DataVerdict::kEmpty:
+      break;
+  }
+  return std::nullopt;
+}
+
+/// The table of docs/architecture.md, "Starting a member". A row returns nothing if it does not match, and
+/// may update the identity record for the rows below. Decide itself has the last two rows.
+constexpr std::array kStartupTable = {
+    &RefuseIfInterrupted,  // a restore, a forced start or a rejoin was interrupted, and the flag is missing
+    &TakeNewId,            // --join, and the machine has no member ID or is leaving its cluster
+    &ForceIfRequested,     // --force-new-cluster
+    &RefuseIfYielded,      // the member has yielded to a leader
+    &AwaitAdmission,       // --join, and the data directory is empty
+    &RefuseIfAlreadyRunning,  // another process has the same member ID and history
+    &StayOutIfRemoved,        // --join, and an operator removed the member
+    &AwaitOwnAddress,         // --join, and the advertised peer URL does not lead to this process
+    &RejoinAsNewMember,       // --join, and the member was replaced or has lost its WAL
+    &HoldBackStaleOnlyVoter,  // --join, the member is the only voter, and another member has newer data
+    &UseStoredData,           // a removal, a repair or a restore is recorded; a WAL exists; the WAL is lost
+};
 
 }  // namespace
 
@@ -211,7 +297,7 @@ bool Decision::HasRun() const {
 
 std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard) {
   if (!flags.uses_join || NeedsNewId(local.record)) return {};
-  const Record& record = local.record;
+  const IdentityRecord& record = local.record;
   std::set<std::string> urls;
   const auto add = [&urls](const std::vector<std::string>& more) { urls.insert(more.begin(), more.end()); };
   add(flags.list.all());
@@ -236,7 +322,7 @@ std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags
 }
 
 Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard) {
-  const Record& record = local.record;
+  const IdentityRecord& record = local.record;
   Greeting own = flags.self;
   own.id = record.id;
   own.cluster = record.cluster;
@@ -272,45 +358,11 @@ Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
               .heard = heard,
               .record = local.record,
               .own = GreetingOf(local, flags, heard)};
-  const Record& record = it.record;
-  const bool restores = flags.self.terms && !flags.self.terms->restore_place.empty();
-  if (record.owes_restore && record.stage != Stage::kEmpty && !restores) {
-    return it.Do(Action::kRefuse,
-                 "this cluster was bootstrapped with --restore-from, but the restore has not completed",
-                 "Start with --restore-from again. To bootstrap an empty cluster instead, empty the data "
-                 "directories of all machines");
+  for (const auto row : kStartupTable) {
+    if (std::optional<Plan> plan = row(it)) return *std::move(plan);
   }
-  if (record.stage == Stage::kLeaving && !flags.uses_join)
-    return it.Do(Action::kRefuse, "this member was about to rejoin its cluster as a new member",
-                 "Start the member with --join");
-  if (record.is_forcing && !flags.force_new_cluster && local.has_log) {
-    return it.Do(Action::kRefuse, "an earlier start with --force-new-cluster did not complete",
-                 "Start with --force-new-cluster again. If the cluster is still running on the other "
-                 "members, move this data directory away instead");
-  }
-  if (flags.uses_join && NeedsNewId(local.record)) return Renew(it);
-  if (flags.force_new_cluster && !record.owes_restore &&
-      (flags.uses_join || local.has_log || record.repair.stage != Repair::Stage::kNone))
-    return Force(it);
-  if (record.yielded_to != MemberId(0) && local.has_log)
-    return it.Do(Action::kRefuse, DescribeYielding(record.yielded_to));
-  if (flags.uses_join && record.id != MemberId(0)) {
-    if (std::optional<Plan> plan = record.stage == Stage::kEmpty ? FindPlace(it) : Return(it))
-      return *std::move(plan);
-  }
-  if (std::optional<Plan> refusal = flags.uses_join ? std::nullopt : CheckRivals(it))
-    return *std::move(refusal);
-  if (record.stage == Stage::kRemoved && local.has_log) return it.Do(Action::kStayOut);
-  if (record.repair.stage == Repair::Stage::kRefilling) return it.Do(Action::kRefill);
-  if (record.repair.stage == Repair::Stage::kFound || record.repair.is_under_way())
-    return it.Do(Action::kRepair);
-  if (record.owes_restore) return it.Do(Action::kRestore);
-  if (local.has_log) return it.Do(Action::kRestart);
-  if (flags.uses_join ? record.stage == Stage::kMember : local.has_served && local.has_database)
-    return it.Do(Action::kNoteDamage,
-                 fmt::format("this member has run before, but there is no WAL in {}", local.wal_dir));
   if (!flags.uses_join) return it.Do(Action::kStartByFlags);
-  return it.Do(record.proposal == record.cluster ? Action::kFound : Action::kJoin);
+  return it.Do(it.record.proposal == it.record.cluster ? Action::kFound : Action::kJoin);
 }
 
 }  // namespace kvorum::bootstrap

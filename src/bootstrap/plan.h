@@ -8,20 +8,20 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "bootstrap/record.h"
 #include "member/greeting.h"
+#include "recovery/start.h"
 
 namespace kvorum::bootstrap {
 
 // What a start means: pure functions. docs/architecture.md has the table, and sim/explorer checks them.
 
-struct LogEnd {
-  raft::Index index;
-  bool is_only_voter = false;  ///< this member, by the membership there
-};
+using recovery::IdentityRecord;
+using recovery::LogEnd;
+using recovery::Peers;
+using recovery::Repair;
 
 struct LocalState {
-  Record record{};
+  IdentityRecord record{};
   bool has_log = false;
   bool has_database = false;
   bool has_served = false;
@@ -96,7 +96,7 @@ struct Plan {
     kStayOut,
   };
   Action action = Action::kWait;
-  Record record{};  ///< to be saved before anything is done or said
+  IdentityRecord record{};  ///< to be saved before anything is done or said
   std::string reason{};
   std::string advice{};  ///< what a person can do; every wait that may last has one
 };
@@ -104,7 +104,7 @@ struct Plan {
 /// Those who have not been greeted yet, as far as they are known by now.
 std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard);
 member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
-/// Why a member with Record::yielded_to does not serve, and what an operator can do.
+/// Why a member with IdentityRecord::yielded_to does not serve, and what an operator can do.
 std::string DescribeYielding(MemberId leader);
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard);
 

@@ -6,28 +6,17 @@
 #include "bootstrap/answers.h"
 
 namespace kvorum::bootstrap {
-namespace {
 
-template <typename T, typename Call>
-std::shared_ptr<Answers<T>> AskEach(const Options& options, const Addresses& addresses, Call call) {
-  auto answers = std::make_shared<Answers<T>>(addresses.size(), options);
-  const MonotonicTime deadline = options.wal.clock->Now() + options.ask_timeout;
-  size_t i = 0;
-  for (const auto& [id, urls] : addresses)
-    (options.calls->*call)(urls, deadline, answers->Taker(i++, answers));
-  return answers;
-}
-
-}  // namespace
-
-std::vector<member::Greeting> Probe(const Options& options, const Record& record,
+std::vector<member::Greeting> Probe(const Options& options, const IdentityRecord& record,
                                     const Addresses& addresses) {
   using member::PeerCalls;
   using Stage = member::Greeting::Stage;
   if (options.calls == nullptr || addresses.empty()) return {};
-  const auto asked_versions = AskEach<member::PeerVersions>(options, addresses, &PeerCalls::Versions);
-  const auto asked_lists = AskEach<member::PeerMembers>(options, addresses, &PeerCalls::Members);
-  const auto reports = AskEach<health::Report>(options, addresses, &PeerCalls::Report)->All();
+  std::vector<std::vector<std::string>> targets;
+  for (const auto& [id, urls] : addresses) targets.push_back(urls);
+  const auto asked_versions = CallEach<member::PeerVersions>(options, targets, &PeerCalls::Versions);
+  const auto asked_lists = CallEach<member::PeerMembers>(options, targets, &PeerCalls::Members);
+  const auto reports = CallEach<health::Report>(options, targets, &PeerCalls::Report)->All();
   const auto versions = asked_versions->All();
   const auto lists = asked_lists->All();
 

@@ -9,6 +9,7 @@ namespace kvorum::bootstrap {
 
 /// Collects Heard::probed, with requests that every release and etcd answer. Another member that has lost its
 /// data is left out. Blocks for at most Options::ask_timeout.
-std::vector<member::Greeting> Probe(const Options& options, const Record& record, const Addresses& addresses);
+std::vector<member::Greeting> Probe(const Options& options, const IdentityRecord& record,
+                                    const Addresses& addresses);
 
 }  // namespace kvorum::bootstrap

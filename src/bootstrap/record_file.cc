@@ -136,15 +136,15 @@ Repair GuessedRepair(const std::string& path) {
 }
 
 /// A side file says whose it is, and a member without --join has left an older record alone.
-void TakeOwner(uint64_t id, uint64_t cluster, Record& record) {
-  if (record.stage == Record::Stage::kEmpty || record.id != MemberId(id) ||
+void TakeOwner(uint64_t id, uint64_t cluster, IdentityRecord& record) {
+  if (record.stage == IdentityRecord::Stage::kEmpty || record.id != MemberId(id) ||
       record.cluster != ClusterId(cluster))
-    record = {.stage = Record::Stage::kMember, .id = MemberId(id), .cluster = ClusterId(cluster)};
+    record = {.stage = IdentityRecord::Stage::kMember, .id = MemberId(id), .cluster = ClusterId(cluster)};
 }
 
 }  // namespace
 
-std::string EncodeRecord(const Record& record) {
+std::string EncodeRecord(const IdentityRecord& record) {
   kvorumpb::Record out;
   const auto stage = static_cast<uint32_t>(record.stage);
   record.peer_urls.empty() ? out.set_stage_without_join(stage) : out.set_stage(stage);
@@ -171,26 +171,26 @@ std::string EncodeRecord(const Record& record) {
   return Seal(out.SerializeAsString());
 }
 
-std::optional<Record> DecodeRecord(std::string_view content) {
+std::optional<IdentityRecord> DecodeRecord(std::string_view content) {
   const std::optional<kvorumpb::Record> in = Parse<kvorumpb::Record>(content);
   if (!in) return std::nullopt;
   const uint32_t stage = std::max(in->stage(), in->stage_without_join());
   const std::optional<Repair> repair = in->has_repair() ? Decode(in->repair()) : Repair();
-  if (stage > static_cast<uint32_t>(Record::Stage::kLeaving) || !repair) return std::nullopt;
-  Record record{.stage = static_cast<Record::Stage>(stage),
-                .id = MemberId(in->id()),
-                .cluster = ClusterId(in->cluster()),
-                .history = identity::ParseHistoryId(in->history()).value_or(identity::HistoryId()),
-                .is_forcing = in->is_forcing(),
-                .token = in->token(),
-                .requires_tls = in->requires_tls(),
-                .peer_urls = {in->peer_urls().begin(), in->peer_urls().end()},
-                .proposal = ClusterId(in->proposal()),
-                .owes_restore = in->owes_restore(),
-                .repair = *repair,
-                .copied_at = in->copied_at(),
-                .yielded_to = MemberId(in->yielded_to()),
-                .yielded_to_url = in->yielded_to_url()};
+  if (stage > static_cast<uint32_t>(IdentityRecord::Stage::kLeaving) || !repair) return std::nullopt;
+  IdentityRecord record{.stage = static_cast<IdentityRecord::Stage>(stage),
+                        .id = MemberId(in->id()),
+                        .cluster = ClusterId(in->cluster()),
+                        .history = identity::ParseHistoryId(in->history()).value_or(identity::HistoryId()),
+                        .is_forcing = in->is_forcing(),
+                        .token = in->token(),
+                        .requires_tls = in->requires_tls(),
+                        .peer_urls = {in->peer_urls().begin(), in->peer_urls().end()},
+                        .proposal = ClusterId(in->proposal()),
+                        .owes_restore = in->owes_restore(),
+                        .repair = *repair,
+                        .copied_at = in->copied_at(),
+                        .yielded_to = MemberId(in->yielded_to()),
+                        .yielded_to_url = in->yielded_to_url()};
   for (const kvorumpb::Record::RevisionAge& one : in->revision_ages())
     record.revision_ages.push_back({one.revision(), std::chrono::nanoseconds(one.nanoseconds())});
   if (in->has_peers()) record.peers = Decode(in->peers());
@@ -216,8 +216,8 @@ absl::StatusOr<std::shared_ptr<RecordFile>> RecordFile::Open(const Options& opti
 absl::Status RecordFile::Load() {
   const absl::MutexLock lock(&mutex_);
   KVORUM_ASSIGN_OR_RETURN(const auto content, ReadSmallFile(env_, path_));
-  const std::optional<Record> record = content ? DecodeRecord(*content) : Record();
-  record_ = record.value_or(Record());
+  const std::optional<IdentityRecord> record = content ? DecodeRecord(*content) : IdentityRecord();
+  record_ = record.value_or(IdentityRecord());
   KVORUM_RETURN_IF_ERROR(LoadSideFiles(record_));
   if (!record && !has_side_files_) {
     has_lost_peers_ = true;
@@ -229,7 +229,7 @@ absl::Status RecordFile::Load() {
   return absl::OkStatus();
 }
 
-absl::Status RecordFile::LoadSideFiles(Record& record) {
+absl::Status RecordFile::LoadSideFiles(IdentityRecord& record) {
   KVORUM_ASSIGN_OR_RETURN(const auto peers, ReadSmallFile(env_, layout_.member_dir + "/peers"));
   KVORUM_ASSIGN_OR_RETURN(const auto repair, ReadSmallFile(env_, layout_.member_dir + "/repair"));
   KVORUM_ASSIGN_OR_RETURN(const auto copy, ReadSmallFile(env_, layout_.member_dir + "/copy"));
@@ -251,14 +251,14 @@ absl::Status RecordFile::LoadSideFiles(Record& record) {
   return absl::OkStatus();
 }
 
-Record RecordFile::Get() const {
+IdentityRecord RecordFile::Get() const {
   const absl::MutexLock lock(&mutex_);
   return record_;
 }
 
-absl::Status RecordFile::Update(absl::FunctionRef<void(Record&)> change) {
+absl::Status RecordFile::Update(absl::FunctionRef<void(IdentityRecord&)> change) {
   const absl::MutexLock lock(&mutex_);
-  const Record before = record_;
+  const IdentityRecord before = record_;
   change(record_);
   CheckStep(before, record_);
   const std::string content = EncodeRecord(record_);

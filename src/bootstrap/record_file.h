@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "bootstrap/bootstrap.h"
-#include "bootstrap/record.h"
+#include "recovery/identity_record.h"
 
 namespace kvorum::bootstrap {
 
@@ -23,31 +23,31 @@ class RecordFile {
   explicit RecordFile(const Options& options);
 
   const std::string& path() const { return path_; }
-  Record Get() const;
+  IdentityRecord Get() const;
   /// It was there, but what it said of the peers cannot be read.
   bool has_lost_peers() const { return has_lost_peers_; }
   /// Also mends a damaged file. After an error, the change is written with the next one.
-  absl::Status Update(absl::FunctionRef<void(Record&)> change);
+  absl::Status Update(absl::FunctionRef<void(IdentityRecord&)> change);
 
  private:
   absl::Status Load();
-  absl::Status LoadSideFiles(Record& record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status LoadSideFiles(IdentityRecord& record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Env& env_;
   const Layout layout_;
   const std::string path_;
-  const std::function<void(const Record&)> on_change_;
+  const std::function<void(const IdentityRecord&)> on_change_;
   bool has_lost_peers_ = false;  // constant once open
 
   mutable absl::Mutex mutex_;
-  Record record_ ABSL_GUARDED_BY(mutex_);
+  IdentityRecord record_ ABSL_GUARDED_BY(mutex_);
   bool is_saved_ ABSL_GUARDED_BY(mutex_) = true;
   bool has_side_files_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-std::string EncodeRecord(const Record& record);
+std::string EncodeRecord(const IdentityRecord& record);
 /// Nothing if it is damaged.
-std::optional<Record> DecodeRecord(std::string_view content);
+std::optional<IdentityRecord> DecodeRecord(std::string_view content);
 
 /// The point that a restore has made this member from, in words; empty if there was none, or the file is
 /// damaged.

@@ -23,9 +23,9 @@ class RecordFileTest : public ::testing::Test {
       env_.Put("data/member/" + name, PosixEnv().ReadFile(KVORUM_RECORDS "/0.2-" + name).value());
     env_.Put("data/member/copy", "damaged");
   }
-  Record Read() { return RecordFile::Open(options_).value()->Get(); }
+  IdentityRecord Read() { return RecordFile::Open(options_).value()->Get(); }
   absl::Status Rewrite() {
-    return RecordFile::Open(options_).value()->Update([](Record&) {});
+    return RecordFile::Open(options_).value()->Update([](IdentityRecord&) {});
   }
 
   FaultEnv env_;
@@ -34,8 +34,8 @@ class RecordFileTest : public ::testing::Test {
 
 TEST_F(RecordFileTest, CarriesTheSideFilesOverWhereverThePowerFails) {
   PutSideFiles();
-  const Record record = Read();
-  EXPECT_EQ(record.stage, Record::Stage::kMember);
+  const IdentityRecord record = Read();
+  EXPECT_EQ(record.stage, IdentityRecord::Stage::kMember);
   EXPECT_EQ(record.proposal, record.cluster);
   EXPECT_EQ(record.peers.value_or(Peers()).others.size(), 2U);
   EXPECT_EQ(record.repair.stage, Repair::Stage::kDone);
@@ -54,7 +54,7 @@ TEST_F(RecordFileTest, CarriesTheSideFilesOverWhereverThePowerFails) {
 
 TEST_F(RecordFileTest, IsNotReadAfterAFlippedBit) {
   PutSideFiles();
-  Record record = Read();
+  IdentityRecord record = Read();
   record.history = {.value = 2, .parent = 3, .source = "revision 4"};
   record.is_forcing = record.requires_tls = record.owes_restore = true;
   record.token = "\xff";
@@ -75,22 +75,22 @@ TEST_F(RecordFileTest, ADamagedOneAsksForARepairIfThereHasBeenOne) {
 }
 
 TEST(RecordDeathTest, OnlyMovesForward) {
-  const Record member{.stage = Record::Stage::kRemoved,
-                      .id = MemberId(1),
-                      .cluster = ClusterId(2),
-                      .history = {.value = 1},
-                      .peers = Peers()};
-  const auto step = [&member](absl::FunctionRef<void(Record&)> change) {
-    Record after = member;
+  const IdentityRecord member{.stage = IdentityRecord::Stage::kRemoved,
+                              .id = MemberId(1),
+                              .cluster = ClusterId(2),
+                              .history = {.value = 1},
+                              .peers = Peers()};
+  const auto step = [&member](absl::FunctionRef<void(IdentityRecord&)> change) {
+    IdentityRecord after = member;
     change(after);
     CheckStep(member, after);
   };
-  EXPECT_DEATH(step([](Record& it) { it.id = MemberId(3); }), "inherits");
-  EXPECT_DEATH(step([](Record& it) { it.cluster = ClusterId(3); }), "is forgotten");
-  EXPECT_DEATH(step([](Record& it) { it.stage = Record::Stage::kMember; }), "follows");
-  EXPECT_DEATH(step([](Record& it) { it.history = {.value = 2}; }), "history 1 is forgotten");
-  step([](Record& it) {
-    it.stage = Record::Stage::kMember;
+  EXPECT_DEATH(step([](IdentityRecord& it) { it.id = MemberId(3); }), "inherits");
+  EXPECT_DEATH(step([](IdentityRecord& it) { it.cluster = ClusterId(3); }), "is forgotten");
+  EXPECT_DEATH(step([](IdentityRecord& it) { it.stage = IdentityRecord::Stage::kMember; }), "follows");
+  EXPECT_DEATH(step([](IdentityRecord& it) { it.history = {.value = 2}; }), "history 1 is forgotten");
+  step([](IdentityRecord& it) {
+    it.stage = IdentityRecord::Stage::kMember;
     it.history = {.value = 2, .parent = 1};
   });
 }

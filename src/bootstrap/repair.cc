@@ -10,15 +10,18 @@
 #include "base/status.h"
 #include "bootstrap/answers.h"
 #include "bootstrap/config_check.h"
-#include "bootstrap/repair_plan.h"
+#include "bootstrap/repair_facts.h"
+#include "bootstrap/salvage.h"
 #include "bootstrap/set_aside.h"
 #include "fmt/format.h"
+#include "recovery/repair.h"
 #include "replication/errors.h"
 #include "wal/disk_space.h"
 
 namespace kvorum::bootstrap {
 namespace {
 
+using recovery::OwnLog;
 using Stage = Repair::Stage;
 using Evidence = Repair::Evidence;
 using Urls = std::vector<std::string>;
@@ -56,52 +59,50 @@ class Repairer {
 
  private:
   absl::Status Save() {
-    return file_.Update([this](Record& record) { record.repair = repair_; });
+    return file_.Update([this](IdentityRecord& record) { record.repair = repair_; });
   }
 
   std::string database_path() const { return fmt::format("{}/{}", layout_.backend_dir, backend::kDataFile); }
 
   /// Whether the finding still holds.
   absl::StatusOr<bool> CheckAgain(bool has_waited) {
-    if (!NeedsSecondLook(repair_, has_waited)) return true;
+    if (!recovery::NeedsSecondLook(repair_, has_waited)) return true;
     const absl::StatusOr<uint64_t> applied = options_.verify_database(database_path());
     const bool has_database = Classify(applied.status()) != FileState::kAbsent;
     absl::Status read =
         has_database && !applied.ok() ? applied.status() : VerifyLog(options_, known_, applied.value_or(0));
     const FileState state = Classify(read);
-    switch (JudgeSecondLook(repair_, state, has_waited)) {
-      case SecondLook::kRepair:
+    switch (recovery::JudgeSecondLook(repair_, state, has_waited)) {
+      case recovery::SecondLook::kRepair:
         if (state != FileState::kAbsent && state != FileState::kDamaged) return true;
         repair_.is_mismatch = false;
         if (std::exchange(repair_.evidence, Evidence::kInFiles) == Evidence::kReported)
           KVORUM_RETURN_IF_ERROR(Save());
         return true;
-      case SecondLook::kNoRepair:
+      case recovery::SecondLook::kNoRepair:
         if (read.ok())
           KVORUM_LOG(*options_.wal.logger, kWarn,
                      "the data files are intact on a second check; no repair is needed",
                      {"was", repair_.last.reason});
         return false;
-      case SecondLook::kWait:
+      case recovery::SecondLook::kWait:
         return WaitingError(absl::StrCat("for a file to become readable: ", read.message()));
-      case SecondLook::kFail:
+      case recovery::SecondLook::kFail:
         break;
     }
     return read;
   }
 
   absl::Status Drop() {
-    repair_.stage = Stage::kDone;
-    repair_.is_guess = false;
-    if (repair_.last.count == 0) repair_ = {};
+    repair_ = recovery::WithoutFinding(repair_);
     return Save();
   }
 
   absl::Status Decide(bool has_waited) {
     const std::optional<OwnLog> own = Recollect();
     absl::StatusOr<health::ClusterHealth> health = AskMembers();
-    const absl::StatusOr<Verdict> verdict =
-        health.ok() ? JudgeRecovery(*health, own, has_waited) : health.status();
+    const absl::StatusOr<recovery::Verdict> verdict =
+        health.ok() ? recovery::JudgeRecovery(*health, own, has_waited) : health.status();
     if (absl::IsUnavailable(verdict.status())) return Wait(own, verdict.status().message());
     if (absl::IsAlreadyExists(verdict.status()))
       return absl::FailedPreconditionError(verdict.status().message());
@@ -112,18 +113,16 @@ class Repairer {
     if (std::exchange(repair_.is_guess, false)) repair_.interrupts = false;  // its files may be sound
     if (!verdict->keeps_files) {
       if (!repair_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
-      repair_.erases = options_.free_bytes && !HasRoomForBoth(MeasureRoom(), *health);
+      repair_.erases = options_.free_bytes && !recovery::HasRoomForBoth(MeasureRoom(), *health);
       if (repair_.is_mismatch) KVORUM_RETURN_IF_ERROR(AwaitRoomForIntactFiles(own));
-      if (repair_.erases && !IsCopyProved(*health))
+      if (recovery::JudgeErasure(repair_) == recovery::Erasure::kNeedsVerifiedSource &&
+          !IsCopyProved(*health))
         return Wait(own,
                     "the disk has no room for both the old and the new files, and no other member has "
                     "verified yet that its data is intact");
     }
 
-    repair_.stage = verdict->keeps_files ? Stage::kRefilling : Stage::kDecided;
-    repair_.term = std::max(repair_.term, verdict->bounds.term);
-    repair_.min_log_end = verdict->bounds.min_log_end;
-    ++repair_.last.count;
+    repair_ = recovery::WithVerdict(repair_, *verdict);
     if (verdict->keeps_files) {
       KVORUM_LOG(*options_.wal.logger, kWarn,
                  "a majority of the members has stale data directories; continuing with this member's data, "
@@ -135,8 +134,8 @@ class Repairer {
           {"old-files", fmt::format("{}/*/{}", layout_.member_dir, kDamagedDirectory)},
           {"term", repair_.term.value()}, {"votes-again-from-index", repair_.min_log_end.index.value()});
     }
-    return file_.Update([&](Record& record) {
-      record.stage = std::max(record.stage, Record::Stage::kMember);
+    return file_.Update([&](IdentityRecord& record) {
+      record.stage = std::max(record.stage, IdentityRecord::Stage::kMember);
       record.id = known_.id;
       record.cluster = known_.cluster;
       record.history = known_.history;
@@ -147,10 +146,9 @@ class Repairer {
     });
   }
 
-  /// Only an operator discards intact data.
   absl::Status AwaitRoomForIntactFiles(const std::optional<OwnLog>& own) const {
     absl::Status room = AwaitRemovalOfMismatchedFiles(env_, layout_);
-    if (room.ok() && repair_.erases) {
+    if (room.ok() && recovery::JudgeErasure(repair_) == recovery::Erasure::kNeedsOperator) {
       room = WaitingError(
           "for disk space: this member's files are intact, and the disk has no room to keep them during the "
           "resync. Free disk space, or stop the member, move its data directory away, and start the member "
@@ -166,7 +164,7 @@ class Repairer {
   }
 
   void ReportWaiting(const std::optional<OwnLog>& own) const {
-    const Bounds bounds = own.value_or(OwnLog()).bounds;
+    const recovery::Bounds bounds = own.value_or(OwnLog()).bounds;
     const health::LogReach reach{.last_term = bounds.min_log_end.term.value(),
                                  .last_index = bounds.min_log_end.index.value(),
                                  .is_waiting = true};
@@ -194,7 +192,7 @@ class Repairer {
           known_.peers->others[member.id] = {.urls = member.peer_urls, .votes = member.votes()};
       }
     }
-    return JudgeOwnLog(repair_, salvage);
+    return recovery::JudgeOwnLog(repair_, salvage.log);
   }
 
   /// Where other members may be.
@@ -208,17 +206,6 @@ class Repairer {
     return addresses;
   }
 
-  /// Asks all at once, and waits for them.
-  template <typename T, typename Ask>
-  std::vector<absl::StatusOr<T>> AskAll(const std::vector<Urls>& addresses, Ask ask) const {
-    const auto answers = std::make_shared<Answers<T>>(addresses.size(), options_);
-    const MonotonicTime deadline = options_.wal.clock->Now() + options_.ask_timeout;
-    for (size_t i = 0; i < addresses.size(); ++i) {
-      (options_.calls->*ask)(addresses[i], deadline, answers->Taker(i, answers));
-    }
-    return answers->All();
-  }
-
   bool IsSelf(const cluster::Member& member) const {
     if (known_.id != MemberId(0)) return member.id == known_.id;
     return SameUrls(options_, member.peer_urls, options_.advertise_peer_urls).ok();
@@ -230,10 +217,10 @@ class Repairer {
     if (known.empty() && !known_.peers)
       return absl::FailedPreconditionError(
           "the member list is lost (if the cluster has other members, list them in --initial-cluster)");
-    if (known.empty() || options_.calls == nullptr) return AloneError();
+    if (known.empty() || options_.calls == nullptr) return recovery::AloneError();
     const std::vector<Urls> addresses(known.begin(), known.end());
-    auto reports = AskAll<health::Report>(addresses, &member::PeerCalls::Report);
-    auto lists = AskAll<member::PeerMembers>(addresses, &member::PeerCalls::Members);
+    auto reports = CallEach<health::Report>(options_, addresses, &member::PeerCalls::Report)->All();
+    auto lists = CallEach<member::PeerMembers>(options_, addresses, &member::PeerCalls::Members)->All();
     std::vector<PeerAnswer> answers;
     answers.reserve(addresses.size());
     for (size_t i = 0; i < addresses.size(); ++i)
@@ -264,7 +251,7 @@ class Repairer {
     addresses.reserve(members.size());
     for (const cluster::Member& member : members) addresses.push_back(member.peer_urls);
     std::vector<absl::StatusOr<health::Report>> reports =
-        AskAll<health::Report>(addresses, &member::PeerCalls::Report);
+        CallEach<health::Report>(options_, addresses, &member::PeerCalls::Report)->All();
     for (size_t i = 0; i < members.size(); ++i) {
       // An open connection would keep leading to the wrong process, even after the name has moved back.
       if (reports[i].ok() && (reports[i]->id != members[i].id || !reports[i]->IsOfHistory(known_.history)))
@@ -281,7 +268,7 @@ class Repairer {
     return HealthOf(known_, std::move(members), reports);
   }
 
-  Room MeasureRoom() const {
+  recovery::Room MeasureRoom() const {
     return {.free_bytes = options_.free_bytes(),
             .free_log_bytes = options_.free_log_bytes(),
             .needed_log_bytes = wal::MaxLogBytes(options_.keep_segments)};
@@ -290,7 +277,7 @@ class Repairer {
   /// Has the member that would send the data read all its keys. Its hash is of no interest, only that there
   /// is one.
   bool IsCopyProved(const health::ClusterHealth& health) const {
-    const health::MemberHealth* const source = FindSource(health);
+    const health::MemberHealth* const source = recovery::FindSource(health);
     if (source == nullptr) return false;
     const auto answers = std::make_shared<Answers<mvcc::HashResult>>(1, options_);
     options_.calls->HashKv(source->peer_urls, known_.cluster, 0, options_.wal.clock->Now() + kProofPatience,
@@ -299,8 +286,7 @@ class Repairer {
   }
 
   absl::Status MakeRoom() {
-    const OldFiles kept = repair_.is_mismatch ? OldFiles::kMismatched : OldFiles::kKept;
-    KVORUM_RETURN_IF_ERROR(SetAside(env_, layout_, repair_.interrupts ? OldFiles::kRemoved : kept));
+    KVORUM_RETURN_IF_ERROR(SetAside(env_, layout_, recovery::JudgeOldFiles(repair_)));
     if (!repair_.erases) return absl::OkStatus();
     KVORUM_LOG(*options_.wal.logger, kWarn,
                "deleting the old data files, because the disk has no room to keep them during the repair");
@@ -315,7 +301,7 @@ class Repairer {
         "if another member runs this release, transfer leadership to that member and restart this one; "
         "otherwise replace this member: run `kvorumctl member remove`, empty the data directory, and run "
         "`kvorumctl member add`";
-    if (why == AloneError()) {
+    if (why == recovery::AloneError()) {
       advice =
           "copy the intact data with `kvorumutl salvage`, or restore the member with `kvorumutl restore` "
           "from an archive, or with `kvorumutl snapshot restore` "
@@ -339,7 +325,7 @@ class Repairer {
   Env& env_;
   const Layout layout_;
   RecordFile& file_;
-  Record known_;  // with what the attempt finds out on the way
+  IdentityRecord known_;  // with what the attempt finds out on the way
   const ClusterMap others_;
   Repair repair_ = known_.repair;
 };
@@ -351,18 +337,13 @@ absl::Status NoteDamage(const Options& options, RecordFile& record, Repair::Caus
   KVORUM_LOG(*options.wal.logger, kError, "this member's data is corrupt, missing or stale",
              {"error", std::string(damage.message())});
   KVORUM_RETURN_IF_ERROR(options.wal.env->CreateDirectories(ParentDirectory(record.path())));
-  return record.Update([&](Record& changed) {
-    Repair& repair = changed.repair;
-    if (repair.stage == Stage::kFound && !replication::IsForgotten(damage)) return;
-    if (repair.stage != Stage::kFound) {
-      repair.interrupts = repair.is_under_way();
-      repair.is_mismatch = !repair.interrupts && HasTag(damage, StatusTag::kMismatch);
-    }
-    repair.stage = Stage::kFound;
-    repair.cause = cause;
-    repair.evidence = EvidenceOf(damage);
-    repair.last.time = options.wal.clock->WallNow();
-    repair.last.reason = std::string(damage.message());
+  return record.Update([&](IdentityRecord& changed) {
+    changed.repair =
+        recovery::WithFinding(changed.repair, {.cause = cause,
+                                               .evidence = EvidenceOf(damage),
+                                               .is_mismatch = HasTag(damage, StatusTag::kMismatch),
+                                               .time = options.wal.clock->WallNow(),
+                                               .reason = std::string(damage.message())});
   });
 }
 

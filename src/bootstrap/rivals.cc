@@ -2,13 +2,12 @@
 
 #include <algorithm>
 
-#include "base/planted_bug.h"
-#include "bootstrap/repair_plan.h"
+#include "bootstrap/repair_facts.h"
 #include "fmt/format.h"
 
 // Two processes must never run under one ID. A data directory that starts at another address has moved,
 // unless the original responds. A copy that starts while the original is unreachable takes the original's
-// place: the original is refused later, or one of the two stops when they meet (identity/claims.h).
+// place: the original is refused later, or one of the two stops when they meet (recovery/claims.h).
 
 namespace kvorum::bootstrap {
 namespace {
@@ -28,7 +27,6 @@ const Greeting* FindProcess(const Decision& decision, absl::FunctionRef<bool(con
 
 const Greeting* FindTwin(const Decision& decision) {
   const Greeting& own = decision.own;
-  if (IsPlanted(PlantedBug::kCloneTrusted)) return nullptr;
   if (decision.flags.uses_join)
     return decision.heard.Find([&own](const Greeting& one) { return own.IsDisplacedBy(one); });
   return FindProcess(decision, [&own](const Greeting& one) {
@@ -55,7 +53,7 @@ bool IsStarting(const Decision& decision, MemberId id) {
 /// A forced start at another address is etcd's way to read a copy beside a running cluster. With --join, such
 /// a copy would attract the machines that want to join.
 bool IsSeparateCopy(const Decision& decision) {
-  const Record& record = decision.record;
+  const IdentityRecord& record = decision.record;
   if (decision.flags.uses_join || record.yielded_to != MemberId(0)) return false;
   if (!record.peers || IsRunning(decision, record.id)) return true;
   // After the first start, the flag may be missing or outdated. The old address then leads to this process.
@@ -71,7 +69,7 @@ bool IsQuorum(const std::vector<cluster::Member>& members, absl::FunctionRef<boo
 
 /// After a power loss, a member with a leftover flag may be up before the others.
 bool MayGetQuorumSoon(const Decision& decision) {
-  const Record& record = decision.record;
+  const IdentityRecord& record = decision.record;
   const Heard& heard = decision.heard;
   const bool expects_all = !heard.has_listened || record.history.is_forced();
   return !heard.has_waited_long && IsQuorum(RememberedMembers(record), [&](MemberId id) {
@@ -79,9 +77,14 @@ bool MayGetQuorumSoon(const Decision& decision) {
   });
 }
 
-std::optional<Plan> CheckOtherQuorum(const Decision& decision) {
+const Greeting* FindLeader(const Decision& decision) {
+  return FindProcess(decision, [](const Greeting& one) { return one.leader == one.id; });
+}
+
+/// A process whose cluster has or may regain a quorum without this member; null if there is none.
+const Greeting* FindOtherQuorum(const Decision& decision) {
   // A supervisor repeats a refused start, and a leftover flag must not succeed as soon as one member reboots.
-  const Record& record = decision.record;
+  const IdentityRecord& record = decision.record;
   const bool may_be_leftover = record.history.is_forced() || record.yielded_to != MemberId(0);
   const Greeting* rival = FindProcess(decision, [&](const Greeting& one) {
     const bool expects_all = may_be_leftover && one.Find(record.id) != nullptr &&
@@ -90,21 +93,7 @@ std::optional<Plan> CheckOtherQuorum(const Decision& decision) {
                     [&](MemberId id) { return expects_all ? id != record.id : IsRunning(decision, id); });
   });
   // A leader that has lost its quorum steps down within two election timeouts.
-  const Greeting* const leader =
-      FindProcess(decision, [](const Greeting& one) { return one.leader == one.id; });
-  if (rival == nullptr && decision.heard.has_listened) rival = leader;
-  if (rival != nullptr) {
-    return decision.Do(
-        Plan::Action::kRefuse,
-        fmt::format("--force-new-cluster would cause split brain: {} is running, and its cluster has or may "
-                    "regain a quorum "
-                    "without this member",
-                    rival->url()),
-        "Start without --force-new-cluster. To force a new cluster on purpose, stop the other members first. "
-        "To examine a copy, start the copy without --join, and with other peer URLs");
-  }
-  if (leader == nullptr && !MayGetQuorumSoon(decision)) return std::nullopt;
-  return decision.Wait("before forcing a new cluster, in case the other members are about to form a quorum");
+  return rival == nullptr && decision.heard.has_listened ? FindLeader(decision) : rival;
 }
 
 }  // namespace
@@ -126,17 +115,41 @@ Addresses WhomToProbe(const LocalState& local, const Flags& flags) {
 
 std::optional<Plan> CheckRivals(const Decision& decision) {
   const bool forces = decision.flags.force_new_cluster && !decision.record.owes_restore;
-  if (forces && IsSeparateCopy(decision)) return std::nullopt;
-  if (const Greeting* const twin = FindTwin(decision)) {
-    return decision.Do(
-        Plan::Action::kRefuse,
-        fmt::format("member {:x} is already running at {}: either one data directory is a clone of the "
-                    "other, or both machines were first started with the same flags",
-                    decision.record.id.value(), twin->url()),
-        "Either machine may have the newer data. Keep the one that you need, and move the other's data "
-        "directory away");
+  const Greeting* const twin = FindTwin(decision);
+  const Greeting* const rival = forces ? FindOtherQuorum(decision) : nullptr;
+  const recovery::Rivals rivals{
+      .is_forced = forces,
+      .is_separate_copy = forces && IsSeparateCopy(decision),
+      .has_twin = twin != nullptr,
+      .has_quorum = rival != nullptr,
+      .may_get_quorum = forces && (FindLeader(decision) != nullptr || MayGetQuorumSoon(decision))};
+  switch (recovery::JudgeRivals(rivals)) {
+    case recovery::RivalVerdict::kRefuseTwin:
+      return decision.Do(
+          Plan::Action::kRefuse,
+          fmt::format("member {:x} is already running at {}: either one data directory is a clone of the "
+                      "other, or both machines were first started with the same flags",
+                      decision.record.id.value(), twin->url()),
+          "Either machine may have the newer data. Keep the one that you need, and move the other's data "
+          "directory away");
+    case recovery::RivalVerdict::kRefuseSplitBrain:
+      return decision.Do(
+          Plan::Action::kRefuse,
+          fmt::format(
+              "--force-new-cluster would cause split brain: {} is running, and its cluster has or may "
+              "regain a quorum "
+              "without this member",
+              rival->url()),
+          "Start without --force-new-cluster. To force a new cluster on purpose, stop the other members "
+          "first. "
+          "To examine a copy, start the copy without --join, and with other peer URLs");
+    case recovery::RivalVerdict::kWait:
+      return decision.Wait(
+          "before forcing a new cluster, in case the other members are about to form a quorum");
+    case recovery::RivalVerdict::kStart:
+      break;
   }
-  return forces ? CheckOtherQuorum(decision) : std::nullopt;
+  return std::nullopt;
 }
 
 }  // namespace kvorum::bootstrap

@@ -23,7 +23,7 @@ Plan::Action ActionOf(const StartCase& start) {
     members.push_back({.id = MemberId(id), .peer_urls = {fmt::format("m{}", id)}});
     if (id > 1) peers.others[MemberId(id)] = {.urls = members.back().peer_urls, .votes = true};
   }
-  const LocalState local{.record = {.stage = Record::Stage::kMember,
+  const LocalState local{.record = {.stage = IdentityRecord::Stage::kMember,
                                     .id = MemberId(1),
                                     .cluster = ClusterId(7),
                                     .history = {.value = 5, .parent = start.was_forced ? 4U : 0U},

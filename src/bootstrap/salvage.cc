@@ -98,7 +98,7 @@ absl::StatusOr<Restorer> FindUnusedRestore(const Layout& layout, const wal::Opti
   if (std::ranges::count(*names, snap::kEtcdDatabaseName) > 0) {
     // etcd's tools write a WAL that ends in term 1, which has no leader.
     const auto log = ReadDatabaseAndLog(layout, options).log;
-    return log && log->first == raft::Term(1) ? Restorer::kEtcd : Restorer::kNone;
+    return log && log->term == raft::Term(1) ? Restorer::kEtcd : Restorer::kNone;
   }
   // Kvorum's tools write one snapshot file, at which the WAL ends.
   const auto none_has_served = [](const std::vector<cluster::Member>& members) {
@@ -110,8 +110,8 @@ absl::StatusOr<Restorer> FindUnusedRestore(const Layout& layout, const wal::Opti
       !none_has_served(ReadDatabase(layout, *options.env).members))
     return Restorer::kNone;
   const auto log = ReadDatabaseAndLog(layout, options).log;
-  return log && snap::FileName(log->first, log->second.index) == names->front() ? Restorer::kKvorum
-                                                                                : Restorer::kNone;
+  return log && snap::FileName(log->term, log->min_log_end.index) == names->front() ? Restorer::kKvorum
+                                                                                    : Restorer::kNone;
 }
 
 }  // namespace kvorum::bootstrap

@@ -6,6 +6,7 @@
 
 #include "bootstrap/bootstrap.h"
 #include "cluster/cluster.h"
+#include "recovery/bounds.h"
 #include "wal/wal.h"
 
 namespace kvorum::bootstrap {
@@ -14,7 +15,7 @@ namespace kvorum::bootstrap {
 struct Salvage {
   std::optional<wal::Metadata> owner;
   /// The term, and the end of the log; nothing unless the whole log can be read.
-  std::optional<std::pair<raft::Term, raft::EntryId>> log;
+  std::optional<recovery::Bounds> log;
   std::optional<LogEnd> log_end;  ///< likewise
   /// From the database, or else from the newest snapshot and the log. Empty if neither tells.
   std::vector<cluster::Member> members;

@@ -3,17 +3,15 @@
 #include <cstdint>
 
 #include "bootstrap/bootstrap.h"
+#include "recovery/repair.h"
 
 namespace kvorum::bootstrap {
 
 // A member that begins again keeps its old database, snapshots and log for a look, in kDamagedDirectory of
 // each. These steps can be repeated after a crash.
 
-enum class OldFiles : uint8_t {
-  kKept,  ///< until the next repair
-  kRemoved,
-  kMismatched,  ///< intact, but outvoted in a hash comparison: kept until an operator removes them
-};
+using recovery::OldFiles;
+
 /// Empties the three directories, but for what was set aside before.
 absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files);
 absl::Status SetDatabaseAside(Env& env, const Layout& layout);

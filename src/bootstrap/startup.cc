@@ -68,7 +68,8 @@ class Step {
         return std::nullopt;
       case Action::kRestore:
         KVORUM_RETURN_IF_ERROR(join_->restore(PlaceToRestore(plan.record)));
-        KVORUM_RETURN_IF_ERROR(prepared_.record->Update([](Record& record) { record.owes_restore = false; }));
+        KVORUM_RETURN_IF_ERROR(
+            prepared_.record->Update([](IdentityRecord& record) { record.owes_restore = false; }));
         return std::nullopt;
       case Action::kRepair:
         KVORUM_RETURN_IF_ERROR(AdvanceRepair(options_, *prepared_.record, WhoAnswers(), heard_.has_listened));
@@ -99,7 +100,7 @@ class Step {
   /// Members call a missing machine once per election timeout.
   std::chrono::nanoseconds ListeningTime() const {
     const std::chrono::nanoseconds timeout = options_.election_timeout;
-    const bool may_bootstrap = join_ != nullptr && local_.record.stage == Record::Stage::kEmpty;
+    const bool may_bootstrap = join_ != nullptr && local_.record.stage == IdentityRecord::Stage::kEmpty;
     return timeout + (may_bootstrap ? std::max(timeout, kConnectRetry) : timeout);
   }
 
@@ -111,7 +112,7 @@ class Step {
   }
 
   /// An age such as "15m" counts from the start of the first machine, however long the others took.
-  Place PlaceToRestore(const Record& record) const {
+  Place PlaceToRestore(const IdentityRecord& record) const {
     Place place = PlaceIn(record);
     const member::Terms own = flags_.self.terms.value_or(member::Terms());
     place.restore_unix_seconds = own.restore_unix_seconds;
@@ -125,7 +126,7 @@ class Step {
   }
 
   /// The members of a cluster that was just restored still have the restore flags.
-  void WarnOfUnusedBackup(const Record& record) const {
+  void WarnOfUnusedBackup(const IdentityRecord& record) const {
     const member::Terms own = flags_.self.terms.value_or(member::Terms());
     const auto has_restored = [&](const member::Greeting& one) {
       return one.cluster == record.cluster && one.stage == member::Greeting::Stage::kRunning && one.terms &&
@@ -172,19 +173,21 @@ class Step {
 
   absl::Status Save(const Plan& plan) {
     Env& env = *options_.wal.env;
-    const Record before = prepared_.record->Get();
+    const IdentityRecord before = prepared_.record->Get();
     const bool is_mismatch = before.repair.is_mismatch && before.repair.stage <= Repair::Stage::kDecided;
-    if (plan.record.stage == Record::Stage::kLeaving && before.stage != Record::Stage::kLeaving) {
+    if (plan.record.stage == IdentityRecord::Stage::kLeaving &&
+        before.stage != IdentityRecord::Stage::kLeaving) {
       if (is_mismatch && before.repair.stage == Repair::Stage::kFound)
         KVORUM_RETURN_IF_ERROR(AwaitRemovalOfMismatchedFiles(env, prepared_.layout));
       KVORUM_RETURN_IF_ERROR(RemoveAside(env, prepared_.layout));
     }
-    if (plan.action == Action::kRenew && before.stage == Record::Stage::kLeaving &&
+    if (plan.action == Action::kRenew && before.stage == IdentityRecord::Stage::kLeaving &&
         (local_.has_log || local_.has_database))
       KVORUM_RETURN_IF_ERROR(
           SetAside(env, prepared_.layout, is_mismatch ? OldFiles::kMismatched : OldFiles::kKept));
     if (plan.record != before)
-      KVORUM_RETURN_IF_ERROR(prepared_.record->Update([&plan](Record& record) { record = plan.record; }));
+      KVORUM_RETURN_IF_ERROR(
+          prepared_.record->Update([&plan](IdentityRecord& record) { record = plan.record; }));
     local_.record = plan.record;
     if (join_ != nullptr) Publish();
     return absl::OkStatus();

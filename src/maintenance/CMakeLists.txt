@@ -12,7 +12,7 @@ kvorum_library(maintenance COLD
     space_keeper.cc
     space_policy.cc
     tracker.cc
-  USES base mvcc cluster health apply member
+  USES base mvcc cluster health recovery apply member
   TESTS
     auto_compaction_test.cc
     maintenance_test.cc

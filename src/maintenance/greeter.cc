@@ -159,21 +159,21 @@ void Greeter::Report(const Greeting& other, std::string_view evidence) {
   member_.peers().OnConflict({.other = other.id, .url = other.url(), .evidence = std::string(evidence)});
 }
 
-void Greeter::OnClaim(identity::Claim claim, const Greeting& other, std::string_view evidence) {
+void Greeter::OnClaim(recovery::Claim claim, const Greeting& other, std::string_view evidence) {
   const member::MemberStatus status = member_.status();
-  const MemberId backer = claim == identity::Claim::kSameId ? other.leader : other.id;
-  const identity::Reaction reaction =
-      identity::Judge(claim, {.is_in_quorum = status.is_in_quorum,
+  const MemberId backer = claim == recovery::Claim::kSameId ? other.leader : other.id;
+  const recovery::Reaction reaction =
+      recovery::Judge(claim, {.is_in_quorum = status.is_in_quorum,
                               .is_backed_by_leader = !status.is_leader && backer == status.leader});
-  if (reaction == identity::Reaction::kReport) return Report(other, evidence);
-  const bool is_removed = reaction == identity::Reaction::kLeave;
+  if (reaction == recovery::Reaction::kReport) return Report(other, evidence);
+  const bool is_removed = reaction == recovery::Reaction::kLeave;
   if (!is_removed) KVORUM_LOG(logger_, kError, evidence, {"peer-urls", other.profile.peer_urls});
   Stop();
   options_.on_unwanted(is_removed);
 }
 
 void Greeter::OnAnswer(const Greeting& other) {
-  using identity::Claim;
+  using recovery::Claim;
   Greeting own = Own();
   own.leader = member_.leader();
   if (!own.Heeds(other)) return Report(other, member::kOtherHistory);

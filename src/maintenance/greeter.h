@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "identity/claims.h"
 #include "member/member.h"
+#include "recovery/claims.h"
 
 namespace kvorum::maintenance {
 
@@ -46,7 +46,7 @@ class Greeter {
   void NoteReach(const std::string& url, MemberId applicant, const absl::StatusOr<member::Greeting>& answer);
   void NoteListed(const std::string& url, const absl::StatusOr<member::Greeting>& answer);
   void OnAnswer(const member::Greeting& other);
-  void OnClaim(identity::Claim claim, const member::Greeting& other, std::string_view evidence);
+  void OnClaim(recovery::Claim claim, const member::Greeting& other, std::string_view evidence);
   void Report(const member::Greeting& other, std::string_view evidence);
 
   /// The member that last responded at an address of --join.

@@ -53,7 +53,7 @@ struct MemberStatus {
   bool is_electing = false;
   bool is_leader = false;
   cluster::Role role = cluster::Role::kVoter;
-  bool is_in_quorum = false;  ///< see identity::Position
+  bool is_in_quorum = false;  ///< see recovery::Position
   bool ready = false;         ///< has published itself: clients may be served
   raft::Role raft_role = raft::Role::kFollower;
   uint64_t vote = 0;

@@ -4,7 +4,7 @@
 
 #include "apply/errors.h"
 #include "base/planted_bug.h"
-#include "identity/claims.h"
+#include "recovery/claims.h"
 
 namespace kvorum::member {
 
@@ -50,11 +50,11 @@ void PeerGate::OnRefused(const Refusal& refusal) {
                        refusal.sender.value() == state_.cluster().local().value();
   if (IsPlanted(PlantedBug::kAnyRefusalRemoves)) return OnRemoved();
   if (!removed) return;
-  const identity::Position position{
+  const recovery::Position position{
       .is_in_quorum =
           state_.cluster().local_role() == cluster::Role::kVoter && shared_.FollowsWorkingLeader(),
       .is_backed_by_leader = refusal.remote.value() == shared_.leader.load(std::memory_order_acquire)};
-  if (identity::Judge(identity::Claim::kRemoved, position) == identity::Reaction::kLeave) return OnRemoved();
+  if (recovery::Judge(recovery::Claim::kRemoved, position) == recovery::Reaction::kLeave) return OnRemoved();
   OnConflict({.other = MemberId(refusal.remote.value()), .evidence = std::string(kClaimsRemoval)});
 }
 

@@ -1,4 +1,3 @@
 kvorum_library(repair COLD
-  SRCS comparison.cc file_watch.cc kv_comparison.cc peer_memory.cc scrubber.cc self_repair.cc verdicts.cc
-  USES base raft wal snap backend health apply replication member maintenance bootstrap
-  TESTS verdicts_test.cc)
+  SRCS comparison.cc file_watch.cc kv_comparison.cc peer_memory.cc scrubber.cc self_repair.cc
+  USES base raft wal snap backend health recovery apply replication member maintenance bootstrap)

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/status_tag.h"
-#include "repair/verdicts.h"
+#include "recovery/hashes.h"
 
 namespace kvorum::repair {
 namespace {
@@ -120,7 +120,7 @@ void Comparison::AwaitOthers(health::Digest own, MonotonicTime deadline) {
   member_.health().Poll(member_.options().election_timeout, std::nullopt, [this, own, deadline] {
     const health::ClusterHealth health = member_.health().Current();
     const auto is_at_work = [&own](const health::MemberHealth& one) {
-      return one.report && !one.report->is_starting && !HashAt(one, own.index) &&
+      return one.report && !one.report->is_starting && !recovery::HashAt(one, own.index) &&
              (one.report->is_hashing || one.report->applied_index < own.index);
     };
     if (now() >= deadline || std::ranges::none_of(health.members, is_at_work)) return Judge(health, own);
@@ -129,10 +129,10 @@ void Comparison::AwaitOthers(health::Digest own, MonotonicTime deadline) {
 }
 
 void Comparison::Judge(const health::ClusterHealth& health, const health::Digest& own) {
-  const DigestVerdict verdict = JudgeDigest(health, own);
+  const recovery::DigestVerdict verdict = recovery::JudgeDigest(health, own);
   judged_index_ = agreed_index_ = own.index;
   const auto other_has_hashed = [&](const health::MemberHealth& one) {
-    return one.id != member_.id() && HashAt(one, own.index);
+    return one.id != member_.id() && recovery::HashAt(one, own.index);
   };
   const auto other_could = [this](const health::MemberHealth& one) {
     return one.id != member_.id() && one.answers && one.profile().is_after_0_2;
@@ -140,7 +140,7 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
   round_.is_void = std::ranges::none_of(health.members, other_has_hashed) &&
                    std::ranges::any_of(health.members, other_could);
   for (const health::MemberHealth& one : health.members) {
-    const std::optional<uint32_t> hash = HashAt(one, own.index);
+    const std::optional<uint32_t> hash = recovery::HashAt(one, own.index);
     if (hash == own.hash) dissenters_.erase(one.id);
     if (hash != own.hash && one.profile().is_after_0_2) agreed_index_ = 0;
     if (hash.value_or(own.hash) == own.hash) continue;
@@ -152,14 +152,21 @@ void Comparison::Judge(const health::ClusterHealth& health, const health::Digest
   if (verdict.is_backed) dissenters_.clear();
   PublishDispute();
   if (verdict.is_confirmed) outcomes_.on_confirmed(own.index);
-  const bool is_stuck = raises_alarm_ && member_.status().is_leader && !dissenters_.empty() &&
-                        health.CountVoters([&own](const auto& one) { return !HashAt(one, own.index); }) == 0;
-  if (!verdict.is_outvoted && !is_stuck) return End();
-  // It may have been the hashing that went wrong, or a snapshot may have replaced the data since.
-  if (!std::exchange(round_.is_second, true)) return Ask();
-  if (!verdict.is_outvoted) {
-    parts_.RaiseCorruptAlarm(MemberId(0));
-    return End();
+  const bool is_stuck =
+      raises_alarm_ && member_.status().is_leader && !dissenters_.empty() &&
+      health.CountVoters([&own](const auto& one) { return !recovery::HashAt(one, own.index); }) == 0;
+  switch (recovery::JudgeRound(
+      {.is_outvoted = verdict.is_outvoted, .needs_alarm = is_stuck, .is_second = round_.is_second})) {
+    case recovery::DigestAction::kServe:
+      return End();
+    case recovery::DigestAction::kCompareAgain:
+      round_.is_second = true;
+      return Ask();
+    case recovery::DigestAction::kRaiseAlarm:
+      parts_.RaiseCorruptAlarm(MemberId(0));
+      return End();
+    case recovery::DigestAction::kResync:
+      break;
   }
   ready_ = nullptr;
   outcomes_.on_outvoted(Tagged(

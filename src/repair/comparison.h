@@ -16,7 +16,7 @@ class Comparison {
  public:
   struct Outcomes {
     std::function<void(const absl::Status&)> on_outvoted;
-    std::function<void(uint64_t index)> on_confirmed;  ///< see DigestVerdict
+    std::function<void(uint64_t index)> on_confirmed;  ///< see recovery::DigestVerdict
   };
   Comparison(const Options& options, const Parts& parts, Outcomes outcomes);
 

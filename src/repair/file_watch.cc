@@ -7,7 +7,7 @@
 #include "base/file_state.h"
 #include "base/status.h"
 #include "bootstrap/set_aside.h"
-#include "repair/verdicts.h"
+#include "recovery/repair.h"
 #include "wal/segments.h"
 
 namespace kvorum::repair {
@@ -15,6 +15,7 @@ namespace kvorum::repair {
 using health::Integrity;
 using maintenance::Lane;
 using maintenance::Scheduler;
+using recovery::Turn;
 
 FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layout layout,
                      raft::Index snapshot, std::function<void(const absl::Status&)> on_turn)
@@ -131,7 +132,7 @@ void FileWatch::TakeTurn(Scheduler::Done done) {
       member.options().election_timeout, std::nullopt,
       [this, &member, asked_at, done = std::move(done)]() mutable {
         const health::ClusterHealth health = member.health().Current();
-        const Turn turn = Damage().ok() ? Turn() : JudgeTurn(health, asked_at);
+        const Turn turn = Damage().ok() ? Turn() : recovery::JudgeTurn(health, asked_at);
         // A new snapshot takes the place of a damaged one.
         const bool is_doomed = turn.kind == Turn::Kind::kAlone &&
                                !(findings_[kNames].damage.ok() && findings_[kLog].damage.ok());

@@ -15,7 +15,7 @@ namespace kvorum::repair {
 
 /// Looks after what only the next start would miss: the log, the snapshot file, and the names of open files.
 /// With such damage a member is of more use running than waiting, so it goes on until it is its turn
-/// (JudgeTurn).
+/// (recovery::JudgeTurn).
 class FileWatch {
  public:
   /// `snapshot` is the one that the member has started from. `on_turn` runs on the scheduler's executor.

@@ -8,22 +8,6 @@
 #include "health/ask_others.h"
 
 namespace kvorum::repair {
-namespace {
-
-using health::MemberHealth;
-
-bool TakesPartInComparison(const MemberHealth& member) { return member.profile().is_after_0_2; }
-
-/// Whether a Comparison can outvote the member, which then repairs itself.
-bool RepairsItself(const health::ClusterHealth& health, MemberId id) {
-  const MemberHealth* const wrong = health.Find(id);
-  const auto could_outvote = [id](const MemberHealth& one) {
-    return one.id != id && TakesPartInComparison(one);
-  };
-  return wrong != nullptr && TakesPartInComparison(*wrong) && health.IsQuorum(could_outvote);
-}
-
-}  // namespace
 
 KvComparison::KvComparison(const Options& options, const Parts& parts)
     : parts_(parts), member_(*parts.member) {
@@ -40,10 +24,8 @@ KvComparison::KvComparison(const Options& options, const Parts& parts)
 void KvComparison::BeforeServing(absl::AnyInvocable<void(absl::Status)> done) {
   member_.health().Poll(
       member_.options().election_timeout, std::nullopt, [this, done = std::move(done)]() mutable {
-        Compare([this, done = std::move(done)](const KvVerdict& verdict) mutable {
-          const bool is_outvoted = std::ranges::count(verdict.outvoted, member_.id()) > 0;
-          if (!verdict.is_undecided &&
-              (!is_outvoted || RepairsItself(member_.health().Current(), member_.id())))
+        Compare([this, done = std::move(done)](const recovery::KvVerdict& verdict) mutable {
+          if (recovery::MayServe(member_.health().Current(), member_.id(), verdict))
             return done(absl::OkStatus());
           done(Tagged(
               StatusTag::kMismatch,
@@ -58,18 +40,20 @@ void KvComparison::BeforeServing(absl::AnyInvocable<void(absl::Status)> done) {
 
 void KvComparison::RunOnLeader(maintenance::Scheduler::Done done) {
   if (!member_.status().is_leader) return done();
-  Compare([this, done = std::move(done)](const KvVerdict& verdict) mutable {
+  Compare([this, done = std::move(done)](const recovery::KvVerdict& verdict) mutable {
     const health::ClusterHealth health = member_.health().Current();
     if (verdict.is_undecided) parts_.RaiseCorruptAlarm(MemberId(0));
     for (const MemberId id : verdict.outvoted) {
-      if (!RepairsItself(health, id)) parts_.RaiseCorruptAlarm(id);
+      if (!recovery::RepairsItself(health, id)) parts_.RaiseCorruptAlarm(id);
     }
     done();
   });
 }
 
 void KvComparison::Compare(Done done) {
-  const auto needs_it = [](const MemberHealth& one) { return one.answers && !TakesPartInComparison(one); };
+  const auto needs_it = [](const health::MemberHealth& one) {
+    return one.answers && !recovery::TakesPartInComparison(one);
+  };
   if (parts_.calls == nullptr || std::ranges::none_of(member_.health().Current().members, needs_it))
     return done({});
   member_.database().HashKv(0, [this, done = std::move(done)](absl::StatusOr<mvcc::HashResult> own) mutable {
@@ -103,7 +87,7 @@ void KvComparison::AskOthers(const mvcc::HashResult& own, Done done) {
         }
         KVORUM_LOG(*parts_.logger, kInfo, "finished peer corruption check",
                    {"number-of-peers-checked", uint64_t{hashes.size() - 1}});
-        done(JudgeKvHashes(member_.health().Current(), hashes));
+        done(recovery::JudgeKvHashes(member_.health().Current(), hashes));
       });
 }
 

@@ -2,9 +2,9 @@
 
 #include <functional>
 
+#include "recovery/hashes.h"
 #include "repair/options.h"
 #include "repair/parts.h"
-#include "repair/verdicts.h"
 
 namespace kvorum::repair {
 
@@ -19,7 +19,7 @@ class KvComparison {
   void BeforeServing(absl::AnyInvocable<void(absl::Status)> done);
 
  private:
-  using Done = absl::AnyInvocable<void(const KvVerdict&)>;
+  using Done = absl::AnyInvocable<void(const recovery::KvVerdict&)>;
   void Compare(Done done);
   void AskOthers(const mvcc::HashResult& own, Done done);
   void RunOnLeader(maintenance::Scheduler::Done done);

@@ -7,7 +7,7 @@
 
 namespace kvorum::repair {
 
-using bootstrap::Peers;
+using recovery::Peers;
 
 PeerMemory::PeerMemory(const Parts& parts, bootstrap::RecordFile* record,
                        std::chrono::nanoseconds save_interval)
@@ -96,7 +96,7 @@ void PeerMemory::Flush() {
 }
 
 void PeerMemory::Save() {
-  const absl::Status saved = record_.Update([this](bootstrap::Record& record) {
+  const absl::Status saved = record_.Update([this](recovery::IdentityRecord& record) {
     const absl::MutexLock lock(&mutex_);
     record.peers = saved_.peers;
     record.requires_tls = saved_.requires_tls;

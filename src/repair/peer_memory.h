@@ -28,7 +28,7 @@ class PeerMemory {
 
  private:
   struct Known {
-    std::optional<bootstrap::Peers> peers;
+    std::optional<recovery::Peers> peers;
     bool requires_tls = false;
     identity::HistoryId history{};
     health::RevisionAges revision_ages{};
@@ -36,7 +36,7 @@ class PeerMemory {
   };
 
   /// 0 if it is void.
-  uint64_t OnlyVoterSince(const bootstrap::Peers& peers) const;
+  uint64_t OnlyVoterSince(const recovery::Peers& peers) const;
   void TellMember();
   /// In more than acked indexes and ages that have risen.
   bool DiffersFromSaved() const;

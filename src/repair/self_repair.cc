@@ -93,7 +93,8 @@ void SelfRepair::ConfirmCopy(uint64_t index) {
 }
 
 absl::Status SelfRepair::SetCopy(uint64_t index) {
-  KVORUM_RETURN_IF_ERROR(record_->Update([index](bootstrap::Record& record) { record.copied_at = index; }));
+  KVORUM_RETURN_IF_ERROR(
+      record_->Update([index](recovery::IdentityRecord& record) { record.copied_at = index; }));
   copied_at_ = index;
   parts_.executor->Post([this, index] { parts_.Publish(&health::Integrity::is_copy, index != 0); });
   return absl::OkStatus();
@@ -109,11 +110,11 @@ void SelfRepair::AwaitRefill(uint64_t end) {
     return;
   }
   parts_.background->Post([this] {
-    const auto finish = [this](bootstrap::Record& record) {
-      if (record.repair.stage != bootstrap::Repair::Stage::kRefilling) return;
+    const auto finish = [this](recovery::IdentityRecord& record) {
+      if (record.repair.stage != recovery::Repair::Stage::kRefilling) return;
       KVORUM_LOG(*parts_.logger, kInfo, "the repair of this member is complete",
                  {"reason", record.repair.last.reason});
-      record.repair.stage = bootstrap::Repair::Stage::kDone;
+      record.repair.stage = recovery::Repair::Stage::kDone;
     };
     // If this fails, the next write of the record has it.
     record_->Update(finish).IgnoreError();

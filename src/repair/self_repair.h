@@ -18,7 +18,7 @@ namespace kvorum::repair {
 /// record for the next start.
 class SelfRepair {
  public:
-  using Cause = bootstrap::Repair::Cause;
+  using Cause = recovery::Repair::Cause;
   /// See server::Assembly::Owner.
   struct Owner {
     std::function<void(absl::Status)> on_fatal;
@@ -59,7 +59,7 @@ class SelfRepair {
 
   absl::Mutex mutex_;
   std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(mutex_);  // how writing the note went
-  uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                    // see bootstrap::Record
+  uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                    // see recovery::IdentityRecord
 
   // Constant after Watch.
   Parts parts_;

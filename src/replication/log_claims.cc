@@ -39,7 +39,7 @@ raft::Index ReachedAccordingTo(const Core& core, const raft::Message& message) {
 
 std::optional<LogClaim> FindClaim(const Core& core, const OnlyVoter& only_voter,
                                   const raft::Message& message) {
-  using identity::Claim;
+  using recovery::Claim;
   const raft::Raft& raft = core.node().raft();
   const raft::RaftLog& log = raft.log();
   const bool sender_leads = raft::IsFromLeader(message.type);

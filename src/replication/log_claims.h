@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "identity/claims.h"
+#include "recovery/claims.h"
 #include "replication/core.h"
 #include "replication/only_voter.h"
 
@@ -11,7 +11,7 @@ namespace kvorum::replication {
 
 /// Evidence in a Raft message that the sender's log and this member's log cannot both be right.
 struct LogClaim {
-  identity::Claim kind = identity::Claim::kLogWasLonger;
+  recovery::Claim kind = recovery::Claim::kLogWasLonger;
   bool is_from_leader = false;
   std::string evidence{};
 };

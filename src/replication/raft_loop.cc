@@ -270,14 +270,14 @@ void RaftLoop::Step(raft::Message&& message) {
 }
 
 void RaftLoop::OnClaim(const LogClaim& claim, raft::Message&& message) {
-  const identity::Reaction reaction = identity::Judge(
+  const recovery::Reaction reaction = recovery::Judge(
       claim.kind, {.is_in_quorum = ports_.state->FollowsWorkingLeader(),
                    .is_only_voter = core_->IsOnlyVoter() && !core_->node().raft().IsRefilling(),
                    .is_restored = ports_.state->is_restored.load(),
                    .is_backed_by_leader = claim.is_from_leader});
-  if (reaction == identity::Reaction::kResync) return Fail(ForgottenError(claim.evidence));
+  if (reaction == recovery::Reaction::kResync) return Fail(ForgottenError(claim.evidence));
   if (ports_.on_conflict) ports_.on_conflict(message, claim.evidence);
-  if (reaction == identity::Reaction::kStop) return Fail(ConflictError(claim.evidence));
+  if (reaction == recovery::Reaction::kStop) return Fail(ConflictError(claim.evidence));
   // The leader keeps probing such a follower, which lets the follower find the conflict and stop serving.
   if (message.type == raft::MessageType::kHeartbeatResp) return outbox_.Deliver(std::move(message));
   if (message.type == raft::MessageType::kAppResp) outbox_.Deliver(DenialOf(message));

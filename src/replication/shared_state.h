@@ -40,7 +40,7 @@ struct SharedState {
   std::atomic<uint64_t> applied_term{0};
   /// The term of the last empty entry applied, the first of its term's leader.
   std::atomic<uint64_t> applied_leader_term{0};
-  std::atomic<bool> is_restored{false};  ///< see identity::Position
+  std::atomic<bool> is_restored{false};  ///< see recovery::Position
 
   // Written by whoever sees it first; never reset.
   std::atomic<bool> failed{false};

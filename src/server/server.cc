@@ -77,7 +77,7 @@ absl::Status Server::OpenParts() {
   bootstrap.resolve = host_.resolve;
   bootstrap.election_timeout = options.member.election_timeout;
   if (options.member.abilities.contains(cluster::kPeerEncryption))
-    bootstrap.on_record = [this](const bootstrap::Record& record) {
+    bootstrap.on_record = [this](const recovery::IdentityRecord& record) {
       RequireTls(tls_, record.requires_tls, *host_.logger);
     };
   bootstrap.on_waiting = [this](const health::Report& report) {

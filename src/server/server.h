@@ -61,7 +61,7 @@ class Server {
 
   /// A thread has met damage in the database, and will never go on. Thread-safe; waits for the disk.
   void ReportFault(const absl::Status& damage) {
-    assembly_->self_repair().Report(bootstrap::Repair::Cause::kDatabase, damage, /*can_stop=*/false);
+    assembly_->self_repair().Report(recovery::Repair::Cause::kDatabase, damage, /*can_stop=*/false);
   }
 
   member::Member& member() { return assembly_->member(); }
@@ -78,7 +78,7 @@ class Server {
   /// client ports tell operators why the member does not serve.
   void AwaitLeader(int rounds_without);
   /// Delays the first start of a single member. If that member was the first of a grown cluster, and has lost
-  /// its data, the leader stops the member (identity::YieldsTo) before clients see an empty store.
+  /// its data, the leader stops the member (recovery::YieldsTo) before clients see an empty store.
   void ListenForOldCluster(MonotonicTime since, absl::AnyInvocable<void()> then);
   void WarnOfPeerUrls();
   void LogClosing(std::string_view message) const;

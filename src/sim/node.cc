@@ -447,9 +447,9 @@ void Node::PutImage(Image image) {
 
 uint64_t Node::SavedAckedIndexOf(MemberId id) {
   const std::string path = bootstrap::LayoutOf(kDataDirectory, "").member_dir + "/identity";
-  const bootstrap::Record record =
-      bootstrap::DecodeRecord(env().ReadFile(path).value_or("")).value_or(bootstrap::Record());
-  return record.peers.value_or(bootstrap::Peers()).others[id].acked_index;
+  const recovery::IdentityRecord record =
+      bootstrap::DecodeRecord(env().ReadFile(path).value_or("")).value_or(recovery::IdentityRecord());
+  return record.peers.value_or(recovery::Peers()).others[id].acked_index;
 }
 
 void Node::RotRecord() {

@@ -20,7 +20,7 @@ MAX_COLUMNS = 110
 
 # Know no thread, clock, file or socket: everything of that kind is given to them.
 PURE_FOLDERS = ("raft", "mvcc", "lease", "auth", "cluster", "apply", "lock", "replication", "reads", "health", "member",
-                "maintenance", "repair", "server/assembly", "v2store")
+                "maintenance", "recovery", "repair", "server/assembly", "v2store")
 
 # The edges to libraries that throw.
 MAY_CATCH = ("src/config/config_file.cc", "src/http/")

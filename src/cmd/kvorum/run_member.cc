@@ -47,7 +47,7 @@ class MemberProcess {
       const bootstrap::Options options = server::BootstrapOptions(config_, &logger_, nullptr);
       const auto record = bootstrap::RecordFile::Open(options);
       if (record.ok() &&
-          bootstrap::NoteDamage(options, **record, bootstrap::Repair::Cause::kDatabase, damage).ok())
+          bootstrap::NoteDamage(options, **record, recovery::Repair::Cause::kDatabase, damage).ok())
         Reopen(false);
     });
     if (config_.finds_own_address) WatchAddress(address_thread_.emplace("address"), "");

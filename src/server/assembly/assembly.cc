@@ -8,9 +8,9 @@
 #include "base/planted_bug.h"
 #include "base/status.h"
 #include "health/summary.h"
-#include "identity/claims.h"
 #include "member/observation.h"
 #include "member/writes.h"
+#include "recovery/claims.h"
 #include "replication/errors.h"
 #include "replication/limits.h"
 #include "settings/settings.h"
@@ -18,7 +18,7 @@
 
 namespace kvorum::server {
 
-using Cause = bootstrap::Repair::Cause;
+using Cause = recovery::Repair::Cause;
 
 absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared) {
   bootstrap_ = bootstrap;
@@ -53,15 +53,17 @@ void Assembly::OnFatal(absl::Status status) {
 
 void Assembly::OnConflict(member::Conflict conflict) {
   has_met_conflict_.store(true);
-  // A member that is still replaying its Raft log has a membership of the past.
   const cluster::Cluster& cluster = member_->cluster();
-  const bool yields = conflict.leader_history && (bootstraps_alone_ || member_->status().ready) &&
-                      cluster.members().size() <= 1 && cluster.removed().empty() &&
-                      (member_->history_id().source.empty() || was_just_restored_.load()) &&
-                      identity::YieldsTo(member_->history_id(), *conflict.leader_history);
+  const bool yields =
+      conflict.leader_history &&
+      recovery::MayYield(
+          {.knows_membership = bootstraps_alone_ || member_->status().ready,
+           .has_had_peers = cluster.members().size() > 1 || !cluster.removed().empty(),
+           .has_served_restore = !member_->history_id().source.empty() && !was_just_restored_.load()}) &&
+      recovery::YieldsTo(member_->history_id(), *conflict.leader_history);
   if (!yields) return maintenance_->NoteConflict(std::move(conflict));
   // This write blocks the Raft thread, which must not acknowledge anything more.
-  absl::Status status = record_->Update([&conflict](bootstrap::Record& record) {
+  absl::Status status = record_->Update([&conflict](recovery::IdentityRecord& record) {
     record.yielded_to = conflict.other;
     record.yielded_to_url = conflict.url;
   });
@@ -72,7 +74,7 @@ void Assembly::OnConflict(member::Conflict conflict) {
 
 absl::Status Assembly::NoteRemoved() {
   return record_->Update(
-      [](bootstrap::Record& record) { record.stage = bootstrap::Record::Stage::kRemoved; });
+      [](recovery::IdentityRecord& record) { record.stage = recovery::IdentityRecord::Stage::kRemoved; });
 }
 
 void Assembly::OnRemoved() {

@@ -4,18 +4,18 @@
 #include <set>
 
 #include "fmt/format.h"
-#include "identity/claims.h"
+#include "recovery/claims.h"
 
 namespace kvorum::explorer {
 namespace {
 
-using bootstrap::Record;
 using member::Greeting;
+using recovery::IdentityRecord;
 
 /// Whether machine `i` would vote for a candidate with this log, and follow it.
 bool Supports(const Model& model, const World& world, size_t i, LogId log, MemberId candidate) {
   const Machine& machine = world.machines[i];
-  const Record& record = model.RecordOf(machine);
+  const IdentityRecord& record = model.RecordOf(machine);
   const Entry& own = model[machine.disk.log];
   const cluster::Member* const entry = model[log].Find(record.id);
   const raft::EntryId least = record.repair.is_under_way() ? record.repair.min_log_end : raft::EntryId();
@@ -112,12 +112,12 @@ void Change(Model& model, const World& world, size_t leader, const std::string& 
 void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit) {
   const LogId log = world.machines[leader].disk.log;
   const Machine& machine = world.machines[i];
-  const Record& record = model.RecordOf(machine);
+  const IdentityRecord& record = model.RecordOf(machine);
   const cluster::Member* const known = model[log].Find(record.id);
   if (record.cluster != model[log].cluster || !identity::Match(record.history, model[log].history) ||
       model[log].removed.contains(record.id))
     return;
-  if (known == nullptr && record.stage == Record::Stage::kEmpty) {
+  if (known == nullptr && record.stage == IdentityRecord::Stage::kEmpty) {
     const cluster::Member learner = model.GreetingOf(i, machine, {}, {}).AsMember(cluster::Role::kLearner);
     const MemberId own = model.RecordOf(world.machines[leader]).id;
     const auto admit = [&](Entry& entry) {
@@ -158,9 +158,9 @@ void Stop(Machine& machine) { machine.runs = machine.leads = 0; }
 void Greet(Model& model, const World& world, size_t i, size_t other, Visit visit) {
   const Machine& machine = world.machines[i];
   const Machine& answers = world.machines[other];
-  Record record = model.RecordOf(machine);
+  IdentityRecord record = model.RecordOf(machine);
   const Entry& theirs = model[answers.disk.log];
-  const Record& of_other = model.RecordOf(answers);
+  const IdentityRecord& of_other = model.RecordOf(answers);
   // Most greetings tell nothing.
   if (of_other.cluster != record.cluster || (of_other.id != record.id && theirs.Find(record.id) != nullptr))
     return;
@@ -169,14 +169,14 @@ void Greet(Model& model, const World& world, size_t i, size_t other, Visit visit
   World next = world;
   const MemberId leader = model.LeaderKnownTo(world, i);
   const cluster::Member* const self = model[machine.disk.log].Find(record.id);
-  const identity::Position position{.is_in_quorum = leader != MemberId(0) && self != nullptr && self->votes(),
+  const recovery::Position position{.is_in_quorum = leader != MemberId(0) && self != nullptr && self->votes(),
                                     .is_backed_by_leader = leader == of_other.id && leader != record.id};
   if (own.StandingWith(answer) >= Greeting::Standing::kReplaced &&
-      identity::Judge(identity::Claim::kRemoved, position) == identity::Reaction::kLeave) {
-    record.stage = Record::Stage::kRemoved;
+      recovery::Judge(recovery::Claim::kRemoved, position) == recovery::Reaction::kLeave) {
+    record.stage = IdentityRecord::Stage::kRemoved;
     model.Set(next.machines[i], record);
   }
-  if (record.stage == Record::Stage::kRemoved || own.IsDisplacedBy(answer)) Stop(next.machines[i]);
+  if (record.stage == IdentityRecord::Stage::kRemoved || own.IsDisplacedBy(answer)) Stop(next.machines[i]);
   const bool is_foreign =
       record.history.is_committed() && of_other.history.is_committed() && record.history != of_other.history;
   visit({.world = next,
@@ -191,7 +191,7 @@ void Greet(Model& model, const World& world, size_t i, size_t other, Visit visit
 
 void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
   const Machine& machine = world.machines[i];
-  const Record& record = model.RecordOf(machine);
+  const IdentityRecord& record = model.RecordOf(machine);
   const auto strike = [&](Fault fault, bool applies, const char* words,
                           absl::FunctionRef<void(World&, Machine&)> change) {
     if ((model.scenario().faults & fault) == 0 || !applies) return;
@@ -203,7 +203,7 @@ void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
   const bool is_down = machine.runs == 0 && world.late_to != i + 1;
   const bool has_log = machine.disk.log > kEmptyLog;
   const bool has_id = record.id != MemberId(0);
-  strike(kCrash, is_down && has_id && record.stage == Record::Stage::kEmpty, "m{} crashes",
+  strike(kCrash, is_down && has_id && record.stage == IdentityRecord::Stage::kEmpty, "m{} crashes",
          [](World&, Machine& it) { ++it.incarnation; });
   strike(kWipe, is_down && has_id, "m{} is emptied", [](World&, Machine& it) {
     it.disk = {};
@@ -214,8 +214,8 @@ void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
   strike(kLoseLog, is_down && has_log, "m{} loses its log",
          [](World&, Machine& it) { it.disk.log = kNoLog; });
   strike(kDamage, is_down && has_log, "the log of m{} is damaged", [&](World&, Machine& it) {
-    Record damaged = record;
-    damaged.repair.stage = bootstrap::Repair::Stage::kFound;
+    IdentityRecord damaged = record;
+    damaged.repair.stage = recovery::Repair::Stage::kFound;
     model.Set(it, damaged);
     it.disk.log = kEmptyLog;
   });

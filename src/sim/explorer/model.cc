@@ -7,8 +7,8 @@
 
 namespace kvorum::explorer {
 
-using bootstrap::Record;
 using member::Greeting;
+using recovery::IdentityRecord;
 
 const cluster::Member* Entry::Find(MemberId member) const {
   const auto found = std::ranges::find(members, member, &cluster::Member::id);
@@ -25,7 +25,7 @@ size_t Entry::majority() const {
 
 Model::Model(Scenario scenario) : scenario_(std::move(scenario)), entries_(2) {
   Machine empty;
-  Set(empty, Record());
+  Set(empty, IdentityRecord());
   for (size_t i = 0; i < size(); ++i) flags_.push_back(ConstantFlagsOf(i));
 }
 
@@ -35,10 +35,10 @@ World Model::First() {
     Machine& machine = world.machines[i];
     machine.is_off = scenario_.machines[i].kind == MachineSpec::Kind::kSpare ? 1 : 0;
     if (scenario_.machines[i].kind != MachineSpec::Kind::kLeftOver) continue;
-    const Record record{.stage = Record::Stage::kMember,
-                        .id = MemberId(0xf1),
-                        .cluster = ClusterId(0xf0),
-                        .peer_urls = {UrlOf(static_cast<int>(i) + 1)}};
+    const IdentityRecord record{.stage = IdentityRecord::Stage::kMember,
+                                .id = MemberId(0xf1),
+                                .cluster = ClusterId(0xf0),
+                                .peer_urls = {UrlOf(static_cast<int>(i) + 1)}};
     Set(machine, record);
     machine.disk.log =
         Found(record.cluster,
@@ -49,9 +49,9 @@ World Model::First() {
   return world;
 }
 
-void Model::Set(Machine& machine, Record record) {
+void Model::Set(Machine& machine, IdentityRecord record) {
   // What no longer matters would only multiply the states.
-  if (record.stage >= Record::Stage::kMember) {
+  if (record.stage >= IdentityRecord::Stage::kMember) {
     record.proposal = {};
     record.first_members.clear();
   }
@@ -100,15 +100,15 @@ void Model::Replicate(Machine& machine, LogId log) {
     machine.disk.record = found->second;
     return;
   }
-  Record record = RecordOf(machine);
+  IdentityRecord record = RecordOf(machine);
   record.history = identity::Adopt(record.history, entries_[log].history);
-  bootstrap::Peers& peers = record.peers.emplace();
+  recovery::Peers& peers = record.peers.emplace();
   for (const cluster::Member& member : entries_[log].members) {
     if (member.id != record.id) peers.others[member.id] = {.urls = member.peer_urls, .votes = member.votes()};
   }
-  if (record.repair.stage == bootstrap::Repair::Stage::kRefilling &&
+  if (record.repair.stage == recovery::Repair::Stage::kRefilling &&
       entries_[log].id() >= record.repair.min_log_end)
-    record.repair.stage = bootstrap::Repair::Stage::kDone;
+    record.repair.stage = recovery::Repair::Stage::kDone;
   Set(machine, record);
   found->second = machine.disk.record;
 }
@@ -118,13 +118,13 @@ std::string Model::UrlOf(int machine) {
 }
 
 bootstrap::LocalState Model::LocalStateOf(const Machine& machine) const {
-  const Record& record = RecordOf(machine);
+  const IdentityRecord& record = RecordOf(machine);
   return {.record = record,
           .has_log = machine.disk.log != kNoLog,
           .has_database = record.peers.has_value(),
           .has_served = record.peers.has_value(),
           .read_log = [&entry = entries_[machine.disk.log], id = record.id] {
-            return bootstrap::LogEnd{.index = entry.id().index, .is_only_voter = entry.IsOnlyVoter(id)};
+            return recovery::LogEnd{.index = entry.id().index, .is_only_voter = entry.IsOnlyVoter(id)};
           }};
 }
 

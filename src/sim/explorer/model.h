@@ -102,8 +102,10 @@ class Model {
   bool IsOurs(size_t machine) const { return scenario_.machines[machine].kind <= MachineSpec::Kind::kSpare; }
   World First();
 
-  const bootstrap::Record& RecordOf(const Machine& machine) const { return records_[machine.disk.record]; }
-  void Set(Machine& machine, bootstrap::Record record);
+  const recovery::IdentityRecord& RecordOf(const Machine& machine) const {
+    return records_[machine.disk.record];
+  }
+  void Set(Machine& machine, recovery::IdentityRecord record);
   const Entry& operator[](LogId log) const { return entries_[log]; }
   /// Equal `what` behind the same log gives the same log.
   LogId Append(LogId log, const std::string& what, absl::FunctionRef<void(Entry&)> change);
@@ -125,7 +127,7 @@ class Model {
 
   const Scenario scenario_;
   std::vector<bootstrap::Flags> flags_;
-  std::deque<bootstrap::Record> records_;
+  std::deque<recovery::IdentityRecord> records_;
   absl::flat_hash_map<std::string, uint32_t> record_numbers_;
   std::deque<Entry> entries_;
   absl::flat_hash_map<std::pair<LogId, std::string>, LogId> entry_numbers_;

@@ -124,7 +124,7 @@ class Search {
         continue;
       if (world.machines[i].runs != 0) return fmt::format("m{} runs in a majority that has no leader", i + 1);
       const StartSteps::Outcome& outcome = starts_.Undisturbed(world, i);
-      const bootstrap::Record& record = model_.RecordOf(world.machines[i]);
+      const recovery::IdentityRecord& record = model_.RecordOf(world.machines[i]);
       std::set<uint64_t> histories;  // of the clusters that it may join
       for (const int named : model_.scenario().machines[i].list) {
         const auto other = static_cast<size_t>(named - 1);
@@ -133,7 +133,8 @@ class Search {
         if (!record.waits_for_cluster() || entry.cluster == record.cluster)
           histories.insert(entry.history.value);
       }
-      const bool could_join = record.stage == bootstrap::Record::Stage::kEmpty && histories.size() == 1;
+      const bool could_join =
+          record.stage == recovery::IdentityRecord::Stage::kEmpty && histories.size() == 1;
       if (!outcome.names_command || could_join) return fmt::format("for ever, m{} {}", i + 1, outcome.words);
     }
     return "";

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
-#include "bootstrap/recovery.h"
 #include "fmt/format.h"
+#include "recovery/bounds.h"
 
 namespace kvorum::explorer {
 namespace {
 
-using bootstrap::Record;
 using member::Greeting;
+using recovery::IdentityRecord;
 using Action = bootstrap::Plan::Action;
 
 /// Outcomes that are kept for other states.
@@ -41,7 +41,8 @@ unsigned StartSteps::Callers(const World& world, size_t i) const {
     const bool knows =
         list.front() == kAny || std::ranges::count(list, static_cast<int>(i) + 1) != 0 ||
         std::ranges::count(model_[machine.disk.log].members, urls, &cluster::Member::peer_urls) != 0;
-    if (other != i && knows && machine.is_off == 0 && model_.RecordOf(machine).stage != Record::Stage::kEmpty)
+    if (other != i && knows && machine.is_off == 0 &&
+        model_.RecordOf(machine).stage != IdentityRecord::Stage::kEmpty)
       callers |= 1U << other;
   }
   return callers;
@@ -120,7 +121,7 @@ bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Mac
     LogId log = contact.machine.disk.log;
     while (model_[log].index > 1) log = model_[log].before;
     // Who has its place goes on with it, whatever other cluster there is.
-    if (local.record.stage == Record::Stage::kEmpty || model_[log].cluster == local.record.cluster)
+    if (local.record.stage == IdentityRecord::Stage::kEmpty || model_[log].cluster == local.record.cluster)
       model_.Tell(machine, log);
     return model_.GreetingOf(other, contact.machine, answers ? contact.leader : MemberId(),
                              answers ? local.record.id : MemberId());
@@ -141,9 +142,10 @@ bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Mac
 }
 
 /// As bootstrap/repair.cc asks for it.
-absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& heard, Record& record) const {
+absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& heard,
+                                 IdentityRecord& record) const {
   std::vector<cluster::Member> members = {{.id = record.id}};
-  for (const auto& [id, peer] : record.peers.value_or(bootstrap::Peers()).others)
+  for (const auto& [id, peer] : record.peers.value_or(recovery::Peers()).others)
     members.push_back({.id = id, .role = peer.votes ? cluster::Role::kVoter : cluster::Role::kLearner});
   const auto runs = [&record](const Greeting& one) {
     return one.cluster == record.cluster && identity::Match(one.history, record.history) &&
@@ -170,23 +172,23 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
     const raft::EntryId applied{.term = raft::Term(report.term), .index = answer->applied_index};
     raft::EntryId end = applied;
     for (const Machine& machine : world.machines) {
-      const Record& its = model_.RecordOf(machine);
+      const IdentityRecord& its = model_.RecordOf(machine);
       if (its.id == member.id && its.repair.is_under_way()) end = std::max(end, its.repair.min_log_end);
     }
     report.log = {
         .last_term = end.term.value(), .last_index = end.index.value(), .is_refilling = end != applied};
   }
-  const absl::StatusOr<bootstrap::Verdict> verdict =
-      bootstrap::JudgeRecovery(health, std::nullopt, /*has_waited=*/true);
+  const absl::StatusOr<recovery::Verdict> verdict =
+      recovery::JudgeRecovery(health, std::nullopt, /*has_waited=*/true);
   if (!verdict.ok()) return verdict.status();
-  record.repair.stage = bootstrap::Repair::Stage::kRefilling;
+  record.repair.stage = recovery::Repair::Stage::kRefilling;
   record.repair.min_log_end = verdict->bounds.min_log_end;
   return absl::OkStatus();
 }
 
 void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, const bootstrap::Heard& heard,
                          Machine machine, Outcome& outcome) {
-  Record& record = plan.record;
+  IdentityRecord& record = plan.record;
   const auto write = [&] {
     model_.Set(machine, record);
     outcome.stages.push_back(machine);
@@ -195,7 +197,7 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     outcome.words = words;
     machine.disk.log = log;
     write();
-    record.stage = Record::Stage::kMember;
+    record.stage = IdentityRecord::Stage::kMember;
     record.peer_urls = model_.FlagsOf(i, machine).self.profile.peer_urls;
     if (std::exchange(machine.forces, 0) != 0) {
       record.history = model_[log].history;
@@ -206,7 +208,7 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     write();
   };
   if (!model_.scenario().machines[i].keeps_token) record.token.clear();
-  bootstrap::CheckStep(model_.RecordOf(machine), record);
+  recovery::CheckStep(model_.RecordOf(machine), record);
   outcome.words = fmt::format("{} {}", plan.action == Action::kWait ? "waits" : "stops:", plan.reason);
   outcome.names_command = !plan.advice.empty();
   if (plan.action == Action::kRenew) {

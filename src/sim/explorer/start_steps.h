@@ -43,7 +43,8 @@ class StartSteps {
   bootstrap::Heard Hear(const World& world, size_t i, Reach reach, Machine& machine) const;
   void Execute(bootstrap::Plan plan, const World& world, size_t i, const bootstrap::Heard& heard,
                Machine machine, Outcome& outcome);
-  absl::Status Recover(const World& world, const bootstrap::Heard& heard, bootstrap::Record& record) const;
+  absl::Status Recover(const World& world, const bootstrap::Heard& heard,
+                       recovery::IdentityRecord& record) const;
 
   Model& model_;
   absl::node_hash_map<std::string, Outcome> known_;

@@ -1,11 +1,11 @@
-#include "identity/claims.h"
+#include "recovery/claims.h"
 
 #include <array>
 #include <utility>
 
 #include "gtest/gtest.h"
 
-namespace kvorum::identity {
+namespace kvorum::recovery {
 namespace {
 
 TEST(Claims, AWorkingQuorumBelievesOnlyItsLeader) {
@@ -52,4 +52,4 @@ TEST(Claims, AnEmptyStartYieldsExceptToItsOwnCopy) {
 }
 
 }  // namespace
-}  // namespace kvorum::identity
+}  // namespace kvorum::recovery

@@ -1,10 +1,10 @@
-#include "repair/verdicts.h"
+#include "recovery/hashes.h"
 
 #include "absl/strings/ascii.h"
 #include "gtest/gtest.h"
 #include "health/testing/picture.h"
 
-namespace kvorum::repair {
+namespace kvorum::recovery {
 namespace {
 
 TEST(Verdicts, OnlyAMajorityOfVotersWithDataOfTheirOwnDecides) {
@@ -35,47 +35,16 @@ TEST(Verdicts, OnlyAMajorityOfVotersWithDataOfTheirOwnDecides) {
   }
 }
 
-TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
-  using Kind = Turn::Kind;
-  const MonotonicTime now = MonotonicTime() + std::chrono::hours(1);
-  const struct {
-    std::string_view picture;
-    std::string_view states;  // *: this member, j: with --join; claims, refills, starts, has an old answer
-    Kind kind = Kind::kRefused;
-  } cases[] = {
-      {"V", "*", Kind::kAlone},
-      {"VL", "*.", Kind::kAlone},
-      {"VV", "*.", Kind::kGranted},
-      {"VVL", "j.."},
-      {"VVV", "j..", Kind::kGranted},
-      {"VVV", ".*.", Kind::kGranted},
-      {"VVV", ".*c", Kind::kContested},
-      {"VVV", "c*."},
-      {"VVV", ".*r"},
-      {"VVV", ".*s"},
-      {"VVV", ".*o"},
-      {"VVd", ".*"},
-      {"VVVd", ".*."},
-      {"VVVVd", ".*..", Kind::kGranted},
-      {"VVVVV", "c*..."},
-      {"VVVL", ".*.r", Kind::kGranted},
+TEST(Verdicts, OnlyARepeatedMismatchHasConsequences) {
+  using enum DigestAction;
+  const std::pair<DigestRound, DigestAction> rows[] = {
+      {{.is_second = true}, kServe},
+      {{.is_outvoted = true}, kCompareAgain},
+      {{.needs_alarm = true}, kCompareAgain},
+      {{.needs_alarm = true, .is_second = true}, kRaiseAlarm},
+      {{.is_outvoted = true, .needs_alarm = true, .is_second = true}, kResync},
   };
-  for (const auto& one : cases) {
-    health::ClusterHealth health = health::testing::Picture(one.picture);
-    for (size_t i = 0; i < one.states.size(); ++i) {
-      health::MemberHealth& member = health.members[i];
-      const char state = one.states[i];
-      if (state == '*' || state == 'j') health.local.id = member.id;
-      if (state == '*' || state == 'j') health.local.report.profile.voters = state == 'j' ? 3 : 0;
-      if (state != 'o') member.asked_at = now;
-      member.report->log = health::LogReach{.last_term = 1, .last_index = 1, .is_refilling = state == 'r'};
-      member.report->is_starting = state == 's';
-      member.report->integrity.claims_repair = state == 'c';
-    }
-    EXPECT_EQ(JudgeTurn(health, now).kind, one.kind) << one.picture << " " << one.states;
-    health.local.report.integrity.is_disputed = true;
-    EXPECT_NE(JudgeTurn(health, now).kind, Kind::kGranted);
-  }
+  for (const auto& row : rows) EXPECT_EQ(JudgeRound(row.first), row.second) << &row - rows;
 }
 
 TEST(KvVerdict, NeedsAQuorumToBlameAMember) {
@@ -102,4 +71,4 @@ TEST(KvVerdict, NeedsAQuorumToBlameAMember) {
 }
 
 }  // namespace
-}  // namespace kvorum::repair
+}  // namespace kvorum::recovery

@@ -1,11 +1,10 @@
-#include "repair/verdicts.h"
+#include "recovery/hashes.h"
 
 #include <algorithm>
 
 #include "base/planted_bug.h"
-#include "bootstrap/recovery.h"
 
-namespace kvorum::repair {
+namespace kvorum::recovery {
 
 using health::MemberHealth;
 
@@ -35,6 +34,13 @@ DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Dig
           .is_confirmed = is_backed || health.CountVoters(agrees) == health.voters()};
 }
 
+DigestAction JudgeRound(const DigestRound& round) {
+  if (!round.is_outvoted && !round.needs_alarm) return DigestAction::kServe;
+  // The hashing itself may have gone wrong, or a snapshot may have replaced the data since.
+  if (!round.is_second) return DigestAction::kCompareAgain;
+  return round.is_outvoted ? DigestAction::kResync : DigestAction::kRaiseAlarm;
+}
+
 KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<MemberId, uint32_t>& hashes) {
   KvVerdict verdict;
   for (const auto& candidate : hashes) {
@@ -50,36 +56,19 @@ KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<Memb
   return {.is_undecided = !hashes.empty()};
 }
 
-Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
-  for (MemberHealth& one : health.members) {
-    if (one.asked_at >= asked_at) continue;
-    one.report.reset();
-    one.answers = false;
-  }
-  const absl::Status possible = bootstrap::JudgeRecovery(health, std::nullopt, true).status();
-  if (possible == bootstrap::AloneError()) return {Turn::Kind::kAlone};
-  if (!possible.ok()) return {.why = std::string(possible.message())};
-  if (health.local.report.integrity.is_disputed)
-    return {.why = "hash mismatch with another voter, and neither hash has a majority"};
+bool TakesPartInComparison(const MemberHealth& member) { return member.profile().is_after_0_2; }
 
-  bool is_contested = false;
-  for (const MemberHealth& one : health.members) {
-    if (one.id == health.local.id || !one.votes() || !one.report || !one.report->log) continue;
-    const bool claims = one.report->integrity.claims_repair && !IsPlanted(PlantedBug::kClaimIgnored);
-    if (one.report->log->is_refilling || (claims && one.id < health.local.id))
-      return {.why = one.label() + " is being repaired"};
-    is_contested = is_contested || claims;
-  }
-  const auto stays = [&](const MemberHealth& one) {
-    return one.id != health.local.id && one.answers && one.is_well() &&
-           !(one.report && one.report->is_starting);
+bool RepairsItself(const health::ClusterHealth& health, MemberId id) {
+  const MemberHealth* const wrong = health.Find(id);
+  const auto could_outvote = [id](const MemberHealth& one) {
+    return one.id != id && TakesPartInComparison(one);
   };
-  // Of two voters, neither can ever be spared. With --join a third is to come, and a member that has lost its
-  // files comes back as a new one, which the other alone could not admit.
-  const bool stays_at_two = health.voters() == 2 && health.local.report.profile.voters == 0;
-  if (health.CountVoters(stays) < (stays_at_two ? 1 : health.quorum()))
-    return {.why = "the cluster would lose quorum without this member"};
-  return {is_contested ? Turn::Kind::kContested : Turn::Kind::kGranted};
+  return wrong != nullptr && TakesPartInComparison(*wrong) && health.IsQuorum(could_outvote);
 }
 
-}  // namespace kvorum::repair
+bool MayServe(const health::ClusterHealth& health, MemberId self, const KvVerdict& verdict) {
+  return !verdict.is_undecided &&
+         (std::ranges::count(verdict.outvoted, self) == 0 || RepairsItself(health, self));
+}
+
+}  // namespace kvorum::recovery

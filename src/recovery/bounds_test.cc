@@ -1,11 +1,11 @@
-#include "bootstrap/recovery.h"
+#include "recovery/bounds.h"
 
 #include <string_view>
 
 #include "gtest/gtest.h"
 #include "health/testing/picture.h"
 
-namespace kvorum::bootstrap {
+namespace kvorum::recovery {
 namespace {
 
 Bounds At(uint64_t index) {
@@ -71,4 +71,4 @@ TEST(Recovery, Cases) {
 }
 
 }  // namespace
-}  // namespace kvorum::bootstrap
+}  // namespace kvorum::recovery

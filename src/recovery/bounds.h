@@ -6,7 +6,7 @@
 #include "health/cluster_health.h"
 #include "raft/types.h"
 
-namespace kvorum::bootstrap {
+namespace kvorum::recovery {
 
 // When a member may give up its log, and what it must remember instead.
 //
@@ -71,4 +71,4 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
 /// JudgeRecovery's error for a member without another voter.
 inline absl::Status AloneError() { return absl::FailedPreconditionError("there is no other voter"); }
 
-}  // namespace kvorum::bootstrap
+}  // namespace kvorum::recovery

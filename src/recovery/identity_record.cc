@@ -1,16 +1,16 @@
-#include "bootstrap/record.h"
+#include "recovery/identity_record.h"
 
 #include <algorithm>
 
 #include "base/check.h"
 
-namespace kvorum::bootstrap {
+namespace kvorum::recovery {
 namespace {
 
-bool MayFollow(Record::Stage before, Record::Stage after, bool is_forced) {
+bool MayFollow(IdentityRecord::Stage before, IdentityRecord::Stage after, bool is_forced) {
   // A machine that has run without a record is a member at once.
   return after >= before ||
-         (before == Record::Stage::kRemoved && after == Record::Stage::kMember && is_forced);
+         (before == IdentityRecord::Stage::kRemoved && after == IdentityRecord::Stage::kMember && is_forced);
 }
 
 bool MayFollow(Repair::Stage before, Repair::Stage after) {
@@ -27,9 +27,9 @@ bool Peers::has_voter() const {
   return std::ranges::any_of(others, [](const auto& other) { return other.second.votes; });
 }
 
-void CheckStep(const Record& before, const Record& after) {
+void CheckStep(const IdentityRecord& before, const IdentityRecord& after) {
   if (after.id != before.id && before.id != MemberId(0)) {
-    KVORUM_CHECK(before.stage == Record::Stage::kEmpty || (!after.peers && after.repair == Repair()),
+    KVORUM_CHECK(before.stage == IdentityRecord::Stage::kEmpty || (!after.peers && after.repair == Repair()),
                  "member {:x} inherits from {:x}", after.id.value(), before.id.value());
     return;
   }
@@ -42,7 +42,7 @@ void CheckStep(const Record& before, const Record& after) {
   KVORUM_CHECK(MayFollow(before.repair.stage, after.repair.stage), "stage {} of a repair follows {}",
                static_cast<int>(after.repair.stage), static_cast<int>(before.repair.stage));
   if (after.cluster != before.cluster && before.cluster != ClusterId(0)) {
-    KVORUM_CHECK(before.stage == Record::Stage::kEmpty && after.cluster != ClusterId(0),
+    KVORUM_CHECK(before.stage == IdentityRecord::Stage::kEmpty && after.cluster != ClusterId(0),
                  "cluster {:x} is forgotten", before.cluster.value());
     return;
   }
@@ -52,4 +52,4 @@ void CheckStep(const Record& before, const Record& after) {
   KVORUM_CHECK(after.repair.min_log_end >= before.repair.min_log_end || has_recovered, "the log's end falls");
 }
 
-}  // namespace kvorum::bootstrap
+}  // namespace kvorum::recovery

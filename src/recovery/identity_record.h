@@ -11,7 +11,7 @@
 #include "identity/history_id.h"
 #include "raft/types.h"
 
-namespace kvorum::bootstrap {
+namespace kvorum::recovery {
 
 /// What a member knows of the others, once it has served.
 struct Peers {
@@ -75,7 +75,7 @@ struct Repair {
 };
 
 /// All that a machine remembers outside of its log and its database. It only moves forward: see CheckStep.
-struct Record {
+struct IdentityRecord {
   enum class Stage : uint8_t {
     kEmpty,
     kAdmitted,  ///< it belongs to a cluster, but has not run
@@ -100,9 +100,9 @@ struct Record {
   std::optional<Peers> peers{};
   Repair repair{};
   /// The index of the last database that came from another member, until the rest have confirmed it
-  /// (repair/verdicts.h).
+  /// (recovery/hashes.h).
   uint64_t copied_at = 0;
-  /// The leader that this member has yielded to (identity::YieldsTo); 0 if there is none.
+  /// The leader that this member has yielded to (recovery::YieldsTo); 0 if there is none.
   MemberId yielded_to{};
   std::string yielded_to_url{};  ///< empty if unknown
   health::RevisionAges revision_ages{};
@@ -111,12 +111,12 @@ struct Record {
   bool waits_for_cluster() const {
     return stage == Stage::kEmpty && proposal == ClusterId(0) && !first_members.empty();
   }
-  bool operator==(const Record&) const = default;
+  bool operator==(const IdentityRecord&) const = default;
 };
 
 /// Ends the process unless `after` may follow `before`. Under another ID, nothing of the old member is left.
 /// Under the same one, the cluster stays, the history stays unless it was forced, only the listed changes of
 /// stage happen, and no bound falls unless a repair has heard of all that exists.
-void CheckStep(const Record& before, const Record& after);
+void CheckStep(const IdentityRecord& before, const IdentityRecord& after);
 
-}  // namespace kvorum::bootstrap
+}  // namespace kvorum::recovery

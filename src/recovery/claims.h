@@ -4,7 +4,7 @@
 
 #include "identity/history_id.h"
 
-namespace kvorum::identity {
+namespace kvorum::recovery {
 
 /// What a machine of the same history says about a running member. The claim is evidence for one decision,
 /// and may be wrong: the other machine may run from a copy or an old image.
@@ -28,15 +28,25 @@ struct Position {
 
 enum class Reaction : uint8_t {
   kReport,  ///< keep serving, and raise an alert
-  kResync,  ///< stop voting, and start a repair (bootstrap/recovery.h)
+  kResync,  ///< stop voting, and start a repair (recovery/bounds.h)
   kStop,    ///< stop serving, and keep the files
   kLeave,   ///< record the removal, and stop
 };
 
 Reaction Judge(Claim claim, const Position& position);
 
+struct MemberPast {
+  bool knows_membership = false;  ///< false while the member is replaying old memberships from its Raft log
+  bool has_had_peers = false;
+  bool has_served_restore = false;  ///< a restored member that has served for a while is in production
+};
+/// Whether YieldsTo applies to the member.
+inline bool MayYield(const MemberPast& past) {
+  return past.knows_membership && !past.has_had_peers && !past.has_served_restore;
+}
+
 /// Whether a member that has never had a peer stops serving when a leader of the same cluster ID counts that
 /// member as a follower. The member was then the first of that leader's cluster, and has lost its data.
-bool YieldsTo(const HistoryId& own, const HistoryId& leader);
+bool YieldsTo(const identity::HistoryId& own, const identity::HistoryId& leader);
 
-}  // namespace kvorum::identity
+}  // namespace kvorum::recovery

@@ -1,4 +1,4 @@
-#include "bootstrap/recovery.h"
+#include "recovery/bounds.h"
 
 #include <algorithm>
 #include <string>
@@ -8,7 +8,7 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 
-namespace kvorum::bootstrap {
+namespace kvorum::recovery {
 namespace {
 
 using health::MemberHealth;
@@ -112,4 +112,4 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
   return Verdict{tally.highest};
 }
 
-}  // namespace kvorum::bootstrap
+}  // namespace kvorum::recovery

@@ -3,12 +3,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "health/cluster_health.h"
 
-namespace kvorum::repair {
+namespace kvorum::recovery {
 
 /// What the member has reported for that log entry.
 std::optional<uint32_t> HashAt(const health::MemberHealth& member, uint64_t index);
@@ -22,6 +21,14 @@ struct DigestVerdict {
 };
 DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Digest& own);
 
+enum class DigestAction : uint8_t { kServe, kCompareAgain, kRaiseAlarm, kResync };
+struct DigestRound {
+  bool is_outvoted = false;
+  bool needs_alarm = false;  ///< etcd's checks are enabled, and the leader sees no majority among all voters
+  bool is_second = false;    ///< the previous round also found a mismatch
+};
+DigestAction JudgeRound(const DigestRound& round);
+
 /// What the hashes of the keys say, as etcd computes them. `hashes` has the members that could be compared.
 struct KvVerdict {
   std::vector<MemberId> outvoted{};  ///< a quorum agrees on another hash
@@ -29,20 +36,11 @@ struct KvVerdict {
 };
 KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<MemberId, uint32_t>& hashes);
 
-/// Whether the observer, which could go on serving, may stop for a repair. It claims the turn in its report,
-/// and only then asks the others. So of two that do this at once, at least one sees the other's claim, or
-/// gets no answer from it and does not count on it.
-struct Turn {
-  enum class Kind : uint8_t {
-    kGranted,
-    kContested,  ///< the other claim is the one that will be withdrawn
-    kRefused,
-    kAlone,  ///< there is nobody to get the data from
-  };
-  Kind kind = Kind::kRefused;
-  std::string why{};  ///< it is refused
-};
-/// Answers to questions from before `asked_at` count as none.
-Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at);
+/// False for etcd and for Kvorum up to 0.2, which compute no digests.
+bool TakesPartInComparison(const health::MemberHealth& member);
+/// Whether the digests can outvote member `id`, which then resyncs. Otherwise only an alarm protects clients.
+bool RepairsItself(const health::ClusterHealth& health, MemberId id);
+/// Whether member `self` passes etcd's initial corruption check. A comparison of digests follows.
+bool MayServe(const health::ClusterHealth& health, MemberId self, const KvVerdict& verdict);
 
-}  // namespace kvorum::repair
+}  // namespace kvorum::recovery

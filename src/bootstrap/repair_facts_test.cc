@@ -1,11 +1,14 @@
-#include "bootstrap/repair_plan.h"
+#include "bootstrap/repair_facts.h"
 
 #include "gtest/gtest.h"
+#include "recovery/repair.h"
 
 namespace kvorum::bootstrap {
 namespace {
 
-Record RecordOfMemberOne() { return {.id = MemberId(1), .cluster = ClusterId(9), .history = {.value = 0xa}}; }
+IdentityRecord RecordOfMemberOne() {
+  return {.id = MemberId(1), .cluster = ClusterId(9), .history = {.value = 0xa}};
+}
 
 health::Report ReportOf(uint64_t id, uint64_t history, uint64_t applied_index) {
   return {.applied_index = applied_index,
@@ -26,18 +29,7 @@ TEST(RepairPlan, AnotherHistoryIsNoSourceHoweverLongItIs) {
       HealthOf(RecordOfMemberOne(), {{.id = MemberId(2)}, {.id = MemberId(3)}},
                {answers[0].report, answers[1].report});
   EXPECT_FALSE(health.members[0].answers);
-  EXPECT_EQ(FindSource(health), &health.members[1]);
-}
-
-TEST(RepairPlan, FilesThatAreIntactOnASecondLookAreKept) {
-  using enum SecondLook;
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kInFiles}, FileState::kSound, false), kNoRepair);
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kReported}, FileState::kSound, false), kRepair);
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kUnreadable}, FileState::kUnreadable, false),
-            kWait);
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kUnreadable}, FileState::kUnreadable, true),
-            kRepair);
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kInFiles}, FileState::kUnknown, true), kFail);
+  EXPECT_EQ(recovery::FindSource(health), &health.members[1]);
 }
 
 }  // namespace

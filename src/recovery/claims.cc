@@ -1,8 +1,8 @@
-#include "identity/claims.h"
+#include "recovery/claims.h"
 
 #include "base/planted_bug.h"
 
-namespace kvorum::identity {
+namespace kvorum::recovery {
 
 Reaction Judge(Claim claim, const Position& position) {
   // The only voter is a quorum even before it has elected itself.
@@ -25,10 +25,10 @@ Reaction Judge(Claim claim, const Position& position) {
   return Reaction::kReport;
 }
 
-bool YieldsTo(const HistoryId& own, const HistoryId& leader) {
+bool YieldsTo(const identity::HistoryId& own, const identity::HistoryId& leader) {
   // A forced start is the operator's decision, and a drill on a copy must not stop the original.
   const bool leads_copy = own.is_committed() && leader.parent == own.value;
   return !own.is_forced() && !leads_copy;
 }
 
-}  // namespace kvorum::identity
+}  // namespace kvorum::recovery

@@ -1,0 +1,142 @@
+#include "recovery/repair.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/planted_bug.h"
+
+namespace kvorum::recovery {
+
+Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
+  for (health::MemberHealth& one : health.members) {
+    if (one.asked_at >= asked_at) continue;
+    one.report.reset();
+    one.answers = false;
+  }
+  const absl::Status possible = JudgeRecovery(health, std::nullopt, true).status();
+  if (possible == AloneError()) return {Turn::Kind::kAlone};
+  if (!possible.ok()) return {.why = std::string(possible.message())};
+  if (health.local.report.integrity.is_disputed)
+    return {.why = "hash mismatch with another voter, and neither hash has a majority"};
+
+  bool is_contested = false;
+  for (const health::MemberHealth& one : health.members) {
+    if (one.id == health.local.id || !one.votes() || !one.report || !one.report->log) continue;
+    const bool claims = one.report->integrity.claims_repair && !IsPlanted(PlantedBug::kClaimIgnored);
+    if (one.report->log->is_refilling || (claims && one.id < health.local.id))
+      return {.why = one.label() + " is being repaired"};
+    is_contested = is_contested || claims;
+  }
+  const auto stays = [&](const health::MemberHealth& one) {
+    return one.id != health.local.id && one.answers && one.is_well() &&
+           !(one.report && one.report->is_starting);
+  };
+  // Of two voters, neither can ever be spared. With --join a third is to come, and a member that has lost its
+  // files comes back as a new one, which the other alone could not admit.
+  const bool stays_at_two = health.voters() == 2 && health.local.report.profile.voters == 0;
+  if (health.CountVoters(stays) < (stays_at_two ? 1 : health.quorum()))
+    return {.why = "the cluster would lose quorum without this member"};
+  return {is_contested ? Turn::Kind::kContested : Turn::Kind::kGranted};
+}
+
+Repair WithFinding(Repair repair, const Finding& finding) {
+  if (repair.stage != Repair::Stage::kFound) {
+    repair.interrupts = repair.is_under_way();
+    repair.is_mismatch = !repair.interrupts && finding.is_mismatch;
+  } else if (finding.evidence != Repair::Evidence::kForgotten) {
+    return repair;
+  }
+  repair.stage = Repair::Stage::kFound;
+  repair.cause = finding.cause;
+  repair.evidence = finding.evidence;
+  repair.last.time = finding.time;
+  repair.last.reason = finding.reason;
+  return repair;
+}
+
+Repair WithoutFinding(Repair repair) {
+  if (repair.last.count == 0) return {};
+  repair.stage = Repair::Stage::kDone;
+  repair.is_guess = false;
+  return repair;
+}
+
+bool NeedsSecondLook(const Repair& repair, bool has_waited) {
+  return !repair.interrupts && repair.evidence != Repair::Evidence::kForgotten &&
+         !(repair.evidence == Repair::Evidence::kReported && has_waited);
+}
+
+SecondLook JudgeSecondLook(const Repair& repair, FileState state, bool has_waited) {
+  using enum SecondLook;
+  switch (state) {
+    case FileState::kSound:
+      return repair.evidence == Repair::Evidence::kReported ? kRepair : kNoRepair;
+    case FileState::kUnreadable:
+      return has_waited ? kRepair : kWait;
+    case FileState::kAbsent:
+      // The start decides whether there should be a database and a log yet.
+      return repair.evidence == Repair::Evidence::kUnreadable ? kNoRepair : kRepair;
+    case FileState::kDamaged:
+      return kRepair;
+    case FileState::kForeign:
+    case FileState::kUnknown:
+      break;
+  }
+  return kFail;
+}
+
+std::optional<OwnLog> JudgeOwnLog(const Repair& repair, std::optional<Bounds> log) {
+  if (!log) return std::nullopt;
+  OwnLog own{.bounds = *log};
+  if (repair.interrupts) own.bounds.min_log_end = std::max(own.bounds.min_log_end, repair.min_log_end);
+  if (repair.cause == Repair::Cause::kDatabase) own.state = OwnLog::State::kCurrent;
+  if (repair.evidence == Repair::Evidence::kForgotten && !repair.interrupts) own.state = OwnLog::State::kOld;
+  return own;
+}
+
+Repair WithVerdict(Repair repair, const Verdict& verdict) {
+  repair.stage = verdict.keeps_files ? Repair::Stage::kRefilling : Repair::Stage::kDecided;
+  repair.term = std::max(repair.term, verdict.bounds.term);
+  repair.min_log_end = verdict.bounds.min_log_end;
+  ++repair.last.count;
+  return repair;
+}
+
+OldFiles JudgeOldFiles(const Repair& repair) {
+  if (repair.interrupts) return OldFiles::kRemoved;
+  return repair.is_mismatch ? OldFiles::kMismatched : OldFiles::kKept;
+}
+
+bool HasRoomForBoth(const Room& room, const health::ClusterHealth& health) {
+  uint64_t for_database = 0;
+  for (const health::MemberHealth& one : health.members) {
+    if (one.report) for_database = std::max<uint64_t>(for_database, one.report->database_copy_bytes());
+  }
+  return room.free_log_bytes
+             ? *room.free_log_bytes >= room.needed_log_bytes && room.free_bytes >= for_database
+             : room.free_bytes >= for_database + room.needed_log_bytes;
+}
+
+const health::MemberHealth* FindSource(const health::ClusterHealth& health) {
+  const health::MemberHealth* source = nullptr;
+  std::tuple<bool, uint64_t> best;
+  bool is_disputed = false;
+  for (const health::MemberHealth& one : health.members) {
+    if (!one.votes() || !one.report || !one.report->log || one.report->log->is_waiting ||
+        one.report->log->is_refilling)
+      continue;
+    const std::tuple<bool, uint64_t> rank(one.report->leader == one.id, one.report->applied_index);
+    if (source != nullptr && rank <= best) continue;
+    source = &one;
+    best = rank;
+    is_disputed = one.report->integrity.is_disputed;
+  }
+  return is_disputed ? nullptr : source;
+}
+
+Erasure JudgeErasure(const Repair& repair) {
+  if (!repair.erases) return Erasure::kNotNeeded;
+  return repair.is_mismatch ? Erasure::kNeedsOperator : Erasure::kNeedsVerifiedSource;
+}
+
+}  // namespace kvorum::recovery
