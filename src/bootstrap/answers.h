@@ -10,11 +10,11 @@
 
 namespace kvorum::bootstrap {
 
-/// The answers to a question that was put to several at once.
+/// Collects the responses to a request that was sent to several peers. Thread-safe.
 template <typename T>
 class Answers {
  public:
-  /// Borrows `options`, as long as anybody waits.
+  /// `options` must outlive every call of All and OneGood.
   Answers(size_t count, const Options& options) : options_(options), answers_(count) {}
 
   member::PeerCalls::Done<T> Taker(size_t i, const std::shared_ptr<Answers>& self) {
@@ -25,9 +25,9 @@ class Answers {
       self->good_ = self->good_ || self->answers_[i]->ok();
     };
   }
-  /// Until all are there.
+  /// Waits for all responses.
   std::vector<absl::StatusOr<T>> All() { return Await(&Answers::AllCame); }
-  /// Until one is good, or all are there.
+  /// Waits for the first successful response, or until all requests have failed.
   std::vector<absl::StatusOr<T>> OneGood() { return Await(&Answers::Enough); }
 
  private:

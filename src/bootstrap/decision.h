@@ -9,13 +9,13 @@
 
 namespace kvorum::bootstrap {
 
-/// One call of Decide, as plan.cc and founding.cc share it.
+/// The inputs and the working state of one call of Decide, shared by the rows of the startup table.
 struct Decision {
   const LocalState& local;
   const Flags& flags;
   const Heard& heard;
-  IdentityRecord record;  ///< as it is to be saved
-  member::Greeting own;   ///< its cluster follows the record's
+  IdentityRecord record;  ///< saved with the plan
+  member::Greeting own;   ///< this machine's handshake; `own.cluster` follows `record.cluster`
 
   Plan Do(Plan::Action action, std::string reason = "", std::string advice = "") const {
     return {.action = action, .record = record, .reason = std::move(reason), .advice = std::move(advice)};
@@ -25,16 +25,16 @@ struct Decision {
   }
   Plan Leave(std::string_view why);
 
-  /// The worst standing that it has with any of Members().
+  /// The worst standing that any of Members() reports for this machine.
   member::Greeting::Standing WorstStanding() const;
-  /// The running members of its cluster and history that have answered or called.
+  /// The running members of this machine's cluster and history that have responded or made contact.
   std::vector<const member::Greeting*> Members() const;
   const member::Greeting* Leader() const;
-  /// The others know that this ID has run.
+  /// Whether another member knows that this member ID has served.
   bool HasRun() const;
 };
 
-/// Nothing if an empty machine has its place now: see founding.cc.
+/// Returns nothing once the empty machine belongs to a cluster. founding.cc describes the protocol.
 std::optional<Plan> FindPlace(Decision& decision);
 
 }  // namespace kvorum::bootstrap

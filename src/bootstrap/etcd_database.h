@@ -8,7 +8,7 @@
 
 namespace kvorum::bootstrap {
 
-/// Writes a database in etcd's form, which takes the place of the file at `path` when it is whole and
+/// Writes a database in etcd's format. The file at `path` is replaced once the new one is complete and
 /// durable.
 absl::Status WriteEtcdDatabase(Env& env, const std::string& path, std::unique_ptr<backend::ReadView> view,
                                backend::AppliedPosition position);

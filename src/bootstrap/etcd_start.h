@@ -4,12 +4,12 @@
 
 namespace kvorum::bootstrap {
 
-/// The place of a member without a log, as etcd finds it: by --initial-cluster or a discovery service, and by
-/// asking the others (docs/reference/proxy-discovery.md; docs/reference/peer-protocol.md, "Joining"). Blocks.
-/// Errors: InvalidArgument and FailedPrecondition, with etcd's texts.
+/// Finds the cluster of a member without a WAL, as etcd does: from --initial-cluster or a discovery service,
+/// and by querying the peers (docs/reference/proxy-discovery.md; docs/reference/peer-protocol.md, "Joining").
+/// Blocks. Errors: InvalidArgument and FailedPrecondition, with etcd's texts.
 absl::StatusOr<Place> PlaceByFlags(const Options& options);
 
-/// The same for a member whose log is there, but empty.
+/// Like PlaceByFlags, for a member whose WAL exists but is empty.
 absl::StatusOr<Place> PlaceAgainByFlags(const Options& options, MemberId id, ClusterId cluster);
 
 }  // namespace kvorum::bootstrap

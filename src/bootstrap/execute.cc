@@ -20,8 +20,8 @@ namespace {
 
 using raft::Index;
 
-/// Only etcd notes a snapshot without writing its file. A single member needs it for the keys of the v2 API
-/// alone.
+/// Only etcd records a snapshot in the WAL without writing the file. A single member needs the file only for
+/// the keys of the v2 API.
 absl::Status CheckMayLackFile(const Options& options, const Layout& layout, const std::optional<Peers>& peers,
                               const wal::SnapshotRecord& snapshot, const absl::Status& read) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
@@ -47,7 +47,7 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout, cons
       fmt::format("the snapshot file {}/{} is missing{}", layout.snap_dir, name, advice));
 }
 
-/// The newest snapshot from which the log can be read on, and its note in the log.
+/// The newest snapshot from which the WAL can be replayed, and the WAL record that refers to that snapshot.
 struct From {
   wal::SnapshotRecord record;
   raft::Snapshot snapshot;
@@ -74,7 +74,7 @@ absl::StatusOr<From> FindSnapshot(const Options& options, const Layout& layout,
     KVORUM_LOG(*options.wal.logger, kInfo, "No snapshot found. Recovering WAL from scratch!");
     return from;
   }
-  // Without a file, the log's own note says all that is needed, but for the keys of the v2 API.
+  // Without the file, the WAL record has everything except the keys of the v2 API.
   KVORUM_RETURN_IF_ERROR(CheckMayLackFile(options, layout, peers, *newest, snapshot.status()));
   KVORUM_LOG(*options.wal.logger, kWarn, "the snapshot file that the WAL refers to is missing",
              {"snapshot-index", newest->index.value()}, {"snap-dir", layout.snap_dir});
@@ -90,7 +90,7 @@ void Fill(const Place& place, member::StartState& start) {
   (place.founds ? start.bootstrap_members : start.known_members) = place.members;
 }
 
-/// The first start ended before the first write was on disk whole: nothing was agreed on yet.
+/// The first start ended before its first write was durable, so nothing has been committed.
 absl::Status FillOnEmptyLog(const Options& options, const IdentityRecord& record, const wal::Metadata& owner,
                             Prepared& prepared) {
   if (record.peers && (options.join || record.id.value() == owner.node_id))
@@ -106,11 +106,12 @@ absl::Status FillOnEmptyLog(const Options& options, const IdentityRecord& record
   return absl::OkStatus();
 }
 
-/// What a member remembers instead of the log that it has given up (recovery.h).
+/// Applies the bounds that stand in for the discarded WAL (recovery/bounds.h).
 void KeepBounds(const IdentityRecord& record, Prepared& prepared) {
   member::StartState& start = prepared.start;
   start.min_log_end = record.repair.min_log_end;
-  // The recovery has heard of all that exists, so a higher index is of something that is lost for good.
+  // After a lost WAL, the bounds cover all entries that still exist. A higher acked index refers to entries
+  // that are permanently lost.
   start.heeds_acked_indexes = record.repair.cause == Repair::Cause::kDatabase;
   const raft::HardState state = start.log->GetInitialState()->hard_state;
   if (state.term <= record.repair.term)
@@ -122,7 +123,7 @@ void KeepBounds(const IdentityRecord& record, Prepared& prepared) {
     start.known_members.push_back({.id = id, .peer_urls = peer.urls});
 }
 
-/// Errors of the log that say "not found" do not always say where.
+/// Adds the path to the WAL's NotFound errors, and reports them as corruption.
 absl::Status OfLog(const Layout& layout, const absl::Status& read) {
   return Classify(read) == FileState::kAbsent ? AbsentIsDamaged(Annotated(read, layout.wal_dir)) : read;
 }
@@ -163,7 +164,7 @@ absl::Status ReadLog(const Options& options, const IdentityRecord& record, Prepa
   return absl::OkStatus();
 }
 
-/// The record may be all that is left of an earlier member in this directory.
+/// The identity file may be left over from an earlier member in this directory.
 bool IsOwn(const Options& options, const IdentityRecord& record, const Prepared& prepared) {
   return record.id == prepared.start.id && record.cluster == prepared.start.cluster_id &&
          (prepared.initialized || prepared.is_being_repaired || options.join);
@@ -185,7 +186,7 @@ absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepar
     record.peer_urls = options.join->self.profile.peer_urls;
     if (prepared.greeting && prepared.greeting->terms) record.token = prepared.greeting->terms->token;
   });
-  // Otherwise the log says all that it would, and a full disk is no reason not to start.
+  // In the other cases the WAL has the same information, and a full disk must not prevent the start.
   return is_forced || options.join ? saved : absl::OkStatus();
 }
 

@@ -8,18 +8,18 @@
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 
-// How an empty machine finds its place.
+// How an empty machine bootstraps or joins a cluster.
 //
-// Founding is a commit in two phases. A machine that finds all named machines empty agrees to the proposal
-// that their greetings determine; the new cluster's ID is a hash of them. It founds that cluster once all
-// have agreed. Proposals and IDs are on the disk before anybody hears of them. Two clusters cannot come of
-// one list: a founder never agrees again, and each process puts a new random number into the hash, so no
-// proposal returns.
+// Bootstrapping is a two-phase commit. A machine that finds all listed machines empty agrees to the proposal
+// that their handshakes determine; the new cluster's ID is a hash of those handshakes. The machine bootstraps
+// that cluster once all have agreed. Proposals and IDs are durable before they are sent. One list cannot
+// produce two clusters: an initial member never agrees again, and each process puts a new random number into
+// the hash, so no proposal recurs.
 //
-// A machine that has met a cluster, or finds one in its archive, agrees to nothing. Nor does one whose
-// earlier proposal names a majority that is gone: they may have run. Members that the list does not name call
-// the named machines, which listen for that before they agree. Only if every named machine is emptied while
-// no call comes through, and there is no archive, nothing is left to tell.
+// A machine agrees to nothing after contact with a cluster, or if the archive holds one. The same applies if
+// a majority of an earlier proposal is gone, because that majority may have served. Unlisted members contact
+// the listed machines, which wait for such contact before they agree. An earlier cluster goes undetected only
+// if every listed machine is emptied, no member gets through, and there is no archive.
 
 namespace kvorum::bootstrap {
 namespace {
@@ -32,8 +32,8 @@ constexpr const char* kEmptyAll =
     "To bootstrap a new cluster instead, stop all machines and move their data directories away";
 constexpr const char* kInit = "To bootstrap a new cluster, run `kvorumctl init`";
 
-/// A machine that was given a token joins no cluster with another. A cluster without one has to know its
-/// address.
+/// A machine with a token joins no cluster that has a different token, and joins a cluster without a token
+/// only after being contacted by that cluster.
 bool IsForeign(const Decision& it, const Greeting& one) {
   const std::string token = it.own.terms.value_or(member::Terms()).token;
   if (token.empty() || !one.terms || one.terms->token == token) return false;
@@ -52,7 +52,7 @@ std::optional<Plan> Join(Decision& it, const Greeting& holder) {
   }
   if (standing == Standing::kReplaced || it.HasRun())
     return it.Leave("this machine's member ID has already been used");
-  // All founders begin with the same log, also one that the others have not waited for.
+  // All initial members begin with the same Raft log, including one that starts late.
   const bool is_founder = record.proposal == record.cluster &&
                           std::ranges::count(record.first_members, record.id, &cluster::Member::id) != 0;
   const Greeting* const member =
@@ -82,7 +82,7 @@ std::optional<Plan> Join(Decision& it, const Greeting& holder) {
                              leader->url(), leader->objection.empty() ? "" : ": ", leader->objection));
 }
 
-/// Fills `machines` with those of the list, unless one of them stands in the way.
+/// Fills `machines` with the listed machines. Returns a wait if one of them prevents a bootstrap.
 std::optional<Plan> Gather(const Decision& it, const std::vector<std::string>& list, Machines& machines) {
   for (const std::string& url : list) {
     const auto reply = std::ranges::find(it.heard.replies, url, &Heard::Reply::url);
@@ -106,7 +106,7 @@ std::optional<Plan> Gather(const Decision& it, const std::vector<std::string>& l
       return it.Wait(fmt::format("for existing cluster {:x}, which {} has been in contact with",
                                  one.cluster.value(), url),
                      kEmptyAll);
-    // Each of them may reach itself by that name.
+    // A shared name may lead each machine to itself.
     if (one.incarnation == it.own.incarnation && it.flags.list.shared.contains(url) &&
         !IsPlanted(PlantedBug::kSharedNameFounds))
       return it.Wait(fmt::format("for a cluster to join: {} may resolve to several machines", url), kInit);
@@ -124,7 +124,8 @@ std::optional<Plan> Gather(const Decision& it, const std::vector<std::string>& l
                                    : kInit);
 }
 
-/// An odd number, unless more is asked for and there; spread over the zones. By ID.
+/// Chooses the configured number of voters, or the largest odd number if there are too few machines, spread
+/// over the zones. Sorted by ID.
 std::vector<cluster::Member> FirstVoters(const Machines& machines) {
   std::vector<const Greeting*> candidates;
   size_t wanted = 0;
@@ -148,7 +149,8 @@ std::vector<cluster::Member> FirstVoters(const Machines& machines) {
   return voters;
 }
 
-/// Each has an address of its own, at which the others find the founders; and they begin with the same data.
+/// Checks that the addresses are distinct, that the initial members are reachable there, and that all
+/// machines begin with the same data.
 std::optional<Plan> CheckFounders(const Decision& it, const Machines& machines,
                                   const std::vector<cluster::Member>& voters) {
   const Greeting& first = *machines.at(voters.front().id);
@@ -207,7 +209,7 @@ std::optional<Plan> CheckNoEarlierCluster(const Decision& it, const Machines& ma
   return std::nullopt;
 }
 
-/// The machines that may found a cluster; none if that is not fixed.
+/// The machines that may bootstrap a cluster; empty if there is no fixed list.
 std::vector<std::string> FoundingList(const Decision& it) {
   const JoinList& list = it.flags.list;
   if (!list.fixed.empty() && list.shared.empty()) return list.fixed;
@@ -235,7 +237,7 @@ std::optional<Plan> Found(Decision& it) {
   std::vector<cluster::Member> voters = FirstVoters(machines);
   if (voters.empty()) return it.Wait("for a machine that can vote: all machines in --join are replicas");
   if (std::optional<Plan> obstacle = CheckFounders(it, machines, voters)) return obstacle;
-  // The others get the data from the one that restores it.
+  // One member restores the backup, and the others replicate from that member.
   const bool restores = it.own.terms && !it.own.terms->restore_place.empty();
   if (restores) voters.resize(1);
   std::string terms = cluster::MembersToJson(voters);
@@ -264,8 +266,8 @@ std::optional<Plan> Found(Decision& it) {
 
 constexpr int kListedAndRunning = 5;
 
-/// A machine with data is believed more if the list names it, and more if it runs. A member of a cluster that
-/// was given up may call, too.
+/// Ranks the machines with data: listed before unlisted, and running before starting. An unlisted machine may
+/// belong to an abandoned cluster.
 int Rank(const Decision& it, const Heard::Reply& reply) {
   if (!reply.greeting.ok() || reply.greeting->stage == Greeting::Stage::kEmpty ||
       IsForeign(it, *reply.greeting))

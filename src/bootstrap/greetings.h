@@ -12,22 +12,22 @@
 
 namespace kvorum::bootstrap {
 
-/// Stands between the ports of a machine with --join and its start. One for each process; thread-safe.
+/// Passes join handshakes between the peer port and the startup loop. One for each process; thread-safe.
 class Greetings {
  public:
   explicit Greetings(const Clock* clock) : clock_(*clock) {}
 
-  /// Nothing before the first Publish.
+  /// Records the caller, and returns this machine's handshake; nothing before the first Publish.
   std::optional<member::Greeting> Answer(const member::Greeting& caller) {
     const absl::MutexLock lock(&mutex_);
     if (caller.stage == member::Greeting::Stage::kEmpty) return own_;
     if (calls_.size() >= kMaxCalls) calls_.erase(calls_.begin());
-    // One that runs says more than it does while it starts again.
+    // A running member's handshake has more information, so keep that one while the member restarts.
     member::Greeting& call = calls_.try_emplace(caller.url(), caller).first->second;
     if (caller.stage >= call.stage || caller.cluster != call.cluster) call = caller;
     return own_;
   }
-  /// `kvorumctl init`.
+  /// Called for `kvorumctl init`.
   void TellToFound() {
     const absl::MutexLock lock(&mutex_);
     told_until_ = clock_.Now() + kInitLife;
@@ -50,7 +50,7 @@ class Greetings {
   }
 
  private:
-  /// An `init` that has failed must not found a cluster some day.
+  /// A failed `init` must not bootstrap a cluster much later.
   static constexpr std::chrono::seconds kInitLife{10};
   static constexpr size_t kMaxCalls = 64;
 

@@ -14,7 +14,7 @@ namespace {
 
 bool HasServed(const cluster::Member& member) { return !member.client_urls.empty(); }
 
-/// A directory that was copied to another member's machine would take the ID of the member that it came from.
+/// A directory that was copied to another member's machine would run under the original member's ID.
 absl::Status CheckOwner(const Options& options, const cluster::Cluster& cluster) {
   const std::optional<cluster::Member> owner = cluster.Find(cluster.local());
   if (options.join || options.force_new_cluster || !owner) return absl::OkStatus();
@@ -31,8 +31,8 @@ absl::Status CheckOwner(const Options& options, const cluster::Cluster& cluster)
   return absl::OkStatus();
 }
 
-/// The restore of etcd 3.4 leaves the client URLs of the old members in the database. Like every restore of
-/// etcd, it writes a log that ends in term 1, which has no leader.
+/// The restore of etcd 3.4 leaves the client URLs of the old members in the database. Every restore by etcd
+/// writes a WAL that ends in term 1, which has no leader.
 identity::StoredHistory ReadUse(const std::vector<cluster::Member>& members, MemberId self,
                                 raft::Term last_term) {
   const auto own = std::ranges::find(members, self, &cluster::Member::id);

@@ -15,11 +15,11 @@ namespace {
 
 constexpr std::string_view kMemberName = "member";
 constexpr std::string_view kProxyName = "proxy";
-constexpr std::string_view kFixturesName = "fixtures";  // certificates that were made
+constexpr std::string_view kFixturesName = "fixtures";  // generated certificates
 constexpr std::string_view kRestoringName = "restoring";
 constexpr std::string_view kLockName = "/kvorum.lock";
 
-/// Looks at what lies in the data directory, without changing it.
+/// Checks the entries of the data directory. Writes nothing.
 absl::Status CheckDirectory(const Options& options, const Layout& layout) {
   Env& env = *options.wal.env;
   const absl::StatusOr<std::vector<std::string>> names = env.ListDirectory(layout.data_dir);
@@ -71,8 +71,8 @@ absl::Status ForgetHistoryBeforeRestore(const Options& options, Prepared& prepar
   return prepared.record->Update([](IdentityRecord& changed) { changed = {}; });
 }
 
-/// A member that has not had --join so far is at home where it is. Its log tells who it is, unless the record
-/// does.
+/// On a member's first start with --join, the current peer URLs count as the original ones. If the identity
+/// file lacks the member's IDs, they come from the WAL.
 void Adopt(const Options& options, const Prepared& prepared, const JoinOptions& join, LocalState& local) {
   IdentityRecord& record = local.record;
   const bool has_run = local.has_log || (local.has_served && local.has_database) ||
@@ -135,7 +135,7 @@ absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared) {
       .record = prepared.record->Get(), .record_path = prepared.record->path(), .wal_dir = layout.wal_dir};
   KVORUM_ASSIGN_OR_RETURN(local.has_log, wal::Exists(env, layout.wal_dir));
   KVORUM_ASSIGN_OR_RETURN(local.has_database, env.Exists(layout.backend_dir));
-  // The record of a removed member may be all that is left of it.
+  // The identity file may be left over from a removed member, while the WAL is another member's.
   if (local.record.stage == IdentityRecord::Stage::kRemoved && local.has_log) {
     const std::optional<wal::Metadata> owner = ReadSalvage(layout, options.wal).owner;
     if (owner && owner->node_id != local.record.id.value()) local.record = {};

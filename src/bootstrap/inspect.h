@@ -4,9 +4,9 @@
 
 namespace kvorum::bootstrap {
 
-/// The one reading of the data directory before a decision. Gives `prepared` its layout, record and origin,
-/// and the lock unless there is nothing to lock yet. Errors: FailedPrecondition for the directory of another
-/// program.
+/// Reads the data directory for one call of Decide. Sets the layout, identity file and origin in `prepared`,
+/// and takes the lock if the member directory exists. Errors: FailedPrecondition for another program's
+/// directory.
 absl::StatusOr<LocalState> Inspect(const Options& options, Prepared& prepared);
 
 }  // namespace kvorum::bootstrap

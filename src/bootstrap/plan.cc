@@ -57,7 +57,7 @@ std::optional<Plan> TakeNewId(Decision& it) {
   return it.Do(Action::kRenew);
 }
 
-/// The operator's word counts, and the bounds of a repair belong to the cluster that is left behind.
+/// The operator's decision overrides a pending repair, whose bounds belong to the old cluster.
 std::optional<Plan> ForceIfRequested(Decision& it) {
   const Repair& repair = it.record.repair;
   if (!it.flags.force_new_cluster || it.record.owes_restore) return std::nullopt;
@@ -128,7 +128,7 @@ std::optional<Plan> AwaitOwnAddress(Decision& it) {
   if (!IsReturning(it) || !it.record.peers || !it.record.peers->has_voter()) return std::nullopt;
   std::string problem = "no response";
   bool leads_elsewhere = false;
-  bool has_silent_peers = false;  // without --join, a member calls nobody
+  bool has_silent_peers = false;  // without --join, a member sends no handshakes
   for (const Heard::Reply& reply : it.heard.replies) {
     has_silent_peers = has_silent_peers || absl::IsUnimplemented(reply.greeting.status());
     if (std::ranges::count(it.own.profile.peer_urls, reply.url) == 0) continue;
@@ -154,7 +154,7 @@ std::optional<Plan> AwaitOwnAddress(Decision& it) {
       "cannot wait, start the member once without --join");
 }
 
-/// The old files are given up only while the cluster works without them.
+/// The old files are set aside only while the cluster works without them.
 Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
   if (it.Leader() != nullptr) return it.Leave(why);
   return it.Wait(fmt::format("for a leader of cluster {:x} before joining as a new member: {}",
@@ -261,7 +261,7 @@ const Greeting* Heard::Find(absl::FunctionRef<bool(const Greeting&)> which) cons
 
 Plan Decision::Leave(std::string_view why) {
   record.stage = Stage::kLeaving;
-  // --join may name none of today's members.
+  // --join may list none of the current members.
   const Greeting* const leader = Leader();
   record.first_members = leader != nullptr ? leader->members : std::vector<cluster::Member>();
   return Wait(fmt::format("to rejoin as a new member: {}", why));

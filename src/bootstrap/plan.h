@@ -13,7 +13,7 @@
 
 namespace kvorum::bootstrap {
 
-// What a start means: pure functions. docs/architecture.md has the table, and sim/explorer checks them.
+// The startup decision, as pure functions. plan.cc has the table, and sim/explorer checks the decisions.
 
 using recovery::IdentityRecord;
 using recovery::LogEnd;
@@ -35,10 +35,10 @@ struct LocalState {
 /// The peer URLs that --join stands for.
 struct JoinList {
   std::vector<std::string> fixed{};  ///< as given; empty if one of them is a DNS name without a scheme
-  /// Those of `fixed` whose host name gives several addresses, or none yet.
+  /// The URLs of `fixed` whose host name resolves to several addresses, or to none yet.
   std::set<std::string> shared{};
-  std::vector<std::string> machines{};  ///< with all names that stand for several looked up
-  std::vector<std::string> others{};    ///< their addresses of the other family, at which a cluster may run
+  std::vector<std::string> machines{};  ///< one URL for each machine, with shared names resolved
+  std::vector<std::string> others{};    ///< addresses in the other IP family, where a cluster may run
 
   std::vector<std::string> all() const;
 };
@@ -48,32 +48,32 @@ struct Flags {
   bool uses_join = false;
   std::vector<std::string> peer_urls{};  ///< --initial-advertise-peer-urls
   // With --join.
-  member::Greeting self{};  ///< the part that does not come from the record
+  member::Greeting self{};  ///< the fields that do not come from the identity file
   JoinList list{};
   bool may_found = true;
   bool is_told_to_found = false;  ///< by `kvorumctl init`
   MemberId unused_id{};
 };
 
-/// What the others have said in one attempt.
+/// What one iteration of the startup loop has learned about the other machines.
 struct Heard {
   struct Reply {
     std::string url;
     absl::StatusOr<member::Greeting> greeting;
   };
   std::vector<Reply> replies{};
-  std::vector<member::Greeting> calls{};  ///< of members, since the process began
-  /// It has been answering for so long that members which the list does not name would have called.
+  std::vector<member::Greeting> calls{};  ///< received from members since the process started
+  /// The process has been reachable for long enough that unlisted members would have made contact.
   bool has_listened = true;
-  /// The process has waited for so long that machines which were started at the same time would run.
+  /// The process has waited for long enough that machines started at the same time would be running.
   bool has_waited_long = true;
-  /// What was found at the addresses of WhomToProbe (rivals.h), which need not know the join handshake. A
-  /// process that is starting gives no ID, and is listed under the ID that the identity file has for it.
+  /// The processes at the addresses of WhomToProbe (rivals.h), which need not support the join handshake. A
+  /// starting process reports no ID, and is listed under the ID from this member's identity file.
   std::vector<member::Greeting> probed{};
-  /// Asked only before a founding. May be null.
+  /// Returns the cluster in the archive. Called only before a bootstrap. May be null.
   std::function<absl::StatusOr<std::optional<ClusterId>>()> find_archived = nullptr;
 
-  /// Among the replies.
+  /// The first matching reply, or null.
   const member::Greeting* Find(absl::FunctionRef<bool(const member::Greeting&)> which) const;
 };
 
@@ -83,8 +83,8 @@ struct Plan {
     kForce,
     kFound,
     kJoin,
-    kRefill,        ///< runs without its old log, within the bounds of its repair
-    kStartByFlags,  ///< one of etcd's ways
+    kRefill,        ///< runs without the old WAL, within the bounds of the repair
+    kStartByFlags,  ///< a static list, DNS or a discovery service, as in etcd
     // These are followed by another decision.
     kRenew,  ///< sets the files of a member that is leaving aside, and only then saves the new ID
     kRestore,
@@ -96,12 +96,12 @@ struct Plan {
     kStayOut,
   };
   Action action = Action::kWait;
-  IdentityRecord record{};  ///< to be saved before anything is done or said
+  IdentityRecord record{};  ///< must be saved before the action, and before the next handshake
   std::string reason{};
-  std::string advice{};  ///< what a person can do; every wait that may last has one
+  std::string advice{};  ///< for the operator; set for every wait that may last
 };
 
-/// Those who have not been greeted yet, as far as they are known by now.
+/// The known peer URLs that have not been sent a handshake in this iteration.
 std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard);
 member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
 /// Why a member with IdentityRecord::yielded_to does not serve, and what an operator can do.

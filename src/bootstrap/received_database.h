@@ -9,8 +9,8 @@
 
 namespace kvorum::bootstrap {
 
-/// The database that came with a snapshot (`INDEX.snap.db`): one of ours from a member of Kvorum, else etcd's
-/// file. Errors: NotFound, DataLoss.
+/// Opens the database that came with a snapshot (`INDEX.snap.db`), in Kvorum's or etcd's format. Errors:
+/// NotFound, DataLoss.
 absl::StatusOr<std::unique_ptr<backend::ReadView>> OpenReceivedDatabase(const std::string& path,
                                                                         Logger* logger);
 

@@ -38,7 +38,7 @@ std::optional<Message> Parse(std::string_view content) {
   return data && message.ParseFromString(*data) ? std::optional(message) : std::nullopt;
 }
 
-/// Nothing if there is no such file; empty if it stays unreadable.
+/// Returns nothing if the file is missing, and an empty string if two reads fail.
 absl::StatusOr<std::optional<std::string>> ReadSmallFile(Env& env, const std::string& path) {
   absl::StatusOr<std::string> content = env.ReadFile(path);
   if (Classify(content.status()) == FileState::kUnreadable) content = env.ReadFile(path);
@@ -104,11 +104,11 @@ void Encode(const Repair& repair, kvorumpb::RecordedRepair& out) {
 }
 
 std::optional<Repair> Decode(const kvorumpb::RecordedRepair& in) {
-  constexpr uint64_t kLastSecond = INT64_MAX / 1'000'000'000;  // that nanoseconds can count
+  constexpr uint64_t kLastSecond = INT64_MAX / 1'000'000'000;  // the limit of WallTime
   if (in.stage() > static_cast<uint32_t>(Repair::Stage::kDone) ||
       in.evidence() > static_cast<uint32_t>(Repair::Evidence::kForgotten))
     return std::nullopt;
-  // Release 0.2 has only the words for it.
+  // Release 0.2 records this evidence only in the text of the reason.
   const bool is_forgotten =
       in.evidence() == 0 && in.reason().starts_with(std::string(replication::kForgottenPrefix));
   return Repair{
@@ -127,7 +127,7 @@ std::optional<Repair> Decode(const kvorumpb::RecordedRepair& in) {
       .erases = in.erases()};
 }
 
-/// The bounds of a repair may have been lost with the file, so there has to be another.
+/// The bounds of a repair may have been lost with the file, so another repair is needed.
 Repair GuessedRepair(const std::string& path) {
   return {.stage = Repair::Stage::kFound,
           .last = {.reason = path + " is corrupt"},
@@ -135,7 +135,8 @@ Repair GuessedRepair(const std::string& path) {
           .is_guess = true};
 }
 
-/// A side file says whose it is, and a member without --join has left an older record alone.
+/// A side file names its member. The identity file may be older, because release 0.2 wrote that file only
+/// with --join.
 void TakeOwner(uint64_t id, uint64_t cluster, IdentityRecord& record) {
   if (record.stage == IdentityRecord::Stage::kEmpty || record.id != MemberId(id) ||
       record.cluster != ClusterId(cluster))

@@ -13,20 +13,20 @@
 
 namespace kvorum::bootstrap {
 
-/// The record in its file (docs/formats.md, "The identity file"), which is replaced as a whole. Thread-safe;
-/// all methods may wait for the disk.
+/// The identity file (docs/formats.md, "The identity file"), which is replaced atomically. Thread-safe; all
+/// methods may wait for the disk.
 class RecordFile {
  public:
-  /// Writes nothing. The side files of release 0.2 are newer than the record, because each write removes
-  /// them. Borrows what `options` borrows.
+  /// Writes nothing. Side files of release 0.2 take precedence: each Update removes them, so any that exist
+  /// are newer. Borrows what `options` borrows.
   static absl::StatusOr<std::shared_ptr<RecordFile>> Open(const Options& options);
   explicit RecordFile(const Options& options);
 
   const std::string& path() const { return path_; }
   IdentityRecord Get() const;
-  /// It was there, but what it said of the peers cannot be read.
+  /// Whether the file with the list of peers exists, but is corrupt.
   bool has_lost_peers() const { return has_lost_peers_; }
-  /// Also mends a damaged file. After an error, the change is written with the next one.
+  /// Also rewrites a corrupt file. After an error, the next Update writes the change.
   absl::Status Update(absl::FunctionRef<void(IdentityRecord&)> change);
 
  private:
@@ -46,11 +46,11 @@ class RecordFile {
 };
 
 std::string EncodeRecord(const IdentityRecord& record);
-/// Nothing if it is damaged.
+/// Returns nothing if `content` is corrupt.
 std::optional<IdentityRecord> DecodeRecord(std::string_view content);
 
-/// The point that a restore has made this member from, in words; empty if there was none, or the file is
-/// damaged.
+/// Describes the point that this member was restored from; empty if there was no restore, or the file is
+/// corrupt.
 absl::StatusOr<std::string> ReadOrigin(Env& env, const std::string& member_dir);
 absl::Status WriteOrigin(Env& env, const std::string& member_dir, std::string_view origin);
 

@@ -17,7 +17,7 @@ class RecordFileTest : public ::testing::Test {
     KVORUM_CHECK(env_.CreateDirectories("data/member", 0700).ok());
   }
 
-  /// Of a member that release 0.2 has repaired.
+  /// Writes the files of a member that release 0.2 has repaired.
   void PutSideFiles() {
     for (const std::string name : {"identity", "peers", "repair"})
       env_.Put("data/member/" + name, PosixEnv().ReadFile(KVORUM_RECORDS "/0.2-" + name).value());

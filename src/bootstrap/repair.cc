@@ -26,7 +26,7 @@ using Stage = Repair::Stage;
 using Evidence = Repair::Evidence;
 using Urls = std::vector<std::string>;
 
-/// For reading a whole database.
+/// Long enough to read a whole database.
 constexpr std::chrono::minutes kProofPatience(10);
 
 Evidence EvidenceOf(const absl::Status& damage) {
@@ -107,10 +107,10 @@ class Repairer {
     if (absl::IsAlreadyExists(verdict.status()))
       return absl::FailedPreconditionError(verdict.status().message());
     if (!verdict.ok()) return GiveUp(verdict.status());
-    // A disk that damages all it gets should not keep the leader sending.
+    // A disk that corrupts every write must not keep the leader sending snapshots.
     if (repair_.interrupts && !has_waited) return Wait(own, "the previous repair did not complete");
 
-    if (std::exchange(repair_.is_guess, false)) repair_.interrupts = false;  // its files may be sound
+    if (std::exchange(repair_.is_guess, false)) repair_.interrupts = false;  // the files may be intact
     if (!verdict->keeps_files) {
       if (!repair_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
       repair_.erases = options_.free_bytes && !recovery::HasRoomForBoth(MeasureRoom(), *health);
@@ -178,7 +178,7 @@ class Repairer {
     }
   }
 
-  /// Finds out who the member and its peers are, and what its log says.
+  /// Completes the IDs and peers in `known_` from the readable files, and returns the state of the WAL.
   std::optional<OwnLog> Recollect() {
     const Salvage salvage = ReadSalvage(layout_, options_.wal);
     if (known_.id == MemberId(0) && salvage.owner) {
@@ -211,7 +211,7 @@ class Repairer {
     return SameUrls(options_, member.peer_urls, options_.advertise_peer_urls).ok();
   }
 
-  /// The members, as the one that has applied most sees them.
+  /// The member list of the peer with the highest applied index.
   absl::StatusOr<std::vector<cluster::Member>> FindMembers() {
     const std::set<Urls> known = Addresses();
     if (known.empty() && !known_.peers)
@@ -234,7 +234,7 @@ class Repairer {
     const std::vector<cluster::Member>& members = newest->members->members;
     const auto self = std::ranges::find_if(members, [this](const auto& member) { return IsSelf(member); });
     if (self == members.end()) {
-      // One that lags may not have heard of it yet.
+      // A lagging peer may not have applied this member's addition yet.
       const bool is_current = report.leader != MemberId(0) && report.applied_index >= report.committed_index;
       return absl::Status(is_current ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable,
                           "this member is not in the member list of the other members");
@@ -257,7 +257,7 @@ class Repairer {
       if (reports[i].ok() && (reports[i]->id != members[i].id || !reports[i]->IsOfHistory(known_.history)))
         options_.calls->Disconnect(addresses[i]);
       if (members[i].id != known_.id) continue;
-      // The member has moved, and this is the directory that it has left behind.
+      // The member has moved to another machine, and this is the old directory.
       if (IsTwin(known_, reports[i]))
         return absl::AlreadyExistsError(
             fmt::format("member {:x} is already running at {}. Check which machine has the newer data, and "
@@ -274,8 +274,7 @@ class Repairer {
             .needed_log_bytes = wal::MaxLogBytes(options_.keep_segments)};
   }
 
-  /// Has the member that would send the data read all its keys. Its hash is of no interest, only that there
-  /// is one.
+  /// Makes the source of the resync read all its keys. Only the success of the hashing matters.
   bool IsCopyProved(const health::ClusterHealth& health) const {
     const health::MemberHealth* const source = recovery::FindSource(health);
     if (source == nullptr) return false;
@@ -291,7 +290,7 @@ class Repairer {
     KVORUM_LOG(*options_.wal.logger, kWarn,
                "deleting the old data files, because the disk has no room to keep them during the repair");
     KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
-    // The empty folders tell of the repair if the record is damaged.
+    // The empty directories are evidence of the repair if the identity file becomes corrupt.
     return SetAside(env_, layout_, OldFiles::kKept);
   }
 
@@ -314,7 +313,7 @@ class Repairer {
         advice = "restart the member when the disk works again, or " + advice;
       if (known_.peers && !known_.peers->others.empty())
         advice += "; or start a learner with --force-new-cluster";
-      // The next start, or whoever restores into this directory, looks for itself.
+      // The next start checks the files again, and an operator may have restored them by then.
       KVORUM_RETURN_IF_ERROR(Drop());
     }
     return absl::FailedPreconditionError(fmt::format("{}; the member cannot repair itself, because {}; {}",
@@ -325,7 +324,7 @@ class Repairer {
   Env& env_;
   const Layout layout_;
   RecordFile& file_;
-  IdentityRecord known_;  // with what the attempt finds out on the way
+  IdentityRecord known_;  // includes what this attempt has learned
   const ClusterMap others_;
   Repair repair_ = known_.repair;
 };

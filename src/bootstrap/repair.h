@@ -4,21 +4,20 @@
 
 namespace kvorum::bootstrap {
 
-// A member repairs itself by beginning again under its own id, with an empty log and database, which the
-// leader fills as it would a new member's. recovery.h says when that is safe. The steps are in the record, so
-// a crash at any of them loses nothing.
+// Carries out the verdicts of recovery/repair.h. A member restarts under the same ID with an empty WAL and
+// database, and resyncs from the leader. The identity file records each stage, so a crash loses nothing.
 
-/// Has the next start look at the files again and repair them, unless that is asked for already and this says
-/// no worse.
+/// Records a finding (recovery::WithFinding), so that the next start checks the files again and repairs them.
 absl::Status NoteDamage(const Options& options, RecordFile& record, Repair::Cause cause,
                         const absl::Status& damage);
 
-/// Takes a repair from kFound or kDecided to kRefilling, or drops it if the files are sound. `others` may be
-/// members. `has_waited` says that this one has been down for two election timeouts. Errors: one for which
-/// IsWaiting; FailedPrecondition if the member cannot be repaired, with what the operator can do.
+/// Takes a repair from kFound or kDecided to kRefilling, or withdraws the finding if the files are intact.
+/// `others` are further addresses to query. `has_waited` is true once this member has been down for two
+/// election timeouts. Errors: WaitingError; FailedPrecondition, with advice, if the member cannot be
+/// repaired.
 absl::Status AdvanceRepair(const Options& options, RecordFile& record, ClusterMap others, bool has_waited);
 
-/// A member keeps one set of OldFiles::kMismatched. Errors: one for which IsWaiting, while that set exists.
+/// A member keeps one set of OldFiles::kMismatched. Errors: WaitingError while that set exists.
 absl::Status AwaitRemovalOfMismatchedFiles(Env& env, const Layout& layout);
 
 /// The start may be possible later. The text is "waiting " and `what`.

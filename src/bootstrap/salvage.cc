@@ -34,7 +34,7 @@ absl::StatusOr<cluster::Roster> RosterInFile(Env& env, const std::string& path) 
   return cluster::RosterFromV2StoreJson(snapshot.data.view());
 }
 
-/// Of the newest file that can be read.
+/// Uses the newest readable snapshot file.
 std::vector<cluster::Member> MembersInSnapshots(const Layout& layout, Env& env) {
   std::vector<std::string> names = env.ListDirectory(layout.snap_dir).value_or(std::vector<std::string>());
   std::ranges::sort(names, std::greater());

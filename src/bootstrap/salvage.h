@@ -11,13 +11,13 @@
 
 namespace kvorum::bootstrap {
 
-/// What can still be read of a data directory that is damaged somewhere.
+/// The readable parts of a corrupt data directory.
 struct Salvage {
   std::optional<wal::Metadata> owner;
-  /// The term, and the end of the log; nothing unless the whole log can be read.
+  /// The term and the last entry; absent unless the whole WAL is readable.
   std::optional<recovery::Bounds> log;
-  std::optional<LogEnd> log_end;  ///< likewise
-  /// From the database, or else from the newest snapshot and the log. Empty if neither tells.
+  std::optional<LogEnd> log_end;  ///< present together with `log`
+  /// From the database, or else from the newest snapshot and the WAL. May be empty.
   std::vector<cluster::Member> members;
   identity::HistoryId history;  ///< from the database
 };
@@ -25,8 +25,8 @@ struct Salvage {
 Salvage ReadSalvage(const Layout& layout, const wal::Options& options);
 
 enum class Restorer : uint8_t { kNone, kEtcd, kKvorum };
-/// Whose tool has restored the WAL and the database, provided that no member has used them since. Errors: of
-/// listing the snapshot directory.
+/// Which tool has restored the WAL and the database, provided that no member has used them since. Fails if
+/// the snapshot directory cannot be listed.
 absl::StatusOr<Restorer> FindUnusedRestore(const Layout& layout, const wal::Options& options);
 
 }  // namespace kvorum::bootstrap

@@ -7,12 +7,12 @@
 
 namespace kvorum::bootstrap {
 
-// A member that begins again keeps its old database, snapshots and log for a look, in kDamagedDirectory of
-// each. These steps can be repeated after a crash.
+// A member that resyncs or rejoins keeps the old database, snapshots and WAL for inspection, each in a
+// subdirectory kDamagedDirectory. These steps can be repeated after a crash.
 
 using recovery::OldFiles;
 
-/// Empties the three directories, but for what was set aside before.
+/// Empties the three directories, except for files that were set aside earlier.
 absl::Status SetAside(Env& env, const Layout& layout, OldFiles old_files);
 absl::Status SetDatabaseAside(Env& env, const Layout& layout);
 /// Leaves OldFiles::kMismatched alone.

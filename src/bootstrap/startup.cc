@@ -24,10 +24,11 @@ constexpr int kLongWaitTimeouts = 30;
 /// TCP repeats a lost connection request after this time.
 constexpr std::chrono::nanoseconds kConnectRetry = std::chrono::seconds(1);
 
-/// Inspect, decide and execute, once.
+/// One iteration of the startup loop: inspect, contact the other machines, decide, save and execute.
 class Step {
  public:
-  /// `has_noted_damage` lasts over steps: damage that a repair does not find would be noted without end.
+  /// `has_noted_damage` outlives the iteration, or corruption that the repair cannot confirm would be
+  /// recorded endlessly.
   Step(const Options& options, std::chrono::nanoseconds waited, bool* has_noted_damage)
       : options_(options),
         has_noted_damage_(*has_noted_damage),
@@ -37,7 +38,7 @@ class Step {
                .peer_urls = options.advertise_peer_urls},
         waited_(waited) {}
 
-  /// Nothing if another one is to follow at once.
+  /// Returns nothing if the next iteration should follow immediately.
   absl::StatusOr<std::optional<Prepared>> Take() {
     absl::StatusOr<LocalState> local = Inspect(options_, prepared_);
     if (!local.ok())
@@ -193,7 +194,7 @@ class Step {
     return absl::OkStatus();
   }
 
-  /// Whom a repair may ask, besides those in the record.
+  /// The addresses that a repair may query, besides those in the identity file.
   ClusterMap WhoAnswers() const {
     ClusterMap others = join_ == nullptr ? options_.initial_cluster : ClusterMap();
     others.erase(options_.name);

@@ -16,7 +16,7 @@ namespace kvorum::identity {
 ///   committed  has a `value`
 struct HistoryId {
   uint64_t value = 0;
-  uint64_t parent = 0;   ///< the history that was restored or forced; 0 if it had no ID
+  uint64_t parent = 0;   ///< the history that was restored or forced; 0 if that history had no ID
   std::string source{};  ///< the restored point in words; empty unless the history began with a restore
   bool is_new = false;
 

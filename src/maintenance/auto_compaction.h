@@ -35,7 +35,7 @@ class AutoCompaction {
 
  private:
   bool by_age() const { return retention_.period > std::chrono::nanoseconds(0); }
-  /// The least time between compactions.
+  /// The minimum time between compactions.
   std::chrono::nanoseconds interval() const;
   void Add(int64_t revision, MonotonicTime time);
   void DropExpired(MonotonicTime now);

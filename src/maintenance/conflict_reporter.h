@@ -23,7 +23,7 @@ class ConflictReporter {
   void Tick();
 
  private:
-  /// The other machine's member ID and peer URL. The URL is empty if it is unknown.
+  /// The other machine's member ID and peer URL. An unknown URL is empty.
   using Key = std::pair<MemberId, std::string>;
   struct Entry {
     std::string evidence{};

@@ -184,7 +184,7 @@ void Greeter::OnAnswer(const Greeting& other) {
   }
   if (other.standing >= Greeting::Standing::kReplaced)
     return OnClaim(Claim::kRemoved, other, member::kClaimsRemoval);
-  // The only voter has heard of every member that there ever was, unless its directory is an old copy.
+  // The only voter knows every member that ever existed, unless its data directory is stale.
   if (other.standing == Greeting::Standing::kUnknown && other.leader == other.id &&
       other.VotesAlone(other.id) && own.Find(own.id) != nullptr)
     return Report(other, "the other member leads alone, and has no record of this member");

@@ -21,7 +21,7 @@ class Greeter {
   struct Options {
     member::Greeting own;
     std::function<std::vector<std::string>()> addresses;  ///< returns the addresses of --join; must not block
-    /// Called when this member must shut down: it was removed, or a clone has a stronger claim to its ID.
+    /// Called when this member must shut down, because of a removal or because a clone takes precedence.
     std::function<void(bool is_removed)> on_unwanted;
   };
   /// Borrows the pointers.

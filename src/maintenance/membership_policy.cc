@@ -78,7 +78,7 @@ class MembershipPolicy {
  private:
   const Track& TrackOf(const MemberHealth& one) const { return now_.tracks.at(one.id); }
 
-  /// The number of healthy voters that `one` cannot reach.
+  /// The number of healthy voters that `member` cannot reach.
   size_t CountApart(const MemberHealth& one) const {
     return std::ranges::count_if(good_, [&](const MemberHealth* voter) { return one.IsApartFrom(*voter); });
   }
@@ -181,7 +181,7 @@ class MembershipPolicy {
   }
 
   Decision Remove() const {
-    // The only voter may run from an old image, in which today's voters are still standbys.
+    // The only voter may run from a stale data directory, in which the current voters are still standbys.
     if (health_.voters() == 1) return {};
     for (const MemberHealth& one : health_.members) {
       const Track::Span silent = TrackOf(one).silent;

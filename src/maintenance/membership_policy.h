@@ -20,14 +20,14 @@ namespace kvorum::maintenance {
 // --voters.
 
 inline constexpr size_t kMaxMembers = 64;
-/// An unreachable standby is removed after this multiple of Options::replace_after. Until then it can return
-/// cheaply.
+/// An unreachable standby is removed after this multiple of Options::replace_after. Until then, returning is
+/// cheap.
 inline constexpr int kForgetAfter = 12;
 
 struct Step {
   enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kHandOver };
   Kind kind = Kind::kAdmit;
-  cluster::Member member{};  ///< the member as it will be after the step
+  cluster::Member member{};  ///< the member's state after the step
   std::string reason{};
 };
 /// Describes a step for the server log and for `status`: "promoting d: replaces c, which …".
@@ -52,7 +52,7 @@ Decision DecideMembership(const Situation& situation);
 /// Decides on a leadership transfer by --leader-priority, which also works without --join.
 std::optional<Step> DecideLeader(const Situation& situation);
 
-/// Explains why autopilot is not active in this cluster; empty if it is active.
+/// Explains why autopilot is inactive in this cluster; empty if autopilot is active.
 std::string WhyManual(const health::ClusterHealth& health);
 
 }  // namespace kvorum::maintenance

@@ -82,8 +82,8 @@ std::optional<identity::HistoryId> DecideHistory(const health::ClusterHealth& he
                                                  const identity::HistoryId& replicated, uint64_t unused_id) {
   if (health.local.report.is_starting) return std::nullopt;
   identity::HistoryId history = health.local.report.history.value_or(identity::HistoryId());
-  bool is_lacking = false;  // somebody has skipped the last entry with the ID, as etcd and older releases do
-  bool is_unknown = false;  // somebody may have an ID without saying so
+  bool is_lacking = false;  // a member has skipped the last entry with the ID, as etcd and older releases do
+  bool is_unknown = false;  // a member may have an unreported ID
   for (const health::MemberHealth& one : health.members) {
     if (!one.answers || one.is_outdated || !one.report || !one.report->history) {
       is_unknown = is_unknown || !one.client_urls.empty();
@@ -133,7 +133,8 @@ std::optional<MemberId> DecideRelief(const ClusterHealth& health, std::chrono::n
   const MemberHealth* best = nullptr;
   for (const MemberHealth& one : health.members) {
     if (one.id == health.local.id || !one.votes() || !one.is_well() || !one.connected_for) continue;
-    // A starting member only looks fast because it is idle, and a transfer to it would block writes in vain.
+    // A starting member is idle and so only looks fast. A transfer to such a member would block writes in
+    // vain.
     if (one.report && one.report->is_starting) continue;
     if (best == nullptr || slowness(one) < slowness(*best)) best = &one;
   }

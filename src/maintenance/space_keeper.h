@@ -36,9 +36,9 @@ class SpaceKeeper {
 
  private:
   bool IsFree(Lane lane) const { return ports_.scheduler->IsFree(lane); }
-  /// Starts a task in `lane`, and logs `activity` unless it is empty. Call the returned function, from any
-  /// thread, to end the task: the lane then pauses for `rest` times the task's duration, and `then` runs on
-  /// the executor.
+  /// Starts a task in `lane`, and logs a nonempty `activity`. Call the returned function, from any thread, to
+  /// end the task: the lane then pauses for `pause_factor` times the task's duration, and `then` runs on the
+  /// executor.
   Actions::Done Begin(Lane lane, std::string activity, int rest, Actions::Done then);
 
   void Lead(const health::ClusterHealth& health);
@@ -56,7 +56,7 @@ class SpaceKeeper {
   int64_t measured_at_ = 0;  // the revision at the last measurement
   int64_t measured_in_use_ = 0;
   std::map<MemberId, Defragmented> defragmented_;
-  // The latest defragmentation: its sequence number, its member, and its completion callback while it runs.
+  // The sequence number, member and pending completion callback of the latest defragmentation.
   uint64_t defragmentations_ = 0;
   MemberId defragmenting_;
   Actions::Done end_defragmentation_;

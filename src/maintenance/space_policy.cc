@@ -79,7 +79,7 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
 
 std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, const Space& space) {
   for (const health::Alarm& alarm : health.alarms) {
-    // An unreachable member must not block writes for the others. It raises its alarm again if necessary.
+    // An unreachable member must not block writes for the others, and can raise the alarm again later.
     const health::MemberHealth* const owner = health.Find(alarm.member);
     const health::Report* const report = ReportOf(
         health, owner != nullptr && owner->answers ? owner : health.Find(health.local.id), space.may_compact);

@@ -27,7 +27,7 @@ TEST(SpacePolicy, ABurstDuringACompactionIsCompactedNext) {
   after.in_use_after = LeftByCompaction(before, after.in_use, after.revision);
   EXPECT_EQ(after.in_use_after, 550);
   EXPECT_TRUE(DecideCompaction(after));
-  // One that gained nothing is not repeated.
+  // A compaction that gained nothing is not repeated.
   EXPECT_EQ(LeftByCompaction(before, 980, 100), 980);
 }
 

@@ -35,7 +35,7 @@ class Tracker {
   struct Since {
     std::optional<MonotonicTime> silent, unwell, well, steady;
     std::optional<WallTime> started;
-    int restarts = 0;  // since it last recovered
+    int restarts = 0;  // since the last recovery
     // The commit index that the member still had to apply, and when the member reported that index.
     uint64_t owed_index = 0;
     MonotonicTime owed_at{};

@@ -21,7 +21,7 @@ raft::EntryId EndOf(const MemberHealth& one) {
   return {.term = raft::Term(one.report->log->last_term), .index = raft::Index(one.report->log->last_index)};
 }
 
-/// What the other voters have answered.
+/// The responses of the other voters.
 struct Tally {
   explicit Tally(const health::ClusterHealth& health) {
     for (const MemberHealth& one : health.members) {
@@ -48,11 +48,11 @@ struct Tally {
 
   std::vector<std::string> running;
   std::vector<std::string> waiting;
-  std::vector<std::string> unable;  ///< of etcd, or of an earlier release
+  std::vector<std::string> unable;  ///< run etcd or an earlier release
   std::vector<std::string> silent;
   std::string unable_leader;
   std::string silent_leader;
-  bool knows_all_logs = true;  ///< of those that wait
+  bool knows_all_logs = true;  ///< of the members in `waiting`
   Bounds highest;
   std::optional<raft::EntryId> best_copy;
 };
@@ -77,12 +77,12 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
                                       bool has_waited) {
   Tally tally(health);
   if (tally.others() == 0) return AloneError();
-  // A leader has to be told that the log is lost.
+  // The leader must support being notified of a lost WAL.
   if (!tally.unable_leader.empty()) {
     return absl::FailedPreconditionError(
         fmt::format("the leader, {}, runs etcd or an earlier Kvorum release", tally.unable_leader));
   }
-  // It never gives up a log that may be the only one with a committed entry.
+  // Never discard a WAL that may have the only copy of a committed entry.
   if (own && own->state == OwnLog::State::kCurrent && tally.best_copy >= own->bounds.min_log_end)
     return Verdict{own->bounds};
 

@@ -8,33 +8,35 @@
 
 namespace kvorum::recovery {
 
-// When a member may give up its log, and what it must remember instead.
+// When a member may discard its WAL, and which bounds stand in for that WAL.
 //
-// A Raft member keeps three rules: it follows no leader of an earlier term than its own, it votes once in
-// a term, and it votes for no candidate that lacks an entry which it has acknowledged. None of them needs the
-// entries themselves. So a member without its log keeps them all if it knows two upper bounds:
+// A Raft member keeps three rules: follow no leader of an earlier term, vote once per term, and vote for no
+// candidate that lacks an acknowledged entry. No rule needs the entries themselves, so two upper bounds are
+// enough:
 //
-//   term         It is in this term, and takes itself as having voted in it.
-//   min_log_end  It votes as if its log ended here, and does not campaign until it does.
+//   term         The member is in this term, and behaves as if it had already voted.
+//   min_log_end  The member votes as if its log ended here, and does not campaign with a shorter log.
 //
-// From then on it may acknowledge entries like any follower, because it has them on its disk.
+// From then on, the member may acknowledge entries like any follower, because those entries are on disk.
 //
-// If only its database is damaged, its log tells both bounds. Otherwise it asks the others, after it has lost
-// its memory, and takes the highest term and the furthest log of the answers:
+// If only the database is corrupt, both bounds come from the WAL. Otherwise the member queries the other
+// voters after the loss, and takes the highest term and the most advanced log of the responses:
 //
-// - If all voters answer, these include whoever it has voted for, and whoever gave it an entry.
-// - If so many answer that they share a member with each majority that it was in, they know of every election
-//   that was won and every entry that was committed. What remains is a candidate or a leader that does not
-//   answer, and is still counting on an old vote. So every leader that an answer names must have
-//   answered, and the member waits two election timeouts, after which a candidacy has ended.
+// - If all voters respond, they include every candidate and leader that the member has supported.
+// - If the responders intersect every majority that included the member, they know of every election that
+//   was won and every entry that was committed. An unreachable candidate or leader may still count on an
+//   old vote. So every leader that a response names must have responded, and the member waits two election
+//   timeouts, after which any candidacy has ended.
 //
-// A member that waits for its own repair does not count among them. But if all voters answer, and those that
-// wait can still read their logs, nothing that exists is unknown. That brings a cluster back whose members
-// were all set back, to different times: the furthest keeps its files, and the others are filled from it.
+// A voter that is itself waiting for a repair does not count as a responder. But if all voters respond, and
+// the waiting ones can still read their WALs, every existing entry is known. This recovers a cluster in which
+// all data directories are stale: the most advanced member keeps its files, and the others resync.
 //
-// Not covered: a candidate or leader in a cluster of more than three that stands still for all that time,
-// with such a vote, and goes on before it has heard from anybody; what only a majority had that forgot it;
-// and a directory that was set back so little that nobody has seen it further (replication::AckedIndexes).
+// Not covered:
+// - with more than three voters, a candidate or leader with such a vote that is paused for the whole wait,
+//   and resumes before receiving any message;
+// - entries that every member of their majority has lost;
+// - a stale data directory that has every index that the peers remember (replication::AckedIndexes).
 //
 // References: Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018; Michael et
 // al., "Recovering Shared Objects Without Stable Storage", DISC 2017.
@@ -45,11 +47,11 @@ struct Bounds {
   bool operator==(const Bounds&) const = default;
 };
 
-/// The log of the member that is to be repaired, if it can be read.
+/// The readable WAL of the member that needs the repair.
 struct OwnLog {
   enum class State : uint8_t {
-    kCurrent,  ///< only the database is damaged
-    kOld,      ///< all files are sound, but of an earlier time
+    kCurrent,  ///< only the database is corrupt
+    kOld,      ///< all files are intact, but from an earlier time
     kDoubtful,
   };
   State state = State::kDoubtful;
@@ -58,13 +60,13 @@ struct OwnLog {
 
 struct Verdict {
   Bounds bounds;
-  bool keeps_files = false;  ///< no other member has more
+  bool keeps_files = false;  ///< no other member has newer data
 };
 
 /// `health` has the members and their reports; `health.local.id` is the member to be repaired. `has_waited`
-/// says that it has been down for two election timeouts.
+/// is true once that member has been down for two election timeouts.
 ///
-/// Errors: Unavailable if it has to wait, and FailedPrecondition if that would not help; both say why.
+/// Errors: Unavailable if the member must wait, and FailedPrecondition if waiting would not help.
 absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::optional<OwnLog> own,
                                       bool has_waited);
 

@@ -12,9 +12,9 @@ Bounds At(uint64_t index) {
   return {.term = raft::Term(2), .min_log_end = {.term = raft::Term(2), .index = raft::Index(index)}};
 }
 
-/// The others of member 1. A digit is a voter whose log ends there; `r` one that is being repaired, up to 7;
-/// `w` one that waits, with a log up to 7, and `x` without one; `e` one of etcd; `d` one that is down; `L` a
-/// learner. `leader` is who they name.
+/// The peers of member 1, which all follow `leader`. A digit is a voter whose log ends at that index. `r` is
+/// resyncing up to 7; `w` awaits a repair with a log up to 7, and `x` without a log; `e` runs etcd; `d` is
+/// down; `L` is a learner.
 health::ClusterHealth Others(std::string_view letters, uint64_t leader = 0) {
   std::string picture = "d";
   for (const char letter : letters) picture += letter == 'd' || letter == 'L' ? letter : 'V';
@@ -40,7 +40,7 @@ TEST(Recovery, Cases) {
   constexpr int kKeeps = -3;
   const struct {
     std::string_view others;
-    int own;  // where its log ends; 0: it has none; negative: the log is an old one
+    int own;  // the last index of member 1; 0: no WAL; negative: a stale WAL
     bool has_waited;
     uint64_t leader;
     int min_log_end;

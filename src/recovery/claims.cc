@@ -13,8 +13,8 @@ Reaction Judge(Claim claim, const Position& position) {
     case Claim::kRemoved:
       return Reaction::kLeave;
     case Claim::kLogWasLonger:
-      // The only voter commits on its own, so it may have entries that the leader lacks. A restored member
-      // was set back on purpose, and a resync would undo the restore.
+      // The only voter commits alone, and so may have entries that the leader lacks. A restored member was
+      // rolled back on purpose, and a resync would undo the restore.
       return position.is_only_voter || position.is_restored ? Reaction::kStop : Reaction::kResync;
     case Claim::kEntriesDiffer:
     case Claim::kSameId:

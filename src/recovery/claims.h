@@ -7,21 +7,21 @@
 namespace kvorum::recovery {
 
 /// What a machine of the same history says about a running member. The claim is evidence for one decision,
-/// and may be wrong: the other machine may run from a copy or an old image.
+/// and may be wrong: the other machine may run from a copied or stale data directory.
 enum class Claim : uint8_t {
   kRemoved,        ///< the member was removed from the cluster
   kLogWasLonger,   ///< the member once had committed entries that it lacks now
   kEntriesDiffer,  ///< the leader does not have an entry that the member has committed
   kOtherVoters,    ///< the two disagree about who is in the cluster, although one of them leads
-  kSameId,         ///< the other machine has the member's ID, and a better right to it
+  kSameId,         ///< the other machine has the member's ID, and takes precedence
 };
 
 /// The member that a claim is about.
 struct Position {
-  /// It votes, and has a leader that has committed an entry in the current term.
+  /// The member is a voter, and has a leader that has committed an entry in the current term.
   bool is_in_quorum = false;
   bool is_only_voter = false;
-  bool is_restored = false;  ///< its history ID is pending
+  bool is_restored = false;  ///< the member's history ID is pending
   /// The claim comes from the member's leader; for kSameId, from another follower of that leader.
   bool is_backed_by_leader = false;
 };

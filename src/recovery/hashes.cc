@@ -20,7 +20,7 @@ DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Dig
       return HashAt(one, own.index) == hash &&
              (!one.report->integrity.is_copy || IsPlanted(PlantedBug::kCopyVotes));
     };
-    // The only voter is a majority, but its word is no better than a learner's.
+    // The only voter is a quorum, but is no less likely to be corrupt than a learner.
     return health.IsQuorum(backs) && std::ranges::count_if(health.members, backs) > 1;
   };
   const auto outvotes = [&](const MemberHealth& one) {

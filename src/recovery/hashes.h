@@ -9,15 +9,15 @@
 
 namespace kvorum::recovery {
 
-/// What the member has reported for that log entry.
+/// The hash that the member has reported for the Raft log entry at `index`.
 std::optional<uint32_t> HashAt(const health::MemberHealth& member, uint64_t index);
 
-/// What the others' digests say about the observer's. A member that has its data from another has that one's
-/// errors too, so it has no vote until it is confirmed.
+/// Compares the local digest with the others. A copied database has the errors of the original, so a copy
+/// does not count towards a majority until confirmed.
 struct DigestVerdict {
   bool is_outvoted = false;   ///< a majority agrees on another hash
-  bool is_backed = false;     ///< a majority agrees with it
-  bool is_confirmed = false;  ///< that, or all voters do
+  bool is_backed = false;     ///< a majority has the local hash
+  bool is_confirmed = false;  ///< `is_backed`, or all voters have the local hash
 };
 DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Digest& own);
 
@@ -29,7 +29,7 @@ struct DigestRound {
 };
 DigestAction JudgeRound(const DigestRound& round);
 
-/// What the hashes of the keys say, as etcd computes them. `hashes` has the members that could be compared.
+/// Compares the hashes of the keys, as etcd computes them. `hashes` has the members that could be compared.
 struct KvVerdict {
   std::vector<MemberId> outvoted{};  ///< a quorum agrees on another hash
   bool is_undecided = false;         ///< the hashes differ, and no quorum agrees on one

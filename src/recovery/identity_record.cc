@@ -8,7 +8,7 @@ namespace kvorum::recovery {
 namespace {
 
 bool MayFollow(IdentityRecord::Stage before, IdentityRecord::Stage after, bool is_forced) {
-  // A machine that has run without a record is a member at once.
+  // Stages may be skipped: a machine that has run without an identity file starts at kMember.
   return after >= before ||
          (before == IdentityRecord::Stage::kRemoved && after == IdentityRecord::Stage::kMember && is_forced);
 }
@@ -16,7 +16,7 @@ bool MayFollow(IdentityRecord::Stage before, IdentityRecord::Stage after, bool i
 bool MayFollow(Repair::Stage before, Repair::Stage after) {
   using enum Repair::Stage;
   if (after == before || after == kFound) return true;
-  if (before == kFound) return true;  // the files may be sound, or the newest there are
+  if (before == kFound) return true;  // the files may be intact, or the newest
   return (before == kDecided && after == kRefilling) || (before == kRefilling && after == kDone) ||
          (before == kDone && after == kNone);
 }

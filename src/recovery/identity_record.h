@@ -13,110 +13,112 @@
 
 namespace kvorum::recovery {
 
-/// What a member knows of the others, once it has served.
+/// What a member that has served remembers about its cluster.
 struct Peers {
   struct Peer {
     std::vector<std::string> urls;
     bool votes = false;
     uint64_t acked_index = 0;  ///< see replication::AckedIndexes
-    uint64_t repairs = 0;      ///< when that was taken; a later repair voids it
+    uint64_t repairs = 0;      ///< the peer's repair count; an increase resets `acked_index`
     bool operator==(const Peer&) const = default;
   };
   std::map<MemberId, Peer> others{};
   std::vector<std::string> own_urls{};  ///< as the membership has them
-  bool compresses = false;   ///< its database does, and so must the one that a repair puts in its place
-  bool has_v2_keys = false;  ///< or has had: the log after a snapshot may depend on keys that are gone now
-  uint64_t only_voter_since = 0;  ///< see replication/only_voter.h; 0 while another one votes
-  /// How many members had been removed then. A change voids that index: there may have been other voters
-  /// meanwhile.
+  bool compresses = false;              ///< the database is compressed, and must still be after a repair
+  bool has_v2_keys = false;       ///< now or earlier: entries after a snapshot may depend on deleted keys
+  uint64_t only_voter_since = 0;  ///< see replication/only_voter.h; 0 while there is another voter
+  /// The number of removed members at `only_voter_since`. A change invalidates that index, because there may
+  /// have been other voters in between.
   uint64_t removed_members = 0;
 
   bool has_voter() const;
   bool operator==(const Peers&) const = default;
 };
 
-/// How far the last repair has come.
+/// The state of the latest repair.
 struct Repair {
   enum class Stage : uint8_t {
     kNone,
-    kFound,      ///< nothing was touched yet
-    kDecided,    ///< the others have enough, and the bounds are known; the files are being set aside
+    kFound,      ///< no file has been changed yet
+    kDecided,    ///< a resync is safe, and the bounds are known; the files are being set aside
     kRefilling,  ///< the member runs, and gets its data from the leader
     kDone,
   };
   enum class Cause : uint8_t {
-    kDatabase,  ///< the log still tells what the member has voted for and acknowledged
-    kLog,       ///< it is damaged, or older than it should be, or gone
+    kDatabase,  ///< the WAL still shows the member's vote and acknowledged entries
+    kLog,       ///< the WAL is corrupt, stale or missing
   };
   enum class Evidence : uint8_t {
     kReported,    ///< by the running member, which may have known more than the files show
-    kInFiles,     ///< so it is void if they are sound when they are read again
-    kUnreadable,  ///< likewise, and it counts only if it lasts
-    kForgotten,   ///< the others have seen more of the log
+    kInFiles,     ///< withdrawn if the files are intact when they are read again
+    kUnreadable,  ///< like kInFiles, and counts only if the read error persists
+    kForgotten,   ///< other members have seen a longer Raft log on this member
   };
   Stage stage = Stage::kNone;
   Cause cause = Cause::kLog;
   Evidence evidence = Evidence::kReported;
   health::Repair last{};
-  /// It was found before the last repair was done, so the files that were set aside then are the better ones.
+  /// The finding interrupted an earlier repair, so the files that were set aside then are the better copy.
   bool interrupts = false;
-  bool is_guess = false;  ///< the record was damaged, so nobody knows whether a repair was under way
+  bool is_guess = false;  ///< the identity file was corrupt, so a repair may have been under way
   /// The files pass their own checks, and have only lost a hash comparison.
   bool is_mismatch = false;
 
-  // From kDecided on: see recovery.h.
+  // From kDecided on: see bounds.h.
   raft::Term term{};
   raft::EntryId min_log_end{};
-  bool erases = false;  ///< there is no room for the old files, and another member has proved a sound copy
+  bool erases = false;  ///< the old files are deleted for lack of space: see JudgeErasure
 
-  /// The log cannot be taken at its word.
+  /// If true, the WAL may lack votes and entries that the member has acknowledged.
   bool is_under_way() const { return stage == Stage::kDecided || stage == Stage::kRefilling; }
   bool operator==(const Repair&) const = default;
 };
 
-/// All that a machine remembers outside of its log and its database. It only moves forward: see CheckStep.
+/// The contents of the identity file: all that a machine remembers outside the WAL and the database.
+/// CheckStep limits the changes.
 struct IdentityRecord {
   enum class Stage : uint8_t {
     kEmpty,
-    kAdmitted,  ///< it belongs to a cluster, but has not run
-    kMember,    ///< it has a log
+    kAdmitted,  ///< belongs to a cluster, but has not run
+    kMember,    ///< has a WAL
     kRemoved,
-    kLeaving,  ///< its files are being set aside, so that it can join as a new member
+    kLeaving,  ///< the files are being set aside, so that the machine can join as a new member
   };
   Stage stage = Stage::kEmpty;
   MemberId id{};
-  ClusterId cluster{};  ///< while it is empty: one that it has met
+  ClusterId cluster{};  ///< in kEmpty: a cluster that the machine has been in contact with
   identity::HistoryId history{};
-  bool is_forcing = false;    ///< the log may be that of the next history already
+  bool is_forcing = false;    ///< the WAL may already belong to the next history
   std::string token{};        ///< see member::Terms
   bool requires_tls = false;  ///< settings::kPeerEncryption, for the time before the database is open
 
-  std::vector<std::string> peer_urls{};  ///< at its last start with --join
+  std::vector<std::string> peer_urls{};  ///< at the last start with --join
 
-  ClusterId proposal{};                          ///< the cluster that it has agreed to found, or has founded
-  std::vector<cluster::Member> first_members{};  ///< the founders, or those that it has joined or waits for
-  bool owes_restore = false;  ///< that cluster begins with a backup, which is not in place yet
+  ClusterId proposal{};                          ///< the cluster that the machine has agreed to bootstrap
+  std::vector<cluster::Member> first_members{};  ///< of the cluster that is bootstrapped, joined or awaited
+  bool owes_restore = false;  ///< that cluster begins with a backup, which is not restored yet
 
   std::optional<Peers> peers{};
   Repair repair{};
-  /// The index of the last database that came from another member, until the rest have confirmed it
-  /// (recovery/hashes.h).
+  /// The index of the last database that came from another member; 0 once a hash comparison has confirmed
+  /// that copy (hashes.h).
   uint64_t copied_at = 0;
   /// The leader that this member has yielded to (recovery::YieldsTo); 0 if there is none.
   MemberId yielded_to{};
   std::string yielded_to_url{};  ///< empty if unknown
   health::RevisionAges revision_ages{};
 
-  /// It is empty, and has met a cluster at an address of --join or was its member. It joins no other cluster.
+  /// Whether the machine is empty, and has seen a cluster at an address of --join or has left one. Such a
+  /// machine joins no other cluster.
   bool waits_for_cluster() const {
     return stage == Stage::kEmpty && proposal == ClusterId(0) && !first_members.empty();
   }
   bool operator==(const IdentityRecord&) const = default;
 };
 
-/// Ends the process unless `after` may follow `before`. Under another ID, nothing of the old member is left.
-/// Under the same one, the cluster stays, the history stays unless it was forced, only the listed changes of
-/// stage happen, and no bound falls unless a repair has heard of all that exists.
+/// Ends the process unless `after` may follow `before`. A new member ID inherits no peers and no repair.
+/// Under the same ID, the cluster stays, the history changes only by a forced start, the stages keep their
+/// order, the term never falls, and `min_log_end` falls only with a new repair.
 void CheckStep(const IdentityRecord& before, const IdentityRecord& after);
 
 }  // namespace kvorum::recovery

@@ -31,8 +31,9 @@ Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
     return one.id != health.local.id && one.answers && one.is_well() &&
            !(one.report && one.report->is_starting);
   };
-  // Of two voters, neither can ever be spared. With --join a third is to come, and a member that has lost its
-  // files comes back as a new one, which the other alone could not admit.
+  // A cluster of two voters can never spare one, so waiting is useless. With --join, a third voter is
+  // expected, and a member without files rejoins as a new member, which the other voter alone could not
+  // admit.
   const bool stays_at_two = health.voters() == 2 && health.local.report.profile.voters == 0;
   if (health.CountVoters(stays) < (stays_at_two ? 1 : health.quorum()))
     return {.why = "the cluster would lose quorum without this member"};

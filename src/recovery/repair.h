@@ -11,20 +11,20 @@ namespace kvorum::recovery {
 
 // The decisions of a repair, in the order in which they are taken.
 
-/// Whether the observer, which could go on serving, may stop for a repair. It claims the turn in its report,
-/// and only then asks the others. So of two that do this at once, at least one sees the other's claim, or
-/// gets no answer from it and does not count on it.
+/// Whether a member that can still serve may stop for a repair. The member first claims the turn in its
+/// report, and then polls the others. If two members do so at once, at least one sees the other's claim, or
+/// gets no response and counts the other as down.
 struct Turn {
   enum class Kind : uint8_t {
     kGranted,
-    kContested,  ///< the other claim is the one that will be withdrawn
+    kContested,  ///< another member also claims the turn, and will withdraw
     kRefused,
-    kAlone,  ///< there is nobody to get the data from
+    kAlone,  ///< there is no other voter to resync from
   };
   Kind kind = Kind::kRefused;
-  std::string why{};  ///< it is refused
+  std::string why{};  ///< the reason for kRefused
 };
-/// Answers to questions from before `asked_at` count as none.
+/// Ignores responses to polls that were sent before `asked_at`.
 Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at);
 
 /// A detector's report that the member's data is corrupt, missing or stale.
@@ -44,10 +44,10 @@ Repair WithoutFinding(Repair repair);
 bool NeedsSecondLook(const Repair& repair, bool has_waited);
 
 enum class SecondLook : uint8_t { kRepair, kNoRepair, kWait, kFail };
-/// `state`: of the files when they were read again.
+/// `state` is the result of reading the files again.
 SecondLook JudgeSecondLook(const Repair& repair, FileState state, bool has_waited);
 
-/// What the member's own log is worth, if it can be read.
+/// How far the member's own WAL can be trusted. `log` is absent if the WAL is unreadable.
 std::optional<OwnLog> JudgeOwnLog(const Repair& repair, std::optional<Bounds> log);
 
 /// Records the verdict of JudgeRecovery. From here on, the repair cannot be withdrawn.

@@ -20,7 +20,7 @@ bool IsIncomplete(const Repair& repair);
 
 struct LogEnd {
   raft::Index index;
-  bool is_only_voter = false;  ///< this member, by the membership there
+  bool is_only_voter = false;  ///< whether this member is the only voter at that index
 };
 
 /// The only voter needs no vote to lead, so nothing else keeps a stale data directory from being served.

@@ -9,7 +9,7 @@
 namespace kvorum::repair {
 namespace {
 
-/// Others may take so many times as long as this member to hash.
+/// Other members may take this multiple of this member's time to compute their hashes.
 constexpr int kPatienceFactor = 5;
 /// Frequent compactions must not keep a member from serving for ever.
 constexpr int kMostVoidRounds = 10;
@@ -69,13 +69,13 @@ void Comparison::Tick() {
 void Comparison::ReviewDissenters() {
   const health::ClusterHealth health = member_.health().Current();
   for (const health::MemberHealth& one : health.members) {
-    // Before its start, this member may have been the other side of that dispute.
+    // This member may have been the other side of that mismatch before restarting.
     if (judged_index_ != 0 || one.id == member_.id() || !one.report || !one.report->integrity.is_disputed)
       continue;
     dissenters_[one.id] = one.report->repair.count;
   }
   if (judged_index_ == 0 && !dissenters_.empty()) Want();
-  // One that is merely down still has its data.
+  // A member that is merely down still has the mismatched data.
   std::erase_if(dissenters_, [&health](const auto& dissenter) {
     const health::MemberHealth* const one = health.Find(dissenter.first);
     if (one == nullptr || !one->votes()) return true;

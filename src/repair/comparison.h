@@ -8,10 +8,10 @@
 
 namespace kvorum::repair {
 
-/// Finds data that is wrong although its checksums are right. A member asks through the log; all hash their
-/// state at that entry (member::Digests), and each judges its own by the others' reports. The CORRUPT alarm
-/// stops the whole cluster, so it is raised only with etcd's flags, for a mismatch that no repair resolves.
-/// On the scheduler's executor.
+/// Finds data that is wrong despite valid checksums. A member proposes a Raft log entry; all members hash
+/// their state at that entry (member::Digests), and compare the result with the others' reports. The CORRUPT
+/// alarm stops the whole cluster, and so is raised only with etcd's flags, for a mismatch that no repair
+/// resolves. Runs on the scheduler's executor.
 class Comparison {
  public:
   struct Outcomes {
@@ -22,19 +22,19 @@ class Comparison {
 
   /// Compares, unless nothing has changed since the members last agreed.
   void AfterScrub();
-  /// Compares, and calls `ready` once this member is neither outvoted nor disputed.
+  /// Compares, and calls `ready` once this member is not outvoted and has no unresolved hash mismatch.
   void BeforeServing(absl::AnyInvocable<void()> ready);
 
  private:
   struct Round {
     maintenance::Scheduler::Done done;
     MonotonicTime began{};
-    uint64_t from_index = 0;  ///< an older digest is of another round
-    bool is_void = true;      ///< it has asked, and had no result
+    uint64_t from_index = 0;  ///< older digests belong to another round
+    bool is_void = true;      ///< hashes were requested, but none could be compared
     bool is_second = false;   ///< the round before has found a mismatch
   };
 
-  /// Asks, unless another member has since this one last wanted to.
+  /// Schedules a round, unless another member has started one since the last call.
   void Want();
   void Tick();
   void CheckCompaction();
@@ -61,12 +61,12 @@ class Comparison {
   bool is_wanted_ = false;
   bool was_asked_ = false;  // by another member
   int64_t checked_compaction_;
-  bool checks_compaction_ = false;  // the next round to end does
+  bool checks_compaction_ = false;  // the next round to end logs the compaction check
   absl::AnyInvocable<void()> ready_;
   int void_rounds_ = 0;  // while `ready_` waits
   uint64_t judged_index_ = 0;
   uint64_t agreed_index_ = 0;
-  /// Voters with other data that no majority has called wrong, and how often each had been repaired then.
+  /// The voters with an unresolved hash mismatch, and the repair count of each at that time.
   std::map<MemberId, uint64_t> dissenters_;
 };
 

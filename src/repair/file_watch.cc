@@ -36,7 +36,7 @@ FileWatch::FileWatch(const Options& options, const Parts& parts, bootstrap::Layo
       log_(parts.env, layout_.wal_dir, [this] { return NeededLog(); }),
       snapshots_(parts.env, layout_.snap_dir, &NullLogger(), nullptr),
       snapshot_(snapshot) {
-  CheckNames().IgnoreError();  // to know the open segment
+  CheckNames().IgnoreError();  // records the open segment
   MeasureKeptFiles();
   parts.scheduler->Every(std::chrono::seconds(2),
                          parts.scheduler->Add(Lane::kFileNames, [this](Scheduler::Done done) {
@@ -61,7 +61,7 @@ absl::Status FileWatch::CheckNames() {
   const std::string path = wal::PathOf(layout_.wal_dir, segments.back().name);
   const uint64_t file_id = options_.file_id ? options_.file_id(path) : 0;
   if (file_id == 0) return absl::OkStatus();
-  // Their names sort as they were made.
+  // Segment names sort in the order of creation.
   if (path > open_segment_) std::tie(open_segment_, file_id_) = std::tie(path, file_id);
   if (file_id == file_id_ && path == open_segment_) return absl::OkStatus();
   return absl::DataLossError(
@@ -133,7 +133,7 @@ void FileWatch::TakeTurn(Scheduler::Done done) {
       [this, &member, asked_at, done = std::move(done)]() mutable {
         const health::ClusterHealth health = member.health().Current();
         const Turn turn = Damage().ok() ? Turn() : recovery::JudgeTurn(health, asked_at);
-        // A new snapshot takes the place of a damaged one.
+        // A new snapshot replaces a corrupt one.
         const bool is_doomed = turn.kind == Turn::Kind::kAlone &&
                                !(findings_[kNames].damage.ok() && findings_[kLog].damage.ok());
         parts_.Publish(&Integrity::is_doomed, is_doomed);

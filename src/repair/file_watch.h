@@ -13,9 +13,8 @@
 
 namespace kvorum::repair {
 
-/// Looks after what only the next start would miss: the log, the snapshot file, and the names of open files.
-/// With such damage a member is of more use running than waiting, so it goes on until it is its turn
-/// (recovery::JudgeTurn).
+/// Checks what only the next start needs: the WAL, the snapshot file, and the paths of open files. A member
+/// with such corruption can still serve, and does so until recovery::JudgeTurn allows the repair.
 class FileWatch {
  public:
   /// `snapshot` is the one that the member has started from. `on_turn` runs on the scheduler's executor.
@@ -24,14 +23,14 @@ class FileWatch {
 
   // Steps of a Scrubber, on the background thread.
   absl::StatusOr<bool> ScrubLog(size_t bytes);
-  /// The snapshot file, and the names.
+  /// Checks the snapshot file and the paths of open files.
   absl::StatusOr<bool> ScrubRest();
 
  private:
   enum Check : uint8_t { kNames, kLog, kSnapshot, kCheckCount };
   struct Finding {
     absl::Status damage;
-    bool was_unreadable = false;  ///< the last time
+    bool was_unreadable = false;  ///< at the previous check
   };
 
   // On the background thread.
@@ -59,9 +58,9 @@ class FileWatch {
   wal::Scrub log_;
   snap::Snapshotter snapshots_;
   std::string open_segment_;
-  uint64_t file_id_ = 0;        // of that
-  raft::Index snapshot_;        // the newest that there ever was
-  bool has_seen_file_ = false;  // of a snapshot: etcd may have left none
+  uint64_t file_id_ = 0;        // of `open_segment_`
+  raft::Index snapshot_;        // the highest snapshot index seen
+  bool has_seen_file_ = false;  // a snapshot file; etcd may have left none
 
   // Owned by the executor.
   std::array<Finding, kCheckCount> findings_;

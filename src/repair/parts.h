@@ -9,7 +9,7 @@
 
 namespace kvorum::repair {
 
-/// What the classes of this folder work with. All borrowed.
+/// The dependencies of the detectors. All borrowed.
 struct Parts {
   member::Member* member = nullptr;
   backend::Backend* backend = nullptr;
@@ -21,7 +21,7 @@ struct Parts {
   metrics::Registry* metrics = nullptr;
   member::PeerCalls* calls = nullptr;
 
-  /// Unless that alarm is active. 0 names no member.
+  /// Does nothing if that alarm is active. `corrupt` is 0 if the member is unknown.
   void RaiseCorruptAlarm(MemberId corrupt) const {
     if (std::ranges::count(member->alarms(), apply::Alarm{corrupt, apply::AlarmType::kCorrupt}) > 0) return;
     std::string request;              // etcdserverpb.AlarmRequest

@@ -40,7 +40,7 @@ void PeerMemory::TellMember() {
 
 void PeerMemory::Update() {
   const health::ClusterHealth health = member_.health().Current();
-  // One that replays the log sees memberships of the past.
+  // A member that is replaying the Raft log sees old memberships.
   if (!member_.status().ready) return;
   Peers before = known_.peers.value_or(Peers());
   Peers peers{.compresses = backend_.compresses(),

@@ -10,20 +10,20 @@
 
 namespace kvorum::repair {
 
-/// Keeps what the record says of the other members up to date, and gives their acked indexes to the member.
-/// These rise with every write, and an old one is still true, so they are saved only now and then. On one
-/// thread, which never waits for the disk.
+/// Keeps the peers in the identity file up to date, and passes their acked indexes to the member. Those
+/// indexes rise with every write, and an old value stays valid, so they are saved only periodically. Runs on
+/// one thread, which never waits for the disk.
 class PeerMemory {
  public:
   /// Borrows `record`.
   PeerMemory(const Parts& parts, bootstrap::RecordFile* record, std::chrono::nanoseconds save_interval);
 
-  /// Takes in the member's health.
+  /// Reads the current cluster health.
   void Update();
-  /// Has the writer save what is not saved yet.
+  /// Saves the current state on the background thread.
   void Flush();
-  /// Writes the record unless it has what was last flushed, which also mends a damaged one. Thread-safe;
-  /// waits for the disk.
+  /// Writes the last flushed state if the identity file differs or is corrupt. Thread-safe; waits for the
+  /// disk.
   void Save();
 
  private:
@@ -35,10 +35,10 @@ class PeerMemory {
     bool operator==(const Known&) const = default;
   };
 
-  /// 0 if it is void.
+  /// Returns 0 if a removal has invalidated the index.
   uint64_t OnlyVoterSince(const recovery::Peers& peers) const;
   void TellMember();
-  /// In more than acked indexes and ages that have risen.
+  /// Ignores revision ages, and increases of nonzero acked indexes.
   bool DiffersFromSaved() const;
 
   member::Member& member_;

@@ -9,7 +9,7 @@ namespace {
 constexpr size_t kStepBytes = size_t{256} << 10;
 constexpr std::chrono::milliseconds kStepPause(32);
 constexpr int kRestFactor = 10;
-/// Damage that came while the member was down should be found soon.
+/// Corruption that occurred while the member was down should be found soon.
 constexpr std::chrono::nanoseconds kFirstRest = std::chrono::seconds(10);
 
 }  // namespace

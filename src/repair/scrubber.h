@@ -12,23 +12,23 @@
 
 namespace kvorum::repair {
 
-/// Reads everything that a member has stored, again and again, so that damage is found while the others still
-/// have good copies. It reads at most 8 MiB a second, and rests ten times as long as a round took.
+/// Repeatedly reads all of a member's data, so that corruption is found while the others still have intact
+/// copies. Reads at most 8 MiB a second, and pauses ten times as long as a round took.
 class Scrubber {
  public:
-  /// Reads about so many bytes of one thing, and returns whether there is more. It reports
-  /// damage itself. An error ends the round for this thing.
+  /// Reads about `bytes` of one kind of data, reports any corruption, and returns whether more remains. After
+  /// an error, the round continues with the next step.
   using Step = std::function<absl::StatusOr<bool>(size_t bytes)>;
   /// All borrowed.
   struct Ports {
     maintenance::Scheduler* scheduler = nullptr;
-    Executor* executor = nullptr;  ///< one that may wait for the disk
+    Executor* executor = nullptr;  ///< may wait for the disk
     std::vector<Step> steps;
     Executor* scheduler_executor = nullptr;
-    std::function<void()> after_round;  ///< runs there
+    std::function<void()> after_round;  ///< runs on `scheduler_executor`
     metrics::Registry* metrics = nullptr;
   };
-  /// `least_rest` of 0 means never. REQUIRES: the scheduler has not started
+  /// A `min_pause` of 0 disables the scrub. REQUIRES: the scheduler has not started
   Scrubber(std::chrono::nanoseconds least_rest, Ports ports);
 
   /// On the scheduler's executor.
@@ -42,7 +42,7 @@ class Scrubber {
   metrics::Counter& rounds_;
   const std::function<void()> make_due_;
 
-  // Of the round; owned by the executor.
+  // The current round; owned by the executor.
   MonotonicTime began_;
   bool is_whole_ = true;
 };

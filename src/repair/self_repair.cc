@@ -64,7 +64,7 @@ void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
 void SelfRepair::Report(Cause cause, const absl::Status& damage, bool can_stop) {
   absl::ReleasableMutexLock lock(&mutex_);
   if (damage_noted_ && can_stop) return;
-  // It may be all that is left to say who the others are.
+  // The peers in memory may be the only remaining copy of the member list.
   if (peer_memory_ != nullptr && parts_.env->CreateDirectories(layout_.member_dir).ok()) peer_memory_->Save();
   if (!damage_noted_ || replication::IsForgotten(damage))
     damage_noted_ = bootstrap::NoteDamage(bootstrap_, *record_, cause, damage);
@@ -100,7 +100,7 @@ absl::Status SelfRepair::SetCopy(uint64_t index) {
   return absl::OkStatus();
 }
 
-/// `end` is where the log ended when it was first seen not to be refilling; 0 before.
+/// `end` is the last index at the time when the Raft log reached the repair's bounds; 0 until then.
 void SelfRepair::AwaitRefill(uint64_t end) {
   const health::LogReach log = parts_.member->condition().log;
   if (end == 0 && !log.is_refilling) end = log.last_index;
@@ -116,7 +116,7 @@ void SelfRepair::AwaitRefill(uint64_t end) {
                  {"reason", record.repair.last.reason});
       record.repair.stage = recovery::Repair::Stage::kDone;
     };
-    // If this fails, the next write of the record has it.
+    // If this fails, the next write of the identity file includes the change.
     record_->Update(finish).IgnoreError();
   });
 }

@@ -14,8 +14,8 @@
 
 namespace kvorum::repair {
 
-/// A running member's side of a repair. Damage, wherever it is found, goes to Report, which notes it in the
-/// record for the next start.
+/// Owns the detectors of a running member. All findings go to Report, which records them in the identity file
+/// for the next start.
 class SelfRepair {
  public:
   using Cause = recovery::Repair::Cause;
@@ -27,7 +27,7 @@ class SelfRepair {
   /// Borrows `bootstrap`. Only Report may be called before Watch.
   SelfRepair(const Options& options, const bootstrap::Options* bootstrap, const bootstrap::Prepared& prepared,
              Owner owner);
-  /// When the member is built.
+  /// Creates the detectors. Call this once the member exists.
   void Watch(const Parts& parts);
 
   // Thread-safe; these wait for the disk.
@@ -38,7 +38,7 @@ class SelfRepair {
 
   // On the scheduler's executor.
 
-  /// When the member has caught up. `ready` runs when clients may be served.
+  /// Call this when the member has caught up. `ready` runs when clients may be served.
   void Start(absl::AnyInvocable<void()> ready);
   PeerMemory& peer_memory() { return *peer_memory_; }
 
@@ -58,7 +58,7 @@ class SelfRepair {
   const Owner owner_;
 
   absl::Mutex mutex_;
-  std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(mutex_);  // how writing the note went
+  std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(mutex_);  // the result of the write
   uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                    // see recovery::IdentityRecord
 
   // Constant after Watch.

@@ -19,7 +19,7 @@ namespace {
 /// As in etcd. With much less, an I/O thread would do nothing but report progress.
 constexpr config::Duration kMinProgressInterval = std::chrono::milliseconds(100);
 
-/// Of the URLs of tokens; empty: none are made.
+/// The scheme of discovery token URLs; empty if discovery is not served.
 std::string DiscoveryScheme(const config::Config& config) {
   if (!config.serve_discovery || config.listen_client_urls.empty()) return "";
   return config.listen_client_urls[0].IsSecure() ? "https" : "http";
@@ -75,7 +75,7 @@ void Apis::AddGrpc() {
     reporter_->Report(since, std::move(done));
   };
   services_ = std::make_unique<api_v3::Services>(options);
-  // After the services, whose metrics it reads.
+  // The reporter reads the services' metrics, and so is created after them.
   reporter_.emplace(console::Reporter::Options{.member = &member_,
                                                .metrics = parts_.metrics,
                                                .client = &parts_.platform->client(),
@@ -98,7 +98,7 @@ void Apis::AddHttp() {
   admin.host_whitelist = config_.host_whitelist;
   admin.command_line = parts_.arguments;
   if (config_.enable_grpc_gateway) {
-    // JSON has bytes in base64 and names in full: twice what the message may have leaves room for both.
+    // Twice the message limit allows for JSON's base64 and field names.
     gateway_ = api_gateway::NewGateway(
         {.grpc = grpc_.get(), .max_request_bytes = 2 * services_->ServerOptions().max_receive_bytes});
     admin.gateway = gateway_.get();

@@ -20,8 +20,8 @@
 
 namespace kvorum::server {
 
-/// Everything that answers on a member's ports: the v3 and v2 APIs, the gateway, the console, health,
-/// metrics, and the questions of other members.
+/// The handlers on a member's ports: the v3 and v2 APIs, the gateway, the console, health, metrics, and
+/// requests from other members.
 class Apis {
  public:
   /// All borrowed.
@@ -38,13 +38,13 @@ class Apis {
   explicit Apis(Parts parts);
 
   Handlers handlers() const;
-  /// The member is ready.
+  /// Call this when the member is ready.
   void Start() { reporter_->Start(); }
   /// Thread-safe.
   void SetServing(bool serving) { grpc_health_->SetServing(serving); }
-  /// Joins the threads that have work for the I/O loops. REQUIRES: no request of a client comes any more
+  /// Joins the threads that post to the I/O loops. REQUIRES: no more client requests arrive
   void StopPasswordChecks() { password_executor_.Stop(); }
-  /// Afterwards nothing of the database is in use. REQUIRES: the I/O loops have stopped
+  /// Releases all uses of the database. REQUIRES: the I/O loops have stopped
   void StopReads() { services_->Stop(); }
 
  private:
@@ -56,7 +56,7 @@ class Apis {
   const config::Config& config_;
   member::Member& member_;
 
-  // Each may use those before it.
+  // Each field may use the fields above.
   std::optional<api_v2::OpenKeysWarning> open_keys_warning_;
   std::unique_ptr<api_v3::Services> services_;
   std::optional<console::Reporter> reporter_;

@@ -6,8 +6,8 @@
 
 namespace kvorum::server {
 
-/// Tells when the certificates that are in use expire: now, and from then on every few seconds on `executor`,
-/// which may wait for the disk. Everything is borrowed until the executor has stopped.
+/// Exports the expiry times of the certificates in use: now, and then every few seconds on `executor`, which
+/// may wait for the disk. Everything is borrowed until the executor has stopped.
 void PublishCertificateExpiry(const ProcessTls* tls, metrics::Registry* metrics, Executor* executor);
 
 }  // namespace kvorum::server

@@ -27,7 +27,7 @@ class InitHandler final : public http::Handler {
 
   std::unique_ptr<http::RequestSink> Start(const http::Request& request,
                                            http::ResponseWriter& writer) override {
-    // No web page may found a cluster through somebody's browser.
+    // A web page must not be able to bootstrap a cluster through a visitor's browser.
     if (request.method != "POST" || request.Find("origin") != nullptr) {
       writer.ReplyError(403, "use kvorumctl init");
     } else {
@@ -65,7 +65,7 @@ bool IsLoopback(const std::string& address) { return address.starts_with("127.")
 
 bool IsV6(const std::string& address) { return address.find(':') != std::string::npos; }
 
-/// A machine with both kinds of addresses listens at one, and founds only with those of that kind.
+/// A dual-stack machine listens on one IP family, and bootstraps only with addresses of that family.
 void AddAddresses(const config::Url& name, const std::vector<std::string>& addresses, const std::string& own,
                   bootstrap::JoinList& list) {
   const auto differs = [&own](const std::string& one) { return IsV6(one) != IsV6(own); };
@@ -77,7 +77,7 @@ void AddAddresses(const config::Url& name, const std::vector<std::string>& addre
   }
 }
 
-/// One machine may have an address in each family, and any number of its own.
+/// A remote machine may have one address in each IP family, and the local machine any number.
 bool AreOfOneMachine(std::vector<std::string> addresses) {
   const bool has_real = !std::ranges::all_of(addresses, IsLoopback);
   std::erase_if(addresses, [has_real](const std::string& one) {
@@ -147,7 +147,7 @@ void Joining::OnRunning(maintenance::Maintenance* member) {
 
 bootstrap::JoinList Joining::List() {
   const absl::MutexLock lock(&mutex_);
-  // A member that runs needs to know no more of a fixed name than that it can be called.
+  // A running member only connects to fixed names, and does not need their addresses.
   if ((!given_.names.empty() || running_.load() == nullptr) && SystemClock().Now() >= next_lookup_) {
     next_lookup_ = MonotonicTime::max();
     lookups_.Post([this] { LookUp(/*with_fixed_names=*/true); });
@@ -193,7 +193,7 @@ void Joining::LookUp(bool with_fixed_names) {
 }
 
 absl::StatusOr<std::optional<ClusterId>> Joining::FindArchived() {
-  // Whoever restores knows that there was a cluster.
+  // An operator who restores already knows of the earlier cluster.
   if (config_.archive.empty() || !config_.restore_from.empty()) return std::nullopt;
   if (SystemClock().Now() < archived_until_) return archived_;
   archived_ = [this]() -> absl::StatusOr<std::optional<ClusterId>> {

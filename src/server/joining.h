@@ -22,27 +22,27 @@ inline constexpr std::string_view kInitPath = "/kvorum/init";
 /// Errors: InvalidArgument, with the flag and the file.
 absl::StatusOr<peer::JoinSecrets> ReadJoinSecrets(const config::Config& config);
 
-/// --join on the real system: DNS, the archive, and what answers greetings and `kvorumctl init`.
+/// --join on the real system: DNS, the archive, and the handlers for join handshakes and `kvorumctl init`.
 class Joining {
  public:
-  /// Asks DNS once if there are names without a scheme. Borrows `config`.
+  /// Queries DNS once if there are names without a scheme. Borrows `config`.
   static absl::StatusOr<std::unique_ptr<Joining>> Open(const config::Config& config,
                                                        peer::JoinSecrets secrets);
   ~Joining() { lookups_.Stop(); }
 
-  /// They borrow this.
+  /// This object must outlive the returned options.
   bootstrap::JoinOptions Options(const member::MemberOptions& member);
   http::Handler& greetings() { return *greeting_handler_; }
   /// For kInitPath.
   http::Handler& init() { return *init_; }
-  /// From now on the member answers greetings. It is borrowed until the ports are closed.
+  /// Passes all further handshakes to `member`, which is borrowed until the ports are closed.
   void OnRunning(maintenance::Maintenance* member);
 
  private:
   Joining(const config::Config& config, config::JoinList given, dns::Resolver resolver)
       : config_(config), given_(std::move(given)), resolver_(std::move(resolver)) {}
 
-  /// By the last answers of DNS. Has it asked again meanwhile.
+  /// Returns the result of the last DNS lookup, and starts another in the background when due.
   bootstrap::JoinList List();
   void LookUp(bool with_fixed_names);
   void AddMachinesOf(const config::Url& name, bootstrap::JoinList& list) const;
@@ -56,7 +56,7 @@ class Joining {
   std::unique_ptr<http::Handler> init_;
   std::atomic<maintenance::Maintenance*> running_{nullptr};
   int64_t restore_unix_seconds_ = 0;
-  // A bucket is not listed at each attempt.
+  // Cached, so that the bucket is not listed at each attempt.
   absl::StatusOr<std::optional<ClusterId>> archived_;
   MonotonicTime archived_until_{};
 

@@ -15,7 +15,7 @@
 
 namespace kvorum::server {
 
-/// Whether clients on other machines may come over plain HTTP.
+/// Whether clients on other machines can connect over plain HTTP.
 bool ServesOthersPlainly(const config::Config& config);
 
 /// How many connections may be open. The peer port has no limit.
@@ -28,7 +28,7 @@ struct ConnectionLimits {
 /// Divides the `descriptors` (0: any number) and the memory that are available for clients' connections.
 ConnectionLimits LimitsOf(int descriptors, uint64_t memory_bytes, bool with_tls);
 
-/// What answers on which listener. Borrowed; each may be null: 404.
+/// The handler of each listener. Borrowed; a null handler responds with 404.
 struct Handlers {
   http::Handler* grpc = nullptr;
   http::Handler* client = nullptr;
@@ -36,11 +36,11 @@ struct Handlers {
   http::Handler* peer = nullptr;
 };
 
-/// Every port of the process. They are bound first of all, so that a busy one is found out before anything is
-/// changed, and serve when there is something to answer with.
+/// All ports of the process. Ports are bound first, so that a busy port is detected before anything is
+/// changed, and are served once their handlers exist.
 class Listeners {
  public:
-  /// Everything is borrowed. Other members are served on `peer_loops`, everybody else on `loops`.
+  /// Everything is borrowed. Other members are served on `peer_loops`, and all other connections on `loops`.
   Listeners(const config::Config& config, const ProcessTls& tls, http::LoopGroup* loops,
             http::LoopGroup* peer_loops, int client_descriptors,
             std::shared_ptr<admission::Admission> admission, Logger* logger);
@@ -50,13 +50,12 @@ class Listeners {
   /// already in use".
   absl::Status Bind();
 
-  /// Answers other members, until StartInner with 503: one that asks whom it may join need not wait for this
-  /// one's start. Called once, after Bind. `joining` is borrowed.
+  /// Serves the peer port, with 503 until StartInner, so that a joining machine need not wait for this
+  /// member's start. Called once, after Bind. `joining` is borrowed.
   void StartPeers(Joining* joining = nullptr);
-  /// Until there is something to answer with, all ports answer 503 with `reason`, so that nobody waits for a
-  /// repair; /livez is fine, and other members get `report`, unless it is empty. gRPC and v2 clients get no
-  /// response, because they would fail their writes here instead of choosing another member. Before
-  /// StartClients.
+  /// Makes ports without a handler respond with 503 and `reason`, so that no caller waits for a repair.
+  /// /livez succeeds, and other members get a nonempty `report`. gRPC and v2 clients get no response, because
+  /// they would fail their writes here instead of choosing another member. Call this before StartClients.
   void Excuse(const std::string& reason, const std::string& report);
   /// Serves other members and metrics. Called once, after StartPeers.
   void StartInner(const Handlers& handlers);
@@ -65,8 +64,7 @@ class Listeners {
   /// Serves clients. Called once, after StartInner.
   void StartClients();
 
-  /// Of clients, and later of everybody else: stops accepting, gives running exchanges up to `grace`, closes
-  /// what is left.
+  /// Each stops accepting, gives running requests up to `grace`, and closes the remaining connections.
   void ShutdownClients(std::chrono::nanoseconds grace);
   void ShutdownInner(std::chrono::nanoseconds grace);
 

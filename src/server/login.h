@@ -13,11 +13,11 @@
 
 namespace kvorum::server {
 
-/// What the configuration adds to users' logins. Each is null if it is off.
+/// The optional parts of authentication. A disabled part is null.
 struct Login {
   std::unique_ptr<auth::JwtTokens> jwt;
   std::unique_ptr<api_v3::UserLimits> user_limits;
-  /// Rotates as --log-rotation-config-json says, else at 100 MB, of which it keeps ten.
+  /// Rotates as --log-rotation-config-json says, or else at 100 MB with ten old files.
   std::unique_ptr<JsonLogger> audit_logger;
   std::unique_ptr<api_v3::AuditLog> audit;
 };

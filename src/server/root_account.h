@@ -14,8 +14,8 @@ namespace kvorum::server {
 /// Empty without --root-password-file. Errors: InvalidArgument, with the flag and the file.
 absl::StatusOr<std::string> ReadRootPassword(const config::Config& config);
 
-/// Sees to it that root has a password, and that authentication is on. It looks at what is missing before
-/// each step, so several members may do this at once, and any may crash meanwhile.
+/// Ensures that root has the password, and that authentication is enabled. Each step first checks what is
+/// missing, so several members may do this at once, and any may crash meanwhile.
 class RootAccount {
  public:
   /// Borrows the pointers.
@@ -27,7 +27,8 @@ class RootAccount {
         threads_(threads),
         logger_(*logger) {}
 
-  /// Tries until it holds. `done` then runs on the maintenance thread, unless Stop was called.
+  /// Retries until all steps have succeeded. `done` then runs on the maintenance thread, unless Stop was
+  /// called.
   void Ensure(absl::AnyInvocable<void()> done);
   /// Thread-safe.
   void Stop() { is_stopped_.store(true); }

@@ -12,10 +12,10 @@
 namespace kvorum::server {
 namespace {
 
-/// IPV6_PREFER_SRC_PUBLIC of RFC 5014, whose header does not go with those of the C library.
+/// IPV6_PREFER_SRC_PUBLIC of RFC 5014. The kernel's header conflicts with those of the C library.
 constexpr int kPreferLastingAddress = 2;
 
-/// With a new datagram socket of its family.
+/// Calls `use` for each address of `host`, with a new datagram socket of that family.
 void ForEachAddress(const std::string& host, const char* port,
                     absl::FunctionRef<void(int fd, const addrinfo&)> use) {
   addrinfo hints{};

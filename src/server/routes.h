@@ -5,13 +5,13 @@
 
 namespace kvorum::server {
 
-// What the system says of this machine's addresses. Nothing is sent, but a name may take as long as DNS does.
+// Queries about this machine's addresses. Nothing is sent to the host, but resolving a name may block on DNS.
 
-/// The address that the default route leaves from, in brackets for IPv6; empty where there is no route.
+/// The source address of the default route, in brackets for IPv6; empty if there is no such route.
 std::string DefaultHost();
-/// Whether a name or address is one of this machine.
+/// Whether a name or address belongs to this machine.
 bool IsLocalHost(const std::string& host);
-/// The addresses from which this machine would speak to those of `host`.
+/// The source addresses that this machine would use to reach `host`.
 std::vector<std::string> SourcesTowards(const std::string& host);
 
 }  // namespace kvorum::server

@@ -21,7 +21,7 @@
 
 namespace kvorum::server {
 
-/// What a server needs from the process that it runs in. The callbacks run on any thread.
+/// What a server needs from the enclosing process. The callbacks run on any thread.
 struct Host {
   JsonLogger* logger = nullptr;        ///< borrowed
   std::vector<std::string> arguments;  ///< the command line, for /debug/vars
@@ -36,20 +36,18 @@ struct Host {
   std::function<void(bool is_restart)> on_prepared;
   /// The member was removed from its cluster, so the server should be closed.
   std::function<void()> on_removed;
-  /// See on_damage and on_unwanted of Assembly::Owner. A server that is opened again repairs itself, or joins
-  /// anew.
+  /// See on_damage and on_unwanted of Assembly::Owner. A reopened server repairs itself, or rejoins.
   std::function<void(bool can_stop)> on_reopen;
   /// Storage has failed, so nothing may be acknowledged any more.
   std::function<void(const absl::Status&)> on_fatal;
 };
 
-/// A member on the real system, with its ports and APIs. Once one is destroyed, another can be opened on the
-/// same directory and ports, in the same process. Used by one thread.
+/// A member on the real system, with ports and APIs. After a server is destroyed, the same process can open
+/// another on the same directory and ports. Used by one thread.
 class Server {
  public:
-  /// Finds mistakes before anything is changed: it binds the ports, checks the configuration and the
-  /// directory, and only then writes. May wait for other members, without end. Borrows `config`. Errors: one
-  /// line for the operator.
+  /// Binds the ports and checks the configuration and the directory before writing anything. May wait
+  /// indefinitely for other members. Borrows `config`. Errors: one line for the operator.
   static absl::StatusOr<std::unique_ptr<Server>> Open(const config::Config& config, Host host);
   /// REQUIRES: Close, if Start was called
   ~Server();
@@ -59,7 +57,8 @@ class Server {
   /// Lets running requests end, and closes everything. Takes under two seconds if nothing is going on.
   void Close();
 
-  /// A thread has met damage in the database, and will never go on. Thread-safe; waits for the disk.
+  /// Reports that a thread has hit corruption in the database, and will never resume. Thread-safe; waits for
+  /// the disk.
   void ReportFault(const absl::Status& damage) {
     assembly_->self_repair().Report(recovery::Repair::Cause::kDatabase, damage, /*can_stop=*/false);
   }
@@ -87,11 +86,11 @@ class Server {
   const ProcessTls tls_;
   const peer::JoinSecrets secrets_;
   const Host host_;
-  health::MemberHealth waiting_;    // what it tells others before a repair
+  health::MemberHealth waiting_;    // reported to other members before a repair
   bool peer_urls_checked_ = false;  // on the maintenance thread
   std::atomic<bool> is_closing_{false};
 
-  // Each may use those before it.
+  // Each field may use the fields above.
   metrics::Registry metrics_;
   std::unique_ptr<api_v3::Tracing> tracing_;  // null without tracing
   std::unique_ptr<Joining> joining_;          // null without --join

@@ -40,7 +40,7 @@ class ServerTest : public ::testing::Test {
                                   .on_removed = [] { ADD_FAILURE() << "removed"; },
                                   .on_fatal = [](const absl::Status& status) { ADD_FAILURE() << status; }});
   }
-  /// Opens the server, writes a key, and closes it. Returns how many keys it had then.
+  /// Opens the server, writes a key, and closes the server. Returns the number of keys after the write.
   int64_t RunOnce(const std::string& key) {
     const std::unique_ptr<Server> server = Open().value();
     absl::Notification ready;

@@ -16,7 +16,7 @@ namespace kvorum::server {
 namespace {
 
 constexpr int64_t kDefaultQuotaBytes = int64_t{2} << 30;
-/// What the database may grow to without a quota.
+/// The maximum size of a database without a quota.
 constexpr uint64_t kUnlimitedMapBytes = uint64_t{1} << 42;
 constexpr uint64_t kMaxTokenSeconds = uint64_t{100} * 365 * 24 * 3600;
 
@@ -187,8 +187,8 @@ uint64_t MapSize(const config::Config& config) {
   static_assert(4 * settings::kAlwaysMappedQuota == backend::LmdbOptions::kUsualMapBytes);
   const int64_t quota = OrDefault(config.quota_backend_bytes, kDefaultQuotaBytes);
   if (quota < 0) return kUnlimitedMapBytes;
-  // The file may be twice as long as what is counted, and a full one must still be compacted and
-  // defragmented.
+  // The file may be twice the size that counts towards the quota, and a full database must still be compacted
+  // and defragmented.
   const uint64_t wanted = std::min(4 * static_cast<uint64_t>(quota), kUnlimitedMapBytes);
   return std::max(wanted, backend::LmdbOptions().map_size_bytes);
 }

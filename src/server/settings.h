@@ -12,11 +12,11 @@
 
 namespace kvorum::server {
 
-// What the configuration means for the parts.
+// Translates the configuration into the options of each component.
 
-/// Errors: InvalidArgument for an ability that does not exist.
+/// Errors: InvalidArgument for an unknown capability.
 absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config);
-/// Without the first members, and without a way to ask others.
+/// Leaves the initial members and the peer client unset.
 bootstrap::Options BootstrapOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);
 wal::Options WalOptions(const config::Config& config, Logger* logger, metrics::Registry* metrics);
 /// From the flag, or else from the limit of the process's control group or machine.

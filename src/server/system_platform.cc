@@ -67,7 +67,7 @@ absl::StatusOr<backend::Backend*> SystemPlatform::OpenBackend(const bootstrap::P
   // A database that is rebuilt from the WAL, or restored from an older copy, lacks the mark.
   if (prepared.wal_is_compressed && !backend_->marks_compressed_wal())
     KVORUM_RETURN_IF_ERROR(AwaitStatus([this](auto done) { backend_->MarkCompressedWal(true, done); }));
-  // A failed defragmentation leaves the database as it was.
+  // A failed defragmentation leaves the database unchanged.
   if (const absl::Status defragmented = DefragmentAtStart(); !defragmented.ok()) {
     KVORUM_LOG(*parts_.logger, kWarn, "starting without the defragmentation, which failed",
                {"error", std::string(defragmented.message())});

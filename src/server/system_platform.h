@@ -48,7 +48,7 @@ class SystemPlatform final : public Platform {
   /// Closes the connections to other members, finishes the writes of the log, and joins the threads, in this
   /// order. May be called again.
   void StopThreads();
-  /// REQUIRES: StopThreads, and nobody has a view of the database
+  /// REQUIRES: StopThreads, and no view of the database is open
   absl::Status CloseBackend() { return backend_->Close(); }
 
  private:

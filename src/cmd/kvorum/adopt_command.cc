@@ -49,18 +49,18 @@ Flags:
   -h, --help             help for adopt
 )";
 
-/// Behind the names that people give to theirs, so that it counts.
+/// Sorts after the usual names of drop-ins, and so overrides them.
 constexpr std::string_view kDropInName = "zz-kvorum.conf";
 constexpr bootstrap::Release kOldestEtcd{3, 4};
 constexpr bootstrap::Release kOwnRelease{3, 7};
 constexpr std::string_view kVersionLimit = "ETCD_CLUSTER_VERSION_LIMIT";
 
-/// How a child of `Migrate` says that etcd ran on the directory last.
+/// The exit status of the `Migrate` child process if etcd was the last to use the directory.
 constexpr int kNothingToDo = 3;
 
 std::string Text(bootstrap::Release release) { return fmt::format("{}.{}", release.major, release.minor); }
 
-/// Runs a program and waits; its exit status, and what it printed in `out` where that is given.
+/// Runs a program, and returns the exit status. Appends the standard output to `out`, unless null.
 int RunProgram(const std::vector<std::string>& words, std::string* out = nullptr) {
   int ends[2];
   if (pipe(ends) != 0) return -1;
@@ -90,14 +90,14 @@ int RunProgram(const std::vector<std::string>& words, std::string* out = nullptr
   return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-/// The path that a service starts this program by. The tarball's is a script, which starts it through a
+/// The path by which a service starts this program. In the tarball, that is a script that runs a dynamic
 /// loader.
 std::string OwnPath(const std::string& called) {
   const std::filesystem::path program = std::filesystem::read_symlink("/proc/self/exe");
   return program.filename().string().starts_with("ld-linux") ? std::filesystem::absolute(called) : program;
 }
 
-/// An etcd that is installed as a service, and what Kvorum makes of its settings.
+/// An etcd that is installed as a service, with the settings as Kvorum parses them.
 struct Etcd {
   ServiceFiles files;
   std::string version;  ///< "3.4.23"
@@ -240,7 +240,7 @@ class Adoption {
       return absl::FailedPreconditionError(fmt::format("Kvorum does not accept etcd's settings: {}",
                                                        std::string(etcd_.settings.status.message())));
     }
-    // `adopt` itself runs somewhere else.
+    // `adopt` has a different working directory than the service.
     config::Config& config = etcd_.settings.config;
     config.data_dir = Absolute(config.data_dir);
     if (!config.wal_dir.empty()) config.wal_dir = Absolute(config.wal_dir);
@@ -257,12 +257,12 @@ class Adoption {
     return absl::OkStatus();
   }
 
-  /// As the service sees a path of its settings.
+  /// Resolves `path` against the service's working directory.
   std::string Absolute(const std::string& path) const {
     return (std::filesystem::path(etcd_.files.working_directory) / path).lexically_normal().string();
   }
 
-  /// Every file that the settings name, but for directories.
+  /// The files that the security flags name, except for the audit log.
   std::vector<std::string> CertificateFiles() const {
     std::vector<std::string> paths;
     for (const config::FlagSection& section : config::FlagSections()) {
@@ -299,8 +299,8 @@ class Adoption {
     return PosixEnv().SyncDirectory(ParentDirectory(path));
   }
 
-  /// Gives the directory the form that etcd starts from, as the user whom it belongs to: what root makes
-  /// there is closed to etcd.
+  /// Converts the directory for etcd. Runs as the directory's owner, because etcd cannot read files that root
+  /// creates.
   absl::Status MigrateAsOwner() {
     const config::Config& config = etcd_.settings.config;
     const std::string data_dir = root_ + config.data_dir;

@@ -5,8 +5,8 @@
 
 namespace kvorum::cmd {
 
-/// `kvorum adopt`: shows how Kvorum would run in the place of an etcd that is installed as a service of
-/// systemd, does it with --yes, and goes back with --back. The exit status.
+/// `kvorum adopt`: shows how Kvorum would replace an etcd that is installed as a systemd service. --yes makes
+/// the change, and --back reverts to etcd. Returns the exit status.
 int RunAdoptCommand(const std::vector<std::string>& arguments);
 
 }  // namespace kvorum::cmd

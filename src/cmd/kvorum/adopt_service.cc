@@ -11,7 +11,7 @@
 namespace kvorum::cmd {
 namespace {
 
-/// Where units are looked for, the ones that count first.
+/// The search path for units, by decreasing precedence.
 constexpr std::string_view kUnitFolders[] = {"/etc/systemd/system", "/run/systemd/system",
                                              "/usr/local/lib/systemd/system", "/usr/lib/systemd/system",
                                              "/lib/systemd/system"};
@@ -21,7 +21,7 @@ std::string Trimmed(std::string text) {
   return text;
 }
 
-/// Lines without comments; one that ends with a backslash goes on in the next.
+/// Splits `text` into lines, drops comments, and joins lines that end with a backslash.
 std::vector<std::string> Lines(const std::string& text) {
   std::vector<std::string> lines;
   bool goes_on = false;
@@ -41,7 +41,7 @@ std::vector<std::string> Lines(const std::string& text) {
   return lines;
 }
 
-/// Where a program stands in a command as a word of its own; npos: nowhere.
+/// The position of `program` as a whole word in `command`, or npos.
 size_t ProgramAt(std::string_view command, std::string_view program) {
   constexpr std::string_view kBefore = " \t\"'@-:+!";
   constexpr std::string_view kBehind = " \t\"'";
@@ -54,8 +54,8 @@ size_t ProgramAt(std::string_view command, std::string_view program) {
   return std::string_view::npos;
 }
 
-/// Where the value of a variable ends that is set before a command: with what the shell puts in, as in
-/// "GOMAXPROCS=$(nproc --all) etcd".
+/// The end of the value in a variable assignment, including shell substitutions as in "GOMAXPROCS=$(nproc
+/// --all) etcd".
 size_t EndOfValue(std::string_view script) {
   int open = 0;
   char quote = 0;
@@ -76,7 +76,7 @@ size_t EndOfValue(std::string_view script) {
 
 using Variables = std::map<std::string, std::string>;
 
-/// With $NAME filled in; null where a shell would fill in something else.
+/// Expands $NAME. Returns nothing if the script has any other substitution.
 std::optional<std::string> FilledIn(std::string_view script, const Variables& variables) {
   std::string out;
   for (size_t i = 0; i < script.size(); ++i) {
@@ -94,8 +94,8 @@ std::optional<std::string> FilledIn(std::string_view script, const Variables& va
   return out;
 }
 
-/// The words of the one command that a shell is given to run, without variables that are set for it. Empty
-/// where it is no shell, or does more than that.
+/// The words of the single command in `sh -c`, without variable assignments. Empty if the program is not a
+/// shell, or the script does more.
 std::vector<std::string> StartedByShell(const std::vector<std::string>& arguments,
                                         const Variables& variables) {
   const std::string_view shell = std::string_view(arguments.front());
@@ -142,7 +142,7 @@ class Reader {
           fmt::format("{} has {} commands (ExecStart=), but there must be exactly one", files_.unit_path,
                       commands_.size()));
     }
-    // What the files say counts more than the unit, wherever it stands.
+    // Environment files override Environment=, regardless of the order in the unit.
     for (const std::string& path : environment_files_) KVORUM_RETURN_IF_ERROR(ReadEnvironmentFile(path));
     for (const auto& [name, value] : variables_)
       files_.environment.push_back(fmt::format("{}={}", name, value));
@@ -158,7 +158,7 @@ class Reader {
  private:
   std::string Path(std::string_view path) const { return question_.root + std::string(path); }
 
-  /// "etcd@a" has its settings in its own files, and below them in those of "etcd@".
+  /// The files of "etcd@a" take precedence over those of the template "etcd@".
   std::vector<std::string> FileNames() const {
     const size_t at = question_.name.find('@');
     if (at == std::string::npos) return {question_.name};
@@ -181,7 +181,7 @@ class Reader {
                     question_.name));
   }
 
-  /// By name, in the order in which they count; a folder that stands first hides those of the same name.
+  /// Paths by file name, which is the order of application. For equal names, the earlier folder wins.
   std::map<std::string, std::string> DropIns() const {
     std::map<std::string, std::string> paths;
     for (const std::string& unit : FileNames()) {
@@ -214,7 +214,7 @@ class Reader {
     return absl::OkStatus();
   }
 
-  /// An empty value takes back what was said before.
+  /// An empty value resets the setting.
   absl::Status Take(const std::string& key, const std::string& value) {
     if (key == "ExecStart") {
       if (value.empty()) commands_.clear();
@@ -245,7 +245,7 @@ class Reader {
     variables_[std::string(text.substr(0, equals))] = text.substr(equals + 1);
   }
 
-  /// A dash before the path: it may be missing.
+  /// A leading dash means that the file may be missing.
   absl::Status ReadEnvironmentFile(std::string_view path) {
     const bool may_be_missing = path.starts_with('-');
     if (may_be_missing) path.remove_prefix(1);
@@ -263,7 +263,7 @@ class Reader {
     return absl::OkStatus();
   }
 
-  /// With %H and the like filled in.
+  /// Expands specifiers such as %H.
   absl::StatusOr<std::string> Specified(std::string_view text) const {
     std::string out;
     for (size_t i = 0; i < text.size(); ++i) {
@@ -309,9 +309,9 @@ class Reader {
     return found == variables_.end() ? "" : found->second;
   }
 
-  /// $NAME as a word of its own becomes as many words as there are in it, ${NAME} becomes a part of one.
+  /// Expands the command. A standalone $NAME is split into words, while ${NAME} stays within one word.
   absl::Status FillIn() {
-    bool own_name_follows = false;  // "@": as which the program is to see itself
+    bool own_name_follows = false;  // with "@", the next word is argv[0]
     for (const std::string& written : SplitWords(files_.command)) {
       KVORUM_ASSIGN_OR_RETURN(std::string word, Specified(written));
       if (files_.arguments.empty()) {
@@ -379,7 +379,7 @@ std::string CommandWith(const ServiceFiles& files, const std::string& program) {
   const std::string& own = files.arguments.front();
   const size_t at = ProgramAt(command, own);
   if (at != std::string::npos) return command.substr(0, at) + program + command.substr(at + own.size());
-  // It is written with specifiers.
+  // The program's path contains specifiers.
   const size_t end = command.find_first_of(" \t");
   return program + (end == std::string::npos ? "" : command.substr(end));
 }

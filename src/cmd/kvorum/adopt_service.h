@@ -9,32 +9,32 @@
 
 namespace kvorum::cmd {
 
-/// What systemd starts a service with, read from its unit file, its drop-ins and its environment files.
+/// The settings of a systemd service, from the unit file, drop-ins and environment files.
 struct ServiceFiles {
   std::string unit_path;
   std::vector<std::string> drop_in_paths;
-  std::vector<std::string> environment_paths;  ///< those that are there
+  std::vector<std::string> environment_paths;  ///< only the files that exist
   std::string user;                            ///< empty: root
-  std::string working_directory = "/";         ///< where relative paths begin
-  std::string command;                         ///< as it stands behind ExecStart=
-  /// The same with variables filled in; the program comes first. Where a shell starts it (`sh -c "A=b etcd
-  /// …"`, with no other command), that is what the shell starts.
+  std::string working_directory = "/";         ///< the base of relative paths
+  std::string command;                         ///< the value of ExecStart=
+  /// `command` with variables expanded, beginning with the program. For a shell with a single command (`sh -c
+  /// "A=b etcd …"`), these are the words of that command.
   std::vector<std::string> arguments;
   std::vector<std::string> environment;  ///< "NAME=value"
 };
 
 struct ServiceQuestion {
-  std::string root;  ///< before every path: where another system is mounted; empty for this one
+  std::string root;  ///< the mount point of another system; empty for this system
   std::string name;  ///< without ".service"
   std::string host_name;
-  std::string left_out_drop_in;  ///< the name of a drop-in that does not count; empty: none
+  std::string left_out_drop_in;  ///< the name of a drop-in to ignore; may be empty
 };
 
-/// Errors: NotFound where there is no such service, FailedPrecondition for one that is masked or that has no
-/// single command, InvalidArgument for a specifier that is not known here.
+/// Errors: NotFound if there is no such service; FailedPrecondition if the service is masked or does not have
+/// exactly one command; InvalidArgument for an unknown specifier.
 absl::StatusOr<ServiceFiles> ReadServiceFiles(const ServiceQuestion& question, Env& env);
 
-/// The command of the service with another program in place of its own.
+/// The service's command, with the program replaced by `program`.
 std::string CommandWith(const ServiceFiles& files, const std::string& program);
 
 /// The words of a line by systemd's rules of quotes and backslashes.

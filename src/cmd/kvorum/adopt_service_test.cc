@@ -74,7 +74,7 @@ TEST_F(CmdAdoptService, SeesWhatAShellStarts) {
             R"(/bin/bash -c "GOMAXPROCS=$(nproc --all) /usr/bin/kvorum --name=\"${ETCD_NAME}\" $ARGS")");
   write("/bin/sh -c 'exec /usr/bin/etcd'");
   EXPECT_THAT(Read()->arguments, ElementsAre("/usr/bin/etcd"));
-  // What else it does, and what it fills in, is known to a shell alone.
+  // Only a shell can evaluate further commands and substitutions.
   for (const std::string script : {"sleep 1; /usr/bin/etcd", "/usr/bin/etcd --name $$(hostname)"}) {
     write("/bin/sh -c '" + script + "'");
     EXPECT_EQ(Read()->arguments.front(), "/bin/sh") << script;

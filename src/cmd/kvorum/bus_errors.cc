@@ -26,12 +26,12 @@ struct Fault {
   bool is_of_the_disk = false;
 };
 
-/// Where the handler writes a Fault, which a thread that may log reads.
+/// The signal handler writes a Fault here, for a thread that is allowed to log.
 int fault_pipe = -1;
-/// What the signals did before, by their number.
+/// The previous handlers, by signal number.
 std::array<struct sigaction, NSIG> earlier_actions;
 
-/// On the thread that cannot go on: it may hold any lock, so that another one reports.
+/// Runs on the faulting thread, which may hold any lock, so another thread does the reporting.
 void OnFault(int signal_number, siginfo_t* info, void*) {
   const Fault fault{.address = reinterpret_cast<uintptr_t>(info->si_addr),
                     .inside_lmdb = backend::is_inside_lmdb,
@@ -43,10 +43,10 @@ void OnFault(int signal_number, siginfo_t* info, void*) {
     for (;;) pause();
   }
   sigaction(signal_number, &earlier_actions[signal_number], nullptr);
-  if (info->si_code <= 0) raise(signal_number);  // a fault happens again by returning
+  if (info->si_code <= 0) raise(signal_number);  // a real fault recurs when the handler returns
 }
 
-/// What is mapped at `address`, by the system's own list: "from-to rights offset device inode   path".
+/// The file that is mapped at `address`. The kernel's lines are "from-to rights offset device inode path".
 std::string FileAt(uintptr_t address) {
   const absl::StatusOr<std::string> maps = PosixEnv().ReadFile("/proc/self/maps");
   if (!maps.ok()) return "";

@@ -12,7 +12,7 @@
 namespace kvorum::cmd {
 namespace {
 
-/// Takes about 4 s, and Talos allows 10.
+/// Converting this much takes about 4 s, and Talos allows 10.
 constexpr uint64_t kMaxUnaskedBytes = uint64_t{256} << 20;
 
 /// The conversion writes plain values, so those count.
@@ -29,7 +29,7 @@ bool IsTooLarge(const std::string& path) {
   return bytes > kMaxUnaskedBytes;
 }
 
-/// etcd leaves an empty database where it fails to start, and our start has set that aside.
+/// A failed start of etcd leaves an empty database, which Kvorum's start has set aside.
 bool EtcdWasTried(const bootstrap::Layout& layout) {
   const auto file =
       bbolt::OpenFile(fmt::format("{}/{}", layout.snap_dir, snap::kImportedDatabaseName), &NullLogger());
@@ -57,7 +57,7 @@ void LeaveForEtcd(const config::Config& config, const WayBack& way, Logger& logg
                {"target-version", target_version.substr(0, target_version.rfind('.'))});
     return;
   }
-  // The whole database is written: longer than a service manager waits for the end of a process.
+  // Writing the whole database can exceed the service manager's stop timeout.
   NotifyServiceManager("EXTEND_TIMEOUT_USEC=900000000");
   const auto leave = [&]() -> absl::Status {
     KVORUM_ASSIGN_OR_RETURN(const bootstrap::Release release,

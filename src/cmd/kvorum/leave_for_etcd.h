@@ -8,16 +8,15 @@
 
 namespace kvorum::cmd {
 
-/// While the cluster is downgraded, and with --leave-for-etcd, the next to start on the data directory may be
-/// etcd.
+/// During a downgrade, and with --leave-for-etcd, etcd may be the next program to use the data directory.
 struct WayBack {
-  std::string version;    ///< of that etcd; empty: there is none
+  std::string version;    ///< etcd's version; empty if no conversion is needed
   bool is_asked = false;  ///< by the operator, and not only by the program's name
 };
 WayBack WayBackOf(const config::Config& config, const cluster::Cluster& cluster);
 
-/// Leaves there what an etcd of that version starts from. Kvorum starts from it, too. A failure is logged.
-/// Most stops are restarts, so a large database is only converted if that was asked for, or etcd was tried.
+/// Converts the data directory so that both that etcd and Kvorum can start. A failure is logged. Most stops
+/// are restarts, so a large database is converted only on request, or after a failed start of etcd.
 /// REQUIRES: no server uses the directory
 void LeaveForEtcd(const config::Config& config, const WayBack& way, Logger& logger);
 

@@ -19,15 +19,15 @@
 namespace kvorum::cmd {
 namespace {
 
-/// Its value is "0,1,2/kvorum": the inherited descriptors, and the name of the process, which the system
-/// would take from the path.
+/// A value such as "0,1,2/kvorum" has the inherited descriptors and the process name, which the kernel would
+/// otherwise take from the path.
 constexpr const char* kVariable = "_KVORUM_RESTARTED";
 
 std::set<int> OpenDescriptors() {
   std::set<int> descriptors;
   for (const std::string& name :
        PosixEnv().ListDirectory("/proc/self/fd").value_or(std::vector<std::string>())) {
-    // That of the listing itself is closed by now.
+    // Skips the descriptor of the listing itself, which is closed by now.
     if (int fd = 0; absl::SimpleAtoi(name, &fd) && ::fcntl(fd, F_GETFD) >= 0) descriptors.insert(fd);
   }
   return descriptors;
@@ -60,7 +60,7 @@ Restart::Restart(std::vector<std::string> arguments)
   const std::pair<std::string, std::string> parts = absl::StrSplit(value, absl::MaxSplits('/', 1));
   ::unsetenv(kVariable);
   ::prctl(PR_SET_NAME, parts.second.c_str());
-  // Here, not before the start: other threads go on opening files until then.
+  // Descriptors are closed after the exec, because other threads keep opening files until then.
   const std::set<std::string> kept = absl::StrSplit(parts.first, ',');
   std::erase_if(inherited_, [&kept](int fd) {
     if (kept.contains(std::to_string(fd))) return false;

@@ -8,17 +8,17 @@
 
 namespace kvorum::cmd {
 
-/// Runs the program again in the same process, with the same id, arguments and inherited files, so that no
-/// service manager sees it end. A repair begins this way: after LMDB has met a damaged page, neither the
-/// memory nor the locks of the process can be trusted.
+/// Re-executes the program with the same process ID, arguments and inherited files, so that the service
+/// manager sees no exit. A repair begins this way: after LMDB has hit a corrupt page, neither the memory nor
+/// the locks of the process can be trusted.
 class Restart {
  public:
   /// To be called before anything is opened.
   explicit Restart(std::vector<std::string> arguments);
 
-  /// This run began with Now.
+  /// Whether this run was started by Now.
   bool has_happened() const { return has_happened_; }
-  /// From any thread. Exits with status 1 if it fails.
+  /// Thread-safe. Exits with status 1 on failure.
   [[noreturn]] void Now(JsonLogger& logger) const;
 
  private:

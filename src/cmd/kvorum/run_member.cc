@@ -30,9 +30,9 @@
 namespace kvorum::cmd {
 namespace {
 
-/// How long the host names of peer URLs may take to be known.
+/// How long to wait for the host names of peer URLs to resolve.
 constexpr std::chrono::seconds kResolvePatience(30);
-/// How long a damaged or stalled member has to hand over and close.
+/// How long a corrupt or stalled member may take to transfer leadership and close.
 constexpr std::chrono::seconds kClosePatience(5);
 constexpr std::chrono::seconds kAddressInterval(1);
 
@@ -65,7 +65,7 @@ class MemberProcess {
     if (!config_.restore_from.empty() && wal::Exists(PosixEnv(), wal_dir).value_or(false))
       KVORUM_LOG(logger_, kWarn, "ignoring --restore-from, because this member already has a WAL",
                  {"wal-dir", wal_dir});
-    // Other members may let it wait for long, or without end.
+    // Open may wait indefinitely for other members.
     std::optional<StopAtOnce> stop_at_once(std::in_place, [this](int signal) {
       LogSignal(signal);
       logger_.Flush();
@@ -96,7 +96,7 @@ class MemberProcess {
                   .on_fatal = [this](const absl::Status& failure) { DieOf(failure); }});
   }
 
-  /// Networks come up late, and addresses change. It moves when two looks in a row agree.
+  /// Networks come up late, and addresses change. The member moves when two consecutive checks agree.
   void WatchAddress(Executor& thread, std::string seen_before) {
     thread.PostAfter(kAddressInterval, [this, &thread, seen_before = std::move(seen_before)] {
       const std::optional<config::Url> better =
@@ -166,7 +166,7 @@ class MemberProcess {
     LimitClose();
   }
 
-  /// Closing needs the disk, and to end without it is as safe as a crash.
+  /// Closing needs the disk, and exiting without closing is as safe as a crash.
   void LimitClose() {
     std::call_once(close_timer_made_, [this] {
       close_timer_.emplace("close-timer").PostAfter(kClosePatience, [this] { RestartUnlessStopping(); });
@@ -179,7 +179,7 @@ class MemberProcess {
     DieBySignal(stop_signal_.load());
   }
 
-  /// Nothing that was not acknowledged may be from now on, so the process ends at once.
+  /// No further write may be acknowledged, so the process exits immediately.
   [[noreturn]] void DieOf(const absl::Status& failure) {
     KVORUM_LOG(logger_, kFatal,
                HasTag(failure, StatusTag::kConflict)   ? "history conflict"
@@ -205,11 +205,11 @@ class MemberProcess {
   std::atomic<server::Server*> serving_{nullptr};
   bool is_first_start_ = false;
   bool has_status_ = false;  // with the service manager
-  // The service manager takes the member for running, so it has to hear of it until the repair is done.
+  // The service manager considers the member running, and expects keep-alives during the repair.
   std::optional<Watchdog> repair_watchdog_;
   std::optional<ThreadExecutor> repair_thread_;
   std::once_flag close_timer_made_;
-  std::optional<ThreadExecutor> close_timer_;  // of its own, because the member's threads may hang
+  std::optional<ThreadExecutor> close_timer_;  // a separate thread, because the member's threads may hang
   std::optional<ThreadExecutor> address_thread_;
 };
 
@@ -217,7 +217,7 @@ class MemberProcess {
 
 int RunMember(config::Config config, JsonLogger& logger, std::vector<std::string> arguments,
               const Restart& restart) {
-  // It was done at the first start, and members may have joined since.
+  // The first run has already forced the cluster, and members may have joined since.
   if (restart.has_happened()) config.force_new_cluster = false;
   return MemberProcess(config, logger, restart).Run(std::move(arguments));
 }

@@ -9,8 +9,8 @@
 
 namespace kvorum::cmd {
 
-/// Runs a member until a signal, which ends the process, or until its start fails or it is removed. Returns
-/// the exit status. `arguments` are those that may be shown.
+/// Runs a member until a signal ends the process, the start fails, or the member is removed. Returns the exit
+/// status. `arguments` must be safe to display.
 int RunMember(config::Config config, JsonLogger& logger, std::vector<std::string> arguments,
               const Restart& restart);
 

@@ -19,7 +19,7 @@ std::chrono::microseconds Watchdog::Patience() {
   int64_t microseconds = 0;
   if (patience == nullptr || !absl::SimpleAtoi(patience, &microseconds) || microseconds < 0) return {};
   int64_t process = 0;
-  // Children inherit the variables, but are not meant.
+  // Child processes inherit the variables, which do not apply to them.
   if (pid != nullptr && (!absl::SimpleAtoi(pid, &process) || process != getpid())) return {};
   return std::chrono::microseconds(microseconds);
 }

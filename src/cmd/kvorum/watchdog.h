@@ -9,22 +9,21 @@
 
 namespace kvorum::cmd {
 
-/// Tells a service manager that wants to hear so (systemd, WatchdogSec=) that the process is alive: a task
-/// goes from one executor to the next, and each time that it has been on all of them a message is sent. One
-/// that hangs holds the messages up, and the manager starts the process again.
+/// Sends keep-alives to the service manager (systemd's WatchdogSec=). A task visits each executor in turn,
+/// and sends one message per round. If an executor hangs, the messages stop, and the manager restarts the
+/// process.
 ///
-/// So does a member that says why it is not alive; the manager is told the reason. Outlives the executors'
-/// last task.
+/// The messages also stop while `why_not_alive` returns a reason, which is sent as the status. The watchdog
+/// must outlive the executors' last task.
 class Watchdog {
  public:
   /// `why_not_alive` runs on the executors, and may be null.
   explicit Watchdog(std::vector<Executor*> executors, std::function<std::string()> why_not_alive = nullptr);
 
-  /// Does nothing where nobody asked for it. Ends with the executors.
+  /// Does nothing if the service has no watchdog. Runs until the executors stop.
   void Start();
 
-  /// How long the manager waits, of which a third passes between messages; zero: it does not ask this
-  /// process.
+  /// The service manager's timeout, which is three message intervals; zero if this process has no watchdog.
   static std::chrono::microseconds Patience();
 
  private:

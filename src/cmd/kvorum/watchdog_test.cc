@@ -13,7 +13,7 @@
 namespace kvorum::cmd {
 namespace {
 
-/// What a service manager listens on.
+/// The notification socket of a service manager.
 class Manager {
  public:
   Manager() : name_("kvorum-watchdog-" + std::to_string(getpid())), fd_(socket(AF_UNIX, SOCK_DGRAM, 0)) {
@@ -58,7 +58,7 @@ TEST(CmdWatchdog, SendsUntilAnExecutorHangs) {
     });
     hangs.WaitForNotification();
     absl::Notification looked;
-    // What was on its way has been sent when the first executor gets to this for the second time.
+    // After two more tasks on the first executor, any pending message has been sent.
     first.Post([&] { first.Post([&] { looked.Notify(); }); });
     looked.WaitForNotification();
     while (!manager.Next(MSG_DONTWAIT).empty()) {

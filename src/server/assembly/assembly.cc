@@ -22,7 +22,7 @@ using Cause = recovery::Repair::Cause;
 
 absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared) {
   bootstrap_ = bootstrap;
-  bootstrap_.calls = nullptr;  // they were for the start
+  bootstrap_.calls = nullptr;  // valid only during the start
   record_ = prepared.record;
   bootstraps_alone_ = prepared.start.bootstrap_members.size() == 1;
   repair_ = std::make_unique<repair::SelfRepair>(

@@ -19,15 +19,15 @@ namespace kvorum::server {
 /// A member with its storage, maintenance and archive, put together on a Platform. The program and the
 /// simulator both run this.
 ///
-/// Its life is Open, Start, StopServing and Stop, or a prefix of that. The platform's threads must have
-/// stopped before it is destroyed, also if Open failed. To be driven by one thread.
+/// Call Open, Start, StopServing and Stop, or a prefix of that sequence, from one thread. The platform's
+/// threads must have stopped before the assembly is destroyed, even if Open failed.
 class Assembly {
  public:
   struct Options {
     member::MemberOptions member;
     maintenance::Options maintenance;
     repair::Options repair;
-    size_t keep_segments = 5;  ///< of the log; 0 means all
+    size_t keep_segments = 5;  ///< WAL segments; 0 means all
     // See archive::ArchiverOptions.
     std::chrono::nanoseconds archive_base_interval = std::chrono::hours(24);
     std::chrono::nanoseconds archive_keep{0};
@@ -40,14 +40,15 @@ class Assembly {
     Logger* logger = nullptr;
     metrics::Registry* metrics = nullptr;
     std::function<void(absl::Status)> on_fatal;  ///< see member::Ports
-    /// Its data is damaged or lost, and the next start will repair it. Called once, or twice if it `can_stop`
-    /// at first and then no longer: it has to be dropped as in a crash then. Also from inside Open.
+    /// The member's data is corrupt or lost, and the next start will do a repair. Unless `can_stop`, the
+    /// owner must drop the member as in a crash. A call with `can_stop` may be followed by one without. May
+    /// be called from inside Open.
     std::function<void(bool can_stop)> on_damage;
     std::function<void()> on_removed;                  ///< see member::Ports
     std::function<void(bool serving)> on_serving;      ///< see maintenance::Maintenance::Ports
     std::function<void(int64_t revision)> on_compact;  ///< likewise
-    /// In place of `on_removed` with --join, and for a clone: the next start finds out what to do. As
-    /// `on_damage`.
+    /// Replaces `on_removed` with --join, and is also called for a clone. The next start decides what to do.
+    /// `can_stop` is as for `on_damage`.
     std::function<void(bool can_stop)> on_unwanted = nullptr;
     replication::StageTimes* stage_times = nullptr;  ///< with tracing
   };
@@ -56,13 +57,13 @@ class Assembly {
   Assembly(Options options, Platform* platform, Owner owner)
       : options_(std::move(options)), platform_(*platform), owner_(std::move(owner)) {}
 
-  /// Opens the data directory that bootstrap::Start has taken, and builds the member from it.
+  /// Builds the member from the data directory that bootstrap::Start has locked.
   absl::Status Open(const bootstrap::Options& bootstrap, bootstrap::Prepared prepared);
   /// `ready` runs on the maintenance thread when clients may be served.
   void Start(absl::AnyInvocable<void()> ready);
   /// Reports that the member no longer serves, and begins no more maintenance. Requests still work.
   void StopServing(absl::AnyInvocable<void()> done);
-  /// Hands the leadership over, stops the member, and has the archive thread write what is left.
+  /// Transfers leadership, stops the member, and makes the archive thread write the remaining entries.
   void Stop(absl::AnyInvocable<void()> done);
 
   member::Member& member() { return *member_; }
@@ -90,14 +91,14 @@ class Assembly {
   const Owner owner_;
   std::atomic<bool> removed_{false};
   std::atomic<bool> has_met_conflict_{false};
-  /// A restored member that has served for a while is production, and old members must not stop it.
+  /// True until a restored member has served for a while: see recovery::MemberPast.
   std::atomic<bool> was_just_restored_{false};
   // Constant after Open.
   bool bootstraps_alone_ = false;
   bootstrap::Options bootstrap_;
   std::shared_ptr<bootstrap::RecordFile> record_;
 
-  // Each uses those before it.
+  // Each field uses the fields above.
   std::unique_ptr<archive::Recorder> recorder_;
   std::unique_ptr<member::Member> member_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;

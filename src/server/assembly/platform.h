@@ -15,7 +15,7 @@
 namespace kvorum::server {
 
 /// The threads, disks and network that a member runs on: the system's, or the simulator's. The platform owns
-/// what it opens. Assembly::Open calls each Open method once, in the order in which they stand here.
+/// all opened objects. Assembly::Open calls each Open method once, in the order of declaration.
 class Platform {
  public:
   struct Threads {
@@ -41,13 +41,13 @@ class Platform {
   virtual Env& env() = 0;
   virtual Random& raft_random() = 0;
 
-  /// The lock of the data directory, to be held until all that is opened below is closed.
+  /// Keeps the lock of the data directory until all opened objects are closed.
   virtual void Hold(std::unique_ptr<FileLock> lock) = 0;
   virtual absl::StatusOr<backend::Backend*> OpenBackend(const bootstrap::Prepared& prepared,
                                                         BackendHooks hooks) = 0;
   /// Null if no archive is kept.
   virtual absl::StatusOr<std::unique_ptr<archive::Target>> OpenArchive() = 0;
-  /// Takes `prepared.wal`. Of the segments that are released, it keeps `keep_segments`; 0 means all.
+  /// Takes `prepared.wal`. Keeps `keep_segments` of the released segments; 0 means all.
   virtual wal::LogStorage* OpenLog(bootstrap::Prepared& prepared, size_t keep_segments) = 0;
   virtual member::SnapshotStorage* OpenSnapshots(const bootstrap::Prepared& prepared) = 0;
   virtual Network OpenNetwork(const bootstrap::Prepared& prepared) = 0;

@@ -12,7 +12,7 @@ namespace {
 using member::Greeting;
 using recovery::IdentityRecord;
 
-/// Whether machine `i` would vote for a candidate with this log, and follow it.
+/// Whether machine `i` would vote for and follow a candidate with this log.
 bool Supports(const Model& model, const World& world, size_t i, LogId log, MemberId candidate) {
   const Machine& machine = world.machines[i];
   const IdentityRecord& record = model.RecordOf(machine);
@@ -38,13 +38,14 @@ std::vector<unsigned> MajoritiesOf(const Model& model, const World& world, size_
         is_good =
             Supports(model, world, i, log, id) && ids.insert(model.RecordOf(world.machines[i]).id).second;
     }
-    // A larger one is the same as this and a step that catches up.
+    // A larger set is equivalent to a minimal one followed by a catch-up step.
     if (is_good && ids.size() == model[log].majority()) majorities.push_back(set);
   }
   return majorities;
 }
 
-/// The promises, for a cluster that serves with `log`. Sets `is_over` if no machine could have known.
+/// Checks the safety properties of a cluster that serves with `log`. Sets `is_over` for an undetectable
+/// violation.
 std::string_view Judge(const Model& model, World& world, unsigned majority, LogId log) {
   const auto is_lost = [&](LogId part) {
     const bool is_other_history =
@@ -154,14 +155,14 @@ void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit
 
 void Stop(Machine& machine) { machine.runs = machine.leads = 0; }
 
-/// As maintenance::Greeter takes an answer.
+/// Models how maintenance::Greeter handles a response.
 void Greet(Model& model, const World& world, size_t i, size_t other, Visit visit) {
   const Machine& machine = world.machines[i];
   const Machine& answers = world.machines[other];
   IdentityRecord record = model.RecordOf(machine);
   const Entry& theirs = model[answers.disk.log];
   const IdentityRecord& of_other = model.RecordOf(answers);
-  // Most greetings tell nothing.
+  // Most handshakes change nothing.
   if (of_other.cluster != record.cluster || (of_other.id != record.id && theirs.Find(record.id) != nullptr))
     return;
   const Greeting own = model.GreetingOf(i, machine, {}, {});

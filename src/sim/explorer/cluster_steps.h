@@ -6,14 +6,14 @@
 
 namespace kvorum::explorer {
 
-/// What members that run do by themselves: they elect, commit, catch up, admit, promote and greet.
+/// The steps of running members: elections, commits, catching up, admissions, promotions and handshakes.
 void ForEachClusterStep(Model& model, const World& world, Visit visit);
 /// Writes, stops and the scenario's faults.
 void ForEachDisturbance(Model& model, const World& world, Visit visit);
 
-/// It runs in a cluster that has a leader with a majority.
+/// Whether machine `i` runs in a cluster that has a leader with a majority.
 bool Serves(const Model& model, const World& world, size_t i);
-/// It runs without a majority, for which `kvorumctl status` names the command.
+/// Whether machine `i` runs without a majority. `kvorumctl status` then names the remedy.
 bool LacksMajority(const Model& model, const World& world, size_t i);
 
 }  // namespace kvorum::explorer

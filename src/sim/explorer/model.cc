@@ -50,7 +50,7 @@ World Model::First() {
 }
 
 void Model::Set(Machine& machine, IdentityRecord record) {
-  // What no longer matters would only multiply the states.
+  // Fields that no longer matter would only multiply the states.
   if (record.stage >= IdentityRecord::Stage::kMember) {
     record.proposal = {};
     record.first_members.clear();

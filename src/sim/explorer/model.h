@@ -19,14 +19,14 @@ namespace kvorum::explorer {
 
 inline constexpr size_t kMostMachines = 4;
 
-/// A log, named by its last entry. All entries are committed: Raft is the simulator's matter.
+/// Identifies a log by the last entry. All entries are committed, because the simulator tests Raft.
 using LogId = uint32_t;
 inline constexpr LogId kNoLog = 0;
 inline constexpr LogId kEmptyLog = 1;
 
 struct Entry {
   LogId before = kNoLog;
-  uint64_t index = 0;  ///< also its term
+  uint64_t index = 0;  ///< also the term
   ClusterId cluster{};
   std::vector<cluster::Member> members{};
   std::map<MemberId, member::Greeting::Standing> removed{};
@@ -40,38 +40,38 @@ struct Entry {
   size_t majority() const;
 };
 
-/// Without padding, as is World: they are compared and hashed as bytes.
+/// Disk, Machine and World have no padding, because they are compared and hashed as bytes.
 struct Disk {
   uint32_t record = 0;
   LogId log = kNoLog;
-  LogId told = kNoLog;  ///< for the checks: the newest log that it has had, or a cluster that it has heard of
+  LogId told = kNoLog;  ///< for the checks: the newest log that the machine has had or learned of
 };
 
 struct Machine {
   Disk disk;
   uint8_t runs = 0;
   uint8_t leads = 0;
-  uint8_t forces = 0;  ///< it has the flag
+  uint8_t forces = 0;  ///< has --force-new-cluster
   uint8_t is_off = 0;
   uint8_t incarnation = 0;
-  uint8_t ids = 0;  ///< how many it has drawn
+  uint8_t ids = 0;  ///< the number of member IDs drawn
   uint8_t was_wiped = 0;
   uint8_t unused = 0;
 };
 
 struct World {
   std::array<Machine, kMostMachines> machines{};
-  Machine late{};  ///< as the machine was when it gave the answer that is held up
+  Machine late{};  ///< the sender's state at the time of the delayed response
   Disk image{};
   LogId acknowledged = kNoLog;
-  // Machines, from 1.
+  // Machine numbers, from 1.
   uint8_t late_from = 0;
   uint8_t late_to = 0;
   uint8_t image_of = 0;
   uint8_t faults = 0;
   uint8_t has_written = 0;
-  uint8_t has_copy = 0;  ///< of a disk, which cannot be told from the original
-  uint8_t is_over = 0;   ///< what cannot be detected has happened
+  uint8_t has_copy = 0;  ///< a disk was copied, and the copy looks like the original
+  uint8_t is_over = 0;   ///< an undetectable violation has happened
   uint8_t unused = 0;
 
   std::string_view bytes() const { return {reinterpret_cast<const char*>(this), sizeof *this}; }
@@ -83,7 +83,7 @@ struct World {
 };
 static_assert(std::has_unique_object_representations_v<World>);
 
-/// Where a step leads. `tell` puts it into words, and `wrong` is empty unless it breaks a promise.
+/// A transition to `world`. `violation` is empty unless the transition breaks a safety property.
 struct Step {
   const World& world;
   absl::FunctionRef<std::string()> tell;
@@ -107,18 +107,18 @@ class Model {
   }
   void Set(Machine& machine, recovery::IdentityRecord record);
   const Entry& operator[](LogId log) const { return entries_[log]; }
-  /// Equal `what` behind the same log gives the same log.
+  /// The same `description` after the same log gives the same LogId.
   LogId Append(LogId log, const std::string& what, absl::FunctionRef<void(Entry&)> change);
   LogId Found(ClusterId cluster, const std::vector<cluster::Member>& voters, size_t machine);
   bool Contains(LogId log, LogId part) const;
-  /// Gives a member that runs this log, and the record what follows from it.
+  /// Gives `log` to a running member, and updates the identity record accordingly.
   void Replicate(Machine& machine, LogId log);
   void Tell(Machine& machine, LogId log) const;
 
   static std::string UrlOf(int machine);
   bootstrap::LocalState LocalStateOf(const Machine& machine) const;
   bootstrap::Flags FlagsOf(size_t i, const Machine& machine) const;
-  /// As `maintenance::Greeter` has it, if the machine runs.
+  /// For a running machine, models `maintenance::Greeter`.
   member::Greeting GreetingOf(size_t i, const Machine& machine, MemberId leader, MemberId asker) const;
   MemberId LeaderKnownTo(const World& world, size_t i) const;
 

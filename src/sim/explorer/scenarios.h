@@ -6,32 +6,32 @@
 
 namespace kvorum::explorer {
 
-/// Each takes one of a scenario's faults. Lost messages, one-way links and restarts of members take none.
+/// Each counts towards Scenario::max_faults. Lost messages, one-way links and restarts of members are free.
 enum Fault : uint16_t {
   kCrash = 1,  ///< of an empty machine, which comes back with another incarnation
-  kLate = 2,   ///< an answer is held up until its receiver decides next
+  kLate = 2,   ///< a response is delayed until the receiver's next decision
   kWipe = 4,
   kLoseLog = 8,
   kDamage = 16,  ///< of the log
   kSetBack = 32,
   kClone = 64,  ///< of the data directory, to the spare machine
   kForce = 128,
-  kRemove = 256,  ///< by a person
+  kRemove = 256,  ///< by an operator
 };
 
 struct MachineSpec {
   enum class Kind : uint8_t {
     kOurs,
-    kSpare,      ///< off until it gets a clone
-    kNeighbour,  ///< it may have a cluster of its own
-    kLeftOver,   ///< a replica of a cluster that was given up
+    kSpare,      ///< off until a data directory is cloned here
+    kNeighbour,  ///< may belong to another cluster
+    kLeftOver,   ///< a replica of an abandoned cluster
   };
-  std::vector<int> list;  ///< its --join, as numbers of machines from 1; kAny is a name that gives them all
+  std::vector<int> list;  ///< --join, as machine numbers from 1; kAny is a name that resolves to all
   Kind kind = Kind::kOurs;
   std::string token{};
   std::string restores{};
-  bool keeps_token = true;  ///< of its cluster, as one that has joined with release 0.2 does not
-  int advertises = 0;       ///< the address of this machine, if not its own
+  bool keeps_token = true;  ///< false models a member that joined with release 0.2
+  int advertises = 0;       ///< the machine whose address is advertised; 0 for this machine
 };
 inline constexpr int kAny = 0;
 
@@ -44,7 +44,7 @@ struct Scenario {
   Begins begins = Begins::kEmpty;
 };
 
-/// The usual ones take seconds, and the `deeper` ones minutes.
+/// The default scenarios take seconds, and the `deeper` ones minutes.
 std::vector<Scenario> Scenarios(bool deeper);
 
 }  // namespace kvorum::explorer

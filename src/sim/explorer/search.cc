@@ -14,7 +14,7 @@
 namespace kvorum::explorer {
 namespace {
 
-/// Steps within which a world without faults has to come to rest.
+/// A world without faults must settle within this many steps.
 constexpr int kPatience = 100;
 
 class Search {
@@ -24,7 +24,7 @@ class Search {
   Finding Run() {
     World first = model_.First();
     if (model_.scenario().begins == Scenario::Begins::kFounded) {
-      // What is left over was off meanwhile.
+      // The leftover replica is off during the bootstrap.
       const bool was_off = std::exchange(first.machines.back().is_off, 1) != 0;
       first = Settled(first);
       first.machines.back().is_off = was_off ? 1 : 0;
@@ -73,7 +73,7 @@ class Search {
     ForEachDisturbance(model_, world, visit);
   }
 
-  /// No answer is held up, and a leader without a majority has noticed that.
+  /// No response is delayed, and a leader without a majority has stepped down.
   World WithoutFaults(World world) const {
     world.late = {};
     world.late_to = world.late_from = 0;
@@ -115,7 +115,7 @@ class Search {
     return world;
   }
 
-  /// Empty if every machine serves, or names the command that it needs.
+  /// Empty if every machine serves or names a remedy.
   std::string WhoIsStuck(World world) {
     world = WithoutFaults(world);
     for (size_t i = 0; i < model_.size(); ++i) {
@@ -125,7 +125,7 @@ class Search {
       if (world.machines[i].runs != 0) return fmt::format("m{} runs in a majority that has no leader", i + 1);
       const StartSteps::Outcome& outcome = starts_.Undisturbed(world, i);
       const recovery::IdentityRecord& record = model_.RecordOf(world.machines[i]);
-      std::set<uint64_t> histories;  // of the clusters that it may join
+      std::set<uint64_t> histories;  // of the clusters that the machine may join
       for (const int named : model_.scenario().machines[i].list) {
         const auto other = static_cast<size_t>(named - 1);
         if (named == kAny || !model_.IsOurs(other) || !Serves(model_, world, other)) continue;
@@ -175,7 +175,7 @@ class Search {
   std::deque<State> states_;
   absl::flat_hash_set<World> seen_;
   absl::flat_hash_set<World> comes_to_rest_;
-  std::optional<std::pair<uint32_t, std::string>> failed_;  // a state, and the step from it
+  std::optional<std::pair<uint32_t, std::string>> failed_;  // a state, and the failing step
   Finding finding_;
 };
 

@@ -10,12 +10,12 @@ namespace kvorum::explorer {
 
 struct Finding {
   size_t states = 0;
-  size_t undetectable = 0;         ///< of these: two histories, of which no voter could have known
-  std::string wrong;               ///< empty if all promises hold
-  std::vector<std::string> story;  ///< one of the shortest
+  size_t undetectable = 0;         ///< states with two histories that no voter could have detected
+  std::string wrong;               ///< empty if all properties hold
+  std::vector<std::string> story;  ///< a shortest path to the violation
 };
 
-/// Visits every state, breadth first. From each, it also lets the faults end.
+/// Visits every state, breadth first, and checks that the cluster recovers from each once the faults end.
 Finding Explore(const Scenario& scenario);
 
 }  // namespace kvorum::explorer

@@ -12,7 +12,7 @@ using member::Greeting;
 using recovery::IdentityRecord;
 using Action = bootstrap::Plan::Action;
 
-/// Outcomes that are kept for other states.
+/// The size limit of the cache of outcomes.
 constexpr size_t kMostKnown = 1 << 20;
 
 bool Has(unsigned bits, size_t i) { return (bits >> i & 1U) != 0; }
@@ -62,7 +62,7 @@ void StartSteps::ForEach(const World& world, size_t i, Visit visit) {
   const unsigned sets = 1U << model_.size();
   for (unsigned choice = 0; choice < sets * sets * choices; ++choice) {
     const Reach reach{.answers = choice % sets, .calls = choice / sets % sets, .any = choice / sets / sets};
-    // An answer says all that a call does.
+    // A response has all the information of an incoming handshake.
     if (!Has(reach.answers, i) || (reach.calls & ~callers) != 0 ||
         (reach.answers & callers & ~reach.calls) != 0)
       continue;
@@ -120,7 +120,7 @@ bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Mac
     // A machine has to remember that a cluster exists, but no claim about that cluster's log.
     LogId log = contact.machine.disk.log;
     while (model_[log].index > 1) log = model_[log].before;
-    // Who has its place goes on with it, whatever other cluster there is.
+    // A machine that belongs to a cluster ignores other clusters.
     if (local.record.stage == IdentityRecord::Stage::kEmpty || model_[log].cluster == local.record.cluster)
       model_.Tell(machine, log);
     return model_.GreetingOf(other, contact.machine, answers ? contact.leader : MemberId(),
@@ -141,7 +141,7 @@ bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Mac
   return heard;
 }
 
-/// As bootstrap/repair.cc asks for it.
+/// Models bootstrap/repair.cc.
 absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& heard,
                                  IdentityRecord& record) const {
   std::vector<cluster::Member> members = {{.id = record.id}};

@@ -8,12 +8,12 @@
 
 namespace kvorum::explorer {
 
-/// The attempts of machines that do not run, by bootstrap::Decide.
+/// The start attempts of stopped machines, decided by bootstrap::Decide.
 class StartSteps {
  public:
   explicit StartSteps(Model* model) : model_(*model) {}
 
-  /// With each choice of who answers and who has called, and with a crash between any two writes.
+  /// Visits every combination of responding and calling machines, with a crash between any two writes.
   void ForEach(const World& world, size_t i, Visit visit);
 
   struct Outcome {
@@ -22,15 +22,15 @@ class StartSteps {
     bool names_command = false;
     std::string_view wrong{};  ///< see Step
   };
-  /// All answer, and all have called.
+  /// The outcome if all machines respond, and all members have made contact.
   const Outcome& Undisturbed(const World& world, size_t i);
 
  private:
-  /// Bits for machines.
+  /// Sets of machines, as bits.
   struct Reach {
     unsigned answers = 0;
     unsigned calls = 0;
-    size_t any = 0;  ///< to whom the shared name leads
+    size_t any = 0;  ///< the machine that the shared name resolves to
   };
   struct Contact {
     Machine machine;
