@@ -21,14 +21,14 @@ class Answers {
     return [self, i](absl::StatusOr<T> answer) {
       absl::MutexLock lock(&self->mutex_);
       self->answers_[i] = std::move(answer);
-      ++self->come_;
-      self->good_ = self->good_ || self->answers_[i]->ok();
+      ++self->received_;
+      self->has_success_ = self->has_success_ || self->answers_[i]->ok();
     };
   }
   /// Waits for all responses.
-  std::vector<absl::StatusOr<T>> All() { return Await(&Answers::AllCame); }
+  std::vector<absl::StatusOr<T>> All() { return Await(&Answers::HasAll); }
   /// Waits for the first successful response, or until all requests have failed.
-  std::vector<absl::StatusOr<T>> OneGood() { return Await(&Answers::Enough); }
+  std::vector<absl::StatusOr<T>> OneGood() { return Await(&Answers::HasSuccessOrAll); }
 
  private:
   std::vector<absl::StatusOr<T>> Await(bool (Answers::*condition)() const) {
@@ -41,11 +41,11 @@ class Answers {
     }
     absl::MutexLock lock(&mutex_);
     if (!options_.wait) mutex_.Await(holds);
-    return Taken();
+    return Collect();
   }
-  bool AllCame() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return come_ == answers_.size(); }
-  bool Enough() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return good_ || AllCame(); }
-  std::vector<absl::StatusOr<T>> Taken() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+  bool HasAll() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return received_ == answers_.size(); }
+  bool HasSuccessOrAll() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return has_success_ || HasAll(); }
+  std::vector<absl::StatusOr<T>> Collect() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
     std::vector<absl::StatusOr<T>> out;
     for (const auto& answer : answers_)
       out.push_back(answer.value_or(absl::UnavailableError("no response yet")));
@@ -55,8 +55,8 @@ class Answers {
   const Options& options_;
   absl::Mutex mutex_;
   std::vector<std::optional<absl::StatusOr<T>>> answers_ ABSL_GUARDED_BY(mutex_);
-  size_t come_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool good_ ABSL_GUARDED_BY(mutex_) = false;
+  size_t received_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool has_success_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 /// Sends one request to each of `addresses` in parallel, with Options::ask_timeout. `call` is a method of

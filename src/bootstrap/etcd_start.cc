@@ -32,8 +32,8 @@ Urls OtherUrls(const Options& options) {
 }
 
 /// What the members at `urls` answered, in the order of the URLs.
-std::shared_ptr<Answers<member::PeerMembers>> AskMembers(const Options& options, const Urls& urls,
-                                                         std::chrono::nanoseconds timeout) {
+std::shared_ptr<Answers<member::PeerMembers>> PollMembers(const Options& options, const Urls& urls,
+                                                          std::chrono::nanoseconds timeout) {
   auto answers = std::make_shared<Answers<member::PeerMembers>>(urls.size(), options);
   const MonotonicTime deadline = options.wal.clock->Now() + timeout;
   for (size_t i = 0; i < urls.size(); ++i) {
@@ -53,7 +53,7 @@ absl::StatusOr<member::PeerMembers> FetchCluster(const Options& options) {
   constexpr std::string_view kOuter = "cannot fetch cluster info from peer urls: ";
   const Urls urls = OtherUrls(options);
   std::vector<absl::StatusOr<member::PeerMembers>> answers =
-      AskMembers(options, urls, options.fetch_timeout)->OneGood();
+      PollMembers(options, urls, options.fetch_timeout)->OneGood();
   for (size_t i = 0; i < urls.size(); ++i) {
     if (answers[i].ok()) return std::move(answers[i]);
     if (absl::IsUnavailable(answers[i].status()) && answers[i].status().message() == "no response yet")
@@ -188,7 +188,7 @@ absl::Status CheckNotBootstrapped(const Options& options, MemberId id) {
   if (options.calls == nullptr) return absl::OkStatus();
   const Urls urls = OtherUrls(options);
   for (const absl::StatusOr<member::PeerMembers>& answer :
-       AskMembers(options, urls, options.ask_timeout)->All()) {
+       PollMembers(options, urls, options.ask_timeout)->All()) {
     if (!answer.ok()) continue;
     for (const cluster::Member& member : answer->members) {
       if (member.id == id && !member.client_urls.empty()) {

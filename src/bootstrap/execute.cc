@@ -27,10 +27,10 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout, cons
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
                           options.wal.env->ListDirectory(layout.snap_dir));
   const bool is_alone = snapshot.conf_state->voters.size() <= 1 && !(peers && peers->has_voter());
-  const bool needs_it = peers && (!is_alone || peers->has_v2_keys);
+  const bool is_needed = peers && (!is_alone || peers->has_v2_keys);
   const auto has = [&names](std::string_view name) { return std::ranges::count(names, name) > 0; };
   const std::string name = snap::FileName(snapshot.term, snapshot.index);
-  if (peers && is_alone && (!needs_it || options.force_new_cluster)) return absl::OkStatus();
+  if (peers && is_alone && (!is_needed || options.force_new_cluster)) return absl::OkStatus();
   const std::string_view advice =
       is_alone ? " (--force-new-cluster starts the member without the v2 keys that were in this file)" : "";
   if (Classify(read) == FileState::kDamaged)
@@ -40,7 +40,7 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout, cons
         fmt::format("the snapshot file {}/{}.broken is corrupt, and there is no older snapshot file",
                     layout.snap_dir, name));
   }
-  if (!needs_it || options.force_new_cluster || has(snap::kEtcdDatabaseName) ||
+  if (!is_needed || options.force_new_cluster || has(snap::kEtcdDatabaseName) ||
       has(snap::kImportedDatabaseName))
     return absl::OkStatus();
   return absl::DataLossError(
@@ -48,20 +48,20 @@ absl::Status CheckMayLackFile(const Options& options, const Layout& layout, cons
 }
 
 /// The newest snapshot from which the WAL can be replayed, and the WAL record that refers to that snapshot.
-struct From {
+struct ReplayStart {
   wal::SnapshotRecord record;
   raft::Snapshot snapshot;
 };
-absl::StatusOr<From> FindSnapshot(const Options& options, const Layout& layout,
-                                  const std::optional<Peers>& peers) {
+absl::StatusOr<ReplayStart> FindSnapshot(const Options& options, const Layout& layout,
+                                         const std::optional<Peers>& peers) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<wal::SnapshotRecord> records,
                           wal::ValidSnapshots(layout.wal_dir, options.wal));
-  std::vector<snap::Snapshotter::Position> vouched;
-  for (const wal::SnapshotRecord& record : records) vouched.push_back({record.term, record.index});
+  std::vector<snap::Snapshotter::Position> recorded;
+  for (const wal::SnapshotRecord& record : records) recorded.push_back({record.term, record.index});
 
   snap::Snapshotter files(options.wal.env, layout.snap_dir, options.wal.logger, options.wal.metrics);
-  absl::StatusOr<raft::Snapshot> snapshot = files.LoadNewest(vouched);
-  From from;
+  absl::StatusOr<raft::Snapshot> snapshot = files.LoadNewest(recorded);
+  ReplayStart from;
   if (snapshot.ok()) {
     from.record = {.index = snapshot->metadata.index, .term = snapshot->metadata.term};
     from.snapshot = *std::move(snapshot);
@@ -107,7 +107,7 @@ absl::Status FillOnEmptyLog(const Options& options, const IdentityRecord& record
 }
 
 /// Applies the bounds that stand in for the discarded WAL (recovery/bounds.h).
-void KeepBounds(const IdentityRecord& record, Prepared& prepared) {
+void ApplyBounds(const IdentityRecord& record, Prepared& prepared) {
   member::StartState& start = prepared.start;
   start.min_log_end = record.repair.min_log_end;
   // After a lost WAL, the bounds cover all entries that still exist. A higher acked index refers to entries
@@ -124,15 +124,15 @@ void KeepBounds(const IdentityRecord& record, Prepared& prepared) {
 }
 
 /// Adds the path to the WAL's NotFound errors, and reports them as corruption.
-absl::Status OfLog(const Layout& layout, const absl::Status& read) {
+absl::Status WalError(const Layout& layout, const absl::Status& read) {
   return Classify(read) == FileState::kAbsent ? AbsentIsDamaged(Annotated(read, layout.wal_dir)) : read;
 }
 
 absl::Status ReadLog(const Options& options, const IdentityRecord& record, Prepared& prepared) {
-  KVORUM_ASSIGN_OR_RETURN(From from, FindSnapshot(options, prepared.layout, record.peers));
+  KVORUM_ASSIGN_OR_RETURN(ReplayStart from, FindSnapshot(options, prepared.layout, record.peers));
   absl::StatusOr<wal::Wal::Opened> opened =
       wal::Wal::Open(prepared.layout.wal_dir, from.record, options.wal, wal::EntryData::kLeaveOnDisk);
-  KVORUM_RETURN_IF_ERROR(OfLog(prepared.layout, opened.status()));
+  KVORUM_RETURN_IF_ERROR(WalError(prepared.layout, opened.status()));
   wal::Recovered& recovered = opened->recovered;
   member::StartState& start = prepared.start;
   prepared.wal = std::move(opened->wal);
@@ -170,7 +170,7 @@ bool IsOwn(const Options& options, const IdentityRecord& record, const Prepared&
          (prepared.initialized || prepared.is_being_repaired || options.join);
 }
 
-absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepared) {
+absl::Status RecordMembership(const Options& options, bool is_forced, Prepared& prepared) {
   const absl::Status saved = prepared.record->Update([&](IdentityRecord& record) {
     if (is_forced || record.stage < IdentityRecord::Stage::kMember)
       record.stage = IdentityRecord::Stage::kMember;
@@ -195,14 +195,14 @@ absl::Status NoteMember(const Options& options, bool is_forced, Prepared& prepar
 Place PlaceIn(const IdentityRecord& record) {
   return {.id = record.id,
           .cluster = record.cluster,
-          .members = record.first_members,
+          .members = record.initial_members,
           .founds = record.proposal == record.cluster};
 }
 
 absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepared) {
   const IdentityRecord& record = plan.record;
   member::StartState& start = prepared.start;
-  prepared.is_being_repaired = plan.action == Plan::Action::kRefill;
+  prepared.is_being_repaired = plan.action == Plan::Action::kResync;
   if (prepared.is_being_repaired) {
     Fill({.id = record.id, .cluster = record.cluster}, start);
   } else if (!prepared.initialized) {
@@ -217,7 +217,7 @@ absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepare
   if (prepared.initialized) KVORUM_RETURN_IF_ERROR(ReadLog(options, record, prepared));
   if (IsOwn(options, record, prepared)) {
     start.repair = record.repair.last;
-    if (prepared.is_being_repaired) KeepBounds(record, prepared);
+    if (prepared.is_being_repaired) ApplyBounds(record, prepared);
   }
   KVORUM_LOG(*options.wal.logger, kInfo,
              prepared.initialized ? "restarting local member" : "starting local member",
@@ -228,7 +228,7 @@ absl::Status OpenLog(const Options& options, const Plan& plan, Prepared& prepare
 
 absl::Status VerifyLog(const Options& options, const IdentityRecord& record, uint64_t applied) {
   const Layout layout = LayoutOf(options.data_dir, options.wal_dir);
-  KVORUM_ASSIGN_OR_RETURN(const From from, FindSnapshot(options, layout, record.peers));
+  KVORUM_ASSIGN_OR_RETURN(const ReplayStart from, FindSnapshot(options, layout, record.peers));
   KVORUM_ASSIGN_OR_RETURN(const wal::Recovered log, wal::ReadOnly(layout.wal_dir, from.record, options.wal,
                                                                   wal::EntryData::kLeaveOnDisk));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> names,
@@ -266,7 +266,7 @@ absl::Status Finish(const Options& options, backend::Backend& backend, Prepared&
                               .cluster_id = prepared.start.cluster_id.value()};
     KVORUM_ASSIGN_OR_RETURN(prepared.wal, wal::Wal::Create(prepared.layout.wal_dir, owner, options.wal));
   }
-  return NoteMember(options, is_forced, prepared);
+  return RecordMembership(options, is_forced, prepared);
 }
 
 }  // namespace kvorum::bootstrap

@@ -30,7 +30,7 @@ class Greetings {
   /// Called for `kvorumctl init`.
   void TellToFound() {
     const absl::MutexLock lock(&mutex_);
-    told_until_ = clock_.Now() + kInitLife;
+    init_expiry_ = clock_.Now() + kInitTimeout;
   }
 
   void Publish(member::Greeting own) {
@@ -44,21 +44,21 @@ class Greetings {
     for (const auto& [url, call] : calls_) all.push_back(call);
     return all;
   }
-  bool is_told_to_found() const {
+  bool is_init_requested() const {
     const absl::MutexLock lock(&mutex_);
-    return clock_.Now() < told_until_;
+    return clock_.Now() < init_expiry_;
   }
 
  private:
   /// A failed `init` must not bootstrap a cluster much later.
-  static constexpr std::chrono::seconds kInitLife{10};
+  static constexpr std::chrono::seconds kInitTimeout{10};
   static constexpr size_t kMaxCalls = 64;
 
   const Clock& clock_;
   mutable absl::Mutex mutex_;
   std::optional<member::Greeting> own_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, member::Greeting> calls_ ABSL_GUARDED_BY(mutex_);
-  MonotonicTime told_until_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::min();
+  MonotonicTime init_expiry_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::min();
 };
 
 }  // namespace kvorum::bootstrap

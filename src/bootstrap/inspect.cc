@@ -85,7 +85,7 @@ void Adopt(const Options& options, const Prepared& prepared, const JoinOptions& 
               .cluster = ClusterId(owner.cluster_id),
               .history = record.history.empty() ? HistoryOf(salvage, prepared.origin) : record.history,
               .requires_tls = cluster::AllHave(salvage.members, cluster::kPeerEncryption),
-              .first_members = salvage.members,
+              .initial_members = salvage.members,
               .repair = record.repair,
               .copied_at = record.copied_at};
   }

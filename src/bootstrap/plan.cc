@@ -5,8 +5,8 @@
 #include <iterator>
 
 #include "base/planted_bug.h"
-#include "bootstrap/decision.h"
 #include "bootstrap/rivals.h"
+#include "bootstrap/start_context.h"
 #include "fmt/format.h"
 
 namespace kvorum::bootstrap {
@@ -22,178 +22,183 @@ bool NeedsNewId(const IdentityRecord& record) {
 }
 
 /// Whether the machine has --join, and was admitted to a cluster before this call of Decide.
-bool IsReturning(const Decision& it) {
-  const IdentityRecord& saved = it.local.record;
-  return it.flags.uses_join && saved.id != MemberId(0) && saved.stage != Stage::kEmpty;
+bool IsReturning(const StartContext& start) {
+  const IdentityRecord& saved = start.local.record;
+  return start.flags.uses_join && saved.id != MemberId(0) && saved.stage != Stage::kEmpty;
 }
 
-std::optional<Plan> RefuseIfInterrupted(Decision& it) {
-  const IdentityRecord& record = it.record;
-  const bool restores = it.flags.self.terms && !it.flags.self.terms->restore_place.empty();
-  if (record.owes_restore && record.stage != Stage::kEmpty && !restores) {
-    return it.Do(Action::kRefuse,
-                 "this cluster was bootstrapped with --restore-from, but the restore has not completed",
-                 "Start with --restore-from again. To bootstrap an empty cluster instead, empty the data "
-                 "directories of all machines");
+std::optional<Plan> RefuseIfInterrupted(StartContext& start) {
+  const IdentityRecord& record = start.record;
+  const bool restores = start.flags.self.terms && !start.flags.self.terms->restore_place.empty();
+  if (record.is_restore_pending && record.stage != Stage::kEmpty && !restores) {
+    return start.Do(Action::kRefuse,
+                    "this cluster was bootstrapped with --restore-from, but the restore has not completed",
+                    "Start with --restore-from again. To bootstrap an empty cluster instead, empty the data "
+                    "directories of all machines");
   }
-  if (record.stage == Stage::kLeaving && !it.flags.uses_join)
-    return it.Do(Action::kRefuse, "this member was about to rejoin its cluster as a new member",
-                 "Start the member with --join");
-  if (record.is_forcing && !it.flags.force_new_cluster && it.local.has_log) {
-    return it.Do(Action::kRefuse, "an earlier start with --force-new-cluster did not complete",
-                 "Start with --force-new-cluster again. If the cluster is still running on the other "
-                 "members, move this data directory away instead");
+  if (record.stage == Stage::kLeaving && !start.flags.uses_join)
+    return start.Do(Action::kRefuse, "this member was about to rejoin its cluster as a new member",
+                    "Start the member with --join");
+  if (record.is_forcing && !start.flags.force_new_cluster && start.local.has_log) {
+    return start.Do(Action::kRefuse, "an earlier start with --force-new-cluster did not complete",
+                    "Start with --force-new-cluster again. If the cluster is still running on the other "
+                    "members, move this data directory away instead");
   }
   return std::nullopt;
 }
 
-std::optional<Plan> TakeNewId(Decision& it) {
-  if (!it.flags.uses_join || !NeedsNewId(it.record)) return std::nullopt;
-  IdentityRecord& record = it.record;
+std::optional<Plan> TakeNewId(StartContext& start) {
+  if (!start.flags.uses_join || !NeedsNewId(start.record)) return std::nullopt;
+  IdentityRecord& record = start.record;
   if (record.stage == Stage::kLeaving)
-    record = {.cluster = record.cluster, .token = record.token, .first_members = record.first_members};
-  record.id = it.flags.unused_id;
-  record.peer_urls = it.own.profile.peer_urls;
-  return it.Do(Action::kRenew);
+    record = {.cluster = record.cluster, .token = record.token, .initial_members = record.initial_members};
+  record.id = start.flags.unused_id;
+  record.peer_urls = start.own.profile.peer_urls;
+  return start.Do(Action::kTakeNewId);
 }
 
 /// The operator's decision overrides a pending repair, whose bounds belong to the old cluster.
-std::optional<Plan> ForceIfRequested(Decision& it) {
-  const Repair& repair = it.record.repair;
-  if (!it.flags.force_new_cluster || it.record.owes_restore) return std::nullopt;
+std::optional<Plan> ForceIfRequested(StartContext& start) {
+  const Repair& repair = start.record.repair;
+  if (!start.flags.force_new_cluster || start.record.is_restore_pending) return std::nullopt;
   // As in etcd, the flag has no effect on an empty data directory.
-  if (!it.flags.uses_join && !it.local.has_log && repair.stage == Repair::Stage::kNone) return std::nullopt;
+  if (!start.flags.uses_join && !start.local.has_log && repair.stage == Repair::Stage::kNone)
+    return std::nullopt;
   if (repair.is_guess) {
-    return it.Do(
+    return start.Do(
         Action::kRefuse,
         fmt::format("--force-new-cluster: {}, so this member may have been interrupted during a repair",
                     repair.last.reason),
         "Use another member, or remove that file to continue with this member's current data");
   }
   if (recovery::IsIncomplete(repair)) {
-    return it.Do(
+    return start.Do(
         Action::kRefuse,
         "--force-new-cluster: this member was interrupted during a repair, and its data is incomplete",
         fmt::format("Use another member, or move the files in member/*/damaged back to their parent "
                     "directories and remove {}",
-                    it.local.record_path));
+                    start.local.record_path));
   }
-  if (!it.local.has_log)
-    return it.Do(Action::kRefuse,
-                 "--force-new-cluster needs an existing member's data, but this data directory has no WAL",
-                 "Use another member");
-  if (std::optional<Plan> refusal = CheckRivals(it)) return refusal;
-  const auto has_removed = [&it](const Greeting& one) {
-    return it.own.StandingWith(one) >= Standing::kReplaced;
+  if (!start.local.has_log)
+    return start.Do(Action::kRefuse,
+                    "--force-new-cluster needs an existing member's data, but this data directory has no WAL",
+                    "Use another member");
+  if (std::optional<Plan> refusal = CheckRivals(start)) return refusal;
+  const auto has_removed = [&start](const Greeting& peer) {
+    return start.own.StandingWith(peer) >= Standing::kReplaced;
   };
-  if (const Greeting* const newer = it.heard.Find(has_removed)) {
-    return it.Do(
+  if (const Greeting* const newer = start.heard.Find(has_removed)) {
+    return start.Do(
         Action::kRefuse,
         fmt::format(
             "--force-new-cluster would discard newer data: {} has recorded the removal of this member",
             newer->url()),
         "Use --force-new-cluster on that member instead, or stop that member first");
   }
-  it.record.repair = {};
-  return it.Do(Action::kForce);
+  start.record.repair = {};
+  return start.Do(Action::kForce);
 }
 
-std::optional<Plan> RefuseIfYielded(Decision& it) {
-  if (it.record.yielded_to == MemberId(0) || !it.local.has_log) return std::nullopt;
-  return it.Do(Action::kRefuse, DescribeYielding(it.record.yielded_to));
+std::optional<Plan> RefuseIfYielded(StartContext& start) {
+  if (start.record.yielded_to == MemberId(0) || !start.local.has_log) return std::nullopt;
+  return start.Do(Action::kRefuse, DescribeYielding(start.record.yielded_to));
 }
 
-std::optional<Plan> AwaitAdmission(Decision& it) {
-  return it.flags.uses_join && it.record.stage == Stage::kEmpty ? FindPlace(it) : std::nullopt;
+std::optional<Plan> AwaitAdmission(StartContext& start) {
+  return start.flags.uses_join && start.record.stage == Stage::kEmpty ? FindCluster(start) : std::nullopt;
 }
 
-std::optional<Plan> RefuseIfAlreadyRunning(Decision& it) {
-  if (!it.flags.uses_join) return CheckRivals(it);
-  if (!IsReturning(it)) return std::nullopt;
+std::optional<Plan> RefuseIfAlreadyRunning(StartContext& start) {
+  if (!start.flags.uses_join) return CheckRivals(start);
+  if (!IsReturning(start)) return std::nullopt;
   // What the others report about this ID is saved with any plan from here on, including a refusal.
-  if (it.WorstStanding() >= Standing::kReplaced) it.record.stage = Stage::kRemoved;
-  if (it.HasRun()) it.record.stage = std::max(it.record.stage, Stage::kMember);
-  return CheckRivals(it);
+  if (start.WorstStanding() >= Standing::kReplaced) start.record.stage = Stage::kRemoved;
+  if (start.HasRun()) start.record.stage = std::max(start.record.stage, Stage::kMember);
+  return CheckRivals(start);
 }
 
-std::optional<Plan> StayOutIfRemoved(Decision& it) {
-  if (!IsReturning(it) || it.WorstStanding() != Standing::kRemoved) return std::nullopt;
-  return IsPlanted(PlantedBug::kRemovedReturns) ? it.Leave("") : it.Do(Action::kStayOut);
+std::optional<Plan> StayOutIfRemoved(StartContext& start) {
+  if (!IsReturning(start) || start.WorstStanding() != Standing::kRemoved) return std::nullopt;
+  return IsPlanted(PlantedBug::kRemovedReturns) ? start.Leave("") : start.Do(Action::kStayOut);
 }
 
 /// A copy of a machine that advertises the original's address can reach the cluster, and would take the
 /// original's place whenever the original is down. Behind NAT, a machine may be unable to reach its own
 /// address, so a call from another member also counts.
-std::optional<Plan> AwaitOwnAddress(Decision& it) {
-  if (!IsReturning(it) || !it.record.peers || !it.record.peers->has_voter()) return std::nullopt;
+std::optional<Plan> AwaitOwnAddress(StartContext& start) {
+  if (!IsReturning(start) || !start.record.peers || !start.record.peers->has_voter()) return std::nullopt;
   std::string problem = "no response";
   bool leads_elsewhere = false;
-  bool has_silent_peers = false;  // without --join, a member sends no handshakes
-  for (const Heard::Reply& reply : it.heard.replies) {
-    has_silent_peers = has_silent_peers || absl::IsUnimplemented(reply.greeting.status());
-    if (std::ranges::count(it.own.profile.peer_urls, reply.url) == 0) continue;
-    if (reply.greeting.ok() && reply.greeting->incarnation == it.own.incarnation) return std::nullopt;
+  bool has_peers_without_join = false;  // without --join, a member sends no handshakes
+  for (const Heard::Reply& reply : start.heard.replies) {
+    has_peers_without_join = has_peers_without_join || absl::IsUnimplemented(reply.greeting.status());
+    if (std::ranges::count(start.own.profile.peer_urls, reply.url) == 0) continue;
+    if (reply.greeting.ok() && reply.greeting->incarnation == start.own.incarnation) return std::nullopt;
     leads_elsewhere = leads_elsewhere || reply.greeting.ok();
     problem = leads_elsewhere ? "a different machine responds there"
                               : std::string(reply.greeting.status().message());
   }
   // A caller that is starting may be another copy, unless the caller's own address leads to the caller.
-  const bool was_called = std::ranges::any_of(it.heard.calls, [&it](const Greeting& call) {
+  const bool was_called = std::ranges::any_of(start.heard.calls, [&start](const Greeting& call) {
     const auto confirms = [&call](const Heard::Reply& reply) {
       return reply.url == call.url() && reply.greeting.ok() &&
              reply.greeting->incarnation == call.incarnation;
     };
-    return call.id != it.own.id && it.own.Heeds(call) &&
-           (call.stage == Greeting::Stage::kRunning || std::ranges::any_of(it.heard.replies, confirms));
+    return call.id != start.own.id && start.own.Heeds(call) &&
+           (call.stage == Greeting::Stage::kRunning || std::ranges::any_of(start.heard.replies, confirms));
   });
-  if (!leads_elsewhere && (was_called || has_silent_peers)) return std::nullopt;
-  return it.Wait(
-      fmt::format("for the advertised peer URL {} to lead to this machine: {}", it.own.url(), problem),
+  if (!leads_elsewhere && (was_called || has_peers_without_join)) return std::nullopt;
+  return start.Wait(
+      fmt::format("for the advertised peer URL {} to lead to this machine: {}", start.own.url(), problem),
       "Check --initial-advertise-peer-urls, DNS and the peer certificate. If this machine is a copy of "
       "another, do not start it beside the original cluster. If this machine is the original and the quorum "
       "cannot wait, start the member once without --join");
 }
 
 /// The old files are set aside only while the cluster works without them.
-Plan LeaveIfLed(Decision& it, std::string_view why, std::string advice) {
-  if (it.Leader() != nullptr) return it.Leave(why);
-  return it.Wait(fmt::format("for a leader of cluster {:x} before joining as a new member: {}",
-                             it.record.cluster.value(), why),
-                 std::move(advice));
+Plan LeaveOnceLeaderExists(StartContext& start, std::string_view why, std::string advice) {
+  if (start.Leader() != nullptr) return start.Leave(why);
+  return start.Wait(fmt::format("for a leader of cluster {:x} before joining as a new member: {}",
+                                start.record.cluster.value(), why),
+                    std::move(advice));
 }
 
-std::optional<Plan> RejoinAsNewMember(Decision& it) {
-  if (!IsReturning(it)) return std::nullopt;
-  if (it.WorstStanding() == Standing::kReplaced)
-    return LeaveIfLed(it, "the cluster replaced this member while it was unavailable",
-                      "If quorum is lost, use --force-new-cluster on another member, which has newer data");
-  if (it.record.stage == Stage::kRemoved) {
-    return it.Wait(fmt::format("for a member of cluster {:x} to tell whether this removed member may rejoin",
-                               it.record.cluster.value()),
-                   "If no other member is left, start this member once with --force-new-cluster");
+std::optional<Plan> RejoinAsNewMember(StartContext& start) {
+  if (!IsReturning(start)) return std::nullopt;
+  if (start.WorstStanding() == Standing::kReplaced)
+    return LeaveOnceLeaderExists(
+        start, "the cluster replaced this member while it was unavailable",
+        "If quorum is lost, use --force-new-cluster on another member, which has newer data");
+  if (start.record.stage == Stage::kRemoved) {
+    return start.Wait(
+        fmt::format("for a member of cluster {:x} to tell whether this removed member may rejoin",
+                    start.record.cluster.value()),
+        "If no other member is left, start this member once with --force-new-cluster");
   }
-  if (!it.local.has_log && !it.record.repair.is_under_way() && it.record.stage == Stage::kMember)
-    return LeaveIfLed(it, "this member's WAL is missing",
-                      "If quorum is lost, use --force-new-cluster on another member or restore a backup; see "
-                      "\"Disaster recovery\" in the manual");
+  if (!start.local.has_log && !start.record.repair.is_under_way() && start.record.stage == Stage::kMember)
+    return LeaveOnceLeaderExists(
+        start, "this member's WAL is missing",
+        "If quorum is lost, use --force-new-cluster on another member or restore a backup; see "
+        "\"Disaster recovery\" in the manual");
   return std::nullopt;
 }
 
-std::optional<Plan> HoldBackStaleOnlyVoter(Decision& it) {
-  if (!IsReturning(it) || !it.local.has_log) return std::nullopt;
-  const std::optional<Peers>& peers = it.record.peers;
+std::optional<Plan> HoldBackStaleOnlyVoter(StartContext& start) {
+  if (!IsReturning(start) || !start.local.has_log) return std::nullopt;
+  const std::optional<Peers>& peers = start.record.peers;
   const bool knows_voter = peers && peers->has_voter();
-  if (peers && !knows_voter && !it.heard.has_listened)
-    return it.Wait("briefly in case other members contact this member");
-  const std::vector<const Greeting*> others = it.Members();
+  if (peers && !knows_voter && !start.heard.has_listened)
+    return start.Wait("briefly in case other members contact this member");
+  const std::vector<const Greeting*> others = start.Members();
   const auto newest = std::ranges::max_element(others, {}, &Greeting::applied_index);
-  if (newest == others.end() || !it.local.read_log || it.record.repair.is_under_way()) return std::nullopt;
-  const bool votes_alone = (*newest)->VotesAlone(it.record.id);
-  const std::optional<LogEnd> end = votes_alone || !knows_voter ? it.local.read_log() : std::nullopt;
+  if (newest == others.end() || !start.local.read_log || start.record.repair.is_under_way())
+    return std::nullopt;
+  const bool votes_alone = (*newest)->VotesAlone(start.record.id);
+  const std::optional<LogEnd> end = votes_alone || !knows_voter ? start.local.read_log() : std::nullopt;
   if (!end ||
       !recovery::IsStaleOnlyVoter({end->index, votes_alone || end->is_only_voter}, (*newest)->applied_index))
     return std::nullopt;
-  return it.Wait(
+  return start.Wait(
       fmt::format("because the data directory is stale: this member is the only voter and its WAL ends at "
                   "index {}, but the member at {} has applied index {}",
                   end->index, (*newest)->url(), (*newest)->applied_index),
@@ -201,25 +206,25 @@ std::optional<Plan> HoldBackStaleOnlyVoter(Decision& it) {
       "learner with --force-new-cluster. To keep this member's data, stop the other members");
 }
 
-std::optional<Plan> UseStoredData(Decision& it) {
+std::optional<Plan> UseStoredData(StartContext& start) {
   using recovery::DataVerdict;
-  const LocalState& local = it.local;
+  const LocalState& local = start.local;
   const bool has_served =
-      it.flags.uses_join ? it.record.stage == Stage::kMember : local.has_served && local.has_database;
-  switch (recovery::JudgeStoredData(it.record, {.has_log = local.has_log, .has_served = has_served})) {
+      start.flags.uses_join ? start.record.stage == Stage::kMember : local.has_served && local.has_database;
+  switch (recovery::JudgeStoredData(start.record, {.has_log = local.has_log, .has_served = has_served})) {
     case DataVerdict::kStayOut:
-      return it.Do(Action::kStayOut);
+      return start.Do(Action::kStayOut);
     case DataVerdict::kRepair:
-      return it.Do(Action::kRepair);
+      return start.Do(Action::kRepair);
     case DataVerdict::kResync:
-      return it.Do(Action::kRefill);
+      return start.Do(Action::kResync);
     case DataVerdict::kRestore:
-      return it.Do(Action::kRestore);
+      return start.Do(Action::kRestore);
     case DataVerdict::kServe:
-      return it.Do(Action::kRestart);
+      return start.Do(Action::kRestart);
     case DataVerdict::kRecordLoss:
-      return it.Do(Action::kNoteDamage,
-                   fmt::format("this member has run before, but there is no WAL in {}", local.wal_dir));
+      return start.Do(Action::kRecordDataLoss,
+                      fmt::format("this member has run before, but there is no WAL in {}", local.wal_dir));
     case DataVerdict::kEmpty:
       break;
   }
@@ -259,18 +264,18 @@ const Greeting* Heard::Find(absl::FunctionRef<bool(const Greeting&)> which) cons
   return nullptr;
 }
 
-Plan Decision::Leave(std::string_view why) {
+Plan StartContext::Leave(std::string_view why) {
   record.stage = Stage::kLeaving;
   // --join may list none of the current members.
   const Greeting* const leader = Leader();
-  record.first_members = leader != nullptr ? leader->members : std::vector<cluster::Member>();
+  record.initial_members = leader != nullptr ? leader->members : std::vector<cluster::Member>();
   return Wait(fmt::format("to rejoin as a new member: {}", why));
 }
 
-std::vector<const Greeting*> Decision::Members() const {
+std::vector<const Greeting*> StartContext::Members() const {
   std::vector<const Greeting*> members;
-  const auto add = [&](const Greeting& one) {
-    if (one.stage == Greeting::Stage::kRunning && own.Heeds(one)) members.push_back(&one);
+  const auto add = [&](const Greeting& peer) {
+    if (peer.stage == Greeting::Stage::kRunning && own.Heeds(peer)) members.push_back(&peer);
     return false;
   };
   heard.Find(add);
@@ -278,24 +283,24 @@ std::vector<const Greeting*> Decision::Members() const {
   return members;
 }
 
-Standing Decision::WorstStanding() const {
+Standing StartContext::WorstStanding() const {
   Standing worst = Standing::kUnknown;
-  for (const Greeting* one : Members()) worst = std::max(worst, one->standing);
+  for (const Greeting* peer : Members()) worst = std::max(worst, peer->standing);
   return worst;
 }
 
-const Greeting* Decision::Leader() const {
-  return heard.Find([this](const Greeting& one) { return own.Heeds(one) && one.leader == one.id; });
+const Greeting* StartContext::Leader() const {
+  return heard.Find([this](const Greeting& peer) { return own.Heeds(peer) && peer.leader == peer.id; });
 }
 
-bool Decision::HasRun() const {
-  return std::ranges::any_of(Members(), [this](const Greeting* one) {
-    const cluster::Member* const entry = one->Find(own.id);
+bool StartContext::HasRun() const {
+  return std::ranges::any_of(Members(), [this](const Greeting* peer) {
+    const cluster::Member* const entry = peer->Find(own.id);
     return entry != nullptr && !entry->client_urls.empty();
   });
 }
 
-std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard) {
+std::vector<std::string> HandshakeTargets(const LocalState& local, const Flags& flags, const Heard& heard) {
   if (!flags.uses_join || NeedsNewId(local.record)) return {};
   const IdentityRecord& record = local.record;
   std::set<std::string> urls;
@@ -306,7 +311,7 @@ std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags
   for (const Greeting& call : heard.calls) urls.insert(call.url());
   for (const auto& [id, peer] : record.peers.value_or(Peers()).others) add(peer.urls);
   if (!record.peers && (record.stage == Stage::kMember || record.waits_for_cluster())) {
-    for (const cluster::Member& member : record.first_members) add(member.peer_urls);
+    for (const cluster::Member& member : record.initial_members) add(member.peer_urls);
   }
   for (const Heard::Reply& reply : heard.replies) {
     if (!reply.greeting.ok()) continue;
@@ -329,13 +334,13 @@ Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& he
   own.history = record.history;
   own.stage = record.stage == Stage::kEmpty ? Greeting::Stage::kEmpty : Greeting::Stage::kStarting;
   own.proposal = record.proposal;
-  if (flags.is_told_to_found) own.founding_list = flags.list.machines;
+  if (flags.is_init_requested) own.founding_list = flags.list.machines;
   if (own.terms) {
     own.terms->list = flags.list.fixed;
     if (own.terms->token.empty()) own.terms->token = record.token;
   }
-  const bool is_known_elsewhere = heard.Find([&own](const Greeting& one) {
-    const cluster::Member* const entry = own.Heeds(one) ? one.Find(own.id) : nullptr;
+  const bool is_known_elsewhere = heard.Find([&own](const Greeting& peer) {
+    const cluster::Member* const entry = own.Heeds(peer) ? peer.Find(own.id) : nullptr;
     return entry != nullptr && entry->peer_urls != own.profile.peer_urls;
   }) != nullptr;
   own.has_moved = is_known_elsewhere || record.peer_urls != own.profile.peer_urls;
@@ -353,16 +358,16 @@ std::string DescribeYielding(MemberId leader) {
 }
 
 Plan Decide(const LocalState& local, const Flags& flags, const Heard& heard) {
-  Decision it{.local = local,
-              .flags = flags,
-              .heard = heard,
-              .record = local.record,
-              .own = GreetingOf(local, flags, heard)};
+  StartContext start{.local = local,
+                     .flags = flags,
+                     .heard = heard,
+                     .record = local.record,
+                     .own = GreetingOf(local, flags, heard)};
   for (const auto row : kStartupTable) {
-    if (std::optional<Plan> plan = row(it)) return *std::move(plan);
+    if (std::optional<Plan> plan = row(start)) return *std::move(plan);
   }
-  if (!flags.uses_join) return it.Do(Action::kStartByFlags);
-  return it.Do(it.record.proposal == it.record.cluster ? Action::kFound : Action::kJoin);
+  if (!flags.uses_join) return start.Do(Action::kStartByFlags);
+  return start.Do(start.record.proposal == start.record.cluster ? Action::kBootstrap : Action::kJoin);
 }
 
 }  // namespace kvorum::bootstrap

@@ -50,8 +50,8 @@ struct Flags {
   // With --join.
   member::Greeting self{};  ///< the fields that do not come from the identity file
   JoinList list{};
-  bool may_found = true;
-  bool is_told_to_found = false;  ///< by `kvorumctl init`
+  bool may_bootstrap = true;
+  bool is_init_requested = false;  ///< by `kvorumctl init`
   MemberId unused_id{};
 };
 
@@ -67,7 +67,7 @@ struct Heard {
   bool has_listened = true;
   /// The process has waited for long enough that machines started at the same time would be running.
   bool has_waited_long = true;
-  /// The processes at the addresses of WhomToProbe (rivals.h), which need not support the join handshake. A
+  /// The processes at the addresses of ProbeTargets (rivals.h), which need not support the join handshake. A
   /// starting process reports no ID, and is listed under the ID from this member's identity file.
   std::vector<member::Greeting> probed{};
   /// Returns the cluster in the archive. Called only before a bootstrap. May be null.
@@ -81,15 +81,15 @@ struct Plan {
   enum class Action : uint8_t {
     kRestart,
     kForce,
-    kFound,
+    kBootstrap,
     kJoin,
-    kRefill,        ///< runs without the old WAL, within the bounds of the repair
+    kResync,        ///< runs without the old WAL, within the bounds of the repair
     kStartByFlags,  ///< a static list, DNS or a discovery service, as in etcd
     // These are followed by another decision.
-    kRenew,  ///< sets the files of a member that is leaving aside, and only then saves the new ID
+    kTakeNewId,  ///< sets the files of a member that is leaving aside, and only then saves the new ID
     kRestore,
     kRepair,
-    kNoteDamage,
+    kRecordDataLoss,
     kWait,
     // These end the process.
     kRefuse,
@@ -102,7 +102,7 @@ struct Plan {
 };
 
 /// The known peer URLs that have not been sent a handshake in this iteration.
-std::vector<std::string> WhomToGreet(const LocalState& local, const Flags& flags, const Heard& heard);
+std::vector<std::string> HandshakeTargets(const LocalState& local, const Flags& flags, const Heard& heard);
 member::Greeting GreetingOf(const LocalState& local, const Flags& flags, const Heard& heard);
 /// Why a member with IdentityRecord::yielded_to does not serve, and what an operator can do.
 std::string DescribeYielding(MemberId leader);

@@ -14,11 +14,11 @@ std::vector<member::Greeting> Probe(const Options& options, const IdentityRecord
   if (options.calls == nullptr || addresses.empty()) return {};
   std::vector<std::vector<std::string>> targets;
   for (const auto& [id, urls] : addresses) targets.push_back(urls);
-  const auto asked_versions = CallEach<member::PeerVersions>(options, targets, &PeerCalls::Versions);
-  const auto asked_lists = CallEach<member::PeerMembers>(options, targets, &PeerCalls::Members);
+  const auto version_calls = CallEach<member::PeerVersions>(options, targets, &PeerCalls::Versions);
+  const auto list_calls = CallEach<member::PeerMembers>(options, targets, &PeerCalls::Members);
   const auto reports = CallEach<health::Report>(options, targets, &PeerCalls::Report)->All();
-  const auto versions = asked_versions->All();
-  const auto lists = asked_lists->All();
+  const auto versions = version_calls->All();
+  const auto lists = list_calls->All();
 
   std::vector<member::Greeting> found;
   size_t next = 0;

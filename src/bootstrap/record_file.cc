@@ -58,12 +58,12 @@ absl::Status Replace(Env& env, const std::string& path, std::string_view content
 
 void Encode(const Peers& peers, kvorumpb::RecordedPeers& out) {
   for (const auto& [id, peer] : peers.others) {
-    kvorumpb::RecordedPeers::Peer& one = *out.add_others();
-    one.set_id(id.value());
-    one.mutable_urls()->Add(peer.urls.begin(), peer.urls.end());
-    one.set_votes(peer.votes);
-    one.set_acked_index(peer.acked_index);
-    one.set_repairs(peer.repairs);
+    kvorumpb::RecordedPeers::Peer& message = *out.add_others();
+    message.set_id(id.value());
+    message.mutable_urls()->Add(peer.urls.begin(), peer.urls.end());
+    message.set_votes(peer.votes);
+    message.set_acked_index(peer.acked_index);
+    message.set_repairs(peer.repairs);
   }
   out.mutable_own_urls()->Add(peers.own_urls.begin(), peers.own_urls.end());
   out.set_compresses(peers.compresses);
@@ -78,11 +78,11 @@ Peers Decode(const kvorumpb::RecordedPeers& in) {
               .has_v2_keys = in.has_v2_keys(),
               .only_voter_since = in.only_voter_since(),
               .removed_members = in.removed_members()};
-  for (const kvorumpb::RecordedPeers::Peer& one : in.others()) {
-    peers.others[MemberId(one.id())] = {.urls = {one.urls().begin(), one.urls().end()},
-                                        .votes = one.votes(),
-                                        .acked_index = one.acked_index(),
-                                        .repairs = one.repairs()};
+  for (const kvorumpb::RecordedPeers::Peer& message : in.others()) {
+    peers.others[MemberId(message.id())] = {.urls = {message.urls().begin(), message.urls().end()},
+                                            .votes = message.votes(),
+                                            .acked_index = message.acked_index(),
+                                            .repairs = message.repairs()};
   }
   return peers;
 }
@@ -106,7 +106,7 @@ void Encode(const Repair& repair, kvorumpb::RecordedRepair& out) {
 std::optional<Repair> Decode(const kvorumpb::RecordedRepair& in) {
   constexpr uint64_t kLastSecond = INT64_MAX / 1'000'000'000;  // the limit of WallTime
   if (in.stage() > static_cast<uint32_t>(Repair::Stage::kDone) ||
-      in.evidence() > static_cast<uint32_t>(Repair::Evidence::kForgotten))
+      in.evidence() > static_cast<uint32_t>(Repair::Evidence::kStale))
     return std::nullopt;
   // Release 0.2 records this evidence only in the text of the reason.
   const bool is_forgotten =
@@ -114,7 +114,7 @@ std::optional<Repair> Decode(const kvorumpb::RecordedRepair& in) {
   return Repair{
       .stage = static_cast<Repair::Stage>(in.stage()),
       .cause = in.cause() == 0 ? Repair::Cause::kDatabase : Repair::Cause::kLog,
-      .evidence = is_forgotten ? Repair::Evidence::kForgotten : static_cast<Repair::Evidence>(in.evidence()),
+      .evidence = is_forgotten ? Repair::Evidence::kStale : static_cast<Repair::Evidence>(in.evidence()),
       .last = {.count = in.count(),
                .time = WallTime(std::chrono::seconds(std::min(in.unix_seconds(), kLastSecond))),
                .reason = in.reason()},
@@ -129,7 +129,7 @@ std::optional<Repair> Decode(const kvorumpb::RecordedRepair& in) {
 
 /// The bounds of a repair may have been lost with the file, so another repair is needed.
 Repair GuessedRepair(const std::string& path) {
-  return {.stage = Repair::Stage::kFound,
+  return {.stage = Repair::Stage::kDetected,
           .last = {.reason = path + " is corrupt"},
           .interrupts = true,
           .is_guess = true};
@@ -157,17 +157,17 @@ std::string EncodeRecord(const IdentityRecord& record) {
   out.set_requires_tls(record.requires_tls);
   out.mutable_peer_urls()->Add(record.peer_urls.begin(), record.peer_urls.end());
   out.set_proposal(record.proposal.value());
-  for (const cluster::Member& member : record.first_members) out.add_first_members(cluster::ToJson(member));
-  out.set_owes_restore(record.owes_restore);
+  for (const cluster::Member& member : record.initial_members) out.add_first_members(cluster::ToJson(member));
+  out.set_owes_restore(record.is_restore_pending);
   if (record.peers) Encode(*record.peers, *out.mutable_peers());
   if (record.repair != Repair()) Encode(record.repair, *out.mutable_repair());
   out.set_copied_at(record.copied_at);
   out.set_yielded_to(record.yielded_to.value());
   out.set_yielded_to_url(record.yielded_to_url);
-  for (const health::RevisionAge& one : record.revision_ages) {
+  for (const health::RevisionAge& sample : record.revision_ages) {
     kvorumpb::Record::RevisionAge& added = *out.add_revision_ages();
-    added.set_revision(one.revision);
-    added.set_nanoseconds(one.age.count());
+    added.set_revision(sample.revision);
+    added.set_nanoseconds(sample.age.count());
   }
   return Seal(out.SerializeAsString());
 }
@@ -187,17 +187,17 @@ std::optional<IdentityRecord> DecodeRecord(std::string_view content) {
                         .requires_tls = in->requires_tls(),
                         .peer_urls = {in->peer_urls().begin(), in->peer_urls().end()},
                         .proposal = ClusterId(in->proposal()),
-                        .owes_restore = in->owes_restore(),
+                        .is_restore_pending = in->owes_restore(),
                         .repair = *repair,
                         .copied_at = in->copied_at(),
                         .yielded_to = MemberId(in->yielded_to()),
                         .yielded_to_url = in->yielded_to_url()};
-  for (const kvorumpb::Record::RevisionAge& one : in->revision_ages())
-    record.revision_ages.push_back({one.revision(), std::chrono::nanoseconds(one.nanoseconds())});
+  for (const kvorumpb::Record::RevisionAge& sample : in->revision_ages())
+    record.revision_ages.push_back({sample.revision(), std::chrono::nanoseconds(sample.nanoseconds())});
   if (in->has_peers()) record.peers = Decode(in->peers());
   for (const std::string& json : in->first_members()) {
-    record.first_members.push_back(cluster::MemberFromJson(json).value_or(cluster::Member()));
-    if (record.first_members.back().id == MemberId(0)) return std::nullopt;
+    record.initial_members.push_back(cluster::MemberFromJson(json).value_or(cluster::Member()));
+    if (record.initial_members.back().id == MemberId(0)) return std::nullopt;
   }
   return record;
 }

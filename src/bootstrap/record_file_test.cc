@@ -56,14 +56,14 @@ TEST_F(RecordFileTest, IsNotReadAfterAFlippedBit) {
   PutSideFiles();
   IdentityRecord record = Read();
   record.history = {.value = 2, .parent = 3, .source = "revision 4"};
-  record.is_forcing = record.requires_tls = record.owes_restore = true;
+  record.is_forcing = record.requires_tls = record.is_restore_pending = true;
   record.token = "\xff";
   const std::string content = EncodeRecord(record);
   EXPECT_EQ(DecodeRecord(content), record);
   for (size_t bit = 0; bit < 8 * content.size(); bit += 3) {
-    std::string damaged = content;
-    damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ 1 << bit % 8);
-    EXPECT_FALSE(DecodeRecord(damaged)) << bit;
+    std::string corrupt = content;
+    corrupt[bit / 8] = static_cast<char>(corrupt[bit / 8] ^ 1 << bit % 8);
+    EXPECT_FALSE(DecodeRecord(corrupt)) << bit;
   }
 }
 
@@ -85,13 +85,14 @@ TEST(RecordDeathTest, OnlyMovesForward) {
     change(after);
     CheckStep(member, after);
   };
-  EXPECT_DEATH(step([](IdentityRecord& it) { it.id = MemberId(3); }), "inherits");
-  EXPECT_DEATH(step([](IdentityRecord& it) { it.cluster = ClusterId(3); }), "is forgotten");
-  EXPECT_DEATH(step([](IdentityRecord& it) { it.stage = IdentityRecord::Stage::kMember; }), "follows");
-  EXPECT_DEATH(step([](IdentityRecord& it) { it.history = {.value = 2}; }), "history 1 is forgotten");
-  step([](IdentityRecord& it) {
-    it.stage = IdentityRecord::Stage::kMember;
-    it.history = {.value = 2, .parent = 1};
+  EXPECT_DEATH(step([](IdentityRecord& record) { record.id = MemberId(3); }), "inherits");
+  EXPECT_DEATH(step([](IdentityRecord& record) { record.cluster = ClusterId(3); }), "is forgotten");
+  EXPECT_DEATH(step([](IdentityRecord& record) { record.stage = IdentityRecord::Stage::kMember; }),
+               "follows");
+  EXPECT_DEATH(step([](IdentityRecord& record) { record.history = {.value = 2}; }), "history 1 is forgotten");
+  step([](IdentityRecord& record) {
+    record.stage = IdentityRecord::Stage::kMember;
+    record.history = {.value = 2, .parent = 1};
   });
 }
 

@@ -27,15 +27,15 @@ using Evidence = Repair::Evidence;
 using Urls = std::vector<std::string>;
 
 /// Long enough to read a whole database.
-constexpr std::chrono::minutes kProofPatience(10);
+constexpr std::chrono::minutes kVerifyTimeout(10);
 
-Evidence EvidenceOf(const absl::Status& damage) {
-  if (replication::IsForgotten(damage)) return Evidence::kForgotten;
-  if (Classify(damage) == FileState::kUnreadable) return Evidence::kUnreadable;
-  return HasTag(damage, StatusTag::kBadChecksum) ? Evidence::kInFiles : Evidence::kReported;
+Evidence EvidenceOf(const absl::Status& corruption) {
+  if (replication::IsForgotten(corruption)) return Evidence::kStale;
+  if (Classify(corruption) == FileState::kUnreadable) return Evidence::kUnreadable;
+  return HasTag(corruption, StatusTag::kBadChecksum) ? Evidence::kInFiles : Evidence::kReported;
 }
 
-/// One attempt to get a repair from Stage::kFound to Stage::kRefilling.
+/// One attempt to get a repair from Stage::kDetected to Stage::kResyncing.
 class Repairer {
  public:
   Repairer(const Options& options, RecordFile* file, ClusterMap others)
@@ -47,13 +47,13 @@ class Repairer {
         others_(std::move(others)) {}
 
   absl::Status Run(bool has_waited) {
-    if (repair_.stage == Stage::kFound) {
+    if (repair_.stage == Stage::kDetected) {
       KVORUM_ASSIGN_OR_RETURN(const bool holds, CheckAgain(has_waited));
-      if (!holds) return Drop();
+      if (!holds) return WithdrawFinding();
       KVORUM_RETURN_IF_ERROR(Decide(has_waited));
     }
-    if (repair_.stage == Stage::kDecided) KVORUM_RETURN_IF_ERROR(MakeRoom());
-    repair_.stage = Stage::kRefilling;
+    if (repair_.stage == Stage::kDecided) KVORUM_RETURN_IF_ERROR(SetOldFilesAside());
+    repair_.stage = Stage::kResyncing;
     return Save();
   }
 
@@ -66,41 +66,41 @@ class Repairer {
 
   /// Whether the finding still holds.
   absl::StatusOr<bool> CheckAgain(bool has_waited) {
-    if (!recovery::NeedsSecondLook(repair_, has_waited)) return true;
+    if (!recovery::NeedsRecheck(repair_, has_waited)) return true;
     const absl::StatusOr<uint64_t> applied = options_.verify_database(database_path());
     const bool has_database = Classify(applied.status()) != FileState::kAbsent;
     absl::Status read =
         has_database && !applied.ok() ? applied.status() : VerifyLog(options_, known_, applied.value_or(0));
     const FileState state = Classify(read);
-    switch (recovery::JudgeSecondLook(repair_, state, has_waited)) {
-      case recovery::SecondLook::kRepair:
+    switch (recovery::JudgeRecheck(repair_, state, has_waited)) {
+      case recovery::RecheckVerdict::kRepair:
         if (state != FileState::kAbsent && state != FileState::kDamaged) return true;
         repair_.is_mismatch = false;
         if (std::exchange(repair_.evidence, Evidence::kInFiles) == Evidence::kReported)
           KVORUM_RETURN_IF_ERROR(Save());
         return true;
-      case recovery::SecondLook::kNoRepair:
+      case recovery::RecheckVerdict::kNoRepair:
         if (read.ok())
           KVORUM_LOG(*options_.wal.logger, kWarn,
                      "the data files are intact on a second check; no repair is needed",
                      {"was", repair_.last.reason});
         return false;
-      case recovery::SecondLook::kWait:
+      case recovery::RecheckVerdict::kWait:
         return WaitingError(absl::StrCat("for a file to become readable: ", read.message()));
-      case recovery::SecondLook::kFail:
+      case recovery::RecheckVerdict::kFail:
         break;
     }
     return read;
   }
 
-  absl::Status Drop() {
+  absl::Status WithdrawFinding() {
     repair_ = recovery::WithoutFinding(repair_);
     return Save();
   }
 
   absl::Status Decide(bool has_waited) {
-    const std::optional<OwnLog> own = Recollect();
-    absl::StatusOr<health::ClusterHealth> health = AskMembers();
+    const std::optional<OwnLog> own = ReadOwnState();
+    absl::StatusOr<health::ClusterHealth> health = PollMembers();
     const absl::StatusOr<recovery::Verdict> verdict =
         health.ok() ? recovery::JudgeRecovery(*health, own, has_waited) : health.status();
     if (absl::IsUnavailable(verdict.status())) return Wait(own, verdict.status().message());
@@ -113,10 +113,10 @@ class Repairer {
     if (std::exchange(repair_.is_guess, false)) repair_.interrupts = false;  // the files may be intact
     if (!verdict->keeps_files) {
       if (!repair_.interrupts) KVORUM_RETURN_IF_ERROR(RemoveAside(env_, layout_));
-      repair_.erases = options_.free_bytes && !recovery::HasRoomForBoth(MeasureRoom(), *health);
-      if (repair_.is_mismatch) KVORUM_RETURN_IF_ERROR(AwaitRoomForIntactFiles(own));
+      repair_.erases = options_.free_bytes && !recovery::HasSpaceForBoth(MeasureDiskSpace(), *health);
+      if (repair_.is_mismatch) KVORUM_RETURN_IF_ERROR(AwaitSpaceForIntactFiles(own));
       if (recovery::JudgeErasure(repair_) == recovery::Erasure::kNeedsVerifiedSource &&
-          !IsCopyProved(*health))
+          !IsSourceVerified(*health))
         return Wait(own,
                     "the disk has no room for both the old and the new files, and no other member has "
                     "verified yet that its data is intact");
@@ -146,16 +146,16 @@ class Repairer {
     });
   }
 
-  absl::Status AwaitRoomForIntactFiles(const std::optional<OwnLog>& own) const {
-    absl::Status room = AwaitRemovalOfMismatchedFiles(env_, layout_);
-    if (room.ok() && recovery::JudgeErasure(repair_) == recovery::Erasure::kNeedsOperator) {
-      room = WaitingError(
+  absl::Status AwaitSpaceForIntactFiles(const std::optional<OwnLog>& own) const {
+    absl::Status space = AwaitRemovalOfMismatchedFiles(env_, layout_);
+    if (space.ok() && recovery::JudgeErasure(repair_) == recovery::Erasure::kNeedsOperator) {
+      space = WaitingError(
           "for disk space: this member's files are intact, and the disk has no room to keep them during the "
           "resync. Free disk space, or stop the member, move its data directory away, and start the member "
           "with --initial-cluster-state=existing");
     }
-    if (!room.ok()) ReportWaiting(own);
-    return room;
+    if (!space.ok()) ReportWaiting(own);
+    return space;
   }
 
   absl::Status Wait(const std::optional<OwnLog>& own, absl::string_view why) const {
@@ -179,7 +179,7 @@ class Repairer {
   }
 
   /// Completes the IDs and peers in `known_` from the readable files, and returns the state of the WAL.
-  std::optional<OwnLog> Recollect() {
+  std::optional<OwnLog> ReadOwnState() {
     const Salvage salvage = ReadSalvage(layout_, options_.wal);
     if (known_.id == MemberId(0) && salvage.owner) {
       known_.cluster = ClusterId(salvage.owner->cluster_id);
@@ -217,7 +217,7 @@ class Repairer {
     if (known.empty() && !known_.peers)
       return absl::FailedPreconditionError(
           "the member list is lost (if the cluster has other members, list them in --initial-cluster)");
-    if (known.empty() || options_.calls == nullptr) return recovery::AloneError();
+    if (known.empty() || options_.calls == nullptr) return recovery::OnlyVoterError();
     const std::vector<Urls> addresses(known.begin(), known.end());
     auto reports = CallEach<health::Report>(options_, addresses, &member::PeerCalls::Report)->All();
     auto lists = CallEach<member::PeerMembers>(options_, addresses, &member::PeerCalls::Members)->All();
@@ -245,7 +245,7 @@ class Repairer {
     return members;
   }
 
-  absl::StatusOr<health::ClusterHealth> AskMembers() {
+  absl::StatusOr<health::ClusterHealth> PollMembers() {
     KVORUM_ASSIGN_OR_RETURN(std::vector<cluster::Member> members, FindMembers());
     std::vector<Urls> addresses;
     addresses.reserve(members.size());
@@ -258,7 +258,7 @@ class Repairer {
         options_.calls->Disconnect(addresses[i]);
       if (members[i].id != known_.id) continue;
       // The member has moved to another machine, and this is the old directory.
-      if (IsTwin(known_, reports[i]))
+      if (IsDuplicate(known_, reports[i]))
         return absl::AlreadyExistsError(
             fmt::format("member {:x} is already running at {}. Check which machine has the newer data, and "
                         "move the other's data directory away",
@@ -268,23 +268,23 @@ class Repairer {
     return HealthOf(known_, std::move(members), reports);
   }
 
-  recovery::Room MeasureRoom() const {
+  recovery::DiskSpace MeasureDiskSpace() const {
     return {.free_bytes = options_.free_bytes(),
             .free_log_bytes = options_.free_log_bytes(),
             .needed_log_bytes = wal::MaxLogBytes(options_.keep_segments)};
   }
 
   /// Makes the source of the resync read all its keys. Only the success of the hashing matters.
-  bool IsCopyProved(const health::ClusterHealth& health) const {
+  bool IsSourceVerified(const health::ClusterHealth& health) const {
     const health::MemberHealth* const source = recovery::FindSource(health);
     if (source == nullptr) return false;
     const auto answers = std::make_shared<Answers<mvcc::HashResult>>(1, options_);
-    options_.calls->HashKv(source->peer_urls, known_.cluster, 0, options_.wal.clock->Now() + kProofPatience,
+    options_.calls->HashKv(source->peer_urls, known_.cluster, 0, options_.wal.clock->Now() + kVerifyTimeout,
                            answers->Taker(0, answers));
     return answers->All().front().ok();
   }
 
-  absl::Status MakeRoom() {
+  absl::Status SetOldFilesAside() {
     KVORUM_RETURN_IF_ERROR(SetAside(env_, layout_, recovery::JudgeOldFiles(repair_)));
     if (!repair_.erases) return absl::OkStatus();
     KVORUM_LOG(*options_.wal.logger, kWarn,
@@ -300,7 +300,7 @@ class Repairer {
         "if another member runs this release, transfer leadership to that member and restart this one; "
         "otherwise replace this member: run `kvorumctl member remove`, empty the data directory, and run "
         "`kvorumctl member add`";
-    if (why == recovery::AloneError()) {
+    if (why == recovery::OnlyVoterError()) {
       advice =
           "copy the intact data with `kvorumutl salvage`, or restore the member with `kvorumutl restore` "
           "from an archive, or with `kvorumutl snapshot restore` "
@@ -314,7 +314,7 @@ class Repairer {
       if (known_.peers && !known_.peers->others.empty())
         advice += "; or start a learner with --force-new-cluster";
       // The next start checks the files again, and an operator may have restored them by then.
-      KVORUM_RETURN_IF_ERROR(Drop());
+      KVORUM_RETURN_IF_ERROR(WithdrawFinding());
     }
     return absl::FailedPreconditionError(fmt::format("{}; the member cannot repair itself, because {}; {}",
                                                      reason, std::string(why.message()), advice));
@@ -331,18 +331,18 @@ class Repairer {
 
 }  // namespace
 
-absl::Status NoteDamage(const Options& options, RecordFile& record, Repair::Cause cause,
-                        const absl::Status& damage) {
+absl::Status RecordCorruption(const Options& options, RecordFile& record, Repair::Cause cause,
+                              const absl::Status& corruption) {
   KVORUM_LOG(*options.wal.logger, kError, "this member's data is corrupt, missing or stale",
-             {"error", std::string(damage.message())});
+             {"error", std::string(corruption.message())});
   KVORUM_RETURN_IF_ERROR(options.wal.env->CreateDirectories(ParentDirectory(record.path())));
   return record.Update([&](IdentityRecord& changed) {
     changed.repair =
         recovery::WithFinding(changed.repair, {.cause = cause,
-                                               .evidence = EvidenceOf(damage),
-                                               .is_mismatch = HasTag(damage, StatusTag::kMismatch),
+                                               .evidence = EvidenceOf(corruption),
+                                               .is_mismatch = HasTag(corruption, StatusTag::kMismatch),
                                                .time = options.wal.clock->WallNow(),
-                                               .reason = std::string(damage.message())});
+                                               .reason = std::string(corruption.message())});
   });
 }
 
@@ -358,8 +358,8 @@ absl::Status AwaitRemovalOfMismatchedFiles(Env& env, const Layout& layout) {
       "damaged/mismatch out of the directories backend, snap and wal");
 }
 
-absl::Status WaitingError(std::string_view what) {
-  return Tagged(StatusTag::kWaiting, absl::UnavailableError(fmt::format("waiting {}", what)));
+absl::Status WaitingError(std::string_view reason) {
+  return Tagged(StatusTag::kWaiting, absl::UnavailableError(fmt::format("waiting {}", reason)));
 }
 
 bool IsWaiting(const absl::Status& status) { return HasTag(status, StatusTag::kWaiting); }

@@ -9,13 +9,14 @@ namespace kvorum::bootstrap {
 const PeerAnswer* FindNewest(const IdentityRecord& record, const std::vector<PeerAnswer>& answers) {
   const PeerAnswer* newest = nullptr;
   uint64_t applied_index = 0;
-  for (const PeerAnswer& one : answers) {
-    if (!one.members.ok() || (record.cluster != ClusterId(0) && one.members->cluster_id != record.cluster))
+  for (const PeerAnswer& answer : answers) {
+    if (!answer.members.ok() ||
+        (record.cluster != ClusterId(0) && answer.members->cluster_id != record.cluster))
       continue;
-    const health::Report report = one.report.value_or(health::Report());
+    const health::Report report = answer.report.value_or(health::Report());
     if (!report.IsOfHistory(record.history) || (report.log && report.log->is_refilling)) continue;
     if (newest != nullptr && report.applied_index <= applied_index) continue;
-    newest = &one;
+    newest = &answer;
     applied_index = report.applied_index;
   }
   return newest;
@@ -37,17 +38,18 @@ health::ClusterHealth HealthOf(const IdentityRecord& record, std::vector<cluster
   health::ClusterHealth health;
   health.local.id = record.id;
   for (size_t i = 0; i < members.size(); ++i) {
-    health::MemberHealth& one = health.members.emplace_back(health::MemberHealth{std::move(members[i])});
+    health::MemberHealth& member = health.members.emplace_back(health::MemberHealth{std::move(members[i])});
     const absl::StatusOr<health::Report>& report = reports[i];
-    if (report.ok() && report->cluster == record.cluster && report->id == one.id &&
+    if (report.ok() && report->cluster == record.cluster && report->id == member.id &&
         report->IsOfHistory(record.history))
-      one.report = *report;
-    one.answers = one.report || (report.ok() ? !report->log : report.status() == member::NoReportError());
+      member.report = *report;
+    member.answers =
+        member.report || (report.ok() ? !report->log : report.status() == member::NoReportError());
   }
   return health;
 }
 
-bool IsTwin(const IdentityRecord& record, const absl::StatusOr<health::Report>& report) {
+bool IsDuplicate(const IdentityRecord& record, const absl::StatusOr<health::Report>& report) {
   return report.ok() && report->id == record.id && report->cluster == record.cluster &&
          report->IsOfHistory(record.history) && report->log && !report->log->is_waiting;
 }
@@ -55,11 +57,11 @@ bool IsTwin(const IdentityRecord& record, const absl::StatusOr<health::Report>& 
 Peers PeersIn(const IdentityRecord& record, const health::ClusterHealth& health) {
   Peers before = record.peers.value_or(Peers());
   Peers peers{.own_urls = before.own_urls, .compresses = before.compresses};
-  for (const health::MemberHealth& one : health.members) {
-    if (one.id == record.id) continue;
-    Peers::Peer& peer = peers.others[one.id] = before.others[one.id];
-    peer.urls = one.peer_urls;
-    peer.votes = one.votes();
+  for (const health::MemberHealth& member : health.members) {
+    if (member.id == record.id) continue;
+    Peers::Peer& peer = peers.others[member.id] = before.others[member.id];
+    peer.urls = member.peer_urls;
+    peer.votes = member.votes();
   }
   return peers;
 }

@@ -27,7 +27,7 @@ health::ClusterHealth HealthOf(const IdentityRecord& record, std::vector<cluster
                                const std::vector<absl::StatusOr<health::Report>>& reports);
 
 /// Whether the report is from another process that runs under this member's ID.
-bool IsTwin(const IdentityRecord& record, const absl::StatusOr<health::Report>& report);
+bool IsDuplicate(const IdentityRecord& record, const absl::StatusOr<health::Report>& report);
 
 /// The peers to keep in the identity file until the member has a WAL again.
 Peers PeersIn(const IdentityRecord& record, const health::ClusterHealth& health);

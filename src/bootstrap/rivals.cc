@@ -19,86 +19,86 @@ bool AdvertisesRememberedUrls(const Peers& peers, const Flags& flags) {
 }
 
 /// Searches the processes of this member's cluster, of any history.
-const Greeting* FindProcess(const Decision& decision, absl::FunctionRef<bool(const Greeting&)> which) {
-  const auto matches = [&](const Greeting& one) { return one.cluster == decision.own.cluster && which(one); };
-  const auto probed = std::ranges::find_if(decision.heard.probed, matches);
-  return probed == decision.heard.probed.end() ? decision.heard.Find(matches) : &*probed;
+const Greeting* FindProcess(const StartContext& start, absl::FunctionRef<bool(const Greeting&)> which) {
+  const auto matches = [&](const Greeting& peer) { return peer.cluster == start.own.cluster && which(peer); };
+  const auto probed = std::ranges::find_if(start.heard.probed, matches);
+  return probed == start.heard.probed.end() ? start.heard.Find(matches) : &*probed;
 }
 
-const Greeting* FindTwin(const Decision& decision) {
-  const Greeting& own = decision.own;
-  if (decision.flags.uses_join)
-    return decision.heard.Find([&own](const Greeting& one) { return own.IsDisplacedBy(one); });
-  return FindProcess(decision, [&own](const Greeting& one) {
-    return one.id == own.id && one.stage == Greeting::Stage::kRunning && own.Heeds(one);
+const Greeting* FindDuplicate(const StartContext& start) {
+  const Greeting& own = start.own;
+  if (start.flags.uses_join)
+    return start.heard.Find([&own](const Greeting& peer) { return own.IsDisplacedBy(peer); });
+  return FindProcess(start, [&own](const Greeting& peer) {
+    return peer.id == own.id && peer.stage == Greeting::Stage::kRunning && own.Heeds(peer);
   });
 }
 
-bool IsRunning(const Decision& decision, MemberId id) {
-  return FindProcess(decision, [id](const Greeting& one) {
-           return one.id == id && one.stage == Greeting::Stage::kRunning;
+bool IsRunning(const StartContext& start, MemberId id) {
+  return FindProcess(start, [id](const Greeting& peer) {
+           return peer.id == id && peer.stage == Greeting::Stage::kRunning;
          }) != nullptr;
 }
 
-bool IsStarting(const Decision& decision, MemberId id) {
-  return std::ranges::any_of(decision.heard.probed, [&](const Greeting& one) {
+bool IsStarting(const StartContext& start, MemberId id) {
+  return std::ranges::any_of(start.heard.probed, [&](const Greeting& peer) {
     const auto has_taken_address = [&](const Greeting& other) {
-      return other.url() == one.url() && other.id != id;
+      return other.url() == peer.url() && other.id != id;
     };
-    return one.id == id && one.stage == Greeting::Stage::kStarting &&
-           decision.heard.Find(has_taken_address) == nullptr;
+    return peer.id == id && peer.stage == Greeting::Stage::kStarting &&
+           start.heard.Find(has_taken_address) == nullptr;
   });
 }
 
 /// A forced start at another address is etcd's way to read a copy beside a running cluster. With --join, such
 /// a copy would attract the machines that want to join.
-bool IsSeparateCopy(const Decision& decision) {
-  const IdentityRecord& record = decision.record;
-  if (decision.flags.uses_join || record.yielded_to != MemberId(0)) return false;
-  if (!record.peers || IsRunning(decision, record.id)) return true;
+bool IsSeparateCopy(const StartContext& start) {
+  const IdentityRecord& record = start.record;
+  if (start.flags.uses_join || record.yielded_to != MemberId(0)) return false;
+  if (!record.peers || IsRunning(start, record.id)) return true;
   // After the first start, the flag may be missing or outdated. The old address then leads to this process.
-  return !AdvertisesRememberedUrls(*record.peers, decision.flags) && !IsStarting(decision, record.id);
+  return !AdvertisesRememberedUrls(*record.peers, start.flags) && !IsStarting(start, record.id);
 }
 
 bool IsQuorum(const std::vector<cluster::Member>& members, absl::FunctionRef<bool(MemberId)> which) {
   const auto voters = std::ranges::count_if(members, &cluster::Member::votes);
   const auto chosen = std::ranges::count_if(
-      members, [&](const cluster::Member& one) { return one.votes() && which(one.id); });
+      members, [&](const cluster::Member& member) { return member.votes() && which(member.id); });
   return static_cast<size_t>(chosen) >= health::ClusterHealth::Majority(static_cast<size_t>(voters));
 }
 
 /// After a power loss, a member with a leftover flag may be up before the others.
-bool MayGetQuorumSoon(const Decision& decision) {
-  const IdentityRecord& record = decision.record;
-  const Heard& heard = decision.heard;
+bool MayGetQuorumSoon(const StartContext& start) {
+  const IdentityRecord& record = start.record;
+  const Heard& heard = start.heard;
   const bool expects_all = !heard.has_listened || record.history.is_forced();
   return !heard.has_waited_long && IsQuorum(RememberedMembers(record), [&](MemberId id) {
-    return id != record.id && (expects_all || IsRunning(decision, id) || IsStarting(decision, id));
+    return id != record.id && (expects_all || IsRunning(start, id) || IsStarting(start, id));
   });
 }
 
-const Greeting* FindLeader(const Decision& decision) {
-  return FindProcess(decision, [](const Greeting& one) { return one.leader == one.id; });
+const Greeting* FindLeader(const StartContext& start) {
+  return FindProcess(start, [](const Greeting& peer) { return peer.leader == peer.id; });
 }
 
 /// A process whose cluster has or may regain a quorum without this member; null if there is none.
-const Greeting* FindOtherQuorum(const Decision& decision) {
+const Greeting* FindOtherQuorum(const StartContext& start) {
   // A supervisor repeats a refused start, and a leftover flag must not succeed as soon as one member reboots.
-  const IdentityRecord& record = decision.record;
+  const IdentityRecord& record = start.record;
   const bool may_be_leftover = record.history.is_forced() || record.yielded_to != MemberId(0);
-  const Greeting* rival = FindProcess(decision, [&](const Greeting& one) {
-    const bool expects_all = may_be_leftover && one.Find(record.id) != nullptr &&
-                             (decision.own.Heeds(one) || one.id == record.yielded_to);
-    return IsQuorum(one.members,
-                    [&](MemberId id) { return expects_all ? id != record.id : IsRunning(decision, id); });
+  const Greeting* rival = FindProcess(start, [&](const Greeting& peer) {
+    const bool expects_all = may_be_leftover && peer.Find(record.id) != nullptr &&
+                             (start.own.Heeds(peer) || peer.id == record.yielded_to);
+    return IsQuorum(peer.members,
+                    [&](MemberId id) { return expects_all ? id != record.id : IsRunning(start, id); });
   });
   // A leader that has lost its quorum steps down within two election timeouts.
-  return rival == nullptr && decision.heard.has_listened ? FindLeader(decision) : rival;
+  return rival == nullptr && start.heard.has_listened ? FindLeader(start) : rival;
 }
 
 }  // namespace
 
-Addresses WhomToProbe(const LocalState& local, const Flags& flags) {
+Addresses ProbeTargets(const LocalState& local, const Flags& flags) {
   const std::optional<Peers>& peers = local.record.peers;
   if (const std::string& url = local.record.yielded_to_url; flags.force_new_cluster && !url.empty())
     return {{local.record.yielded_to, {url}}};
@@ -113,39 +113,36 @@ Addresses WhomToProbe(const LocalState& local, const Flags& flags) {
   return addresses;
 }
 
-std::optional<Plan> CheckRivals(const Decision& decision) {
-  const bool forces = decision.flags.force_new_cluster && !decision.record.owes_restore;
-  const Greeting* const twin = FindTwin(decision);
-  const Greeting* const rival = forces ? FindOtherQuorum(decision) : nullptr;
+std::optional<Plan> CheckRivals(const StartContext& start) {
+  const bool forces = start.flags.force_new_cluster && !start.record.is_restore_pending;
+  const Greeting* const duplicate = FindDuplicate(start);
+  const Greeting* const rival = forces ? FindOtherQuorum(start) : nullptr;
   const recovery::Rivals rivals{
       .is_forced = forces,
-      .is_separate_copy = forces && IsSeparateCopy(decision),
-      .has_twin = twin != nullptr,
+      .is_separate_copy = forces && IsSeparateCopy(start),
+      .has_duplicate = duplicate != nullptr,
       .has_quorum = rival != nullptr,
-      .may_get_quorum = forces && (FindLeader(decision) != nullptr || MayGetQuorumSoon(decision))};
+      .may_get_quorum = forces && (FindLeader(start) != nullptr || MayGetQuorumSoon(start))};
   switch (recovery::JudgeRivals(rivals)) {
-    case recovery::RivalVerdict::kRefuseTwin:
-      return decision.Do(
+    case recovery::RivalVerdict::kRefuseDuplicate:
+      return start.Do(
           Plan::Action::kRefuse,
           fmt::format("member {:x} is already running at {}: either one data directory is a clone of the "
                       "other, or both machines were first started with the same flags",
-                      decision.record.id.value(), twin->url()),
+                      start.record.id.value(), duplicate->url()),
           "Either machine may have the newer data. Keep the one that you need, and move the other's data "
           "directory away");
     case recovery::RivalVerdict::kRefuseSplitBrain:
-      return decision.Do(
+      return start.Do(
           Plan::Action::kRefuse,
           fmt::format(
               "--force-new-cluster would cause split brain: {} is running, and its cluster has or may "
-              "regain a quorum "
-              "without this member",
+              "regain a quorum without this member",
               rival->url()),
           "Start without --force-new-cluster. To force a new cluster on purpose, stop the other members "
-          "first. "
-          "To examine a copy, start the copy without --join, and with other peer URLs");
+          "first. To examine a copy, start the copy without --join, and with other peer URLs");
     case recovery::RivalVerdict::kWait:
-      return decision.Wait(
-          "before forcing a new cluster, in case the other members are about to form a quorum");
+      return start.Wait("before forcing a new cluster, in case the other members are about to form a quorum");
     case recovery::RivalVerdict::kStart:
       break;
   }

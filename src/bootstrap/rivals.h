@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "bootstrap/decision.h"
+#include "bootstrap/start_context.h"
 
 namespace kvorum::bootstrap {
 
@@ -15,9 +15,9 @@ namespace kvorum::bootstrap {
 /// Peer URLs by the member that was last known there.
 using Addresses = std::map<MemberId, std::vector<std::string>>;
 /// Empty for an ordinary restart.
-Addresses WhomToProbe(const LocalState& local, const Flags& flags);
+Addresses ProbeTargets(const LocalState& local, const Flags& flags);
 
 /// A refusal or a wait; nothing if the start may go on.
-std::optional<Plan> CheckRivals(const Decision& decision);
+std::optional<Plan> CheckRivals(const StartContext& start);
 
 }  // namespace kvorum::bootstrap

@@ -31,16 +31,16 @@ Plan::Action ActionOf(const StartCase& start) {
                          .has_log = true};
   const Flags flags{.force_new_cluster = start.forces, .peer_urls = {start.has_moved ? "spare" : "m1"}};
   Heard heard{.has_listened = start.waited >= 2, .has_waited_long = start.waited >= 30};
-  for (const auto& [id, urls] : WhomToProbe(local, flags)) {
+  for (const auto& [id, urls] : ProbeTargets(local, flags)) {
     const char state = start.found[id.value() - 1];
     if (state == '-') continue;
-    member::Greeting& one = heard.probed.emplace_back();
-    one.id = id;
-    one.cluster = ClusterId(state == 'C' ? 8 : 7);
-    one.profile.peer_urls = urls;
-    one.stage = state == 'S' ? member::Greeting::Stage::kStarting : member::Greeting::Stage::kRunning;
-    if (state != 'S') one.members = members;
-    if (state == 'L') one.leader = id;
+    member::Greeting& peer = heard.probed.emplace_back();
+    peer.id = id;
+    peer.cluster = ClusterId(state == 'C' ? 8 : 7);
+    peer.profile.peer_urls = urls;
+    peer.stage = state == 'S' ? member::Greeting::Stage::kStarting : member::Greeting::Stage::kRunning;
+    if (state != 'S') peer.members = members;
+    if (state == 'L') peer.leader = id;
   }
   return Decide(local, flags, heard).action;
 }

@@ -74,8 +74,8 @@ Salvage ReadDatabaseAndLog(const Layout& layout, const wal::Options& options) {
   salvage.owner = log->metadata;
   salvage.log = {std::max(log->hard_state.term, last.term), last};
   std::vector<cluster::Member> members = MembersInLog(layout, *options.env, start, *log);
-  const auto votes_as_expected = [self = MemberId(log->metadata.node_id)](const cluster::Member& one) {
-    return one.votes() == (one.id == self);
+  const auto votes_as_expected = [self = MemberId(log->metadata.node_id)](const cluster::Member& member) {
+    return member.votes() == (member.id == self);
   };
   salvage.log_end = {.index = last.index,
                      .is_only_voter = !members.empty() && std::ranges::all_of(members, votes_as_expected)};
@@ -102,8 +102,9 @@ absl::StatusOr<Restorer> FindUnusedRestore(const Layout& layout, const wal::Opti
   }
   // Kvorum's tools write one snapshot file, at which the WAL ends.
   const auto none_has_served = [](const std::vector<cluster::Member>& members) {
-    return !members.empty() &&
-           std::ranges::all_of(members, [](const cluster::Member& one) { return one.client_urls.empty(); });
+    return !members.empty() && std::ranges::all_of(members, [](const cluster::Member& member) {
+      return member.client_urls.empty();
+    });
   };
   std::erase_if(*names, [](const std::string& name) { return !name.ends_with(".snap"); });
   if (names->size() != 1 || !none_has_served(MembersInSnapshots(layout, *options.env)) ||

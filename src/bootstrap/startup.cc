@@ -25,13 +25,13 @@ constexpr int kLongWaitTimeouts = 30;
 constexpr std::chrono::nanoseconds kConnectRetry = std::chrono::seconds(1);
 
 /// One iteration of the startup loop: inspect, contact the other machines, decide, save and execute.
-class Step {
+class Iteration {
  public:
-  /// `has_noted_damage` outlives the iteration, or corruption that the repair cannot confirm would be
+  /// `has_recorded_corruption` outlives the iteration, or corruption that the repair cannot confirm would be
   /// recorded endlessly.
-  Step(const Options& options, std::chrono::nanoseconds waited, bool* has_noted_damage)
+  Iteration(const Options& options, std::chrono::nanoseconds waited, bool* has_recorded_corruption)
       : options_(options),
-        has_noted_damage_(*has_noted_damage),
+        has_recorded_corruption_(*has_recorded_corruption),
         join_(options.join ? &*options.join : nullptr),
         flags_{.force_new_cluster = options.force_new_cluster,
                .uses_join = join_ != nullptr,
@@ -39,16 +39,16 @@ class Step {
         waited_(waited) {}
 
   /// Returns nothing if the next iteration should follow immediately.
-  absl::StatusOr<std::optional<Prepared>> Take() {
+  absl::StatusOr<std::optional<Prepared>> Run() {
     absl::StatusOr<LocalState> local = Inspect(options_, prepared_);
     if (!local.ok())
-      return prepared_.record != nullptr && prepared_.record->Get().peers ? OnDamage(local.status())
+      return prepared_.record != nullptr && prepared_.record->Get().peers ? OnCorruption(local.status())
                                                                           : local.status();
     local_ = *std::move(local);
     heard_.has_listened = waited_ > ListeningTime();
     heard_.has_waited_long = waited_ > kLongWaitTimeouts * options_.election_timeout;
-    if (join_ != nullptr) Greet();
-    heard_.probed = Probe(options_, local_.record, WhomToProbe(local_, flags_));
+    if (join_ != nullptr) ExchangeHandshakes();
+    heard_.probed = Probe(options_, local_.record, ProbeTargets(local_, flags_));
     const Plan plan = Decide(local_, flags_, heard_);
     KVORUM_RETURN_IF_ERROR(Save(plan));
     const std::string text = plan.advice.empty() ? plan.reason : plan.reason + ". " + plan.advice;
@@ -63,24 +63,24 @@ class Step {
             "this member was removed from the cluster. Delete its data directory only once you know that the "
             "cluster is healthy; if the cluster is lost, --force-new-cluster recovers from this data");
         return apply::RemovedError();
-      case Action::kNoteDamage:
-        return OnDamage(absl::DataLossError(text));
-      case Action::kRenew:
+      case Action::kRecordDataLoss:
+        return OnCorruption(absl::DataLossError(text));
+      case Action::kTakeNewId:
         return std::nullopt;
       case Action::kRestore:
         KVORUM_RETURN_IF_ERROR(join_->restore(PlaceToRestore(plan.record)));
         KVORUM_RETURN_IF_ERROR(
-            prepared_.record->Update([](IdentityRecord& record) { record.owes_restore = false; }));
+            prepared_.record->Update([](IdentityRecord& record) { record.is_restore_pending = false; }));
         return std::nullopt;
       case Action::kRepair:
-        KVORUM_RETURN_IF_ERROR(AdvanceRepair(options_, *prepared_.record, WhoAnswers(), heard_.has_listened));
+        KVORUM_RETURN_IF_ERROR(AdvanceRepair(options_, *prepared_.record, ExtraPeers(), heard_.has_listened));
         return std::nullopt;
       case Action::kJoin:
         WarnOfUnusedBackup(plan.record);
         [[fallthrough]];
-      case Action::kFound:
+      case Action::kBootstrap:
         KVORUM_LOG(*options_.wal.logger, kInfo,
-                   plan.action == Action::kFound
+                   plan.action == Action::kBootstrap
                        ? "bootstrapping a new cluster: all listed machines have no data and agree on the "
                          "initial members"
                        : "joining an existing cluster, which has admitted this machine",
@@ -89,11 +89,12 @@ class Step {
         break;
       case Action::kRestart:
       case Action::kForce:
-      case Action::kRefill:
+      case Action::kResync:
       case Action::kStartByFlags:
         break;
     }
-    if (const absl::Status opened = OpenLog(options_, plan, prepared_); !opened.ok()) return OnDamage(opened);
+    if (const absl::Status opened = OpenLog(options_, plan, prepared_); !opened.ok())
+      return OnCorruption(opened);
     return std::move(prepared_);
   }
 
@@ -105,10 +106,10 @@ class Step {
     return timeout + (may_bootstrap ? std::max(timeout, kConnectRetry) : timeout);
   }
 
-  absl::StatusOr<std::optional<Prepared>> OnDamage(const absl::Status& error) {
-    if (!CallsForRepair(error) || options_.force_new_cluster || std::exchange(has_noted_damage_, true))
+  absl::StatusOr<std::optional<Prepared>> OnCorruption(const absl::Status& error) {
+    if (!CallsForRepair(error) || options_.force_new_cluster || std::exchange(has_recorded_corruption_, true))
       return error;
-    KVORUM_RETURN_IF_ERROR(NoteDamage(options_, *prepared_.record, Repair::Cause::kLog, error));
+    KVORUM_RETURN_IF_ERROR(RecordCorruption(options_, *prepared_.record, Repair::Cause::kLog, error));
     return std::nullopt;
   }
 
@@ -129,9 +130,9 @@ class Step {
   /// The members of a cluster that was just restored still have the restore flags.
   void WarnOfUnusedBackup(const IdentityRecord& record) const {
     const member::Terms own = flags_.self.terms.value_or(member::Terms());
-    const auto has_restored = [&](const member::Greeting& one) {
-      return one.cluster == record.cluster && one.stage == member::Greeting::Stage::kRunning && one.terms &&
-             one.terms->RestoresSameAs(own);
+    const auto has_restored = [&](const member::Greeting& peer) {
+      return peer.cluster == record.cluster && peer.stage == member::Greeting::Stage::kRunning &&
+             peer.terms && peer.terms->RestoresSameAs(own);
     };
     if (own.restore_place.empty() || heard_.Find(has_restored) != nullptr) return;
     KVORUM_LOG(*options_.wal.logger, kWarn,
@@ -139,19 +140,19 @@ class Step {
                "restore, stop all machines and move their data directories away");
   }
 
-  void Greet() {
+  void ExchangeHandshakes() {
     // Answers name more machines, such as the leader.
     constexpr int kWaves = 3;
     flags_.self = join_->self;
     flags_.self.terms = join_->terms();
     flags_.list = join_->list();
-    flags_.may_found = options_.initial_cluster_state != ClusterState::kExisting;
-    flags_.is_told_to_found = join_->greetings->is_told_to_found();
+    flags_.may_bootstrap = options_.initial_cluster_state != ClusterState::kExisting;
+    flags_.is_init_requested = join_->greetings->is_init_requested();
     flags_.unused_id = MemberId(options_.entropy() | 1);
     heard_.find_archived = join_->find_archived;
     heard_.calls = join_->greetings->calls();
     for (int wave = 0; wave < kWaves; ++wave) {
-      const std::vector<std::string> urls = WhomToGreet(local_, flags_, heard_);
+      const std::vector<std::string> urls = HandshakeTargets(local_, flags_, heard_);
       if (urls.empty()) break;
       const member::Greeting own = Publish();
       const auto answers = std::make_shared<Answers<member::Greeting>>(urls.size(), options_);
@@ -178,11 +179,11 @@ class Step {
     const bool is_mismatch = before.repair.is_mismatch && before.repair.stage <= Repair::Stage::kDecided;
     if (plan.record.stage == IdentityRecord::Stage::kLeaving &&
         before.stage != IdentityRecord::Stage::kLeaving) {
-      if (is_mismatch && before.repair.stage == Repair::Stage::kFound)
+      if (is_mismatch && before.repair.stage == Repair::Stage::kDetected)
         KVORUM_RETURN_IF_ERROR(AwaitRemovalOfMismatchedFiles(env, prepared_.layout));
       KVORUM_RETURN_IF_ERROR(RemoveAside(env, prepared_.layout));
     }
-    if (plan.action == Action::kRenew && before.stage == IdentityRecord::Stage::kLeaving &&
+    if (plan.action == Action::kTakeNewId && before.stage == IdentityRecord::Stage::kLeaving &&
         (local_.has_log || local_.has_database))
       KVORUM_RETURN_IF_ERROR(
           SetAside(env, prepared_.layout, is_mismatch ? OldFiles::kMismatched : OldFiles::kKept));
@@ -195,7 +196,7 @@ class Step {
   }
 
   /// The addresses that a repair may query, besides those in the identity file.
-  ClusterMap WhoAnswers() const {
+  ClusterMap ExtraPeers() const {
     ClusterMap others = join_ == nullptr ? options_.initial_cluster : ClusterMap();
     others.erase(options_.name);
     for (const Heard::Reply& reply : heard_.replies) {
@@ -205,7 +206,7 @@ class Step {
   }
 
   const Options& options_;
-  bool& has_noted_damage_;
+  bool& has_recorded_corruption_;
   const JoinOptions* const join_;
   Flags flags_;
   const std::chrono::nanoseconds waited_;
@@ -219,18 +220,19 @@ class Step {
 absl::StatusOr<Prepared> Start(const Options& options, Rest rest) {
   const std::chrono::nanoseconds timeout = options.election_timeout;
   const MonotonicTime began = options.wal.clock->Now();
-  for (bool has_noted_damage = false;;) {
+  for (bool has_recorded_corruption = false;;) {
     const std::chrono::nanoseconds waited = options.wal.clock->Now() - began;
-    absl::StatusOr<std::optional<Prepared>> taken = Step(options, waited, &has_noted_damage).Take();
-    if (taken.ok()) {
-      if (std::optional<Prepared>& prepared = *taken) return *std::move(prepared);
+    absl::StatusOr<std::optional<Prepared>> result =
+        Iteration(options, waited, &has_recorded_corruption).Run();
+    if (result.ok()) {
+      if (std::optional<Prepared>& prepared = *result) return *std::move(prepared);
       continue;
     }
     // Machines that are started together find each other quickly.
-    if (!IsWaiting(taken.status()) ||
-        !rest(taken.status(), std::clamp(waited / 4, timeout / 20, timeout / 2)))
-      return taken.status();
-    has_noted_damage = false;
+    if (!IsWaiting(result.status()) ||
+        !rest(result.status(), std::clamp(waited / 4, timeout / 20, timeout / 2)))
+      return result.status();
+    has_recorded_corruption = false;
   }
 }
 
@@ -238,7 +240,7 @@ absl::StatusOr<Prepared> Prepare(const Options& options) {
   Prepared prepared;
   KVORUM_ASSIGN_OR_RETURN(const LocalState local, Inspect(options, prepared));
   const Plan plan{
-      .action = local.record.repair.stage == Repair::Stage::kRefilling ? Action::kRefill : Action::kRestart,
+      .action = local.record.repair.stage == Repair::Stage::kResyncing ? Action::kResync : Action::kRestart,
       .record = local.record};
   KVORUM_RETURN_IF_ERROR(OpenLog(options, plan, prepared));
   return prepared;

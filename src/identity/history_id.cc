@@ -33,8 +33,8 @@ bool Match(const HistoryId& a, const HistoryId& b) {
 }
 
 HistoryId Adopt(const HistoryId& own, const HistoryId& replicated) {
-  const bool is_news = own.empty() || (!own.is_committed() && replicated.is_committed());
-  return is_news && Match(own, replicated) ? replicated : own;
+  const bool is_update = own.empty() || (!own.is_committed() && replicated.is_committed());
+  return is_update && Match(own, replicated) ? replicated : own;
 }
 
 HistoryId HistoryAtStart(const StoredHistory& stored) {

@@ -64,16 +64,17 @@ void Actions::Command(const apply::Control& control, Done done) {
 void Actions::Compact(int64_t revision, const Retention& retention,
                       absl::AnyInvocable<void(bool compacted)> done) {
   const bool by_age = retention.period > std::chrono::nanoseconds(0);
-  const std::string what = by_age ? "auto periodic compaction" : "auto revision compaction";
-  KVORUM_LOG(logger_, kInfo, "starting " + what, {"revision", revision},
+  const std::string description = by_age ? "auto periodic compaction" : "auto revision compaction";
+  KVORUM_LOG(logger_, kInfo, "starting " + description, {"revision", revision},
              by_age ? LogField("compact-period", retention.period)
                     : LogField("revision-compaction-retention", retention.revisions));
-  Compact(revision, [this, what, revision, begin = clock_.Now(),
+  Compact(revision, [this, description, revision, begin = clock_.Now(),
                      done = std::move(done)](const absl::Status& status) mutable {
     if (status.ok()) {
-      KVORUM_LOG(logger_, kInfo, "completed " + what, {"revision", revision}, {"took", clock_.Now() - begin});
+      KVORUM_LOG(logger_, kInfo, "completed " + description, {"revision", revision},
+                 {"took", clock_.Now() - begin});
     } else if (IsFailure(status)) {
-      KVORUM_LOG(logger_, kWarn, "failed " + what, {"revision", revision},
+      KVORUM_LOG(logger_, kWarn, "failed " + description, {"revision", revision},
                  {"error", std::string(status.message())});
     }
     done(status.ok());

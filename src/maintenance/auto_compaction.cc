@@ -8,7 +8,7 @@
 namespace kvorum::maintenance {
 namespace {
 
-constexpr std::chrono::nanoseconds kLongestInterval = std::chrono::hours(1);
+constexpr std::chrono::nanoseconds kMaxInterval = std::chrono::hours(1);
 constexpr int kStepsPerInterval = 10;
 constexpr int kAgesPerPeriod = 32;
 /// Keeps the arithmetic on times from overflowing.
@@ -17,7 +17,7 @@ constexpr std::chrono::nanoseconds kMaxAge = std::chrono::years(100);
 }  // namespace
 
 std::chrono::nanoseconds AutoCompaction::interval() const {
-  return by_age() ? std::min(retention_.period, kLongestInterval) : std::chrono::nanoseconds(0);
+  return by_age() ? std::min(retention_.period, kMaxInterval) : std::chrono::nanoseconds(0);
 }
 
 bool AutoCompaction::Sample(const Retention& retention, MonotonicTime now, int64_t current_revision) {
@@ -64,8 +64,8 @@ health::RevisionAges AutoCompaction::Ages(MonotonicTime now) const {
 
 void AutoCompaction::Learn(const health::RevisionAges& ages, MonotonicTime now, int64_t current_revision) {
   // After a forced start, the revisions that this member had not applied are used again.
-  for (const health::RevisionAge& one : ages)
-    Add(std::min(one.revision, current_revision), now - std::clamp(one.age, {}, kMaxAge));
+  for (const health::RevisionAge& sample : ages)
+    Add(std::min(sample.revision, current_revision), now - std::clamp(sample.age, {}, kMaxAge));
 }
 
 std::optional<int64_t> AutoCompaction::Decide(MonotonicTime now) const {

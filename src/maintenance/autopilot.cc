@@ -50,7 +50,7 @@ void Autopilot::Run(Scheduler::Done done) {
       return done();
     }
   }
-  Carry(step, health.local.report.applied_index, std::move(done));
+  Execute(step, health.local.report.applied_index, std::move(done));
 }
 
 void Autopilot::Announce(const Step& step, uint64_t term, Scheduler::Done done) {
@@ -66,7 +66,7 @@ void Autopilot::Announce(const Step& step, uint64_t term, Scheduler::Done done) 
       });
 }
 
-void Autopilot::Carry(const Step& step, uint64_t decided_at, Scheduler::Done done) {
+void Autopilot::Execute(const Step& step, uint64_t decided_at, Scheduler::Done done) {
   const MemberId id = step.member.id;
   KVORUM_LOG(logger_, kInfo, "autopilot step", {"step", Describe(step)},
              LogField::Id("member-id", id.value()));
@@ -77,12 +77,12 @@ void Autopilot::Carry(const Step& step, uint64_t decided_at, Scheduler::Done don
                  {"error", std::string(status.message())});
     // A leadership transfer blocks writes, so give writes the same amount of time before the next step.
     executor_.Post([this, done = std::move(done)]() mutable {
-      scheduler_.Rest(Lane::kMembers, 2 * member_.options().election_timeout);
+      scheduler_.Pause(Lane::kMembers, 2 * member_.options().election_timeout);
       done();
     });
   };
-  if (step.kind == Step::Kind::kHandOver) {
-    tracker_.Distrust(id);
+  if (step.kind == Step::Kind::kTransferLeadership) {
+    tracker_.ResetSteady(id);
     return member_.membership().MoveLeader(
         id, executor_.clock().Now() + 2 * member_.options().election_timeout, std::move(end));
   }

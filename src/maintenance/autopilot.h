@@ -37,7 +37,7 @@ class Autopilot {
     MonotonicTime written_at{};
   };
   void Announce(const Step& step, uint64_t term, Scheduler::Done done);
-  void Carry(const Step& step, uint64_t decided_at, Scheduler::Done done);
+  void Execute(const Step& step, uint64_t decided_at, Scheduler::Done done);
 
   const Options& options_;
   member::Member& member_;

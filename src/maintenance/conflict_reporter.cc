@@ -12,8 +12,9 @@ namespace {
 constexpr size_t kMaxConflicts = 8;
 constexpr std::chrono::minutes kLogInterval(1);
 // In election timeouts.
-constexpr int kLastsAtLeast = 2;  // a late message or a lagging member causes evidence for a shorter time
-constexpr int kForgottenAfter = 10;
+constexpr int kMinConflictTimeouts =
+    2;  // a late message or a lagging member causes evidence for a shorter time
+constexpr int kConflictExpiryTimeouts = 10;
 
 }  // namespace
 
@@ -37,12 +38,13 @@ void ConflictReporter::Add(member::Conflict conflict) {
 void ConflictReporter::Tick() {
   const MonotonicTime now = executor_.clock().Now();
   const std::chrono::nanoseconds timeout = member_.options().election_timeout;
-  std::erase_if(entries_,
-                [&](const auto& one) { return now > one.second.last_seen + kForgottenAfter * timeout; });
+  std::erase_if(entries_, [&](const auto& item) {
+    return now > item.second.last_seen + kConflictExpiryTimeouts * timeout;
+  });
   std::vector<std::string> reported;
   for (auto& [key, entry] : entries_) {
-    AskForData(key, entry);
-    if (entry.last_seen < entry.first_seen + kLastsAtLeast * timeout) continue;
+    FetchDataSummary(key, entry);
+    if (entry.last_seen < entry.first_seen + kMinConflictTimeouts * timeout) continue;
     const auto& [id, url] = key;
     const std::string other = url.empty() ? fmt::format("member {:x}", id.value()) : "the member at " + url;
     reported.push_back(fmt::format("history conflict with {}: {}. This side has {}. The other side has {}",
@@ -55,14 +57,14 @@ void ConflictReporter::Tick() {
   member_.health().SetConflicts(std::move(reported));
 }
 
-void ConflictReporter::AskForData(const Key& key, Entry& entry) {
-  if (calls_ == nullptr || key.second.empty() || std::exchange(entry.is_asked, true)) return;
+void ConflictReporter::FetchDataSummary(const Key& key, Entry& entry) {
+  if (calls_ == nullptr || key.second.empty() || std::exchange(entry.is_fetching, true)) return;
   const MonotonicTime deadline = executor_.clock().Now() + member_.options().election_timeout;
   calls_->Report({key.second}, deadline, [this, key](absl::StatusOr<health::Report> report) {
     executor_.Post([this, key, report = std::move(report)] {
       const auto found = entries_.find(key);
       if (found == entries_.end()) return;
-      found->second.is_asked = false;
+      found->second.is_fetching = false;
       if (report.ok() && !report->data_summary.empty()) found->second.their_data = report->data_summary;
     });
   });

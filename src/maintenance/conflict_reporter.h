@@ -31,11 +31,11 @@ class ConflictReporter {
     MonotonicTime last_seen{};
     MonotonicTime next_log{};
     std::string their_data = "data that it has not described";
-    bool is_asked = false;
+    bool is_fetching = false;
   };
 
   void Add(member::Conflict conflict);
-  void AskForData(const Key& key, Entry& entry);
+  void FetchDataSummary(const Key& key, Entry& entry);
 
   member::Member& member_;
   member::PeerCalls* const calls_;

@@ -12,8 +12,8 @@ namespace {
 using member::Greeting;
 
 /// Election timeouts between two handshakes with a connected member, while the cluster has a leader.
-constexpr uint64_t kTicksWhileCalm = 30;
-constexpr size_t kMaxOpenGreetings = 4 * kMaxMembers;
+constexpr uint64_t kIdleHandshakeTicks = 30;
+constexpr size_t kMaxOpenHandshakes = 4 * kMaxMembers;
 
 }  // namespace
 
@@ -27,7 +27,7 @@ Greeter::Greeter(Options options, member::Member* member, member::PeerCalls* cal
 
 void Greeter::Start() {
   is_running_ = true;
-  LookAround();
+  Tick();
 }
 
 Greeting Greeter::Own() const {
@@ -53,7 +53,7 @@ Greeting Greeter::Answer(const Greeting& other) {
         cluster.IsReplaced(other.id) ? Greeting::Standing::kReplaced : Greeting::Standing::kRemoved;
   {
     const absl::MutexLock lock(&mutex_);
-    if (const auto found = unreached_.find(other.id); found != unreached_.end())
+    if (const auto found = unreachable_.find(other.id); found != unreachable_.end())
       own.objection = found->second.why;
   }
   if (const std::string why = WhyManual(health); !why.empty()) own.objection = "autopilot is " + why;
@@ -66,64 +66,65 @@ Greeting Greeter::Answer(const Greeting& other) {
 void Greeter::OnHint(const Greeting& other) {
   if (other.incarnation == options_.own.incarnation) return;
   if (!identity::Match(other.history, member_.history_id())) return Report(other, member::kOtherHistory);
-  bool is_news = other.stage == Greeting::Stage::kEmpty && member_.status().is_leader;
+  bool is_update = other.stage == Greeting::Stage::kEmpty && member_.status().is_leader;
   if (other.stage != Greeting::Stage::kEmpty) {
     const health::ClusterHealth health = member_.health().Current();
     const health::MemberHealth* const known = health.Find(other.id);
     // Follow up at most once per tick, or two members would trigger each other's handshakes forever. A
     // starting member triggers none, and may be waiting for a call at its new address (bootstrap/plan.cc).
-    is_news = (known == nullptr || known->profile().peer_urls != other.profile.peer_urls) &&
-              (other.stage == Greeting::Stage::kStarting || hinted_.insert(other.id).second);
+    is_update = (known == nullptr || known->profile().peer_urls != other.profile.peer_urls) &&
+                (other.stage == Greeting::Stage::kStarting || hinted_.insert(other.id).second);
   }
-  if (is_news) Greet(other.url(), other.stage == Greeting::Stage::kEmpty ? other.id : MemberId(0));
+  if (is_update) Send(other.url(), other.stage == Greeting::Stage::kEmpty ? other.id : MemberId(0));
 }
 
-void Greeter::LookAround() {
+void Greeter::Tick() {
   hinted_.clear();
   // A call that hangs must not delay the next one, because an empty machine listens only briefly.
-  asked_.clear();
+  in_flight_.clear();
   {
     const absl::MutexLock lock(&mutex_);
-    std::erase_if(unreached_, [this](const auto& one) { return one.second.until < executor_.clock().Now(); });
+    std::erase_if(unreachable_,
+                  [this](const auto& entry) { return entry.second.until < executor_.clock().Now(); });
   }
   const health::ClusterHealth health = member_.health().Current();
-  const bool greets_all = ticks_++ % kTicksWhileCalm == 0 || health.local.report.leader == MemberId(0);
+  const bool contacts_all = ticks_++ % kIdleHandshakeTicks == 0 || health.local.report.leader == MemberId(0);
   // A machine without data must learn of this cluster before it bootstraps one (bootstrap/founding.cc).
-  const auto is_there = [&health](MemberId id) {
-    const health::MemberHealth* const one = health.Find(id);
-    return one != nullptr && one->answers && one->connected_for;
+  const auto is_present = [&health](MemberId id) {
+    const health::MemberHealth* const member = health.Find(id);
+    return member != nullptr && member->answers && member->connected_for;
   };
-  std::map<std::string, Found> listed;
+  std::map<std::string, Responder> listed;
   for (const std::string& url : options_.addresses()) {
-    if (!is_there((listed[url] = listed_[url]).id) || greets_all) Greet(url);
+    if (!is_present((listed[url] = listed_[url]).id) || contacts_all) Send(url);
   }
   listed_ = std::move(listed);
-  for (const std::string& url : std::exchange(rumours_, {})) Greet(url);
-  for (const health::MemberHealth& one : health.members) {
-    const bool is_missed = !is_there(one.id) || ticks_ == 1 ||
-                           (one.id == member_.id() && one.peer_urls != one.profile().peer_urls);
-    if (is_missed && !one.peer_urls.empty()) Greet(one.peer_urls.front());
+  for (const std::string& url : std::exchange(next_urls_, {})) Send(url);
+  for (const health::MemberHealth& member : health.members) {
+    const bool is_missed = !is_present(member.id) || ticks_ == 1 ||
+                           (member.id == member_.id() && member.peer_urls != member.profile().peer_urls);
+    if (is_missed && !member.peer_urls.empty()) Send(member.peer_urls.front());
   }
 }
 
-void Greeter::Greet(const std::string& url, MemberId applicant) {
-  if (!is_running_ || asked_.size() >= kMaxOpenGreetings || !asked_.insert(url).second) return;
+void Greeter::Send(const std::string& url, MemberId applicant) {
+  if (!is_running_ || in_flight_.size() >= kMaxOpenHandshakes || !in_flight_.insert(url).second) return;
   const MonotonicTime deadline = executor_.clock().Now() + 2 * member_.options().election_timeout;
   calls_.Greet(url, Own(), deadline, [this, url, applicant](absl::StatusOr<Greeting> answer) {
     executor_.Post([this, url, applicant, answer = std::move(answer)] {
-      asked_.erase(url);
+      in_flight_.erase(url);
       if (!is_running_) return;
-      NoteListed(url, answer);
-      if (applicant != MemberId(0)) NoteReach(url, applicant, answer);
+      RecordListed(url, answer);
+      if (applicant != MemberId(0)) RecordReachability(url, applicant, answer);
       if (answer.ok() && answer->cluster == member_.cluster_id()) OnAnswer(*answer);
     });
   });
 }
 
-void Greeter::NoteListed(const std::string& url, const absl::StatusOr<Greeting>& answer) {
+void Greeter::RecordListed(const std::string& url, const absl::StatusOr<Greeting>& answer) {
   const auto entry = listed_.find(url);
   if (entry == listed_.end()) return;
-  const Found before = std::exchange(entry->second, {});
+  const Responder before = std::exchange(entry->second, {});
   if (!answer.ok()) return;
   const bool is_foreign =
       answer->stage == Greeting::Stage::kRunning && answer->cluster != member_.cluster_id();
@@ -134,13 +135,14 @@ void Greeter::NoteListed(const std::string& url, const absl::StatusOr<Greeting>&
                LogField::Id("remote-cluster-id", answer->cluster.value()));
 }
 
-void Greeter::NoteReach(const std::string& url, MemberId applicant, const absl::StatusOr<Greeting>& answer) {
+void Greeter::RecordReachability(const std::string& url, MemberId applicant,
+                                 const absl::StatusOr<Greeting>& answer) {
   const absl::MutexLock lock(&mutex_);
-  const bool is_new = unreached_.erase(applicant) == 0;
-  if ((answer.ok() && answer->id == applicant) || unreached_.size() >= kMaxMembers) return;
+  const bool is_new = unreachable_.erase(applicant) == 0;
+  if ((answer.ok() && answer->id == applicant) || unreachable_.size() >= kMaxMembers) return;
   const std::string error(answer.ok() ? "a different machine responds at that address"
                                       : answer.status().message());
-  unreached_[applicant] = {
+  unreachable_[applicant] = {
       .why = fmt::format("the leader cannot reach {}, which wants to join: {}", url, error),
       .until = executor_.clock().Now() + 2 * member_.options().request_timeout()};
   if (is_new)
@@ -149,8 +151,9 @@ void Greeter::NoteReach(const std::string& url, MemberId applicant, const absl::
 
 std::string Greeter::Warning() const {
   const absl::MutexLock lock(&mutex_);
-  if (!unreached_.empty()) return unreached_.begin()->second.why;
-  const auto foreign = std::ranges::find_if(listed_, [](const auto& one) { return one.second.is_foreign; });
+  if (!unreachable_.empty()) return unreachable_.begin()->second.why;
+  const auto foreign =
+      std::ranges::find_if(listed_, [](const auto& entry) { return entry.second.is_foreign; });
   return foreign == listed_.end() ? ""
                                   : "--join lists " + foreign->first + ", which belongs to another cluster";
 }
@@ -195,7 +198,7 @@ void Greeter::OnAnswer(const Greeting& other) {
   // The leader may have joined while this member was away.
   const cluster::Member* const leader = other.Find(other.leader);
   if (leader != nullptr && !leader->peer_urls.empty() && member_.status().leader == MemberId(0))
-    rumours_.insert(leader->peer_urls.front());
+    next_urls_.insert(leader->peer_urls.front());
   if (other.stage != Greeting::Stage::kEmpty || Applicants().size() >= kMaxMembers) return;
   applicants_[other.id] = {.member = other.AsMember(cluster::Role::kLearner),
                            .until = executor_.clock().Now() + member_.options().request_timeout()};
@@ -204,13 +207,13 @@ void Greeter::OnAnswer(const Greeting& other) {
 
 std::vector<cluster::Member> Greeter::Applicants() {
   const cluster::Cluster& cluster = member_.cluster();
-  std::erase_if(applicants_, [&](const auto& one) {
-    return one.second.until < executor_.clock().Now() || cluster.Find(one.first) ||
-           cluster.IsRemoved(one.first);
+  std::erase_if(applicants_, [&](const auto& entry) {
+    return entry.second.until < executor_.clock().Now() || cluster.Find(entry.first) ||
+           cluster.IsRemoved(entry.first);
   });
   std::vector<cluster::Member> members;
   members.reserve(applicants_.size());
-  for (const auto& [id, one] : applicants_) members.push_back(one.member);
+  for (const auto& [id, peer] : applicants_) members.push_back(peer.member);
   return members;
 }
 

@@ -31,7 +31,7 @@ class Greeter {
   void Start();
   void Stop() { is_running_ = false; }
   /// Call this once per election timeout.
-  void LookAround();
+  void Tick();
   /// Thread-safe.
   member::Greeting Answer(const member::Greeting& other);
   /// Returns the machines that recently asked to join and are not members yet.
@@ -42,15 +42,16 @@ class Greeter {
  private:
   member::Greeting Own() const;
   void OnHint(const member::Greeting& other);
-  void Greet(const std::string& url, MemberId applicant = {});
-  void NoteReach(const std::string& url, MemberId applicant, const absl::StatusOr<member::Greeting>& answer);
-  void NoteListed(const std::string& url, const absl::StatusOr<member::Greeting>& answer);
+  void Send(const std::string& url, MemberId applicant = {});
+  void RecordReachability(const std::string& url, MemberId applicant,
+                          const absl::StatusOr<member::Greeting>& answer);
+  void RecordListed(const std::string& url, const absl::StatusOr<member::Greeting>& answer);
   void OnAnswer(const member::Greeting& other);
   void OnClaim(recovery::Claim claim, const member::Greeting& other, std::string_view evidence);
   void Report(const member::Greeting& other, std::string_view evidence);
 
   /// The member that last responded at an address of --join.
-  struct Found {
+  struct Responder {
     MemberId id{};
     bool is_foreign = false;
   };
@@ -59,7 +60,7 @@ class Greeter {
     MonotonicTime until;
   };
 
-  struct Unreached {
+  struct Unreachable {
     std::string why;
     MonotonicTime until;
   };
@@ -71,13 +72,13 @@ class Greeter {
   Logger& logger_;
   bool is_running_ = false;
   uint64_t ticks_ = 0;
-  std::set<std::string> asked_;    // URLs with a handshake in flight
-  std::set<std::string> rumours_;  // URLs to contact in the next round
-  std::set<MemberId> hinted_;      // members whose hint was followed since the last tick
-  std::map<std::string, Found> listed_;
+  std::set<std::string> in_flight_;  // URLs with a handshake in flight
+  std::set<std::string> next_urls_;  // URLs to contact in the next round
+  std::set<MemberId> hinted_;        // members whose hint was followed since the last tick
+  std::map<std::string, Responder> listed_;
   std::map<MemberId, Applicant> applicants_;
   mutable absl::Mutex mutex_;
-  std::map<MemberId, Unreached> unreached_ ABSL_GUARDED_BY(mutex_);  // unreachable applicants
+  std::map<MemberId, Unreachable> unreachable_ ABSL_GUARDED_BY(mutex_);  // unreachable applicants
 };
 
 }  // namespace kvorum::maintenance

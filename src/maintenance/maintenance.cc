@@ -13,7 +13,7 @@ namespace kvorum::maintenance {
 namespace {
 
 constexpr std::chrono::seconds kWarningInterval(4);
-constexpr std::chrono::seconds kDowngradePatience(3);
+constexpr std::chrono::seconds kDowngradePollTimeout(3);
 
 /// Versions and capabilities must not be decided from responses that predate the last change.
 bool HasOutdatedAnswer(const health::ClusterHealth& health) {
@@ -43,17 +43,17 @@ Maintenance::Maintenance(const Options& options, Ports ports)
       compaction_(ports_.executor->clock().Now()),
       serving_(ports_.logger, ports_.on_serving) {
   const std::chrono::nanoseconds election_timeout = member_.options().election_timeout;
-  const auto task = [this](void (Maintenance::*run)(Done), Lane lane = Lane::kUpkeep) {
+  const auto task = [this](void (Maintenance::*run)(Done), Lane lane = Lane::kGeneral) {
     return scheduler_.Add(lane, std::bind_front(run, this));
   };
-  const auto steer = scheduler_.Add(Lane::kMembers, std::bind_front(&Autopilot::Run, &autopilot_));
+  const auto run_autopilot = scheduler_.Add(Lane::kMembers, std::bind_front(&Autopilot::Run, &autopilot_));
   compaction_.Learn(ports_.revision_ages, ports_.executor->clock().Now(), member_.current_revision());
   PublishAges();
   if (ports_.metrics != nullptr) metrics_.emplace(*ports_.metrics);
   member_.health().OnPolled(
-      [this, steer, history = task(&Maintenance::KeepHistory), version = task(&Maintenance::KeepVersion),
-       abilities = task(&Maintenance::KeepAbilities), disarm = task(&Maintenance::DisarmRemoved),
-       settings = task(&Maintenance::KeepSettings)] {
+      [this, run_autopilot, history = task(&Maintenance::UpdateHistory),
+       version = task(&Maintenance::UpdateVersion), abilities = task(&Maintenance::UpdateCapabilities),
+       disarm = task(&Maintenance::DisarmRemoved), settings = task(&Maintenance::UpdateSettings)] {
         if (ports_.on_polled) ports_.on_polled();
         space_.FollowSettings(health());
         history();
@@ -62,11 +62,11 @@ Maintenance::Maintenance(const Options& options, Ports ports)
         version();
         abilities();
         settings();
-        steer();
+        run_autopilot();
       });
   if (greeter_ != nullptr) {
     scheduler_.Every(election_timeout, [this] {
-      greeter_->LookAround();
+      greeter_->Tick();
       if (member_.status().is_leader) member_.health().PollSoon();
     });
   }
@@ -74,16 +74,18 @@ Maintenance::Maintenance(const Options& options, Ports ports)
   scheduler_.Every(options.downgrade_check_time, task(&Maintenance::EndDowngrade));
   scheduler_.Every(kWarningInterval, task(&Maintenance::WarnOfReleases));
   scheduler_.Every(
-      election_timeout / 4, [this, election_timeout, steer, compact = task(&Maintenance::Compact),
-                             relieve = task(&Maintenance::Relieve, Lane::kRelief)] {
+      election_timeout / 4,
+      [this, election_timeout, run_autopilot, compact = task(&Maintenance::Compact),
+       replace_leader = task(&Maintenance::ReplaceStalledLeader, Lane::kStalledLeader)] {
         const health::ClusterHealth now = health();
         UpdateServing(now);
         if (metrics_) metrics_->Update(now);
         space_.Tick(now);
         if (SampleRevision(now)) compact();
         PublishAges();
-        steer();
-        if (now.local.report.stall.time >= election_timeout || ShouldResign(now, election_timeout)) relieve();
+        run_autopilot();
+        if (now.local.report.stall.time >= election_timeout || ShouldResign(now, election_timeout))
+          replace_leader();
       });
 }
 
@@ -113,7 +115,7 @@ void Maintenance::StartMember(absl::AnyInvocable<void()> ready) {
 
 std::vector<health::Alarm> Maintenance::InheritedAlarms() const {
   const health::ClusterHealth now = health();
-  const auto has_served = [](const health::MemberHealth& one) { return !one.client_urls.empty(); };
+  const auto has_served = [](const health::MemberHealth& member) { return !member.client_urls.empty(); };
   return std::ranges::any_of(now.members, has_served) ? std::vector<health::Alarm>() : now.alarms;
 }
 
@@ -149,7 +151,7 @@ void Maintenance::Stop(absl::AnyInvocable<void()> done) {
   });
 }
 
-void Maintenance::HandOver(absl::AnyInvocable<void()> done) {
+void Maintenance::TransferLeadership(absl::AnyInvocable<void()> done) {
   if (IsPlanted(PlantedBug::kLeavesAtStop))
     return member_.membership().Remove(member_.id(), MonotonicTime::max(),
                                        [done = std::move(done)](const auto&) mutable { done(); });
@@ -176,9 +178,9 @@ bool Maintenance::SampleRevision(const health::ClusterHealth& health) {
   // The revision is read before the clock, so that the revision is at least as old as its sample.
   const int64_t revision = member_.current_revision();
   const MonotonicTime now = ports_.executor->clock().Now();
-  for (const health::MemberHealth& one : health.members) {
-    if (one.report && one.id != member_.id() && retention > 0 && ready_)
-      compaction_.Learn(one.report->revision_ages, now, revision);
+  for (const health::MemberHealth& member : health.members) {
+    if (member.report && member.id != member_.id() && retention > 0 && ready_)
+      compaction_.Learn(member.report->revision_ages, now, revision);
   }
   return retention && compaction_.Sample(options_.retention.With(*retention), now, revision);
 }
@@ -189,7 +191,7 @@ void Maintenance::PublishAges() {
 
 // ---- On the leader.
 
-void Maintenance::KeepHistory(Done done) {
+void Maintenance::UpdateHistory(Done done) {
   if (!ports_.entropy || !member_.status().is_in_quorum) return done();
   // A proposal that has timed out may still be committed, so every attempt has the same ID.
   if (unused_history_ == 0) unused_history_ = ports_.entropy() | 1;
@@ -198,7 +200,7 @@ void Maintenance::KeepHistory(Done done) {
   history ? actions_.Command(*history, std::move(done)) : done();
 }
 
-void Maintenance::KeepVersion(Done done) {
+void Maintenance::UpdateVersion(Done done) {
   const health::ClusterHealth now = health();
   if (HasOutdatedAnswer(now)) return done();
   if (!options_.raises_version && !now.version.empty() && !now.downgrade.enabled) return done();
@@ -213,31 +215,31 @@ void Maintenance::KeepVersion(Done done) {
   done();
 }
 
-void Maintenance::KeepAbilities(Done done) {
+void Maintenance::UpdateCapabilities(Done done) {
   const health::ClusterHealth now = health();
   const std::optional<apply::AbilitySwitch> change =
       HasOutdatedAnswer(now) ? std::nullopt : DecideAbilities(now);
   change ? actions_.Command(*change, std::move(done)) : done();
 }
 
-void Maintenance::KeepSettings(Done done) {
+void Maintenance::UpdateSettings(Done done) {
   const std::optional<settings::Settings> change = health::DecideSettings(health());
   change ? actions_.Command(*change, std::move(done)) : done();
 }
 
 void Maintenance::EndDowngrade(Done done) {
   if (!member_.cluster().downgrade().enabled) return done();
-  member_.health().Poll(kDowngradePatience, std::nullopt, [this, done = std::move(done)]() mutable {
+  member_.health().Poll(kDowngradePollTimeout, std::nullopt, [this, done = std::move(done)]() mutable {
     const health::ClusterHealth now = health();
     if (const auto target = DecideDowngradeEnd(now); target && now.local.leading_for) {
       return actions_.EndDowngrade(*target, std::move(done));
     }
-    for (const health::MemberHealth& one : now.members) {
-      const std::optional<cluster::Version> release = member::ReleaseOf(one);
+    for (const health::MemberHealth& member : now.members) {
+      const std::optional<cluster::Version> release = member::ReleaseOf(member);
       if (!release || !now.downgrade.enabled) break;
       if (release->Cluster().Text() == now.downgrade.target_version) continue;
       KVORUM_LOG(*ports_.logger, kWarn, "remotes server has mismatching etcd version",
-                 LogField::Id("remote-member-id", one.id.value()),
+                 LogField::Id("remote-member-id", member.id.value()),
                  {"current-server-version", release->Text()},
                  {"target-version", now.downgrade.target_version});
       break;
@@ -268,28 +270,28 @@ void Maintenance::DisarmRemoved(Done done) {
   alarm ? actions_.Disarm(*alarm, "the member that raised the alarm was removed", std::move(done)) : done();
 }
 
-void Maintenance::Relieve(Done done) {
+void Maintenance::ReplaceStalledLeader(Done done) {
   const std::chrono::nanoseconds timeout = member_.options().election_timeout;
   member_.health().Poll(timeout / 2, std::nullopt, [this, timeout, done = std::move(done)]() mutable {
     const health::ClusterHealth now = health();
-    const std::optional<MemberId> successor = DecideRelief(now, timeout);
+    const std::optional<MemberId> successor = DecideStalledLeaderSuccessor(now, timeout);
     if (!successor && !ShouldResign(now, timeout)) return done();
     successor ? actions_.StepDownFor(*successor, now.local.report.stall) : actions_.Resign();
     // An attempt blocks writes, so give writes the same amount of time before the next attempt.
-    scheduler_.Rest(Lane::kRelief, 2 * timeout);
+    scheduler_.Pause(Lane::kStalledLeader, 2 * timeout);
     done();
   });
 }
 
 void Maintenance::WarnOfReleases(Done done) {
-  for (const health::MemberHealth& one : health().members) {
-    if (!one.answers && one.asked_at_index != 0) {
+  for (const health::MemberHealth& member : health().members) {
+    if (!member.answers && member.asked_at_index != 0) {
       KVORUM_LOG(*ports_.logger, kWarn, "failed to get version",
-                 LogField::Id("remote-member-id", one.id.value()), {"error", one.error});
-    } else if (member::ReleaseOf(one) > cluster::ParseVersion(kApiVersion)) {
+                 LogField::Id("remote-member-id", member.id.value()), {"error", member.error});
+    } else if (member::ReleaseOf(member) > cluster::ParseVersion(kApiVersion)) {
       KVORUM_LOG(*ports_.logger, kWarn, "leader found higher-versioned member",
-                 {"local-member-version", kApiVersion}, LogField::Id("remote-member-id", one.id.value()),
-                 {"remote-member-version", one.versions->server});
+                 {"local-member-version", kApiVersion}, LogField::Id("remote-member-id", member.id.value()),
+                 {"remote-member-version", member.versions->server});
     }
   }
   done();

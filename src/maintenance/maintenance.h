@@ -45,7 +45,7 @@ class Maintenance {
   /// Stops starting tasks, and reports the member as not serving. `ready` is not called after `done`.
   void Stop(absl::AnyInvocable<void()> done);
   /// If this member is the leader, transfers leadership. `done` runs on any thread, even after a failure.
-  void HandOver(absl::AnyInvocable<void()> done);
+  void TransferLeadership(absl::AnyInvocable<void()> done);
   /// Reports the member as not serving during a defragmentation (feature gate StopGRPCServiceOnDefrag).
   void SetDefragmenting(bool under_way);
   /// For tasks that need more than the member's interfaces.
@@ -70,15 +70,15 @@ class Maintenance {
   health::ClusterHealth health() const { return member_.health().Current(); }
 
   // The tasks.
-  void KeepHistory(Done done);
-  void KeepVersion(Done done);
-  void KeepAbilities(Done done);
-  void KeepSettings(Done done);
+  void UpdateHistory(Done done);
+  void UpdateVersion(Done done);
+  void UpdateCapabilities(Done done);
+  void UpdateSettings(Done done);
   void EndDowngrade(Done done);
   void Compact(Done done);
   void WarnOfReleases(Done done);
   void DisarmRemoved(Done done);
-  void Relieve(Done done);
+  void ReplaceStalledLeader(Done done);
 
   const Options options_;
   const Ports ports_;

@@ -14,7 +14,7 @@ using ::testing::ElementsAre;
 class SchedulerTest : public ::testing::Test {
  protected:
   /// A task that runs until the test ends it.
-  std::function<void()> Add(char name, Lane lane = Lane::kUpkeep) {
+  std::function<void()> Add(char name, Lane lane = Lane::kGeneral) {
     return scheduler_.Add(lane, [this, name](Scheduler::Done done) {
       begun_ += name;
       running_ = std::move(done);
@@ -55,7 +55,7 @@ TEST_F(SchedulerTest, ALaneThatRestsBeginsWhatIsDueAfterwards) {
   leads_ = false;
   const std::function<void()> make_due = Add('a', Lane::kScrub);
   scheduler_.Start();
-  scheduler_.Rest(Lane::kScrub, seconds(5));
+  scheduler_.Pause(Lane::kScrub, seconds(5));
   make_due();
   executor_.RunFor(&clock_, seconds(4));
   EXPECT_EQ(begun_, "");

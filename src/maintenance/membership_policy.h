@@ -25,7 +25,7 @@ inline constexpr size_t kMaxMembers = 64;
 inline constexpr int kForgetAfter = 12;
 
 struct Step {
-  enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kHandOver };
+  enum class Kind : uint8_t { kAdmit, kReaddress, kPromote, kDemote, kRemove, kTransferLeadership };
   Kind kind = Kind::kAdmit;
   cluster::Member member{};  ///< the member's state after the step
   std::string reason{};

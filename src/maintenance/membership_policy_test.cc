@@ -12,25 +12,25 @@ using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
 /// A Picture, with more letters:
 ///
 ///     D  a voter that has been dead for long     l  a learner that has just come     R  a replica
-struct Steered {
-  Steered(std::string_view letters, uint32_t voters, std::string_view zones = "") {
+struct AutopilotCluster {
+  AutopilotCluster(std::string_view letters, uint32_t voters, std::string_view zones = "") {
     std::string plain(letters);
     for (char& letter : plain) letter = letter == 'D' ? 'd' : letter == 'l' || letter == 'R' ? 'L' : letter;
     health = health::testing::Picture(plain);
     health.abilities_in_use = cluster::KnownAbilities();
     health.settings.Set(settings::kVoters, {.number = voters});
     for (size_t i = 0; i < letters.size(); ++i) {
-      health::MemberHealth& one = health.members[i];
-      one.peer_urls = {"http://" + one.name};
-      if (one.report) {
-        one.report->profile = {.peer_urls = one.peer_urls,
-                               .zone = zones.empty() ? "" : std::string(1, zones[i]),
-                               .is_replica = letters[i] == 'R',
-                               .voters = voters,
-                               .are_voters_given = voters != 3};
-        tracks[one.id].steady = letters[i] == 'l' ? 1s : 60s;
+      health::MemberHealth& member = health.members[i];
+      member.peer_urls = {"http://" + member.name};
+      if (member.report) {
+        member.report->profile = {.peer_urls = member.peer_urls,
+                                  .zone = zones.empty() ? "" : std::string(1, zones[i]),
+                                  .is_replica = letters[i] == 'R',
+                                  .voters = voters,
+                                  .are_voters_given = voters != 3};
+        tracks[member.id].steady = letters[i] == 'l' ? 1s : 60s;
       } else {
-        tracks[one.id].silent = tracks[one.id].unwell = letters[i] == 'D' ? 600s : 60s;
+        tracks[member.id].unreachable = tracks[member.id].unhealthy = letters[i] == 'D' ? 600s : 60s;
       }
     }
   }
@@ -79,13 +79,13 @@ TEST(MembershipPolicy, Cases) {
       {"VVVV", 3, "aabc", "demoting m2: the number of voters is 4 and should be 3"},
       {"VVVL", 3, "aabb", ""},
   };
-  for (const auto& one : cases)
-    EXPECT_EQ(Steered(one.letters, one.voters, one.zones).Next(), one.next) << one.letters;
+  for (const auto& row : cases)
+    EXPECT_EQ(AutopilotCluster(row.letters, row.voters, row.zones).Next(), row.next) << row.letters;
 }
 
 TEST(MembershipPolicy, AStandbyThatCannotReachAVoterTakesNoOptionalVote) {
   const auto next = [](std::string_view letters, uint32_t voters, std::string_view zones) {
-    Steered cluster(letters, voters, zones);
+    AutopilotCluster cluster(letters, voters, zones);
     std::vector<health::MemberHealth>& members = cluster.health.members;
     for (size_t i = 3; i < members.size(); ++i) {
       members[i].report->unreached.push_back(members[2].id);
@@ -100,15 +100,15 @@ TEST(MembershipPolicy, AStandbyThatCannotReachAVoterTakesNoOptionalVote) {
 
 TEST(MembershipPolicy, TheOnlyVoterRemovesNobody) {
   for (const std::string letters : {"VL", "VVVL"}) {
-    Steered cluster(letters, 3);
+    AutopilotCluster cluster(letters, 3);
     cluster.tracks[cluster.health.members.back().id] = {};
-    cluster.tracks[cluster.health.members.back().id].silent = 100h;
+    cluster.tracks[cluster.health.members.back().id].unreachable = 100h;
     EXPECT_EQ(cluster.Next().starts_with("removing"), letters == "VVVL") << cluster.Next();
   }
 }
 
 TEST(MembershipPolicy, APauseStopsAllButAddresses) {
-  Steered cluster("VVDL", 3);
+  AutopilotCluster cluster("VVDL", 3);
   cluster.applicants.push_back({.id = MemberId(9)});
   cluster.health.settings.Set(settings::kPaused, {.number = 1});
   EXPECT_EQ(cluster.Next(), "");
@@ -128,28 +128,28 @@ TEST(MembershipPolicy, StepsEndAndNeverLowerTheTolerance) {
     const auto voters = static_cast<uint32_t>(
         health::testing::Picture(letters).voters() -
         static_cast<size_t>(std::ranges::count(letters, 'l') + std::ranges::count(letters, 'R')));
-    Steered cluster(letters, voters + static_cast<uint32_t>(random.Below(3)), zones);
-    for (health::MemberHealth& one : cluster.health.members) {
-      if (one.report) one.report->profile.leader_priority = static_cast<uint32_t>(random.Below(3));
+    AutopilotCluster cluster(letters, voters + static_cast<uint32_t>(random.Below(3)), zones);
+    for (health::MemberHealth& member : cluster.health.members) {
+      if (member.report) member.report->profile.leader_priority = static_cast<uint32_t>(random.Below(3));
     }
     for (int steps = 0; cluster.health.FailureTolerance() >= 0; ++steps) {
       const std::optional<Step> step = DecideMembership(cluster.situation()).step;
       if (!step) break;
       ASSERT_LT(steps, 30) << letters << " " << zones;
       const int before = cluster.health.FailureTolerance();
-      health::MemberHealth& one = cluster.health.members[step->member.id.value() - 1];
-      if (step->kind == Step::Kind::kHandOver) cluster.health.local.id = one.id;
-      one.role = step->kind == Step::Kind::kDemote ? cluster::Role::kLearner : cluster::Role::kVoter;
+      health::MemberHealth& member = cluster.health.members[step->member.id.value() - 1];
+      if (step->kind == Step::Kind::kTransferLeadership) cluster.health.local.id = member.id;
+      member.role = step->kind == Step::Kind::kDemote ? cluster::Role::kLearner : cluster::Role::kVoter;
       ASSERT_GE(cluster.health.FailureTolerance(), before) << letters << " " << Describe(*step);
       if (step->kind == Step::Kind::kPromote && cluster.health.voters() > 2) {
-        ASSERT_TRUE(cluster.health.MayStop(one)) << letters << " " << Describe(*step);
+        ASSERT_TRUE(cluster.health.MayStop(member)) << letters << " " << Describe(*step);
       }
     }
   }
 }
 
 TEST(LeaderPolicy, WaitsForAQuietTimeUnlessAnArbiterLeads) {
-  Steered cluster("VVV", 3);
+  AutopilotCluster cluster("VVV", 3);
   cluster.health.members[2].report->profile.leader_priority = 2;
   cluster.tracks[MemberId(3)].steady = 29s;
   EXPECT_FALSE(DecideLeader(cluster.situation()));
@@ -158,7 +158,7 @@ TEST(LeaderPolicy, WaitsForAQuietTimeUnlessAnArbiterLeads) {
 }
 
 TEST(Tracker, LagIsTimeNotEntries) {
-  Steered cluster("VL", 3);
+  AutopilotCluster cluster("VL", 3);
   health::MemberHealth& learner = cluster.health.members[1];
   Tracker tracker(2s, 10s);
   const auto steady = [&](int second, uint64_t behind) {
@@ -174,44 +174,48 @@ TEST(Tracker, LagIsTimeNotEntries) {
 }
 
 TEST(Tracker, ACrashLoopIsOneLongFailure) {
-  Steered cluster("VV", 3);
+  AutopilotCluster cluster("VV", 3);
   Tracker tracker(2s, 10s);
-  const auto unwell = [&](int second, bool confirms) {
+  const auto unhealthy = [&](int second, bool confirms) {
     cluster.health.members[1].progress = {.confirms = confirms};
-    return tracker.Update(cluster.health, MonotonicTime(std::chrono::seconds(second))).at(MemberId(2)).unwell;
+    return tracker.Update(cluster.health, MonotonicTime(std::chrono::seconds(second)))
+        .at(MemberId(2))
+        .unhealthy;
   };
-  EXPECT_EQ(unwell(0, false), 0s);
-  EXPECT_EQ(unwell(5, true), std::nullopt);
-  EXPECT_EQ(unwell(9, false), 9s);
-  unwell(10, true);
-  unwell(20, true);
-  EXPECT_EQ(unwell(21, false), 0s);
+  EXPECT_EQ(unhealthy(0, false), 0s);
+  EXPECT_EQ(unhealthy(5, true), std::nullopt);
+  EXPECT_EQ(unhealthy(9, false), 9s);
+  unhealthy(10, true);
+  unhealthy(20, true);
+  EXPECT_EQ(unhealthy(21, false), 0s);
 }
 
 TEST(Tracker, ACrashLoopCountsHoweverQuicklyTheMemberIsBack) {
-  Steered cluster("VV", 3);
+  AutopilotCluster cluster("VV", 3);
   Tracker tracker(2s, 10s);
-  const auto unwell = [&](int second, int started) {
+  const auto unhealthy = [&](int second, int started) {
     cluster.health.members[1].report->started = WallTime(std::chrono::seconds(started));
     cluster.health.members[1].asked_at = MonotonicTime(std::chrono::seconds(second));
-    return tracker.Update(cluster.health, MonotonicTime(std::chrono::seconds(second))).at(MemberId(2)).unwell;
+    return tracker.Update(cluster.health, MonotonicTime(std::chrono::seconds(second)))
+        .at(MemberId(2))
+        .unhealthy;
   };
-  for (int second = 0; second < 3; ++second) unwell(second, second);
-  EXPECT_EQ(unwell(3, 2), std::nullopt);
-  unwell(4, 4);
-  EXPECT_EQ(unwell(5, 4), 4s);
-  EXPECT_EQ(unwell(15, 4), std::nullopt);
+  for (int second = 0; second < 3; ++second) unhealthy(second, second);
+  EXPECT_EQ(unhealthy(3, 2), std::nullopt);
+  unhealthy(4, 4);
+  EXPECT_EQ(unhealthy(5, 4), 4s);
+  EXPECT_EQ(unhealthy(15, 4), std::nullopt);
 }
 
 TEST(Tracker, ALearnerThatLoadsItsDataIsNotSilent) {
-  Steered cluster("VL", 3);
+  AutopilotCluster cluster("VL", 3);
   health::MemberHealth& learner = cluster.health.members[1];
   learner.report->is_starting = true;
   Tracker tracker(2s, 10s);
-  EXPECT_EQ(tracker.Update(cluster.health, MonotonicTime()).at(learner.id).silent, std::nullopt);
+  EXPECT_EQ(tracker.Update(cluster.health, MonotonicTime()).at(learner.id).unreachable, std::nullopt);
   learner.answers = false;
   learner.connected_for.reset();
-  EXPECT_EQ(tracker.Update(cluster.health, MonotonicTime()).at(learner.id).silent, 0s);
+  EXPECT_EQ(tracker.Update(cluster.health, MonotonicTime()).at(learner.id).unreachable, 0s);
 }
 
 }  // namespace

@@ -21,10 +21,10 @@ struct VersionChange {
 };
 /// The cluster version is that of the oldest member, and decreases only in a downgrade
 /// (docs/reference/apply.md, "Cluster version"). Before setting the initial version, the leader waits up to
-/// `patience` for the members to respond.
+/// `timeout` for the members to respond.
 /// Errors: FailedPrecondition for a downgrade that is not possible.
 absl::StatusOr<std::optional<VersionChange>> DecideVersion(const health::ClusterHealth& health,
-                                                           std::chrono::nanoseconds patience);
+                                                           std::chrono::nanoseconds timeout);
 
 /// Returns the downgrade target once all members run that version.
 std::optional<cluster::Version> DecideDowngradeEnd(const health::ClusterHealth& health);
@@ -46,8 +46,8 @@ std::optional<MemberId> DecideSuccessor(const health::ClusterHealth& health);
 
 /// Chooses a replacement for this member, a stalled leader: a voter that has recently been clearly faster.
 /// Returns nullopt if all voters are slow, or if no quorum could elect the replacement.
-std::optional<MemberId> DecideRelief(const health::ClusterHealth& health,
-                                     std::chrono::nanoseconds election_timeout);
+std::optional<MemberId> DecideStalledLeaderSuccessor(const health::ClusterHealth& health,
+                                                     std::chrono::nanoseconds election_timeout);
 /// Whether the leader should step down, because a quorum of responsive followers receives its heartbeats but
 /// none of its entries.
 bool ShouldResign(const health::ClusterHealth& health, std::chrono::nanoseconds election_timeout);

@@ -35,10 +35,10 @@ std::string VersionDecision(const ClusterHealth& health) {
 std::string HistoryDecision(const std::vector<std::string>& members, std::string_view replicated) {
   ClusterHealth health = Picture(std::string(members.size(), 'V'));
   for (size_t i = 0; i < members.size(); ++i) {
-    health::MemberHealth& one = health.members[i];
-    if (members[i] != "new") one.client_urls = {"http://" + one.name};
-    one.answers = members[i] != "new" && members[i] != "down";
-    one.report->history = identity::ParseHistoryId(members[i]);
+    health::MemberHealth& member = health.members[i];
+    if (members[i] != "new") member.client_urls = {"http://" + member.name};
+    member.answers = members[i] != "new" && members[i] != "down";
+    member.report->history = identity::ParseHistoryId(members[i]);
   }
   health.local.report.history = identity::ParseHistoryId(members.front());
   const auto change =
@@ -141,13 +141,13 @@ TEST(Policies, NoReliefFromAMemberThatIsCatchingUp) {
   health.local.report.stall = {.part = health::Stall::Part::kDatabase, .time = seconds(9)};
   health.members[1].report = {.log = health::LogReach(), .is_starting = true};
   health.members[2].report = {.log = health::LogReach(), .stall = {.longest_of_late = seconds(1)}};
-  EXPECT_EQ(DecideRelief(health, seconds(1)), MemberId(3));
+  EXPECT_EQ(DecideStalledLeaderSuccessor(health, seconds(1)), MemberId(3));
 }
 
 TEST(Policies, Relief) {
   using std::chrono::milliseconds;
   using Part = health::Stall::Part;
-  constexpr int kSilent = -1;  // a member of etcd
+  constexpr int kNoReport = -1;  // a member of etcd
   const struct {
     std::string_view picture;
     Part part;
@@ -159,22 +159,23 @@ TEST(Policies, Relief) {
       {"VVV", Part::kLog, 1000, {250, 0}, 3},
       {"VVV", Part::kDatabase, 1000, {500, 750}, 0},
       {"VVV", Part::kApply, 5000, {1000, 1500}, 2},
-      {"VVV", Part::kLog, 1000, {kSilent, kSilent}, 0},
-      {"VVV", Part::kLog, 4000, {kSilent, kSilent}, 2},
+      {"VVV", Part::kLog, 1000, {kNoReport, kNoReport}, 0},
+      {"VVV", Part::kLog, 4000, {kNoReport, kNoReport}, 2},
       {"VVd", Part::kLog, 9000, {0}, 0},
       {"VVd", Part::kApply, 1000, {0}, 2},
       {"VL", Part::kApply, 9000, {0}, 0},
   };
-  for (const auto& one : cases) {
-    health::ClusterHealth health = health::testing::Picture(one.picture);
-    health.local.report.stall = {.part = one.part, .time = milliseconds(one.own)};
-    for (size_t i = 0; i < one.others.size(); ++i) {
+  for (const auto& row : cases) {
+    health::ClusterHealth health = health::testing::Picture(row.picture);
+    health.local.report.stall = {.part = row.part, .time = milliseconds(row.own)};
+    for (size_t i = 0; i < row.others.size(); ++i) {
       health.members[i + 1].report = {.log = health::LogReach(),
-                                      .stall = {.longest_of_late = milliseconds(one.others[i])}};
-      if (one.others[i] == kSilent) health.members[i + 1].report.reset();
+                                      .stall = {.longest_of_late = milliseconds(row.others[i])}};
+      if (row.others[i] == kNoReport) health.members[i + 1].report.reset();
     }
-    EXPECT_EQ(DecideRelief(health, milliseconds(1000)).value_or(MemberId(0)), MemberId(one.successor))
-        << one.picture << " " << one.own;
+    EXPECT_EQ(DecideStalledLeaderSuccessor(health, milliseconds(1000)).value_or(MemberId(0)),
+              MemberId(row.successor))
+        << row.picture << " " << row.own;
   }
 }
 

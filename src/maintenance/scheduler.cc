@@ -32,7 +32,7 @@ void Scheduler::Stop() {
 
 bool Scheduler::IsFree(Lane lane) const {
   const State& state = lanes_[static_cast<size_t>(lane)];
-  return !state.is_busy && state.resting == 0 && MayRun(lane);
+  return !state.is_busy && state.pause_timer == 0 && MayRun(lane);
 }
 
 Scheduler::Done Scheduler::Begin(Lane lane) {
@@ -45,11 +45,11 @@ Scheduler::Done Scheduler::Begin(Lane lane) {
   };
 }
 
-void Scheduler::Rest(Lane lane, std::chrono::nanoseconds time) {
-  Executor::TimerId& timer = StateOf(lane).resting;
+void Scheduler::Pause(Lane lane, std::chrono::nanoseconds time) {
+  Executor::TimerId& timer = StateOf(lane).pause_timer;
   executor_.CancelTimer(timer);
   timer = executor_.PostAfter(time, [this, lane] {
-    StateOf(lane).resting = 0;
+    StateOf(lane).pause_timer = 0;
     RunNext(lane);
   });
 }
@@ -57,7 +57,7 @@ void Scheduler::Rest(Lane lane, std::chrono::nanoseconds time) {
 void Scheduler::RunNext(Lane lane) {
   State& state = StateOf(lane);
   if (!MayRun(lane)) state.due.clear();
-  if (state.due.empty() || state.is_busy || state.resting != 0) return;
+  if (state.due.empty() || state.is_busy || state.pause_timer != 0) return;
   const Task& task = *state.due.front();
   state.due.pop_front();
   task(Begin(lane));
@@ -65,7 +65,7 @@ void Scheduler::RunNext(Lane lane) {
 
 void Scheduler::CheckInvariants() const {
   for (const State& lane : lanes_) {
-    KVORUM_CHECK(lane.due.empty() || lane.is_busy || lane.resting != 0, "a task waits for nothing");
+    KVORUM_CHECK(lane.due.empty() || lane.is_busy || lane.pause_timer != 0, "a task waits for nothing");
     KVORUM_CHECK(lane.due.empty() || is_running(), "a task is due after the stop");
     KVORUM_CHECK(lane.due.size() <= tasks_.size(), "a task is due twice");
   }

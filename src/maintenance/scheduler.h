@@ -15,9 +15,9 @@ namespace kvorum::maintenance {
 /// Tasks of one lane run one at a time, in the order in which they became due. No lane waits for another.
 enum class Lane : uint8_t {
   // On the leader only.
-  kUpkeep,  ///< versions, capabilities, retention, alarms of removed members
+  kGeneral,  ///< versions, capabilities, retention, alarms of removed members
   kMembers,
-  kRelief,  ///< has its own lane, because other tasks do not finish on a stalled leader
+  kStalledLeader,  ///< has its own lane, because other tasks do not finish on a stalled leader
   kMeasuring,
   kCompacting,
   kDefragmenting,
@@ -60,7 +60,7 @@ class Scheduler {
   /// Marks `lane` as busy until the returned function is called. REQUIRES: IsFree(lane)
   Done Begin(Lane lane);
   /// Starts no task in `lane` for the next `time`.
-  void Rest(Lane lane, std::chrono::nanoseconds time);
+  void Pause(Lane lane, std::chrono::nanoseconds time);
 
   /// REQUIRES: between two tasks of the executor
   void CheckInvariants() const;
@@ -69,7 +69,7 @@ class Scheduler {
   struct State {
     std::deque<const Task*> due;
     bool is_busy = false;
-    Executor::TimerId resting = 0;
+    Executor::TimerId pause_timer = 0;
   };
   State& StateOf(Lane lane) { return lanes_[static_cast<size_t>(lane)]; }
   bool MayRun(Lane lane) const { return is_running() && (lane >= Lane::kScrub || is_leader_()); }

@@ -11,10 +11,10 @@ namespace kvorum::maintenance {
 namespace {
 
 constexpr std::chrono::minutes kWarningInterval(10);
-constexpr std::chrono::minutes kRestAfterFailure(1);
-constexpr std::chrono::hours kLongestDefragmentation(1);
+constexpr std::chrono::minutes kPauseAfterFailure(1);
+constexpr std::chrono::hours kDefragmentationTimeout(1);
 /// A task that is not urgent runs for at most a tenth of the time.
-constexpr int kRest = 9;
+constexpr int kPauseFactor = 9;
 
 int64_t PercentOf(int64_t part, int64_t whole) { return part / std::max<int64_t>(whole / 100, 1); }
 
@@ -65,7 +65,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   space_.revision = member_.current_revision();
   space_.compacted = member_.database().compact_revision();
   space_.has_alarm = std::ranges::count(health.alarms, "NOSPACE", &health::Alarm::name) > 0;
-  std::erase_if(defragmented_, [&health](const auto& one) { return health.Find(one.first) == nullptr; });
+  std::erase_if(defragmented_, [&health](const auto& entry) { return health.Find(entry.first) == nullptr; });
   // A defragmentation that compresses shrinks live data, too.
   const bool has_shrunk =
       space_.in_use != measured_in_use_ && PercentOf(space_.in_use, space_.live.value_or(0)) < 90;
@@ -74,9 +74,9 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
   } else if (IsFree(Lane::kMeasuring) && (!space_.live || measured_at_ != space_.revision || has_shrunk)) {
     Measure();
   }
-  // A call to a machine that has lost power would block the lane until kLongestDefragmentation expires.
-  if (const health::MemberHealth* one = health.Find(defragmenting_);
-      one == nullptr || !(one->answers || one->is_well()))
+  // A call to a machine that has lost power would block the lane until kDefragmentationTimeout expires.
+  if (const health::MemberHealth* member = health.Find(defragmenting_);
+      member == nullptr || !(member->answers || member->is_well()))
     EndDefragmentation(absl::UnavailableError("the member is unreachable"));
   if (!health.is_paused()) {
     if (const std::optional<int64_t> revision = DecideCompaction(space_);
@@ -85,7 +85,7 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
     const health::MemberHealth* const bloated =
         DecideDefragmentation(health, space_, defragmented_, ports_.executor->clock().Now());
     if (bloated != nullptr && IsFree(Lane::kDefragmenting)) Defragment(*bloated);
-    if (const std::optional<health::Alarm> alarm = DecideRoom(health, space_);
+    if (const std::optional<health::Alarm> alarm = DecideNoSpaceDisarm(health, space_);
         alarm && IsFree(Lane::kDisarming)) {
       // The member's report may be older than its alarm, so poll the member before the next attempt.
       ports_.actions->Disarm(
@@ -108,10 +108,10 @@ void SpaceKeeper::Lead(const health::ClusterHealth& health) {
 }
 
 std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
-  for (const health::MemberHealth& one : health.members) {
-    const int64_t quota = one.report ? one.report->quota_bytes : 0;
-    if (quota > 0 && quota < space_.quota && PercentOf(one.report->database_bytes_in_use, quota) >= 80)
-      return one.label() +
+  for (const health::MemberHealth& member : health.members) {
+    const int64_t quota = member.report ? member.report->quota_bytes : 0;
+    if (quota > 0 && quota < space_.quota && PercentOf(member.report->database_bytes_in_use, quota) >= 80)
+      return member.label() +
              " has a smaller quota than most voters and is running out of space: raise its "
              "--quota-backend-bytes";
   }
@@ -132,13 +132,13 @@ std::string SpaceKeeper::Warning(const health::ClusterHealth& health) const {
   return fmt::format("{}% of the quota is in use, and {}", percent, cause);
 }
 
-Actions::Done SpaceKeeper::Begin(Lane lane, std::string activity, int rest, Actions::Done then) {
+Actions::Done SpaceKeeper::Begin(Lane lane, std::string activity, int pause_factor, Actions::Done then) {
   if (!activity.empty()) KVORUM_LOG(*ports_.logger, kInfo, "autopilot step", {"step", activity});
   activities_[lane] = std::move(activity);
-  auto end = [this, lane, rest, began = ports_.executor->clock().Now(), then = std::move(then),
+  auto end = [this, lane, pause_factor, began = ports_.executor->clock().Now(), then = std::move(then),
               done = ports_.scheduler->Begin(lane)]() mutable {
     activities_.erase(lane);
-    ports_.scheduler->Rest(lane, rest * (ports_.executor->clock().Now() - began));
+    ports_.scheduler->Pause(lane, pause_factor * (ports_.executor->clock().Now() - began));
     if (then) then();
     done();
   };
@@ -148,7 +148,7 @@ Actions::Done SpaceKeeper::Begin(Lane lane, std::string activity, int rest, Acti
 void SpaceKeeper::Measure() {
   const auto live = std::make_shared<absl::StatusOr<int64_t>>();
   measured_in_use_ = space_.in_use;
-  auto end = Begin(Lane::kMeasuring, "", kRest, [this, live, revision = space_.revision] {
+  auto end = Begin(Lane::kMeasuring, "", kPauseFactor, [this, live, revision = space_.revision] {
     if (!live->ok()) return;
     space_.live = **live;
     measured_at_ = revision;
@@ -185,7 +185,7 @@ void SpaceKeeper::Defragment(const health::MemberHealth& member) {
             fmt::format("defragmenting {}: its database file takes {}% of the quota, and {}% is in use",
                         member.label(), PercentOf(report.database_bytes, report.quota_bytes),
                         PercentOf(report.database_bytes_in_use, report.quota_bytes)),
-            kRest, nullptr);
+            kPauseFactor, nullptr);
   auto done = [this, id = member.id, call = ++defragmentations_](absl::Status status) {
     member_.health().Poll(member_.options().election_timeout, id, [this, call, status = std::move(status)] {
       ports_.executor->Post([this, call, status] {
@@ -195,22 +195,22 @@ void SpaceKeeper::Defragment(const health::MemberHealth& member) {
   };
   if (member.id == member_.id()) return member_.database().Defragment(std::move(done));
   ports_.calls->Defragment(
-      member.peer_urls, ports_.executor->clock().Now() + kLongestDefragmentation,
+      member.peer_urls, ports_.executor->clock().Now() + kDefragmentationTimeout,
       [done = std::move(done)](const absl::StatusOr<bool>& answer) mutable { done(answer.status()); });
 }
 
 void SpaceKeeper::EndDefragmentation(const absl::Status& outcome) {
   if (end_defragmentation_ == nullptr) return;
   const health::ClusterHealth health = member_.health().Current();
-  const health::MemberHealth* const one = health.Find(defragmenting_);
+  const health::MemberHealth* const member = health.Find(defragmenting_);
   if (!outcome.ok()) {
     KVORUM_LOG(*ports_.logger, kWarn, "autopilot step failed", {"step", "defragmenting"},
                LogField::Id("member-id", defragmenting_.value()), {"error", std::string(outcome.message())});
     // An unreachable member gets no back-off, so it is defragmented as soon as it returns.
-    if (one != nullptr && one->answers)
-      defragmented_[defragmenting_].not_before = ports_.executor->clock().Now() + kRestAfterFailure;
-  } else if (one != nullptr && one->report) {
-    defragmented_[defragmenting_] = {.size = one->report->database_bytes};
+    if (member != nullptr && member->answers)
+      defragmented_[defragmenting_].not_before = ports_.executor->clock().Now() + kPauseAfterFailure;
+  } else if (member != nullptr && member->report) {
+    defragmented_[defragmenting_] = {.size = member->report->database_bytes};
   }
   std::exchange(end_defragmentation_, nullptr)();
 }

@@ -39,7 +39,7 @@ class SpaceKeeper {
   /// Starts a task in `lane`, and logs a nonempty `activity`. Call the returned function, from any thread, to
   /// end the task: the lane then pauses for `pause_factor` times the task's duration, and `then` runs on the
   /// executor.
-  Actions::Done Begin(Lane lane, std::string activity, int rest, Actions::Done then);
+  Actions::Done Begin(Lane lane, std::string activity, int pause_factor, Actions::Done then);
 
   void Lead(const health::ClusterHealth& health);
   void Measure();

@@ -55,15 +55,15 @@ int64_t LeftByCompaction(const Space& before, int64_t in_use, int64_t revision) 
 const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& health, const Space& space,
                                                   const std::map<MemberId, Defragmented>& last,
                                                   MonotonicTime now) {
-  const auto is_busy = [](const health::MemberHealth& one) {
-    return one.report && one.report->is_defragmenting;
+  const auto is_busy = [](const health::MemberHealth& member) {
+    return member.report && member.report->is_defragmenting;
   };
   if (std::ranges::any_of(health.members, is_busy)) return nullptr;
   const health::MemberHealth* chosen = nullptr;
-  for (const health::MemberHealth& one : health.members) {
-    const health::Report* const report = ReportOf(health, &one);
-    const Defragmented before = last.contains(one.id) ? last.at(one.id) : Defragmented{};
-    if (report == nullptr || !one.is_well() || now < before.not_before) continue;
+  for (const health::MemberHealth& member : health.members) {
+    const health::Report* const report = ReportOf(health, &member);
+    const Defragmented before = last.contains(member.id) ? last.at(member.id) : Defragmented{};
+    if (report == nullptr || !member.is_well() || now < before.not_before) continue;
     const int64_t quota = report->quota_bytes;
     const int64_t size = report->database_bytes;
     const int64_t free = size - report->database_bytes_in_use;
@@ -72,12 +72,12 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
     const bool has_grown = !space.held && size >= before.size + Percent(quota, 10);
     const bool is_due = (size >= Percent(quota, 80) && free >= Percent(quota, 15)) ||
                         (size >= quota && has_grown) || (free >= size / 2 && free >= Percent(quota, 25));
-    if (is_due && (chosen == nullptr || size > chosen->report->database_bytes)) chosen = &one;
+    if (is_due && (chosen == nullptr || size > chosen->report->database_bytes)) chosen = &member;
   }
   return chosen;
 }
 
-std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, const Space& space) {
+std::optional<health::Alarm> DecideNoSpaceDisarm(const health::ClusterHealth& health, const Space& space) {
   for (const health::Alarm& alarm : health.alarms) {
     // An unreachable member must not block writes for the others, and can raise the alarm again later.
     const health::MemberHealth* const owner = health.Find(alarm.member);

@@ -42,6 +42,6 @@ const health::MemberHealth* DecideDefragmentation(const health::ClusterHealth& h
                                                   const std::map<MemberId, Defragmented>& last,
                                                   MonotonicTime now);
 /// Returns a NOSPACE alarm whose member has free space again.
-std::optional<health::Alarm> DecideRoom(const health::ClusterHealth& health, const Space& space);
+std::optional<health::Alarm> DecideNoSpaceDisarm(const health::ClusterHealth& health, const Space& space);
 
 }  // namespace kvorum::maintenance

@@ -57,17 +57,17 @@ TEST(SpacePolicy, ClearsTheAlarmOfAMemberThatGoesAlongWithTheOthers) {
   health::ClusterHealth health = health::testing::Picture("VVV");
   health.members[1].report = {.quota_bytes = 1000, .profile = {.is_after_0_2 = true}};
   health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
-  EXPECT_TRUE(DecideRoom(health, {.quota = 1000, .live = 100}));
-  EXPECT_FALSE(DecideRoom(health, {.quota = 1000, .live = 100, .may_compact = false}));
+  EXPECT_TRUE(DecideNoSpaceDisarm(health, {.quota = 1000, .live = 100}));
+  EXPECT_FALSE(DecideNoSpaceDisarm(health, {.quota = 1000, .live = 100, .may_compact = false}));
 }
 
 TEST(SpacePolicy, AFailedDefragmentationDelaysOnlyItsMember) {
   health::ClusterHealth health = health::testing::Picture("VV");
-  for (health::MemberHealth& one : health.members) {
-    one.report = {.database_bytes = 1100,
-                  .database_bytes_in_use = 1090,
-                  .quota_bytes = 1000,
-                  .profile = {.maintains_space = true}};
+  for (health::MemberHealth& member : health.members) {
+    member.report = {.database_bytes = 1100,
+                     .database_bytes_in_use = 1090,
+                     .quota_bytes = 1000,
+                     .profile = {.maintains_space = true}};
   }
   const MonotonicTime later = MonotonicTime{} + std::chrono::seconds(1);
   const std::map<MemberId, Defragmented> last = {{health.members[0].id, {.not_before = later}}};
@@ -78,23 +78,23 @@ TEST(SpacePolicy, AFailedDefragmentationDelaysOnlyItsMember) {
 
 TEST(SpacePolicy, DefragmentsOneAtATimeAndClearsTheAlarmAfterwards) {
   health::ClusterHealth health = health::testing::Picture("VVV");
-  for (health::MemberHealth& one : health.members) {
-    one.report = {.database_bytes = 750,
-                  .database_bytes_in_use = 550,
-                  .quota_bytes = 1000,
-                  .profile = {.maintains_space = true}};
+  for (health::MemberHealth& member : health.members) {
+    member.report = {.database_bytes = 750,
+                     .database_bytes_in_use = 550,
+                     .quota_bytes = 1000,
+                     .profile = {.maintains_space = true}};
   }
   EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), nullptr);
   health.members[1].report->database_bytes = 1300;
   health.alarms.push_back({.member = MemberId(2), .name = "NOSPACE"});
   const Space space{.quota = 1000, .may_compact = false};
   EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), &health.members[1]);
-  EXPECT_FALSE(DecideRoom(health, space));
+  EXPECT_FALSE(DecideNoSpaceDisarm(health, space));
   health.members[2].report->is_defragmenting = true;
   EXPECT_EQ(DecideDefragmentation(health, {}, {}, {}), nullptr);
   health.members[1].report->database_bytes = 550;
-  EXPECT_TRUE(DecideRoom(health, space));
-  EXPECT_FALSE(DecideRoom(health, {.quota = 1000, .live = 990}));
+  EXPECT_TRUE(DecideNoSpaceDisarm(health, space));
+  EXPECT_FALSE(DecideNoSpaceDisarm(health, {.quota = 1000, .live = 990}));
 }
 
 }  // namespace

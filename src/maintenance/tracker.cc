@@ -22,7 +22,7 @@ bool Tracker::KeepsUp(const health::MemberHealth& member, Since& since) const {
 
 Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
   if (std::exchange(term_, health.local.report.term) != health.local.report.term) since_.clear();
-  std::erase_if(since_, [&health](const auto& one) { return health.Find(one.first) == nullptr; });
+  std::erase_if(since_, [&health](const auto& entry) { return health.Find(entry.first) == nullptr; });
   const auto follow = [now](std::optional<MonotonicTime>& since, bool holds) {
     since = holds ? std::optional(since.value_or(now)) : std::nullopt;
     return holds ? Track::Span(now - *since) : std::nullopt;
@@ -32,20 +32,21 @@ Tracks Tracker::Update(const health::ClusterHealth& health, MonotonicTime now) {
     Since& since = since_[member.id];
     const bool keeps_up = KeepsUp(member, since);
     const bool is_heard = member.progress ? member.progress->is_heard : member.connected_for.has_value();
-    const bool is_silent = IsPlanted(PlantedBug::kLoaderIsDead) ? !keeps_up : !member.answers && !is_heard;
+    const bool is_unreachable =
+        IsPlanted(PlantedBug::kLoaderIsDead) ? !keeps_up : !member.answers && !is_heard;
     const bool has_restarted = member.report && since.started && since.started != member.report->started;
     if (member.report) since.started = member.report->started;
     since.restarts += has_restarted ? 1 : 0;
-    const Track::Span well = follow(since.well, member.is_well() && !has_restarted);
+    const Track::Span healthy = follow(since.healthy, member.is_well() && !has_restarted);
     // Only a recent report proves that the member has not restarted again.
-    if (well >= recovery_ &&
-        (since.restarts == 0 || (member.report && member.asked_at - *since.well >= recovery_))) {
-      since.unwell.reset();
+    if (healthy >= recovery_ &&
+        (since.restarts == 0 || (member.report && member.asked_at - *since.healthy >= recovery_))) {
+      since.unhealthy.reset();
       since.restarts = 0;
     }
     tracks[member.id] = {
-        .silent = follow(since.silent, is_silent),
-        .unwell = well && since.restarts < kCrashLoop ? std::nullopt : follow(since.unwell, true),
+        .unreachable = follow(since.unreachable, is_unreachable),
+        .unhealthy = healthy && since.restarts < kCrashLoop ? std::nullopt : follow(since.unhealthy, true),
         .steady = follow(since.steady, keeps_up)};
   }
   return tracks;

@@ -12,9 +12,9 @@ namespace kvorum::maintenance {
 /// How long each condition has held for a member; nullopt if the condition does not hold now.
 struct Track {
   using Span = std::optional<std::chrono::nanoseconds>;
-  Span silent{};
-  Span unwell{};  ///< includes short recoveries, as in a crash loop
-  Span steady{};  ///< healthy, and keeping up with the committed entries
+  Span unreachable{};
+  Span unhealthy{};  ///< includes short recoveries, as in a crash loop
+  Span steady{};     ///< healthy, and keeping up with the committed entries
 };
 using Tracks = std::map<MemberId, Track>;
 
@@ -29,11 +29,11 @@ class Tracker {
   /// To be called several times within `max_lag`.
   Tracks Update(const health::ClusterHealth& health, MonotonicTime now);
   /// Restarts the member's `steady` duration.
-  void Distrust(MemberId id) { since_[id].steady.reset(); }
+  void ResetSteady(MemberId id) { since_[id].steady.reset(); }
 
  private:
   struct Since {
-    std::optional<MonotonicTime> silent, unwell, well, steady;
+    std::optional<MonotonicTime> unreachable, unhealthy, healthy, steady;
     std::optional<WallTime> started;
     int restarts = 0;  // since the last recovery
     // The commit index that the member still had to apply, and when the member reported that index.

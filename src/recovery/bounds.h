@@ -51,7 +51,7 @@ struct Bounds {
 struct OwnLog {
   enum class State : uint8_t {
     kCurrent,  ///< only the database is corrupt
-    kOld,      ///< all files are intact, but from an earlier time
+    kStale,    ///< all files are intact, but from an earlier time
     kDoubtful,
   };
   State state = State::kDoubtful;
@@ -71,6 +71,6 @@ absl::StatusOr<Verdict> JudgeRecovery(const health::ClusterHealth& health, std::
                                       bool has_waited);
 
 /// JudgeRecovery's error for a member without another voter.
-inline absl::Status AloneError() { return absl::FailedPreconditionError("there is no other voter"); }
+inline absl::Status OnlyVoterError() { return absl::FailedPreconditionError("there is no other voter"); }
 
 }  // namespace kvorum::recovery

@@ -56,17 +56,17 @@ TEST(Recovery, Cases) {
       {"8x", -5, true, 0, kWaits},  {"5w", -8, true, 0, kKeeps},   {"5w", -6, true, 0, kWaits},
       {"ww", -7, true, 0, kKeeps},  {"5w", 8, true, 0, kWaits},    {"wd", -8, true, 0, kWaits},
   };
-  for (const auto& one : cases) {
-    const OwnLog own{.state = one.own < 0 ? OwnLog::State::kOld : OwnLog::State::kCurrent,
-                     .bounds = At(std::abs(one.own))};
+  for (const auto& row : cases) {
+    const OwnLog own{.state = row.own < 0 ? OwnLog::State::kStale : OwnLog::State::kCurrent,
+                     .bounds = At(std::abs(row.own))};
     const absl::StatusOr<Verdict> verdict = JudgeRecovery(
-        Others(one.others, one.leader), one.own == 0 ? std::nullopt : std::optional(own), one.has_waited);
+        Others(row.others, row.leader), row.own == 0 ? std::nullopt : std::optional(own), row.has_waited);
     int min_log_end = absl::IsUnavailable(verdict.status()) ? kWaits : kEnds;
     if (verdict.ok())
       min_log_end =
           verdict->keeps_files ? kKeeps : static_cast<int>(verdict->bounds.min_log_end.index.value());
-    EXPECT_EQ(min_log_end, one.min_log_end)
-        << one.others << " " << one.own << " " << one.has_waited << " " << one.leader;
+    EXPECT_EQ(min_log_end, row.min_log_end)
+        << row.others << " " << row.own << " " << row.has_waited << " " << row.leader;
   }
 }
 

@@ -16,18 +16,18 @@ std::optional<uint32_t> HashAt(const MemberHealth& member, uint64_t index) {
 
 DigestVerdict JudgeDigest(const health::ClusterHealth& health, const health::Digest& own) {
   const auto has_majority = [&](uint32_t hash) {
-    const auto backs = [&](const MemberHealth& one) {
-      return HashAt(one, own.index) == hash &&
-             (!one.report->integrity.is_copy || IsPlanted(PlantedBug::kCopyVotes));
+    const auto backs = [&](const MemberHealth& member) {
+      return HashAt(member, own.index) == hash &&
+             (!member.report->integrity.is_copy || IsPlanted(PlantedBug::kCopyVotes));
     };
     // The only voter is a quorum, but is no less likely to be corrupt than a learner.
     return health.IsQuorum(backs) && std::ranges::count_if(health.members, backs) > 1;
   };
-  const auto outvotes = [&](const MemberHealth& one) {
-    const uint32_t hash = HashAt(one, own.index).value_or(own.hash);
+  const auto outvotes = [&](const MemberHealth& member) {
+    const uint32_t hash = HashAt(member, own.index).value_or(own.hash);
     return hash != own.hash && has_majority(hash);
   };
-  const auto agrees = [&](const MemberHealth& one) { return HashAt(one, own.index) == own.hash; };
+  const auto agrees = [&](const MemberHealth& member) { return HashAt(member, own.index) == own.hash; };
   const bool is_backed = has_majority(own.hash);
   return {.is_outvoted = std::ranges::any_of(health.members, outvotes),
           .is_backed = is_backed,
@@ -48,8 +48,8 @@ KvVerdict JudgeKvHashes(const health::ClusterHealth& health, const std::map<Memb
     for (const auto& [id, hash] : hashes) {
       if (hash != candidate.second) verdict.outvoted.push_back(id);
     }
-    const auto agrees = [&](const MemberHealth& one) {
-      return hashes.contains(one.id) && hashes.at(one.id) == candidate.second;
+    const auto agrees = [&](const MemberHealth& member) {
+      return hashes.contains(member.id) && hashes.at(member.id) == candidate.second;
     };
     if (verdict.outvoted.empty() || health.IsQuorum(agrees)) return verdict;
   }
@@ -60,8 +60,8 @@ bool TakesPartInComparison(const MemberHealth& member) { return member.profile()
 
 bool RepairsItself(const health::ClusterHealth& health, MemberId id) {
   const MemberHealth* const wrong = health.Find(id);
-  const auto could_outvote = [id](const MemberHealth& one) {
-    return one.id != id && TakesPartInComparison(one);
+  const auto could_outvote = [id](const MemberHealth& member) {
+    return member.id != id && TakesPartInComparison(member);
   };
   return wrong != nullptr && TakesPartInComparison(*wrong) && health.IsQuorum(could_outvote);
 }

@@ -19,19 +19,19 @@ TEST(Verdicts, OnlyAMajorityOfVotersWithDataOfTheirOwnDecides) {
       {"VVd", "Aa", ""},    {"VVV", "AAa", "c"},     {"VVV", "Abb", "o"}, {"VVVVd", "Aaaa", "bc"},
       {"LV", "ab", ""},     {"LLV", "aab", ""},      {"LLV", "abb", "o"},
   };
-  for (const auto& one : cases) {
-    health::ClusterHealth health = health::testing::Picture(one.picture);
-    for (size_t i = 0; i < one.hashes.size(); ++i) {
+  for (const auto& row : cases) {
+    health::ClusterHealth health = health::testing::Picture(row.picture);
+    for (size_t i = 0; i < row.hashes.size(); ++i) {
       health::Report& report = *health.members[i].report;
-      report.digests = {{6, 'x'}, {7, static_cast<uint8_t>(absl::ascii_tolower(one.hashes[i]))}, {8, 'y'}};
-      report.integrity.is_copy = absl::ascii_isupper(one.hashes[i]);
+      report.digests = {{6, 'x'}, {7, static_cast<uint8_t>(absl::ascii_tolower(row.hashes[i]))}, {8, 'y'}};
+      report.integrity.is_copy = absl::ascii_isupper(row.hashes[i]);
     }
     const DigestVerdict verdict = JudgeDigest(health, {7, 'a'});
     EXPECT_EQ(std::string(verdict.is_outvoted, 'o')
                   .append(verdict.is_backed, 'b')
                   .append(verdict.is_confirmed, 'c'),
-              one.verdict)
-        << one.picture << " " << one.hashes;
+              row.verdict)
+        << row.picture << " " << row.hashes;
   }
 }
 

@@ -15,9 +15,9 @@ bool MayFollow(IdentityRecord::Stage before, IdentityRecord::Stage after, bool i
 
 bool MayFollow(Repair::Stage before, Repair::Stage after) {
   using enum Repair::Stage;
-  if (after == before || after == kFound) return true;
-  if (before == kFound) return true;  // the files may be intact, or the newest
-  return (before == kDecided && after == kRefilling) || (before == kRefilling && after == kDone) ||
+  if (after == before || after == kDetected) return true;
+  if (before == kDetected) return true;  // the files may be intact, or the newest
+  return (before == kDecided && after == kResyncing) || (before == kResyncing && after == kDone) ||
          (before == kDone && after == kNone);
 }
 

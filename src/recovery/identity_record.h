@@ -39,9 +39,9 @@ struct Peers {
 struct Repair {
   enum class Stage : uint8_t {
     kNone,
-    kFound,      ///< no file has been changed yet
+    kDetected,   ///< no file has been changed yet
     kDecided,    ///< a resync is safe, and the bounds are known; the files are being set aside
-    kRefilling,  ///< the member runs, and gets its data from the leader
+    kResyncing,  ///< the member runs, and gets its data from the leader
     kDone,
   };
   enum class Cause : uint8_t {
@@ -52,7 +52,7 @@ struct Repair {
     kReported,    ///< by the running member, which may have known more than the files show
     kInFiles,     ///< withdrawn if the files are intact when they are read again
     kUnreadable,  ///< like kInFiles, and counts only if the read error persists
-    kForgotten,   ///< other members have seen a longer Raft log on this member
+    kStale,       ///< other members have seen a longer Raft log on this member
   };
   Stage stage = Stage::kNone;
   Cause cause = Cause::kLog;
@@ -70,7 +70,7 @@ struct Repair {
   bool erases = false;  ///< the old files are deleted for lack of space: see JudgeErasure
 
   /// If true, the WAL may lack votes and entries that the member has acknowledged.
-  bool is_under_way() const { return stage == Stage::kDecided || stage == Stage::kRefilling; }
+  bool is_under_way() const { return stage == Stage::kDecided || stage == Stage::kResyncing; }
   bool operator==(const Repair&) const = default;
 };
 
@@ -94,9 +94,9 @@ struct IdentityRecord {
 
   std::vector<std::string> peer_urls{};  ///< at the last start with --join
 
-  ClusterId proposal{};                          ///< the cluster that the machine has agreed to bootstrap
-  std::vector<cluster::Member> first_members{};  ///< of the cluster that is bootstrapped, joined or awaited
-  bool owes_restore = false;  ///< that cluster begins with a backup, which is not restored yet
+  ClusterId proposal{};                            ///< the cluster that the machine has agreed to bootstrap
+  std::vector<cluster::Member> initial_members{};  ///< of the cluster that is bootstrapped, joined or awaited
+  bool is_restore_pending = false;  ///< that cluster begins with a backup, which is not restored yet
 
   std::optional<Peers> peers{};
   Repair repair{};
@@ -111,7 +111,7 @@ struct IdentityRecord {
   /// Whether the machine is empty, and has seen a cluster at an address of --join or has left one. Such a
   /// machine joins no other cluster.
   bool waits_for_cluster() const {
-    return stage == Stage::kEmpty && proposal == ClusterId(0) && !first_members.empty();
+    return stage == Stage::kEmpty && proposal == ClusterId(0) && !initial_members.empty();
   }
   bool operator==(const IdentityRecord&) const = default;
 };

@@ -8,46 +8,46 @@
 namespace kvorum::recovery {
 
 Turn JudgeTurn(health::ClusterHealth health, MonotonicTime asked_at) {
-  for (health::MemberHealth& one : health.members) {
-    if (one.asked_at >= asked_at) continue;
-    one.report.reset();
-    one.answers = false;
+  for (health::MemberHealth& member : health.members) {
+    if (member.asked_at >= asked_at) continue;
+    member.report.reset();
+    member.answers = false;
   }
   const absl::Status possible = JudgeRecovery(health, std::nullopt, true).status();
-  if (possible == AloneError()) return {Turn::Kind::kAlone};
+  if (possible == OnlyVoterError()) return {Turn::Kind::kOnlyVoter};
   if (!possible.ok()) return {.why = std::string(possible.message())};
   if (health.local.report.integrity.is_disputed)
     return {.why = "hash mismatch with another voter, and neither hash has a majority"};
 
   bool is_contested = false;
-  for (const health::MemberHealth& one : health.members) {
-    if (one.id == health.local.id || !one.votes() || !one.report || !one.report->log) continue;
-    const bool claims = one.report->integrity.claims_repair && !IsPlanted(PlantedBug::kClaimIgnored);
-    if (one.report->log->is_refilling || (claims && one.id < health.local.id))
-      return {.why = one.label() + " is being repaired"};
+  for (const health::MemberHealth& member : health.members) {
+    if (member.id == health.local.id || !member.votes() || !member.report || !member.report->log) continue;
+    const bool claims = member.report->integrity.claims_repair && !IsPlanted(PlantedBug::kClaimIgnored);
+    if (member.report->log->is_refilling || (claims && member.id < health.local.id))
+      return {.why = member.label() + " is being repaired"};
     is_contested = is_contested || claims;
   }
-  const auto stays = [&](const health::MemberHealth& one) {
-    return one.id != health.local.id && one.answers && one.is_well() &&
-           !(one.report && one.report->is_starting);
+  const auto remains = [&](const health::MemberHealth& member) {
+    return member.id != health.local.id && member.answers && member.is_well() &&
+           !(member.report && member.report->is_starting);
   };
   // A cluster of two voters can never spare one, so waiting is useless. With --join, a third voter is
   // expected, and a member without files rejoins as a new member, which the other voter alone could not
   // admit.
   const bool stays_at_two = health.voters() == 2 && health.local.report.profile.voters == 0;
-  if (health.CountVoters(stays) < (stays_at_two ? 1 : health.quorum()))
+  if (health.CountVoters(remains) < (stays_at_two ? 1 : health.quorum()))
     return {.why = "the cluster would lose quorum without this member"};
   return {is_contested ? Turn::Kind::kContested : Turn::Kind::kGranted};
 }
 
 Repair WithFinding(Repair repair, const Finding& finding) {
-  if (repair.stage != Repair::Stage::kFound) {
+  if (repair.stage != Repair::Stage::kDetected) {
     repair.interrupts = repair.is_under_way();
     repair.is_mismatch = !repair.interrupts && finding.is_mismatch;
-  } else if (finding.evidence != Repair::Evidence::kForgotten) {
+  } else if (finding.evidence != Repair::Evidence::kStale) {
     return repair;
   }
-  repair.stage = Repair::Stage::kFound;
+  repair.stage = Repair::Stage::kDetected;
   repair.cause = finding.cause;
   repair.evidence = finding.evidence;
   repair.last.time = finding.time;
@@ -62,13 +62,13 @@ Repair WithoutFinding(Repair repair) {
   return repair;
 }
 
-bool NeedsSecondLook(const Repair& repair, bool has_waited) {
-  return !repair.interrupts && repair.evidence != Repair::Evidence::kForgotten &&
+bool NeedsRecheck(const Repair& repair, bool has_waited) {
+  return !repair.interrupts && repair.evidence != Repair::Evidence::kStale &&
          !(repair.evidence == Repair::Evidence::kReported && has_waited);
 }
 
-SecondLook JudgeSecondLook(const Repair& repair, FileState state, bool has_waited) {
-  using enum SecondLook;
+RecheckVerdict JudgeRecheck(const Repair& repair, FileState state, bool has_waited) {
+  using enum RecheckVerdict;
   switch (state) {
     case FileState::kSound:
       return repair.evidence == Repair::Evidence::kReported ? kRepair : kNoRepair;
@@ -91,12 +91,12 @@ std::optional<OwnLog> JudgeOwnLog(const Repair& repair, std::optional<Bounds> lo
   OwnLog own{.bounds = *log};
   if (repair.interrupts) own.bounds.min_log_end = std::max(own.bounds.min_log_end, repair.min_log_end);
   if (repair.cause == Repair::Cause::kDatabase) own.state = OwnLog::State::kCurrent;
-  if (repair.evidence == Repair::Evidence::kForgotten && !repair.interrupts) own.state = OwnLog::State::kOld;
+  if (repair.evidence == Repair::Evidence::kStale && !repair.interrupts) own.state = OwnLog::State::kStale;
   return own;
 }
 
 Repair WithVerdict(Repair repair, const Verdict& verdict) {
-  repair.stage = verdict.keeps_files ? Repair::Stage::kRefilling : Repair::Stage::kDecided;
+  repair.stage = verdict.keeps_files ? Repair::Stage::kResyncing : Repair::Stage::kDecided;
   repair.term = std::max(repair.term, verdict.bounds.term);
   repair.min_log_end = verdict.bounds.min_log_end;
   ++repair.last.count;
@@ -108,29 +108,29 @@ OldFiles JudgeOldFiles(const Repair& repair) {
   return repair.is_mismatch ? OldFiles::kMismatched : OldFiles::kKept;
 }
 
-bool HasRoomForBoth(const Room& room, const health::ClusterHealth& health) {
+bool HasSpaceForBoth(const DiskSpace& space, const health::ClusterHealth& health) {
   uint64_t for_database = 0;
-  for (const health::MemberHealth& one : health.members) {
-    if (one.report) for_database = std::max<uint64_t>(for_database, one.report->database_copy_bytes());
+  for (const health::MemberHealth& member : health.members) {
+    if (member.report) for_database = std::max<uint64_t>(for_database, member.report->database_copy_bytes());
   }
-  return room.free_log_bytes
-             ? *room.free_log_bytes >= room.needed_log_bytes && room.free_bytes >= for_database
-             : room.free_bytes >= for_database + room.needed_log_bytes;
+  return space.free_log_bytes
+             ? *space.free_log_bytes >= space.needed_log_bytes && space.free_bytes >= for_database
+             : space.free_bytes >= for_database + space.needed_log_bytes;
 }
 
 const health::MemberHealth* FindSource(const health::ClusterHealth& health) {
   const health::MemberHealth* source = nullptr;
   std::tuple<bool, uint64_t> best;
   bool is_disputed = false;
-  for (const health::MemberHealth& one : health.members) {
-    if (!one.votes() || !one.report || !one.report->log || one.report->log->is_waiting ||
-        one.report->log->is_refilling)
+  for (const health::MemberHealth& member : health.members) {
+    if (!member.votes() || !member.report || !member.report->log || member.report->log->is_waiting ||
+        member.report->log->is_refilling)
       continue;
-    const std::tuple<bool, uint64_t> rank(one.report->leader == one.id, one.report->applied_index);
+    const std::tuple<bool, uint64_t> rank(member.report->leader == member.id, member.report->applied_index);
     if (source != nullptr && rank <= best) continue;
-    source = &one;
+    source = &member;
     best = rank;
-    is_disputed = one.report->integrity.is_disputed;
+    is_disputed = member.report->integrity.is_disputed;
   }
   return is_disputed ? nullptr : source;
 }

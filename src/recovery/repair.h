@@ -19,7 +19,7 @@ struct Turn {
     kGranted,
     kContested,  ///< another member also claims the turn, and will withdraw
     kRefused,
-    kAlone,  ///< there is no other voter to resync from
+    kOnlyVoter,  ///< there is no other voter to resync from
   };
   Kind kind = Kind::kRefused;
   std::string why{};  ///< the reason for kRefused
@@ -35,17 +35,17 @@ struct Finding {
   WallTime time{};
   std::string reason{};
 };
-/// Moves `repair` to Stage::kFound. Only Evidence::kForgotten replaces a finding that is still pending.
+/// Moves `repair` to Stage::kDetected. Only Evidence::kStale replaces a finding that is still pending.
 Repair WithFinding(Repair repair, const Finding& finding);
 /// Withdraws the pending finding, and keeps the count and the bounds of earlier repairs.
 Repair WithoutFinding(Repair repair);
 
 /// Whether the files are read again before a repair.
-bool NeedsSecondLook(const Repair& repair, bool has_waited);
+bool NeedsRecheck(const Repair& repair, bool has_waited);
 
-enum class SecondLook : uint8_t { kRepair, kNoRepair, kWait, kFail };
+enum class RecheckVerdict : uint8_t { kRepair, kNoRepair, kWait, kFail };
 /// `state` is the result of reading the files again.
-SecondLook JudgeSecondLook(const Repair& repair, FileState state, bool has_waited);
+RecheckVerdict JudgeRecheck(const Repair& repair, FileState state, bool has_waited);
 
 /// How far the member's own WAL can be trusted. `log` is absent if the WAL is unreadable.
 std::optional<OwnLog> JudgeOwnLog(const Repair& repair, std::optional<Bounds> log);
@@ -61,13 +61,13 @@ enum class OldFiles : uint8_t {
 /// What happens to the files that the repair replaces.
 OldFiles JudgeOldFiles(const Repair& repair);
 
-struct Room {
+struct DiskSpace {
   uint64_t free_bytes = 0;
   std::optional<uint64_t> free_log_bytes{};  ///< nothing if the WAL is on the same disk
   uint64_t needed_log_bytes = 0;
 };
 /// Whether the new files fit beside the old ones.
-bool HasRoomForBoth(const Room& room, const health::ClusterHealth& health);
+bool HasSpaceForBoth(const DiskSpace& space, const health::ClusterHealth& health);
 
 /// The member that would send the data; null if no voter has data that can be trusted.
 const health::MemberHealth* FindSource(const health::ClusterHealth& health);

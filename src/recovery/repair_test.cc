@@ -13,11 +13,11 @@ TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
   const MonotonicTime now = MonotonicTime() + std::chrono::hours(1);
   const struct {
     std::string_view picture;
-    std::string_view states;  // *: this member, j: with --join; claims, refills, starts, has an old answer
+    std::string_view states;  // *: this member, j: with --join; claims, resyncs, starts, has an old answer
     Kind kind = Kind::kRefused;
   } cases[] = {
-      {"V", "*", Kind::kAlone},
-      {"VL", "*.", Kind::kAlone},
+      {"V", "*", Kind::kOnlyVoter},
+      {"VL", "*.", Kind::kOnlyVoter},
       {"VV", "*.", Kind::kGranted},
       {"VVL", "j.."},
       {"VVV", "j..", Kind::kGranted},
@@ -33,11 +33,11 @@ TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
       {"VVVVV", "c*..."},
       {"VVVL", ".*.r", Kind::kGranted},
   };
-  for (const auto& one : cases) {
-    health::ClusterHealth health = health::testing::Picture(one.picture);
-    for (size_t i = 0; i < one.states.size(); ++i) {
+  for (const auto& row : cases) {
+    health::ClusterHealth health = health::testing::Picture(row.picture);
+    for (size_t i = 0; i < row.states.size(); ++i) {
       health::MemberHealth& member = health.members[i];
-      const char state = one.states[i];
+      const char state = row.states[i];
       if (state == '*' || state == 'j') health.local.id = member.id;
       if (state == '*' || state == 'j') health.local.report.profile.voters = state == 'j' ? 3 : 0;
       if (state != 'o') member.asked_at = now;
@@ -45,21 +45,19 @@ TEST(Verdicts, OneMemberAtATimeStopsForARepair) {
       member.report->is_starting = state == 's';
       member.report->integrity.claims_repair = state == 'c';
     }
-    EXPECT_EQ(JudgeTurn(health, now).kind, one.kind) << one.picture << " " << one.states;
+    EXPECT_EQ(JudgeTurn(health, now).kind, row.kind) << row.picture << " " << row.states;
     health.local.report.integrity.is_disputed = true;
     EXPECT_NE(JudgeTurn(health, now).kind, Kind::kGranted);
   }
 }
 
 TEST(RepairPlan, FilesThatAreIntactOnASecondLookAreKept) {
-  using enum SecondLook;
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kInFiles}, FileState::kSound, false), kNoRepair);
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kReported}, FileState::kSound, false), kRepair);
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kUnreadable}, FileState::kUnreadable, false),
-            kWait);
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kUnreadable}, FileState::kUnreadable, true),
-            kRepair);
-  EXPECT_EQ(JudgeSecondLook({.evidence = Repair::Evidence::kInFiles}, FileState::kUnknown, true), kFail);
+  using enum RecheckVerdict;
+  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kInFiles}, FileState::kSound, false), kNoRepair);
+  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kReported}, FileState::kSound, false), kRepair);
+  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kUnreadable}, FileState::kUnreadable, false), kWait);
+  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kUnreadable}, FileState::kUnreadable, true), kRepair);
+  EXPECT_EQ(JudgeRecheck({.evidence = Repair::Evidence::kInFiles}, FileState::kUnknown, true), kFail);
 }
 
 TEST(RepairPlan, OnlyAnOperatorDiscardsIntactFiles) {
@@ -67,8 +65,8 @@ TEST(RepairPlan, OnlyAnOperatorDiscardsIntactFiles) {
   const std::tuple<Repair::Stage, Finding, OldFiles, Erasure> rows[] = {
       {kNone, {}, OldFiles::kKept, Erasure::kNeedsVerifiedSource},
       {kDone, {.is_mismatch = true}, OldFiles::kMismatched, Erasure::kNeedsOperator},
-      {kFound, {.is_mismatch = true}, OldFiles::kKept, Erasure::kNeedsVerifiedSource},
-      {kRefilling, {.is_mismatch = true}, OldFiles::kRemoved, Erasure::kNeedsVerifiedSource},
+      {kDetected, {.is_mismatch = true}, OldFiles::kKept, Erasure::kNeedsVerifiedSource},
+      {kResyncing, {.is_mismatch = true}, OldFiles::kRemoved, Erasure::kNeedsVerifiedSource},
   };
   for (const auto& [stage, finding, old_files, erasure] : rows) {
     const Repair repair = WithFinding({.stage = stage, .erases = true}, finding);

@@ -8,11 +8,11 @@ namespace kvorum::recovery {
 struct Rivals {
   bool is_forced = false;         ///< the member starts with --force-new-cluster
   bool is_separate_copy = false;  ///< the member is a copy at an address that the cluster does not use
-  bool has_twin = false;          ///< another process has the member's ID and history
+  bool has_duplicate = false;     ///< another process has the member's ID and history
   bool has_quorum = false;        ///< the other members have a quorum without this member
   bool may_get_quorum = false;    ///< the other members may be about to form one
 };
-enum class RivalVerdict : uint8_t { kStart, kRefuseTwin, kRefuseSplitBrain, kWait };
+enum class RivalVerdict : uint8_t { kStart, kRefuseDuplicate, kRefuseSplitBrain, kWait };
 RivalVerdict JudgeRivals(const Rivals& rivals);
 
 /// Whether a repair has taken away part of the data, so that no new cluster may be forced from the rest.

@@ -10,12 +10,12 @@ namespace {
 TEST(StoredData, IsServedOnlyIfNothingIsPending) {
   using enum DataVerdict;
   const std::tuple<IdentityRecord, StoredData, DataVerdict> rows[] = {
-      {{.stage = IdentityRecord::Stage::kRemoved, .owes_restore = true}, {.has_log = true}, kStayOut},
+      {{.stage = IdentityRecord::Stage::kRemoved, .is_restore_pending = true}, {.has_log = true}, kStayOut},
       {{.stage = IdentityRecord::Stage::kRemoved}, {}, kEmpty},
-      {{.repair = {.stage = Repair::Stage::kFound}}, {.has_log = true}, kRepair},
+      {{.repair = {.stage = Repair::Stage::kDetected}}, {.has_log = true}, kRepair},
       {{.repair = {.stage = Repair::Stage::kDecided}}, {.has_served = true}, kRepair},
-      {{.repair = {.stage = Repair::Stage::kRefilling}}, {.has_log = true}, kResync},
-      {{.owes_restore = true}, {.has_log = true}, kRestore},
+      {{.repair = {.stage = Repair::Stage::kResyncing}}, {.has_log = true}, kResync},
+      {{.is_restore_pending = true}, {.has_log = true}, kRestore},
       {{.repair = {.stage = Repair::Stage::kDone}}, {.has_log = true, .has_served = true}, kServe},
       {{}, {.has_served = true}, kRecordLoss},
   };

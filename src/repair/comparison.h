@@ -29,45 +29,45 @@ class Comparison {
   struct Round {
     maintenance::Scheduler::Done done;
     MonotonicTime began{};
-    uint64_t from_index = 0;  ///< older digests belong to another round
-    bool is_void = true;      ///< hashes were requested, but none could be compared
-    bool is_second = false;   ///< the round before has found a mismatch
+    uint64_t from_index = 0;      ///< older digests belong to another round
+    bool is_inconclusive = true;  ///< hashes were requested, but none could be compared
+    bool is_second = false;       ///< the round before has found a mismatch
   };
 
   /// Schedules a round, unless another member has started one since the last call.
-  void Want();
+  void RequestRound();
   void Tick();
   void CheckCompaction();
-  void ReviewDissenters();
+  void ReviewMismatches();
   void Run(maintenance::Scheduler::Done done);
-  void Ask();
+  void ProposeDigest();
   void AwaitOwn();
   void AwaitOthers(health::Digest own, MonotonicTime deadline);
   void Judge(const health::ClusterHealth& health, const health::Digest& own);
-  void PublishDispute();
+  void PublishMismatch();
   void End();
   /// Calls `again` after a pause that grows with the round.
-  void Later(absl::AnyInvocable<void()> again);
+  void RetryLater(absl::AnyInvocable<void()> again);
   MonotonicTime now() const { return parts_.executor->clock().Now(); }
 
   const Parts parts_;
   member::Member& member_;
   const Outcomes outcomes_;
   const bool raises_alarm_;
-  metrics::Gauge& disputed_;
+  metrics::Gauge& mismatch_gauge_;
   const std::function<void()> make_due_;
 
   Round round_;
-  bool is_wanted_ = false;
-  bool was_asked_ = false;  // by another member
+  bool is_requested_ = false;
+  bool peer_has_requested_ = false;  // by another member
   int64_t checked_compaction_;
   bool checks_compaction_ = false;  // the next round to end logs the compaction check
   absl::AnyInvocable<void()> ready_;
-  int void_rounds_ = 0;  // while `ready_` waits
+  int inconclusive_rounds_ = 0;  // while `ready_` waits
   uint64_t judged_index_ = 0;
   uint64_t agreed_index_ = 0;
   /// The voters with an unresolved hash mismatch, and the repair count of each at that time.
-  std::map<MemberId, uint64_t> dissenters_;
+  std::map<MemberId, uint64_t> mismatched_voters_;
 };
 
 }  // namespace kvorum::repair

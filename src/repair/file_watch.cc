@@ -90,7 +90,7 @@ absl::Status FileWatch::CheckSnapshot() {
   return snapshots_.CheckNewest();
 }
 
-absl::StatusOr<bool> FileWatch::ScrubRest() {
+absl::StatusOr<bool> FileWatch::ScrubOtherFiles() {
   const absl::Status names = CheckNames();
   const absl::Status read = CheckSnapshot();
   Record(kNames, names);
@@ -110,18 +110,18 @@ void FileWatch::Record(Check check, absl::Status read) {
                  {"error", std::string(read.message())});
       return;
     }
-    const bool was_sound = Damage().ok();
-    finding.damage = AbsentIsDamaged(read);
-    awaits_repair_.Set(Damage().ok() ? 0 : 1);
+    const bool was_intact = FirstCorruption().ok();
+    finding.corruption = AbsentIsDamaged(read);
+    awaits_repair_.Set(FirstCorruption().ok() ? 0 : 1);
     if (check == kSnapshot && !read.ok() && parts_.member->health().Current().voters() == 1)
       parts_.member->RequestSnapshot();
-    if (!was_sound || !Damage().ok()) take_turn_();
+    if (!was_intact || !FirstCorruption().ok()) take_turn_();
   });
 }
 
-absl::Status FileWatch::Damage() const {
+absl::Status FileWatch::FirstCorruption() const {
   absl::Status first;
-  for (const Finding& finding : findings_) first.Update(finding.damage);
+  for (const Finding& finding : findings_) first.Update(finding.corruption);
   return first;
 }
 
@@ -132,32 +132,34 @@ void FileWatch::TakeTurn(Scheduler::Done done) {
       member.options().election_timeout, std::nullopt,
       [this, &member, asked_at, done = std::move(done)]() mutable {
         const health::ClusterHealth health = member.health().Current();
-        const Turn turn = Damage().ok() ? Turn() : recovery::JudgeTurn(health, asked_at);
+        const Turn turn = FirstCorruption().ok() ? Turn() : recovery::JudgeTurn(health, asked_at);
         // A new snapshot replaces a corrupt one.
-        const bool is_doomed = turn.kind == Turn::Kind::kAlone &&
-                               !(findings_[kNames].damage.ok() && findings_[kLog].damage.ok());
+        const bool is_doomed = turn.kind == Turn::Kind::kOnlyVoter &&
+                               !(findings_[kNames].corruption.ok() && findings_[kLog].corruption.ok());
         parts_.Publish(&Integrity::is_doomed, is_doomed);
         parts_.Publish(&Integrity::claims_repair,
                        turn.kind == Turn::Kind::kGranted || turn.kind == Turn::Kind::kContested);
-        if (Damage().ok()) {
-          said_.clear();
+        if (FirstCorruption().ok()) {
+          last_logged_.clear();
         } else if (turn.kind == Turn::Kind::kGranted) {
           // The lane stays busy, so the claim stands until the process ends.
-          return health.local.report.integrity.claims_repair ? on_turn_(Damage()) : TakeTurn(std::move(done));
-        } else if (turn.kind == Turn::Kind::kAlone) {
-          Say(is_doomed ? health::kDoomed : "the snapshot file is corrupt or missing; writing a new one",
-              "there is no other voter");
+          return health.local.report.integrity.claims_repair ? on_turn_(FirstCorruption())
+                                                             : TakeTurn(std::move(done));
+        } else if (turn.kind == Turn::Kind::kOnlyVoter) {
+          LogOnce(is_doomed ? health::kDoomed : "the snapshot file is corrupt or missing; writing a new one",
+                  "there is no other voter");
         } else if (turn.kind == Turn::Kind::kRefused) {
-          Say("a file that this member needs to restart is corrupt; the repair is postponed", turn.why);
+          LogOnce("a file that this member needs to restart is corrupt; the repair is postponed", turn.why);
         }
         done();
       });
 }
 
-void FileWatch::Say(std::string_view message, std::string_view why) {
+void FileWatch::LogOnce(std::string_view message, std::string_view why) {
   const std::string all = fmt::format("{}{}", message, why);
-  if (std::exchange(said_, all) == all) return;
-  KVORUM_LOG(*parts_.logger, kError, message, {"error", std::string(Damage().message())}, {"reason", why});
+  if (std::exchange(last_logged_, all) == all) return;
+  KVORUM_LOG(*parts_.logger, kError, message, {"error", std::string(FirstCorruption().message())},
+             {"reason", why});
 }
 
 }  // namespace kvorum::repair

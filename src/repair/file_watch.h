@@ -19,17 +19,17 @@ class FileWatch {
  public:
   /// `snapshot` is the one that the member has started from. `on_turn` runs on the scheduler's executor.
   FileWatch(const Options& options, const Parts& parts, bootstrap::Layout layout, raft::Index snapshot,
-            std::function<void(const absl::Status& damage)> on_turn);
+            std::function<void(const absl::Status& corruption)> on_turn);
 
   // Steps of a Scrubber, on the background thread.
   absl::StatusOr<bool> ScrubLog(size_t bytes);
   /// Checks the snapshot file and the paths of open files.
-  absl::StatusOr<bool> ScrubRest();
+  absl::StatusOr<bool> ScrubOtherFiles();
 
  private:
   enum Check : uint8_t { kNames, kLog, kSnapshot, kCheckCount };
   struct Finding {
-    absl::Status damage;
+    absl::Status corruption;
     bool was_unreadable = false;  ///< at the previous check
   };
 
@@ -41,9 +41,9 @@ class FileWatch {
   void Record(Check check, absl::Status read);
 
   // On the executor.
-  absl::Status Damage() const;
+  absl::Status FirstCorruption() const;
   void TakeTurn(maintenance::Scheduler::Done done);
-  void Say(std::string_view message, std::string_view why);
+  void LogOnce(std::string_view message, std::string_view why);
 
   const Options options_;
   const Parts parts_;
@@ -64,7 +64,7 @@ class FileWatch {
 
   // Owned by the executor.
   std::array<Finding, kCheckCount> findings_;
-  std::string said_;
+  std::string last_logged_;
 };
 
 }  // namespace kvorum::repair

@@ -51,10 +51,10 @@ void KvComparison::RunOnLeader(maintenance::Scheduler::Done done) {
 }
 
 void KvComparison::Compare(Done done) {
-  const auto needs_it = [](const health::MemberHealth& one) {
-    return one.answers && !recovery::TakesPartInComparison(one);
+  const auto is_needed = [](const health::MemberHealth& member) {
+    return member.answers && !recovery::TakesPartInComparison(member);
   };
-  if (parts_.calls == nullptr || std::ranges::none_of(member_.health().Current().members, needs_it))
+  if (parts_.calls == nullptr || std::ranges::none_of(member_.health().Current().members, is_needed))
     return done({});
   member_.database().HashKv(0, [this, done = std::move(done)](absl::StatusOr<mvcc::HashResult> own) mutable {
     parts_.executor->Post([this, own = std::move(own), done = std::move(done)]() mutable {
@@ -65,7 +65,7 @@ void KvComparison::Compare(Done done) {
 
 void KvComparison::AskOthers(const mvcc::HashResult& own, Done done) {
   std::vector<cluster::Member> others = member_.cluster().members();
-  std::erase_if(others, [this](const cluster::Member& one) { return one.id == member_.id(); });
+  std::erase_if(others, [this](const cluster::Member& member) { return member.id == member_.id(); });
   health::AskOthers<mvcc::HashResult>(
       others, parts_.executor,
       [&](const cluster::Member& peer, auto answered) {

@@ -22,14 +22,14 @@ PeerMemory::PeerMemory(const Parts& parts, bootstrap::RecordFile* record,
              .history = record->Get().history,
              .revision_ages = record->Get().revision_ages},
       saved_(known_) {
-  TellMember();
+  UpdateMember();
 }
 
 uint64_t PeerMemory::OnlyVoterSince(const Peers& peers) const {
   return peers.removed_members == member_.cluster().removed().size() ? peers.only_voter_since : 0;
 }
 
-void PeerMemory::TellMember() {
+void PeerMemory::UpdateMember() {
   if (!known_.peers) return;
   replication::AckedIndexes::Map acked;
   for (const auto& [id, peer] : known_.peers->others)
@@ -45,18 +45,18 @@ void PeerMemory::Update() {
   Peers before = known_.peers.value_or(Peers());
   Peers peers{.compresses = backend_.compresses(),
               .has_v2_keys = before.has_v2_keys || member_.v2_store().HasUserKeys()};
-  for (const health::MemberHealth& one : health.members) {
-    if (one.id == member_.id()) {
-      peers.own_urls = one.peer_urls;
+  for (const health::MemberHealth& member : health.members) {
+    if (member.id == member_.id()) {
+      peers.own_urls = member.peer_urls;
       continue;
     }
-    Peers::Peer& peer = peers.others[one.id] = before.others[one.id];
-    peer.urls = one.peer_urls;
-    peer.votes = one.votes();
-    if (!one.report || !one.report->log) continue;
-    if (one.report->repair.count > peer.repairs) peer.acked_index = 0;
-    peer.repairs = std::max(peer.repairs, one.report->repair.count);
-    peer.acked_index = std::max(peer.acked_index, one.report->log->acked_index);
+    Peers::Peer& peer = peers.others[member.id] = before.others[member.id];
+    peer.urls = member.peer_urls;
+    peer.votes = member.votes();
+    if (!member.report || !member.report->log) continue;
+    if (member.report->repair.count > peer.repairs) peer.acked_index = 0;
+    peer.repairs = std::max(peer.repairs, member.report->repair.count);
+    peer.acked_index = std::max(peer.acked_index, member.report->log->acked_index);
   }
   if (!peers.has_voter()) {
     peers.removed_members = member_.cluster().removed().size();
@@ -68,7 +68,7 @@ void PeerMemory::Update() {
                 health::SettingInForce(health, settings::kPeerEncryption).value_or(known_.requires_tls) != 0,
             .history = member_.history_id(),
             .revision_ages = health.local.report.revision_ages};
-  TellMember();
+  UpdateMember();
   if (!is_writing_.load() && (DiffersFromSaved() || writer_.clock().Now() >= next_save_)) Flush();
 }
 

@@ -37,7 +37,7 @@ class PeerMemory {
 
   /// Returns 0 if a removal has invalidated the index.
   uint64_t OnlyVoterSince(const recovery::Peers& peers) const;
-  void TellMember();
+  void UpdateMember();
   /// Ignores revision ages, and increases of nonzero acked indexes.
   bool DiffersFromSaved() const;
 

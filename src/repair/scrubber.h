@@ -29,7 +29,7 @@ class Scrubber {
     metrics::Registry* metrics = nullptr;
   };
   /// A `min_pause` of 0 disables the scrub. REQUIRES: the scheduler has not started
-  Scrubber(std::chrono::nanoseconds least_rest, Ports ports);
+  Scrubber(std::chrono::nanoseconds min_pause, Ports ports);
 
   /// On the scheduler's executor.
   void Start();
@@ -37,14 +37,14 @@ class Scrubber {
  private:
   void Continue(size_t step, maintenance::Scheduler::Done done);
 
-  const std::chrono::nanoseconds least_rest_;
+  const std::chrono::nanoseconds min_pause_;
   const Ports ports_;
   metrics::Counter& rounds_;
   const std::function<void()> make_due_;
 
   // The current round; owned by the executor.
   MonotonicTime began_;
-  bool is_whole_ = true;
+  bool is_intact_ = true;
 };
 
 }  // namespace kvorum::repair

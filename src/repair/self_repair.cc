@@ -38,7 +38,7 @@ void SelfRepair::Watch(const Parts& parts) {
   };
   const auto small_files = [this](size_t) {
     peer_memory_->Save();
-    return files_->ScrubRest();
+    return files_->ScrubOtherFiles();
   };
   scrubber_ = std::make_unique<Scrubber>(
       options_.scrub_interval,
@@ -52,7 +52,7 @@ void SelfRepair::Watch(const Parts& parts) {
 
 void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
   peer_memory_->Update();
-  if (is_being_repaired_) AwaitRefill(0);
+  if (is_being_repaired_) AwaitResync(0);
   scrubber_->Start();
   if (!options_.initial_corrupt_check || !is_restart_) return ready();
   kv_comparison_->BeforeServing([this, ready = std::move(ready)](const absl::Status& status) mutable {
@@ -61,25 +61,25 @@ void SelfRepair::Start(absl::AnyInvocable<void()> ready) {
   });
 }
 
-void SelfRepair::Report(Cause cause, const absl::Status& damage, bool can_stop) {
+void SelfRepair::Report(Cause cause, const absl::Status& corruption, bool can_stop) {
   absl::ReleasableMutexLock lock(&mutex_);
-  if (damage_noted_ && can_stop) return;
+  if (corruption_recorded_ && can_stop) return;
   // The peers in memory may be the only remaining copy of the member list.
   if (peer_memory_ != nullptr && parts_.env->CreateDirectories(layout_.member_dir).ok()) peer_memory_->Save();
-  if (!damage_noted_ || replication::IsForgotten(damage))
-    damage_noted_ = bootstrap::NoteDamage(bootstrap_, *record_, cause, damage);
-  const absl::Status noted = *damage_noted_;
+  if (!corruption_recorded_ || replication::IsForgotten(corruption))
+    corruption_recorded_ = bootstrap::RecordCorruption(bootstrap_, *record_, cause, corruption);
+  const absl::Status recorded = *corruption_recorded_;
   lock.Release();
-  if (noted.ok()) return owner_.on_damage(can_stop);
-  owner_.on_fatal(
-      absl::InternalError(absl::StrCat(damage.message(), "; cannot start a repair: ", noted.message())));
+  if (recorded.ok()) return owner_.on_damage(can_stop);
+  owner_.on_fatal(absl::InternalError(
+      absl::StrCat(corruption.message(), "; cannot start a repair: ", recorded.message())));
 }
 
-void SelfRepair::ReportLater(Cause cause, const absl::Status& damage) {
-  parts_.background->Post([this, cause, damage] { Report(cause, damage, /*can_stop=*/true); });
+void SelfRepair::ReportLater(Cause cause, const absl::Status& corruption) {
+  parts_.background->Post([this, cause, corruption] { Report(cause, corruption, /*can_stop=*/true); });
 }
 
-absl::Status SelfRepair::NoteCopy(uint64_t index) {
+absl::Status SelfRepair::RecordCopy(uint64_t index) {
   const absl::MutexLock lock(&mutex_);
   return SetCopy(std::max(index, copied_at_));
 }
@@ -101,17 +101,17 @@ absl::Status SelfRepair::SetCopy(uint64_t index) {
 }
 
 /// `end` is the last index at the time when the Raft log reached the repair's bounds; 0 until then.
-void SelfRepair::AwaitRefill(uint64_t end) {
+void SelfRepair::AwaitResync(uint64_t end) {
   const health::LogReach log = parts_.member->condition().log;
   if (end == 0 && !log.is_refilling) end = log.last_index;
   if (end == 0 || log.acked_index < std::min(end, log.last_index)) {
     parts_.executor->PostAfter(parts_.member->options().heartbeat_interval,
-                               [this, end] { AwaitRefill(end); });
+                               [this, end] { AwaitResync(end); });
     return;
   }
   parts_.background->Post([this] {
     const auto finish = [this](recovery::IdentityRecord& record) {
-      if (record.repair.stage != recovery::Repair::Stage::kRefilling) return;
+      if (record.repair.stage != recovery::Repair::Stage::kResyncing) return;
       KVORUM_LOG(*parts_.logger, kInfo, "the repair of this member is complete",
                  {"reason", record.repair.last.reason});
       record.repair.stage = recovery::Repair::Stage::kDone;

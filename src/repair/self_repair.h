@@ -32,9 +32,9 @@ class SelfRepair {
 
   // Thread-safe; these wait for the disk.
 
-  void Report(Cause cause, const absl::Status& damage, bool can_stop);
+  void Report(Cause cause, const absl::Status& corruption, bool can_stop);
   /// See member::Ports::on_copy.
-  absl::Status NoteCopy(uint64_t index);
+  absl::Status RecordCopy(uint64_t index);
 
   // On the scheduler's executor.
 
@@ -43,10 +43,10 @@ class SelfRepair {
   PeerMemory& peer_memory() { return *peer_memory_; }
 
  private:
-  void ReportLater(Cause cause, const absl::Status& damage);
+  void ReportLater(Cause cause, const absl::Status& corruption);
   void ConfirmCopy(uint64_t index);
   absl::Status SetCopy(uint64_t index) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void AwaitRefill(uint64_t end);
+  void AwaitResync(uint64_t end);
 
   const Options options_;
   const bootstrap::Options& bootstrap_;
@@ -58,8 +58,8 @@ class SelfRepair {
   const Owner owner_;
 
   absl::Mutex mutex_;
-  std::optional<absl::Status> damage_noted_ ABSL_GUARDED_BY(mutex_);  // the result of the write
-  uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                    // see recovery::IdentityRecord
+  std::optional<absl::Status> corruption_recorded_ ABSL_GUARDED_BY(mutex_);  // the result of the write
+  uint64_t copied_at_ ABSL_GUARDED_BY(mutex_) = 0;                           // see recovery::IdentityRecord
 
   // Constant after Watch.
   Parts parts_;

@@ -68,7 +68,7 @@ bool IsV6(const std::string& address) { return address.find(':') != std::string:
 /// A dual-stack machine listens on one IP family, and bootstraps only with addresses of that family.
 void AddAddresses(const config::Url& name, const std::vector<std::string>& addresses, const std::string& own,
                   bootstrap::JoinList& list) {
-  const auto differs = [&own](const std::string& one) { return IsV6(one) != IsV6(own); };
+  const auto differs = [&own](const std::string& candidate) { return IsV6(candidate) != IsV6(own); };
   const bool has_own_kind = !std::ranges::all_of(addresses, differs);
   for (const std::string& address : addresses) {
     // Debian gives a machine's own name to 127.0.1.1, which means nothing to the others.
@@ -80,8 +80,8 @@ void AddAddresses(const config::Url& name, const std::vector<std::string>& addre
 /// A remote machine may have one address in each IP family, and the local machine any number.
 bool AreOfOneMachine(std::vector<std::string> addresses) {
   const bool has_real = !std::ranges::all_of(addresses, IsLoopback);
-  std::erase_if(addresses, [has_real](const std::string& one) {
-    return has_real ? IsLoopback(one) : one == "127.0.1.1";
+  std::erase_if(addresses, [has_real](const std::string& address) {
+    return has_real ? IsLoopback(address) : address == "127.0.1.1";
   });
   std::ranges::sort(addresses);
   addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());

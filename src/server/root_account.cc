@@ -38,10 +38,10 @@ absl::StatusOr<std::string> ReadRootPassword(const config::Config& config) {
 
 void RootAccount::Ensure(absl::AnyInvocable<void()> done) {
   done_ = std::move(done);
-  Look();
+  ConfirmRead();
 }
 
-void RootAccount::Look() {
+void RootAccount::ConfirmRead() {
   if (is_stopped_.load()) return;
   member_.reads().Confirm(MonotonicTime::max(), [this](const absl::Status& status) {
     status.ok() ? threads_.background->Post([this] { TakeStep(); }) : Retry(status);
@@ -50,7 +50,7 @@ void RootAccount::Look() {
 
 void RootAccount::Retry(const absl::Status& why) {
   KVORUM_LOG(logger_, kInfo, "retrying the setup of the root user", {"error", std::string(why.message())});
-  threads_.maintenance->PostAfter(member_.options().heartbeat_interval, [this] { Look(); });
+  threads_.maintenance->PostAfter(member_.options().heartbeat_interval, [this] { ConfirmRead(); });
 }
 
 void RootAccount::TakeStep() {
@@ -60,10 +60,10 @@ void RootAccount::TakeStep() {
       if (!is_stopped_.load()) done_();
     });
   }
-  KVORUM_LOG(logger_, kInfo, "applying --root-password-file", {"step", step->what});
+  KVORUM_LOG(logger_, kInfo, "applying --root-password-file", {"step", step->description});
   member_.writes().ProposeOwn(
       {step->kind, step->request}, member::Leader::kAny,
-      [this](const apply::Result& result) { result.status.ok() ? Look() : Retry(result.status); });
+      [this](const apply::Result& result) { result.status.ok() ? ConfirmRead() : Retry(result.status); });
 }
 
 std::optional<RootAccount::Step> RootAccount::NextStep() const {

@@ -37,10 +37,10 @@ class RootAccount {
   struct Step {
     apply::RequestKind kind;
     std::string request;
-    std::string_view what;
+    std::string_view description;
   };
   std::optional<Step> NextStep() const;
-  void Look();
+  void ConfirmRead();
   void TakeStep();
   void Retry(const absl::Status& why);
 

@@ -22,10 +22,10 @@ void ForEachAddress(const std::string& host, const char* port,
   hints.ai_socktype = SOCK_DGRAM;
   addrinfo* found = nullptr;
   if (getaddrinfo(host.c_str(), port, &hints, &found) != 0) return;
-  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
-    const int fd = socket(one->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  for (const addrinfo* info = found; info != nullptr; info = info->ai_next) {
+    const int fd = socket(info->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0) continue;
-    use(fd, *one);
+    use(fd, *info);
     close(fd);
   }
   freeaddrinfo(found);
@@ -42,22 +42,22 @@ std::string DefaultHost() {
 
 bool IsLocalHost(const std::string& host) {
   bool is_local = false;
-  ForEachAddress(host, "0", [&is_local](int fd, const addrinfo& one) {
-    is_local = is_local || bind(fd, one.ai_addr, one.ai_addrlen) == 0;
+  ForEachAddress(host, "0", [&is_local](int fd, const addrinfo& info) {
+    is_local = is_local || bind(fd, info.ai_addr, info.ai_addrlen) == 0;
   });
   return is_local;
 }
 
 std::vector<std::string> SourcesTowards(const std::string& host) {
   std::vector<std::string> sources;
-  ForEachAddress(host, "9", [&sources](int fd, const addrinfo& one) {
-    if (one.ai_family == AF_INET6)
+  ForEachAddress(host, "9", [&sources](int fd, const addrinfo& info) {
+    if (info.ai_family == AF_INET6)
       setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &kPreferLastingAddress, sizeof(int));
     sockaddr_storage own{};
     socklen_t size = sizeof(own);
     auto* const address = reinterpret_cast<sockaddr*>(&own);
     std::array<char, NI_MAXHOST> text{};
-    if (connect(fd, one.ai_addr, one.ai_addrlen) == 0 && getsockname(fd, address, &size) == 0 &&
+    if (connect(fd, info.ai_addr, info.ai_addrlen) == 0 && getsockname(fd, address, &size) == 0 &&
         getnameinfo(address, size, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST) == 0)
       sources.emplace_back(text.data());
   });

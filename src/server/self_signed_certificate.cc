@@ -74,8 +74,8 @@ Certificate Sign(EVP_PKEY* key, const std::vector<std::string>& hosts, uint64_t 
   return certificate;
 }
 
-absl::Status Failed(std::string_view what) {
-  return absl::InternalError(fmt::format("failed to create a certificate: {}", what));
+absl::Status Failed(std::string_view description) {
+  return absl::InternalError(fmt::format("failed to create a certificate: {}", description));
 }
 
 /// Both files are there, and the certificate is not over.

@@ -124,12 +124,12 @@ absl::Status Server::OpenParts() {
 
 absl::StatusOr<bootstrap::Prepared> Server::Prepare(const bootstrap::Options& options) {
   constexpr std::chrono::seconds kWarningInterval(10);
-  std::string said;
+  std::string last_logged;
   MonotonicTime next_warning;
   const auto rest = [&](const absl::Status& waiting, std::chrono::nanoseconds span) {
     const std::string reason(waiting.message());
     listeners_.Excuse(reason, waiting_.report ? health::EncodeReport(waiting_).SerializeAsString() : "");
-    if (std::exchange(said, reason) != reason || SystemClock().Now() >= next_warning) {
+    if (std::exchange(last_logged, reason) != reason || SystemClock().Now() >= next_warning) {
       next_warning = SystemClock().Now() + kWarningInterval;
       KVORUM_LOG(*host_.logger, kWarn, reason);
       if (host_.on_waiting) host_.on_waiting(reason);
@@ -138,7 +138,7 @@ absl::StatusOr<bootstrap::Prepared> Server::Prepare(const bootstrap::Options& op
     return true;
   };
   KVORUM_ASSIGN_OR_RETURN(bootstrap::Prepared prepared, bootstrap::Start(options, rest));
-  if (prepared.is_being_repaired || !said.empty())
+  if (prepared.is_being_repaired || !last_logged.empty())
     listeners_.Excuse(prepared.is_being_repaired ? "the member is being repaired" : "the member is starting",
                       "");
   return prepared;

@@ -59,8 +59,8 @@ class Server {
 
   /// Reports that a thread has hit corruption in the database, and will never resume. Thread-safe; waits for
   /// the disk.
-  void ReportFault(const absl::Status& damage) {
-    assembly_->self_repair().Report(recovery::Repair::Cause::kDatabase, damage, /*can_stop=*/false);
+  void ReportFault(const absl::Status& corruption) {
+    assembly_->self_repair().Report(recovery::Repair::Cause::kDatabase, corruption, /*can_stop=*/false);
   }
 
   member::Member& member() { return assembly_->member(); }

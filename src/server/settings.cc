@@ -95,7 +95,7 @@ repair::Options RepairOptions(const config::Config& config) {
   return options;
 }
 
-absl::Status CheckAbilities(const config::Config& config) {
+absl::Status CheckCapabilities(const config::Config& config) {
   cluster::Abilities known = cluster::KnownAbilities();
   known.emplace(cluster::kPeerEncryption);
   for (const std::string& name : config.disable_abilities) {
@@ -109,7 +109,7 @@ absl::Status CheckAbilities(const config::Config& config) {
 }  // namespace
 
 absl::StatusOr<Assembly::Options> AssemblyOptions(const config::Config& config) {
-  KVORUM_RETURN_IF_ERROR(CheckAbilities(config));
+  KVORUM_RETURN_IF_ERROR(CheckCapabilities(config));
   return Assembly::Options{
       .member = MemberOptions(config),
       .maintenance = MaintenanceOptions(config),

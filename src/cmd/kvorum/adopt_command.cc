@@ -117,11 +117,11 @@ class Adoption {
   absl::Status Find() {
     char host[256] = {};
     gethostname(host, sizeof host - 1);
-    KVORUM_ASSIGN_OR_RETURN(etcd_.files, ReadServiceFiles({.root = root_,
-                                                           .name = service_,
-                                                           .host_name = host,
-                                                           .left_out_drop_in = std::string(kDropInName)},
-                                                          PosixEnv()));
+    KVORUM_ASSIGN_OR_RETURN(
+        etcd_.files,
+        ReadServiceFiles(
+            {.root = root_, .name = service_, .host_name = host, .ignored_drop_in = std::string(kDropInName)},
+            PosixEnv()));
     etcd_.drop_in_path = fmt::format("/etc/systemd/system/{}.service.d/{}", service_, kDropInName);
     const std::string& program = etcd_.files.arguments.front();
     if (std::filesystem::path(program).filename() != "etcd") {

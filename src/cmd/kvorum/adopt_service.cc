@@ -24,19 +24,19 @@ std::string Trimmed(std::string text) {
 /// Splits `text` into lines, drops comments, and joins lines that end with a backslash.
 std::vector<std::string> Lines(const std::string& text) {
   std::vector<std::string> lines;
-  bool goes_on = false;
+  bool is_continued = false;
   const std::vector<std::string> written = absl::StrSplit(text, '\n');
   for (std::string line : written) {
     absl::StripAsciiWhitespace(&line);
     if (line.starts_with('#') || line.starts_with(';')) continue;
     const bool more = line.ends_with('\\');
     if (more) line.pop_back();
-    if (goes_on) {
+    if (is_continued) {
       lines.back().append(" ").append(line);
     } else if (!line.empty()) {
       lines.push_back(line);
     }
-    goes_on = more;
+    is_continued = more;
   }
   return lines;
 }
@@ -77,7 +77,7 @@ size_t EndOfValue(std::string_view script) {
 using Variables = std::map<std::string, std::string>;
 
 /// Expands $NAME. Returns nothing if the script has any other substitution.
-std::optional<std::string> FilledIn(std::string_view script, const Variables& variables) {
+std::optional<std::string> ExpandVariables(std::string_view script, const Variables& variables) {
   std::string out;
   for (size_t i = 0; i < script.size(); ++i) {
     if (script[i] != '$') {
@@ -122,13 +122,13 @@ std::vector<std::string> StartedByShell(const std::vector<std::string>& argument
   }
   skip_exec();
   if (script.find_first_of("`;|&<>()*?\n") != std::string_view::npos) return {};
-  const std::optional<std::string> filled_in = FilledIn(script, variables);
-  return filled_in ? SplitWords(*filled_in) : std::vector<std::string>();
+  const std::optional<std::string> expanded = ExpandVariables(script, variables);
+  return expanded ? SplitWords(*expanded) : std::vector<std::string>();
 }
 
 class Reader {
  public:
-  Reader(const ServiceQuestion& question, Env& env) : question_(question), env_(env) {}
+  Reader(const ServiceQuery& query, Env& env) : query_(query), env_(env) {}
 
   absl::StatusOr<ServiceFiles> Read() {
     KVORUM_RETURN_IF_ERROR(FindUnit());
@@ -147,7 +147,7 @@ class Reader {
     for (const auto& [name, value] : variables_)
       files_.environment.push_back(fmt::format("{}={}", name, value));
     files_.command = commands_.front();
-    KVORUM_RETURN_IF_ERROR(FillIn());
+    KVORUM_RETURN_IF_ERROR(ExpandCommand());
     const std::vector<std::string> started = StartedByShell(files_.arguments, variables_);
     if (!started.empty() && ProgramAt(files_.command, started.front()) != std::string::npos) {
       files_.arguments = started;
@@ -156,13 +156,13 @@ class Reader {
   }
 
  private:
-  std::string Path(std::string_view path) const { return question_.root + std::string(path); }
+  std::string Path(std::string_view path) const { return query_.root + std::string(path); }
 
   /// The files of "etcd@a" take precedence over those of the template "etcd@".
   std::vector<std::string> FileNames() const {
-    const size_t at = question_.name.find('@');
-    if (at == std::string::npos) return {question_.name};
-    return {question_.name, question_.name.substr(0, at + 1)};
+    const size_t at = query_.name.find('@');
+    if (at == std::string::npos) return {query_.name};
+    return {query_.name, query_.name.substr(0, at + 1)};
   }
 
   absl::Status FindUnit() {
@@ -178,7 +178,7 @@ class Reader {
     return absl::NotFoundError(
         fmt::format("there is no service {} in systemd. Name the service with --service, or see "
                     "\"Migration\" in the manual for machines without systemd",
-                    question_.name));
+                    query_.name));
   }
 
   /// Paths by file name, which is the order of application. For equal names, the earlier folder wins.
@@ -190,7 +190,7 @@ class Reader {
         const auto names = env_.ListDirectory(Path(drop_ins));
         if (!names.ok()) continue;
         for (const std::string& name : *names) {
-          if (name.ends_with(".conf") && name != question_.left_out_drop_in) {
+          if (name.ends_with(".conf") && name != query_.ignored_drop_in) {
             paths.emplace(name, fmt::format("{}/{}", drop_ins, name));
           }
         }
@@ -202,38 +202,38 @@ class Reader {
   absl::Status ReadUnit(const std::string& path) {
     KVORUM_ASSIGN_OR_RETURN(const std::string text, env_.ReadFile(Path(path)));
     if (text.empty() && path == files_.unit_path) {
-      return absl::FailedPreconditionError(fmt::format("the service {} is masked", question_.name));
+      return absl::FailedPreconditionError(fmt::format("the service {} is masked", query_.name));
     }
     std::string section;
     for (const std::string& line : Lines(text)) {
       if (line.starts_with('[')) section = line;
       const size_t equals = line.find('=');
       if (section != "[Service]" || equals == std::string::npos) continue;
-      KVORUM_RETURN_IF_ERROR(Take(Trimmed(line.substr(0, equals)), Trimmed(line.substr(equals + 1))));
+      KVORUM_RETURN_IF_ERROR(ApplySetting(Trimmed(line.substr(0, equals)), Trimmed(line.substr(equals + 1))));
     }
     return absl::OkStatus();
   }
 
   /// An empty value resets the setting.
-  absl::Status Take(const std::string& key, const std::string& value) {
+  absl::Status ApplySetting(const std::string& key, const std::string& value) {
     if (key == "ExecStart") {
       if (value.empty()) commands_.clear();
       if (!value.empty()) commands_.push_back(value);
     } else if (key == "User") {
-      KVORUM_ASSIGN_OR_RETURN(files_.user, Specified(value));
+      KVORUM_ASSIGN_OR_RETURN(files_.user, ExpandSpecifiers(value));
     } else if (key == "WorkingDirectory") {
-      KVORUM_ASSIGN_OR_RETURN(files_.working_directory, Specified(value));
+      KVORUM_ASSIGN_OR_RETURN(files_.working_directory, ExpandSpecifiers(value));
       if (files_.working_directory.starts_with('-')) files_.working_directory.erase(0, 1);  // may be missing
       if (files_.working_directory.empty()) files_.working_directory = "/";
     } else if (key == "Environment") {
       if (value.empty()) variables_.clear();
       for (const std::string& word : SplitWords(value)) {
-        KVORUM_ASSIGN_OR_RETURN(const std::string variable, Specified(word));
+        KVORUM_ASSIGN_OR_RETURN(const std::string variable, ExpandSpecifiers(word));
         SetVariable(variable);
       }
     } else if (key == "EnvironmentFile") {
       if (value.empty()) environment_files_.clear();
-      KVORUM_ASSIGN_OR_RETURN(const std::string path, Specified(value));
+      KVORUM_ASSIGN_OR_RETURN(const std::string path, ExpandSpecifiers(value));
       if (!path.empty()) environment_files_.push_back(path);
     }
     return absl::OkStatus();
@@ -264,7 +264,7 @@ class Reader {
   }
 
   /// Expands specifiers such as %H.
-  absl::StatusOr<std::string> Specified(std::string_view text) const {
+  absl::StatusOr<std::string> ExpandSpecifiers(std::string_view text) const {
     std::string out;
     for (size_t i = 0; i < text.size(); ++i) {
       if (text[i] != '%' || i + 1 == text.size()) {
@@ -277,24 +277,24 @@ class Reader {
           break;
         case 'H':
         case 'l':
-          out += question_.host_name;
+          out += query_.host_name;
           break;
         case 'S':
           out += "/var/lib";
           break;
         case 'N':
-          out += question_.name;
+          out += query_.name;
           break;
         case 'p':
-          out += question_.name.substr(0, question_.name.find('@'));
+          out += query_.name.substr(0, query_.name.find('@'));
           break;
         case 'i':
         case 'I':
-          if (question_.name.find('@') != std::string::npos)
-            out += question_.name.substr(question_.name.find('@') + 1);
+          if (query_.name.find('@') != std::string::npos)
+            out += query_.name.substr(query_.name.find('@') + 1);
           break;
         case 'n':
-          out += question_.name + ".service";
+          out += query_.name + ".service";
           break;
         default:
           return absl::InvalidArgumentError(
@@ -310,10 +310,10 @@ class Reader {
   }
 
   /// Expands the command. A standalone $NAME is split into words, while ${NAME} stays within one word.
-  absl::Status FillIn() {
+  absl::Status ExpandCommand() {
     bool own_name_follows = false;  // with "@", the next word is argv[0]
     for (const std::string& written : SplitWords(files_.command)) {
-      KVORUM_ASSIGN_OR_RETURN(std::string word, Specified(written));
+      KVORUM_ASSIGN_OR_RETURN(std::string word, ExpandSpecifiers(written));
       if (files_.arguments.empty()) {
         const size_t path = std::min(word.size(), word.find_first_not_of("@-:+!"));
         own_name_follows = word.find('@') < path;
@@ -339,7 +339,7 @@ class Reader {
     return absl::OkStatus();
   }
 
-  const ServiceQuestion& question_;
+  const ServiceQuery& query_;
   Env& env_;
   ServiceFiles files_;
   std::vector<std::string> commands_;
@@ -384,8 +384,8 @@ std::string CommandWith(const ServiceFiles& files, const std::string& program) {
   return program + (end == std::string::npos ? "" : command.substr(end));
 }
 
-absl::StatusOr<ServiceFiles> ReadServiceFiles(const ServiceQuestion& question, Env& env) {
-  return Reader(question, env).Read();
+absl::StatusOr<ServiceFiles> ReadServiceFiles(const ServiceQuery& query, Env& env) {
+  return Reader(query, env).Read();
 }
 
 }  // namespace kvorum::cmd

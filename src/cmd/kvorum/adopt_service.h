@@ -23,16 +23,16 @@ struct ServiceFiles {
   std::vector<std::string> environment;  ///< "NAME=value"
 };
 
-struct ServiceQuestion {
+struct ServiceQuery {
   std::string root;  ///< the mount point of another system; empty for this system
   std::string name;  ///< without ".service"
   std::string host_name;
-  std::string left_out_drop_in;  ///< the name of a drop-in to ignore; may be empty
+  std::string ignored_drop_in;  ///< the name of a drop-in to ignore; may be empty
 };
 
 /// Errors: NotFound if there is no such service; FailedPrecondition if the service is masked or does not have
 /// exactly one command; InvalidArgument for an unknown specifier.
-absl::StatusOr<ServiceFiles> ReadServiceFiles(const ServiceQuestion& question, Env& env);
+absl::StatusOr<ServiceFiles> ReadServiceFiles(const ServiceQuery& query, Env& env);
 
 /// The service's command, with the program replaced by `program`.
 std::string CommandWith(const ServiceFiles& files, const std::string& program);

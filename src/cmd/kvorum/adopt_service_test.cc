@@ -24,8 +24,8 @@ class CmdAdoptService : public ::testing::Test {
     std::ofstream(root_ + path) << text;
   }
   absl::StatusOr<ServiceFiles> Read(const std::string& name = "etcd") const {
-    return ReadServiceFiles(
-        {.root = root_, .name = name, .host_name = "db1", .left_out_drop_in = "ours.conf"}, PosixEnv());
+    return ReadServiceFiles({.root = root_, .name = name, .host_name = "db1", .ignored_drop_in = "ours.conf"},
+                            PosixEnv());
   }
 
   std::string root_;

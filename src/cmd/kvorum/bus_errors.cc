@@ -23,7 +23,7 @@ namespace {
 struct Fault {
   uintptr_t address = 0;
   bool inside_lmdb = false;
-  bool is_of_the_disk = false;
+  bool is_disk_error = false;
 };
 
 /// The signal handler writes a Fault here, for a thread that is allowed to log.
@@ -35,7 +35,7 @@ std::array<struct sigaction, NSIG> earlier_actions;
 void OnFault(int signal_number, siginfo_t* info, void*) {
   const Fault fault{.address = reinterpret_cast<uintptr_t>(info->si_addr),
                     .inside_lmdb = backend::is_inside_lmdb,
-                    .is_of_the_disk = signal_number == SIGBUS};
+                    .is_disk_error = signal_number == SIGBUS};
   // LMDB's own checks end with abort(). A signal from another process says nothing about this thread.
   const bool is_own = info->si_code > 0 || (info->si_code == SI_TKILL && info->si_pid == getpid());
   const bool is_of_file = is_own && (fault.inside_lmdb || signal_number == SIGBUS);
@@ -84,8 +84,8 @@ void ReportBusErrors(Logger* logger, std::function<void(const absl::Status&)> on
                                                  "failing or full, or the file was truncated",
                                                  file);
     if (on_damage && (fault.inside_lmdb || file.ends_with(backend::kDataFile)))
-      on_damage(fault.is_of_the_disk ? Tagged(StatusTag::kUnreadable, absl::DataLossError(error))
-                                     : absl::DataLossError(error));
+      on_damage(fault.is_disk_error ? Tagged(StatusTag::kUnreadable, absl::DataLossError(error))
+                                    : absl::DataLossError(error));
     KVORUM_LOG(*logger, kFatal, "storage failed", {"error", error});
     _exit(1);
   }).detach();

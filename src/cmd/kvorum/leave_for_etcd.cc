@@ -13,20 +13,20 @@ namespace kvorum::cmd {
 namespace {
 
 /// Converting this much takes about 4 s, and Talos allows 10.
-constexpr uint64_t kMaxUnaskedBytes = uint64_t{256} << 20;
+constexpr uint64_t kMaxAutomaticBytes = uint64_t{256} << 20;
 
 /// The conversion writes plain values, so those count.
 bool IsTooLarge(const std::string& path) {
-  if (PosixEnv().FileSize(path).value_or(0) > kMaxUnaskedBytes) return true;
+  if (PosixEnv().FileSize(path).value_or(0) > kMaxAutomaticBytes) return true;
   const auto file = backend::OpenDatabaseFile(path);
   if (!file.ok() || !(*file)->is_compressed_file()) return false;
   uint64_t bytes = 0;
   const auto count = [&bytes](std::string_view, std::string_view record) {
     bytes += record.size();
-    return bytes <= kMaxUnaskedBytes;
+    return bytes <= kMaxAutomaticBytes;
   };
   (*file)->Scan(backend::Bucket::kKey, "", "", count).IgnoreError();  // the conversion reports corruption
-  return bytes > kMaxUnaskedBytes;
+  return bytes > kMaxAutomaticBytes;
 }
 
 /// A failed start of etcd leaves an empty database, which Kvorum's start has set aside.
@@ -40,16 +40,17 @@ bool EtcdWasTried(const bootstrap::Layout& layout) {
 
 }  // namespace
 
-WayBack WayBackOf(const config::Config& config, const cluster::Cluster& cluster) {
+EtcdConversion EtcdConversionOf(const config::Config& config, const cluster::Cluster& cluster) {
   if (const cluster::Downgrade downgrade = cluster.downgrade(); downgrade.enabled)
-    return {.version = downgrade.target_version, .is_asked = true};
-  return {.version = config.leave_for_etcd ? cluster.version() : "", .is_asked = config.leave_for_etcd_given};
+    return {.version = downgrade.target_version, .is_requested = true};
+  return {.version = config.leave_for_etcd ? cluster.version() : "",
+          .is_requested = config.leave_for_etcd_given};
 }
 
-void LeaveForEtcd(const config::Config& config, const WayBack& way, Logger& logger) {
-  const std::string& target_version = way.version;
+void LeaveForEtcd(const config::Config& config, const EtcdConversion& conversion, Logger& logger) {
+  const std::string& target_version = conversion.version;
   const bootstrap::Layout layout = bootstrap::LayoutOf(config.data_dir, config.wal_dir);
-  if (!way.is_asked && IsTooLarge(layout.backend_dir + "/data.mdb") && !EtcdWasTried(layout)) {
+  if (!conversion.is_requested && IsTooLarge(layout.backend_dir + "/data.mdb") && !EtcdWasTried(layout)) {
     KVORUM_LOG(logger, kInfo,
                "the database is too large to convert at each stop; run `etcdutl migrate` before starting "
                "etcd on this data directory",

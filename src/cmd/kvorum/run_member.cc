@@ -31,9 +31,9 @@ namespace kvorum::cmd {
 namespace {
 
 /// How long to wait for the host names of peer URLs to resolve.
-constexpr std::chrono::seconds kResolvePatience(30);
+constexpr std::chrono::seconds kResolveTimeout(30);
 /// How long a corrupt or stalled member may take to transfer leadership and close.
-constexpr std::chrono::seconds kClosePatience(5);
+constexpr std::chrono::seconds kCloseTimeout(5);
 constexpr std::chrono::seconds kAddressInterval(1);
 
 class MemberProcess {
@@ -42,16 +42,16 @@ class MemberProcess {
       : config_(config), logger_(logger), restart_(restart) {}
 
   int Run(std::vector<std::string> arguments) {
-    ReportBusErrors(&logger_, [this](const absl::Status& damage) {
-      if (server::Server* const server = serving_.load()) return server->ReportFault(damage);
+    ReportBusErrors(&logger_, [this](const absl::Status& corruption) {
+      if (server::Server* const server = serving_.load()) return server->ReportFault(corruption);
       const bootstrap::Options options = server::BootstrapOptions(config_, &logger_, nullptr);
       const auto record = bootstrap::RecordFile::Open(options);
       if (record.ok() &&
-          bootstrap::NoteDamage(options, **record, recovery::Repair::Cause::kDatabase, damage).ok())
+          bootstrap::RecordCorruption(options, **record, recovery::Repair::Cause::kDatabase, corruption).ok())
         Reopen(false);
     });
     if (config_.finds_own_address) WatchAddress(address_thread_.emplace("address"), "");
-    if (restart_.has_happened() && Watchdog::Patience().count() > 0) {
+    if (restart_.has_happened() && Watchdog::Timeout().count() > 0) {
       repair_thread_.emplace("watchdog");
       repair_watchdog_.emplace(std::vector<Executor*>{&*repair_thread_}).Start();
     }
@@ -74,7 +74,7 @@ class MemberProcess {
         config_, {.logger = &logger_,
                   .arguments = std::move(arguments),
                   .client_descriptors = FilesForClients(ProcessKind::kMember, config_.io_threads).value_or(0),
-                  .resolve = [deadline = SystemClock().Now() + kResolvePatience](
+                  .resolve = [deadline = SystemClock().Now() + kResolveTimeout](
                                  const std::string& host) { return ResolveHostUntil(host, deadline); },
                   .restore = std::bind_front(&restore::RestoreAtStart, std::cref(config_),
                                              restore::Ports{.env = PosixEnv(), .logger = logger_}),
@@ -148,13 +148,13 @@ class MemberProcess {
     stop_signal_.store(signal);
     const bool removed = server->removed();
     if (!removed && signal != 0) LogSignal(signal);
-    const WayBack way_back = WayBackOf(config_, server->member().cluster());
+    const EtcdConversion conversion = EtcdConversionOf(config_, server->member().cluster());
     if (signal != 0 && !server->member().condition().stall.Why().empty()) LimitClose();
     server->Close();
     serving_.store(nullptr);
     if (signal == 0) restart_.Now(logger_);
     server.reset();
-    if (!removed && !way_back.version.empty()) LeaveForEtcd(config_, way_back, logger_);
+    if (!removed && !conversion.version.empty()) LeaveForEtcd(config_, conversion, logger_);
     logger_.Flush();
     if (removed) return 0;
     DieBySignal(signal);
@@ -169,7 +169,7 @@ class MemberProcess {
   /// Closing needs the disk, and exiting without closing is as safe as a crash.
   void LimitClose() {
     std::call_once(close_timer_made_, [this] {
-      close_timer_.emplace("close-timer").PostAfter(kClosePatience, [this] { RestartUnlessStopping(); });
+      close_timer_.emplace("close-timer").PostAfter(kCloseTimeout, [this] { RestartUnlessStopping(); });
     });
   }
 

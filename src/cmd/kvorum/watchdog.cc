@@ -13,11 +13,11 @@ namespace kvorum::cmd {
 Watchdog::Watchdog(std::vector<Executor*> executors, std::function<std::string()> why_not_alive)
     : executors_(std::move(executors)), why_not_alive_(std::move(why_not_alive)) {}
 
-std::chrono::microseconds Watchdog::Patience() {
-  const char* const patience = getenv("WATCHDOG_USEC");
+std::chrono::microseconds Watchdog::Timeout() {
+  const char* const timeout = getenv("WATCHDOG_USEC");
   const char* const pid = getenv("WATCHDOG_PID");
   int64_t microseconds = 0;
-  if (patience == nullptr || !absl::SimpleAtoi(patience, &microseconds) || microseconds < 0) return {};
+  if (timeout == nullptr || !absl::SimpleAtoi(timeout, &microseconds) || microseconds < 0) return {};
   int64_t process = 0;
   // Child processes inherit the variables, which do not apply to them.
   if (pid != nullptr && (!absl::SimpleAtoi(pid, &process) || process != getpid())) return {};
@@ -25,7 +25,7 @@ std::chrono::microseconds Watchdog::Patience() {
 }
 
 void Watchdog::Start() {
-  interval_ = Patience() / 3;
+  interval_ = Timeout() / 3;
   if (interval_.count() == 0) return;
   executors_.front()->Post([this] { Visit(0); });
 }

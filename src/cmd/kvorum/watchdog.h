@@ -24,7 +24,7 @@ class Watchdog {
   void Start();
 
   /// The service manager's timeout, which is three message intervals; zero if this process has no watchdog.
-  static std::chrono::microseconds Patience();
+  static std::chrono::microseconds Timeout();
 
  private:
   void Visit(size_t position);

@@ -57,10 +57,10 @@ TEST(CmdWatchdog, SendsUntilAnExecutorHangs) {
       go_on.WaitForNotification();
     });
     hangs.WaitForNotification();
-    absl::Notification looked;
+    absl::Notification drained;
     // After two more tasks on the first executor, any pending message has been sent.
-    first.Post([&] { first.Post([&] { looked.Notify(); }); });
-    looked.WaitForNotification();
+    first.Post([&] { first.Post([&] { drained.Notify(); }); });
+    drained.WaitForNotification();
     while (!manager.Next(MSG_DONTWAIT).empty()) {
     }
     absl::Notification later;
@@ -74,15 +74,15 @@ TEST(CmdWatchdog, SendsUntilAnExecutorHangs) {
 
 TEST(CmdWatchdog, IsForTheProcessThatIsAsked) {
   const Manager manager;
-  EXPECT_EQ(Watchdog::Patience().count(), 0);
+  EXPECT_EQ(Watchdog::Timeout().count(), 0);
   setenv("WATCHDOG_USEC", "30000000", 1);
-  EXPECT_EQ(Watchdog::Patience(), std::chrono::seconds(30));
+  EXPECT_EQ(Watchdog::Timeout(), std::chrono::seconds(30));
   setenv("WATCHDOG_PID", "1", 1);
-  EXPECT_EQ(Watchdog::Patience().count(), 0);
+  EXPECT_EQ(Watchdog::Timeout().count(), 0);
   setenv("WATCHDOG_PID", std::to_string(getpid()).c_str(), 1);
-  EXPECT_EQ(Watchdog::Patience(), std::chrono::seconds(30));
+  EXPECT_EQ(Watchdog::Timeout(), std::chrono::seconds(30));
   setenv("WATCHDOG_USEC", "soon", 1);
-  EXPECT_EQ(Watchdog::Patience().count(), 0);
+  EXPECT_EQ(Watchdog::Timeout().count(), 0);
 }
 
 }  // namespace

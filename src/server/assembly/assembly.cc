@@ -33,7 +33,7 @@ absl::Status Assembly::Open(const bootstrap::Options& bootstrap, bootstrap::Prep
   if (absl::IsDataLoss(status) && !bootstrap.force_new_cluster)
     repair_->Report(Cause::kLog, status, /*can_stop=*/false);
   if (status == apply::RemovedError() && bootstrap.join && !bootstrap.force_new_cluster) {
-    KVORUM_RETURN_IF_ERROR(NoteRemoved());
+    KVORUM_RETURN_IF_ERROR(RecordRemoval());
     owner_.on_unwanted(/*can_stop=*/false);
   }
   return status;
@@ -72,7 +72,7 @@ void Assembly::OnConflict(member::Conflict conflict) {
   owner_.on_fatal(std::move(status));
 }
 
-absl::Status Assembly::NoteRemoved() {
+absl::Status Assembly::RecordRemoval() {
   return record_->Update(
       [](recovery::IdentityRecord& record) { record.stage = recovery::IdentityRecord::Stage::kRemoved; });
 }
@@ -80,8 +80,8 @@ absl::Status Assembly::NoteRemoved() {
 void Assembly::OnRemoved() {
   if (removed_.exchange(true)) return;
   platform_.threads().background->Post([this] {
-    const absl::Status noted = NoteRemoved();
-    if (!noted.ok()) return owner_.on_fatal(noted);
+    const absl::Status recorded = RecordRemoval();
+    if (!recorded.ok()) return owner_.on_fatal(recorded);
     bootstrap_.join ? owner_.on_unwanted(/*can_stop=*/true) : owner_.on_removed();
   });
 }
@@ -115,15 +115,15 @@ absl::Status Assembly::OpenParts(bootstrap::Prepared prepared) {
                       .stage_times = owner_.stage_times,
                       .on_fatal = std::bind_front(&Assembly::OnFatal, this),
                       .on_removed = [this] { OnRemoved(); },
-                      .on_copy = [this](uint64_t index) { return repair_->NoteCopy(index); },
+                      .on_copy = [this](uint64_t index) { return repair_->RecordCopy(index); },
                       .on_conflict = std::bind_front(&Assembly::OnConflict, this)};
-  const absl::StatusOr<backend::Backend*> backend =
-      platform_.OpenBackend(prepared, {.on_damage =
-                                           [this](const absl::Status& damage) {
-                                             if (!IsPlanted(PlantedBug::kDamageUnreported))
-                                               repair_->Report(Cause::kDatabase, damage, /*can_stop=*/true);
-                                           },
-                                       .on_failure = ports.on_fatal});
+  const absl::StatusOr<backend::Backend*> backend = platform_.OpenBackend(
+      prepared, {.on_damage =
+                     [this](const absl::Status& corruption) {
+                       if (!IsPlanted(PlantedBug::kDamageUnreported))
+                         repair_->Report(Cause::kDatabase, corruption, /*can_stop=*/true);
+                     },
+                 .on_failure = ports.on_fatal});
   if (CallsForRepair(backend.status()) && !bootstrap_.force_new_cluster)
     repair_->Report(Cause::kDatabase, backend.status(), /*can_stop=*/false);
   KVORUM_ASSIGN_OR_RETURN(ports.backend, backend);
@@ -283,7 +283,7 @@ void Assembly::Stop(absl::AnyInvocable<void()> done) {
       done();
     });
   };
-  removed() ? stop() : maintenance_->HandOver(std::move(stop));
+  removed() ? stop() : maintenance_->TransferLeadership(std::move(stop));
 }
 
 }  // namespace kvorum::server

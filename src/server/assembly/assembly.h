@@ -81,7 +81,7 @@ class Assembly {
   void OnConflict(member::Conflict conflict);
   void OnRemoved();
   std::optional<maintenance::Greeter::Options> GreeterOptions(const bootstrap::Prepared& prepared);
-  absl::Status NoteRemoved();
+  absl::Status RecordRemoval();
   void WatchFreeDisk();
   void OpenRecorder(const bootstrap::Prepared& prepared, std::unique_ptr<archive::Target> target,
                     const backend::Backend* backend);

@@ -18,10 +18,11 @@ bool Supports(const Model& model, const World& world, size_t i, LogId log, Membe
   const IdentityRecord& record = model.RecordOf(machine);
   const Entry& own = model[machine.disk.log];
   const cluster::Member* const entry = model[log].Find(record.id);
-  const raft::EntryId least = record.repair.is_under_way() ? record.repair.min_log_end : raft::EntryId();
+  const raft::EntryId min_log_end =
+      record.repair.is_under_way() ? record.repair.min_log_end : raft::EntryId();
   return machine.runs != 0 && record.cluster == model[log].cluster &&
          identity::Match(record.history, model[log].history) && entry != nullptr && entry->votes() &&
-         !own.removed.contains(candidate) && model[log].id() >= std::max(own.id(), least);
+         !own.removed.contains(candidate) && model[log].id() >= std::max(own.id(), min_log_end);
 }
 
 /// Sets of machines, as bits.
@@ -46,7 +47,7 @@ std::vector<unsigned> MajoritiesOf(const Model& model, const World& world, size_
 
 /// Checks the safety properties of a cluster that serves with `log`. Sets `is_over` for an undetectable
 /// violation.
-std::string_view Judge(const Model& model, World& world, unsigned majority, LogId log) {
+std::string_view CheckSafety(const Model& model, World& world, unsigned majority, LogId log) {
   const auto is_lost = [&](LogId part) {
     const bool is_other_history =
         model[part].cluster == model[log].cluster && model[log].history != model[part].history;
@@ -64,7 +65,7 @@ std::string_view Judge(const Model& model, World& world, unsigned majority, LogI
     const MachineSpec& spec = model.scenario().machines[i];
     if (model[log].is_ours && !spec.restores.empty() && !model[log].has_backup)
       return "the cluster has begun without the backup";
-    if (model[log].is_ours && (majority >> i & 1U) != 0 && is_lost(world.machines[i].disk.told))
+    if (model[log].is_ours && (majority >> i & 1U) != 0 && is_lost(world.machines[i].disk.observed))
       return "a second cluster, or one that has lost writes, although one of its voters had heard of them";
     for (const int named : spec.list)
       are_all_wiped =
@@ -84,30 +85,31 @@ std::string_view Judge(const Model& model, World& world, unsigned majority, LogI
 }
 
 /// `leader` is elected, and commits up to `log`.
-void Commit(Model& model, const World& world, size_t leader, LogId log, const std::string& what,
+void Commit(Model& model, const World& world, size_t leader, LogId log, const std::string& description,
             Visit visit) {
   for (const unsigned majority : MajoritiesOf(model, world, leader)) {
     World next = world;
-    const std::string_view wrong = Judge(model, next, majority, log);
+    const std::string_view violation = CheckSafety(model, next, majority, log);
     for (size_t i = 0; i < model.size(); ++i) {
       if ((majority >> i & 1U) == 0) continue;
       model.Replicate(next.machines[i], log);
       next.machines[i].leads = i == leader ? 1 : 0;
     }
-    const auto tell = [&] {
+    const auto describe = [&] {
       std::string voters;
       for (size_t i = 0; i < model.size(); ++i)
         voters += (majority >> i & 1U) != 0 ? fmt::format(" m{}", i + 1) : "";
-      return fmt::format("m{} {} cluster {:x}, with the votes of{}", leader + 1, what,
+      return fmt::format("m{} {} cluster {:x}, with the votes of{}", leader + 1, description,
                          model[log].cluster.value(), voters);
     };
-    visit({.world = next, .tell = tell, .wrong = wrong});
+    visit({.world = next, .describe = describe, .violation = violation});
   }
 }
 
-void Change(Model& model, const World& world, size_t leader, const std::string& what,
+void Change(Model& model, const World& world, size_t leader, const std::string& description,
             absl::FunctionRef<void(Entry&)> change, Visit visit) {
-  Commit(model, world, leader, model.Append(world.machines[leader].disk.log, what, change), what, visit);
+  Commit(model, world, leader, model.Append(world.machines[leader].disk.log, description, change),
+         description, visit);
 }
 
 void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit) {
@@ -142,7 +144,7 @@ void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit
     model.Replicate(next.machines[i], log);
     next.machines[i].leads = 0;
     if (machine.disk.log != log || leader < i)
-      visit({.world = next, .tell = [&] { return fmt::format("m{} follows m{}", i + 1, leader + 1); }});
+      visit({.world = next, .describe = [&] { return fmt::format("m{} follows m{}", i + 1, leader + 1); }});
   } else if (!known->votes() && std::ranges::count_if(model[log].members, &cluster::Member::votes) < 3) {
     const auto promote = [&record](Entry& entry) {
       cluster::Member& member = *std::ranges::find(entry.members, record.id, &cluster::Member::id);
@@ -156,7 +158,7 @@ void Lead(Model& model, const World& world, size_t leader, size_t i, Visit visit
 void Stop(Machine& machine) { machine.runs = machine.leads = 0; }
 
 /// Models how maintenance::Greeter handles a response.
-void Greet(Model& model, const World& world, size_t i, size_t other, Visit visit) {
+void Handshake(Model& model, const World& world, size_t i, size_t other, Visit visit) {
   const Machine& machine = world.machines[i];
   const Machine& answers = world.machines[other];
   IdentityRecord record = model.RecordOf(machine);
@@ -181,75 +183,76 @@ void Greet(Model& model, const World& world, size_t i, size_t other, Visit visit
   const bool is_foreign =
       record.history.is_committed() && of_other.history.is_committed() && record.history != of_other.history;
   visit({.world = next,
-         .tell =
+         .describe =
              [&] {
                return fmt::format("m{} greets m{}{}", i + 1, other + 1,
                                   next.machines[i].runs != 0 ? "" : ", and stops");
              },
-         .wrong =
+         .violation =
              is_foreign && next.machines[i].runs == 0 ? "a member of another history stops a member" : ""});
 }
 
 void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
   const Machine& machine = world.machines[i];
   const IdentityRecord& record = model.RecordOf(machine);
-  const auto strike = [&](Fault fault, bool applies, const char* words,
+  const auto inject = [&](Fault fault, bool applies, const char* description,
                           absl::FunctionRef<void(World&, Machine&)> change) {
     if ((model.scenario().faults & fault) == 0 || !applies) return;
     World next = world;
     ++next.faults;
     change(next, next.machines[i]);
-    visit({.world = next, .tell = [&] { return fmt::format(fmt::runtime(words), i + 1); }});
+    visit({.world = next, .describe = [&] { return fmt::format(fmt::runtime(description), i + 1); }});
   };
   const bool is_down = machine.runs == 0 && world.late_to != i + 1;
   const bool has_log = machine.disk.log > kEmptyLog;
   const bool has_id = record.id != MemberId(0);
-  strike(kCrash, is_down && has_id && record.stage == IdentityRecord::Stage::kEmpty, "m{} crashes",
-         [](World&, Machine& it) { ++it.incarnation; });
-  strike(kWipe, is_down && has_id, "m{} is emptied", [](World&, Machine& it) {
-    it.disk = {};
-    it.forces = 0;
-    it.was_wiped = 1;
-    ++it.incarnation;
+  inject(kCrash, is_down && has_id && record.stage == IdentityRecord::Stage::kEmpty, "m{} crashes",
+         [](World&, Machine& target) { ++target.incarnation; });
+  inject(kWipe, is_down && has_id, "m{} is emptied", [](World&, Machine& target) {
+    target.disk = {};
+    target.forces = 0;
+    target.was_wiped = 1;
+    ++target.incarnation;
   });
-  strike(kLoseLog, is_down && has_log, "m{} loses its log",
-         [](World&, Machine& it) { it.disk.log = kNoLog; });
-  strike(kDamage, is_down && has_log, "the log of m{} is damaged", [&](World&, Machine& it) {
-    IdentityRecord damaged = record;
-    damaged.repair.stage = recovery::Repair::Stage::kFound;
-    model.Set(it, damaged);
-    it.disk.log = kEmptyLog;
+  inject(kLoseLog, is_down && has_log, "m{} loses its log",
+         [](World&, Machine& target) { target.disk.log = kNoLog; });
+  inject(kCorruptLog, is_down && has_log, "the log of m{} is damaged", [&](World&, Machine& target) {
+    IdentityRecord corrupt = record;
+    corrupt.repair.stage = recovery::Repair::Stage::kDetected;
+    model.Set(target, corrupt);
+    target.disk.log = kEmptyLog;
   });
-  strike(kForce, is_down && has_log && machine.forces == 0, "m{} is given --force-new-cluster",
-         [](World&, Machine& it) { it.forces = 1; });
-  strike(kSetBack, world.image_of == 0 && has_id, "an image is taken of m{}", [i](World& next, Machine& it) {
-    next.image = it.disk;
-    next.image_of = static_cast<uint8_t>(i + 1);
-  });
-  strike(kClone, has_id && world.machines.back().is_off != 0, "m4 gets the files of m{}",
-         [](World& next, Machine& it) {
+  inject(kForce, is_down && has_log && machine.forces == 0, "m{} is given --force-new-cluster",
+         [](World&, Machine& target) { target.forces = 1; });
+  inject(kRollBack, world.image_of == 0 && has_id, "an image is taken of m{}",
+         [i](World& next, Machine& target) {
+           next.image = target.disk;
+           next.image_of = static_cast<uint8_t>(i + 1);
+         });
+  inject(kClone, has_id && world.machines.back().is_off != 0, "m4 gets the files of m{}",
+         [](World& next, Machine& target) {
            next.machines.back().is_off = 0;
-           next.machines.back().disk = it.disk;
+           next.machines.back().disk = target.disk;
            next.has_copy = 1;
          });
   for (size_t other = 0; other < model.size(); ++other) {
-    strike(kLate, other != i && world.late_to == 0 && has_id && world.machines[other].runs == 0,
-           "an answer of m{} is held up", [&](World& next, Machine& it) {
-             next.late = it;
+    inject(kLate, other != i && world.late_to == 0 && has_id && world.machines[other].runs == 0,
+           "an answer of m{} is held up", [&](World& next, Machine& target) {
+             next.late = target;
              next.late_from = static_cast<uint8_t>(i + 1);
              next.late_to = static_cast<uint8_t>(other + 1);
            });
   }
   if ((model.scenario().faults & kRemove) == 0 || machine.leads == 0) return;
-  World struck = world;
-  ++struck.faults;
+  World faulty = world;
+  ++faulty.faults;
   for (const cluster::Member& member : model[machine.disk.log].members) {
     const auto remove = [&member](Entry& entry) {
       std::erase(entry.members, member);
       entry.removed[member.id] = Greeting::Standing::kRemoved;
     };
     if (member.id != record.id)
-      Change(model, struck, i, fmt::format("removes {:x} from", member.id.value()), remove, visit);
+      Change(model, faulty, i, fmt::format("removes {:x} from", member.id.value()), remove, visit);
   }
 }
 
@@ -258,7 +261,7 @@ void ForEachFault(Model& model, const World& world, size_t i, Visit visit) {
 void ForEachClusterStep(Model& model, const World& world, Visit visit) {
   for (size_t i = 0; i < model.size(); ++i) {
     for (size_t other = 0; other < model.size() && world.machines[i].runs != 0; ++other) {
-      if (other != i) Greet(model, world, i, other, visit);
+      if (other != i) Handshake(model, world, i, other, visit);
       if (other != i && world.machines[i].leads != 0) Lead(model, world, i, other, visit);
     }
   }
@@ -282,15 +285,16 @@ void ForEachDisturbance(Model& model, const World& world, Visit visit) {
     }
     next = world;
     Stop(next.machines[i]);
-    if (machine.runs != 0) visit({.world = next, .tell = [i] { return fmt::format("m{} stops", i + 1); }});
+    if (machine.runs != 0)
+      visit({.world = next, .describe = [i] { return fmt::format("m{} stops", i + 1); }});
     if (world.image_of == i + 1 && machine.runs == 0) {
       next.machines[i].disk = std::exchange(next.image, {});
       ++next.machines[i].incarnation;
       next.image_of = 0;
       next.has_copy = 1;
-      visit({.world = next, .tell = [i] { return fmt::format("m{} is set back to its image", i + 1); }});
+      visit({.world = next, .describe = [i] { return fmt::format("m{} is set back to its image", i + 1); }});
     }
-    if (world.faults < model.scenario().most_faults && model.IsOurs(i)) ForEachFault(model, world, i, visit);
+    if (world.faults < model.scenario().max_faults && model.IsOurs(i)) ForEachFault(model, world, i, visit);
   }
 }
 
@@ -315,9 +319,9 @@ bool LacksMajority(const Model& model, const World& world, size_t i) {
       newest = &entry;
   }
   const auto runs = [&](const cluster::Member& member) {
-    return member.votes() && std::ranges::any_of(world.machines, [&](const Machine& one) {
-             return one.runs != 0 && model.RecordOf(one).id == member.id &&
-                    identity::Match(model.RecordOf(one).history, newest->history);
+    return member.votes() && std::ranges::any_of(world.machines, [&](const Machine& machine) {
+             return machine.runs != 0 && model.RecordOf(machine).id == member.id &&
+                    identity::Match(model.RecordOf(machine).history, newest->history);
            });
   };
   return world.machines[i].runs != 0 &&

@@ -21,9 +21,9 @@ int main(int argc, char** argv) {
     if (!names.empty() && !names.contains(scenario.name)) continue;
     const Finding finding = Explore(scenario);
     fmt::print("scenario {}: {}; {} states, {} undetectable\n", scenario.name,
-               finding.wrong.empty() ? "holds" : finding.wrong, finding.states, finding.undetectable);
-    for (const std::string& line : finding.story) fmt::print("  {}\n", line);
-    if (std::fflush(stdout) != 0 || !finding.wrong.empty()) status = 1;
+               finding.violation.empty() ? "holds" : finding.violation, finding.states, finding.undetectable);
+    for (const std::string& line : finding.trace) fmt::print("  {}\n", line);
+    if (std::fflush(stdout) != 0 || !finding.violation.empty()) status = 1;
   }
   return status;
 }

@@ -41,10 +41,10 @@ World Model::First() {
                                 .peer_urls = {UrlOf(static_cast<int>(i) + 1)}};
     Set(machine, record);
     machine.disk.log =
-        Found(record.cluster,
-              {{.id = record.id, .peer_urls = record.peer_urls, .role = cluster::Role::kLearner},
-               {.id = MemberId(0xf2), .peer_urls = {UrlOf(1)}}},
-              i);
+        Bootstrap(record.cluster,
+                  {{.id = record.id, .peer_urls = record.peer_urls, .role = cluster::Role::kLearner},
+                   {.id = MemberId(0xf2), .peer_urls = {UrlOf(1)}}},
+                  i);
   }
   return world;
 }
@@ -53,7 +53,7 @@ void Model::Set(Machine& machine, IdentityRecord record) {
   // Fields that no longer matter would only multiply the states.
   if (record.stage >= IdentityRecord::Stage::kMember) {
     record.proposal = {};
-    record.first_members.clear();
+    record.initial_members.clear();
   }
   if (!records_.empty() && record == RecordOf(machine)) return;
   const auto [found, is_new] = record_numbers_.try_emplace(bootstrap::EncodeRecord(record), records_.size());
@@ -61,8 +61,8 @@ void Model::Set(Machine& machine, IdentityRecord record) {
   machine.disk.record = found->second;
 }
 
-LogId Model::Append(LogId log, const std::string& what, absl::FunctionRef<void(Entry&)> change) {
-  const auto [found, is_new] = entry_numbers_.try_emplace({log, what}, entries_.size());
+LogId Model::Append(LogId log, const std::string& description, absl::FunctionRef<void(Entry&)> change) {
+  const auto [found, is_new] = entry_numbers_.try_emplace({log, description}, entries_.size());
   if (is_new) {
     Entry& entry = entries_.emplace_back(entries_[log]);
     entry.before = log;
@@ -72,7 +72,7 @@ LogId Model::Append(LogId log, const std::string& what, absl::FunctionRef<void(E
   return found->second;
 }
 
-LogId Model::Found(ClusterId cluster, const std::vector<cluster::Member>& voters, size_t machine) {
+LogId Model::Bootstrap(ClusterId cluster, const std::vector<cluster::Member>& voters, size_t machine) {
   const bool restores = !scenario_.machines[machine].restores.empty();
   return Append(kEmptyLog, fmt::format("{} {}", cluster.value(), restores), [&](Entry& entry) {
     entry.cluster = cluster;
@@ -88,13 +88,14 @@ bool Model::Contains(LogId log, LogId part) const {
   return part <= kEmptyLog || log == part;
 }
 
-void Model::Tell(Machine& machine, LogId log) const {
-  if (log > kEmptyLog && entries_[log].is_ours && Contains(log, machine.disk.told)) machine.disk.told = log;
+void Model::Observe(Machine& machine, LogId log) const {
+  if (log > kEmptyLog && entries_[log].is_ours && Contains(log, machine.disk.observed))
+    machine.disk.observed = log;
 }
 
 void Model::Replicate(Machine& machine, LogId log) {
   machine.disk.log = log;
-  Tell(machine, log);
+  Observe(machine, log);
   const auto [found, is_new] = replicated_.try_emplace({machine.disk.record, log});
   if (!is_new) {
     machine.disk.record = found->second;
@@ -106,7 +107,7 @@ void Model::Replicate(Machine& machine, LogId log) {
   for (const cluster::Member& member : entries_[log].members) {
     if (member.id != record.id) peers.others[member.id] = {.urls = member.peer_urls, .votes = member.votes()};
   }
-  if (record.repair.stage == recovery::Repair::Stage::kRefilling &&
+  if (record.repair.stage == recovery::Repair::Stage::kResyncing &&
       entries_[log].id() >= record.repair.min_log_end)
     record.repair.stage = recovery::Repair::Stage::kDone;
   Set(machine, record);
@@ -154,7 +155,7 @@ bootstrap::Flags Model::ConstantFlagsOf(size_t i) const {
   return flags;
 }
 
-Greeting Model::GreetingOf(size_t i, const Machine& machine, MemberId leader, MemberId asker) const {
+Greeting Model::GreetingOf(size_t i, const Machine& machine, MemberId leader, MemberId caller) const {
   Greeting own = bootstrap::GreetingOf(LocalStateOf(machine), FlagsOf(i, machine), {});
   if (machine.runs == 0) return own;
   const Entry& entry = entries_[machine.disk.log];
@@ -162,8 +163,8 @@ Greeting Model::GreetingOf(size_t i, const Machine& machine, MemberId leader, Me
   own.members = entry.members;
   own.applied_index = entry.id().index;
   own.leader = leader;
-  if (entry.Find(asker) != nullptr) own.standing = Greeting::Standing::kMember;
-  if (const auto found = entry.removed.find(asker); found != entry.removed.end())
+  if (entry.Find(caller) != nullptr) own.standing = Greeting::Standing::kMember;
+  if (const auto found = entry.removed.find(caller); found != entry.removed.end())
     own.standing = found->second;
   return own;
 }

@@ -17,7 +17,7 @@
 
 namespace kvorum::explorer {
 
-inline constexpr size_t kMostMachines = 4;
+inline constexpr size_t kMaxMachines = 4;
 
 /// Identifies a log by the last entry. All entries are committed, because the simulator tests Raft.
 using LogId = uint32_t;
@@ -44,7 +44,7 @@ struct Entry {
 struct Disk {
   uint32_t record = 0;
   LogId log = kNoLog;
-  LogId told = kNoLog;  ///< for the checks: the newest log that the machine has had or learned of
+  LogId observed = kNoLog;  ///< for the checks: the newest log that the machine has had or learned of
 };
 
 struct Machine {
@@ -60,7 +60,7 @@ struct Machine {
 };
 
 struct World {
-  std::array<Machine, kMostMachines> machines{};
+  std::array<Machine, kMaxMachines> machines{};
   Machine late{};  ///< the sender's state at the time of the delayed response
   Disk image{};
   LogId acknowledged = kNoLog;
@@ -86,8 +86,8 @@ static_assert(std::has_unique_object_representations_v<World>);
 /// A transition to `world`. `violation` is empty unless the transition breaks a safety property.
 struct Step {
   const World& world;
-  absl::FunctionRef<std::string()> tell;
-  std::string_view wrong{};
+  absl::FunctionRef<std::string()> describe;
+  std::string_view violation{};
 };
 using Visit = absl::FunctionRef<void(const Step&)>;
 
@@ -108,18 +108,18 @@ class Model {
   void Set(Machine& machine, recovery::IdentityRecord record);
   const Entry& operator[](LogId log) const { return entries_[log]; }
   /// The same `description` after the same log gives the same LogId.
-  LogId Append(LogId log, const std::string& what, absl::FunctionRef<void(Entry&)> change);
-  LogId Found(ClusterId cluster, const std::vector<cluster::Member>& voters, size_t machine);
+  LogId Append(LogId log, const std::string& description, absl::FunctionRef<void(Entry&)> change);
+  LogId Bootstrap(ClusterId cluster, const std::vector<cluster::Member>& voters, size_t machine);
   bool Contains(LogId log, LogId part) const;
   /// Gives `log` to a running member, and updates the identity record accordingly.
   void Replicate(Machine& machine, LogId log);
-  void Tell(Machine& machine, LogId log) const;
+  void Observe(Machine& machine, LogId log) const;
 
   static std::string UrlOf(int machine);
   bootstrap::LocalState LocalStateOf(const Machine& machine) const;
   bootstrap::Flags FlagsOf(size_t i, const Machine& machine) const;
   /// For a running machine, models `maintenance::Greeter`.
-  member::Greeting GreetingOf(size_t i, const Machine& machine, MemberId leader, MemberId asker) const;
+  member::Greeting GreetingOf(size_t i, const Machine& machine, MemberId leader, MemberId caller) const;
   MemberId LeaderKnownTo(const World& world, size_t i) const;
 
  private:

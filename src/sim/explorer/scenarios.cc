@@ -20,10 +20,10 @@ std::vector<Scenario> Scenarios(bool deeper) {
         {"one-named", {first, first, first}, kCrash | kWipe, 1},
         {"two-named", {{{1, 2}}, {{1, 2}}, all}, kCrash | kWipe, 1},
         {"restoring", {restores, restores, restores}, kCrash | kWipe, 1},
-        {"old-image", {first, first, first}, kSetBack, 1},
-        {"lost-data", {all, all, all}, kWipe | kLoseLog | kDamage | kRemove, 2, kFounded},
-        {"clones", {all, all, all, spare}, kClone, 1, kFounded},
-        {"forcing", {all, all, all}, kForce | kWipe, 2, kFounded},
+        {"old-image", {first, first, first}, kRollBack, 1},
+        {"lost-data", {all, all, all}, kWipe | kLoseLog | kCorruptLog | kRemove, 2, kBootstrapped},
+        {"clones", {all, all, all, spare}, kClone, 1, kBootstrapped},
+        {"forcing", {all, all, all}, kForce | kWipe, 2, kBootstrapped},
     };
   }
   return {
@@ -35,12 +35,12 @@ std::vector<Scenario> Scenarios(bool deeper) {
       {"restoring", {{.list = {1, 2}, .restores = "backup"}, {{1, 2}}}, kCrash | kWipe, 2},
       {"other-restores", {{{1, 2}}, {.list = {1, 2}, .restores = "backup"}}, kCrash | kWipe, 2},
       {"archive", {first, first}, kWipe, 2, kWithArchive},
-      {"old-image", {first, first}, kSetBack, 1},
+      {"old-image", {first, first}, kRollBack, 1},
       {"neighbour", {ours, ours, neighbour}, kCrash | kWipe, 2},
       {"token-on-one", {{.list = {1}, .token = "ours"}, {.list = {1}, .keeps_token = false}}, kWipe, 1},
-      {"left-over", {all, all, all, left_over}, kWipe, 1, kFounded},
-      {"lost-data", {all, all, all}, kWipe | kLoseLog | kDamage | kRemove, 1, kFounded},
-      {"forcing", {all, all, all}, kForce, 1, kFounded},
+      {"left-over", {all, all, all, left_over}, kWipe, 1, kBootstrapped},
+      {"lost-data", {all, all, all}, kWipe | kLoseLog | kCorruptLog | kRemove, 1, kBootstrapped},
+      {"forcing", {all, all, all}, kForce, 1, kBootstrapped},
       {"forcing-twice", {first, first}, kForce, 2},
   };
 }

@@ -12,8 +12,8 @@ enum Fault : uint16_t {
   kLate = 2,   ///< a response is delayed until the receiver's next decision
   kWipe = 4,
   kLoseLog = 8,
-  kDamage = 16,  ///< of the log
-  kSetBack = 32,
+  kCorruptLog = 16,  ///< of the log
+  kRollBack = 32,
   kClone = 64,  ///< of the data directory, to the spare machine
   kForce = 128,
   kRemove = 256,  ///< by an operator
@@ -36,11 +36,11 @@ struct MachineSpec {
 inline constexpr int kAny = 0;
 
 struct Scenario {
-  enum class Begins : uint8_t { kEmpty, kWithArchive, kFounded };
+  enum class Begins : uint8_t { kEmpty, kWithArchive, kBootstrapped };
   std::string name;
   std::vector<MachineSpec> machines;
   uint16_t faults = 0;
-  uint8_t most_faults = 0;
+  uint8_t max_faults = 0;
   Begins begins = Begins::kEmpty;
 };
 

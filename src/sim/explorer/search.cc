@@ -15,7 +15,7 @@ namespace kvorum::explorer {
 namespace {
 
 /// A world without faults must settle within this many steps.
-constexpr int kPatience = 100;
+constexpr int kMaxSettlingSteps = 100;
 
 class Search {
  public:
@@ -23,7 +23,7 @@ class Search {
 
   Finding Run() {
     World first = model_.First();
-    if (model_.scenario().begins == Scenario::Begins::kFounded) {
+    if (model_.scenario().begins == Scenario::Begins::kBootstrapped) {
       // The leftover replica is off during the bootstrap.
       const bool was_off = std::exchange(first.machines.back().is_off, 1) != 0;
       first = Settled(first);
@@ -31,22 +31,22 @@ class Search {
       KVORUM_CHECK(Serves(model_, first, 0));
     }
     Add(first, 0);
-    for (uint32_t at = 0; at < states_.size() && finding_.wrong.empty(); ++at) {
+    for (uint32_t at = 0; at < states_.size() && finding_.violation.empty(); ++at) {
       const World world = states_[at].world;
       finding_.undetectable += world.is_over;
       if (world.is_over != 0) continue;
       ForEachStep(world, [&](const Step& step) {
-        if (step.wrong.empty() || !finding_.wrong.empty()) return Add(step.world, at);
-        finding_.wrong = fmt::format("SAFETY: {}", step.wrong);
-        const std::string last = step.tell();
+        if (step.violation.empty() || !finding_.violation.empty()) return Add(step.world, at);
+        finding_.violation = fmt::format("SAFETY: {}", step.violation);
+        const std::string last = step.describe();
         failed_ = {at, last};
       });
     }
     if (failed_) {
-      TellWayTo(failed_->first);
-      finding_.story.push_back(failed_->second);
+      TracePathTo(failed_->first);
+      finding_.trace.push_back(failed_->second);
     }
-    for (uint32_t at = 0; at < states_.size() && finding_.wrong.empty(); ++at) CheckProgress(at);
+    for (uint32_t at = 0; at < states_.size() && finding_.violation.empty(); ++at) CheckProgress(at);
     finding_.states = states_.size();
     return finding_;
   }
@@ -84,21 +84,21 @@ class Search {
   }
 
   /// The next step if nothing goes wrong, and no leader is deposed.
-  std::optional<World> Calm(World world, std::string* words) {
+  std::optional<World> StepWithoutFaults(World world, std::string* description) {
     world = WithoutFaults(world);
     for (size_t i = 0; i < model_.size(); ++i) {
       if (!IsStarting(world, i)) continue;
       const StartSteps::Outcome& outcome = starts_.Undisturbed(world, i);
       World next = world;
       next.machines[i] = outcome.stages.back();
-      if (words != nullptr) *words = fmt::format("m{} {}", i + 1, outcome.words);
+      if (description != nullptr) *description = fmt::format("m{} {}", i + 1, outcome.description);
       if (!(next == world)) return next;
     }
     std::optional<World> next;
     ForEachClusterStep(model_, world, [&](const Step& step) {
       if (next || step.world == world || Deposes(world, step.world)) return;
       next = step.world;
-      if (words != nullptr) *words = step.tell();
+      if (description != nullptr) *description = step.describe();
     });
     return next;
   }
@@ -111,12 +111,12 @@ class Search {
   }
 
   World Settled(World world) {
-    while (const std::optional<World> next = Calm(world, nullptr)) world = *next;
+    while (const std::optional<World> next = StepWithoutFaults(world, nullptr)) world = *next;
     return world;
   }
 
   /// Empty if every machine serves or names a remedy.
-  std::string WhoIsStuck(World world) {
+  std::string DescribeStuckMachine(World world) {
     world = WithoutFaults(world);
     for (size_t i = 0; i < model_.size(); ++i) {
       if (!model_.IsOurs(i) || world.machines[i].is_off != 0 || Serves(model_, world, i) ||
@@ -135,46 +135,47 @@ class Search {
       }
       const bool could_join =
           record.stage == recovery::IdentityRecord::Stage::kEmpty && histories.size() == 1;
-      if (!outcome.names_command || could_join) return fmt::format("for ever, m{} {}", i + 1, outcome.words);
+      if (!outcome.names_command || could_join)
+        return fmt::format("for ever, m{} {}", i + 1, outcome.description);
     }
     return "";
   }
 
   void CheckProgress(uint32_t at) {
-    std::vector<World> way = {states_[at].world};
+    std::vector<World> path = {states_[at].world};
     std::string stuck;
-    while (way.back().is_over == 0 && !comes_to_rest_.contains(way.back())) {
-      const std::optional<World> next = Calm(way.back(), nullptr);
-      if (!next || way.size() > kPatience) {
-        stuck = next ? "the machines never come to rest" : WhoIsStuck(way.back());
+    while (path.back().is_over == 0 && !settles_.contains(path.back())) {
+      const std::optional<World> next = StepWithoutFaults(path.back(), nullptr);
+      if (!next || path.size() > kMaxSettlingSteps) {
+        stuck = next ? "the machines never come to rest" : DescribeStuckMachine(path.back());
         break;
       }
-      way.push_back(*next);
+      path.push_back(*next);
     }
-    if (stuck.empty()) return comes_to_rest_.insert(way.begin(), way.end());
-    finding_.wrong = "LIVENESS: " + stuck;
-    TellWayTo(at);
-    finding_.story.emplace_back("the faults end");
-    for (size_t i = 0; i + 1 < std::min<size_t>(way.size(), 20); ++i)
-      Calm(way[i], &finding_.story.emplace_back());
+    if (stuck.empty()) return settles_.insert(path.begin(), path.end());
+    finding_.violation = "LIVENESS: " + stuck;
+    TracePathTo(at);
+    finding_.trace.emplace_back("the faults end");
+    for (size_t i = 0; i + 1 < std::min<size_t>(path.size(), 20); ++i)
+      StepWithoutFaults(path[i], &finding_.trace.emplace_back());
   }
 
-  void TellWayTo(uint32_t at) {
+  void TracePathTo(uint32_t at) {
     if (at == 0) return;
     const State& state = states_[at];
-    TellWayTo(state.before);
-    std::string words;
+    TracePathTo(state.before);
+    std::string description;
     ForEachStep(states_[state.before].world, [&](const Step& step) {
-      if (words.empty() && step.world == state.world) words = step.tell();
+      if (description.empty() && step.world == state.world) description = step.describe();
     });
-    finding_.story.push_back(std::move(words));
+    finding_.trace.push_back(std::move(description));
   }
 
   Model model_;
   StartSteps starts_{&model_};
   std::deque<State> states_;
   absl::flat_hash_set<World> seen_;
-  absl::flat_hash_set<World> comes_to_rest_;
+  absl::flat_hash_set<World> settles_;
   std::optional<std::pair<uint32_t, std::string>> failed_;  // a state, and the failing step
   Finding finding_;
 };

@@ -11,8 +11,8 @@ namespace kvorum::explorer {
 struct Finding {
   size_t states = 0;
   size_t undetectable = 0;         ///< states with two histories that no voter could have detected
-  std::string wrong;               ///< empty if all properties hold
-  std::vector<std::string> story;  ///< a shortest path to the violation
+  std::string violation;           ///< empty if all properties hold
+  std::vector<std::string> trace;  ///< a shortest path to the violation
 };
 
 /// Visits every state, breadth first, and checks that the cluster recovers from each once the faults end.

@@ -13,13 +13,13 @@ using recovery::IdentityRecord;
 using Action = bootstrap::Plan::Action;
 
 /// The size limit of the cache of outcomes.
-constexpr size_t kMostKnown = 1 << 20;
+constexpr size_t kMaxCachedOutcomes = 1 << 20;
 
 bool Has(unsigned bits, size_t i) { return (bits >> i & 1U) != 0; }
 
 std::string Names(unsigned bits) {
   std::string names;
-  for (size_t i = 0; i < kMostMachines; ++i) {
+  for (size_t i = 0; i < kMaxMachines; ++i) {
     if (Has(bits, i)) names += fmt::format("{}m{}", names.empty() ? "" : " and ", i + 1);
   }
   return names.empty() ? "nobody" : names;
@@ -71,12 +71,12 @@ void StartSteps::ForEach(const World& world, size_t i, Visit visit) {
       World next = world;
       next.machines[i] = stage;
       if (world.late_to == i + 1) next.late = {}, next.late_to = next.late_from = 0;
-      const auto tell = [&] {
+      const auto describe = [&] {
         return fmt::format("m{} reaches {}, is called by {}, and {}{}", i + 1,
-                           Names(reach.answers & ~(1U << i)), Names(reach.calls), outcome.words,
+                           Names(reach.answers & ~(1U << i)), Names(reach.calls), outcome.description,
                            &stage == &outcome.stages.back() ? "" : "; it crashes on the way");
       };
-      if (!(next == world)) visit({.world = next, .tell = tell, .wrong = outcome.wrong});
+      if (!(next == world)) visit({.world = next, .describe = describe, .violation = outcome.violation});
     }
   }
 }
@@ -94,15 +94,15 @@ const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Rea
   for (size_t other = 0; other < model_.size(); ++other) {
     if (other == i || !Has(reach.answers | reach.calls, other)) continue;
     Contact contact = ContactOf(world, i, other);
-    contact.machine.disk.told = contact.machine.was_wiped = 0;
+    contact.machine.disk.observed = contact.machine.was_wiped = 0;
     AppendBytes(key, contact.machine);
     AppendBytes(key, contact.leader.value());
   }
-  if (known_.size() > kMostKnown) known_.clear();
+  if (known_.size() > kMaxCachedOutcomes) known_.clear();
   const auto [found, is_new] = known_.try_emplace(std::move(key));
   if (!is_new) return found->second;
   Machine machine = world.machines[i];
-  bootstrap::Heard heard = Hear(world, i, reach, machine);
+  bootstrap::Heard heard = ExchangeHandshakes(world, i, reach, machine);
   if (archived != kNoLog)
     heard.find_archived = [cluster = model_[archived].cluster] { return std::optional(cluster); };
   Execute(bootstrap::Decide(model_.LocalStateOf(machine), model_.FlagsOf(i, machine), heard), world, i, heard,
@@ -110,11 +110,12 @@ const StartSteps::Outcome& StartSteps::Attempt(const World& world, size_t i, Rea
   return found->second;
 }
 
-bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Machine& machine) const {
+bootstrap::Heard StartSteps::ExchangeHandshakes(const World& world, size_t i, Reach reach,
+                                                Machine& machine) const {
   const bootstrap::LocalState local = model_.LocalStateOf(machine);
   const bootstrap::Flags flags = model_.FlagsOf(i, machine);
   bootstrap::Heard heard;
-  if (bootstrap::WhomToGreet(local, flags, heard).empty()) return heard;
+  if (bootstrap::HandshakeTargets(local, flags, heard).empty()) return heard;
   const auto greeting = [&](size_t other, bool answers) {
     const Contact contact = ContactOf(world, i, other);
     // A machine has to remember that a cluster exists, but no claim about that cluster's log.
@@ -122,14 +123,14 @@ bootstrap::Heard StartSteps::Hear(const World& world, size_t i, Reach reach, Mac
     while (model_[log].index > 1) log = model_[log].before;
     // A machine that belongs to a cluster ignores other clusters.
     if (local.record.stage == IdentityRecord::Stage::kEmpty || model_[log].cluster == local.record.cluster)
-      model_.Tell(machine, log);
+      model_.Observe(machine, log);
     return model_.GreetingOf(other, contact.machine, answers ? contact.leader : MemberId(),
                              answers ? local.record.id : MemberId());
   };
   for (size_t other = 0; other < model_.size(); ++other) {
     if (Has(reach.calls, other)) heard.calls.push_back(greeting(other, /*answers=*/false));
   }
-  for (std::vector<std::string> urls; !(urls = bootstrap::WhomToGreet(local, flags, heard)).empty();) {
+  for (std::vector<std::string> urls; !(urls = bootstrap::HandshakeTargets(local, flags, heard)).empty();) {
     for (const std::string& url : urls) {
       const size_t other = url == Model::UrlOf(kAny) ? reach.any : static_cast<size_t>(url.back() - '1');
       heard.replies.push_back({.url = url, .greeting = absl::UnavailableError("no answer")});
@@ -147,9 +148,9 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
   std::vector<cluster::Member> members = {{.id = record.id}};
   for (const auto& [id, peer] : record.peers.value_or(recovery::Peers()).others)
     members.push_back({.id = id, .role = peer.votes ? cluster::Role::kVoter : cluster::Role::kLearner});
-  const auto runs = [&record](const Greeting& one) {
-    return one.cluster == record.cluster && identity::Match(one.history, record.history) &&
-           !one.members.empty();
+  const auto runs = [&record](const Greeting& greeting) {
+    return greeting.cluster == record.cluster && identity::Match(greeting.history, record.history) &&
+           !greeting.members.empty();
   };
   raft::Index newest;
   for (const bootstrap::Heard::Reply& reply : heard.replies) {
@@ -160,20 +161,20 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
   health::ClusterHealth health;
   health.local.id = record.id;
   for (const cluster::Member& member : members) {
-    health::MemberHealth& one = health.members.emplace_back();
-    static_cast<cluster::Member&>(one) = member;
+    health::MemberHealth& candidate = health.members.emplace_back();
+    static_cast<cluster::Member&>(candidate) = member;
     const Greeting* const answer =
         heard.Find([&](const Greeting& other) { return runs(other) && other.id == member.id; });
     if (answer == nullptr) continue;
-    one.answers = true;
-    health::Report& report = one.report.emplace();
+    candidate.answers = true;
+    health::Report& report = candidate.report.emplace();
     report.leader = answer->leader;
     report.term = answer->applied_index.value();
     const raft::EntryId applied{.term = raft::Term(report.term), .index = answer->applied_index};
     raft::EntryId end = applied;
     for (const Machine& machine : world.machines) {
-      const IdentityRecord& its = model_.RecordOf(machine);
-      if (its.id == member.id && its.repair.is_under_way()) end = std::max(end, its.repair.min_log_end);
+      const IdentityRecord& other = model_.RecordOf(machine);
+      if (other.id == member.id && other.repair.is_under_way()) end = std::max(end, other.repair.min_log_end);
     }
     report.log = {
         .last_term = end.term.value(), .last_index = end.index.value(), .is_refilling = end != applied};
@@ -181,7 +182,7 @@ absl::Status StartSteps::Recover(const World& world, const bootstrap::Heard& hea
   const absl::StatusOr<recovery::Verdict> verdict =
       recovery::JudgeRecovery(health, std::nullopt, /*has_waited=*/true);
   if (!verdict.ok()) return verdict.status();
-  record.repair.stage = recovery::Repair::Stage::kRefilling;
+  record.repair.stage = recovery::Repair::Stage::kResyncing;
   record.repair.min_log_end = verdict->bounds.min_log_end;
   return absl::OkStatus();
 }
@@ -193,8 +194,8 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     model_.Set(machine, record);
     outcome.stages.push_back(machine);
   };
-  const auto run = [&](LogId log, const char* words) {
-    outcome.words = words;
+  const auto run = [&](LogId log, const char* description) {
+    outcome.description = description;
     machine.disk.log = log;
     write();
     record.stage = IdentityRecord::Stage::kMember;
@@ -202,19 +203,20 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
     if (std::exchange(machine.forces, 0) != 0) {
       record.history = model_[log].history;
       record.is_forcing = false;
-      machine.disk.told = log;
+      machine.disk.observed = log;
     }
     machine.runs = 1;
     write();
   };
   if (!model_.scenario().machines[i].keeps_token) record.token.clear();
   recovery::CheckStep(model_.RecordOf(machine), record);
-  outcome.words = fmt::format("{} {}", plan.action == Action::kWait ? "waits" : "stops:", plan.reason);
+  outcome.description = fmt::format("{} {}", plan.action == Action::kWait ? "waits" : "stops:", plan.reason);
   outcome.names_command = !plan.advice.empty();
-  if (plan.action == Action::kRenew) {
-    outcome.words = fmt::format("takes the ID {:x}", record.id.value());
+  if (plan.action == Action::kTakeNewId) {
+    outcome.description = fmt::format("takes the ID {:x}", record.id.value());
     machine.disk.log = kNoLog;
-    while (model_[machine.disk.told].index > 1) machine.disk.told = model_[machine.disk.told].before;
+    while (model_[machine.disk.observed].index > 1)
+      machine.disk.observed = model_[machine.disk.observed].before;
     outcome.stages.push_back(machine);
     ++machine.ids;
   }
@@ -223,21 +225,21 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
   const LogId log = machine.disk.log;
   switch (plan.action) {
     case Action::kRestart:
-      if (model_[log].IsOnlyVoter(record.id) && heard.Find([&](const Greeting& one) {
-            return one.cluster == record.cluster && one.history == model_[log].history &&
-                   one.applied_index > model_[log].id().index;
+      if (model_[log].IsOnlyVoter(record.id) && heard.Find([&](const Greeting& peer) {
+            return peer.cluster == record.cluster && peer.history == model_[log].history &&
+                   peer.applied_index > model_[log].id().index;
           }) != nullptr)
-        outcome.wrong = "the only voter starts although a member has just told it of newer entries";
+        outcome.violation = "the only voter starts although a member has just told it of newer entries";
       return run(log, "restarts");
     case Action::kStayOut:
-      outcome.words = "stays out";
+      outcome.description = "stays out";
       outcome.names_command = true;
       return;
-    case Action::kFound:
-      return run(model_.Found(record.cluster, record.first_members, i), "founds a cluster");
+    case Action::kBootstrap:
+      return run(model_.Bootstrap(record.cluster, record.initial_members, i), "founds a cluster");
     case Action::kJoin:
       return run(kEmptyLog, "joins");
-    case Action::kRefill:
+    case Action::kResync:
       return run(log, "runs to be refilled");
     case Action::kForce: {
       const auto take_others_out = [&](Entry& entry) {
@@ -258,19 +260,19 @@ void StartSteps::Execute(bootstrap::Plan plan, const World& world, size_t i, con
           "forces a new cluster");
     }
     case Action::kRestore:
-      outcome.words = "restores the backup";
-      machine.disk.log = model_.Found(record.cluster, record.first_members, i);
+      outcome.description = "restores the backup";
+      machine.disk.log = model_.Bootstrap(record.cluster, record.initial_members, i);
       write();
-      record.owes_restore = false;
+      record.is_restore_pending = false;
       return write();
     case Action::kRepair:
       if (const absl::Status recovered = Recover(world, heard, record); !recovered.ok()) {
-        outcome.words = fmt::format("cannot be repaired: {}", std::string(recovered.message()));
-        outcome.names_command =
-            !absl::IsUnavailable(recovered) || outcome.words.find("--force-new-cluster") != std::string::npos;
+        outcome.description = fmt::format("cannot be repaired: {}", std::string(recovered.message()));
+        outcome.names_command = !absl::IsUnavailable(recovered) ||
+                                outcome.description.find("--force-new-cluster") != std::string::npos;
         return;
       }
-      outcome.words = "gives its log up";
+      outcome.description = "gives its log up";
       machine.disk.log = kEmptyLog;
       return write();
     default:

@@ -18,9 +18,9 @@ class StartSteps {
 
   struct Outcome {
     std::vector<Machine> stages;  ///< after each write, and at last after the attempt
-    std::string words;
+    std::string description;
     bool names_command = false;
-    std::string_view wrong{};  ///< see Step
+    std::string_view violation{};  ///< see Step
   };
   /// The outcome if all machines respond, and all members have made contact.
   const Outcome& Undisturbed(const World& world, size_t i);
@@ -40,7 +40,7 @@ class StartSteps {
   unsigned Callers(const World& world, size_t i) const;
   Contact ContactOf(const World& world, size_t i, size_t other) const;
   const Outcome& Attempt(const World& world, size_t i, Reach reach);
-  bootstrap::Heard Hear(const World& world, size_t i, Reach reach, Machine& machine) const;
+  bootstrap::Heard ExchangeHandshakes(const World& world, size_t i, Reach reach, Machine& machine) const;
   void Execute(bootstrap::Plan plan, const World& world, size_t i, const bootstrap::Heard& heard,
                Machine machine, Outcome& outcome);
   absl::Status Recover(const World& world, const bootstrap::Heard& heard,

@@ -10,7 +10,7 @@
 namespace kvorum::bootstrap {
 
 /// The inputs and the working state of one call of Decide, shared by the rows of the startup table.
-struct Decision {
+struct StartContext {
   const LocalState& local;
   const Flags& flags;
   const Heard& heard;
@@ -35,6 +35,6 @@ struct Decision {
 };
 
 /// Returns nothing once the empty machine belongs to a cluster. founding.cc describes the protocol.
-std::optional<Plan> FindPlace(Decision& decision);
+std::optional<Plan> FindCluster(StartContext& start);
 
 }  // namespace kvorum::bootstrap
