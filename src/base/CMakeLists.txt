@@ -22,6 +22,7 @@ kvorum_library(base
     go_json_reader.cc
     hex.cc
     json_logger.cc
+    json_tokenizer.cc
     log.cc
     log_format.cc
     log_sink.cc

@@ -8,6 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "base/json_tokenizer.h"
 
 namespace kvorum {
 
@@ -26,7 +27,7 @@ class JsonReader {
   enum class Kind : uint8_t { kNull, kBool, kNumber, kString, kArray, kObject };
 
   /// `text` is borrowed. REQUIRES: JsonValueLength(text) is OK
-  explicit JsonReader(std::string_view text) : rest_(text) {}
+  explicit JsonReader(std::string_view text) : tokenizer_(text, {}) {}
 
   Kind Peek();
   /// `on_field` takes the value, by one Read or Skip.
@@ -37,10 +38,13 @@ class JsonReader {
   void Skip();
 
  private:
-  void SkipSpace();
+  using Token = JsonTokenizer::Token;
+
+  void Advance();
   std::string TakeString();
 
-  std::string_view rest_;
+  JsonTokenizer tokenizer_;
+  Token next_ = tokenizer_.Next();
 };
 
 /// "null", "bool", …: as Go's errors name them.

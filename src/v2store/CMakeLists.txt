@@ -4,7 +4,6 @@ kvorum_library(v2store
     event.cc
     event_time.cc
     history.cc
-    json_tokenizer.cc
     listing.cc
     node.cc
     path.cc

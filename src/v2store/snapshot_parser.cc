@@ -2,9 +2,9 @@
 #include <variant>
 
 #include "base/check.h"
+#include "base/json_tokenizer.h"
 #include "v2store/counters.h"
 #include "v2store/event_json.h"
-#include "v2store/json_tokenizer.h"
 #include "v2store/snapshot.h"
 
 namespace kvorum::v2store {
@@ -114,11 +114,11 @@ bool IsName(std::string_view name) {
 }
 
 bool Builder::Read(std::string_view json) {
-  JsonTokenizer reader(json, kMaxDepth);
+  JsonTokenizer reader(json, {.surrogates_as_bytes = true});
   for (;;) {
     const Token token = reader.Next();
     if (token == Token::kEnd) return true;
-    if (token == Token::kError || !Take(token, reader.text())) return false;
+    if (token == Token::kError || !Take(token, reader.Text())) return false;
   }
 }
 
@@ -178,6 +178,7 @@ Builder::Kind Builder::KindOfObject() const {
 }
 
 bool Builder::Begin(bool object) {
+  if (open_.size() == kMaxDepth) return false;
   Kind kind = Kind::kPassedOver;
   if (object) {
     kind = KindOfObject();

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/go_json.h"
 #include "base/go_json_reader.h"
+#include "base/json_tokenizer.h"
 #include "base/status.h"
 #include "base/utf8.h"
 #include "fmt/format.h"
@@ -105,45 +106,29 @@ std::optional<std::string_view> LoneSurrogate(std::string_view inside) {
   return std::nullopt;
 }
 
-bool IsUtf8(std::string_view text) {
-  while (!text.empty()) {
-    const size_t length = static_cast<uint8_t>(text[0]) < 0x80 ? 1 : Utf8SequenceLength(text);
-    if (length == 0) return false;
-    text.remove_prefix(length);
-  }
-  return true;
-}
-
-/// Walks over a value whose syntax was checked, one token after the other.
+/// Decodes a JSON value whose syntax has been checked.
 class Decoder {
  public:
-  explicit Decoder(std::string_view json) : json_(json) {}
+  explicit Decoder(std::string_view json) : json_(json), tokenizer_(json, {}) {}
 
   absl::Status ReadMessage(Message* message);
   absl::Status UnexpectedToken();
 
  private:
-  char Peek() {
-    while (IsSpace(json_[at_])) ++at_;
-    return json_[at_];
-  }
-  /// True when `c` comes next; takes it then.
-  bool Take(char c) {
-    if (Peek() != c) return false;
-    ++at_;
+  using Token = JsonTokenizer::Token;
+
+  void Advance() { next_ = tokenizer_.Next(); }
+  bool Consume(Token token) {
+    if (next_ != token) return false;
+    Advance();
     return true;
   }
-  /// The next scalar as it stands there; of others the opening bracket.
-  std::string_view RawToken();
-  /// The same for an error.
-  std::string TokenText();
-  /// Where an error is: "(line 1:8): ".
-  std::string Place(size_t at) const;
-  absl::Status Invalid(const FieldDescriptor& field);
+  /// Formats the position of `token`, a substring of the input, for an error: "(line 1:8): ".
+  std::string Location(std::string_view token) const;
+  absl::Status Invalid(const FieldDescriptor& field, std::string_view token) const;
 
   absl::StatusOr<std::string> TakeString();
   absl::Status Skip();
-  absl::Status ReadField(Message* message, std::string_view name, size_t at);
   absl::Status ReadList(Message* message, const FieldDescriptor& field);
   absl::Status ReadValue(Message* message, const FieldDescriptor& field);
   template <typename Integer>
@@ -151,26 +136,20 @@ class Decoder {
   absl::Status ReadEnum(Message* message, const FieldDescriptor& field);
 
   const std::string_view json_;
-  size_t at_ = 0;
+  JsonTokenizer tokenizer_;
+  Token next_ = tokenizer_.Next();
 };
 
-std::string_view Decoder::RawToken() {
-  const char first = Peek();
-  if (first == '{' || first == '[') return json_.substr(at_, 1);
-  return json_.substr(at_, JsonValueLength(json_.substr(at_)).value_or(0));
-}
-
-std::string Decoder::TokenText() {
+std::string AbbreviateToken(std::string_view token) {
   constexpr size_t kShownBytes = 200;
-  const std::string_view token = RawToken();
   if (token.size() <= kShownBytes) return std::string(token);
   size_t end = kShownBytes;
   while ((static_cast<uint8_t>(token[end]) & 0xc0) == 0x80) --end;  // not inside a character
   return fmt::format("{}…", token.substr(0, end));
 }
 
-std::string Decoder::Place(size_t at) const {
-  const std::string_view before = json_.substr(0, at);
+std::string Decoder::Location(std::string_view token) const {
+  const std::string_view before = json_.substr(0, static_cast<size_t>(token.data() - json_.data()));
   const auto line = 1 + std::count(before.begin(), before.end(), '\n');
   const std::string_view in_line = before.substr(before.rfind('\n') + 1);
   const auto column = 1 + std::count_if(in_line.begin(), in_line.end(),
@@ -179,27 +158,24 @@ std::string Decoder::Place(size_t at) const {
 }
 
 absl::Status Decoder::UnexpectedToken() {
-  const std::string token = TokenText();
+  const std::string_view token = tokenizer_.raw();
   return absl::InvalidArgumentError(
-      fmt::format("proto: syntax error {}unexpected token {}", Place(at_), token));
+      fmt::format("proto: syntax error {}unexpected token {}", Location(token), AbbreviateToken(token)));
 }
 
-absl::Status Decoder::Invalid(const FieldDescriptor& field) {
-  const std::string token = TokenText();
-  return absl::InvalidArgumentError(fmt::format("proto: {}invalid value for {} field {}: {}", Place(at_),
-                                                field.type_name(), field.json_name(), token));
+absl::Status Decoder::Invalid(const FieldDescriptor& field, std::string_view token) const {
+  return absl::InvalidArgumentError(fmt::format("proto: {}invalid value for {} field {}: {}", Location(token),
+                                                field.type_name(), field.json_name(),
+                                                AbbreviateToken(token)));
 }
 
 absl::StatusOr<std::string> Decoder::TakeString() {
-  const std::string_view token = RawToken();
-  const size_t begin = at_;
-  at_ += token.size();
+  const std::string_view token = tokenizer_.raw();
   const std::string_view inside = token.substr(1, token.size() - 2);
   if (!IsUtf8(inside)) {
     return absl::InvalidArgumentError(
-        fmt::format("proto: syntax error {}invalid UTF-8 in string", Place(begin)));
+        fmt::format("proto: syntax error {}invalid UTF-8 in string", Location(token)));
   }
-  if (inside.find('\\') == std::string_view::npos) return std::string(inside);
   if (const std::optional<std::string_view> rest = LoneSurrogate(inside)) {
     constexpr size_t kEscapeBytes = 6;
     const std::string_view after = json_.substr(static_cast<size_t>(rest->data() - json_.data()));
@@ -207,30 +183,36 @@ absl::StatusOr<std::string> Decoder::TakeString() {
     std::string quoted;
     AppendJsonString(quoted, after.substr(0, kEscapeBytes));
     return absl::InvalidArgumentError(
-        fmt::format("proto: syntax error {}invalid escape code {} in string", Place(begin), quoted));
+        fmt::format("proto: syntax error {}invalid escape code {} in string", Location(token), quoted));
   }
-  return *JsonReader(token).ReadString();
+  std::string text(tokenizer_.Text());
+  Advance();
+  return text;
 }
 
+/// Skips a value, but still checks the strings in the value, as protojson does.
 absl::Status Decoder::Skip() {
-  Peek();
-  const size_t end = at_ + JsonValueLength(json_.substr(at_)).value_or(0);
-  while ((at_ = std::min(json_.find('"', at_), end)) < end) KVORUM_RETURN_IF_ERROR(TakeString().status());
+  size_t depth = 0;
+  do {
+    if (next_ == Token::kBeginObject || next_ == Token::kBeginArray) ++depth;
+    if (next_ == Token::kEndObject || next_ == Token::kEndArray) --depth;
+    if (next_ == Token::kKey || next_ == Token::kString) {
+      KVORUM_RETURN_IF_ERROR(TakeString().status());
+    } else {
+      Advance();
+    }
+  } while (depth > 0);
   return absl::OkStatus();
 }
 
 absl::Status Decoder::ReadMessage(Message* message) {
-  if (!Take('{')) return UnexpectedToken();
+  if (!Consume(Token::kBeginObject)) return UnexpectedToken();
   // By the index of a field, and of a oneof; etcd's messages have 15 at most.
   uint64_t fields_seen = 0;
   uint64_t oneofs_seen = 0;
-  while (!Take('}')) {
-    Take(',');
-    Peek();
-    const size_t at = at_;
-    const std::string_view token = RawToken();
+  while (!Consume(Token::kEndObject)) {
+    const std::string_view token = tokenizer_.raw();
     KVORUM_ASSIGN_OR_RETURN(const std::string name, TakeString());
-    Take(':');
     const google::protobuf::Descriptor& type = *message->GetDescriptor();
     const FieldDescriptor* field = nullptr;
     for (int i = 0; i < type.field_count() && field == nullptr; ++i) {
@@ -242,18 +224,15 @@ absl::Status Decoder::ReadMessage(Message* message) {
     }
     const uint64_t bit = uint64_t{1} << field->index();
     if ((fields_seen & bit) != 0) {
-      return absl::InvalidArgumentError(fmt::format("proto: {}duplicate field {}", Place(at), token));
+      return absl::InvalidArgumentError(fmt::format("proto: {}duplicate field {}", Location(token), token));
     }
     fields_seen |= bit;
-    if (Peek() == 'n') {  // null leaves the field as it is
-      at_ += std::string_view("null").size();
-      continue;
-    }
+    if (Consume(Token::kNull)) continue;  // null leaves the field unset
     if (const google::protobuf::OneofDescriptor* oneof = field->containing_oneof()) {
       const uint64_t oneof_bit = uint64_t{1} << oneof->index();
       if ((oneofs_seen & oneof_bit) != 0) {
         return absl::InvalidArgumentError(fmt::format("proto: {}error parsing {}, oneof {} is already set",
-                                                      Place(at), token, oneof->full_name()));
+                                                      Location(token), token, oneof->full_name()));
       }
       oneofs_seen |= oneof_bit;
     }
@@ -263,35 +242,29 @@ absl::Status Decoder::ReadMessage(Message* message) {
 }
 
 absl::Status Decoder::ReadList(Message* message, const FieldDescriptor& field) {
-  if (!Take('[')) return UnexpectedToken();
-  while (!Take(']')) {
-    Take(',');
-    KVORUM_RETURN_IF_ERROR(ReadValue(message, field));
-  }
+  if (!Consume(Token::kBeginArray)) return UnexpectedToken();
+  while (!Consume(Token::kEndArray)) KVORUM_RETURN_IF_ERROR(ReadValue(message, field));
   return absl::OkStatus();
 }
 
 template <typename Integer>
 absl::StatusOr<Integer> Decoder::TakeInteger(const FieldDescriptor& field) {
-  const std::string_view token = RawToken();
-  const size_t begin = at_;
+  const std::string_view token = tokenizer_.raw();
   std::optional<Integer> value;
-  if (token[0] == '"') {
+  if (next_ == Token::kString) {
     KVORUM_ASSIGN_OR_RETURN(const std::string text, TakeString());
     value = ParseInteger<Integer>(NumberIn(text));
-  } else if (token[0] == '-' || kDigits.find(token[0]) != std::string_view::npos) {
-    at_ += token.size();
+  } else if (Consume(Token::kNumber)) {
     value = ParseInteger<Integer>(token);
   }
   if (value) return *value;
-  at_ = begin;
-  return Invalid(field);
+  return Invalid(field, token);
 }
 
 absl::Status Decoder::ReadEnum(Message* message, const FieldDescriptor& field) {
   const google::protobuf::Reflection& reflection = *message->GetReflection();
   int number = 0;
-  if (Peek() == '"') {
+  if (next_ == Token::kString) {
     KVORUM_ASSIGN_OR_RETURN(const std::string name, TakeString());
     const google::protobuf::EnumValueDescriptor* value = field.enum_type()->FindValueByName(name);
     if (value == nullptr) return absl::OkStatus();
@@ -307,6 +280,7 @@ absl::Status Decoder::ReadEnum(Message* message, const FieldDescriptor& field) {
 absl::Status Decoder::ReadValue(Message* message, const FieldDescriptor& field) {
   const google::protobuf::Reflection& reflection = *message->GetReflection();
   const bool add = field.is_repeated();
+  const std::string_view token = tokenizer_.raw();
   switch (field.cpp_type()) {
     case FieldDescriptor::CPPTYPE_MESSAGE:
       return ReadMessage(add ? reflection.AddMessage(message, &field)
@@ -314,9 +288,7 @@ absl::Status Decoder::ReadValue(Message* message, const FieldDescriptor& field) 
     case FieldDescriptor::CPPTYPE_ENUM:
       return ReadEnum(message, field);
     case FieldDescriptor::CPPTYPE_BOOL: {
-      const std::string_view token = RawToken();
-      if (token != "true" && token != "false") return Invalid(field);
-      at_ += token.size();
+      if (!Consume(Token::kTrue) && !Consume(Token::kFalse)) return Invalid(field, token);
       add ? reflection.AddBool(message, &field, token == "true")
           : reflection.SetBool(message, &field, token == "true");
       return absl::OkStatus();
@@ -332,17 +304,13 @@ absl::Status Decoder::ReadValue(Message* message, const FieldDescriptor& field) 
       return absl::OkStatus();
     }
     case FieldDescriptor::CPPTYPE_STRING: {
-      if (Peek() != '"') return Invalid(field);
-      const size_t begin = at_;
+      if (next_ != Token::kString) return Invalid(field, token);
       KVORUM_ASSIGN_OR_RETURN(std::string value, TakeString());
       if (field.type() == FieldDescriptor::TYPE_BYTES) {
         const bool url_safe = value.find_first_of("-_") != std::string::npos;
         std::optional<std::string> bytes =
             grpc::DecodeBase64(value, url_safe ? grpc::Base64::kUrlSafe : grpc::Base64::kStandard);
-        if (!bytes) {
-          at_ = begin;
-          return Invalid(field);
-        }
+        if (!bytes) return Invalid(field, token);
         value = *std::move(bytes);
       }
       add ? reflection.AddString(message, &field, std::move(value))
