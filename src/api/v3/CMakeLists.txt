@@ -3,6 +3,8 @@ kvorum_library(api_v3
     audit.cc
     auth_service.cc
     call.cc
+    call_admission.cc
+    call_metrics.cc
     call_trace.cc
     clients_report.cc
     cluster_service.cc

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "api/v3/gate.h"
 #include "base/log.h"
 #include "grpc/server.h"
 
@@ -27,6 +28,23 @@ class AuditLog {
  private:
   Logger& logger_;
   const Scope scope_;
+};
+
+/// Records the outcome of calls in the audit log, under the caller's user name. Thread-safe.
+class Auditor {
+ public:
+  /// Both arguments are borrowed. `log` is null if auditing is off.
+  Auditor(AuditLog* log, const Gate* gate) : log_(log), gate_(*gate) {}
+
+  void Record(const grpc::CallInfo& info, std::string_view request, const absl::Status& status) const {
+    if (log_ == nullptr) return;
+    const absl::StatusOr<auth::Identity> caller = gate_.Identify(info);
+    log_->Record(info, caller.ok() ? caller->user : "", request, status);
+  }
+
+ private:
+  AuditLog* const log_;
+  const Gate& gate_;
 };
 
 }  // namespace kvorum::api_v3

@@ -77,7 +77,7 @@ void Call::FailWith(const absl::Status& status) {
 MonotonicTime Call::Measure(const absl::Status& status, std::string_view body, size_t size, int64_t count) {
   const MonotonicTime now = core_->Now();
   const auto elapsed = now - start_;
-  core_->Audit(call_->info(), call_->request(), status);
+  core_->auditor().Record(call_->info(), call_->request(), status);
   if (client_ != nullptr) {
     const std::string_view request = call_->request();
     client_->Count({.requests = 1,
@@ -107,7 +107,8 @@ void Admit(Call call, const Door& door, std::function<void(Call)> implementation
   auto begin = [audience = door.audience, implementation = std::move(implementation)](Call known) {
     if (known.core().gate().closed()) {
       known.ChargeToUser();
-      const absl::Status admitted = known.core().AdmitUser(known.info(), audience, known.request().size());
+      const absl::Status admitted =
+          known.core().admission().AdmitUser(known.info(), audience, known.request().size());
       if (!admitted.ok()) return known.Fail(admitted);
     }
     implementation(std::move(known));

@@ -56,7 +56,7 @@ class Call {
 
   /// Who is charged for it; null without admission.
   admission::Client* client() const { return client_; }
-  void ChargeToUser() { client_ = core_->ClientOf(info()); }
+  void ChargeToUser() { client_ = core_->admission().ClientOf(info()); }
   /// Work that was done for it, besides receiving and answering it.
   void AddCost(admission::Cost cost) { cost_ += cost; }
   void AddWrite(admission::Cost cost, size_t entry_bytes) {
@@ -124,15 +124,17 @@ void Admit(Call call, const Door& door, std::function<void(Call)> implementation
 /// Adds a unary method that `implementation` answers.
 template <typename Implementation>
 void AddUnary(Core* core, grpc::Server* server, std::string_view path, Implementation implementation) {
-  MethodStats* stats = core->Find(path);
+  MethodStats* stats = core->metrics().Find(path);
   KVORUM_CHECK(stats != nullptr, "{} is in no service", path);
-  server->AddUnary(std::string(path), [core, stats, implementation](std::unique_ptr<grpc::UnaryCall> call) {
-    Call begun(core, stats, std::move(call));
-    if (core->gate().closed() || stats->door.confirmation == Confirmation::kAlways) {
-      return Admit(std::move(begun), stats->door, implementation);
-    }
-    implementation(std::move(begun));
-  });
+  const Door door = DoorOf(path);
+  server->AddUnary(std::string(path),
+                   [core, stats, door, implementation](std::unique_ptr<grpc::UnaryCall> call) {
+                     Call begun(core, stats, std::move(call));
+                     if (core->gate().closed() || door.confirmation == Confirmation::kAlways) {
+                       return Admit(std::move(begun), door, implementation);
+                     }
+                     implementation(std::move(begun));
+                   });
 }
 
 /// What applying a request takes, besides writing its bytes.

@@ -219,7 +219,7 @@ class KeepAliveHandler final : public grpc::StreamHandler {
   }
 
   void Break(const char* type, const absl::Status& status) {
-    core_->stream_failures().With({type, "lease-keepalive"}).Add();
+    core_->metrics().stream_failures().With({type, "lease-keepalive"}).Add();
     End(status);
   }
 

@@ -21,7 +21,7 @@ void ReadOffLoop(Call waiting, admission::Cost cost, Read read, Then then) {
     call.AddCost(cost);
     auto cancelled = std::make_shared<std::atomic<bool>>(false);  // shared with the call's loop
     call.OnCancel([cancelled] { cancelled->store(true); });
-    Executor& executor = call.core().bulk_executor();
+    Executor& executor = call.core().workers().NextBulk();
     executor.Post([call = std::move(call), ticket = std::move(ticket), read = std::move(read),
                    then = std::move(then), cancelled]() mutable {
       using Result = decltype(read(*cancelled));

@@ -56,7 +56,7 @@ bool MayCopyNow(const Call& call, size_t size) {
 }
 
 void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer>& answer) {
-  metrics::Histogram& duration = call.core().range_duration(answer.ok());
+  metrics::Histogram& duration = call.core().metrics().range_duration(answer.ok());
   if (!answer.ok()) {
     duration.Observe(call.core().Now() - call.ready());
     return call.Fail(answer.status());
@@ -83,7 +83,7 @@ void ReplyWithRange(Call& call, uint64_t term, absl::StatusOr<reads::RangeAnswer
 void FinishRange(Call call, uint64_t term, reads::RangeRead read, Ticket ticket) {
   auto cancelled = std::make_shared<std::atomic<bool>>(false);  // shared with the thread that reads
   call.OnCancel([cancelled] { cancelled->store(true, std::memory_order_relaxed); });
-  const reads::Threads threads{.home = &call.loop(), .bulk = &call.core().bulk_executor()};
+  const reads::Threads threads{.home = &call.loop(), .bulk = &call.core().workers().NextBulk()};
   std::move(read).Finish(
       threads, std::move(cancelled),
       [call = std::move(call), term, ticket = std::move(ticket)](

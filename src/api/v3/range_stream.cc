@@ -73,7 +73,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
     const absl::StatusOr<auth::Identity> caller = core_->gate().Identify(writer_.info());
     if (!caller.ok()) return End(ToClientError(caller.status()));
     auto chunks = core_->member().reads().Open(*caller).Chunks(request_, encoded_);
-    core_->Audit(writer_.info(), *encoded_, ToClientError(chunks.status()));
+    core_->auditor().Record(writer_.info(), *encoded_, ToClientError(chunks.status()));
     if (!chunks.ok()) return End(ToClientError(chunks.status()));
     chunks_ = *std::move(chunks);
     if (Reserve(chunks_->SelectionBytes(), selection_memory_)) Pump();
@@ -117,7 +117,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
 
   void Wait() {
     waiting_ = true;
-    chunks_->Wait({.home = &writer_.loop(), .bulk = &core_->bulk_executor()}, [this] {
+    chunks_->Wait({.home = &writer_.loop(), .bulk = &core_->workers().NextBulk()}, [this] {
       waiting_ = false;
       if (!ended_) Pump();
     });
@@ -163,7 +163,7 @@ class RangeStreamHandler final : public grpc::StreamHandler {
 
   Core* const core_;
   grpc::StreamWriter& writer_;
-  admission::Client* const client_ = core_->ClientOf(writer_.info());
+  admission::Client* const client_ = core_->admission().ClientOf(writer_.info());
   StreamCounter counter_;
   std::shared_ptr<const std::string> encoded_;  // what request_ points into; shared with chunks_
   RangeRequestView request_;

@@ -120,7 +120,7 @@ class SnapshotHandler final : public grpc::StreamHandler {
       : core_(core),
         writer_(writer),
         counter_(core, stats),
-        source_(std::make_shared<Source>(&core->snapshot_executor(), aborted_)),
+        source_(std::make_shared<Source>(&core->workers().snapshot(), aborted_)),
         guard_(core, &writer, [this] { End(NoLeaderError()); }) {}
   ~SnapshotHandler() override { aborted_->store(true, std::memory_order_relaxed); }
 

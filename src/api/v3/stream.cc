@@ -69,9 +69,10 @@ void GuardedStream::Begin() {
 }
 
 void GuardedStream::Admit() {
-  const absl::Status admitted = core_->AdmitUser(writer_.info(), audience_, waiting_bytes_);
+  const absl::Status admitted = core_->admission().AdmitUser(writer_.info(), audience_, waiting_bytes_);
   if (!admitted.ok()) {
-    core_->Audit(writer_.info(), waiting_.empty() ? "" : waiting_.front(), ToClientError(admitted));
+    core_->auditor().Record(writer_.info(), waiting_.empty() ? "" : waiting_.front(),
+                            ToClientError(admitted));
     return Finish(ToClientError(admitted));
   }
   handler_ = make_();

@@ -39,11 +39,11 @@ class StreamCounter {
   StreamCounter(Core* core, MethodStats* stats) : core_(core), stats_(stats) {}
   void Received(size_t bytes) {
     stats_->received->Add();
-    core_->client_received_bytes().Add(bytes);
+    core_->metrics().client_received_bytes().Add(bytes);
   }
   void Sent(size_t bytes, uint64_t messages = 1) {
     stats_->sent->Add(messages);
-    core_->client_sent_bytes().Add(bytes);
+    core_->metrics().client_sent_bytes().Add(bytes);
   }
 
  private:
@@ -92,16 +92,17 @@ class GuardedStream final : public grpc::StreamHandler {
 /// StreamWriter&)`.
 template <typename Make>
 void AddStream(Core* core, grpc::Server* server, std::string_view path, grpc::MethodKind kind, Make make) {
-  MethodStats* stats = core->Find(path);
+  MethodStats* stats = core->metrics().Find(path);
   KVORUM_CHECK(stats != nullptr, "{} is in no service", path);
   stats->counts_itself = true;
-  server->AddStream(std::string(path), kind,
-                    [core, stats, make](grpc::StreamWriter& writer) -> std::unique_ptr<grpc::StreamHandler> {
-                      if (!core->gate().closed()) return make(core, stats, writer);
-                      return std::make_unique<GuardedStream>(
-                          core, stats->door.audience, &writer,
-                          [core, stats, make, &writer] { return make(core, stats, writer); });
-                    });
+  const Audience audience = DoorOf(path).audience;
+  server->AddStream(
+      std::string(path), kind,
+      [core, stats, audience, make](grpc::StreamWriter& writer) -> std::unique_ptr<grpc::StreamHandler> {
+        if (!core->gate().closed()) return make(core, stats, writer);
+        return std::make_unique<GuardedStream>(
+            core, audience, &writer, [core, stats, make, &writer] { return make(core, stats, writer); });
+      });
 }
 
 /// The usual `make` of AddStream.

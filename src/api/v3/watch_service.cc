@@ -106,7 +106,7 @@ class WatchHandler final : public grpc::StreamHandler {
     counter_.Received(message.size());
     etcdserverpb::WatchRequest request;
     if (!request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
-      core_->stream_failures().With({"receive", "watch"}).Add();
+      core_->metrics().stream_failures().With({"receive", "watch"}).Add();
       return End(MalformedRequestError());
     }
     const MonotonicTime begin = core_->Now();
@@ -127,7 +127,7 @@ class WatchHandler final : public grpc::StreamHandler {
     metrics_->control.Observe(core_->Now() - begin);
     if (!ended_) KeepWatchers(stream_->watcher_count());
     if (!ended_ && writer_.buffered() > kMaxBufferedBytes) {
-      core_->stream_failures().With({"send", "watch"}).Add();
+      core_->metrics().stream_failures().With({"send", "watch"}).Add();
       End(absl::ResourceExhaustedError("etcdserver: the watch stream's responses are not being read"));
     }
   }
@@ -176,7 +176,7 @@ class WatchHandler final : public grpc::StreamHandler {
     if (core_->options().audit != nullptr) {
       etcdserverpb::WatchRequest asked;
       *asked.mutable_create_request() = request;
-      core_->Audit(writer_.info(), asked.SerializeAsString(), ToClientError(id.status()));
+      core_->auditor().Record(writer_.info(), asked.SerializeAsString(), ToClientError(id.status()));
     }
     if (!id.ok()) return Refuse(current, ReasonOf(id.status()));
     if (request.progress_notify() || request.fragment()) {
@@ -381,7 +381,7 @@ class WatchHandler final : public grpc::StreamHandler {
   StreamCounter counter_;
   const size_t fragment_bytes_;
 
-  admission::Client* const client_ = core_->ClientOf(writer_.info());
+  admission::Client* const client_ = core_->admission().ClientOf(writer_.info());
   std::string prefix_;  // of the newest watcher; the stream's usage is counted there
   double mean_key_bytes_ = 0;
   ptrdiff_t kept_bytes_ = 0;

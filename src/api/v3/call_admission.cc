@@ -1,0 +1,82 @@
+#include "api/v3/call_admission.h"
+
+#include "api/v3/errors.h"
+#include "api/v3/inner_calls.h"
+#include "base/status.h"
+#include "base/utf8.h"
+#include "base/version.h"
+#include "cluster/version.h"
+
+namespace kvorum::api_v3 {
+namespace {
+
+/// A cluster version that has the API: 3.0 to our own; or none yet.
+bool IsKnownVersion(std::string_view version) {
+  if (version.empty()) return true;
+  const std::optional<cluster::Version> known = cluster::ParseVersion(version);
+  static const cluster::Version own = *cluster::ParseVersion(kClusterVersion);
+  return known && known->major == own.major && known->minor <= own.minor;
+}
+
+/// Refuses a call of a connection that holds too much memory. Lease renewals, probes and the question who
+/// causes the load always pass, and so do the steps of a call that has passed.
+absl::Status CheckMemory(const grpc::CallInfo& info, grpc::MethodKind kind) {
+  admission::Client* const client = info.client();
+  if (client == nullptr || client->Fits(0) || IsInner(info)) return absl::OkStatus();
+  for (const std::string_view spared :
+       {"/etcdserverpb.Lease/LeaseKeepAlive", "/etcdserverpb.Maintenance/Status",
+        "/grpc.health.v1.Health/Check", "/kvorumpb.Console/Clients"}) {
+    if (info.method == spared) return absl::OkStatus();
+  }
+  client->CountRefusal();
+  return kind == grpc::MethodKind::kBidiStream ? StreamOverloadError() : admission::OverloadError();
+}
+
+}  // namespace
+
+bool CallAdmission::Capable() {
+  const uint64_t change = member_.cluster().version_changes();
+  if (capable_at_.load(std::memory_order_acquire) != change) {
+    capable_.store(IsKnownVersion(member_.cluster().version()), std::memory_order_relaxed);
+    capable_at_.store(change, std::memory_order_release);
+  }
+  return capable_.load(std::memory_order_relaxed);
+}
+
+absl::Status CallAdmission::Admit(const grpc::CallInfo& info, grpc::MethodKind kind) {
+  if (MethodStats* stats = metrics_.Find(info.method)) stats->started->Add();
+  if (!Capable()) return NotCapableError();
+  KVORUM_RETURN_IF_ERROR(CheckMemory(info, kind));
+  // A serializable Range is let through by its handler, which alone sees the request.
+  if (!member_.serves() && info.method != "/etcdserverpb.Maintenance/Status" &&
+      info.method != "/etcdserverpb.Maintenance/Snapshot" && info.method != "/etcdserverpb.KV/Range" &&
+      !info.method.starts_with("/kvorumpb.Console/")) {
+    return NotSupportedForLearnerError();
+  }
+  const std::string_view* version = info.Find("client-api-version");
+  if (version != nullptr && !IsUtf8(*version)) return InvalidClientApiVersionError();
+  metrics_.CountRequest(kind, version);
+  const std::string_view* has_leader = info.Find("hasleader");
+  if (has_leader == nullptr || *has_leader != "true") return absl::OkStatus();
+  // Clients come here the moment that the leader dies, and some end for good where they are refused.
+  const member::MemberStatus status = member_.status();
+  return status.leader == MemberId(0) && !status.is_electing ? NoLeaderError() : absl::OkStatus();
+}
+
+absl::Status CallAdmission::AdmitUser(const grpc::CallInfo& info, Audience audience,
+                                      size_t request_bytes) const {
+  KVORUM_RETURN_IF_ERROR(gate_.Admit(info, audience));
+  if (user_limits_ == nullptr) return absl::OkStatus();
+  const absl::StatusOr<auth::Identity> caller = gate_.Identify(info);
+  // Whoever is nobody is told so where that matters.
+  return caller.ok() ? user_limits_->Take(caller->user, request_bytes) : absl::OkStatus();
+}
+
+admission::Client* CallAdmission::ClientOf(const grpc::CallInfo& info) const {
+  admission::Client* const client = info.client();
+  if (client == nullptr || !gate_.closed()) return client;
+  const absl::StatusOr<auth::Identity> caller = gate_.Identify(info);
+  return caller.ok() ? &client->As(caller->user) : client;
+}
+
+}  // namespace kvorum::api_v3
